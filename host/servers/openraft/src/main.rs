@@ -1,0 +1,100 @@
+//! A linearizable key/value store on openraft. It answers clients and peers over HTTP.
+
+mod network;
+mod store;
+
+use std::collections::BTreeMap;
+use std::error::Error;
+use std::io::Cursor;
+use std::sync::Arc;
+use std::time::Duration;
+
+use axum::extract::{Path, Query, State};
+use axum::http::StatusCode;
+use axum::routing::get;
+use openraft::{BasicNode, Config, SnapshotPolicy};
+use serde::Deserialize;
+use tokio::net::TcpListener;
+use tokio::time::timeout;
+use tracing_subscriber::filter::{LevelFilter, Targets};
+use tracing_subscriber::prelude::*;
+
+use network::Network;
+use store::{Command, Log, Reply, StateMachine};
+
+const NODES: [u64; 3] = [1, 2, 3];
+const FOLDER: &str = "/tmp/data";
+const TIMEOUT: Duration = Duration::from_secs(1);
+
+openraft::declare_raft_types!(pub Types: D = Command, R = Reply);
+type Raft = openraft::Raft<Types>;
+
+#[tokio::main]
+async fn main() -> Result<(), Box<dyn Error>> {
+    let id = std::env::args().nth(1).and_then(|id| id.parse().ok()).filter(|id| NODES.contains(id));
+    let id = id.ok_or("expected the node id as the argument: 1, 2 or 3")?;
+
+    // Print only openraft's lines about roles and votes.
+    let filter = Targets::new()
+        .with_target("openraft::engine::handler::server_state_handler", LevelFilter::INFO)
+        .with_target("openraft::engine::handler::vote_handler", LevelFilter::INFO);
+    let format = tracing_subscriber::fmt::layer().without_time().with_ansi(false);
+    tracing_subscriber::registry().with(filter).with(format).init();
+
+    let config = Config {
+        heartbeat_interval: 100,
+        election_timeout_min: 250,
+        election_timeout_max: 500,
+        snapshot_policy: SnapshotPolicy::Never,
+        ..Config::default()
+    };
+    let log = Log::open(FOLDER.as_ref())?;
+    let raft = Raft::new(id, Arc::new(config.validate()?), Network::new()?, log, StateMachine::default()).await?;
+    if !raft.is_initialized().await? {
+        // Every node may do this, because all of them name the same members.
+        raft.initialize(BTreeMap::from(NODES.map(|id| (id, BasicNode::new(format!("s{id}:7000")))))).await?;
+    }
+
+    let app = network::routes().route("/kv/{key}", get(read).put(write)).with_state(raft.clone());
+    let listener = TcpListener::bind("0.0.0.0:7000").await?;
+    tokio::spawn(axum::serve(listener, app).into_future());
+
+    // Exit if openraft stops, for example after a disk error.
+    let metrics = raft.wait(None).metrics(|metrics| metrics.running_state.is_err(), "fatal error").await?;
+    Ok(metrics.running_state?)
+}
+
+#[derive(Deserialize)]
+struct Condition {
+    from: Option<String>,
+}
+
+async fn read(State(raft): State<Raft>, Path(key): Path<String>) -> Result<String, StatusCode> {
+    execute(&raft, Command::Get { key }).await
+}
+
+async fn write(
+    State(raft): State<Raft>,
+    Path(key): Path<String>,
+    Query(Condition { from }): Query<Condition>,
+    value: String,
+) -> Result<String, StatusCode> {
+    execute(&raft, Command::Put { key, value, from }).await
+}
+
+async fn execute(raft: &Raft, command: Command) -> Result<String, StatusCode> {
+    if !raft.metrics().borrow().state.is_leader() {
+        return Err(StatusCode::MISDIRECTED_REQUEST);
+    }
+    // After any error the command may still commit. That includes `ForwardToLeader`: openraft also returns it
+    // when this node discards an entry that another node may have.
+    let Ok(Ok(response)) = timeout(TIMEOUT, raft.client_write(command)).await else {
+        return Err(StatusCode::SERVICE_UNAVAILABLE);
+    };
+    match response.data {
+        Reply::Value(value) => Ok(value),
+        Reply::NotFound => Err(StatusCode::NOT_FOUND),
+        Reply::Written => Ok(String::new()),
+        Reply::Conflict => Err(StatusCode::CONFLICT),
+    }
+}
