@@ -26,6 +26,7 @@ pub mod linearizability;
 mod pairing;
 pub mod recorder;
 
+use crate::event::sorted::SharedSort as _;
 use hashbrown::HashTable;
 use std::fmt;
 use xxhash_rust::xxh3::xxh3_64;
@@ -164,7 +165,7 @@ pub fn by_key(operations: &[Operation]) -> Vec<(&[u8], Vec<usize>)> {
             groups.push((key, vec![place]));
         }
     }
-    groups.sort_unstable();
+    groups.shared_sort();
     groups
 }
 

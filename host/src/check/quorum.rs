@@ -1,5 +1,6 @@
 //! Quorums: a majority of the voters, and in a joint configuration a majority of each set (paper, 6).
 
+use crate::event::sorted::SharedSort as _;
 use crate::event::{self, Endpoint, NodeId};
 use std::fmt;
 
@@ -56,7 +57,7 @@ impl Configuration {
     pub(super) fn apart_from(&self, other: &Self) -> Option<(String, String)> {
         let mut all: Vec<NodeId> =
             [&self.voters, &self.outgoing, &other.voters, &other.outgoing].into_iter().flatten().copied().collect();
-        all.sort_unstable();
+        all.shared_sort();
         all.dedup();
         if all.len() > VOTERS_MAX {
             return None;

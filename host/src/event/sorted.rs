@@ -1,9 +1,54 @@
-//! Maps and sets in sorted vectors.
+//! Maps and sets in sorted vectors, and a sort that needs little code.
 //!
 //! The compiler makes a copy of a map's code for each type. These copies are ten times smaller than those of a `BTreeMap`, and
 //! the page has to load them. An insertion moves all later keys, so use them for few keys, or for keys that mostly grow.
 
 use std::borrow::Borrow;
+use std::cmp::Ordering;
+
+/// A stable sort. In the page all types share its code: the standard one takes some kilobytes for each.
+pub(crate) trait SharedSort<T> {
+    fn shared_sort_by(&mut self, compare: impl Fn(&T, &T) -> Ordering);
+
+    fn shared_sort_by_key<K: Ord>(&mut self, key: impl Fn(&T) -> K) {
+        self.shared_sort_by(|one, other| key(one).cmp(&key(other)));
+    }
+
+    fn shared_sort(&mut self)
+    where
+        T: Ord,
+    {
+        self.shared_sort_by(T::cmp);
+    }
+}
+
+impl<T> SharedSort<T> for [T] {
+    fn shared_sort_by(&mut self, compare: impl Fn(&T, &T) -> Ordering) {
+        if cfg!(target_family = "wasm") {
+            for (one, other) in swaps(self.len(), &|one, other| compare(&self[one], &self[other])) {
+                self.swap(one, other);
+            }
+        } else {
+            self.sort_by(compare);
+        }
+    }
+}
+
+/// Returns the swaps that sort a list. `compare` gets two places in it.
+fn swaps(len: usize, compare: &dyn Fn(usize, usize) -> Ordering) -> Vec<(usize, usize)> {
+    let (mut sources, mut swaps): (Vec<usize>, _) = ((0..len).collect(), Vec::new());
+    sources.sort_unstable_by(|one, other| compare(*one, *other).then(one.cmp(other)));
+    for start in 0..len {
+        let mut place = start;
+        while let source = std::mem::replace(&mut sources[place], place)
+            && source != start
+        {
+            swaps.push((place, source));
+            place = source;
+        }
+    }
+    swaps
+}
 
 /// A map in a sorted vector.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -201,6 +246,19 @@ impl<K: Ord> FromIterator<K> for Set<K> {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn the_swaps_give_the_order_of_the_standard_sort() {
+        for len in 0..200 {
+            let mut list: Vec<_> = (0..len).map(|place| (place * place * (len + 3) % 17, place)).collect();
+            let mut expected = list.clone();
+            expected.sort_by_key(|(key, _)| *key);
+            for (one, other) in swaps(len, &|one, other| list[one].0.cmp(&list[other].0)) {
+                list.swap(one, other);
+            }
+            assert_eq!(list, expected);
+        }
+    }
 
     #[test]
     fn keys_are_sorted_and_unique() {

@@ -183,6 +183,7 @@ fn page(modules: &Path, folder: &Path) -> Result<Vec<File>> {
         let module = folder.join(format!("{name}_bg.wasm"));
         fs::write(&module, order::ordered(&fs::read(&module)?)?)?;
     }
+    strip_scripts(folder)?;
     scenarios::scenarios(&folder.join("scenarios"), &folder.join("guests"))?;
     copy(&workspace().join("web").join("static"), folder)?;
     fs::write(folder.join("opening.json"), opening::opening()?)?;
@@ -218,6 +219,19 @@ fn copy(from: &Path, to: &Path) -> Result<()> {
             fs::write(target, without_comments(&fs::read_to_string(entry.path())?))?;
         } else {
             fs::copy(entry.path(), target)?;
+        }
+    }
+    Ok(())
+}
+
+/// Removes the comments from the scripts that wasm-bindgen has written below a folder.
+fn strip_scripts(folder: &Path) -> Result<()> {
+    for entry in fs::read_dir(folder)? {
+        let path = entry?.path();
+        if path.is_dir() {
+            strip_scripts(&path)?;
+        } else if path.extension().is_some_and(|extension| extension == "js") {
+            fs::write(&path, without_comments(&fs::read_to_string(&path)?))?;
         }
     }
     Ok(())

@@ -9,14 +9,16 @@
 //! |---|---|
 //! | the new place of each function | [`places`] |
 //! | the module with every use of a function renumbered | [`Ordering`], by wasm-encoder's reencoder |
-//!
-//! Left out: functions with the same body are not made one. They pack to almost nothing where they lie now.
+//! | functions that do the same, of which one stays | [`originals`] |
 
 use anyhow::{Context as _, Result};
 use std::collections::BTreeMap;
 use wasm_encoder::reencode::{Error, Reencode, utils};
 use wasm_encoder::{CodeSection, CustomSection, FunctionSection, Module};
-use wasmparser::{CodeSectionReader, CustomSectionReader, FunctionSectionReader, KnownCustom, Name, Parser, Payload};
+use wasmparser::{
+    CodeSectionReader, CustomSectionReader, FunctionBody, FunctionSectionReader, KnownCustom, Name, Operator, Parser,
+    Payload,
+};
 
 /// A module with its functions in the order in which they pack best, and without names.
 ///
@@ -32,25 +34,70 @@ pub(crate) fn ordered(module: &[u8]) -> Result<Vec<u8>> {
 /// Where each function goes.
 fn places(module: &[u8]) -> Result<Ordering> {
     let (mut imported, mut bodies, mut names) = (0, Vec::new(), BTreeMap::new());
+    let mut types = Vec::new();
     for payload in Parser::new(0).parse_all(module) {
         match payload? {
+            Payload::FunctionSection(section) => types = section.into_iter().collect::<Result<_, _>>()?,
             Payload::ImportSection(section) => {
                 for import in section.into_imports() {
                     imported += u32::from(matches!(import?.ty, wasmparser::TypeRef::Func(_)));
                 }
             }
-            Payload::CodeSectionEntry(body) => bodies.push(body.as_bytes()),
+            Payload::CodeSectionEntry(body) => bodies.push(Body::read(module, &body, imported)?),
             Payload::CustomSection(section) => families(&section, &mut names)?,
             _ => {}
         }
     }
-    let mut order: Vec<usize> = (0..bodies.len()).collect();
-    order.sort_by_key(|&old| (names.get(&(imported + u32::try_from(old).unwrap_or(u32::MAX))), bodies[old]));
-    let mut place = vec![0; order.len()];
+    let originals = originals(&types, &bodies);
+    let mut order: Vec<usize> = (0..bodies.len()).filter(|old| originals[*old] == *old).collect();
+    order.sort_by_key(|&old| (names.get(&(imported + u32::try_from(old).unwrap_or(u32::MAX))), &bodies[old]));
+    let mut place = vec![0; bodies.len()];
     for (new, old) in order.iter().enumerate() {
         place[*old] = imported + u32::try_from(new)?;
     }
-    Ok(Ordering { imported, order, place })
+    Ok(Ordering { imported, order, place: originals.iter().map(|original| place[*original]).collect() })
+}
+
+/// The code of a function: the bytes between its calls of the module's own functions, and these functions.
+#[derive(PartialEq, Eq, PartialOrd, Ord)]
+struct Body<'a> {
+    parts: Vec<&'a [u8]>,
+    calls: Vec<usize>,
+}
+
+impl<'a> Body<'a> {
+    fn read(module: &'a [u8], body: &FunctionBody<'_>, imported: u32) -> Result<Self> {
+        let (mut parts, mut calls) = (Vec::new(), Vec::new());
+        let (mut start, mut operators) = (body.range().start, body.get_operators_reader()?);
+        while !operators.eof() {
+            if let (Operator::Call { function_index }, at) = operators.read_with_offset()?
+                && let Some(own) = function_index.checked_sub(imported)
+            {
+                parts.push(&module[start..at]);
+                calls.push(own as usize);
+                start = operators.original_position();
+            }
+        }
+        parts.push(&module[start..body.range().end]);
+        Ok(Self { parts, calls })
+    }
+}
+
+/// Returns for each function the first one that has the same type and code, and calls the same originals.
+fn originals(types: &[u32], bodies: &[Body<'_>]) -> Vec<usize> {
+    let mut originals: Vec<usize> = (0..bodies.len()).collect();
+    loop {
+        let mut firsts = BTreeMap::new();
+        let first = |(place, (kind, Body { calls, .. })): (usize, (&u32, &Body<'_>))| {
+            let calls: Vec<usize> = calls.iter().map(|call| originals[*call]).collect();
+            *firsts.entry((*kind, calls, &bodies[place].parts)).or_insert(place)
+        };
+        let next: Vec<usize> = types.iter().zip(bodies).enumerate().map(first).collect();
+        if next == originals {
+            return originals;
+        }
+        originals = next;
+    }
 }
 
 /// The family of each function that a section of names names.
@@ -143,7 +190,6 @@ impl Reencode for Ordering {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use wasmparser::Operator;
 
     /// What the functions of a module return, each being one constant, and which of them are exported, started from a table
     /// and called.
@@ -190,6 +236,19 @@ mod tests {
         let exported = [("third", 3), ("second", 2), ("caller", 4)].map(|(name, index)| (name.to_owned(), index));
         assert_eq!(exports, exported);
         assert_eq!(elements, [3, 1]);
+    }
+
+    #[test]
+    fn equal_functions_become_one_and_so_do_their_callers() {
+        let module = r#"(module
+            (table funcref (elem $a $b $c $d $e))
+            (func $a (result i32) i32.const 7)
+            (func $b (result i32) i32.const 7)
+            (func $c (param i32) (result i32) i32.const 7)
+            (func $d (result i32) call $a)
+            (func $e (result i32) call $b))"#;
+        let (constants, _, elements) = read(&ordered(&wat::parse_str(module).unwrap()).unwrap());
+        assert_eq!((constants, elements), (vec![7, 7, 0], vec![0, 0, 1, 2, 2]));
     }
 
     #[test]

@@ -10,6 +10,7 @@
 
 use super::{Answer, Call, History, Operation};
 use crate::event::sorted::Map;
+use crate::event::sorted::SharedSort as _;
 use crate::event::{Cause, ClientId, Effect, Endpoint, Event, MessageName, Micros};
 use raftbox_abi::client::{Attempt, Operation as Asked, Outcome, Reply, Request};
 use raftbox_abi::note::ReadMode;
@@ -197,7 +198,7 @@ impl Recorder {
     pub fn history(&self) -> History {
         let open = self.clients.iter().flat_map(|client| &client.open);
         let mut refused: Vec<usize> = open.filter(|open| open.is_refused()).map(|open| open.place).collect();
-        refused.sort_unstable();
+        refused.shared_sort();
         let there = |(place, _): &(usize, &Operation)| refused.binary_search(place).is_err();
         let operations = self.operations.iter().enumerate().filter(there).map(|(_, operation)| operation.clone());
         History { operations: operations.collect(), empty_is_absent: false }

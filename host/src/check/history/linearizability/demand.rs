@@ -3,6 +3,7 @@
 
 use super::machine::{Op, Step, ValueId, Values};
 use super::starts::Starts;
+use crate::event::sorted::SharedSort as _;
 
 /// The values that operations expect, each with the number of such operations that remain.
 pub(super) struct Demand {
@@ -71,9 +72,9 @@ impl Demand {
     pub(super) fn new(ops: &[Op], values: &mut Values) -> Self {
         let ranges = std::mem::take(&mut values.ranges);
         let mut expected: Vec<ValueId> = ops.iter().filter_map(Op::expects).collect();
-        expected.sort_unstable();
+        expected.shared_sort();
         expected.dedup();
-        expected.sort_by_key(|value| values.get(*value));
+        expected.shared_sort_by_key(|value| values.get(*value));
         let counts = vec![0; expected.len() + 1];
         let grows = ops.iter().any(|op| matches!(op.step, Step::Append(..)));
         let none = vec![0; expected.len()];
@@ -207,7 +208,7 @@ impl Demand {
         }
         let mut readers: Vec<ValueId> =
             next.iter().filter(|op| ops[**op].observes()).filter_map(|op| requires(&ops[*op])).collect();
-        readers.sort_unstable();
+        readers.shared_sort();
         next.iter().copied().find(|number| {
             let Step::Write(value) = ops[*number].step else { return false };
             let Some(place) = self.place(value, values) else { return false };

@@ -1,6 +1,7 @@
 //! Calls and returns in the order of time, as a list. The search removes operations from it and puts them back.
 
 use super::machine::Op;
+use crate::event::sorted::SharedSort as _;
 
 /// The start of the list.
 pub(super) const HEAD: u32 = 0;
@@ -37,7 +38,7 @@ impl Entries {
                 times.push((op.answered, call(number) + 1));
             }
         }
-        times.sort_unstable();
+        times.shared_sort();
         let mut entries = Self { next: vec![END; 2 + 2 * ops.len()], previous: vec![HEAD; 2 + 2 * ops.len()] };
         let mut last = HEAD;
         for (_, entry) in times.into_iter().chain([(0, END)]) {

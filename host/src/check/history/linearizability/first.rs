@@ -1,6 +1,7 @@
 //! An unknown first value of a key, with everything that the operations so far show about it.
 
 use super::machine::{ABSENT, Step, ValueId, Values};
+use crate::event::sorted::SharedSort as _;
 
 /// A value that no operation has shown completely yet: any value that ends with `tail`.
 #[derive(Clone, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
@@ -42,7 +43,7 @@ impl First {
             Step::Swap(expected, _, Some(false)) => {
                 if self.admits(expected, values) {
                     self.not.push(expected);
-                    self.not.sort_unstable();
+                    self.not.shared_sort();
                 }
                 Some(values.unknown(self))
             }
@@ -79,7 +80,7 @@ impl First {
         for value in &mut not {
             *value = values.extend(*value, suffix);
         }
-        not.sort_unstable();
+        not.shared_sort();
         Some(values.unknown(Self { tail, length, not }))
     }
 }

@@ -5,6 +5,7 @@ use super::demand::Ranges;
 use super::first::First;
 use super::index::Index;
 use crate::check::history::{Answer, Call, History, Operation};
+use crate::event::sorted::SharedSort as _;
 use std::collections::BTreeMap;
 use xxhash_rust::xxh3::xxh3_64;
 
@@ -297,7 +298,7 @@ pub(super) fn prepare(
     let key = |place: &usize| history.operations[*place].key.as_slice();
     let mut keys: Vec<&[u8]> =
         if is_one_key { places.first().map(key).into_iter().collect() } else { places.iter().map(key).collect() };
-    keys.sort_unstable();
+    keys.shared_sort();
     keys.dedup();
     let (mut ops, mut whose): (Vec<Op>, Vec<usize>) = (Vec::new(), Vec::new());
     for place in places {

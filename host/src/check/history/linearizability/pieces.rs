@@ -14,6 +14,7 @@ use super::part::{Ordered, Part, Selection};
 use super::reason;
 use super::search::Found;
 use super::unanswered::Unanswered;
+use crate::event::sorted::SharedSort as _;
 
 /// The number of answers in a piece.
 const PIECE: usize = 256;
@@ -80,7 +81,7 @@ impl Pieces {
     pub(super) fn of_size(part: &Part<'_>, until: u64, size: usize) -> Self {
         let answered = |op: &&Op| !op.open && op.answered <= until;
         let mut answers: Vec<u64> = part.ops.iter().filter(answered).map(|op| op.answered).collect();
-        answers.sort_unstable();
+        answers.shared_sort();
         let mut latest = 0;
         let latest = part.ops.iter().map(|op| {
             latest = if op.open { latest } else { op.answered.max(latest) };
@@ -112,7 +113,7 @@ impl Pieces {
         let end = part.requested_before(last);
         let more = self.unanswered.that_matter(&part.ops, &ops, end, is_fresh);
         ops.extend(more.into_iter().map(|number| (number, true)));
-        ops.sort_unstable();
+        ops.shared_sort();
         Selection { first, ops, keeps_answers: false }
     }
 
@@ -166,7 +167,7 @@ impl Pieces {
         let kept = answers - overlap;
         let last = self.answers[answers - 1];
         let (mut placed, now) = found.cut(self.answers[kept - 1], last);
-        placed.sort_unstable();
+        placed.shared_sort();
         let (tip, next) = (self.tip(), part.requested_before(last).max(self.tip().next));
         let there = tip.rest.iter().copied().chain(tip.next..next).filter(|number| !part.ops[*number].open);
         let rest = there.filter(|number| placed.binary_search(number).is_err()).collect();

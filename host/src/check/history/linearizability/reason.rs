@@ -16,6 +16,7 @@ use super::part::{Part, Selection};
 use super::pieces::Pieces;
 use super::search::{Found, Watch};
 use crate::check::history::{Answer, History};
+use crate::event::sorted::SharedSort as _;
 use std::collections::BTreeSet;
 
 /// The total steps of the searches for a reason: some tenths of a second.
@@ -186,7 +187,7 @@ fn instead(
         }
     }
     part.ops[culprit] = op;
-    instead.sort_unstable();
+    instead.shared_sort();
     instead.dedup();
     instead
 }
@@ -204,7 +205,7 @@ fn writers(part: &Part<'_>, conflict: &[usize], culprit: usize) -> Vec<usize> {
         writers.extend(before.filter(wrote).take(WRITERS_MAX).filter(|number| *number != culprit));
     }
     writers.retain(|number| !conflict.contains(number));
-    writers.sort_unstable();
+    writers.shared_sort();
     writers.dedup();
     writers
 }

@@ -1,6 +1,7 @@
 //! For a key that grows: the writes with which an expected value can begin.
 
 use super::machine::{Op, Step, ValueId, Values};
+use crate::event::sorted::SharedSort as _;
 use std::collections::BTreeMap;
 
 /// The most different lengths of written values. Each length costs a look-up.
@@ -25,7 +26,7 @@ impl Starts {
         let left: BTreeMap<ValueId, u32> = written.map(|value| (value, 0)).collect();
         let bytes = |value: &ValueId| values.get(*value).unwrap_or_default().to_vec();
         let mut lengths: Vec<usize> = left.keys().map(|value| bytes(value).len()).collect();
-        lengths.sort_unstable();
+        lengths.shared_sort();
         lengths.dedup();
         let mut by_bytes: BTreeMap<Vec<u8>, Vec<ValueId>> = BTreeMap::new();
         for value in left.keys() {

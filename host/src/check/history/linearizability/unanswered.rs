@@ -2,6 +2,7 @@
 //! piece needs only those that can matter there.
 
 use super::machine::{Op, Step, ValueId};
+use crate::event::sorted::SharedSort as _;
 use std::collections::{BTreeMap, BTreeSet};
 
 /// The operations of a key without an answer, in the order of their requests.
@@ -65,7 +66,7 @@ impl Unanswered {
                 }
             }
         }
-        found.sort_unstable();
+        found.shared_sort();
         found
     }
 }
