@@ -178,6 +178,72 @@ fn a_step_waits_for_output() {
 }
 
 #[test]
+fn sigterm_ends_a_program_without_a_failure_and_keeps_its_writes() {
+    let again = "[[step]]\nonce = \"role of S1 = down\"\ndo = \"restart\"\nnode = \"S1\"";
+    let toml = format!("nodes = 1\n{}{again}", steps(&[(1, "do = \"terminate\"")]));
+    for seed in 0..10 {
+        let seen = run(&[counts_starts("", "")], &toml, seed);
+        assert_eq!((seen.output.as_str(), seen.failures), ("0 1", vec![]));
+    }
+    assert!(Scenario::read("guests.toml", &toml, None).unwrap_err().to_string().contains("only programs get signals"));
+}
+
+/// A program that prints a line some seconds after each start.
+fn prints(seconds: u64, line: &str) -> Kind {
+    let print = format!(
+        "(call $sleep (i64.const {seconds}000000000)) (call $print (i32.const 500) (i32.const {}))",
+        line.len() + 1
+    );
+    program(&format!(r#"(data (i32.const 500) "{line}\0a") (func (export "_start") {print} {WAIT})"#))
+}
+
+#[test]
+fn steps_and_random_faults_follow_the_leader_in_the_logs() {
+    let output = |line: &str, keys: &str, rest: &str| {
+        let toml =
+            format!("nodes = 2\n{rest}\n[[program.other]]\nwasm = 'b'\nnodes = ['S2']\nlog.leader = 'boss'\n{keys}");
+        run(&[counts_starts("", SYNC), prints(3, line)], &toml, 1).output
+    };
+    let crash =
+        "step = [{ at = '4s', do = 'crash', node = 'leader' }, { then = '1s', do = 'restart', node = 'crashed' }]";
+    assert_eq!([output("boss", "", crash), output("hello", "", crash)], ["0 boss boss", "0 hello"]);
+    let faults = "faults.crash = { every = '200ms', lasts = ['0s', '1ms'] }";
+    let waiting = format!("{faults}\nfaults.once = 'a leader is known'");
+    assert!(!output("boss", "", faults).contains("boss"), "it never lives for three seconds");
+    assert_eq!(output("boss", "without = ['crash']", faults).matches("boss").count(), 1);
+    assert!(output("boss", "", &waiting).starts_with("0 boss 1 2"));
+    assert_eq!(output("hello", "", &waiting), "0 hello");
+}
+
+#[test]
+fn clients_can_run_different_programs() {
+    let toml = "nodes = 1\n[client]\nwasm = 'a'\ncount = 3\n[[client.other]]\nwasm = 'b'\nnodes = ['C2']";
+    assert_eq!(run(&[prints(1, "server"), prints(2, "a"), prints(3, "b")], toml, 1).output, "server a a b");
+}
+
+#[test]
+fn a_mistake_in_the_table_of_a_program_is_named() {
+    for (keys, what) in [
+        ("count = 2", "only [client] has `count`"),
+        ("log.leeder = 'x'", "leader"),
+        ("log.commit = 'x'", "commit needs {index}"),
+        ("without = ['partition']", "machine fault"),
+        ("files = { a = 'b' }", "expected an absolute one"),
+        ("[client]\nprotocol = 'ectd'", "etcd"),
+        ("[client]\nprotocol = 'etcd'\nread = '{key}'", "only a client for http or redis"),
+        ("[client]\nprotocol = 'http'\nread = '/{key}'", "expected a method and a path"),
+        ("[client]\nprotocol = 'redis'\ncas = 'CAS {key} {value}'", "cas lacks {old}"),
+        ("[client]\nprotocol = 'redis'\nport = 70000", "expected 1 to 65535"),
+        ("[client]\nprotocol = 'redis'\nservers = ['S4']", "there is no server S4"),
+    ] {
+        let mistake = Scenario::read("c.toml", &format!("nodes = 3\n[program]\nwasm = 'a'\n{keys}"), None)
+            .unwrap_err()
+            .to_string();
+        assert!(mistake.contains(what), "{keys}: {mistake}");
+    }
+}
+
+#[test]
 fn run_and_hunt_take_clusters_and_check_their_expectations() {
     let folder = tempfile::tempdir().unwrap();
     let path = |name: &str| folder.path().join(name).to_str().unwrap().to_owned();

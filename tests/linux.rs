@@ -121,6 +121,32 @@ fn a_program_sees_linux() {
         assert_eq!(outcome.ending, Ending::Exit(u32::try_from(code).unwrap()), "{way}: {text}");
         assert_eq!(text.lines().next(), (out + &err).lines().next(), "{way}");
     }
+    in_a_cluster(&both);
+}
+
+/// In a cluster the host has the UDP, and sends SIGTERM.
+fn in_a_cluster(both: &Both) {
+    let (source, folder) = (Path::new(env!("CARGO_MANIFEST_DIR")).join("programs/linux"), tempfile::tempdir().unwrap());
+    fs::write(folder.path().join("1.txt"), "bye").unwrap();
+    let run = |client: &str, more: &str| {
+        let file = folder.path().join("cluster.toml");
+        let server = format!("go = {source:?}\nargs = ['echo']\nfiles = {{ '/etc/farewell' = '{{node}}.txt' }}");
+        fs::write(
+            &file,
+            format!("nodes = 1\n{more}\n[program]\n{server}\n[client]\ngo = {source:?}\nargs = ['{client}']"),
+        )
+        .unwrap();
+        let (said, code) = command(&["cluster", file.to_str().unwrap()]);
+        assert_eq!(code, 0, "{said}");
+        said
+    };
+    let said = run("datagrams", "");
+    let printed: String = said.split_inclusive('\n').filter_map(|line| Some(line.split_once(" C1: ")?.1)).collect();
+    assert_eq!(printed, both.on_linux(&["datagrams"]).1);
+    let said = run("ping", "step = [{ at = '3s', do = 'terminate', node = 'S1' }]");
+    assert!(said.contains("lost false reordered false") && said.contains("S1: bye terminated"), "{said}");
+    let said = run("ping", "network = { loss = '1/10', reorder = '1/10', reorder_delay = ['50ms', '90ms'] }");
+    assert!(said.contains("lost true reordered true"), "{said}");
 }
 
 #[test]

@@ -257,8 +257,8 @@ impl Checkers {
 
     /// The checkers of a cluster of programs.
     #[must_use]
-    pub fn of_programs(mut self, first: Vec<usize>) -> Self {
-        self.programs = Some(Programs::new(first));
+    pub fn of_programs(mut self, programs: Programs) -> Self {
+        self.programs = Some(programs);
         self
     }
 

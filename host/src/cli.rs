@@ -18,6 +18,8 @@
 //! | `book`, `junit` | the ledger and the JUnit report of these seeds |
 //! | `programs` | `test`: runs a WASI command |
 //! | `go` | `go test`: builds and runs Go tests |
+//! | `cargo` | `cargo test`: builds and runs Rust tests |
+//! | `tool_flags` | separates the flags of raftbox from those of Go and cargo |
 //! | `cluster` | `cluster`: runs programs on a simulated network |
 //! | `findings` | prints the failures of a hunt while it runs |
 //! | `interrupts` | handles Ctrl-C and other signals |
@@ -41,6 +43,7 @@
 
 mod book;
 mod cache;
+mod cargo;
 mod check;
 mod cluster;
 mod completions;
@@ -70,8 +73,10 @@ pub mod serve;
 mod shrink;
 mod site;
 mod state;
+mod tool_flags;
 mod watch;
 
+pub use cargo::wrap_rustc;
 pub use interrupts::{Signal, interrupt, signal};
 
 use crate::event::units::{Size, Span};
@@ -174,6 +179,9 @@ enum Command {
     /// Run Go tests under one seed or many: `raftbox go test [PACKAGES] [go's flags]`
     #[command(disable_help_flag = true)]
     Go(go::Args),
+    /// Run Rust tests under one seed or many: `raftbox cargo test [cargo's flags]`
+    #[command(disable_help_flag = true)]
+    Cargo(cargo::Args),
     /// Run your own programs as a cluster, on a simulated network with faults
     Cluster(cluster::Args),
     /// Create a crate with a small Raft node of your own, and its test
@@ -462,6 +470,7 @@ impl Cli {
             Some(Command::Shrink(args)) => shrink::run(&args, environment, out),
             Some(Command::Check(args)) => check::run(&args, environment, out),
             Some(Command::Test(args)) => programs::test(&args, environment, out, err),
+            Some(Command::Cargo(args)) => cargo::run(&args, environment, out, err),
             Some(Command::Go(args)) => go::run(&args, environment, out, err),
             Some(Command::Cluster(args)) => cluster::run(&args, environment, out, err),
             Some(Command::New(args)) => new::run(&args, out),

@@ -275,6 +275,11 @@ pub enum Cause {
         /// How it went.
         decision: Decision,
     },
+    /// A program gets SIGTERM.
+    Terminate {
+        /// Its node.
+        node: NodeId,
+    },
 }
 
 /// A range of sectors of one unsynced disk operation that survives a crash.
@@ -571,6 +576,7 @@ impl Event<'_> {
                 Cause::Boot { node, .. }
                 | Cause::Crash { node }
                 | Cause::Pause { node }
+                | Cause::Terminate { node }
                 | Cause::Resume { node }
                 | Cause::Wake { node, .. }
                 | Cause::Synced { node, .. }

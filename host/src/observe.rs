@@ -4,7 +4,7 @@
 
 pub mod builds;
 pub mod links;
-pub mod log_role;
+pub mod logs;
 pub mod nodes;
 pub mod unsynced;
 

@@ -499,14 +499,18 @@ impl Scenario {
         self.check_versions()?;
         if let Some(expect) = &self.expect {
             let kinds = || expect.facts.iter().try_for_each(|fact| fact.check_kind(self.has_programs()));
-            let checked = kinds().and_then(|()| expect.check(self.nodes, self.clients.count));
+            let checked = kinds().and_then(|()| expect.check(self.nodes, self.client_count()));
             checked.map_err(|what| ("expect".to_owned(), what))?;
         }
         self.faults.check(self.nodes)?;
+        if let Some(fact) = &self.faults.once {
+            let checked = fact.check_kind(self.has_programs()).and(fact.check(self.nodes, self.client_count()));
+            checked.or_else(|what| no("faults.once", what))?;
+        }
         self.check_steps("step", &self.step)?;
         for (number, link) in self.network.link.iter().enumerate() {
             for name in [link.from, link.to] {
-                name.check(self.nodes, self.clients.count)
+                name.check(self.nodes, self.client_count())
                     .or_else(|what| no(&format!("network.link.{number}"), what))?;
             }
         }

@@ -5,6 +5,7 @@
 //! | `*.cwasm` | compiled modules: compiling one takes much longer than running it |
 //! | `go/tests/*` | programs that Go built, so that it can reuse them |
 //! | `go/overlay-*` | changed copies of files of Go's standard library |
+//! | `rust-*` | the build of a Rust workspace |
 //! | `site-*` | the page and the broken nodes of a version of raftbox |
 //!
 //! [`trim`] keeps the folder below a limit. It removes the entries that were unused for the longest time, according to the
@@ -71,6 +72,8 @@ pub enum Kind {
     Go,
     /// The page and the broken nodes.
     Site,
+    /// The build of a Rust workspace.
+    Rust,
 }
 
 /// A file or folder in the cache, which is removed in one piece.
@@ -130,7 +133,8 @@ pub fn entries(cache: &Path) -> Vec<Entry> {
         let name = path.file_name().unwrap_or_default().to_string_lossy();
         let is_module = name.ends_with(".cwasm") || name.ends_with(".tmp");
         let is_site = name.starts_with("site-") || name.starts_with(".site.");
-        if is_module { Some(Kind::Module) } else { is_site.then_some(Kind::Site) }
+        let kinds = [(is_module, Kind::Module), (is_site, Kind::Site), (name.starts_with("rust-"), Kind::Rust)];
+        kinds.into_iter().find_map(|(is, kind)| is.then_some(kind))
     };
     let go = cache.join("go");
     let overlays = list(&go).filter(|path| path.file_name().is_some_and(|name| name != "tests"));

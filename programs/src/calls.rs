@@ -1,17 +1,19 @@
-//! The functions of WASI preview 1, and those that raftbox adds for Go.
+//! The functions of WASI preview 1, and those that raftbox adds for Go and Rust.
 //!
 //! | file | functions |
 //! |---|---|
 //! | `files` | descriptors: reading, writing, folders |
 //! | `paths` | names: opening, creating, renaming |
 //! | `system` | arguments, environment, time, random numbers |
-//! | `linux` | what Linux has and WASI lacks, for Go |
+//! | `linux` | what Linux has and WASI lacks |
 //! | `waiting` | waiting for clocks, files and connections |
-//! | `sockets` | connections between the programs of a cluster |
+//! | `sockets` | TCP and UDP |
+//! | `rust` | the two functions of WASI 0.2 that Rust's standard library calls |
 
 mod files;
 mod linux;
 mod paths;
+pub(crate) mod rust;
 mod sockets;
 mod system;
 mod waiting;
@@ -156,6 +158,7 @@ pub(crate) fn define(linker: &mut Linker<Process>, in_cluster: bool) -> wasmtime
     define_special(linker)?;
     define_waiting(linker, in_cluster)?;
     linux::define(linker)?;
+    sockets::define_udp(linker)?;
     define_for_go(linker)
 }
 

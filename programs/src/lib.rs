@@ -14,12 +14,16 @@
 //! | [`node`] | a program as a node of a simulated cluster |
 //! | [`simulator`] | what the simulator of a cluster does for a program |
 //! | `machine` | what a machine of a cluster does for a program |
+//! | `network` | the sockets of a machine |
+//! | `udp` | the UDP of a machine |
 //! | `tcp` | the TCP of a machine, as a state machine over datagrams that can be lost |
 //! | `simulated` | the machine in a simulated cluster: files, connections, turns |
 //! | [`released`] | repeats saved runs of clusters of release 0.1.1 |
 //! | `pipes` | the pipes of a program |
 //! | `schedule` | the schedules that seeds draw |
 //! | [`go`] | builds Go tests, and reads their output |
+//! | [`rust`] | builds Rust programs and their tests |
+//! | [`client`] | built-in clients for etcd, Redis and HTTP |
 //! | `work` | limits the work of a program that never waits |
 //! | `chance` | random numbers |
 //! | `memory`, `errno` | the memory of the program, and error codes |
@@ -27,21 +31,25 @@
 pub mod cache;
 mod calls;
 mod chance;
+pub mod client;
 mod clock;
 mod errno;
 mod files;
 pub mod go;
 mod machine;
 mod memory;
+mod network;
 pub mod node;
 mod pipes;
 mod process;
 mod program;
 pub mod released;
+pub mod rust;
 mod schedule;
 mod simulated;
 pub mod simulator;
 mod tcp;
+mod udp;
 mod work;
 
 pub use files::{Disk, Recording};

@@ -6,8 +6,9 @@
 //! | [`Released`] | saved runs of release 0.1.1 |
 
 use crate::clock::Clock;
-use crate::errno::{Answer, Errno};
+use crate::errno::Answer;
 use crate::files::{Files, NodeId, Rename};
+use crate::network::Network;
 use crate::released::Released;
 use crate::simulated::Simulated;
 pub(crate) use crate::tcp::{Address, SocketId};
@@ -64,28 +65,10 @@ pub(crate) trait Machine: Send {
         true
     }
 
-    /// Listens at an address. Port 0 means a free one.
-    fn listen(&mut self, at: Address) -> Answer<SocketId>;
-    /// Connects to an address, from a free port unless `from` has one. The answer comes later.
-    fn dial(&mut self, from: Address, to: Address, now: u64) -> Answer<SocketId>;
-    /// Returns the result of `dial`.
-    fn connected(&mut self, socket: SocketId) -> Answer;
-    /// Accepts a connection.
-    fn accept(&mut self, listener: SocketId) -> Answer<SocketId>;
-    /// Returns the address of one end.
-    fn address(&mut self, socket: SocketId, is_remote: bool) -> Answer<Address>;
-    /// Whether a read or a write returns at once.
-    fn is_ready(&self, socket: SocketId, writes: bool) -> bool;
-    /// Takes up to `most` bytes that have arrived.
-    fn receive(&mut self, socket: SocketId, most: usize, now: u64) -> Answer<Vec<u8>>;
-    /// Sends bytes, as far as there is room.
-    fn send(&mut self, socket: SocketId, bytes: &[u8], clock: &mut Clock) -> Answer<usize>;
-    /// Ends one direction, or both.
-    fn shut_down(&mut self, socket: SocketId, reads: bool, writes: bool, now: u64) -> Answer;
-    /// Closes a listener or a connection.
-    fn close(&mut self, socket: SocketId, now: u64);
-    /// Sets an option of a connection. See `go/options.go` for the numbers.
-    fn set_option(&mut self, _socket: SocketId, _option: u32, _value: u64) -> Answer {
-        Err(Errno::NotSupported.into())
+    /// Returns the sockets of the machine.
+    fn network(&mut self) -> &mut dyn Network;
+    /// Whether SIGTERM has arrived since the last call.
+    fn take_sigterm(&mut self) -> bool {
+        false
     }
 }

@@ -5,7 +5,7 @@ use crate::process::Process;
 use crate::program::{Ended, Execution, run_turn};
 use crate::simulated::{Exchange, Input, Machines, SharedExchange, Simulated};
 use crate::simulator::{Simulator, Stop};
-use crate::{Ending, Failure, Program, Schedule, Settings};
+use crate::{Ending, Failure, Program, Schedule, Settings, client};
 use std::task::Poll;
 
 /// The reason for a turn.
@@ -19,6 +19,8 @@ pub enum Call<'a> {
     Wake,
     /// The disk answers the sync with this number, with success or not.
     Synced(u64, bool),
+    /// The program gets SIGTERM.
+    Terminate,
 }
 
 /// The end of a turn.
@@ -45,6 +47,8 @@ pub struct Launch {
     pub machine: u32,
     /// The address of each machine, with its number.
     pub machines: Machines,
+    /// The plan of the run, for a built-in client.
+    pub plan: client::Plan,
 }
 
 /// A program, or the machine on which it has ended.
@@ -83,6 +87,7 @@ impl Node {
                 None => return (Some(simulator), Err(Failure("a node without a program boots".into()))),
             },
             Call::Deliver(from, datagram) => Input::Datagram(from, datagram.to_vec()),
+            Call::Terminate => Input::Terminate,
             Call::Wake => Input::Wake,
             Call::Synced(number, is_done) => Input::Synced(number, is_done),
         };
@@ -107,7 +112,7 @@ impl Node {
         let Process { files, clock, .. } = &mut process;
         let machine = Simulated::boot(simulator, exchange, machines, (own, boot), files, clock);
         process.machine = Some(Box::new(machine));
-        self.state = State::Runs(launch.program.start(process, false));
+        self.state = State::Runs(launch.program.start_in_cluster(process, &launch.plan));
         self.go_on()
     }
 

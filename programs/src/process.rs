@@ -3,9 +3,11 @@
 use crate::chance::{Chance, Purpose};
 use crate::clock::{Clock, START, Skew};
 use crate::errno::{Answer, Errno, Stop};
-use crate::files::{Descriptors, Files, NodeId, Place, Rename};
+use crate::files::{Descriptor, Descriptors, Files, NodeId, Place, Rename};
 use crate::machine::Machine;
+use crate::network::{Network, Stack};
 use crate::schedule::{Order, Schedule};
+use crate::tcp::LOCALHOST;
 use crate::work::Work;
 use crate::{Ending, Settings};
 use std::collections::BTreeSet;
@@ -15,6 +17,18 @@ use std::sync::atomic::{AtomicBool, Ordering};
 const YIELD: u64 = 20_000;
 /// The most bytes of output. A program that prints more is ended.
 const OUTPUT_BYTES_MAX: usize = 64 << 20;
+
+/// The number of the signal that asks a program to end.
+const SIGTERM: u8 = 15;
+
+/// The reaction of a program to SIGTERM.
+#[derive(Clone, Copy, Debug)]
+pub(crate) enum OnSigterm {
+    Exit,
+    Ignore,
+    /// It wants a byte in the pipe with this descriptor.
+    Write(u32),
+}
 
 /// Everything that a program can reach.
 pub(crate) struct Process {
@@ -46,6 +60,9 @@ pub(crate) struct Process {
     ends: Option<&'static AtomicBool>,
     /// The machine of the program, if it runs in a cluster.
     pub(crate) machine: Option<Box<dyn Machine>>,
+    /// The sockets of a program without a cluster.
+    loopback: Stack,
+    pub(crate) on_sigterm: OnSigterm,
 }
 
 impl Process {
@@ -73,7 +90,17 @@ impl Process {
             deadline: START.saturating_add(settings.timeout),
             ends: settings.ends,
             machine: None,
+            loopback: Stack::new(LOCALHOST, 1),
+            on_sigterm: OnSigterm::Exit,
         })
+    }
+
+    /// Returns the sockets of the machine, and its clock.
+    pub(crate) fn network(&mut self) -> (&mut dyn Network, &mut Clock) {
+        match &mut self.machine {
+            Some(machine) => (machine.network(), &mut self.clock),
+            None => (&mut self.loopback, &mut self.clock),
+        }
     }
 
     /// Whether the user has ended the run.
@@ -219,6 +246,21 @@ impl Process {
             self.clock.sleep(until, self.schedule.oversleep);
         }
         self.clock.now = self.clock.now.max(now);
+        if machine.take_sigterm() { self.terminate() } else { Ok(()) }
+    }
+
+    /// Delivers SIGTERM.
+    fn terminate(&mut self) -> Answer {
+        match self.on_sigterm {
+            OnSigterm::Exit => return Err(Stop::Exit(128 + u32::from(SIGTERM))),
+            OnSigterm::Ignore => {}
+            OnSigterm::Write(fd) => {
+                if let Ok(Descriptor::Pipe(end)) = self.descriptors.get(fd) {
+                    // If the pipe is full, the program has a signal to read already.
+                    drop(end.write(&[SIGTERM]));
+                }
+            }
+        }
         Ok(())
     }
 

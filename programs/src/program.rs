@@ -3,7 +3,7 @@
 use crate::clock::START;
 use crate::process::Process;
 use crate::schedule::Schedule;
-use crate::{Ending, Failure, Outcome, Settings, cache, calls};
+use crate::{Ending, Failure, Outcome, Settings, cache, calls, client};
 use std::path::Path;
 use std::pin::Pin;
 use std::task::{Context, Poll, Waker};
@@ -20,10 +20,16 @@ const FRAMES_MAX: usize = 24;
 
 /// A compiled program. Threads can share it.
 #[derive(Clone)]
-pub struct Program {
-    engine: Engine,
-    ready: InstancePre<Process>,
-    ready_in_cluster: InstancePre<Process>,
+pub struct Program(Code);
+
+#[derive(Clone)]
+enum Code {
+    /// A module, linked for a run of its own and for a cluster.
+    Module {
+        alone: InstancePre<Process>,
+        in_cluster: InstancePre<Process>,
+    },
+    Client(client::Config),
 }
 
 fn config() -> Config {
@@ -39,11 +45,14 @@ fn config() -> Config {
 }
 
 impl Program {
-    /// Compiles a module, or loads it from the cache.
+    /// Compiles a module, or loads it from the cache. The bytes can also be an [encoded client](client::Config::encode).
     ///
     /// # Errors
     /// If the module is not a command for WASI preview 1.
     pub fn new(bytes: &[u8], cache: Option<&Path>) -> Result<Self, Failure> {
+        if let Some(client) = client::Config::decode(bytes) {
+            return Ok(Self(Code::Client(client)));
+        }
         let failure = |error: wasmtime::Error| Failure(format!("{error:#}"));
         let engine = Engine::new(&config()).map_err(failure)?;
         let module = cache::module(&engine, bytes, cache).map_err(failure)?;
@@ -53,10 +62,11 @@ impl Program {
         let ready = |in_cluster| {
             let mut linker = Linker::new(&engine);
             calls::define(&mut linker, in_cluster)?;
+            calls::rust::define(&mut linker, &module)?;
             linker.instantiate_pre(&module)
         };
         let (alone, in_cluster) = (ready(false).map_err(failure)?, ready(true).map_err(failure)?);
-        Ok(Self { engine, ready: alone, ready_in_cluster: in_cluster })
+        Ok(Self(Code::Module { alone, in_cluster }))
     }
 
     /// Runs the program from its start to its end.
@@ -84,12 +94,22 @@ impl Program {
         })
     }
 
+    /// Starts a process on a machine of a cluster.
+    pub(crate) fn start_in_cluster(&self, process: Process, plan: &client::Plan) -> Execution {
+        match &self.0 {
+            Code::Client(config) => client::start(config.clone(), plan.clone(), process),
+            Code::Module { .. } => self.start(process, false),
+        }
+    }
+
     /// Starts a process. [`run_turn`] runs it. `hashes` says whether its memory is hashed at the end.
     pub(crate) fn start(&self, process: Process, hashes: bool) -> Execution {
-        let Self { engine, ready, ready_in_cluster } = self.clone();
-        let ready = if process.machine.is_some() { ready_in_cluster } else { ready };
+        let Code::Module { alone, in_cluster } = &self.0 else {
+            return Box::pin(async { Err(Failure("a client needs a cluster".into())) });
+        };
+        let ready = if process.machine.is_some() { in_cluster.clone() } else { alone.clone() };
         let execution = async move {
-            let mut store = Store::new(&engine, process);
+            let mut store = Store::new(ready.module().engine(), process);
             let work = store.data_mut().work.renew();
             store.set_fuel(work)?;
             let instance = ready.instantiate_async(&mut store).await?;

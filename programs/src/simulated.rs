@@ -7,9 +7,10 @@ use crate::Ending;
 use crate::clock::{Clock, START, Skew};
 use crate::errno::{Answer, Errno, Stop};
 use crate::files::{Files, Journal, NodeId, Rename};
-use crate::machine::{Address, Machine, SocketId};
+use crate::machine::Machine;
+use crate::network::{Network, Stack};
 use crate::simulator::{self, Connection, Simulator, Written};
-use crate::tcp::{self, SocketOption, Sockets};
+use crate::tcp;
 use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
@@ -33,6 +34,8 @@ pub(crate) enum Input {
     Datagram(u32, Vec<u8>),
     /// The disk answers a sync, with success or not.
     Synced(u64, bool),
+    /// The program gets SIGTERM.
+    Terminate,
 }
 
 /// The data that a program and its node exchange between two turns.
@@ -73,7 +76,9 @@ pub(crate) struct Simulated {
     machines: Machines,
     /// The addresses that no machine has, each with the time at which connections to it fail.
     nobody: BTreeMap<u32, u64>,
-    sockets: Sockets,
+    stack: Stack,
+    /// Whether SIGTERM has arrived, and the program has not got it yet.
+    has_sigterm: bool,
     journal: Journal,
     /// The answers of the disk that the program has not taken yet.
     answers: BTreeMap<u64, bool>,
@@ -105,7 +110,8 @@ impl Simulated {
             simulator: Some(simulator),
             machines,
             nobody: BTreeMap::new(),
-            sockets: Sockets::new(own, boot),
+            stack: Stack::new(own, boot),
+            has_sigterm: false,
             journal,
             answers: BTreeMap::new(),
             alarm: None,
@@ -136,13 +142,13 @@ impl Simulated {
 
     /// Passes what the sockets have done to the simulator.
     fn flush(&mut self, now: u64) -> Result<(), simulator::Stop> {
-        for (ip, datagram) in self.sockets.take_datagrams(now) {
+        for (ip, datagram) in self.stack.tcp.take_datagrams(now).into_iter().chain(self.stack.udp.take_datagrams()) {
             match self.machine_at(ip) {
                 Some(to) => self.simulator().send(to, &datagram)?,
                 None => drop(self.nobody.entry(ip).or_insert(now + NOBODY)),
             }
         }
-        for tcp::Change { peer, port, news } in self.sockets.take_changes() {
+        for tcp::Change { peer, port, news } in self.stack.tcp.take_changes() {
             let change = match news {
                 tcp::News::Connected => Connection::Made,
                 tcp::News::Failed(Errno::Refused) => Connection::Refused,
@@ -159,7 +165,7 @@ impl Simulated {
     /// Ends a turn: the alarm rings at `until`, or when the sockets need it.
     fn end(&mut self, now: u64, until: u64) -> Result<(), simulator::Stop> {
         self.flush(now)?;
-        let timers = self.nobody.values().copied().chain(self.sockets.next_timer());
+        let timers = self.nobody.values().copied().chain(self.stack.tcp.next_timer());
         let next = timers.fold(until, u64::min);
         let alarm = (next != u64::MAX).then(|| next.saturating_sub(START).div_ceil(MICROSECOND));
         if alarm != self.alarm {
@@ -189,7 +195,8 @@ impl Simulated {
         if !self.line.is_empty() {
             self.lines(b"\n")?;
         }
-        self.sockets.close_all(now);
+        self.stack.tcp.close_all(now);
+        self.stack.udp.close_all();
         self.end(now, u64::MAX)?;
         self.simulator().exit(code)
     }
@@ -208,19 +215,21 @@ impl Simulated {
         match input {
             Some(Input::Datagram(from, datagram)) => {
                 if let Some((_, ip)) = self.machines.iter().find(|(machine, _)| *machine == from) {
-                    self.sockets.receive(*ip, &datagram, now);
+                    self.stack.tcp.receive(*ip, &datagram, now);
+                    self.stack.udp.receive(*ip, &datagram);
                 }
             }
             Some(Input::Synced(number, is_done)) => drop(self.answers.insert(number, is_done)),
+            Some(Input::Terminate) => self.has_sigterm = true,
             Some(Input::Wake) => self.alarm = None,
             None => {}
         }
-        if self.sockets.next_timer().is_some_and(|timer| timer <= now) {
-            self.sockets.tick(now);
+        if self.stack.tcp.next_timer().is_some_and(|timer| timer <= now) {
+            self.stack.tcp.tick(now);
         }
         while let Some((ip, _)) = self.nobody.iter().find(|(_, at)| **at <= now).map(|(ip, at)| (*ip, *at)) {
             self.nobody.remove(&ip);
-            self.sockets.unreachable(ip, now);
+            self.stack.tcp.unreachable(ip, now);
         }
         now
     }
@@ -249,25 +258,6 @@ impl Simulated {
         let (at, line) = self.journal.line(change);
         Ok(self.simulator().disk_names(at, &line)?)
     }
-}
-
-/// Returns the option with a number, as the changed copies of Go's files have it. Times are in nanoseconds.
-fn socket_option(option: u32, value: u64) -> Option<SocketOption> {
-    let size = || usize::try_from(value).unwrap_or(usize::MAX);
-    let small = || u32::try_from(value).unwrap_or(u32::MAX);
-    Some(match option {
-        1 => SocketOption::Keepalive(value != 0),
-        2 => SocketOption::KeepaliveIdle(value),
-        3 => SocketOption::KeepaliveInterval(value),
-        4 => SocketOption::KeepaliveCount(small()),
-        // 0 is the default, and other values are one more than the number of seconds.
-        5 => SocketOption::Linger(small().checked_sub(1)),
-        6 => SocketOption::NoDelay(value != 0),
-        7 => SocketOption::ReadBuffer(size()),
-        8 => SocketOption::WriteBuffer(size()),
-        9 => SocketOption::UserTimeout(value),
-        _ => return None,
-    })
 }
 
 fn written(written: Written) -> Answer {
@@ -343,47 +333,11 @@ impl Machine for Simulated {
         self.answers.contains_key(&number)
     }
 
-    fn listen(&mut self, at: Address) -> Answer<SocketId> {
-        self.sockets.listen(at)
+    fn network(&mut self) -> &mut dyn Network {
+        &mut self.stack
     }
 
-    fn dial(&mut self, from: Address, to: Address, now: u64) -> Answer<SocketId> {
-        self.sockets.dial(Some(from), to, now)
-    }
-
-    fn connected(&mut self, socket: SocketId) -> Answer {
-        self.sockets.connected(socket)
-    }
-
-    fn accept(&mut self, listener: SocketId) -> Answer<SocketId> {
-        self.sockets.accept(listener)
-    }
-
-    fn address(&mut self, socket: SocketId, is_remote: bool) -> Answer<Address> {
-        self.sockets.addresses(socket).map(|ends| ends[usize::from(is_remote)])
-    }
-
-    fn is_ready(&self, socket: SocketId, writes: bool) -> bool {
-        if writes { self.sockets.is_writable(socket) } else { self.sockets.is_readable(socket) }
-    }
-
-    fn receive(&mut self, socket: SocketId, most: usize, now: u64) -> Answer<Vec<u8>> {
-        self.sockets.read(socket, most, now)
-    }
-
-    fn send(&mut self, socket: SocketId, bytes: &[u8], clock: &mut Clock) -> Answer<usize> {
-        self.sockets.write(socket, bytes, clock.now)
-    }
-
-    fn shut_down(&mut self, socket: SocketId, reads: bool, writes: bool, now: u64) -> Answer {
-        self.sockets.shut_down(socket, reads, writes, now)
-    }
-
-    fn close(&mut self, socket: SocketId, now: u64) {
-        self.sockets.close(socket, now);
-    }
-
-    fn set_option(&mut self, socket: SocketId, option: u32, value: u64) -> Answer {
-        self.sockets.set(socket, socket_option(option, value).ok_or(Errno::NotSupported)?)
+    fn take_sigterm(&mut self) -> bool {
+        std::mem::take(&mut self.has_sigterm)
     }
 }

@@ -38,6 +38,7 @@ mod tests;
 mod timers;
 
 pub(crate) use options::SocketOption;
+pub(crate) use ports::{FREE, is_loopback, overlap};
 #[cfg(test)]
 use segment::describe;
 
@@ -52,7 +53,7 @@ use std::collections::{BTreeMap, BTreeSet, VecDeque};
 pub(crate) type Ip = u32;
 
 /// 127.0.0.1.
-const LOCALHOST: Ip = 0x7f00_0001;
+pub(crate) const LOCALHOST: Ip = 0x7f00_0001;
 
 /// A port of a machine.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]

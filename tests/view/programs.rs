@@ -10,6 +10,7 @@ use raftbox::explain::view::film::script::Weight;
 use raftbox::explain::view::film::{Film, Speed};
 use raftbox::explain::view::picture::Picture;
 use raftbox::explain::view::{Recording, diff, program};
+use raftbox::scenario::plan::Plan;
 use raftbox::scenario::{Program, Scenario};
 
 const CLIENT: u32 = SERVERS_MAX + 1;
@@ -70,7 +71,7 @@ fn run() -> Recording {
     let mut recording = Recording::new(&scenario());
     recording.follow(&trace, datagram::describe);
     recording.finish();
-    let account = Account::of(&scenario(), trace.iter());
+    let account = Account::of(&plan(), trace.iter());
     recording.add_account(&Account::read(&account.write()));
     recording
 }
@@ -84,6 +85,10 @@ fn drawn(recording: &Recording, event: u64) -> String {
     let clients: Vec<String> =
         picture.clients.iter().map(|client| format!("C{} {}", client.id, client.words)).collect();
     [nodes, clients].concat().join("; ")
+}
+
+fn plan() -> Plan {
+    Plan { scenario: scenario(), seed: 0, interventions: Vec::new() }
 }
 
 #[test]
@@ -126,7 +131,7 @@ fn the_film_stops_where_an_old_value_is_read() {
     let (client, operations) = tables.operations.clients().next().unwrap();
     let words: Vec<&str> = operations.iter().map(|operation| &*operation.words).collect();
     assert_eq!((client, words), (0, vec![r#"put "7""#, "get"]));
-    let account = Account::of(&scenario(), recording.iter(0).map(|(moment, event)| (moment.at, event)));
+    let account = Account::of(&plan(), recording.iter(0).map(|(moment, event)| (moment.at, event)));
     let found = account.contradiction.as_ref().unwrap();
     assert_eq!(found.culprit, operations[1].asked.event);
     let (_, verdict) = account.verdicts.iter().find(|(property, _)| *property == LINEARIZABILITY).unwrap();

@@ -116,6 +116,8 @@ impl Calm {
             Cause::Boot { node, .. } => self.goes(at, *node, true),
             Cause::Crash { node } => self.goes(at, *node, false),
             Cause::Pause { node } => self.becomes(at, *node, |node| node.paused = true),
+            // Only programs get it, and they have other checks.
+            Cause::Terminate { .. } => {}
             Cause::Resume { node } => self.becomes(at, *node, |node| node.paused = false),
             Cause::Clock { node, ppm, .. } => {
                 let wrong = ppm.unsigned_abs() > DRIFT_MAX;

@@ -9,13 +9,18 @@ use super::{Contradiction, Verdict, Violation};
 use crate::event::units::seconds;
 use crate::event::{Cause, Decision, Effect, Endpoint, Event, Micros, NodeId, SERVERS_MAX, printable};
 use crate::observe::Observed;
-use crate::observe::log_role::{LogRole, read};
+use crate::observe::logs::{Logs, Reported};
 use std::collections::BTreeMap;
+use std::ops::Range;
 
 /// The property that every program ends well.
 pub const PROGRAMS: &str = "programs-end-well";
 /// The property that a term has at most one leader.
 pub const ELECTION_SAFETY: &str = "election-safety";
+/// The property that a server leads after the faults have ended.
+pub const LIVENESS: &str = "liveness";
+/// The exit code of a program that SIGTERM has ended.
+const TERMINATED: u32 = 143;
 /// The property that a printed history has the right form.
 pub const HISTORY: &str = "history";
 
@@ -38,6 +43,9 @@ pub struct Failure {
 struct Running {
     has_ended: bool,
     had_disk_fault: bool,
+    had_sigterm: bool,
+    /// Whether the last line was the place of a Rust panic. Its message follows.
+    panics: bool,
     /// The first line that gives a reason for its end.
     reason: Option<String>,
 }
@@ -61,6 +69,12 @@ pub struct Programs {
     /// The leader of each term among the servers of a program, as their logs tell it.
     leaders: BTreeMap<(Option<usize>, u64), NodeId>,
     second_leader: Option<Violation>,
+    logs: Logs,
+    /// The time after the faults, in which a server must lead.
+    calm: Option<Range<Micros>>,
+    /// Whether a log has named a role, and whether a server has led in that time.
+    has_roles: bool,
+    has_led: bool,
 }
 
 /// Whether a line is an entry of a history, such as `{"process": 0, "type": "invoke", "f": "read", "key": "x"}`. Structured logs
@@ -73,17 +87,25 @@ pub fn is_entry(line: &str) -> bool {
 }
 
 impl Programs {
-    /// Before the first event. `first` tells which program each server runs first.
+    /// Before the first event. `first` tells which program each server runs first. A server must lead during `calm`.
     #[must_use]
-    pub fn new(first: Vec<usize>) -> Self {
-        Self { first, ..Self::default() }
+    pub fn new(first: Vec<usize>, logs: Logs, calm: Option<Range<Micros>>) -> Self {
+        Self { first, logs, calm, ..Self::default() }
     }
 
     /// Processes the next event.
     pub fn observe(&mut self, observed: &Observed<'_>) {
         self.last = (observed.index, observed.at);
         let Some(node) = observed.event.node() else { return };
+        if let Some(Reported { server, is_only, .. }) = self.logs.observe(observed.event) {
+            self.has_roles |= server.role.is_some();
+            if is_only {
+                self.leads(node, server.term);
+            }
+        }
+        self.has_led |= self.calm.as_ref().is_some_and(|calm| observed.at > calm.start) && self.logs.has_leader();
         match observed.event {
+            Event::Cause(Cause::Terminate { .. }) => self.running(node).had_sigterm = true,
             Event::Cause(Cause::Boot { .. }) => drop(self.running.insert(node, Running::default())),
             Event::Cause(Cause::Synced { status, .. }) if *status != 0 => self.running(node).had_disk_fault = true,
             Event::Cause(Cause::Decide { decision: Decision::Failed { .. }, .. }) => {
@@ -91,7 +113,8 @@ impl Programs {
             }
             Event::Effect(Effect::Printed { line, .. }) => self.printed(node, &String::from_utf8_lossy(line)),
             Event::Effect(Effect::Exited { code, .. }) => {
-                self.ends(node, *code != 0, &format!("ends with exit code {code}"));
+                let is_orderly = *code == 0 || *code == TERMINATED && self.running(node).had_sigterm;
+                self.ends(node, !is_orderly, &format!("ends with exit code {code}"));
             }
             Event::Effect(Effect::Trapped { .. }) => self.ends(node, true, "is stopped"),
             _ => {}
@@ -115,12 +138,12 @@ impl Programs {
     }
 
     fn printed(&mut self, node: NodeId, line: &str) {
-        if node <= SERVERS_MAX
-            && let Some(LogRole { term: Some(term), is_only: true, .. }) = read(line, &[])
-        {
-            self.leads(node, term);
-        }
-        if is_entry(line) {
+        let running = self.running(node);
+        if std::mem::take(&mut running.panics) {
+            running.reason.get_or_insert_default().extend([" ", &printable(line)]);
+        } else if let Some(place) = line.find("panicked at ").filter(|_| line.starts_with("thread '")) {
+            (running.reason, running.panics) = (Some(printable(&line[place..]).into_owned()), true);
+        } else if is_entry(line) {
             self.entries.push(Entry { event: self.last, line: line.trim().to_owned() });
         } else if REASONS.iter().any(|reason| line.starts_with(reason)) {
             self.running(node).reason.get_or_insert_with(|| printable(line).into_owned());
@@ -162,7 +185,10 @@ impl Programs {
     /// The verdict for each property.
     #[must_use]
     pub fn verdicts(&self) -> Vec<(&'static str, Verdict)> {
-        [Some(self.end()), self.elections(), self.judged().map(|judged| judged.verdict)].into_iter().flatten().collect()
+        [Some(self.end()), self.elections(), self.liveness(), self.judged().map(|judged| judged.verdict)]
+            .into_iter()
+            .flatten()
+            .collect()
     }
 
     /// Whether each term had one leader, if the logs of Raft servers name any.
@@ -170,6 +196,21 @@ impl Programs {
     pub fn elections(&self) -> Option<(&'static str, Verdict)> {
         let verdict = self.second_leader.as_ref().map_or(Verdict::Pass, Verdict::from);
         (!self.leaders.is_empty()).then_some((ELECTION_SAFETY, verdict))
+    }
+
+    /// Whether a server has led after the faults, if logs name roles and the run lasted long enough to tell.
+    #[must_use]
+    pub fn liveness(&self) -> Option<(&'static str, Verdict)> {
+        let (calm, (event, at)) = (self.calm.as_ref().filter(|_| self.has_roles)?, self.last);
+        if self.has_led {
+            return Some((LIVENESS, Verdict::Pass));
+        }
+        let all_run = self.running.range(..=SERVERS_MAX).all(|(_, server)| !server.has_ended);
+        (all_run && at >= calm.end).then(|| {
+            let what =
+                format!("no server has led in the {} after the faults, as their logs say", seconds(at - calm.start));
+            (LIVENESS, Verdict::Violated { event, at, what })
+        })
     }
 
     /// Whether every program has ended well.
@@ -296,7 +337,7 @@ mod tests {
     #[test]
     fn two_leaders_of_a_term_are_found_in_the_logs() {
         let judge = |lines: &[(NodeId, &str)], first: [usize; 2]| {
-            let mut programs = Programs::new(first.into());
+            let mut programs = Programs::new(first.into(), Logs::new(2, Vec::new()), None);
             for (index, (node, line)) in (0..).zip(lines) {
                 let event = Event::Effect(Effect::Printed { node: *node, line: line.as_bytes() });
                 programs.observe(&Observed { index, at: index, event: &event, note: None });
@@ -321,6 +362,23 @@ mod tests {
     }
 
     #[test]
+    fn a_server_must_lead_after_the_faults() {
+        let judge = |lines: &[(Micros, &str)]| {
+            let mut programs = Programs::new(vec![0], Logs::new(1, Vec::new()), Some(10..20));
+            for (at, line) in lines {
+                let event = Event::Effect(Effect::Printed { node: 1, line: line.as_bytes() });
+                programs.observe(&Observed { index: *at, at: *at, event: &event, note: None });
+            }
+            programs.liveness().map(|(_, verdict)| verdict == Verdict::Pass)
+        };
+        let (leads, follows) = ("became leader at term 1", "became follower at term 2");
+        assert_eq!(judge(&[(1, leads), (25, "hello")]), Some(true));
+        assert_eq!(judge(&[(1, leads), (5, follows), (25, "hello")]), Some(false));
+        assert_eq!(judge(&[(5, follows), (15, "hello")]), None, "the run is too short");
+        assert_eq!(judge(&[(25, "hello")]), None, "this is no Raft");
+    }
+
+    #[test]
     fn a_client_without_any_answer_does_not_pass() {
         let failed = r#"{"process": 0, "type": "fail", "f": "write", "key": "x", "value": 1}"#;
         let why = |lines: &[&str]| history(lines).and_then(|(_, verdict)| verdict.inconclusive());
@@ -337,6 +395,9 @@ mod tests {
         assert_eq!(failed.failures()[0].what, "ends with exit code 2: panic: no quorum");
         let Some((PROGRAMS, Verdict::Violated { what, .. })) = failed.verdicts().into_iter().next() else { panic!() };
         assert_eq!(what, "C1 ends with exit code 2: panic: no quorum");
+        let rust = judged(&["thread 'main' (1) panicked at src/main.rs:3:5:", "no quorum", "note"], 101);
+        assert_eq!(rust.failures()[0].what, "ends with exit code 101: panicked at src/main.rs:3:5: no quorum");
+        assert_eq!(judged(&[], TERMINATED).failures().len(), 1, "it got no SIGTERM");
         let mut late = Programs::default();
         let event = Event::Cause(Cause::Boot { node: SERVERS_MAX + 1, survivors: Vec::new() });
         late.observe(&Observed { index: 0, at: 0, event: &event, note: None });

@@ -76,9 +76,12 @@ pub(super) fn run(args: &Args, environment: &Environment, out: &mut dyn Write) -
     writeln!(out, "{}", cache.display())?;
     let entries = entries(cache);
     let size = |entries: &mut dyn Iterator<Item = &Entry>| entries.map(|entry| entry.bytes).sum::<u64>();
-    for (kind, name) in
-        [(Kind::Module, "compiled modules"), (Kind::Go, "Go programs"), (Kind::Site, "page and broken nodes")]
-    {
+    for (kind, name) in [
+        (Kind::Module, "compiled modules"),
+        (Kind::Go, "Go programs"),
+        (Kind::Rust, "Rust builds"),
+        (Kind::Site, "page and broken nodes"),
+    ] {
         let bytes = size(&mut entries.iter().filter(|entry| entry.kind == kind));
         writeln!(out, "{FAINT}{name:<21}{FAINT:#} {}", mebibytes(bytes))?;
     }

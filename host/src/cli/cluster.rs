@@ -61,7 +61,7 @@ A file has the keys of a scenario, and says what the nodes run:
   for = \"20s\"
 
   [program]
-  go = \"./server\"                  a Go package, or wasm = \"server.wasm\"
+  go = \"./server\"                  a Go package, or rust = \"./server\"
   args = [\"-id\", \"{node}\"]         nodes have the addresses 10.0.0.1, 10.0.0.2 and so on
 
   [faults]
@@ -243,7 +243,7 @@ pub(super) fn failures_as_json(header: &Header, record: &Record, verdicts: &[(&'
 /// Returns the recorded output of a client that is a Go test.
 fn output_of_tests(header: &Header, record: &Record) -> String {
     let mut output = String::new();
-    if header.plan.scenario.client.as_ref().is_some_and(|client| client.go_test.is_some()) {
+    if header.plan.scenario.programs().any(|(_, program)| program.go_test.is_some()) {
         record.trace.iter().for_each(|(_, event)| keep_output(&event, &mut output));
     }
     output

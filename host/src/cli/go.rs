@@ -2,8 +2,7 @@
 
 use super::paint::quoted;
 use super::programs::{Options, Single, Unit, compiling, worse};
-use super::{CliError, EXIT_CODES, Environment, code, files, interrupts, wrong};
-use clap::{CommandFactory as _, Parser as _};
+use super::{CliError, EXIT_CODES, Environment, code, files, interrupts, tool_flags, wrong};
 use raftbox_programs::go::flags::Flags;
 use raftbox_programs::go::{LeftOut, Package, Tests, Toolchain, default_flags, output};
 use serde_json::json;
@@ -36,35 +35,6 @@ struct Test {
     options: Options,
 }
 
-/// Separates the flags of raftbox from those of Go. Only the long form with two dashes is a flag of raftbox.
-fn parted(words: &[String]) -> (Vec<String>, Vec<String>) {
-    let command = Test::command();
-    let (mut ours, mut theirs) = (vec!["raftbox go test".to_owned()], Vec::new());
-    let mut words = words.iter();
-    while let Some(word) = words.next() {
-        let name = word.strip_prefix("--").unwrap_or_default().split('=').next().unwrap_or_default();
-        let is_help = ["--help", "-h", "-help"].contains(&word.as_str());
-        let is_ours = |arg: &&clap::Arg| {
-            arg.get_long() == Some(name) || arg.get_all_aliases().is_some_and(|aliases| aliases.contains(&name))
-        };
-        let known = command.get_arguments().find(is_ours);
-        if is_help {
-            ours.push("--help".into());
-        } else if let Some(arg) = known {
-            ours.push(word.clone());
-            if arg.get_action().takes_values() && !word.contains('=') {
-                ours.extend(words.next().cloned());
-            }
-        } else {
-            theirs.push(word.clone());
-            if ["-args", "--args"].contains(&word.as_str()) {
-                theirs.extend(words.by_ref().cloned());
-            }
-        }
-    }
-    (ours, theirs)
-}
-
 /// Finds the user's Go. In text output it warns about changes that this version does not allow.
 pub(super) fn toolchain(
     flags: &Flags,
@@ -94,20 +64,7 @@ pub(super) fn run(
     out: &mut dyn Write,
     err: &mut dyn Write,
 ) -> Result<u8, CliError> {
-    let verbs = ["test", "help", "--help", "-h"];
-    let Some((verb, words)) = args.words.split_first().filter(|(verb, _)| verbs.contains(&verb.as_str())) else {
-        return Err(wrong("expected `raftbox go test`; see `raftbox go test --help`"));
-    };
-    let words = if verb == "test" { words } else { &["--help".to_owned()] };
-    let (ours, theirs) = parted(words);
-    let mut options = match Test::try_parse_from(ours) {
-        Ok(test) => test.options,
-        Err(error) if error.use_stderr() => return Err(wrong(error.to_string().trim_start_matches("error: ").trim())),
-        Err(help) => {
-            write!(out, "{}", help.render().ansi())?;
-            return Ok(code::WELL);
-        }
-    };
+    let Some((Test { mut options, .. }, theirs)) = tool_flags::parse(&args.words, out)? else { return Ok(code::WELL) };
     let set = default_flags().map_err(|failure| wrong(failure.to_string()))?;
     let flags = Flags::split(&[set, theirs].concat()).map_err(wrong)?;
     options.seeds = options.seeds.or_else(|| flags.count.map(|count| 0..count.max(1)));
@@ -128,12 +85,12 @@ pub(super) fn run(
         }
         let shown = compiling(&package.path, environment);
         let (module, code) = build(&go, &package, &flags, is_text, out)?;
+        drop(shown);
         last = worse(last, code);
         let Some(module) = module else { continue };
         let command = |seed| command(&package, &flags, &options, seed);
         let settings = go.settings(&package, &module, &flags, &variables);
         let single = Single::new(&package.path, &module, settings, failed_tests, &options, environment)?;
-        drop(shown);
         let unit = Unit {
             name: &package.path,
             identity: single.identity(&module),
@@ -217,17 +174,4 @@ pub(super) fn failed_tests(output: &str) -> Vec<(String, String)> {
 fn command(package: &Package, flags: &Flags, options: &Options, seed: u64) -> String {
     let words: String = flags.words.iter().map(|word| format!(" {}", quoted(word))).collect();
     format!("raftbox go test {}{}{words}", quoted(&package.path), options.flags(seed))
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn flags_with_two_dashes_are_ours_if_we_know_them() {
-        let words = "./a --seed 9 -run X --v --twice -tags=b --jobs=2 -args --seeds 3";
-        let (ours, theirs) = parted(&words.split(' ').map(str::to_owned).collect::<Vec<_>>());
-        assert_eq!(ours[1..], ["--seed", "9", "--twice", "--jobs=2"]);
-        assert_eq!(theirs, ["./a", "-run", "X", "--v", "-tags=b", "-args", "--seeds", "3"]);
-    }
 }

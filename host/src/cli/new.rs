@@ -29,7 +29,7 @@ pub(super) struct Args {
     /// Folder to create; its name is the name of the crate
     #[arg(value_name = "NAME")]
     folder: PathBuf,
-    /// Create a cluster of these servers instead, as Go programs
+    /// Create a cluster of these servers instead
     #[arg(long, value_name = "SERVERS")]
     servers: Option<Servers>,
 }
@@ -43,27 +43,32 @@ enum Servers {
     HashicorpRaft,
     /// NATS with JetStream
     Nats,
+    /// A small store on openraft, in Rust
+    Openraft,
+    /// A small store on raft-rs, in Rust
+    RaftRs,
 }
 
 /// The files of a cluster in `host/servers`.
 macro_rules! cluster {
-    ($folder:literal) => {
-        [
-            ("go.mod", include_str!(concat!("../../servers/", $folder, "/go.mod"))),
-            ("go.sum", include_str!(concat!("../../servers/", $folder, "/go.sum"))),
-            ("cluster.toml", include_str!(concat!("../../servers/", $folder, "/cluster.toml"))),
-            ("server/main.go", include_str!(concat!("../../servers/", $folder, "/server/main.go"))),
-            ("client/main.go", include_str!(concat!("../../servers/", $folder, "/client/main.go"))),
-        ]
+    ($folder:literal: $($file:literal)*) => {
+        &[("cluster.toml", include_str!(concat!("../../servers/", $folder, "/cluster.toml"))),
+            $(($file, include_str!(concat!("../../servers/", $folder, "/", $file)))),*]
     };
 }
 
 impl Servers {
-    fn files(self) -> [(&'static str, &'static str); 5] {
+    fn files(self) -> &'static [(&'static str, &'static str)] {
         match self {
-            Self::Etcd => cluster!("etcd"),
-            Self::HashicorpRaft => cluster!("hashicorp-raft"),
-            Self::Nats => cluster!("nats"),
+            Self::Etcd => cluster!("etcd": "go.mod" "go.sum" "server/main.go"),
+            Self::HashicorpRaft => cluster!("hashicorp-raft": "go.mod" "go.sum" "server/main.go" "client/main.go"),
+            Self::Nats => cluster!("nats": "go.mod" "go.sum" "server/main.go" "client/main.go"),
+            Self::Openraft => {
+                cluster!("openraft": "manifest.toml" "manifest.lock" "src/main.rs" "src/network.rs" "src/store.rs")
+            }
+            Self::RaftRs => {
+                cluster!("raft-rs": "manifest.toml" "manifest.lock" "src/main.rs" "src/network.rs" "src/store.rs")
+            }
         }
     }
 }
@@ -120,7 +125,7 @@ pub(super) fn run(args: &Args, out: &mut dyn Write) -> Result<u8, CliError> {
     let explained = |line: &str, what: &str| format!("  {line:<width$} {FAINT}{what}{FAINT:#}");
     if let Some(servers) = args.servers {
         for (path, text) in servers.files() {
-            write(folder, path, text).map_err(failed)?;
+            write(folder, &path.replace("manifest.", "Cargo."), text).map_err(failed)?;
         }
         writeln!(out, "created {shown}, a cluster of three servers and a client\n\n  cd {shown}")?;
         writeln!(out, "{}", explained("raftbox cluster cluster.toml --seeds 0..20", "run them under 20 seeds"))?;

@@ -15,7 +15,7 @@ use crate::tools::hunt::ledger::Before;
 use crate::tools::hunt::tally::Tally;
 use crate::tools::hunt::{Broken, DETERMINISM, Outcome};
 use clap::{ValueEnum, ValueHint};
-use indicatif::ProgressBar;
+use indicatif::{ProgressBar, ProgressStyle};
 use quick_junit::TestSuite;
 use raftbox_programs::{Ending, Order, Outcome as Run, Program, Schedule, Settings};
 use serde_json::json;
@@ -147,8 +147,14 @@ pub(super) fn compiling(name: &str, environment: &Environment) -> ProgressBar {
         return ProgressBar::hidden();
     }
     let bar = ProgressBar::new_spinner().with_message(format!("compiling {name}"));
+    bar.set_style(ProgressStyle::with_template("{spinner} {msg} ({elapsed})").expect("the template is valid"));
     bar.enable_steady_tick(Duration::from_millis(100));
     bar
+}
+
+/// Shows in the same way that a module is compiled to machine code.
+pub(super) fn translating(name: &str, module: &[u8], environment: &Environment) -> ProgressBar {
+    compiling(&format!("{name} to machine code, {} MB", module.len().div_ceil(1_000_000)), environment)
 }
 
 /// Something that runs under seeds: a program, or a cluster of them.
@@ -173,8 +179,8 @@ pub(super) struct Ran {
 
 /// A program that runs alone.
 pub(super) struct Single {
-    program: Program,
-    settings: Settings,
+    pub(super) program: Program,
+    pub(super) settings: Settings,
     /// Finds the failures in the output of a program that failed.
     failures: fn(&str) -> Vec<(String, String)>,
 }
@@ -189,6 +195,7 @@ impl Single {
         options: &Options,
         environment: &Environment,
     ) -> Result<Self, CliError> {
+        let _shown = translating(name, module, environment);
         let program = Program::new(module, environment.cache.as_deref())
             .map_err(|failure| wrong(format!("{name}: {failure}")))?;
         let settings = Settings { hashes: options.twice, ends: Some(interrupts::ends_seeds()), ..settings };

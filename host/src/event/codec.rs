@@ -25,6 +25,7 @@ mod tag {
     pub(super) const LINK: u8 = 12;
     pub(super) const DECIDE: u8 = 13;
     pub(super) const DISK: u8 = 14;
+    pub(super) const TERMINATE: u8 = 15;
     pub(super) const SENT: u8 = 32;
     pub(super) const RECEIVED: u8 = 33;
     pub(super) const WAKE_AT: u8 = 34;
@@ -128,6 +129,7 @@ impl Encoder {
             }
             Cause::Crash { node } => self.row(tag::CRASH, |row| row.numbers([later, u64::from(*node)])),
             Cause::Pause { node } => self.row(tag::PAUSE, |row| row.numbers([later, u64::from(*node)])),
+            Cause::Terminate { node } => self.row(tag::TERMINATE, |row| row.numbers([later, u64::from(*node)])),
             Cause::Resume { node } => self.row(tag::RESUME, |row| row.numbers([later, u64::from(*node)])),
             Cause::Deliver { message, copy, keep, alterations } => {
                 self.row(tag::DELIVER, |row| {
@@ -453,6 +455,7 @@ impl<'a> Decoder<'a> {
             },
             tag::CRASH => Cause::Crash { node: self.small()? },
             tag::PAUSE => Cause::Pause { node: self.small()? },
+            tag::TERMINATE => Cause::Terminate { node: self.small()? },
             tag::RESUME => Cause::Resume { node: self.small()? },
             tag::DELIVER => Cause::Deliver {
                 message: self.message()?,

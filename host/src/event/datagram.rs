@@ -1,8 +1,10 @@
-//! Datagrams of programs, for people. They are TCP segments, whose header `programs/src/tcp/segment.rs` describes.
+//! Datagrams of programs, for people. `programs/src/tcp/segment.rs` and `programs/src/udp.rs` describe their bytes.
 
 /// The number of TCP among the protocols of IP.
 const PROTOCOL: u8 = 6;
-/// The size of a header.
+/// The number of UDP.
+const UDP: u8 = 17;
+/// The size of a header of TCP.
 const HEADER: usize = 42;
 
 const SYN: u8 = 1;
@@ -11,9 +13,16 @@ const END: u8 = 4;
 const RESET: u8 = 8;
 const PROBE: u8 = 16;
 
-/// Describes a datagram, for example `connect :7000`, `12 bytes` or `ok`. Returns nothing if it is no TCP.
+/// Describes a datagram, for example `connect :7000`, `12 bytes` or `ok`. Returns nothing if it is neither TCP nor UDP.
 #[must_use]
 pub fn describe(datagram: &[u8]) -> Option<String> {
+    match *datagram {
+        [UDP, 1, a, b, ..] => return Some(format!("UDP :{} is closed", u16::from_be_bytes([a, b]))),
+        [UDP, 0, _, _, a, b, ref data @ .., _, _, _, _] => {
+            return Some(format!("{} B to UDP :{}", data.len(), u16::from_be_bytes([a, b])));
+        }
+        _ => {}
+    }
     let (header, bytes) = datagram.split_at_checked(HEADER).filter(|(header, _)| header[0] == PROTOCOL)?;
     let has = |flag| header[1] & flag != 0;
     let port = |place: usize| u16::from_be_bytes([header[place], header[place + 1]]);
@@ -60,6 +69,7 @@ mod tests {
         assert_eq!(described(RESET, b""), "reset");
         assert_eq!(described(ACK, b""), "ok");
         assert_eq!(described(ACK | PROBE, b""), "probe");
+        assert_eq!(describe(&[UDP, 0, 0, 1, 0, 53, b'x', 0, 0, 0, 0]).unwrap(), "1 B to UDP :53");
         assert_eq!(describe(b"GET / HTTP/1.1"), None);
     }
 }

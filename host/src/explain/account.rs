@@ -4,13 +4,13 @@
 //! makes the account as a text, a line for each item, with tabs between the fields.
 
 use crate::check::history::{Operation, REGISTER, shown};
-use crate::check::programs::{ELECTION_SAFETY, HISTORY, PROGRAMS, Programs};
+use crate::check::programs::{ELECTION_SAFETY, HISTORY, LIVENESS, PROGRAMS};
 use crate::check::{Contradiction, LINEARIZABILITY, Verdict};
 use crate::event::{ClientId, Event, Micros, printable};
 use crate::explain::signs::Tone;
 use crate::explain::timeline::{Entry, Timeline};
 use crate::observe::Observed;
-use crate::scenario::Scenario;
+use crate::scenario::plan::Plan;
 use std::fmt::Display;
 
 /// An account of a run of programs.
@@ -42,7 +42,7 @@ pub struct Printed {
 }
 
 /// The properties that programs can violate.
-const PROPERTIES: [&str; 4] = [PROGRAMS, ELECTION_SAFETY, LINEARIZABILITY, HISTORY];
+const PROPERTIES: [&str; 5] = [PROGRAMS, ELECTION_SAFETY, LINEARIZABILITY, HISTORY, LIVENESS];
 
 /// The letters for the tones of a story. Programs have no terms.
 const TONES: [(char, Tone); 4] = [('p', Tone::Plain), ('f', Tone::Faint), ('g', Tone::Good), ('b', Tone::Bad)];
@@ -50,8 +50,8 @@ const TONES: [(char, Tone); 4] = [('p', Tone::Plain), ('f', Tone::Faint), ('g', 
 impl Account {
     /// Reads the events of a run.
     #[must_use]
-    pub fn of<'a>(scenario: &Scenario, events: impl Iterator<Item = (Micros, Event<'a>)>) -> Self {
-        let (mut timeline, mut programs) = (Timeline::new(scenario), Programs::new(scenario.first_programs()));
+    pub fn of<'a>(plan: &Plan, events: impl Iterator<Item = (Micros, Event<'a>)>) -> Self {
+        let (mut timeline, mut programs) = (Timeline::new(&plan.scenario), plan.program_checks());
         for (index, (at, event)) in (0..).zip(events) {
             let observed = Observed { index, at, event: &event, note: None };
             timeline.observe(&observed);
@@ -62,7 +62,7 @@ impl Account {
         let mut account = Self { story: timeline.take(), ..Self::default() };
         account.story.sort_by_key(|entry| entry.event);
         account.verdicts.push(programs.end());
-        account.verdicts.extend(programs.elections());
+        account.verdicts.extend(programs.elections().into_iter().chain(programs.liveness()));
         if let Some(judged) = programs.judged() {
             account.verdicts.push(judged.verdict);
             account.history.extend(judged.operations.iter().map(|operation| printed(operation, false)));

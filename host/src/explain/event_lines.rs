@@ -176,7 +176,11 @@ impl<D: FnMut(&[u8]) -> Option<String>> Text<D> {
     fn cause(&mut self, cause: &Cause) -> String {
         match cause {
             Cause::Boot { survivors: left, .. } => survivors(left),
-            Cause::Crash { .. } | Cause::Pause { .. } | Cause::Resume { .. } | Cause::Link { .. } => String::new(),
+            Cause::Crash { .. }
+            | Cause::Pause { .. }
+            | Cause::Terminate { .. }
+            | Cause::Resume { .. }
+            | Cause::Link { .. } => String::new(),
             Cause::Deliver { message, copy, keep, alterations } => {
                 let mut detail = self.take(*message, *keep);
                 if *copy > 0 {

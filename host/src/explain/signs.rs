@@ -37,6 +37,7 @@ fn of_cause(cause: &Cause) -> Sign {
         Cause::Boot { .. } => ('▲', "boots", Tone::Good),
         Cause::Crash { .. } | Cause::Decide { decision: Decision::Crash, .. } => ('✗', "crashes", Tone::Bad),
         Cause::Pause { .. } => ('‖', "pauses", Tone::Bad),
+        Cause::Terminate { .. } => ('✗', "SIGTERM", Tone::Bad),
         Cause::Resume { .. } => ('▲', "goes on", Tone::Good),
         Cause::Deliver { .. } => ('●', "arrives", Tone::Plain),
         Cause::Lose { .. } => ('✗', "lost", Tone::Bad),

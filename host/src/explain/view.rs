@@ -80,6 +80,7 @@ pub mod tables;
 mod wait;
 pub mod why;
 
+use crate::event::sorted::SharedSort as _;
 use crate::event::{Cause, Effect, Endpoint, Event, Micros, Moot};
 use crate::observe::Observed;
 pub use frame::View;
@@ -115,14 +116,11 @@ impl Seen<'_> {
     }
 }
 
-/// Sorts things by their events, and keeps the order within one event. It sorts only numbers: the page would be larger
-/// with a sort for each type.
+/// Sorts things by their events, and keeps the order within one event.
 #[must_use]
-pub fn in_order<T>(things: Vec<T>, event: impl Fn(&T) -> u64) -> Vec<T> {
-    let mut order: Vec<(u64, usize)> = things.iter().map(event).zip(0..).collect();
-    order.sort_unstable();
-    let mut things: Vec<Option<T>> = things.into_iter().map(Some).collect();
-    order.into_iter().filter_map(|(_, place)| things[place].take()).collect()
+pub fn in_order<T>(mut things: Vec<T>, event: impl Fn(&T) -> u64) -> Vec<T> {
+    things.shared_sort_by_key(event);
+    things
 }
 
 /// The lane of an event in a space-time diagram; `None` if it has none, such as a link that is cut.

@@ -11,6 +11,7 @@
 
 use super::step::Name;
 use super::{Scenario, Version};
+use crate::event::sorted::SharedSort as _;
 use crate::event::{Endpoint, NodeId};
 use crate::observe::builds::{BUILT_IN, Builds};
 use std::path::{Component, Path, PathBuf};
@@ -112,7 +113,7 @@ impl Scenario {
         let mut boots: Vec<u32> =
             self.version.iter().filter(|version| version.is_of(node)).map(|own| own.boot).collect();
         boots.push(1);
-        boots.sort_unstable();
+        boots.shared_sort();
         let mut guests: Vec<_> = boots.into_iter().map(|boot| (boot, self.guest_at(node, boot))).collect();
         guests.dedup_by_key(|(_, guest)| *guest);
         guests

@@ -13,6 +13,7 @@
 //! replay performs no steps.
 
 use crate::check::{Checkers, Verdict};
+use crate::event::sorted::SharedSort as _;
 use crate::event::{ClientId, NodeId};
 use crate::scenario::fact::{Fact, Facts, Quantity};
 use crate::scenario::mistake::unknown;
@@ -119,8 +120,8 @@ impl Expect {
         let is_violated = |(_, verdict): &&(&str, Verdict)| verdict.is_violated();
         let mut is: Vec<&str> = verdicts.iter().filter(is_violated).map(|(property, _)| *property).collect();
         let mut expected: Vec<&str> = self.violates.iter().map(String::as_str).collect();
-        is.sort_unstable();
-        expected.sort_unstable();
+        is.shared_sort();
+        expected.shared_sort();
         let violated =
             Expectation { what: format!("{VIOLATED}{}", listed(&expected)), is: (is != expected).then(|| listed(&is)) };
         let ask = |fact: &Fact| {

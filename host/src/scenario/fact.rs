@@ -194,6 +194,9 @@ impl FromStr for Fact {
 
     fn from_str(text: &str) -> Result<Self, String> {
         let wrong = |what: String| format!("is {text:?}: {what}");
+        if text.trim() == "a leader is known" {
+            return Ok(Self::new(Quantity::Elections, Relation::AtLeast, Value::Number(1)));
+        }
         if let Some((program, printed)) = text.split_once(HAS_PRINTED) {
             let subject = Subject::lines_of(program.trim()).map_err(wrong)?;
             let value = Operand::Value(Value::Text(printed.trim().into()));

@@ -33,6 +33,7 @@
 //! `replace` always removes the same member. Two replaced nodes could elect a third one that does not know of their
 //! removal, since an empty disk does not remember a vote.
 
+use super::fact::Fact;
 use super::mistake::unknown;
 use crate::event::units::Ratio;
 use crate::event::units::{Size, Span, Spans};
@@ -50,6 +51,9 @@ macro_rules! faults {
             pub from: Span,
             /// The end of the fault window; 0 for the whole of `for`.
             pub until: Span,
+            /// The fact for which the faults wait. `from` and `until` count from the time at which it is first true.
+            #[serde(skip_serializing_if = "Option::is_none")]
+            pub once: Option<Fact>,
             /// Whether each seed has its own mix: it leaves out some kinds, and changes the frequency of the others.
             #[serde(skip_serializing_if = "Not::not")]
             pub swarm: bool,

@@ -5,6 +5,7 @@
 
 use crate::check::Verdict;
 use crate::event::Micros;
+use crate::event::sorted::SharedSort as _;
 use crate::scenario::Scenario;
 use crate::scenario::expectation::Expectation;
 use serde::{Deserialize, Serialize};
@@ -59,7 +60,7 @@ pub fn broken(
         Some(Broken { property: (*property).to_owned(), event, what })
     };
     let mut all: Vec<Broken> = verdicts.iter().filter_map(verdict).collect();
-    all.sort_by_key(|broken| broken.event.unwrap_or(Micros::MAX));
+    all.shared_sort_by_key(|broken| broken.event.unwrap_or(Micros::MAX));
     let unmet = expectations.unwrap_or_default().iter().filter(|expectation| !expectation.is_met());
     all.extend(unmet.map(|unmet| Broken {
         property: EXPECTATION.to_owned(),

@@ -116,6 +116,6 @@ impl Header {
     /// The number of clients, including the auditor.
     #[must_use]
     pub fn clients(&self) -> u32 {
-        self.plan.scenario.clients.count + 1
+        self.plan.scenario.client_count() + 1
     }
 }

@@ -1,9 +1,16 @@
 //! Programs: what the machines of a cluster run, if they are no Raft guests.
 
+mod check;
+
 use super::mistake::nearest;
+use super::plan::Plan;
 use super::step::Name;
 use super::{Scenario, Setting};
+use crate::check::programs::Programs;
+use crate::event::sorted::SharedSort as _;
+use crate::event::units::Span;
 use crate::event::{Endpoint, NodeId};
+use crate::observe::logs::{self, Logs};
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
@@ -21,15 +28,57 @@ pub struct Program {
     /// A module for `wasm32-wasip1`.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub wasm: Option<PathBuf>,
+    /// The folder of a Rust package with a program.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub rust: Option<PathBuf>,
+    /// Flags of `go build` or `cargo build`.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub flags: Vec<String>,
     /// The arguments. `{node}` becomes the number of the node.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub args: Vec<String>,
     /// Variables of the environment. `{node}` becomes the number of the node.
     #[serde(skip_serializing_if = "BTreeMap::is_empty")]
     pub env: BTreeMap<String, String>,
-    /// The text that a Raft server prints when it becomes the leader, if its [log](crate::observe::log_role) is not known.
+    /// Files and folders that it finds, each with its source. `{node}` in a source becomes the number of the node.
+    #[serde(skip_serializing_if = "BTreeMap::is_empty")]
+    pub files: BTreeMap<String, String>,
+    /// [Rules](logs) for the lines in which a Raft server reports its state.
+    #[serde(skip_serializing_if = "BTreeMap::is_empty")]
+    pub log: BTreeMap<String, String>,
+    /// The kinds of random faults that its machines do not have.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub without: Vec<String>,
+    /// The number of clients.
     #[serde(skip_serializing_if = "Option::is_none")]
-    pub leader: Option<String>,
+    pub count: Option<u32>,
+    /// The protocol of the built-in client, if that is the program.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub protocol: Option<String>,
+    /// The port that the built-in client connects to.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub port: Option<u32>,
+    /// The servers that it uses.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub servers: Vec<Name>,
+    /// Its request to read.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub read: Option<String>,
+    /// Its request to write.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub write: Option<String>,
+    /// Its request to compare and set.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub cas: Option<String>,
+    /// The number of its operations at a time.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub workers: Option<u32>,
+    /// The number of its keys.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub keys: Option<u32>,
+    /// The time that it waits for a reply.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub timeout: Option<Span>,
     /// Programs that some nodes run instead.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub other: Vec<Self>,
@@ -47,70 +96,41 @@ const KEYS: [&str; 16] = [
     "program", "seed", "settle", "step",
 ];
 
-/// The start of the key of another program.
-const OTHER: &str = "program.other.";
-
 /// The settings of a schedule, which `[node]` can have.
 const SCHEDULE: [&str; 3] = ["look", "order", "oversleep"];
 
 impl Program {
     /// The sources, each with its key.
     pub fn sources(&self) -> impl Iterator<Item = (&'static str, &PathBuf)> {
-        let all = [("go", &self.go), ("go_test", &self.go_test), ("wasm", &self.wasm)];
+        let all = [("go", &self.go), ("go_test", &self.go_test), ("rust", &self.rust), ("wasm", &self.wasm)];
         all.into_iter().filter_map(|(key, path)| Some((key, path.as_ref()?)))
     }
 
     /// Changes the paths of the sources.
     fn change_paths(&mut self, new: &dyn Fn(&Path) -> PathBuf) {
-        for path in [&mut self.go, &mut self.go_test, &mut self.wasm].into_iter().flatten() {
+        for path in [&mut self.go, &mut self.go_test, &mut self.rust, &mut self.wasm].into_iter().flatten() {
             *path = new(path);
         }
+        self.files.values_mut().for_each(|path| *path = new(Path::new(path)).to_string_lossy().into_owned());
         self.other.iter_mut().for_each(|other| other.change_paths(new));
     }
 
     /// The program without the places of its sources, which do not change a run.
     pub(super) fn without_sources(self) -> Self {
         let other = self.other.into_iter().map(Self::without_sources).collect();
-        Self { go: None, go_test: None, wasm: None, other, ..self }
+        Self { go: None, go_test: None, rust: None, wasm: None, files: BTreeMap::new(), other, ..self }
     }
+}
 
-    fn check(&self, key: &str) -> Result<(), (String, String)> {
-        let table = if key.starts_with(OTHER) { "[[program.other]]".into() } else { format!("[{key}]") };
-        match self.sources().count() {
-            1 => Ok(()),
-            _ => Err((key.into(), format!("{table} needs one of `go`, `go_test` and `wasm`: the program to run"))),
-        }
-    }
-
-    /// Checks which nodes run it. Only another program names them.
-    fn check_nodes(&self, key: &str, nodes: u32) -> Result<(), (String, String)> {
-        // A browser opens recorded runs of programs, and begins none.
-        if cfg!(target_family = "wasm") {
-            return Ok(());
-        }
-        let no = |part: &str, what: String| Err((format!("{key}{part}"), what));
-        if !key.starts_with(OTHER) {
-            return match (self.nodes.is_empty(), self.boot) {
-                (true, None) if key == "program" || self.other.is_empty() => Ok(()),
-                (true, None) => no(".other", "the client has no other programs".into()),
-                (false, _) => no(".nodes", "only [[program.other]] names nodes".into()),
-                (_, Some(_)) => no(".boot", "only [[program.other]] has a boot".into()),
-            };
-        }
-        if !self.other.is_empty() {
-            return no(".other", "list all other programs as [[program.other]]".into());
-        }
-        if self.nodes.is_empty() {
-            return no("", "[[program.other]] needs `nodes`: those that run it, for example [\"S3\"]".into());
-        }
-        if self.boot == Some(0) {
-            return no(".boot", "boot is 0; the first boot is 1".into());
-        }
-        let is_server = |name: &Name| matches!(name.0, Endpoint::Node(node) if (1..=nodes).contains(&node));
-        match self.nodes.iter().find(|name| !is_server(name)) {
-            Some(name) => no(".nodes", format!("there is no server {name}; the servers are S1 to S{nodes}")),
-            None => Ok(()),
-        }
+impl Plan {
+    /// Returns the checks of a cluster of programs, before its first event.
+    #[must_use]
+    pub fn program_checks(&self) -> Programs {
+        let Self { scenario, interventions, .. } = self;
+        let first = (1..=scenario.nodes).map(|node| scenario.programs_of(node)[0].1).collect();
+        let calm = scenario.duration.0..scenario.duration.0 + scenario.settle.0 / 10 * 9;
+        // Without a client nothing is healed, and a person can break the cluster again.
+        Programs::new(first, scenario.logs(), (scenario.client.is_some() && interventions.is_empty()).then_some(calm))
     }
 }
 
@@ -124,45 +144,60 @@ impl Scenario {
     /// The number of clients that are programs.
     #[must_use]
     pub fn client_programs(&self) -> u32 {
-        u32::from(self.client.is_some())
+        self.client.as_ref().map_or(0, |client| client.count.unwrap_or(1))
     }
 
-    /// The programs, each with its key: that of the nodes, that of the client, and those that some nodes run instead.
+    /// The number of clients that steps and links can name.
+    pub(crate) fn client_count(&self) -> u32 {
+        self.clients.count.max(self.client_programs())
+    }
+
+    /// The programs, each with its key: that of the servers, that of the clients, and those that some of them run instead.
     pub fn programs(&self) -> impl Iterator<Item = (String, &Program)> {
-        let all = [("program", &self.program), ("client", &self.client)];
-        let others = self.program.iter().flat_map(|program| program.other.iter().enumerate());
+        let mut all = Vec::new();
+        for (place, key, program) in [(0, "program", &self.program), (1, "client", &self.client)] {
+            let Some(program) = program else { break };
+            all.insert(place, (key.to_owned(), program));
+            all.extend(program.other.iter().enumerate().map(|(place, other)| (format!("{key}.other.{place}"), other)));
+        }
         all.into_iter()
-            .filter_map(|(key, program)| Some((key.to_owned(), program.as_ref()?)))
-            .chain(others.map(|(place, other)| (format!("{OTHER}{place}"), other)))
     }
 
-    /// Which of the [programs](Self::programs) a node runs, each with its first boot, in order.
+    /// Which of the [programs](Self::programs) a server or client runs, each with its first boot, in order.
     #[must_use]
     pub fn programs_of(&self, node: NodeId) -> Vec<(u32, usize)> {
-        let mut boots = vec![(1, 0)];
-        let others = self.program.as_ref().map_or(&[][..], |program| &program.other);
-        for (place, other) in (1 + self.client_programs() as usize..).zip(others) {
-            if other.nodes.contains(&Name(Endpoint::Node(node))) {
+        let name = Endpoint::of_node(node);
+        let mut boots = vec![(1, usize::from(matches!(name, Endpoint::Client(_))))];
+        for (place, (_, other)) in self.programs().enumerate() {
+            if other.nodes.contains(&Name(name)) {
                 // If several apply, the last one in the file wins.
                 let boot = other.boot.unwrap_or(1);
                 boots.retain(|(known, _)| *known != boot);
                 boots.push((boot, place));
             }
         }
-        boots.sort_unstable();
+        boots.shared_sort();
         boots
     }
 
-    /// The program that each server runs first, from S1 on.
-    #[must_use]
-    pub fn first_programs(&self) -> Vec<usize> {
-        (1..=self.nodes).map(|node| self.programs_of(node)[0].1).collect()
+    /// Whether a server never has this kind of random fault, because of a program that it runs.
+    pub(crate) fn spares(&self, node: NodeId, kind: &str) -> bool {
+        let spares = |place| {
+            self.programs().nth(place).is_some_and(|(_, program)| program.without.iter().any(|one| one == kind))
+        };
+        self.has_programs() && self.programs_of(node).into_iter().any(|(_, place)| spares(place))
     }
 
-    /// The texts that Raft servers print when they become the leader, as far as the file names them.
+    /// Returns a reader for the logs of the servers, with the rules of this file.
     #[must_use]
-    pub fn leader_texts(&self) -> Vec<String> {
-        self.programs().filter_map(|(_, program)| program.leader.clone()).collect()
+    pub fn logs(&self) -> Logs {
+        let mut rules = Vec::new();
+        for (_, program) in self.programs() {
+            rules.extend(
+                logs::KEYS.iter().filter_map(|(key, meaning)| Some((program.log.get(*key)?.clone(), *meaning))),
+            );
+        }
+        Logs::new(self.nodes, rules)
     }
 
     /// Makes the paths of programs relative to the current folder, if the scenario is a file in this one.
@@ -205,9 +240,12 @@ impl Scenario {
             let what = "there is no table [program]; it says what the nodes run, for example go = \"./server\"";
             return if self.client.is_some() { Err(("client".into(), what.into())) } else { Ok(()) };
         }
+        // A browser opens recorded runs of programs, and begins none.
+        if cfg!(target_family = "wasm") {
+            return Ok(());
+        }
         for (key, program) in self.programs() {
-            program.check(&key)?;
-            program.check_nodes(&key, self.nodes)?;
+            program.check(&key, self).map_err(|(part, what)| (format!("{key}{part}"), what))?;
         }
         if let Some(key) = self.node.keys().find(|key| !SCHEDULE.contains(&key.as_str())) {
             let what = format!("programs have no setting `{key}`; they have {}", SCHEDULE.join(", "));

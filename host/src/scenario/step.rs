@@ -93,7 +93,7 @@ impl Step {
     pub(super) fn check(&self, scenario: &Scenario) -> Result<(), String> {
         self.facts().try_for_each(|fact| fact.check_kind(scenario.has_programs()))?;
         if let When::Once(fact) = &self.when {
-            fact.check(scenario.nodes, scenario.clients.count)?;
+            fact.check(scenario.nodes, scenario.client_count())?;
         }
         self.act.check(scenario)
     }

@@ -2,6 +2,7 @@
 
 use super::step::Name;
 use super::{Scenario, Setting};
+use crate::event::sorted::SharedSort as _;
 use crate::event::{Endpoint, NodeId};
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
@@ -83,7 +84,7 @@ impl Scenario {
     pub fn settings(&self, node: NodeId) -> Vec<(u32, BTreeMap<String, Setting>)> {
         let own = |version: &&Version| version.is_of(node);
         let mut boots: Vec<u32> = self.version.iter().filter(own).map(|version| version.boot).chain([1]).collect();
-        boots.sort_unstable();
+        boots.shared_sort();
         boots.dedup();
         let at = |boot: u32| {
             let mut settings = self.node.clone();

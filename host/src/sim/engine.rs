@@ -45,7 +45,7 @@ pub enum Stop {
 }
 
 /// One turn of a guest: which export is called, and with what.
-#[derive(Clone, Copy, Debug)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Call<'a> {
     /// `boot`, with its encoded argument.
     Boot(&'a [u8]),
@@ -57,6 +57,11 @@ pub enum Call<'a> {
     Request(u32, u64, &'a [u8]),
     /// `synced`, with ticket and status.
     Synced(u64, i32),
+}
+
+impl Call<'_> {
+    /// The signal that asks a program to end: a message from its own system, which has the number 0.
+    pub const SIGTERM: Self = Self::Deliver(0, b"SIGTERM");
 }
 
 /// How a turn ended.

@@ -94,9 +94,9 @@ struct NodeTracker {
     waiting: Vec<Due>,
     /// The crash that is to come within a turn: the step that wants it, and after which effect.
     armed: Option<(Number, CrashPoint)>,
-    /// For a program: whether it has ended by itself, and whether its disk failed since it started.
+    /// For a program: whether it has ended by itself, and whether its disk failed or it got SIGTERM since it started.
     has_exited: bool,
-    had_disk_fault: bool,
+    had_fault: bool,
     /// While its clock nearly stands still for another's election: the drift that it had.
     waits: Option<i32>,
 }
@@ -168,7 +168,8 @@ impl Scheduler {
         // Steps at the start, such as those that set the clocks, come before the programs.
         let begins = Micros::from(programs.is_some());
         (1..=scenario.nodes).chain(clients).for_each(|node| queue.push(begins, Item::Boot(node)));
-        script.times().into_iter().for_each(|(at, number, says)| queue.push(at, Item::Step(number, says)));
+        let times = script.times().into_iter().filter(|(at, number, _)| !script.is_deferred(*at, *number));
+        times.for_each(|(at, number, says)| queue.push(at, Item::Step(number, says)));
         // Without anybody who uses the programs, nothing is left to see after the faults.
         let is_unused = programs == Some(0);
         let ends = scenario.duration.0 + if is_unused { 0 } else { scenario.settle.0 };
@@ -195,7 +196,7 @@ impl Scheduler {
             servers: scenario.nodes,
             programs,
             alarms: Alarms::new(scenario.nodes + programs.unwrap_or(0)),
-            network: Network::new(seed, &scenario.network, scenario.nodes, scenario.clients.count + 1),
+            network: Network::new(seed, &scenario.network, scenario.nodes, scenario.client_count() + 1),
             workload,
             script,
             performing: 0,
@@ -445,6 +446,11 @@ impl Scheduler {
         self.script.facts()
     }
 
+    /// The time at which the fact of the random faults became true.
+    pub(super) fn faults_began(&self) -> Option<Micros> {
+        self.script.faults_began
+    }
+
     /// Looks at the events of a step, unless its cause was moot.
     pub fn observe(&mut self, observed: &Observed<'_>) {
         unsynced::follow(&mut self.nodes, |node| &mut node.disk, observed.event);
@@ -455,6 +461,11 @@ impl Scheduler {
         if self.script.facts().is_some() {
             let decided = [Target::Leader, Target::Crashed].map(|target| self.target(target));
             self.script.observe(observed, self.healed, decided);
+            if self.script.faults_begin(observed.at) {
+                let times =
+                    self.script.times().into_iter().filter(|(at, number, _)| self.script.is_deferred(*at, *number));
+                times.for_each(|(at, number, says)| self.queue.push(observed.at + at, Item::Step(number, says)));
+            }
         }
         if let Event::Cause(Cause::Request { client, .. } | Cause::ClientTimeout { client, .. })
         | Event::Effect(Effect::Received { client, .. }) = observed.event
@@ -469,7 +480,7 @@ impl Scheduler {
                 let follow = self.node(node);
                 follow.boot += 1;
                 (follow.up, follow.paused, follow.syncs, follow.answers) = (true, false, 0, 0);
-                (follow.has_exited, follow.had_disk_fault) = (false, false);
+                (follow.has_exited, follow.had_fault) = (false, false);
                 self.set_alarm(node, None);
             }
             Cause::Crash { node } => self.down(at, node),
@@ -481,9 +492,10 @@ impl Scheduler {
                 self.node(node).paused = true;
                 self.alarms.set(self.dense(node), None);
             }
+            Cause::Terminate { node } => (self.node(node).had_fault, self.crashed) = (true, Some(node)),
             Cause::Resume { node } => self.resume(at, node),
-            Cause::Decide { node, decision: Decision::Failed { .. }, .. } => self.node(node).had_disk_fault = true,
-            Cause::Synced { node, status, .. } if status != 0 => self.node(node).had_disk_fault = true,
+            Cause::Decide { node, decision: Decision::Failed { .. }, .. } => self.node(node).had_fault = true,
+            Cause::Synced { node, status, .. } if status != 0 => self.node(node).had_fault = true,
             Cause::Clock { node, jump, ppm } => {
                 // The alarms of programs follow a clock that never jumps.
                 let jump = if self.programs.is_some() { 0 } else { jump };

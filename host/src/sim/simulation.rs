@@ -85,7 +85,8 @@ impl Record {
         let checkers = checkers.expecting(expected(&header.plan)).assuming(drift, violates);
         let checkers = checkers.naming(header.plan.scenario.builds());
         let scenario = &header.plan.scenario;
-        let checkers = if scenario.has_programs() { checkers.of_programs(scenario.first_programs()) } else { checkers };
+        let checkers =
+            if scenario.has_programs() { checkers.of_programs(header.plan.program_checks()) } else { checkers };
         Self { trace: Trace::new(identity, keep), checkers, log: Vec::new(), trap: None }
     }
 
@@ -172,7 +173,8 @@ impl Header {
                 lines
             })
         };
-        if scenario.has_programs() {
+        // A browser runs no programs.
+        if scenario.has_programs() && !cfg!(target_family = "wasm") {
             return self.setup_of_programs(scenario, &lines(&scenario.node));
         }
         let voters: Vec<u32> = (1..=scenario.voters.unwrap_or(scenario.nodes)).collect();
@@ -203,17 +205,15 @@ impl Header {
         }
     }
 
-    /// The world of programs. Each boots with the numbers of all machines, and with the seed and the settings of its schedule.
+    /// The world of programs. Each boots with the numbers of all machines, the seed, the times of the run and its schedule.
     fn setup_of_programs(&self, scenario: &Scenario, settings: &str) -> Setup {
         let (clients, seed) = (scenario.client_programs(), self.plan.seed);
         let all = |node| scenario.programs_of(node).into_iter().map(move |(boot, program)| (node, boot, program));
-        let (first, changes): (Vec<_>, Vec<_>) =
-            (1..=scenario.nodes).flat_map(all).partition(|(_, boot, _)| *boot == 1);
-        let servers = first.into_iter().map(|(node, _, program)| (node, program));
-        let machines: Vec<(u32, usize)> =
-            servers.chain((1..=clients).map(|client| (SERVERS_MAX + client, 1))).collect();
+        let nodes = (1..=scenario.nodes).chain((1..=clients).map(|client| SERVERS_MAX + client));
+        let (first, changes): (Vec<_>, Vec<_>) = nodes.flat_map(all).partition(|(_, boot, _)| *boot == 1);
+        let machines: Vec<(u32, usize)> = first.into_iter().map(|(node, _, program)| (node, program)).collect();
         let ids: Vec<u32> = machines.iter().map(|(node, _)| *node).collect();
-        let settings = format!("{settings}seed={seed}\n");
+        let settings = format!("{settings}seed={seed}\nfor={}\nsettle={}\n", scenario.duration.0, scenario.settle.0);
         let boots = |(node, program): &(u32, usize)| {
             let (version, voters, learners) = (raftbox_abi::VERSION, ids.clone(), Vec::new());
             let boot = Boot { version, node: *node, voters, learners, settings: &settings };
@@ -324,6 +324,12 @@ impl<E: Engine<Turn>> Simulation<E> {
     #[must_use]
     pub fn remarks(&self) -> &[Remark] {
         self.scheduler.remarks()
+    }
+
+    /// The time at which the fact `once` of the random faults became true, if it has.
+    #[must_use]
+    pub fn faults_began(&self) -> Option<Micros> {
+        self.scheduler.faults_began()
     }
 
     /// The facts of the run, if its scenario expects anything or a step asks for one.

@@ -268,6 +268,10 @@ impl<E: Engine<Turn>> World<E> {
                 },
                 Err(moot) => Ok(Err(moot)),
             },
+            Cause::Terminate { node } => match self.up(*node) {
+                Ok(index) => self.call(index, Call::SIGTERM).map(Ok),
+                Err(moot) => Ok(Err(moot)),
+            },
             _ => Ok(self.set(cause)),
         }
     }

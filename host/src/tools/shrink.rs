@@ -23,6 +23,7 @@ mod times;
 pub use text::told;
 
 use crate::check::{Verdict, Violation};
+use crate::event::Micros;
 use crate::event::trace::Keep;
 use crate::event::units::Span;
 use crate::scenario::plan::{Header, Plan};
@@ -186,7 +187,7 @@ pub fn shrink_until<E: Engine<Turn>>(
     let asked = asked::requests(Rc::clone(&engine), header)?.len();
     let what = first.what;
     let mut shrinker = Shrinker { engine, reference, header, property, what, runs: 0, told, ends, other_seeds: 0 };
-    let mut best = materialized(plan);
+    let mut best = materialized_after(plan, fault_delay(Rc::clone(&shrinker.engine), header)?);
     let before = best.scenario.step.len() + asked;
     if !shrinker.fails(&best)? {
         if is_ended() {
@@ -220,9 +221,32 @@ pub fn shrink_until<E: Engine<Turn>>(
 /// smaller run need not meet them.
 #[must_use]
 pub fn materialized(plan: &Plan) -> Plan {
+    materialized_after(plan, 0)
+}
+
+/// Returns the time for which the random faults of a run wait for their fact.
+fn fault_delay<E: Engine<Turn>>(engine: Rc<E>, header: &Header) -> Result<Micros, Abort> {
+    if header.plan.scenario.faults.once.is_none() {
+        return Ok(0);
+    }
+    let mut simulation = Simulation::new(engine, header, Keep::Nothing)?;
+    while simulation.faults_began().is_none() && simulation.step(|_| ())? {}
+    Ok(simulation.faults_began().unwrap_or(header.plan.scenario.duration.0))
+}
+
+/// Does the same as [`materialized`] for random faults that began with a delay.
+fn materialized_after(plan: &Plan, delay: Micros) -> Plan {
     let mut scenario = swarm::mix(&plan.scenario, plan.seed);
     let clock = std::mem::take(&mut scenario.clock);
-    scenario.step.extend(faults::draw(&scenario, plan.seed));
+    for mut step in faults::draw(&scenario, plan.seed) {
+        if let When::At(at) = &mut step.when {
+            at.0 += delay;
+            if delay > 0 && *at >= scenario.duration {
+                continue;
+            }
+        }
+        scenario.step.push(step);
+    }
     scenario.step.extend(plan.interventions.iter().cloned());
     scenario.clock = clock;
     scenario.expect = None;

@@ -1,10 +1,10 @@
-//! Calls that Linux has and WASI lacks, for the changed copies of Go's files: rights of files, and pipes.
+//! Calls that Linux has and WASI lacks, for Go and Rust: rights of files, pipes, and SIGTERM.
 
 use super::{RAFTBOX, finish};
 use crate::errno::{Answer, Errno};
 use crate::files::{Descriptor, NodeId};
 use crate::pipes::PipeEnd;
-use crate::process::Process;
+use crate::process::{OnSigterm, Process};
 use wasmtime::{Caller, Linker};
 
 /// The bits that `chmod` can set.
@@ -45,5 +45,12 @@ pub(super) fn define(linker: &mut Linker<Process>) -> wasmtime::Result<()> {
         caller.data_mut().create_mode = Some(bits(mode));
     })?;
     linker.func_wrap(RAFTBOX, "pipe", |mut caller: Caller<'_, Process>| pipe(caller.data_mut()))?;
+    linker.func_wrap(RAFTBOX, "on_sigterm", |mut caller: Caller<'_, Process>, how: u32| {
+        caller.data_mut().on_sigterm = match how {
+            0 => OnSigterm::Exit,
+            1 => OnSigterm::Ignore,
+            fd => OnSigterm::Write(fd),
+        };
+    })?;
     Ok(())
 }

@@ -1,23 +1,31 @@
-//! Connections. A program has them only in a cluster.
+//! Sockets: TCP and UDP.
 
+use super::{RAFTBOX, finish, finish_opening, parts};
 use crate::errno::{Answer, Errno};
 use crate::files::Descriptor;
-use crate::machine::{Address, Machine, SocketId};
+use crate::machine::{Address, SocketId};
 use crate::memory::Memory;
+use crate::network::Network;
 use crate::process::Process;
+use wasmtime::{Caller, Linker};
 
-fn machine(process: &mut Process) -> Answer<&mut (dyn Machine + 'static)> {
-    Ok(process.machine.as_deref_mut().ok_or(Errno::NotSupported)?)
+fn network(process: &mut Process) -> &mut dyn Network {
+    process.network().0
 }
 
 /// Whether a read or a write of a descriptor returns at once.
 pub(super) fn is_ready(process: &mut Process, fd: u32, writes: bool) -> bool {
-    match (process.descriptors.get(fd), &process.machine) {
-        (Ok(Descriptor::Pipe(end)), _) => end.is_ready(writes),
-        (Ok(Descriptor::Socket(socket)), Some(machine)) => machine.is_ready(*socket, writes),
-        (Ok(Descriptor::Sync(number)), Some(machine)) => machine.is_synced(*number),
+    match process.descriptors.get(fd) {
+        Ok(Descriptor::Pipe(end)) => end.is_ready(writes),
+        Ok(&mut Descriptor::Socket(socket)) => network(process).is_ready(socket, writes),
+        Ok(Descriptor::Sync(number)) => process.machine.as_ref().is_none_or(|machine| machine.is_synced(*number)),
         _ => true,
     }
+}
+
+/// Returns an address as a number: the IP address, and 16 bits for the port.
+fn packed(Address { ip, port }: Address) -> u64 {
+    u64::from(ip) << 16 | u64::from(port)
 }
 
 fn address_of(ip: u32, port: u32) -> Answer<Address> {
@@ -26,14 +34,14 @@ fn address_of(ip: u32, port: u32) -> Answer<Address> {
 
 /// Listens at a port of an address; 0 stands for all addresses.
 pub(super) fn listen(process: &mut Process, ip: u32, port: u32) -> Answer<u32> {
-    let socket = machine(process)?.listen(address_of(ip, port)?)?;
+    let socket = network(process).listen(address_of(ip, port)?)?;
     Ok(process.descriptors.add(Descriptor::Socket(socket)))
 }
 
 /// Connects to a port of another program, or of this one. 0 in `from` means any address or port.
 pub(super) fn dial(process: &mut Process, from: (u32, u32), to: (u32, u32)) -> Answer<u32> {
     let (now, from, to) = (process.clock.now, address_of(from.0, from.1)?, address_of(to.0, to.1)?);
-    let socket = machine(process)?.dial(from, to, now)?;
+    let socket = network(process).dial(from, to, now)?;
     Ok(process.descriptors.add(Descriptor::Socket(socket)))
 }
 
@@ -47,25 +55,24 @@ fn socket(process: &mut Process, fd: u32) -> Answer<SocketId> {
 /// Returns the error number of a new connection.
 pub(super) fn connected(process: &mut Process, fd: u32) -> Answer {
     let socket = socket(process, fd)?;
-    machine(process)?.connected(socket)
+    network(process).connected(socket)
 }
 
-/// Returns the address of one end of a connection: the IP address, and 16 bits for the port.
+/// Returns the address of one end of a connection.
 pub(super) fn address(process: &mut Process, fd: u32, is_remote: bool) -> Answer<u64> {
     let socket = socket(process, fd)?;
-    let Address { ip, port } = machine(process)?.address(socket, is_remote)?;
-    Ok(u64::from(ip) << 16 | u64::from(port))
+    network(process).address(socket, is_remote).map(packed)
 }
 
 /// Sets an option of a connection.
 pub(super) fn option(process: &mut Process, fd: u32, option: u32, value: u64) -> Answer {
     let socket = socket(process, fd)?;
-    machine(process)?.set_option(socket, option, value)
+    network(process).set_option(socket, option, value)
 }
 
 pub(super) fn sock_accept(process: &mut Process, memory: &mut Memory<'_>, fd: u32, _: u32, out: u32) -> Answer {
     let listener = socket(process, fd)?;
-    let socket = machine(process)?.accept(listener)?;
+    let socket = network(process).accept(listener)?;
     let fd = process.descriptors.add(Descriptor::Socket(socket));
     memory.put_u32(out, fd)
 }
@@ -75,7 +82,7 @@ pub(super) fn sock_shutdown(process: &mut Process, _: &mut Memory<'_>, fd: u32, 
     const READING: u32 = 1;
     const WRITING: u32 = 2;
     let (socket, now) = (socket(process, fd)?, process.clock.now);
-    machine(process)?.shut_down(socket, how & READING != 0, how & WRITING != 0, now)
+    network(process).shut_down(socket, how & READING != 0, how & WRITING != 0, now)
 }
 
 /// Reads from a connection.
@@ -86,20 +93,63 @@ pub(super) fn read(
     buffers: &[(u32, u32)],
 ) -> Answer<u32> {
     let (most, now) = (buffers.iter().map(|(_, len)| *len as usize).sum(), process.clock.now);
-    let bytes = machine(process)?.receive(socket, most, now)?;
+    let bytes = network(process).receive(socket, most, now)?;
     memory.scatter(buffers, &bytes)
 }
 
 /// Writes to a connection, as much as fits.
 pub(super) fn write(process: &mut Process, socket: SocketId, bytes: &[u8]) -> Answer<usize> {
-    let Process { machine, clock, .. } = process;
-    machine.as_mut().ok_or(Errno::NotSupported)?.send(socket, bytes, clock)
+    let (network, clock) = process.network();
+    network.send(socket, bytes, clock)
 }
 
 /// Closes a port or a connection.
 pub(super) fn close(process: &mut Process, descriptor: &Descriptor) {
-    let now = process.clock.now;
-    if let (Descriptor::Socket(socket), Some(machine)) = (descriptor, &mut process.machine) {
-        machine.close(*socket, now);
+    if let Descriptor::Socket(socket) = descriptor {
+        let (network, clock) = process.network();
+        network.close(*socket, clock.now);
     }
+}
+
+fn udp_open(process: &mut Process, ip: u32, port: u32) -> Answer<u32> {
+    let socket = network(process).udp()?.open(address_of(ip, port)?)?;
+    Ok(process.descriptors.add(Descriptor::Socket(socket)))
+}
+
+fn udp_connect(process: &mut Process, fd: u32, ip: u32, port: u32) -> Answer {
+    let socket = socket(process, fd)?;
+    network(process).udp()?.connect(socket, address_of(ip, port)?)
+}
+
+fn udp_send(process: &mut Process, fd: u32, (ip, port): (u32, u32), data: &[u8]) -> Answer {
+    let socket = socket(process, fd)?;
+    network(process).udp()?.write(socket, Some(address_of(ip, port)?), data).map(drop)
+}
+
+/// Receives a datagram, and writes its sender to `from`. Returns the number of bytes.
+fn udp_receive(process: &mut Process, memory: &mut Memory<'_>, fd: u32, room: (u32, u32), from: u32) -> Answer<u32> {
+    let socket = socket(process, fd)?;
+    let (sender, data) = network(process).udp()?.read(socket, room.1 as usize)?;
+    memory.put_u64(from, packed(sender))?;
+    memory.scatter(&[room], &data)
+}
+
+/// Defines the functions for UDP.
+pub(super) fn define_udp(linker: &mut Linker<Process>) -> wasmtime::Result<()> {
+    type Call<'a> = Caller<'a, Process>;
+    linker.func_wrap(RAFTBOX, "udp_open", |mut caller: Call<'_>, ip: u32, port: u32| {
+        finish_opening(udp_open(caller.data_mut(), ip, port), caller.data_mut())
+    })?;
+    linker.func_wrap(RAFTBOX, "udp_connect", |mut caller: Call<'_>, fd: u32, ip: u32, port: u32| {
+        finish(udp_connect(caller.data_mut(), fd, ip, port), caller.data_mut())
+    })?;
+    linker.func_wrap(RAFTBOX, "udp_send", |mut caller: Call<'_>, fd: u32, ip: u32, port: u32, at: u32, len: u32| {
+        let (memory, process) = parts(&mut caller);
+        finish(memory.read(at, len).and_then(|data| udp_send(process, fd, (ip, port), data)), process)
+    })?;
+    linker.func_wrap(RAFTBOX, "udp_receive", |mut caller: Call<'_>, fd: u32, at: u32, len: u32, from: u32| {
+        let (mut memory, process) = parts(&mut caller);
+        finish_opening(udp_receive(process, &mut memory, fd, (at, len), from), process)
+    })?;
+    Ok(())
 }

@@ -41,7 +41,7 @@ func raftboxAddress(fd int32, isRemote uint32) uint64
 
 // raftboxIsCluster tells whether a socket belongs to the network of the cluster.
 func raftboxIsCluster(family, sotype int) bool {
-	return sotype == syscall.SOCK_STREAM && family != syscall.AF_UNIX && raftboxInCluster() != 0
+	return (sotype == syscall.SOCK_STREAM || sotype == syscall.SOCK_DGRAM) && family != syscall.AF_UNIX && raftboxInCluster() != 0
 }
 
 // raftboxIP returns an address as a number. The addresses of IPv6 stand for those of IPv4, as far as they have a counterpart.
@@ -60,6 +60,9 @@ func raftboxIP(ip IP) (uint32, bool) {
 
 // raftboxSocket listens at laddr, or connects to raddr if there is one.
 func raftboxSocket(ctx context.Context, network string, laddr, raddr sockaddr) (*netFD, error) {
+	if network == "udp" || network == "udp4" || network == "udp6" {
+		return raftboxUDP(network, laddr, raddr)
+	}
 	var number int32
 	call := "listen"
 	if to, ok := raddr.(*TCPAddr); ok && to != nil {
@@ -125,15 +128,17 @@ func raftboxNamed(fd *netFD) *netFD {
 	if raftboxInCluster() == 0 {
 		return fd
 	}
-	at := func(isRemote uint32) *TCPAddr {
-		address := raftboxAddress(int32(fd.pfd.Sysfd), isRemote)
-		ip := IPv4(byte(address>>40), byte(address>>32), byte(address>>24), byte(address>>16))
-		if address>>16 == 0 && fd.net != "tcp4" {
-			// A listener for all addresses has this one on Linux.
-			ip = IPv6unspecified
-		}
-		return &TCPAddr{IP: ip, Port: int(address & 0xffff)}
-	}
-	fd.laddr, fd.raddr = at(0), at(1)
+	fd.laddr, fd.raddr = raftboxEnd(fd, 0), raftboxEnd(fd, 1)
 	return fd
+}
+
+// raftboxEnd returns the address of one end of a connection.
+func raftboxEnd(fd *netFD, isRemote uint32) *TCPAddr {
+	address := raftboxAddress(int32(fd.pfd.Sysfd), isRemote)
+	ip := IPv4(byte(address>>40), byte(address>>32), byte(address>>24), byte(address>>16))
+	if address>>16 == 0 && fd.net != "tcp4" && fd.net != "udp4" {
+		// A listener for all addresses has this one on Linux.
+		ip = IPv6unspecified
+	}
+	return &TCPAddr{IP: ip, Port: int(address & 0xffff)}
 }

@@ -4,8 +4,8 @@
 //! |---|---|
 //! | `runtime/proc.go` | asks the host which ready goroutine runs next |
 //! | `syscall/syscall_wasip1.go` | adds limits for open files, which many servers raise at their start |
-//! | `net/net_fake.go`, `net/fd_fake.go` | in a cluster, TCP uses the network of the host |
-//! | `net/raftbox.go` | is new: the connections of a cluster |
+//! | `net/net_fake.go`, `net/fd_fake.go` | in a cluster, TCP and UDP use the network of the host |
+//! | `net/raftbox.go`, `net/raftbox_udp.go` | are new: the sockets of a cluster |
 //! | those in `linux.rs` beside this file | programs see Linux instead of WASI |
 //! | `runtime/raftbox.go` | is new: `ResetDsimSeed`, which tests for a Go with deterministic simulation call |
 
@@ -142,6 +142,7 @@ fn groups() -> [Group; 9] {
         ("src/net/net_fake.go", Box::new(sockets)),
         ("src/net/fd_fake.go", Box::new(accepted)),
         ("src/net/raftbox.go", Box::new(|_| Some(NETWORK.to_owned()))),
+        ("src/net/raftbox_udp.go", Box::new(|_| Some(include_str!("udp.go").to_owned()))),
     ];
     [
         ("the order of goroutines cannot be changed", vec![("src/runtime/proc.go", Box::new(scheduler))]),

@@ -1,4 +1,4 @@
-// Signals that a program sends to itself. An overlay adds this file to Go's package os/signal.
+// Signals that a program sends to itself, and SIGTERM from the host. An overlay adds this file to Go's package os/signal.
 
 //go:build wasip1
 
@@ -38,13 +38,25 @@ func init() {
 	})
 }
 
-// loop waits for signals from outside, of which there are none. It waits at a pipe: on Linux too, a program that waits for
-// signals is in no deadlock.
+// raftboxOnSigterm says what SIGTERM does: 0 ends the program, 1 does nothing, and a descriptor gets a byte.
+//
+//go:wasmimport raftbox on_sigterm
+func raftboxOnSigterm(how uint32)
+
+// raftboxPipe returns the pipe for signals from outside.
+var raftboxPipe = sync.OnceValues(func() (*os.File, *os.File) {
+	reader, writer, _ := os.Pipe()
+	return reader, writer
+})
+
+// loop waits for signals from outside. As on Linux, a program that waits for signals is in no deadlock.
 func loop() {
-	reader, writer, err := os.Pipe()
-	if err == nil {
-		reader.Read(make([]byte, 1))
-		writer.Close()
+	reader, _ := raftboxPipe()
+	for sig := make([]byte, 1); ; {
+		if _, err := reader.Read(sig); err != nil {
+			return
+		}
+		syscall.Kill(syscall.Getpid(), syscall.Signal(sig[0]))
 	}
 }
 
@@ -52,6 +64,16 @@ func raftboxSet(sig int, wanted, ignored bool) {
 	raftboxLock.Lock()
 	defer raftboxLock.Unlock()
 	raftboxWanted[sig], raftboxIgnored[sig] = wanted, ignored
+	switch {
+	case sig != int(syscall.SIGTERM):
+	case wanted:
+		_, writer := raftboxPipe()
+		raftboxOnSigterm(uint32(writer.Fd()))
+	case ignored:
+		raftboxOnSigterm(1)
+	default:
+		raftboxOnSigterm(0)
+	}
 }
 
 func enableSignal(sig int)  { raftboxSet(sig, true, false) }

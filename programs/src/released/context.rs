@@ -8,6 +8,7 @@ use crate::clock::Clock;
 use crate::errno::{Answer, Errno, Stop};
 use crate::files::{Files, NodeId};
 use crate::machine::{Address, Machine, SocketId};
+use crate::network::Network;
 use serde::{Deserialize, Serialize};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
@@ -205,6 +206,12 @@ impl Machine for Released {
         false
     }
 
+    fn network(&mut self) -> &mut dyn Network {
+        self
+    }
+}
+
+impl Network for Released {
     fn listen(&mut self, at: Address) -> Answer<SocketId> {
         let port = self.sockets.listen(at.port)?;
         self.number(Socket::Listener(port))

@@ -5,15 +5,15 @@ use crate::errno::{Answer, Errno};
 use std::ops::RangeInclusive;
 
 /// The ports for programs that do not name one (`ip_local_port_range`).
-const FREE: RangeInclusive<u16> = 32_768..=60_999;
+pub(crate) const FREE: RangeInclusive<u16> = 32_768..=60_999;
 
 /// Whether an address is one of 127.0.0.0/8.
-fn is_loopback(ip: Ip) -> bool {
+pub(crate) fn is_loopback(ip: Ip) -> bool {
     ip >> 24 == 127
 }
 
 /// Whether two listeners at these addresses, and the same port, exclude each other.
-fn overlap(one: Ip, other: Ip) -> bool {
+pub(crate) fn overlap(one: Ip, other: Ip) -> bool {
     one == other || one == 0 || other == 0
 }
 

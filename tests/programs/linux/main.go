@@ -3,6 +3,7 @@
 //
 //	linux             runs all topics
 //	linux exit NAME   ends in one of several ways
+//	linux ROLE        is a program of a cluster
 package main
 
 import (
@@ -59,6 +60,10 @@ func check(err error) {
 func main() {
 	if len(os.Args) == 3 && os.Args[1] == "exit" {
 		exits[os.Args[2]]()
+		return
+	}
+	if len(os.Args) == 2 {
+		roles[os.Args[1]]()
 		return
 	}
 	for _, one := range topics {

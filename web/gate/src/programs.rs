@@ -12,5 +12,5 @@ use wasm_bindgen::prelude::wasm_bindgen;
 #[wasm_bindgen]
 pub fn account(file: &[u8]) -> Result<String, JsError> {
     let file = RunFile::read(file)?;
-    Ok(Account::of(&file.head.header.plan.scenario, file.events()).write())
+    Ok(Account::of(&file.head.header.plan, file.events()).write())
 }

@@ -8,7 +8,7 @@ import (
 	"log"
 	"net/url"
 	"os"
-	"strings"
+	"regexp"
 
 	"go.etcd.io/etcd/server/v3/embed"
 	"go.uber.org/zap"
@@ -30,6 +30,8 @@ func main() {
 	config.ListenPeerUrls, config.AdvertisePeerUrls = address(2380), address(2380)
 	config.ListenClientUrls, config.AdvertiseClientUrls = address(2379), address(2379)
 	config.InitialCluster = "s1=http://10.0.0.1:2380,s2=http://10.0.0.2:2380,s3=http://10.0.0.3:2380"
+	// The client of raftbox uses the JSON API. The command etcd switches it on too.
+	config.EnableGRPCGateway = true
 	etcd, err := embed.StartEtcd(config)
 	if err != nil {
 		log.Fatal(err)
@@ -37,7 +39,9 @@ func main() {
 	log.Fatal(<-etcd.Err())
 }
 
-// logger prints etcd's lines about its role, such as "became leader at term 2". raftbox reads them, and checks that each term
+var elections = regexp.MustCompile(" became |cast MsgVote|(elected|changed) leader")
+
+// logger prints etcd's lines about elections, such as "became leader at term 2". raftbox reads them, and checks that each term
 // has one leader.
 func logger(verbose bool) *zap.Logger {
 	var all io.Writer = io.Discard
@@ -47,8 +51,8 @@ func logger(verbose bool) *zap.Logger {
 	encoder := zapcore.NewConsoleEncoder(zap.NewDevelopmentEncoderConfig())
 	core := zapcore.NewCore(encoder, zapcore.AddSync(all), zap.InfoLevel)
 	return zap.New(core, zap.Hooks(func(entry zapcore.Entry) error {
-		if _, role, isRole := strings.Cut(entry.Message, " became "); isRole && entry.LoggerName == "raft" {
-			fmt.Println("became", role)
+		if entry.LoggerName == "raft" && elections.MatchString(entry.Message) {
+			fmt.Printf(`{"logger":"raft","msg":%q}`+"\n", entry.Message)
 		}
 		return nil
 	}))

@@ -2,6 +2,7 @@
 
 use super::{Built, source};
 use crate::cli::{CliError, Environment, files, wrong};
+use crate::event::SERVERS_MAX;
 use crate::scenario::Scenario;
 use crate::scenario::plan::sha256;
 use crate::sim::engine::programs::{Kind, Programs};
@@ -49,7 +50,7 @@ impl Servers {
             kinds.push(Kind { program, settings });
             modules.push(module);
         }
-        let is_tested = scenario.client.as_ref().is_some_and(|client| client.go_test.is_some());
+        let is_tested = scenario.programs().any(|(_, program)| program.go_test.is_some());
         Ok(Self { kinds, modules, packed: OnceLock::new(), is_tested })
     }
 
@@ -160,7 +161,20 @@ pub(super) fn read(path: &Path) -> Result<(Scenario, Option<u64>), CliError> {
     }
     let folder = path.parent().unwrap_or(Path::new(""));
     scenario.locate_programs(folder);
-    for (key, program) in scenario.programs() {
+    let clients = (1..=scenario.client_programs()).map(|client| (SERVERS_MAX + client, client));
+    let machines: Vec<_> = (1..=scenario.nodes).map(|node| (node, node)).chain(clients).collect();
+    for (place, (key, program)) in scenario.programs().enumerate() {
+        let own =
+            machines.iter().filter(|(node, _)| scenario.programs_of(*node).iter().any(|(_, runs)| *runs == place));
+        let mut files = own.flat_map(|(_, number)| {
+            program.files.values().map(move |file| file.replace("{node}", &number.to_string()))
+        });
+        if let Some(file) = files.find(|file| !Path::new(file).exists()) {
+            return Err(mistake(
+                &format!("{key}.files"),
+                format!("there is no {file}; the path is relative to this file"),
+            ));
+        }
         for (kind, source) in program.sources().filter(|(kind, _)| *kind != "wasm") {
             if !source.is_dir() {
                 let what = format!("there is no folder {}; the path is relative to this file", source.display());

@@ -1,9 +1,10 @@
 //! Builds a program from its source, or reads its module.
 
 use crate::cli::go::{toolchain, variables};
-use crate::cli::programs::compiling;
-use crate::cli::{CliError, Environment, files, interrupts, wrong};
+use crate::cli::programs::{compiling, translating};
+use crate::cli::{CliError, Environment, cargo, files, interrupts, wrong};
 use crate::scenario;
+use raftbox_programs::client::{Config, Protocol};
 use raftbox_programs::go::flags::Flags;
 use raftbox_programs::go::{Package, Toolchain};
 use raftbox_programs::{Program, Settings};
@@ -24,34 +25,90 @@ pub(super) fn build(
     is_text: bool,
     out: &mut dyn Write,
 ) -> Result<Built, CliError> {
-    let (kind, path) = source.sources().next().expect("the scenario names one program");
-    let _shown = compiling(&path.to_string_lossy(), environment);
-    let (module, mut settings) = if kind == "wasm" {
+    let Some((kind, path)) = source.sources().next() else { return client(source) };
+    let (module, mut settings) = if kind == "rust" {
+        rust(path, &source.flags, environment, is_text, out)?
+    } else if kind == "wasm" {
         let module = files::read(path, "WASI command; `cargo build --target wasm32-wasip1` makes one")?;
         let mut settings = Settings::new(path.to_string_lossy().into_owned());
         settings.mounts = vec![("/".into(), path.parent().unwrap_or(Path::new(".")).to_owned())];
         (module, settings)
     } else {
-        go(path, kind == "go_test", environment, is_text, out)?
+        let _shown = compiling(&path.to_string_lossy(), environment);
+        go(path, &source.flags, kind == "go_test", environment, is_text, out)?
     };
     settings.args.extend(source.args.iter().cloned());
     settings.environment.retain(|(name, _)| !source.env.contains_key(name));
     settings.environment.extend(source.env.clone());
     settings.ends = Some(interrupts::ends_seeds());
+    settings.mounts.extend(source.files.iter().map(|(path, source)| (path.clone(), source.into())));
+    let _shown = translating(&path.to_string_lossy(), &module, environment);
     let program = Program::new(&module, environment.cache.as_deref())
         .map_err(|failure| wrong(format!("{}: {failure}", path.display())))?;
     Ok(Built { program, settings, module })
 }
 
+/// Returns the built-in client.
+fn client(source: &scenario::Program) -> Result<Built, CliError> {
+    let or = |text: &Option<String>, default: &str| text.as_deref().unwrap_or(default).to_owned();
+    let scenario::Program { read, write, cas, .. } = source;
+    let (protocol, port) = match source.protocol.as_deref() {
+        Some("etcd") => (Protocol::Etcd, 2379),
+        Some("redis") => (Protocol::Redis(or(read, "GET {key}"), or(write, "SET {key} {value}"), cas.clone()), 6379),
+        _ => (Protocol::Http(or(read, "GET /{key}"), or(write, "PUT /{key} {value}"), cas.clone()), 80),
+    };
+    let config = Config {
+        protocol,
+        port: source.port.and_then(|port| port.try_into().ok()).unwrap_or(port),
+        servers: source.servers.iter().map(|name| name.0.program()).collect(),
+        workers: source.workers.unwrap_or(4),
+        keys: source.keys.unwrap_or(3),
+        timeout: source.timeout.map_or(1_500_000, |timeout| timeout.0).saturating_mul(1_000),
+    };
+    let module = config.encode();
+    let program = Program::new(&module, None).map_err(|failure| wrong(failure.0))?;
+    Ok(Built { program, settings: Settings::new("client".into()), module })
+}
+
+fn rust(
+    path: &Path,
+    flags: &[String],
+    environment: &Environment,
+    is_text: bool,
+    out: &mut dyn Write,
+) -> Result<(Vec<u8>, Settings), CliError> {
+    let cargo = cargo::prepare(path, flags.to_vec(), false, environment, is_text, out)?;
+    let mut programs = cargo.build(false, environment.progress).map_err(|failure| wrong(failure.0))?;
+    let names: Vec<&str> = programs.iter().map(|program| program.name.as_str()).collect();
+    let what = match names[..] {
+        [] => "this package has no program; for an example, add flags = [\"--example\", \"NAME\"]".into(),
+        [first, _, ..] => {
+            format!("choose one of the programs {}, for example flags = [\"--bin\", \"{first}\"]", names.join(", "))
+        }
+        [_] => {
+            let settings = cargo.settings(&programs[0], &variables());
+            return Ok((programs.remove(0).module, settings));
+        }
+    };
+    Err(wrong(format!("{}: {what}", path.display())))
+}
+
 fn go(
     path: &Path,
+    words: &[String],
     is_test: bool,
     environment: &Environment,
     is_text: bool,
     out: &mut dyn Write,
 ) -> Result<(Vec<u8>, Settings), CliError> {
     let failed = |failure: raftbox_programs::Failure| wrong(failure.to_string());
-    let mut flags = if is_test { Flags::split(&[]).map_err(wrong)? } else { Flags::default() };
+    let mut flags = Flags::split(words).map_err(wrong)?;
+    if !is_test && std::mem::take(&mut flags.test) != Flags::split(&[]).map_err(wrong)?.test {
+        return Err(wrong(format!(
+            "{}: `flags` takes the flags of `go build`; those of the program belong in `args`",
+            path.display()
+        )));
+    }
     (flags.folder, flags.packages) = (Some(std::path::absolute(path)?), vec![".".into()]);
     let go = toolchain(&flags, environment, is_text, out)?;
     let package: Package = go.packages(&flags).map_err(failed)?.remove(0);

@@ -144,6 +144,7 @@ impl Faults {
                 let text = format!("S{node}{} pauses: it does nothing, and keeps its memory", leading(*node, nodes));
                 story.tell('‖', Tone::Bad, text);
             }
+            Cause::Terminate { node } => story.tell('✗', Tone::Bad, format!("S{node} gets SIGTERM")),
             Cause::Resume { node } if is_up(node) => {
                 story.tell('▲', Tone::Good, format!("S{node} resumes"));
             }

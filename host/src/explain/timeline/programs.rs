@@ -3,9 +3,9 @@
 use super::Story;
 use crate::check::programs::is_entry;
 use crate::event::sorted::Map;
-use crate::event::{Cause, Connection, Effect, Endpoint, Event, Micros, NodeId, SERVERS_MAX, printable};
+use crate::event::{Cause, Connection, Effect, Endpoint, Event, Micros, NodeId, printable};
 use crate::explain::signs::Tone;
-use crate::observe::log_role::{LogRole, read};
+use crate::observe::logs::{Logs, Meaning, Reported, Server};
 use crate::scenario::Scenario;
 use raftbox_abi::note::Role;
 
@@ -22,42 +22,30 @@ pub(super) struct Programs {
     starts: Map<NodeId, u32>,
     /// The last sentence about each change, and the number of changes since then.
     told: Map<Change, (Micros, u32)>,
-    /// The texts of a new leader that the cluster file names.
-    leaders: Vec<String>,
-    /// The server that leads, as far as the logs tell it.
-    leads: Option<NodeId>,
+    logs: Logs,
 }
 
 impl Programs {
     pub(super) fn new(scenario: &Scenario) -> Self {
-        Self { is_active: scenario.has_programs(), leaders: scenario.leader_texts(), ..Self::default() }
+        Self { is_active: scenario.has_programs(), logs: scenario.logs(), ..Self::default() }
     }
 
     pub(super) fn observe(&mut self, event: &Event<'_>, story: &mut Story) {
         let Some(node) = event.node().filter(|_| self.is_active) else { return };
         let name = Endpoint::of_node(node);
+        if let Some(reported) = self.logs.observe(event) {
+            return tell(&reported, story);
+        }
         match event {
             Event::Cause(Cause::Boot { .. }) => {
                 let starts = self.starts.or_default(node);
                 *starts += 1;
                 let what = if *starts == 1 { "starts" } else { "restarts" };
-                self.leads = self.leads.filter(|leads| *leads != node);
                 story.tell('▲', Tone::Good, format!("{name} {what}"));
             }
             Event::Effect(Effect::Printed { line, .. }) => {
                 let line = String::from_utf8_lossy(line);
-                let read = if node <= SERVERS_MAX { read(&line, &self.leaders) } else { None };
-                if let Some(LogRole { role: Role::Leader, term, .. }) = read {
-                    // Some servers print two lines, and only one has the term.
-                    if self.leads.replace(node) != Some(node) || term.is_some() {
-                        let tone = Tone::Term(term.unwrap_or(1));
-                        let term = term.map_or_else(|| "the cluster".to_owned(), |term| format!("term {term}"));
-                        story.tell('◆', tone, format!("{name} leads {term}"));
-                    }
-                } else if let Some(LogRole { role, term, .. }) = read {
-                    let term = term.map(|term| format!(" in term {term}")).unwrap_or_default();
-                    story.tell('·', Tone::Plain, format!("{name} is a {}{term}", role.word()));
-                } else if !is_entry(&line) {
+                if !is_entry(&line) {
                     story.tell('·', Tone::Plain, format!("{name}: {}", printable(&line)));
                 }
             }
@@ -87,4 +75,22 @@ impl Programs {
         let (mark, tone) = if change == Connection::Made { ('·', Tone::Faint) } else { ('✗', Tone::Bad) };
         story.tell(mark, tone, format!("{} {}{more}", Endpoint::of_node(node), change.words(peer, port)));
     }
+}
+
+/// Tells the news in a line of a Raft server.
+fn tell(reported: &Reported, story: &mut Story) {
+    let Reported { node, meaning, server: Server { role, term, leader, vote, commit }, is_new, .. } = *reported;
+    let in_term = if term == 0 { String::new() } else { format!(" in term {term}") };
+    let text = match (meaning, role, leader, vote) {
+        _ if !is_new => return,
+        (Meaning::Commit, ..) | (_, None, ..) => format!("has committed entry {commit}"),
+        (Meaning::Vote, Some(Role::Follower), _, Some(vote)) => format!("votes for S{vote}{in_term}"),
+        (_, Some(Role::Leader), ..) => {
+            let what = in_term.strip_prefix(" in ").unwrap_or("the cluster");
+            return story.tell('◆', Tone::Term(term.max(1)), format!("S{node} leads {what}"));
+        }
+        (_, _, Some(leader), _) => format!("follows S{leader}{in_term}"),
+        (_, Some(role), ..) => format!("is a {}{in_term}", role.word()),
+    };
+    story.tell('·', Tone::Plain, format!("S{node} {text}"));
 }

@@ -77,6 +77,7 @@ fn weight(seen: &Seen<'_>, before: &View) -> Option<bool> {
             Cause::Boot { .. }
             | Cause::Crash { .. }
             | Cause::Pause { .. }
+            | Cause::Terminate { .. }
             | Cause::Resume { .. }
             | Cause::Clock { .. }
             | Cause::Disk { .. }

@@ -149,6 +149,7 @@ impl Ticks {
                 (if fault.mends() { Kind::Repair } else { Kind::Fault }, format!("S{node}'s disk {}", fault.words()))
             }
             Cause::Pause { node } => (Kind::Fault, format!("S{node} pauses")),
+            Cause::Terminate { node } => (Kind::Fault, format!("S{node} gets SIGTERM")),
             Cause::Resume { node } => (Kind::Repair, format!("S{node} resumes")),
             Cause::Deliver { message, alterations, .. } if !alterations.is_empty() => {
                 (Kind::Fault, format!("{message} arrives altered"))

@@ -10,6 +10,7 @@ use super::message::Shape;
 use super::node::{Changed, Members, Vote};
 use super::{Recording, View, program};
 use crate::event::sorted::Set;
+use crate::event::sorted::SharedSort as _;
 use crate::event::{ClientId, Endpoint, MessageName, Micros, NodeId};
 use crate::explain::phrases::clock;
 use crate::observe::nodes::{self, State};
@@ -419,9 +420,9 @@ fn clients(operations: &Operations, view: &View) -> Vec<Client> {
         shown.push((last.asked.at, client));
     }
     // If there are too many, keep those with the last requests.
-    shown.sort_by_key(|(at, _)| std::cmp::Reverse(*at));
+    shown.shared_sort_by_key(|(at, _)| std::cmp::Reverse(*at));
     shown.truncate(CLIENTS_MAX);
-    shown.sort_by_key(|(_, client)| client.id);
+    shown.shared_sort_by_key(|(_, client)| client.id);
     shown.into_iter().map(|(_, client)| client).collect()
 }
 

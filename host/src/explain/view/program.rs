@@ -5,7 +5,7 @@
 use super::picture::{Client, Member, Node, Picture};
 use super::{EventRef, Recording, Seen, View};
 use crate::event::{Cause, Effect, Endpoint, Event, NodeId, SERVERS_MAX, printable};
-use crate::observe::log_role::{LogRole, read};
+use crate::observe::logs::{Logs, Meaning, Reported};
 use crate::observe::nodes::State;
 use crate::scenario::Scenario;
 use raftbox_abi::note::Role;
@@ -50,8 +50,7 @@ type NewRole = (NodeId, EventRef, Option<(Role, u64)>);
 pub struct Programs {
     printed: Vec<(NodeId, EventRef)>,
     clients: Vec<Life>,
-    /// The texts of a new leader that the cluster file names.
-    leaders: Vec<String>,
+    logs: Logs,
     /// The roles and terms of Raft servers, as their logs tell them. A start has none.
     roles: Vec<NewRole>,
 }
@@ -59,7 +58,7 @@ pub struct Programs {
 impl Programs {
     /// Before the first event of a cluster of programs.
     pub(super) fn of(scenario: &Scenario) -> Self {
-        Self { leaders: scenario.leader_texts(), ..Self::default() }
+        Self { logs: scenario.logs(), ..Self::default() }
     }
 
     /// The last change of a server's role up to an event: when it was, the role and the term.
@@ -68,17 +67,6 @@ impl Programs {
         let passed = self.roles.partition_point(|(_, moment, _)| moment.event <= event);
         let (_, moment, role) = self.roles[..passed].iter().rfind(|(other, ..)| *other == node)?;
         role.map(|(role, term)| (*moment, role, term))
-    }
-
-    /// A server prints a line.
-    fn prints(&mut self, node: NodeId, moment: EventRef, line: &[u8]) {
-        let Some(LogRole { role, term, .. }) = read(&String::from_utf8_lossy(line), &self.leaders) else {
-            return;
-        };
-        // Some lines have no term. Then it is that of the last one.
-        let last = || self.roles.iter().rev().filter(|(other, ..)| *other == node).find_map(|(.., role)| *role);
-        let term = term.or_else(|| last().map(|(_, term)| term)).unwrap_or(0);
-        self.roles.push((node, moment, Some((role, term))));
     }
 
     /// The lines that programs print: the node, and the event with the line. They are in order.
@@ -97,13 +85,13 @@ impl Programs {
     /// Takes the next event into account.
     pub(super) fn observe(&mut self, seen: &Seen<'_>) {
         let moment = seen.moment();
+        if let Some(Reported { node, meaning, server, is_new: true, .. }) = self.logs.observe(seen.observed.event)
+            && meaning != Meaning::Commit
+        {
+            self.roles.push((node, moment, server.role.map(|role| (role, server.term))));
+        }
         match *seen.observed.event {
-            Event::Effect(Effect::Printed { node, line }) => {
-                self.printed.push((node, moment));
-                if node <= SERVERS_MAX {
-                    self.prints(node, moment, line);
-                }
-            }
+            Event::Effect(Effect::Printed { node, .. }) => self.printed.push((node, moment)),
             Event::Effect(Effect::Exited { node, code }) if node > SERVERS_MAX => {
                 self.clients.push((node, moment, Some(code)));
             }

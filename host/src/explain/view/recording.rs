@@ -14,6 +14,7 @@ use super::why::{self, Why};
 use super::{EventRef, Seen, Tables, View, lane};
 use crate::check::Verdict;
 use crate::event::codec::Malformed;
+use crate::event::sorted::SharedSort as _;
 use crate::event::trace::{Keep, Trace};
 use crate::event::{Cause, Decoder, Effect, Endpoint, Event, Micros};
 use crate::explain::account::Account;
@@ -167,7 +168,7 @@ impl Recording {
         let Some(new) = self.timeline().map(Timeline::take) else { return };
         self.story.extend(new);
         // A sentence about several events belongs to the first of them.
-        self.story.sort_by_key(|entry| entry.event);
+        self.story.shared_sort_by_key(|entry| entry.event);
     }
 
     /// Adds a marker for each violated property.

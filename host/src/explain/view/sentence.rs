@@ -73,6 +73,7 @@ impl Scene<'_> {
             Cause::Boot { node, .. } => format!("S{node}'s boot"),
             Cause::Crash { node } => format!("S{node}'s crash"),
             Cause::Pause { node } => format!("S{node}'s pause"),
+            Cause::Terminate { node } => format!("S{node}'s SIGTERM"),
             Cause::Resume { node } => format!("S{node}'s resume"),
             Cause::Deliver { message, .. } => format!("{message} ({})", self.says(*message)),
             Cause::Lose { message, .. } => format!("the loss of {message}"),
@@ -92,6 +93,7 @@ impl Scene<'_> {
             Cause::Boot { node, survivors } => self.boots(*node, survivors),
             Cause::Crash { node } => format!("{} crashes{}", self.named(*node), self.unsynced(*node)),
             Cause::Pause { node } => format!("{} pauses: it does nothing, and keeps its memory", self.named(*node)),
+            Cause::Terminate { node } => format!("S{node} gets SIGTERM"),
             Cause::Resume { node } => format!("S{node} resumes"),
             Cause::Deliver { message, copy, alterations, .. } => self.arrives(*message, *copy, alterations.len()),
             Cause::Lose { message, keep } => {

@@ -8,10 +8,11 @@ use crate::event::sorted::Map;
 use crate::event::units::Span;
 use crate::event::{Cause, ClientId, Effect, Endpoint, Event, Micros, NodeId};
 use crate::observe::Observed;
+use crate::observe::logs::{Logs, Meaning, Reported};
 use crate::observe::nodes::{Node, Nodes, State};
 use crate::scenario::step::Target;
 use raftbox_abi::client::{Attempt, Operation, Outcome, Reply, Request};
-use raftbox_abi::note::{Body, EntryKind, Refusal, Role, kind};
+use raftbox_abi::note::{Body, EntryKind, Note, Refusal, Role, kind};
 
 /// Counters of a node.
 #[derive(Clone, Copy, Debug, Default)]
@@ -57,6 +58,10 @@ pub struct Facts {
     lines: Map<Endpoint, u64>,
     /// The texts that facts ask for, each with the programs that have printed it.
     printed: Vec<(String, Vec<Endpoint>)>,
+    /// The logs of programs, which take the place of notes.
+    logs: Option<Logs>,
+    /// The node that last became the leader.
+    elected: Option<NodeId>,
 }
 
 impl Facts {
@@ -78,6 +83,8 @@ impl Facts {
             decided: [1; 2],
             lines: Map::default(),
             printed: Vec::new(),
+            logs: None,
+            elected: None,
         }
     }
 
@@ -86,6 +93,31 @@ impl Facts {
     pub(crate) fn reading<'a>(self, facts: impl Iterator<Item = &'a Fact>) -> Self {
         let texts = facts.filter_map(Fact::printed).map(|text| (text.to_owned(), Vec::new()));
         Self { printed: texts.collect(), ..self }
+    }
+
+    /// Reads the state of programs from their logs.
+    pub(crate) fn with_logs(self, logs: Option<Logs>) -> Self {
+        Self { logs, ..self }
+    }
+
+    /// The node that last became the leader.
+    pub(crate) fn elected(&self) -> Option<NodeId> {
+        self.elected
+    }
+
+    /// Processes an event of a program as the one that a guest would have.
+    fn translate(&mut self, observed: &Observed<'_>) {
+        let Some(logs) = &mut self.logs else { return };
+        if let Some(Reported { node, meaning, server, .. }) = logs.observe(observed.event) {
+            let (kind, body) = match server.role.filter(|_| meaning != Meaning::Commit) {
+                Some(role) => (kind::ROLE, Body::Role { role, term: server.term, leader: server.leader.unwrap_or(0) }),
+                None => (kind::COMMIT, Body::Commit { index: server.commit }),
+            };
+            let event = Event::Effect(Effect::Note { node, kind, body: &[] });
+            self.observe(&Observed { event: &event, note: Some(&Note { group: 0, body }), ..*observed });
+        } else if let Event::Effect(Effect::Exited { node, .. }) = *observed.event {
+            self.observe(&Observed { event: &Event::Cause(Cause::Crash { node }), ..*observed });
+        }
     }
 
     /// Sets whether indexes count only the entries that clients asked for. A scenario with `no_op = false` needs that for nodes
@@ -129,6 +161,7 @@ impl Facts {
     /// Processes the next event.
     pub fn observe(&mut self, observed: &Observed<'_>) {
         self.at = observed.at;
+        self.translate(observed);
         self.notes.observe(observed);
         match observed.event {
             Event::Cause(Cause::Request { client, operation, body, .. }) => self.asks(*client, *operation, body),
@@ -201,6 +234,7 @@ impl Facts {
                 // A leader that changes the members notes its role again.
                 let led = self.nodes.get(node).is_some_and(|node| node.role == Some(Role::Leader));
                 self.elections += u64::from(!led);
+                self.elected = Some(node);
             }
             Body::Refused { peer, refusal } => {
                 use Refusal as R;

@@ -61,6 +61,8 @@ pub enum Act {
     Disk(Target, Damage),
     /// This fact is expected now.
     Expect(Fact),
+    /// A program gets SIGTERM.
+    Terminate(Target),
 }
 
 /// A disk fault.
@@ -260,6 +262,24 @@ impl Act {
         }
     }
 
+    /// The node whose machine the step acts on, if it is one.
+    pub(crate) fn target(&self) -> Option<Target> {
+        match *self {
+            Self::Crash(node, _)
+            | Self::Restart(node, _)
+            | Self::Pause(node)
+            | Self::Resume(node)
+            | Self::Terminate(node)
+            | Self::Isolate(node, _)
+            | Self::Clock(node, ..)
+            | Self::Disk(node, _)
+            | Self::Stall(Syncs::Of(node))
+            | Self::Complete(Syncs::Of(node))
+            | Self::Fail(Syncs::Of(node)) => Some(node),
+            _ => None,
+        }
+    }
+
     /// Why programs cannot have this step, if only Raft guests have it.
     pub(crate) fn needs_guests(&self) -> Option<&'static str> {
         match self {
@@ -277,18 +297,17 @@ impl Act {
         if let Some(why) = self.needs_guests().filter(|_| scenario.has_programs()) {
             return Err(why.into());
         }
-        let (nodes, clients) = (scenario.nodes, scenario.clients.count);
+        let (nodes, clients) = (scenario.nodes, scenario.client_count());
         let name = |name: &Name| name.check(nodes, clients);
         let target = |target: &Target| match target {
             Target::Node(node) => name(&Name(Endpoint::Node(*node))),
-            Target::Leader if scenario.has_programs() => {
-                Err("raftbox does not know the leader of programs; name a node, such as S1".into())
-            }
             Target::Leader | Target::Crashed => Ok(()),
         };
         let links = |from: &[Name], to: &[Name]| from.iter().chain(to).try_for_each(name);
         match self {
+            Self::Terminate(_) if !scenario.has_programs() => Err("only programs get signals; use \"crash\"".into()),
             Self::Crash(node, _)
+            | Self::Terminate(node)
             | Self::Restart(node, _)
             | Self::Pause(node)
             | Self::Resume(node)

@@ -164,6 +164,7 @@ const VERBS: &[Verb] = &[
     Verb("backup", &["node"], &[], |it| Ok(it.disk(Damage::Backup))),
     Verb("restore", &["node"], &["other"], |it| Ok(it.disk(Damage::Restore(it.other)))),
     Verb("slow-disk", &["node", "by"], &[], |it| Ok(it.disk(Damage::Slow(it.by.unwrap_or_default())))),
+    Verb("terminate", &["node"], &[], |it| Ok(Act::Terminate(it.node()))),
 ];
 
 /// Checks whether a key is missing or unknown.
@@ -308,6 +309,7 @@ impl Table {
             Act::Crash(node, effect) => Self { effect, ..of("crash", node) },
             Act::Restart(node, survive) => Self { survive, ..of("restart", node) },
             Act::Pause(node) => of("pause", node),
+            Act::Terminate(node) => of("terminate", node),
             Act::Resume(node) => of("resume", node),
             Act::Cut(from, to) => links("cut", from, to),
             Act::Heal(from, to) if from.is_empty() && to.is_empty() => verb("heal"),

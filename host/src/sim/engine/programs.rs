@@ -3,14 +3,14 @@
 //! A program that waits has a native stack, so its state cannot be copied. A branch of such a run begins at the start.
 
 use super::{Abort, Call, Ended, Engine, Node};
-use crate::event::{Endpoint, NodeId};
+use crate::event::{Endpoint, NodeId, SERVERS_MAX};
 use crate::sim::world::injector::Injector;
 use crate::sim::world::turn::Turn;
 use raftbox_abi::Boot;
 use raftbox_abi::boundary::status;
 use raftbox_programs::node::{self, Launch, TurnEnd};
 use raftbox_programs::simulator::Simulator;
-use raftbox_programs::{Order, Program, Schedule, Settings};
+use raftbox_programs::{Order, Program, Schedule, Settings, client};
 use std::any::Any;
 use std::rc::Rc;
 use std::sync::Arc;
@@ -20,7 +20,7 @@ use std::sync::Arc;
 pub struct Kind {
     /// The program.
     pub program: Program,
-    /// Its arguments, environment and files. `{node}` in an argument or a variable becomes the number of the node.
+    /// Its arguments, environment and files. `{node}` in them becomes the number of the node.
     pub settings: Settings,
 }
 
@@ -53,19 +53,25 @@ pub fn address(node: NodeId) -> [u8; 4] {
     [10, 0, net, u8::try_from(number).unwrap_or(u8::MAX)]
 }
 
+/// Reads a setting of a boot.
+fn setting<'a>(settings: &'a str, wanted: &str) -> Option<&'a str> {
+    let pairs = settings.lines().filter_map(|line| line.split_once('='));
+    pairs.filter(|(name, _)| *name == wanted).map(|(_, value)| value).next_back()
+}
+
+/// Reads a setting that is a time, in nanoseconds.
+fn time(settings: &str, name: &str) -> Option<u64> {
+    Some(setting(settings, name)?.parse::<u64>().ok()?.saturating_mul(1_000))
+}
+
 /// Reads the schedule of a run: that of its seed, with the settings of the scenario.
 fn schedule(settings: &str) -> Schedule {
-    let setting = |wanted: &str| {
-        let pairs = settings.lines().filter_map(|line| line.split_once('='));
-        pairs.filter(|(name, _)| *name == wanted).map(|(_, value)| value).next_back()
-    };
-    let number = |name: &str| setting(name).and_then(|value| value.parse::<u64>().ok());
+    let number = |name: &str| setting(settings, name).and_then(|value| value.parse::<u64>().ok());
     let drawn = Schedule::of(number("seed").unwrap_or_default());
-    let nanoseconds = |name: &str, drawn: u64| number(name).map_or(drawn, |micros| micros.saturating_mul(1_000));
     Schedule {
-        look: nanoseconds("look", drawn.look),
-        oversleep: nanoseconds("oversleep", drawn.oversleep),
-        order: match setting("order") {
+        look: time(settings, "look").unwrap_or(drawn.look),
+        oversleep: time(settings, "oversleep").unwrap_or(drawn.oversleep),
+        order: match setting(settings, "order") {
             Some("queue") => Order::Queue,
             Some("shuffled") => Order::Shuffled,
             _ => drawn.order,
@@ -86,19 +92,24 @@ impl ProgramNode {
         let Boot { node, voters, settings: lines, .. } = Boot::decode(argument)?;
         let Kind { program, settings } = self.kinds.get(self.kind)?;
         let name = |node: NodeId| Endpoint::of_node(node).to_string().to_lowercase();
-        let number = match Endpoint::of_node(node) {
-            Endpoint::Node(number) | Endpoint::Client(number) => number.to_string(),
-        };
-        let filled = |text: &String| text.replace("{node}", &number);
+        let (Endpoint::Node(number) | Endpoint::Client(number)) = Endpoint::of_node(node);
+        let filled = |text: &String| text.replace("{node}", &number.to_string());
         let mut settings = settings.clone();
         settings.args = settings.args.iter().map(filled).collect();
         settings.environment.iter_mut().for_each(|(_, value)| *value = filled(value));
+        settings.mounts.iter_mut().for_each(|(_, source)| *source = filled(&source.to_string_lossy().into()).into());
         let host =
             |node: &NodeId| format!("{} {}\n", address(*node).map(|part| part.to_string()).join("."), name(*node));
         settings.hosts = voters.iter().map(host).collect();
         settings.host_name = name(node);
         let machines: Arc<[_]> = voters.iter().map(|node| (*node, u32::from_be_bytes(address(*node)))).collect();
-        Some(Launch { program: program.clone(), settings, schedule: schedule(lines), machine: node, machines })
+        let plan = client::Plan {
+            client: number,
+            servers: machines.iter().copied().filter(|(node, _)| *node <= SERVERS_MAX).collect(),
+            healed: time(lines, "for")?,
+            settle: time(lines, "settle")?,
+        };
+        Some(Launch { plan, program: program.clone(), settings, schedule: schedule(lines), machine: node, machines })
     }
 }
 
@@ -110,6 +121,7 @@ impl Node<Turn> for ProgramNode {
         let launch = if let Call::Boot(argument) = call { self.launch(argument) } else { None };
         let call = match call {
             Call::Boot(_) => node::Call::Boot(boot),
+            Call::SIGTERM => node::Call::Terminate,
             Call::Deliver(from, datagram) => node::Call::Deliver(from, datagram),
             Call::Wake => node::Call::Wake,
             Call::Synced(sync, answer) => node::Call::Synced(sync, answer == status::OK),

@@ -172,12 +172,20 @@ impl Schedule<'_> {
             if at >= self.until() {
                 break;
             }
-            *self.counts.entry(kind.word()).or_default() += 1;
-            fault(self, at, &mut draw);
+            self.add(kind, &mut |schedule| fault(schedule, at, &mut draw));
         }
         for (at, mut draw) in self.in_bursts(kind) {
-            *self.counts.entry(kind.word()).or_default() += 1;
-            fault(self, at, &mut draw);
+            self.add(kind, &mut |schedule| fault(schedule, at, &mut draw));
+        }
+    }
+
+    /// Adds the steps of a fault, unless the program of its node is without this kind.
+    fn add(&mut self, kind: Kind, fault: &mut dyn FnMut(&mut Self)) {
+        let before = self.steps.len();
+        fault(self);
+        match self.steps.get(before).and_then(|step| step.act.target()) {
+            Some(Target::Node(node)) if self.scenario.spares(node, kind.word()) => self.steps.truncate(before),
+            _ => *self.counts.entry(kind.word()).or_default() += 1,
         }
     }
 

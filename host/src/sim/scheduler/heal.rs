@@ -51,8 +51,8 @@ impl Scheduler {
         if paused {
             self.apply(Cause::Resume { node });
         }
-        // A program that has ended by itself stays so, unless its disk was the reason.
-        let stays = self.node(node).has_exited && !self.node(node).had_disk_fault;
+        // A program that has ended by itself stays so, unless its disk or SIGTERM was the reason.
+        let stays = self.node(node).has_exited && !self.node(node).had_fault;
         let boot = if stays { None } else { self.boot(node, None) };
         self.ready.extend(boot.map(Action::Apply));
     }

@@ -9,6 +9,7 @@
 
 use super::swarm::mix;
 use crate::event::NodeId;
+use crate::event::sorted::SharedSort as _;
 use crate::scenario::Scenario;
 use crate::scenario::plan::Plan;
 use crate::scenario::step::{Act, Question, Step};
@@ -19,7 +20,7 @@ fn shuffled(scenario: &Scenario, seed: u64) -> Vec<NodeId> {
     let voters = scenario.voters.unwrap_or(scenario.nodes);
     let key = |node: NodeId| Draw::new(seed, Concern::Core, [u64::from(node), 0, 0]).number();
     let mut nodes: Vec<NodeId> = (1..=voters).collect();
-    nodes.sort_by_key(|node| (key(*node), *node));
+    nodes.shared_sort_by_key(|node| (key(*node), *node));
     nodes
 }
 
@@ -73,7 +74,7 @@ pub fn core(plan: &Plan) -> Vec<NodeId> {
     let whole = nodes.len() - damaged(scenario, *seed).len().min(nodes.len() - majority);
     let more = Draw::new(*seed, Concern::Core, [0, 1, 0]).below((whole - majority) as u64 + 1);
     nodes.truncate(majority + usize::try_from(more).expect("there are few nodes"));
-    nodes.sort_unstable();
+    nodes.shared_sort();
     nodes
 }
 

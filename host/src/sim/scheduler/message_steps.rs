@@ -7,6 +7,7 @@ use super::message_overrides::Link;
 use super::node_steps::Done;
 use super::queue::{Due, Item};
 use super::{Action, Scheduler};
+use crate::event::sorted::SharedSort as _;
 use crate::event::{Alteration, Cause, Endpoint, MessageName, Micros};
 use crate::scenario::step::{Later, Mail, Name};
 
@@ -25,7 +26,7 @@ impl Scheduler {
     /// The items of a message that are to come.
     pub(super) fn items(&self, name: MessageName) -> Vec<Due> {
         let mut items: Vec<Due> = self.pending().filter(|due| due.item.message() == Some(name)).copied().collect();
-        items.sort_unstable();
+        items.shared_sort();
         items
     }
 

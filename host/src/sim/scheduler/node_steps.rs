@@ -59,7 +59,11 @@ impl Scheduler {
     }
 
     fn act(&mut self, act: &Act) -> Done {
+        if self.programs.is_some() && act.target() == Some(Target::Leader) && self.leader().is_none() {
+            return Err("no server has logged that it leads".into());
+        }
         match act {
+            Act::Terminate(target) => self.terminate(self.target(*target)),
             Act::Crash(target, moment) => self.crash(self.target(*target), *moment),
             Act::Restart(target, survive) => self.restart(self.target(*target), *survive),
             Act::Pause(target) => self.pause(self.target(*target)),
@@ -105,10 +109,15 @@ impl Scheduler {
         }
     }
 
+    /// The leader as the clients know it, or as the logs of programs report it.
+    fn leader(&self) -> Option<NodeId> {
+        if self.programs.is_some() { self.facts()?.elected() } else { self.workload.leader() }
+    }
+
     pub(super) fn target(&self, target: Target) -> NodeId {
         match target {
             Target::Node(node) => node,
-            Target::Leader => self.workload.leader().unwrap_or(1),
+            Target::Leader => self.leader().unwrap_or(1),
             Target::Crashed => self.crashed.unwrap_or(1),
         }
     }
@@ -155,6 +164,15 @@ impl Scheduler {
         self.disarm(node);
         let Some(cause) = self.boot(node, survive) else { return Err(format!("S{node} is up")) };
         self.apply(cause);
+        Ok(())
+    }
+
+    fn terminate(&mut self, node: NodeId) -> Done {
+        self.is_up(node)?;
+        if self.node(node).paused || self.node(node).has_exited {
+            return Err(format!("S{node} is not running"));
+        }
+        self.apply(Cause::Terminate { node });
         Ok(())
     }
 

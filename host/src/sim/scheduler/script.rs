@@ -4,6 +4,7 @@
 //! step does nothing, and its author gets a remark.
 
 use super::faults;
+use crate::event::sorted::SharedSort as _;
 use crate::event::units::Span;
 use crate::event::{ClientId, Micros, NodeId};
 use crate::observe::Observed;
@@ -99,6 +100,9 @@ pub(super) struct Script {
     waiting: BTreeSet<(u64, Number)>,
     /// Those that wait for a fact, and whose turn it is.
     hopeful: Vec<Number>,
+    /// The fact for which the random faults wait, and the time at which it became true.
+    once: Option<Fact>,
+    pub(super) faults_began: Option<Micros>,
     /// Those that were not taken yet.
     untaken: BTreeSet<Number>,
     remarks: Vec<Remark>,
@@ -129,18 +133,21 @@ impl Script {
         };
         let waiting = (0..).zip(&steps).filter_map(after).collect();
         let asks = |step: &Step| matches!(step.when, When::Once(_)) || step.act.expects().is_some();
-        let expect = plan.scenario.expect.iter();
+        let (expect, once) = (plan.scenario.expect.iter(), plan.scenario.faults.once.clone());
         let facts = || {
             let facts = Facts::new(mixed.nodes).counting_only_requested(mixed.has_no_own_entries());
             let asked = steps.iter().flat_map(Step::facts).chain(expect.clone().flat_map(|expect| &expect.facts));
-            Box::new(facts.reading(asked))
+            Box::new(facts.reading(asked.chain(&once)).with_logs(mixed.has_programs().then(|| mixed.logs())))
         };
-        let facts = (plan.scenario.expect.is_some() || steps.iter().any(asks)).then(facts);
+        let is_asked = plan.scenario.expect.is_some() || once.is_some() || mixed.has_programs();
+        let facts = (is_asked || steps.iter().any(asks)).then(facts);
         Self {
             drawn,
             interventions,
             waiting,
             hopeful: Vec::new(),
+            once,
+            faults_began: None,
             untaken: (0..all).collect(),
             remarks: Vec::new(),
             facts,
@@ -160,13 +167,25 @@ impl Script {
             _ => None,
         });
         self.timed = timed.collect();
-        self.timed.sort_unstable();
+        self.timed.shared_sort();
         let same =
             |one: &(Origin, Micros, Number), other: &(Origin, Micros, Number)| (one.0, one.1) == (other.0, other.1);
         let firsts = self.timed.chunk_by(same).map(|together| (together[0].2, together[0].1));
         let firsts: BTreeMap<Number, Micros> = firsts.collect();
         let hash = |number: Number| xxh3_64(self.step(number).to_string().as_bytes());
         firsts.into_iter().map(|(number, at)| (at, number, hash(number))).collect()
+    }
+
+    /// Whether a step at this time waits for the fact of the random faults. The first state of the clocks does not.
+    pub(super) fn is_deferred(&self, at: Micros, number: Number) -> bool {
+        self.once.is_some() && at > 0 && self.origin(number) == Origin::Chance
+    }
+
+    /// Whether the random faults begin now, because their fact is true for the first time.
+    pub(super) fn faults_begin(&mut self, now: Micros) -> bool {
+        let begin = self.faults_began.is_none() && self.once.as_ref().is_some_and(|fact| fact.ask(self.known()).1);
+        self.faults_began = self.faults_began.or(begin.then_some(now));
+        begin
     }
 
     /// The steps that run together with this one, itself first.
@@ -320,6 +339,10 @@ impl Script {
     /// The steps that were never taken; what they expect is not so.
     pub(super) fn untaken(&mut self) -> impl Iterator<Item = Number> + use<> {
         let untaken = std::mem::take(&mut self.untaken);
+        if let Some(fact) = self.once.take().filter(|_| self.faults_began.is_none()) {
+            let is = Some(fact.actual(self.known()));
+            self.expectations.push(Expectation { what: format!("the random faults wait for {fact}"), is });
+        }
         for number in &untaken {
             if let Some(fact) = self.step(*number).act.expects() {
                 self.expected(*number, &fact, Some("unknown, because the step never ran".into()));

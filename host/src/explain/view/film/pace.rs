@@ -8,6 +8,7 @@
 //! 4. A claim for a single moment, such as a crash, stops the run there.
 
 use crate::event::Micros;
+use crate::event::sorted::SharedSort as _;
 use std::collections::BinaryHeap;
 
 /// The minimum time on the screen for a part of the run.
@@ -44,10 +45,10 @@ impl Pace {
     #[must_use]
     pub fn new(mut claims: Vec<Claim>, end: Micros) -> Self {
         claims.retain(|claim| claim.lasts > 0 && claim.from <= end);
-        claims.sort_unstable_by_key(|claim| (claim.from, claim.until, claim.lasts));
+        claims.shared_sort_by_key(|claim| (claim.from, claim.until, claim.lasts));
         let mut times: Vec<Micros> = claims.iter().flat_map(|claim| [claim.from, claim.until.min(end)]).collect();
         times.extend([0, end]);
-        times.sort_unstable();
+        times.shared_sort();
         times.dedup();
         let mut knots: Vec<(Micros, Micros)> = vec![(0, 0)];
         // The current claims, largest first: the pace, and the end.

@@ -3,6 +3,7 @@
 use super::commit::{copies, majority};
 use super::{Why, rule};
 use crate::event::NodeId;
+use crate::event::sorted::SharedSort as _;
 use crate::explain::refusals;
 use crate::explain::view::film::beat::{Reason, What};
 use crate::explain::view::message::Shape;
@@ -99,7 +100,7 @@ fn of_role(
             let event = scene.seen.observed.index;
             let mut votes = scene.tables.messages.granted(node, Shape::VoteReply, since, event);
             votes.push(node);
-            votes.sort_unstable();
+            votes.shared_sort();
             let votes: Vec<String> = votes.into_iter().map(|voter| format!("S{voter}")).collect();
             Why::new(headline, rule::MAJORITY)
                 .row("term", term)

@@ -6,6 +6,7 @@
 
 use super::{Kind, Schedule};
 use crate::event::Micros;
+use crate::event::sorted::SharedSort as _;
 use crate::event::units::Ratio;
 use crate::sim::draw::{Concern, Draw};
 use raftbox_abi::hash;
@@ -47,7 +48,9 @@ impl Schedule<'_> {
             let mut order = kinds.clone();
             // Each kind has its own place in the order, so a kind more or less changes no other.
             let seed = schedule.seed;
-            order.sort_by_key(|kind| Draw::new(seed, Concern::Burst, [1 + number, hash(kind.as_bytes()), 0]).number());
+            order.shared_sort_by_key(|kind| {
+                Draw::new(seed, Concern::Burst, [1 + number, hash(kind.as_bytes()), 0]).number()
+            });
             let mut order = order.into_iter().take(count);
             let kinds = [order.next(), order.next(), order.next()];
             schedule.bursts.push(Burst { number, at, within, kinds });

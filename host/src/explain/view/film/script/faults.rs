@@ -1,6 +1,7 @@
 //! Faults and repairs of nodes, links, disks and clocks.
 
 use super::{Told, Weight, Writer, count, lasts, upper};
+use crate::event::sorted::SharedSort as _;
 use crate::event::{Endpoint, NodeId};
 use crate::explain::phrases::names;
 use crate::explain::view::EventRef;
@@ -179,7 +180,7 @@ fn splits(sides: &str, nodes: usize) -> Told {
         return Told::new(Weight::Now, text, format!("{}.", sides.join("; ")), because).mark("split");
     }
     // All but the largest side are cut off.
-    sides.sort_by_key(Vec::len);
+    sides.shared_sort_by_key(Vec::len);
     sides.pop();
     let because = "Each message between the sides is lost. All nodes still run, and neither side can know whether the \
                    other one crashed.";

@@ -1,6 +1,7 @@
 //! Elections, leaders that step down, and membership.
 
 use super::{Told, Weight, Writer, count, upper};
+use crate::event::sorted::SharedSort as _;
 use crate::event::units::seconds;
 use crate::event::{Micros, NodeId};
 use crate::explain::phrases::{self, names, node_names};
@@ -20,7 +21,7 @@ impl Writer<'_> {
         after: Option<Micros>,
     ) -> Told {
         let mut voted = self.recording.tables().messages.granted(node, Shape::VoteReply, since, event);
-        voted.sort_unstable();
+        voted.shared_sort();
         let more = match (rival, after) {
             (Some(rival), _) => format!("S{rival} doesn't know it yet."),
             (None, Some(after)) => format!("It took {}.", seconds(after)),

@@ -1,6 +1,7 @@
 //! Repairs: a node gets what it missed while it was away, or what the network lost.
 
 use super::{Told, Weight, Writer, count, lasts};
+use crate::event::sorted::SharedSort as _;
 use crate::event::{Endpoint, Micros, NodeId};
 use crate::explain::view::band::Fault;
 use crate::explain::view::message::{Message, Shape, What};
@@ -47,7 +48,7 @@ pub(super) fn repairs(recording: &Recording) -> Vec<(EventRef, Repair)> {
         all.extend(lost.into_iter().filter_map(|message| again(recording, message)));
     }
     // One message may repair several losses.
-    all.sort_by_key(|(moment, repair)| (moment.event, repair.node));
+    all.shared_sort_by_key(|(moment, repair)| (moment.event, repair.node));
     all.dedup_by(|(next, more), (moment, repair)| {
         let is_same = (next.event, more.node) == (moment.event, repair.node);
         if is_same && more.was_lost && repair.was_lost {

@@ -1,0 +1,73 @@
+//! Rust programs and their tests, from `tests/programs/tokio`. Cargo calls the command again as a wrapper of rustc, so these tests
+//! start the real command.
+
+#![cfg(all(feature = "cli", target_os = "linux"))]
+
+use std::fs;
+use std::path::Path;
+use std::process::Command;
+
+const PACKAGE: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../tests/programs/tokio");
+const TEMPORARY: &str = env!("CARGO_TARGET_TMPDIR");
+
+fn run(program: &str, args: &[&str]) -> (String, i32) {
+    let mut command = Command::new(program);
+    command.args(args).current_dir(PACKAGE).env("XDG_CACHE_HOME", TEMPORARY);
+    let output = command.env("CARGO_TARGET_DIR", Path::new(TEMPORARY).join("tokio")).output().unwrap();
+    (String::from_utf8([output.stdout, output.stderr].concat()).unwrap(), output.status.code().unwrap())
+}
+
+fn raftbox(args: &[&str]) -> (String, i32) {
+    run(env!("CARGO_BIN_EXE_raftbox"), args)
+}
+
+#[test]
+fn tests_have_the_same_results_as_on_linux() {
+    let results = |output: &str| {
+        let lines = output.lines().filter(|line| line.starts_with("test ") && line.contains(" ... "));
+        let mut lines: Vec<String> = lines.map(|line| line.replace(" - should panic", "")).collect();
+        lines.sort();
+        lines
+    };
+    let (plain, _) = run(env!("CARGO"), &["test", "--locked", "--test", "linux"]);
+    let (ours, code) = raftbox(&["cargo", "test", "--locked", "--test", "linux"]);
+    assert_eq!(results(&plain), results(&ours), "{plain}{ours}");
+    assert!(code == 1 && ours.contains("10 passed; 3 failed; 1 ignored"), "{ours}");
+    let (ours, code) = raftbox(&["cargo", "test", "--test=linux", "--seeds=0..10", "--twice", "--", "--skip", "fails"]);
+    assert_eq!(code, 0, "{ours}");
+}
+
+#[test]
+fn seeds_find_a_bug_and_the_printed_command_repeats_it() {
+    assert_eq!(raftbox(&["cargo", "test", "--test", "bugs"]).1, 0);
+    let (said, code) = raftbox(&["cargo", "test", "--test", "bugs", "reader", "--seeds", "0..20"]);
+    assert!(code == 1 && said.contains("a_reader_needs_the_writer_first: tests/bugs.rs:"), "{said}");
+    let again = said.lines().find_map(|line| line.strip_prefix("  raftbox ")).unwrap();
+    let (said, code) = raftbox(&again.split(' ').collect::<Vec<_>>());
+    assert!(code == 1 && said.contains("0 passed; 1 failed"), "{said}");
+}
+
+#[test]
+fn the_built_in_client_judges_a_server() {
+    let original = fs::read_to_string(Path::new(PACKAGE).join("cluster.toml")).unwrap();
+    let [file, saved] = ["store.toml", "store.run"].map(|name| format!("{TEMPORARY}/{name}"));
+    let cluster = |from: &str, to: &str, flags: &[&str]| {
+        fs::write(&file, original.replace(from, to).replace("\".\"", &format!("{PACKAGE:?}"))).unwrap();
+        raftbox(&[&["cluster", &file], flags].concat())
+    };
+    let (said, code) = cluster("", "", &["--seeds", "0..10", "--twice"]);
+    assert_eq!(code, 0, "{said}");
+    let (said, code) = cluster("[client]", "args = [\"--no-sync\"]\n[client]", &["--seeds", "0..10", "--out", &saved]);
+    assert!(code == 1 && said.contains("linearizability: "), "{said}");
+    let (said, code) = raftbox(&["replay", &saved]);
+    assert!(code == 1 && said.contains("✗ linearizability"), "{said}");
+    let (said, code) = cluster("count = 2", "port = 1", &[]);
+    assert!(
+        code == 1
+            && said.contains("no read succeeds after the faults have ended; last error: s1:1: connection refused"),
+        "{said}"
+    );
+    let (said, code) =
+        cluster("[faults]", "[[step]]\nat = \"100ms\"\ndo = \"terminate\"\nnode = \"S1\"\n[faults]", &[]);
+    assert!(code == 0 && said.contains("S1 gets SIGTERM") && said.contains("S1: all writes are complete"), "{said}");
+}

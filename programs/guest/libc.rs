@@ -1,0 +1,69 @@
+//! The part of Linux's C library that WASI preview 1 lacks. raftbox compiles it with the user's Rust, and links it into each program.
+//!
+//! A function `__wrap_NAME` takes the place of `NAME`, and `__real_NAME` is the original. Constants and layouts are those of the
+//! crate `libc` for `wasm32-wasip2`. All pointers come from callers that follow POSIX, so they are valid as it demands.
+
+#![allow(unsafe_op_in_unsafe_fn, reason = "the contract of each function is that of POSIX")]
+
+mod names;
+mod sockets;
+mod waiting;
+
+use std::num::NonZeroI32;
+use std::path::PathBuf;
+
+/// The result of a call, or its error number.
+type Answer<T = i32> = Result<T, i32>;
+
+unsafe extern "C" {
+    static mut errno: i32;
+    safe fn __real___main_void() -> i32;
+    safe fn _Exit(code: i32) -> !;
+    fn __wasi_random_get(room: *mut u8, len: usize) -> u16;
+}
+
+/// Returns a result as C does: -1 with `errno` for an error.
+fn returned(call: impl FnOnce() -> Answer) -> i32 {
+    call().unwrap_or_else(|error| {
+        // SAFETY: There is one thread.
+        unsafe { errno = error };
+        -1
+    })
+}
+
+/// Reads the result of a function of C.
+fn of_c(result: i32) -> Answer {
+    // SAFETY: There is one thread.
+    if result < 0 { Err(unsafe { errno }) } else { Ok(result) }
+}
+
+/// The program starts in its package folder.
+#[unsafe(no_mangle)]
+extern "C" fn __wrap___main_void() -> i32 {
+    drop(std::env::var_os("PWD").map(std::env::set_current_dir));
+    __real___main_void()
+}
+
+/// A panic and an abort have their exit codes of Linux.
+#[unsafe(no_mangle)]
+extern "C" fn __wrap_abort() -> ! {
+    _Exit(if std::thread::panicking() { 101 } else { 134 })
+}
+
+/// Takes the place of `std::env::temp_dir`, which panics on WASI.
+#[unsafe(export_name = concat!("__wrap_", env!("RAFTBOX_TEMP_DIR")))]
+fn temp_dir() -> PathBuf {
+    std::env::var_os("TMPDIR").unwrap_or_else(|| "/tmp".into()).into()
+}
+
+/// Takes the place of `std::process::id`, which panics on WASI.
+#[unsafe(export_name = concat!("__wrap_", env!("RAFTBOX_PROCESS_ID")))]
+fn process_id() -> u32 {
+    3
+}
+
+/// The source of the crate `getrandom`.
+#[unsafe(no_mangle)]
+unsafe fn __getrandom_v03_custom(room: *mut u8, len: usize) -> Result<(), NonZeroI32> {
+    NonZeroI32::new(-i32::from(__wasi_random_get(room, len))).map_or(Ok(()), Err)
+}

@@ -1,0 +1,97 @@
+//! Waiting for sockets, for time, and for SIGTERM.
+
+use crate::sockets;
+use std::sync::OnceLock;
+
+pub(crate) const POLLIN: i16 = 1;
+pub(crate) const POLLOUT: i16 = 2;
+const POLLERR: i16 = 0x1000;
+/// A timeout that never ends.
+pub(crate) const NEVER: u64 = u64::MAX;
+
+#[link(wasm_import_module = "raftbox")]
+unsafe extern "C" {
+    #[link_name = "pipe"]
+    safe fn new_pipe() -> u64;
+    safe fn on_sigterm(fd: i32);
+}
+
+unsafe extern "C" {
+    fn __wasi_poll_oneoff(wanted: *const [u64; 6], events: *mut [u64; 4], count: usize, out: &mut usize) -> u16;
+}
+
+/// The pipe that SIGTERM writes to, and the function that handles it.
+static HANDLER: OnceLock<(i32, extern "C" fn())> = OnceLock::new();
+
+/// `pollfd`.
+#[repr(C)]
+struct Polled {
+    fd: i32,
+    wanted: i16,
+    happened: i16,
+}
+
+/// Waits for at most `timeout` nanoseconds. Returns the places of the descriptors that are ready for their event.
+pub(crate) fn wait(wanted: &[(i32, i16)], timeout: u64) -> Vec<usize> {
+    let mut all: Vec<_> =
+        (0..).zip(wanted).map(|(place, (fd, event))| [place, *event as u64, *fd as u64, 0, 0, 0]).collect();
+    // The monotonic clock.
+    all.push([wanted.len() as u64, 0, 1, timeout, 0, 0]);
+    let (mut events, mut count) = (vec![[0; 4]; all.len()], 0);
+    // SAFETY: There is room for an event for each subscription.
+    let errno = unsafe { __wasi_poll_oneoff(all.as_ptr(), events.as_mut_ptr(), all.len(), &mut count) };
+    assert!(errno == 0, "the clock fails");
+    events[..count].iter().map(|event| event[0] as usize).filter(|place| *place < wanted.len()).collect()
+}
+
+/// Does the same, but also returns after it has handled SIGTERM.
+fn wait_or_handle(mut wanted: Vec<(i32, i16)>, timeout: u64) -> Vec<usize> {
+    let count = wanted.len();
+    wanted.extend(HANDLER.get().map(|(pipe, _)| (*pipe, POLLIN)));
+    let mut ready = wait(&wanted, timeout);
+    if let (Some(_), Some((pipe, handle))) = (ready.pop_if(|place| *place == count), HANDLER.get()) {
+        // SAFETY: There is room for one byte.
+        unsafe { sockets::__real_read(*pipe, &mut 0, 1) };
+        handle();
+    }
+    ready
+}
+
+#[unsafe(no_mangle)]
+unsafe extern "C" fn __wrap_poll(fds: *mut Polled, count: usize, milliseconds: i32) -> i32 {
+    let fds = if count == 0 { &mut [] } else { std::slice::from_raw_parts_mut(fds, count) };
+    let mut wanted = Vec::new();
+    for (place, one) in fds.iter_mut().enumerate() {
+        one.happened = if one.wanted & POLLIN != 0 && sockets::has_peeked(one.fd) { POLLIN } else { 0 };
+        let events = [POLLIN, POLLOUT].into_iter().filter(|event| one.fd >= 0 && one.wanted & event != 0);
+        wanted.extend(events.map(|event| (place, event)));
+    }
+    let timeout = u64::try_from(milliseconds).map_or(NEVER, |time| time * 1_000_000);
+    let timeout = if fds.iter().any(|one| one.happened != 0) { 0 } else { timeout };
+    if timeout == 0 {
+        // A look at the clock lets time pass, and other machines run, while a program spins.
+        #[allow(clippy::disallowed_methods, reason = "this is the virtual clock")]
+        std::hint::black_box(std::time::Instant::now());
+    }
+    for ready in wait_or_handle(wanted.iter().map(|(place, event)| (fds[*place].fd, *event)).collect(), timeout) {
+        let (place, event) = wanted[ready];
+        fds[place].happened |= event | if sockets::dial_result(fds[place].fd).is_err() { POLLERR } else { 0 };
+    }
+    fds.iter().filter(|one| one.happened != 0).count() as i32
+}
+
+/// Lets the runtime of tokio sleep.
+#[unsafe(no_mangle)]
+extern "C" fn raftbox_park(nanoseconds: u64) {
+    wait_or_handle(Vec::new(), nanoseconds);
+}
+
+/// From now on SIGTERM calls a function when the program waits.
+#[unsafe(no_mangle)]
+extern "C" fn raftbox_handle_sigterm(handle: extern "C" fn()) {
+    HANDLER.get_or_init(|| {
+        let ends = new_pipe();
+        on_sigterm((ends >> 32) as i32);
+        (ends as i32, handle)
+    });
+}
