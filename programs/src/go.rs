@@ -236,7 +236,7 @@ impl Toolchain {
         let own = ["-overlay", &overlay_file.to_string_lossy(), "-o", &file.to_string_lossy()].map(str::to_owned);
         let verb: Vec<String> = verb.iter().map(|word| (*word).to_owned()).collect();
         let args = [verb, own.to_vec(), flags.build.clone(), vec![package.path.clone()]].concat();
-        printed(&args, self.place(flags), WASI)?;
+        printed(&args, self.place(flags), WASI).map_err(modules::explain)?;
         cache::mark_used(&file);
         std::fs::read(&file).map_err(|error| Failure(format!("{}: cannot read this program: {error}", file.display())))
     }

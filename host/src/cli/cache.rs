@@ -11,8 +11,8 @@ Examples:
   raftbox cache                            show the folder of the cache, and the size of its contents
   raftbox cache --clear                    empty it; raftbox makes its contents again when it needs them
 
-The cache has at most 1GiB. raftbox removes the files that were unused for the longest time. To change the limit, set
-the environment variable RAFTBOX_CACHE_MAX, for example to 4GiB.";
+The cache has at most 4GiB. raftbox removes the files that were unused for the longest time. To change the limit, set
+the environment variable RAFTBOX_CACHE_MAX, for example to 10GiB.";
 
 #[derive(clap::Args, Debug)]
 #[command(after_help = format!("{EXAMPLES}\n\n{EXIT_CODES}"))]
@@ -26,7 +26,7 @@ pub(super) struct Args {
 const VARIABLE: &str = "RAFTBOX_CACHE_MAX";
 
 /// The limit without the variable.
-const LIMIT: Size = Size(1 << 30);
+const LIMIT: Size = Size(4 << 30);
 
 /// Returns the limit of the cache.
 fn limit() -> Result<Size, String> {

@@ -219,3 +219,9 @@ func Flock(fd int, how int) error {
 
 // UnixRights has no descriptors to send: sockets stay in the program.
 func UnixRights(fds ...int) []byte { return nil }
+
+// Servers name these options in the Control function of a listener.
+const (
+	SOL_SOCKET   = 1
+	SO_REUSEADDR = 2
+)

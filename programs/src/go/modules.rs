@@ -12,9 +12,9 @@ use std::path::{Path, PathBuf};
 /// A file that a module lacks: its place and its text. `None` if this version has all that it needs.
 type Missing = fn(&Path) -> Option<(&'static str, String)>;
 
-/// The modules, each with its missing file.
-const LACKING: [(&str, Missing); 4] = [
-    ("go.etcd.io/bbolt", |folder| {
+/// The modules, each with a version that is known to work, and its missing file.
+const LACKING: [(&str, &str, Missing); 5] = [
+    ("go.etcd.io/bbolt", "v1.5.0", |folder| {
         let is_new = folder.join("internal/common/bolt_amd64.go").exists();
         let (file, package, names) = if is_new {
             ("internal/common/bolt_wasm.go", "common", ["MaxMapSize", "MaxAllocSize"])
@@ -23,18 +23,36 @@ const LACKING: [(&str, Missing); 4] = [
         };
         (!folder.join(file).exists()).then(|| (file, sizes(package, names)))
     }),
-    ("github.com/boltdb/bolt", |_| {
+    ("github.com/boltdb/bolt", "v1.3.1", |_| {
         let text = sizes("bolt", ["maxMapSize", "maxAllocSize"]) + "\nvar brokenUnaligned = false\n";
         Some(("bolt_wasm.go", text))
     }),
-    ("github.com/hashicorp/go-sockaddr", |folder| {
+    ("github.com/hashicorp/go-sockaddr", "v1.0.7", |folder| {
         let text = fs::read_to_string(folder.join("route_info_default.go")).ok()?;
         let is_constraint = |line: &&str| line.starts_with("//go:build") || line.starts_with("// +build");
         let lines = text.split_inclusive('\n').filter(|line| !is_constraint(line));
         Some(("route_info_wasip1.go", lines.collect()))
     }),
-    ("golang.org/x/sys", |_| Some(("unix/raftbox.go", include_str!("sys.go").into()))),
+    ("github.com/sirupsen/logrus", "v1.7.0", |folder| {
+        let names_wasi = |file: fs::DirEntry| {
+            let is_check = file.file_name().to_string_lossy().starts_with("terminal_check");
+            is_check && fs::read_to_string(file.path()).is_ok_and(|text| text.contains("wasip1"))
+        };
+        let text = "package logrus\n\nfunc isTerminal(int) bool { return false }\n";
+        (!fs::read_dir(folder).ok()?.flatten().any(names_wasi)).then(|| ("terminal_check_wasip1.go", text.into()))
+    }),
+    ("golang.org/x/sys", "v0.49.0", |_| Some(("unix/raftbox.go", include_str!("sys.go").into()))),
 ];
+
+/// Adds a hint to the errors of the compiler if they are in one of these modules.
+pub(super) fn explain(Failure(mut errors): Failure) -> Failure {
+    if let Some((module, known, _)) = LACKING.iter().find(|(module, ..)| errors.contains(&format!("# {module}"))) {
+        errors += &format!(
+            "\nraftbox cannot adapt this version of {module} to WASI. Version {known} works: go get {module}@{known}"
+        );
+    }
+    Failure(errors)
+}
 
 /// The limits of a database, as on a machine with 64 bits.
 fn sizes(package: &str, [map, allocation]: [&str; 2]) -> String {
@@ -89,7 +107,7 @@ impl Toolchain {
         const FORMAT: &str =
             "{{.ImportPath}}\t{{.Dir}}\t{{with .Module}}{{.Path}}\t{{.Version}}\t{{.Dir}}{{else}}\t\t{{end}}";
         let names = fs::read_to_string(package.module.join("go.mod")).unwrap_or_default();
-        if !LACKING.iter().any(|(module, _)| names.contains(module)) {
+        if !LACKING.iter().any(|(module, ..)| names.contains(module)) {
             return Ok(overlay.to_owned());
         }
         let build = flags.build.iter().filter(|flag| !flag.starts_with("-vet=")).cloned().collect();
@@ -97,7 +115,8 @@ impl Toolchain {
         let lines = printed(&[list, build, vec![package.path.clone()]].concat(), self.place(flags), WASI)?;
         let (mut files, mut edits) = (Vec::new(), Vec::new());
         for Used { path, version, folder } in used(&lines) {
-            let missing = LACKING.iter().find(|(module, _)| *module == path).and_then(|(_, missing)| missing(&folder));
+            let missing =
+                LACKING.iter().find(|(module, ..)| *module == path).and_then(|(.., missing)| missing(&folder));
             let Some((file, text)) = missing else { continue };
             if folder.starts_with(&self.modules) {
                 let copy = self.completed(&path, &folder, file, &text)?;
@@ -156,6 +175,12 @@ impl Toolchain {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn an_error_in_an_adapted_module_names_a_version_that_works() {
+        assert!(explain(Failure("# github.com/boltdb/bolt\nx.go:1: no".into())).0.ends_with("bolt@v1.3.1"));
+        assert_eq!(explain(Failure("# example.com/app".into())).0, "# example.com/app");
+    }
 
     #[test]
     fn modules_are_found_in_the_cache_and_in_a_vendor_folder() {

@@ -22,3 +22,14 @@ func Munmap(b []byte) error              { return syscall.Munmap(b) }
 func Madvise(b []byte, advice int) error { return syscall.Madvise(b, advice) }
 func Mlock(b []byte) error               { return syscall.Mlock(b) }
 func Munlock(b []byte) error             { return syscall.Munlock(b) }
+
+// Servers name these options in the Control function of a listener, which Go does not call on WASI.
+const (
+	SOL_SOCKET   = syscall.SOL_SOCKET
+	SO_REUSEADDR = syscall.SO_REUSEADDR
+	SO_REUSEPORT = 15
+)
+
+func SetsockoptInt(fd, level, option, value int) error {
+	return syscall.SetsockoptInt(fd, level, option, value)
+}
