@@ -49,7 +49,7 @@ fn every_random_fault_is_in_the_manual() {
     };
     let mut faults: BTreeSet<String> = table.lines().filter_map(name).collect();
     assert!(faults.len() >= 26, "{faults:?}");
-    faults.extend(["from", "until", "swarm", "core", "budget"].map(str::to_owned));
+    faults.extend(["from", "until", "once", "swarm", "core", "budget"].map(str::to_owned));
     assert_complete("docs/faults.md", &faults);
 }
 

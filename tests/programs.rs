@@ -189,6 +189,38 @@ fn go_tests_run_under_a_seed() {
 }
 
 #[test]
+fn interruptions_find_reported_bugs_and_explain_them() {
+    if Command::new("go").arg("version").output().is_err() {
+        println!("skipped: there is no `go`");
+        return;
+    }
+    let folder = format!("-C={}/programs/reported", env!("CARGO_MANIFEST_DIR"));
+    let test = |flags: &[&str]| command(&[&["go", "test", &folder], flags].concat());
+    let (said, code) = test(&["-run=Fixed", "--seeds=0..200", "--twice"]);
+    assert!(code == 0 && !said.contains("warning"), "{said}");
+    let (list, _) = test(&["-list=Bug", "-v", "--schedule=2"]);
+    let (said, _) = test(&["-run=Bug", "--seeds=0..400", "--format=json"]);
+    let bugs: Vec<&str> = list.lines().filter(|line| line.starts_with("TestBug")).collect();
+    assert!(bugs.len() == 13 && bugs.iter().all(|bug| said.contains(bug)), "{list}{}", said.lines().last().unwrap());
+
+    let lock_order = |flags: &[&str]| test(&[&["-run=BugLockOrder"], flags].concat());
+    assert_eq!(lock_order(&["--seeds=0..100", "--interrupt=none"]).1, 0);
+    let svg = Path::new(env!("CARGO_TARGET_TMPDIR")).join("lanes.svg");
+    let (said, _) = lock_order(&["--seeds=0..100", "--format=json", "--svg", svg.to_str().unwrap()]);
+    let last: serde_json::Value = serde_json::from_str(said.lines().last().unwrap()).unwrap();
+    let held = last["shrunk"]["steps"].as_array().unwrap().iter().rfind(|step| step["kind"] == "interrupted").unwrap();
+    assert!(held["action"] == "Mutex.Lock" && held["place"].as_str().unwrap().starts_with("locks_test.go:"), "{last}");
+    assert!(std::fs::read_to_string(svg).unwrap().contains("interrupted before Mutex.Lock"));
+    let again: Vec<&str> = last["command"].as_str().unwrap().split(' ').skip(4).take(6).collect();
+    assert_eq!((again[2], lock_order(&again).1), ("--interrupt", 1));
+    let (said, code) = lock_order(&again[..2]);
+    assert!(
+        code == 0 && said.contains("add --schedule 2"),
+        "a seed of an earlier release has no interruptions: {said}"
+    );
+}
+
+#[test]
 fn a_go_test_program_without_tests_is_reported_as_such() {
     let body = r#"(data (i32.const 100) "testing: warning: no tests to run\nPASS\n")
         (func (export "_start") (call $print (i32.const 100) (i32.const 39)))"#;

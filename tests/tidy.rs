@@ -74,7 +74,12 @@ fn the_raft_core_knows_no_boundary_no_bytes_and_no_clock() {
 fn only_the_boundary_is_foreign() {
     absent("node-guest/src", &["extern ", "unsafe"], &[], "only the abi crate has `extern`");
     absent("host/src", &["unsafe "], &["host/src/sim/engine/wasmtime"], "only the engine loads foreign code");
-    absent("programs", &["unsafe "], &["programs/src/cache.rs"], "only the cache loads compiled code");
+    absent(
+        "programs",
+        &["unsafe "],
+        &["programs/src/cache.rs", "programs/guest"],
+        "only the cache loads compiled code",
+    );
     absent(
         "web",
         &["unsafe ", "extern \"C\" fn"],

@@ -19,6 +19,7 @@
 //! | `programs` | `test`: runs a WASI command |
 //! | `go` | `go test`: builds and runs Go tests |
 //! | `cargo` | `cargo test`: builds and runs Rust tests |
+//! | `schedules` | `--shrink` of tests, and the coverage of interruptions |
 //! | `tool_flags` | separates the flags of raftbox from those of Go and cargo |
 //! | `cluster` | `cluster`: runs programs on a simulated network |
 //! | `findings` | prints the failures of a hunt while it runs |
@@ -68,6 +69,7 @@ mod replay;
 mod report;
 mod run;
 mod scenarios;
+mod schedules;
 mod seeds;
 pub mod serve;
 mod shrink;

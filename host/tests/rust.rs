@@ -45,6 +45,10 @@ fn seeds_find_a_bug_and_the_printed_command_repeats_it() {
     let again = said.lines().find_map(|line| line.strip_prefix("  raftbox ")).unwrap();
     let (said, code) = raftbox(&again.split(' ').collect::<Vec<_>>());
     assert!(code == 1 && said.contains("0 passed; 1 failed"), "{said}");
+    let lost = |flag| raftbox(&["cargo", "test", "--test", "bugs", "lost", "--seeds", "0..30", flag]);
+    assert_eq!(lost("--interrupt=none").1, 0);
+    let (said, code) = lost("--shrink");
+    assert!(code == 1 && said.contains("fails with 1 interruption") && said.contains("bugs::deposit"), "{said}");
 }
 
 #[test]

@@ -6,6 +6,7 @@
 //! | `paths` | names: opening, creating, renaming |
 //! | `system` | arguments, environment, time, random numbers |
 //! | `linux` | what Linux has and WASI lacks |
+//! | `points` | interruptions of goroutines and tasks |
 //! | `waiting` | waiting for clocks, files and connections |
 //! | `sockets` | TCP and UDP |
 //! | `rust` | the two functions of WASI 0.2 that Rust's standard library calls |
@@ -13,6 +14,7 @@
 mod files;
 mod linux;
 mod paths;
+mod points;
 pub(crate) mod rust;
 mod sockets;
 mod system;
@@ -158,6 +160,7 @@ pub(crate) fn define(linker: &mut Linker<Process>, in_cluster: bool) -> wasmtime
     define_special(linker)?;
     define_waiting(linker, in_cluster)?;
     linux::define(linker)?;
+    points::define(linker)?;
     sockets::define_udp(linker)?;
     define_for_go(linker)
 }

@@ -22,6 +22,8 @@ pub(crate) enum Purpose {
     Network = 7,
     /// The seed of a program in a cluster.
     Member = 8,
+    /// The interruptions of goroutines.
+    Interrupt = 9,
 }
 
 /// A stream of random numbers.

@@ -7,6 +7,7 @@
 //! |---|---|
 //! | [`overlay`] | the changed copies |
 //! | `linux` | the changes by which programs see Linux instead of WASI |
+//! | `points` | the changes by which the host can interrupt goroutines |
 //! | `modules` | files that some modules lack for WebAssembly |
 //! | `linux_tests` | tests for Linux, which Go leaves out for WASI |
 //! | [`flags`] | which flags of `go test` are for the build, and which for the test |
@@ -18,6 +19,7 @@ mod linux_tests;
 mod modules;
 pub mod output;
 pub mod overlay;
+mod points;
 
 pub use linux_tests::{LeftOut, Tests};
 
@@ -157,7 +159,7 @@ impl Toolchain {
         let (root, workspace) = (PathBuf::from(root), workspace(file, own));
         let link = if !modules.is_empty() && root.starts_with(modules) { Some(link(&root, folder)?) } else { None };
         let root = link.clone().unwrap_or(root);
-        let Overlay { file, missing } = overlay::write(&root, folder, flags.overlay.as_deref())?;
+        let Overlay { file, missing } = overlay::write(&root, folder, flags.overlay.as_deref(), !flags.without_points)?;
         file.parent().into_iter().for_each(cache::mark_used);
         Ok(Self {
             root,

@@ -21,6 +21,7 @@
 //! | [`released`] | repeats saved runs of clusters of release 0.1.1 |
 //! | `pipes` | the pipes of a program |
 //! | `schedule` | the schedules that seeds draw |
+//! | [`interrupt`] | interrupts goroutines and tasks |
 //! | [`go`] | builds Go tests, and reads their output |
 //! | [`rust`] | builds Rust programs and their tests |
 //! | [`client`] | built-in clients for etcd, Redis and HTTP |
@@ -36,6 +37,7 @@ mod clock;
 mod errno;
 mod files;
 pub mod go;
+pub mod interrupt;
 mod machine;
 mod memory;
 mod network;
@@ -101,6 +103,9 @@ pub struct Settings {
     pub work: u64,
     /// The virtual time after which the program is ended, in nanoseconds.
     pub timeout: u64,
+    /// The interruptions, if the schedule does not choose them, and the report on them.
+    #[serde(skip)]
+    pub interrupt: interrupt::Plan,
     /// Whether the memory at the end is hashed.
     pub hashes: bool,
     /// Ends the program at its next call of the host when this is true. The run then has no meaningful result.
@@ -158,6 +163,7 @@ impl Settings {
             is_released_0_1_1: false,
             work: WORK_MAX,
             timeout: TIMEOUT,
+            interrupt: interrupt::Plan::default(),
             hashes: false,
             ends: None,
         }
@@ -259,4 +265,14 @@ pub struct Outcome {
     pub memory: u64,
     /// The size of its memory at the end.
     pub memory_bytes: u64,
+    /// Its interruptions.
+    pub interruptions: interrupt::Report,
+}
+
+impl Outcome {
+    /// Creates a result without memory and interruptions, such as that of a whole cluster.
+    #[must_use]
+    pub fn new(ending: Ending, output: Vec<u8>, time: u64, looks: u64) -> Self {
+        Self { ending, output, time, looks, memory: 0, memory_bytes: 0, interruptions: interrupt::Report::default() }
+    }
 }

@@ -4,6 +4,7 @@ use crate::chance::{Chance, Purpose};
 use crate::clock::{Clock, START, Skew};
 use crate::errno::{Answer, Errno, Stop};
 use crate::files::{Descriptor, Descriptors, Files, NodeId, Place, Rename};
+use crate::interrupt::Interrupter;
 use crate::machine::Machine;
 use crate::network::{Network, Stack};
 use crate::schedule::{Order, Schedule};
@@ -37,6 +38,7 @@ pub(crate) struct Process {
     schedule: Schedule,
     random: Chance,
     order: Chance,
+    pub(crate) interrupter: Interrupter,
     pub(crate) files: Files,
     pub(crate) descriptors: Descriptors,
     /// The arguments, each with a final 0.
@@ -76,6 +78,7 @@ impl Process {
             schedule,
             random: Chance::new(seed, Purpose::Program),
             order: Chance::new(seed, Purpose::Order),
+            interrupter: Interrupter::new(&settings.interrupt, schedule.interrupt, seed),
             files: settings.files()?,
             descriptors: Descriptors::new(),
             args: settings.args.iter().map(|arg| terminated(arg)).collect(),
@@ -112,6 +115,11 @@ impl Process {
     pub(crate) fn look(&mut self, clock: u32) -> u64 {
         let now = self.clock.look(self.schedule.look);
         self.clock.skew.shown(clock, now)
+    }
+
+    /// Whether the next look at the monotonic clock can show this time.
+    pub(crate) fn may_be_due(&self, time: u64) -> bool {
+        time <= self.clock.now.saturating_add(self.schedule.look)
     }
 
     /// Returns the date that the clock of the program shows, without a look at it. Files have this time.

@@ -89,6 +89,7 @@ impl Program {
             time: process.clock.now - START,
             looks: process.clock.looks,
             output: process.output,
+            interruptions: process.interrupter.finish(),
             memory,
             memory_bytes,
         })

@@ -5,6 +5,7 @@
 //! kind of schedule finds all bugs. Seed 0 has the usual one.
 
 use crate::chance::{Chance, Purpose};
+use crate::interrupt::Strategy;
 use serde::{Deserialize, Serialize};
 use std::fmt;
 
@@ -31,6 +32,9 @@ pub struct Schedule {
     pub oversleep: u64,
     /// The order of ready goroutines.
     pub order: Order,
+    /// The choice of interruptions. Only programs that were built with points have any.
+    #[serde(skip)]
+    pub interrupt: Strategy,
 }
 
 /// The steps of a clock on an idle machine.
@@ -38,7 +42,7 @@ const LOOK: u64 = 2 * MICROSECOND;
 
 impl Schedule {
     /// The usual schedule.
-    pub const USUAL: Self = Self { look: LOOK, oversleep: 0, order: Order::Queue };
+    pub const USUAL: Self = Self { look: LOOK, oversleep: 0, order: Order::Queue, interrupt: Strategy::None };
 
     /// Returns the schedule that a seed draws.
     #[must_use]
@@ -55,7 +59,7 @@ impl Schedule {
         let look = one_of(&[LOOK, 20 * MICROSECOND, 20 * MICROSECOND]);
         let oversleep = one_of(&[0, 50 * MICROSECOND, 1_000 * MICROSECOND]);
         let order = if one_of(&[0, 1, 2, 3]) == 0 { Order::Queue } else { Order::Shuffled };
-        Self { look, oversleep, order }
+        Self { look, oversleep, order, interrupt: Strategy::of(seed) }
     }
 }
 

@@ -2,7 +2,8 @@
 
 use super::go::variables;
 use super::paint::quoted;
-use super::programs::{Options, Ran, Single, Unit, aborted, worse};
+use super::programs::{Options, Single, Unit, worse};
+use super::schedules::Shrink;
 use super::{CliError, EXIT_CODES, Environment, code, files, interrupts, tool_flags, wrong};
 use raftbox_programs::rust::harness::{Tests, message};
 use raftbox_programs::rust::{Cargo, Limits, wrapper};
@@ -66,6 +67,8 @@ struct Test {
     no_run: bool,
     #[command(flatten)]
     options: Options,
+    #[command(flatten)]
+    shrink: Shrink,
 }
 
 /// Runs the compiler if cargo has called this process in place of it, and returns the exit code.
@@ -124,10 +127,11 @@ pub(super) fn run(
     out: &mut dyn Write,
     err: &mut dyn Write,
 ) -> Result<u8, CliError> {
-    let Some((Test { options, no_run, .. }, words)) = tool_flags::parse(&args.words, out)? else {
+    let Some((Test { options, no_run, shrink, .. }, words)) = tool_flags::parse(&args.words, out)? else {
         return Ok(code::WELL);
     };
     options.execution.check_junit()?;
+    shrink.check()?;
     let ((flags, args), is_text) = (parted(&words), options.is_text());
     let cargo = prepare(Path::new("."), flags, true, environment, is_text, out)?;
     let artifacts = match cargo.build(true, environment.progress) {
@@ -137,7 +141,7 @@ pub(super) fn run(
         Err(failure) => return Ok(writeln!(out, "{}", json!({ "build": failure.0 })).map(|()| code::VIOLATED)?),
     };
     let words: String = words.iter().map(|word| format!(" {}", quoted(word))).collect();
-    let command = |seed| format!("raftbox cargo test{}{words}", options.flags(seed));
+    let command = |options: &Options, seed| format!("raftbox cargo test{}{words}", options.flags(seed));
     let only_prints = args.iter().any(|arg| ["--list", "--help", "-h"].contains(&arg.as_str()));
     let (mut suites, mut written, mut last) = (Vec::new(), Vec::new(), code::WELL);
     for artifact in artifacts {
@@ -145,26 +149,21 @@ pub(super) fn run(
         let mut settings = cargo.settings(&artifact, &variables());
         settings.args.extend(args.iter().cloned());
         let failures = |output: &str| message(output).map(|message| ("program".into(), message)).into_iter().collect();
-        let single = Single::new(&name, module, settings, failures, &options, environment)?;
+        let mut single = Single::new(&name, module, settings, failures, &options, environment)?;
         let tests = if only_prints { Ok(None) } else { Tests::list(&single.program, module, &single.settings) };
-        let tests = tests.map_err(|failure| wrong(failure.0))?;
-        if tests.as_ref().is_some_and(Tests::is_empty) {
+        single.tests = tests.map_err(|failure| wrong(failure.0))?;
+        if single.tests.as_ref().is_some_and(Tests::is_empty) {
             if is_text {
                 writeln!(out, "?   \t{name}\t[no tests to run]")?;
             }
             continue;
         }
-        let run = |seed| {
-            let Some(tests) = &tests else { return single.run(seed, &options) };
-            let ran =
-                tests.run(&single.settings, |settings| single.program.run(settings, seed, options.schedule(seed)));
-            ran.map(|(run, failures)| Ran { run, failures }).map_err(aborted)
-        };
+        let (run, repeat) = (|seed| single.run(seed, &options), |seed| command(&options, seed));
         let unit =
-            Unit { name: &name, identity: single.identity(module), run: &run, command: &command, is_verbose: true };
+            Unit { name: &name, identity: single.identity(module), run: &run, command: &repeat, is_verbose: true };
         let tested = unit.run(&options, environment, out, err)?;
         suites.push(tested.suite);
-        written.push(tested.written);
+        written.extend([tested.written, shrink.run(&single, tested.first, &options, &command, out)]);
         last = worse(last, tested.code);
         if let Some(signal) = interrupts::received() {
             last = worse(last, signal.code());

@@ -132,7 +132,7 @@ impl Prepared<'_> {
         let unmet = expectations.iter().filter(|expectation| !expectation.is_met());
         failures.extend(unmet.map(|unmet| (EXPECTATION.to_owned(), unmet.to_string())));
         let (ending, time) = (Ending::Exit(u32::from(!failures.is_empty())), record.trace.at() * 1_000);
-        let run = Run { ending, output, time, looks: turns, memory: 0, memory_bytes: 0 };
+        let run = Run::new(ending, output, time, turns);
         Ok(Ran { run, failures })
     }
 

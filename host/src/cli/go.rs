@@ -2,6 +2,7 @@
 
 use super::paint::quoted;
 use super::programs::{Options, Single, Unit, compiling, worse};
+use super::schedules::Shrink;
 use super::{CliError, EXIT_CODES, Environment, code, files, interrupts, tool_flags, wrong};
 use raftbox_programs::go::flags::Flags;
 use raftbox_programs::go::{LeftOut, Package, Tests, Toolchain, default_flags, output};
@@ -12,6 +13,8 @@ const EXAMPLES: &str = "\
 Examples:
   raftbox go test ./...                       run all tests once, on the usual schedule
   raftbox go test ./queue --seeds 0..1000     run the tests of a package under 1000 seeds
+  raftbox go test ./queue --seeds 0..1000 --shrink
+                                              also print the steps that lead to the first failure
   raftbox go test ./queue -run TestPop -v     the flags of `go test` work as usual
 
 `-count N` runs N seeds. The exit code is 1 if a test fails or does not compile.";
@@ -33,6 +36,11 @@ struct Test {
     packages: Vec<String>,
     #[command(flatten)]
     options: Options,
+    /// Version of the schedule: 1 interrupts no goroutine [default: 2 for several seeds, 1 for a single one]
+    #[arg(long, value_name = "VERSION", value_parser = clap::value_parser!(u8).range(1..=2), help_heading = "Schedule")]
+    schedule: Option<u8>,
+    #[command(flatten)]
+    shrink: Shrink,
 }
 
 /// Finds the user's Go. In text output it warns about changes that this version does not allow.
@@ -64,11 +72,15 @@ pub(super) fn run(
     out: &mut dyn Write,
     err: &mut dyn Write,
 ) -> Result<u8, CliError> {
-    let Some((Test { mut options, .. }, theirs)) = tool_flags::parse(&args.words, out)? else { return Ok(code::WELL) };
+    let Some((Test { mut options, schedule, shrink, .. }, theirs)) = tool_flags::parse(&args.words, out)? else {
+        return Ok(code::WELL);
+    };
     let set = default_flags().map_err(|failure| wrong(failure.to_string()))?;
-    let flags = Flags::split(&[set, theirs].concat()).map_err(wrong)?;
+    let mut flags = Flags::split(&[set, theirs].concat()).map_err(wrong)?;
     options.seeds = options.seeds.or_else(|| flags.count.map(|count| 0..count.max(1)));
     options.execution.check_junit()?;
+    shrink.check()?;
+    flags.without_points = version(schedule, &options, &shrink, out)? == 1;
     let is_text = options.is_text();
     if flags.has_benchmarks && is_text {
         writeln!(out, "{BENCHMARKS}")?;
@@ -88,19 +100,19 @@ pub(super) fn run(
         drop(shown);
         last = worse(last, code);
         let Some(module) = module else { continue };
-        let command = |seed| command(&package, &flags, &options, seed);
+        let command = |options: &Options, seed| command(&package, &flags, options, seed);
         let settings = go.settings(&package, &module, &flags, &variables);
         let single = Single::new(&package.path, &module, settings, failed_tests, &options, environment)?;
         let unit = Unit {
             name: &package.path,
             identity: single.identity(&module),
             run: &|seed| single.run(seed, &options),
-            command: &command,
+            command: &|seed| command(&options, seed),
             is_verbose: flags.is_verbose,
         };
         let tested = unit.run(&options, environment, out, err)?;
         suites.push(tested.suite);
-        written.push(tested.written);
+        written.extend([tested.written, shrink.run(&single, tested.first, &options, &command, out)]);
         last = worse(last, tested.code);
         if let Some(signal) = interrupts::received() {
             last = worse(last, signal.code());
@@ -113,6 +125,26 @@ pub(super) fn run(
     written.push(options.execution.write_junit("raftbox go test", suites));
     files::all_written(written)?;
     Ok(last)
+}
+
+/// Returns the version of the schedule. Earlier releases printed a single seed without a version, so that stays version 1.
+fn version(given: Option<u8>, options: &Options, shrink: &Shrink, out: &mut dyn Write) -> Result<u8, CliError> {
+    match (given, options.interrupt.is_some() || shrink.is_wanted(), options.single()) {
+        (Some(1), true, _) => {
+            Err(wrong("--schedule 1 has no interruptions; --interrupt and --shrink need --schedule 2"))
+        }
+        (Some(version), ..) => Ok(version),
+        (None, false, Some(seed)) => {
+            if seed > 0 && options.is_text() {
+                writeln!(
+                    out,
+                    "note: seed {seed} runs without interruptions; to repeat it as in a range of seeds, add --schedule 2"
+                )?;
+            }
+            Ok(1)
+        }
+        (None, ..) => Ok(2),
+    }
 }
 
 const BENCHMARKS: &str =
@@ -173,5 +205,6 @@ pub(super) fn failed_tests(output: &str) -> Vec<(String, String)> {
 /// Returns the command that runs a seed of a package again.
 fn command(package: &Package, flags: &Flags, options: &Options, seed: u64) -> String {
     let words: String = flags.words.iter().map(|word| format!(" {}", quoted(word))).collect();
-    format!("raftbox go test {}{}{words}", quoted(&package.path), options.flags(seed))
+    let version = if flags.without_points { 1 } else { 2 };
+    format!("raftbox go test {}{} --schedule {version}{words}", quoted(&package.path), options.flags(seed))
 }

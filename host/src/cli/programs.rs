@@ -4,6 +4,7 @@ use super::book::Book;
 use super::findings::{Line, Patient, Wording, counted};
 use super::junit::suite;
 use super::paint::{FAINT, GOOD, quoted};
+use super::schedules::Coverage;
 use super::seeds::{Execution, Found, Seeds, Stop};
 use super::{CliError, EXIT_CODES, Environment, code, files, interrupts, number_range, quantity, wrong};
 use crate::event::trace::Digest;
@@ -17,6 +18,8 @@ use crate::tools::hunt::{Broken, DETERMINISM, Outcome};
 use clap::{ValueEnum, ValueHint};
 use indicatif::{ProgressBar, ProgressStyle};
 use quick_junit::TestSuite;
+use raftbox_programs::interrupt::{Choice, Plan};
+use raftbox_programs::rust::harness::Tests;
 use raftbox_programs::{Ending, Order, Outcome as Run, Program, Schedule, Settings};
 use serde_json::json;
 use std::io::Write;
@@ -77,6 +80,9 @@ pub(super) struct Options {
     /// Order in which ready goroutines run [default: from the seed]
     #[arg(long, value_enum, value_name = "ORDER", help_heading = "Schedule")]
     order: Option<GoroutineOrder>,
+    /// Where goroutines and tasks are interrupted: none, a rate such as 1/5, priorities, sites or pairs [default: from the seed]
+    #[arg(long, value_name = "HOW", help_heading = "Schedule")]
+    pub(super) interrupt: Option<Choice>,
 
     #[command(flatten)]
     pub(super) execution: Execution,
@@ -85,7 +91,7 @@ pub(super) struct Options {
 impl Options {
     /// The options of a command that also runs Raft guests, and so has none for the schedule.
     pub(super) fn new(seeds: Option<Range<u64>>, twice: bool, execution: Execution) -> Self {
-        Self { seeds, twice, look: None, oversleep: None, order: None, execution }
+        Self { seeds, twice, look: None, oversleep: None, order: None, interrupt: None, execution }
     }
 
     /// Whether the output is text for people.
@@ -116,6 +122,7 @@ impl Options {
             look: nanoseconds(self.look, drawn.look),
             oversleep: nanoseconds(self.oversleep, drawn.oversleep),
             order: order.unwrap_or(drawn.order),
+            ..drawn
         }
     }
 
@@ -124,6 +131,7 @@ impl Options {
         for (name, span) in [("look", self.look), ("oversleep", self.oversleep)] {
             span.iter().for_each(|span| scenario.set_schedule(name, span.to_string()));
         }
+        self.interrupt.iter().for_each(|choice| scenario.set_schedule("interrupt", choice.to_string()));
         if let Some(order) = self.order.and_then(|order| order.to_possible_value()) {
             scenario.set_schedule("order", order.get_name().to_owned());
         }
@@ -137,6 +145,7 @@ impl Options {
         }
         let order = self.order.and_then(|order| order.to_possible_value());
         flags.extend(order.map(|order| format!(" --order {}", order.get_name())));
+        flags.extend(self.interrupt.as_ref().map(|choice| format!(" --interrupt {choice}")));
         flags
     }
 }
@@ -181,6 +190,8 @@ pub(super) struct Ran {
 pub(super) struct Single {
     pub(super) program: Program,
     pub(super) settings: Settings,
+    /// Its tests, if each runs in an instance of its own.
+    pub(super) tests: Option<Tests>,
     /// Finds the failures in the output of a program that failed.
     failures: fn(&str) -> Vec<(String, String)>,
 }
@@ -199,7 +210,7 @@ impl Single {
         let program = Program::new(module, environment.cache.as_deref())
             .map_err(|failure| wrong(format!("{name}: {failure}")))?;
         let settings = Settings { hashes: options.twice, ends: Some(interrupts::ends_seeds()), ..settings };
-        Ok(Self { program, settings, failures })
+        Ok(Self { program, settings, tests: None, failures })
     }
 
     /// Returns everything but the seed that determines a run.
@@ -210,7 +221,17 @@ impl Single {
 
     /// Runs a seed.
     pub(super) fn run(&self, seed: u64, options: &Options) -> Result<Ran, Abort> {
-        let run = self.program.run(&self.settings, seed, options.schedule(seed)).map_err(aborted)?;
+        self.run_with(seed, options, Plan { choice: options.interrupt.clone(), ..Plan::default() })
+    }
+
+    /// Runs a seed with other interruptions than those of the options, or with a report on them.
+    pub(super) fn run_with(&self, seed: u64, options: &Options, interrupt: Plan) -> Result<Ran, Abort> {
+        let settings = Settings { interrupt, ..self.settings.clone() };
+        let run = |settings: &Settings| self.program.run(settings, seed, options.schedule(seed));
+        if let Some(tests) = &self.tests {
+            return tests.run(&settings, run).map(|(run, failures)| Ran { run, failures }).map_err(aborted);
+        }
+        let run = run(&settings).map_err(aborted)?;
         let mut failures = Vec::new();
         if run.ending != Ending::Exit(0) {
             failures = (self.failures)(&String::from_utf8_lossy(&run.output));
@@ -258,7 +279,7 @@ impl Unit<'_> {
         err: &mut dyn Write,
     ) -> Result<Tested, CliError> {
         let (seeds, is_single) = (options.range(), options.single().is_some());
-        let last = Mutex::new(None);
+        let (last, coverage) = (Mutex::new(None), Coverage::default());
         let is_ended = || interrupts::ends_seeds().load(Ordering::Relaxed);
         let one = |(): &mut (), seed: u64| -> Result<Option<Outcome>, Abort> {
             let run = || match (self.run)(seed) {
@@ -275,6 +296,7 @@ impl Unit<'_> {
                 // The run may have ended early, so its result means nothing.
                 return Ok(None);
             }
+            coverage.add(seed, &ran.run.interruptions.covered);
             *last.lock().expect("no thread fails with it") = Some(ran.run);
             Ok(Some(outcome))
         };
@@ -307,13 +329,14 @@ impl Unit<'_> {
         match last {
             _ if !is_text => {
                 let mut summary = found.json(&wording);
-                summary["program"] = self.name.into();
+                (summary["program"], summary["coverage"]) = (self.name.into(), json!(coverage.summary()));
                 writeln!(out, "{summary}")?;
             }
             Some(run) if is_single => self.tell_run(seeds.start, &run, &found, out)?,
             last => {
                 self.tell(&found, last.as_ref().map_or("", remark), out)?;
                 wording.tell_causes(&found.causes, found.first(), environment, out)?;
+                coverage.summary().map_or(Ok(()), |summary| writeln!(out, "  {FAINT}{summary}{FAINT:#}"))?;
             }
         }
         out.flush()?;

@@ -97,7 +97,7 @@ const KEYS: [&str; 16] = [
 ];
 
 /// The settings of a schedule, which `[node]` can have.
-const SCHEDULE: [&str; 3] = ["look", "order", "oversleep"];
+const SCHEDULE: [&str; 4] = ["interrupt", "look", "order", "oversleep"];
 
 impl Program {
     /// The sources, each with its key.

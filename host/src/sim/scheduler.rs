@@ -315,9 +315,9 @@ impl Scheduler {
 
     /// Sets the alarm of a node; it rings only while the node takes turns.
     fn set_alarm(&mut self, node: NodeId, alarm: Option<(u64, Due)>) {
-        let follow = self.node(node);
-        follow.alarm = alarm;
-        let rings = alarm.filter(|_| follow.up && !follow.paused).map(|(_, due)| due);
+        let tracker = self.node(node);
+        tracker.alarm = alarm;
+        let rings = alarm.filter(|_| tracker.up && !tracker.paused).map(|(_, due)| due);
         self.alarms.set(self.dense(node), rings);
     }
 
@@ -415,15 +415,15 @@ impl Scheduler {
 
     fn boot(&mut self, node: NodeId, survive: Option<Survive>) -> Option<Cause> {
         let (seed, ratio) = (self.seed, self.disk.of(node).1);
-        let follow = self.node(node);
-        if follow.up && !follow.has_exited {
+        let tracker = self.node(node);
+        if tracker.up && !tracker.has_exited {
             return None;
         }
         // A program that starts again on the same machine finds all its files.
-        let survive = if follow.has_exited { Some(Survive::All) } else { survive };
+        let survive = if tracker.has_exited { Some(Survive::All) } else { survive };
         let survivors = match survive {
-            Some(survive) => follow.disk.chosen(survive),
-            None => follow.disk.survivors(seed, node, follow.boot, ratio),
+            Some(survive) => tracker.disk.chosen(survive),
+            None => tracker.disk.survivors(seed, node, tracker.boot, ratio),
         };
         Some(Cause::Boot { node, survivors })
     }
@@ -477,10 +477,10 @@ impl Scheduler {
     fn observe_cause(&mut self, at: Micros, cause: &Cause) {
         match *cause {
             Cause::Boot { node, .. } => {
-                let follow = self.node(node);
-                follow.boot += 1;
-                (follow.up, follow.paused, follow.syncs, follow.answers) = (true, false, 0, 0);
-                (follow.has_exited, follow.had_fault) = (false, false);
+                let tracker = self.node(node);
+                tracker.boot += 1;
+                (tracker.up, tracker.paused, tracker.syncs, tracker.answers) = (true, false, 0, 0);
+                (tracker.has_exited, tracker.had_fault) = (false, false);
                 self.set_alarm(node, None);
             }
             Cause::Crash { node } => self.down(at, node),
@@ -499,11 +499,11 @@ impl Scheduler {
             Cause::Clock { node, jump, ppm } => {
                 // The alarms of programs follow a clock that never jumps.
                 let jump = if self.programs.is_some() { 0 } else { jump };
-                let follow = self.node(node);
-                follow.clock.set(at, jump, ppm);
-                follow.ppm = ppm;
+                let tracker = self.node(node);
+                tracker.clock.set(at, jump, ppm);
+                tracker.ppm = ppm;
                 // The alarm rings at another time now, or never.
-                let (clock, alarm) = (follow.clock, follow.alarm);
+                let (clock, alarm) = (tracker.clock, tracker.alarm);
                 self.set_alarm(node, alarm.and_then(|(alarm, due)| Some((alarm, due.moved(clock.rings(at, alarm)?)))));
             }
             Cause::Link { from, to, up } => self.network.set(from, to, up),

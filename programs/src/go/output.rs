@@ -32,7 +32,10 @@ pub fn failed(output: &str) -> Vec<Failed> {
         failed.push(Failed { test, message: message.to_owned() });
     }
     if let (true, Some(crash)) = (failed.is_empty(), crash) {
-        let test = lines.iter().find_map(|line| test_in(line)).unwrap_or("panic");
+        // After a timeout Go lists the tests that still run.
+        let running = lines.iter().skip_while(|line| line.trim() != "running tests:").nth(1);
+        let running = running.and_then(|line| line.trim().split([' ', '/']).next());
+        let test = running.or_else(|| lines.iter().find_map(|line| test_in(line))).unwrap_or("panic");
         failed.push(Failed { test: test.to_owned(), message: (*crash).to_owned() });
     }
     failed
@@ -42,7 +45,7 @@ pub fn failed(output: &str) -> Vec<Failed> {
 fn test_in(line: &str) -> Option<&str> {
     let name = &line[line.find(".Test")? + 1..];
     let end = name.find(|letter: char| !letter.is_alphanumeric() && letter != '_').unwrap_or(name.len());
-    line.ends_with(')').then(|| &name[..end])
+    (line.ends_with(')') && !line.starts_with("testing") && &name[..end] != "TestMain").then(|| &name[..end])
 }
 
 #[cfg(test)]
@@ -63,5 +66,8 @@ mod tests {
         let crash = |test: &str| Failed { test: test.into(), message: "panic: close of closed channel".into() };
         assert_eq!(failed(output), [crash("panic")]);
         assert_eq!(failed(&format!("{output}example.com/a.TestA_b.func2()\n\t/a/a_test.go:7\n")), [crash("TestA_b")]);
+        let others = "a.TestMain(0x1)\ntesting/synctest.Test(0x1)\n";
+        assert_eq!(failed(&format!("{output}{others}a.TestB(0x1)\n")), [crash("TestB")]);
+        assert_eq!(failed(&format!("{output}\trunning tests:\n\t\tTestC/d (10m0s)\na.TestB(0x1)\n")), [crash("TestC")]);
     }
 }

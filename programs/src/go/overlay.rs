@@ -7,9 +7,10 @@
 //! | `net/net_fake.go`, `net/fd_fake.go` | in a cluster, TCP and UDP use the network of the host |
 //! | `net/raftbox.go`, `net/raftbox_udp.go` | are new: the sockets of a cluster |
 //! | those in `linux.rs` beside this file | programs see Linux instead of WASI |
+//! | those in `points.rs` beside this file | the host can interrupt goroutines |
 //! | `runtime/raftbox.go` | is new: `ResetDsimSeed`, which tests for a Go with deterministic simulation call |
 
-use super::linux;
+use super::{linux, points};
 use crate::Failure;
 use serde_json::{Map, Value, json};
 use std::collections::BTreeMap;
@@ -183,13 +184,15 @@ fn apply(
 ///
 /// # Errors
 /// If a file cannot be read or written.
-pub fn write(root: &Path, folder: &Path, other: Option<&Path>) -> Result<Overlay, Failure> {
+pub fn write(root: &Path, folder: &Path, other: Option<&Path>, has_points: bool) -> Result<Overlay, Failure> {
     let mut replace = match other {
         Some(file) => replaced(file)?,
         None => Map::new(),
     };
     let mut texts = BTreeMap::new();
-    let missing = groups().into_iter().filter(|(_, changes)| !apply(&mut texts, root, &replace, changes));
+    let points =
+        has_points.then(|| ("goroutines cannot be interrupted", points::changes(|file| root.join(file).exists())));
+    let missing = groups().into_iter().chain(points).filter(|(_, changes)| !apply(&mut texts, root, &replace, changes));
     let missing = missing.map(|(consequence, _)| consequence).collect();
     let runtime = root.join("src/runtime");
     let name = runtime.join("raftbox.go").to_string_lossy().into_owned();

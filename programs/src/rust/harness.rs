@@ -1,6 +1,8 @@
 //! Runs each test of a Rust test program in an instance of its own, because a panic ends the instance.
 
+use crate::interrupt::Report;
 use crate::{Ending, Failure, Outcome, Program, Schedule, Settings};
+use std::collections::BTreeSet;
 
 /// The variable that lets Rust's harness run one test and exit.
 const INVOKE: &str = "__RUST_TEST_INVOKE";
@@ -62,7 +64,7 @@ impl Tests {
     }
 
     /// Runs the tests, each by a call of `run`. Returns their sum, with an output like that of `cargo test`, and the failed tests
-    /// with their messages.
+    /// with their messages. The interruptions are those of the first failed test.
     ///
     /// # Errors
     /// If `run` fails.
@@ -71,8 +73,7 @@ impl Tests {
         settings: &Settings,
         run: impl Fn(&Settings) -> Result<Outcome, Failure>,
     ) -> Result<(Outcome, Vec<(String, String)>), Failure> {
-        let mut sum =
-            Outcome { ending: Ending::Exit(0), output: Vec::new(), time: 0, looks: 0, memory: 0, memory_bytes: 0 };
+        let mut sum = Outcome::new(Ending::Exit(0), Vec::new(), 0, 0);
         let (mut results, mut outputs, mut failures, mut passed) = (String::new(), String::new(), Vec::new(), 0);
         for (name, is_ignored) in &self.all {
             if *is_ignored {
@@ -88,6 +89,9 @@ impl Tests {
             results += &format!("test {name} ... {}\n", if has_passed { "ok" } else { "FAILED" });
             if !has_passed || self.shows_output && !output.is_empty() {
                 outputs += &format!("\n---- {name} stdout ----\n{}\n", output.trim());
+            }
+            if !has_passed && failures.is_empty() {
+                sum.interruptions = Report { covered: BTreeSet::new(), ..one.interruptions };
             }
             match has_passed {
                 true => passed += 1,

@@ -32,7 +32,7 @@ const C: [&str; 8] = [
     "zstd-sys",
 ];
 /// Crates that start threads.
-const THREADS: [&str; 6] = ["actix-server", "async-io", "fjall", "sled", "slog-async", "tracing-appender"];
+const THREADS: [&str; 5] = ["actix-server", "fjall", "sled", "slog-async", "tracing-appender"];
 const NO_THREADS: &str = "starts a thread, which fails in raftbox";
 const NO_UNIX: &str = "is left out, because the target is WASI";
 /// Texts in sources, with their consequence.
@@ -108,6 +108,8 @@ impl Limits {
                 } else if let Some(oldest) = oldest.filter(|oldest| numbers(version) < numbers(oldest)) {
                     self.errors
                         .push(about(&format!("is too old; raftbox needs {oldest} or later: cargo update {name}")));
+                } else if name == "async-io" {
+                    self.errors.push(about("needs threads and epoll; raftbox supports the runtime of tokio"));
                 } else if THREADS.contains(&name) {
                     self.warnings.push(about(NO_THREADS));
                 }

@@ -55,13 +55,27 @@ const TOKIO: &[Change] = &[
     Append("src/raftbox.rs", include_str!("../../guest/tokio/host.rs")),
     Append("src/raftbox_signal.rs", include_str!("../../guest/tokio/signal.rs")),
     // Each runtime has one thread, and the host chooses the order of its tasks.
-    Replace("src/runtime/builder.rs", "=> self.build_threaded_runtime()", "=> self.build_current_thread_runtime()"),
+    Replace("src/runtime/builder.rs", "=> self.build_threaded_runtime()", "=> { crate::raftbox::wants_threads(); self.build_current_thread_runtime() }"),
     Replace(SCHEDULER, "self.tasks.push_back(task);", "$0 crate::raftbox::shuffle(&mut self.tasks);"),
     Replace(PARK, "fn park(&self) {", "$0 return self.park_timeout(Duration::MAX);"),
     Replace(
         PARK,
         "fn park_timeout(&self, dur: Duration) {",
         "$0 return if self.state.swap(EMPTY, SeqCst) != NOTIFIED { crate::raftbox::park(dur) };",
+    ),
+    // The host can interrupt a task.
+    Replace(
+        "src/task/coop/mod.rs",
+        "pub fn poll_proceed(cx: &mut Context<'_>) -> Poll<RestoreOnPending> {",
+        "#[track_caller] $0 #[cfg(feature = \"rt\")] if let Ok(left @ Some(1..)) = context::budget(|cell| cell.get().0) { \
+         if crate::raftbox::interrupts(|| crate::task::try_id().map_or(0, |id| id.as_u64()), left < Budget::initial().0) { \
+         context::budget(|cell| cell.set(Budget(Some(0)))); } }",
+    ),
+    // Newer versions take a lock first, and look at the budget afterwards.
+    Replace(
+        "src/sync/batch_semaphore.rs",
+        "cx: &mut Context<'_>) -> Poll<Self::Output> {",
+        "$0 if crate::raftbox::is_interruptible() && crate::task::coop::poll_proceed(cx).is_pending() { return Poll::Pending; }",
     ),
     // Blocking work is a task.
     Append(SCHEDULER, "pub(crate) mod raftbox;\n"),

@@ -7,6 +7,7 @@ use crate::scenario::Scenario;
 use crate::scenario::plan::sha256;
 use crate::sim::engine::programs::{Kind, Programs};
 use crate::tools::run_file::{PackedGuest, RunFile};
+use raftbox_programs::interrupt::Choice;
 use raftbox_programs::{Disk, Program, Recording, Settings};
 use serde::{Deserialize, Serialize};
 use std::io::Write;
@@ -44,6 +45,13 @@ impl Servers {
         is_text: bool,
         out: &mut dyn Write,
     ) -> Result<Self, CliError> {
+        if let Some(value) = scenario.node.get("interrupt").and_then(|setting| setting.value().ok())
+            && !matches!(value.parse(), Ok(Choice::Drawn(_)))
+        {
+            return Err(wrong(format!(
+                "interrupt is {value:?}; a cluster takes none, priorities, sites, pairs, or a rate such as 1/5"
+            )));
+        }
         let (mut kinds, mut modules) = (Vec::new(), Vec::new());
         for (_, program) in scenario.programs() {
             let Built { program, settings, module } = source::build(program, environment, is_text, out)?;

@@ -191,7 +191,7 @@ fn judged(report: &Report, is_tested: bool) -> Ran {
     let _ = writeln!(output, "{}", judges(&report.events, is_tested));
     let _ = writeln!(output, "{} packets, {} MiB of memory", report.packets, report.memory_bytes >> 20);
     let Report { time, packets, memory, memory_bytes, .. } = *report;
-    let run = Run { ending, output: output.into_bytes(), time, looks: packets, memory, memory_bytes };
+    let run = Run { memory, memory_bytes, ..Run::new(ending, output.into_bytes(), time, packets) };
     Ran { run, failures }
 }
 

@@ -8,6 +8,7 @@ use crate::sim::world::injector::Injector;
 use crate::sim::world::turn::Turn;
 use raftbox_abi::Boot;
 use raftbox_abi::boundary::status;
+use raftbox_programs::interrupt::Choice;
 use raftbox_programs::node::{self, Launch, TurnEnd};
 use raftbox_programs::simulator::Simulator;
 use raftbox_programs::{Order, Program, Schedule, Settings, client};
@@ -75,6 +76,10 @@ fn schedule(settings: &str) -> Schedule {
             Some("queue") => Order::Queue,
             Some("shuffled") => Order::Shuffled,
             _ => drawn.order,
+        },
+        interrupt: match setting(settings, "interrupt").map(str::parse) {
+            Some(Ok(Choice::Drawn(strategy))) => strategy,
+            _ => drawn.interrupt,
         },
     }
 }

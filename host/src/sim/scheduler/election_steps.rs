@@ -64,11 +64,11 @@ impl Scheduler {
     fn make_wait(&mut self, except: &[NodeId], long: Micros) {
         for node in (1..=self.count()).filter(|node| !except.contains(node)) {
             let now = self.now;
-            let follow = self.node(node);
-            let Some((alarm, _)) = follow.alarm else { continue };
+            let tracker = self.node(node);
+            let Some((alarm, _)) = tracker.alarm else { continue };
             let left = i128::from(long.div_ceil(SLOWER));
-            let ahead = i128::from(alarm) - i128::from(follow.clock.local(now)) - left;
-            follow.waits = Some(follow.waits.unwrap_or(follow.ppm));
+            let ahead = i128::from(alarm) - i128::from(tracker.clock.local(now)) - left;
+            tracker.waits = Some(tracker.waits.unwrap_or(tracker.ppm));
             let jump = i64::try_from(ahead).unwrap_or(0);
             self.apply(Cause::Clock { node, jump, ppm: Clock::PPM_MIN });
         }

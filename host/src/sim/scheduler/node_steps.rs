@@ -234,13 +234,13 @@ impl Scheduler {
     /// A node's clock jumps to its alarm.
     pub(super) fn time_out(&mut self, node: NodeId) -> Done {
         let now = self.now;
-        let follow = self.node(node);
-        let Some((alarm, _)) = follow.alarm else {
+        let tracker = self.node(node);
+        let Some((alarm, _)) = tracker.alarm else {
             self.is_up(node)?;
             return Err(no_alarm(node));
         };
-        let ahead = i128::from(alarm) - i128::from(follow.clock.local(now));
-        let (jump, ppm) = (i64::try_from(ahead).unwrap_or(0), follow.ppm);
+        let ahead = i128::from(alarm) - i128::from(tracker.clock.local(now));
+        let (jump, ppm) = (i64::try_from(ahead).unwrap_or(0), tracker.ppm);
         self.apply(Cause::Clock { node, jump, ppm });
         Ok(())
     }

@@ -10,8 +10,8 @@ impl Scheduler {
     pub(super) fn put_off(&mut self, node: NodeId, due: Due) -> bool {
         let place = (self.dense(node) as usize).wrapping_sub(1);
         match self.nodes.get_mut(place).filter(|node| node.paused) {
-            Some(follow) => {
-                follow.waiting.push(due);
+            Some(tracker) => {
+                tracker.waiting.push(due);
                 true
             }
             None => false,
@@ -31,9 +31,9 @@ impl Scheduler {
 
     /// Schedules the events that waited for a paused node.
     pub(super) fn resume(&mut self, at: Micros, node: NodeId) {
-        let follow = self.node(node);
-        follow.paused = false;
-        let (alarm, waiting) = (follow.alarm, std::mem::take(&mut follow.waiting));
+        let tracker = self.node(node);
+        tracker.paused = false;
+        let (alarm, waiting) = (tracker.alarm, std::mem::take(&mut tracker.waiting));
         self.set_alarm(node, alarm.map(|(alarm, due)| (alarm, due.moved(due.at.max(at)))));
         // Events at the same time are delivered in any order. But a disk answers in order, and so do messages of one sender arrive: each
         // gets a time of its own.

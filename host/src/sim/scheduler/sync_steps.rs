@@ -26,8 +26,8 @@ impl Scheduler {
     /// The state of a sync, or the reason why it can't be changed any more.
     fn standing(&mut self, sync: Sync) -> Result<Standing, String> {
         let Sync { node, boot, n } = sync;
-        let follow = self.node(node);
-        let (up, now, asked) = (follow.up, follow.boot, follow.syncs);
+        let tracker = self.node(node);
+        let (up, now, asked) = (tracker.up, tracker.boot, tracker.syncs);
         if boot < now || boot == now && !up {
             return Err(format!("boot {boot} of S{node} has ended"));
         }

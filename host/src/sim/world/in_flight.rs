@@ -35,9 +35,9 @@ impl Message {
 /// The messages of one link, by number.
 #[derive(Clone, Debug, Default)]
 struct Link {
-    /// The number of the first in `letters`.
+    /// The number of the first in `messages`.
     first: u64,
-    letters: VecDeque<Option<Message>>,
+    messages: VecDeque<Option<Message>>,
 }
 
 /// Every message that is on its way.
@@ -99,8 +99,8 @@ impl InFlight {
         buffer.extend_from_slice(bytes);
         self.bytes += bytes.len() as u64;
         let link = self.link(from, to);
-        let n = link.first + link.letters.len() as u64;
-        link.letters.push_back(Some(Message { operation, bytes: room }));
+        let n = link.first + link.messages.len() as u64;
+        link.messages.push_back(Some(Message { operation, bytes: room }));
         MessageName { from, to, n }
     }
 
@@ -108,24 +108,24 @@ impl InFlight {
     pub fn take(&mut self, name: MessageName, keep: bool) -> Option<Message> {
         let link = self.link(name.from, name.to);
         let index = usize::try_from(name.n.checked_sub(link.first)?).ok()?;
-        let slot = link.letters.get_mut(index)?;
+        let slot = link.messages.get_mut(index)?;
         if keep {
             return slot.clone();
         }
-        let letter = slot.take();
-        while let Some(None) = link.letters.front() {
-            link.letters.pop_front();
+        let message = slot.take();
+        while let Some(None) = link.messages.front() {
+            link.messages.pop_front();
             link.first += 1;
         }
-        self.bytes -= letter.as_ref().map_or(0, |letter| letter.bytes.len() as u64);
-        letter
+        self.bytes -= message.as_ref().map_or(0, |message| message.bytes.len() as u64);
+        message
     }
 
     /// Gives back the room of a message that is not needed any more.
-    pub fn recycle(&mut self, letter: Message) {
+    pub fn recycle(&mut self, message: Message) {
         const SPARE_MAX: usize = 64;
-        if self.spare.len() < SPARE_MAX && Arc::strong_count(&letter.bytes) == 1 {
-            self.spare.push(letter.bytes);
+        if self.spare.len() < SPARE_MAX && Arc::strong_count(&message.bytes) == 1 {
+            self.spare.push(message.bytes);
         }
     }
 
@@ -133,7 +133,7 @@ impl InFlight {
     #[must_use]
     pub fn count(&self) -> usize {
         let links = self.links.iter().flatten().chain(self.astray.values());
-        links.map(|link| link.letters.iter().flatten().count()).sum()
+        links.map(|link| link.messages.iter().flatten().count()).sum()
     }
 }
 
@@ -181,8 +181,8 @@ mod tests {
         let mut mail = InFlight::default();
         let name = mail.post(A, B, 0, b"old");
         let mut fork = mail.clone();
-        let letter = mail.take(name, false).unwrap();
-        mail.recycle(letter);
+        let message = mail.take(name, false).unwrap();
+        mail.recycle(message);
         mail.post(A, B, 0, b"new");
         assert_eq!(**fork.take(name, false).unwrap().bytes, *b"old");
     }

@@ -1,0 +1,56 @@
+//! The functions by which Go and tokio report their [points](crate::interrupt).
+
+use super::{RAFTBOX, parts};
+use crate::interrupt::Point;
+use crate::process::Process;
+use wasmtime::{Caller, Linker, WasmBacktrace};
+
+type Call<'a> = Caller<'a, Process>;
+
+/// Returns the innermost function of a Rust program that belongs neither to tokio nor to the standard library.
+fn function(caller: &Call<'_>) -> String {
+    let stack = WasmBacktrace::force_capture(caller);
+    let names = stack.frames().iter().filter_map(wasmtime::FrameInfo::func_name);
+    let mut names = names.map(|name| format!("{:#}", rustc_demangle::demangle(name)));
+    let is_own = |name: &String| {
+        let name = name.trim_start_matches(['<', '&']).trim_start_matches("mut ");
+        !["tokio::", "core::", "std::", "F as"].iter().any(|library| name.starts_with(library))
+    };
+    names.find(is_own).unwrap_or_default().replace("::{{closure}}", "")
+}
+
+/// Defines the functions.
+pub(super) fn define(linker: &mut Linker<Process>) -> wasmtime::Result<()> {
+    linker.func_wrap(RAFTBOX, "has_points", |caller: Call<'_>| u32::from(caller.data().interrupter.is_active()))?;
+    linker.func_wrap(
+        RAFTBOX,
+        "point",
+        |mut caller: Call<'_>, task: u64, site: u64, object: u64, at: u32, len: u32, ready: u32, timer: u64| {
+            let (memory, process) = parts(&mut caller);
+            let (action, others_are_ready) = (memory.read(at, len).unwrap_or_default(), ready != 0);
+            let is_contended = others_are_ready || timer != 0 && process.may_be_due(timer);
+            process.interrupter.reach(Point { task, site, object, action, others_are_ready, is_contended }) as u32
+        },
+    )?;
+    linker.func_wrap(
+        RAFTBOX,
+        "frame",
+        |mut caller: Call<'_>, name: u32, name_len: u32, file: u32, file_len: u32, line: u32| {
+            let (memory, process) = parts(&mut caller);
+            let [name, file] =
+                [memory.text(name, name_len), memory.text(file, file_len)].map(Result::unwrap_or_default);
+            u32::from(process.interrupter.frame(name, file, line))
+        },
+    )?;
+    linker
+        .func_wrap(RAFTBOX, "resumed", |mut caller: Call<'_>, task: u64| caller.data_mut().interrupter.resumed(task))?;
+    linker.func_wrap(RAFTBOX, "task_point", |mut caller: Call<'_>, task: u64, at: u32, len: u32, can_yield: u32| {
+        let place = if caller.data().interrupter.tells() { function(&caller) } else { String::new() };
+        let (memory, process) = parts(&mut caller);
+        // Tokio knows neither the line nor the object, so the action stands for the call site.
+        let (action, site, is_contended) = (memory.read(at, len).unwrap_or_default(), at.into(), can_yield != 0);
+        let point = Point { task, site, object: 0, action, others_are_ready: is_contended, is_contended };
+        process.interrupter.decide(point, place) as u32
+    })?;
+    Ok(())
+}

@@ -1,0 +1,95 @@
+//! The steps of goroutines around each interruption. The other steps of a run are only counted.
+
+use super::Point;
+use serde::Serialize;
+use std::collections::{BTreeMap, VecDeque};
+
+/// The number of steps that are kept before an interruption or its end, and after it.
+const BEFORE: usize = 3;
+const AFTER: usize = 6;
+
+/// The kind of a step.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize)]
+#[serde(rename_all = "lowercase")]
+pub enum StepKind {
+    /// The goroutine begins its action.
+    Runs,
+    /// It is interrupted before its action.
+    Interrupted,
+    /// It begins its action after the interruption.
+    Continues,
+}
+
+/// A goroutine or a task at a point.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize)]
+pub struct Step {
+    /// The number of steps before this one that the story leaves out.
+    pub skipped: u64,
+    /// The number of the goroutine or task.
+    pub task: u64,
+    /// The kind.
+    pub kind: StepKind,
+    /// The action, such as `Mutex.Lock`.
+    pub action: String,
+    /// The lock or channel, numbered from 1 in the order of the story.
+    pub object: Option<u64>,
+    /// The file and the line, or the function.
+    pub place: String,
+}
+
+#[derive(Debug, Default)]
+pub(super) struct Story {
+    kept: Vec<Step>,
+    /// The latest steps. They are kept if an interruption follows.
+    recent: VecDeque<Step>,
+    skipped: u64,
+    /// The number of steps that are still to keep.
+    wanted: usize,
+    /// The step before which each goroutine was interrupted.
+    pending: BTreeMap<u64, Step>,
+}
+
+impl Story {
+    pub(super) fn add(&mut self, point: &Point<'_>, place: String, interrupts: bool) {
+        // A task of tokio reaches its point again after an interruption.
+        let kind = match (self.pending.remove(&point.task), interrupts) {
+            (_, true) => StepKind::Interrupted,
+            (Some(_), false) => StepKind::Continues,
+            (None, false) => StepKind::Runs,
+        };
+        let (action, object) = (String::from_utf8_lossy(point.action).into(), Some(point.object).filter(|at| *at != 0));
+        let step = Step { skipped: 0, task: point.task, kind, action, object, place };
+        self.pending.extend(interrupts.then(|| (point.task, step.clone())));
+        self.push(step);
+    }
+
+    pub(super) fn resume(&mut self, task: u64) {
+        if let Some(step) = self.pending.remove(&task) {
+            self.push(Step { kind: StepKind::Continues, ..step });
+        }
+    }
+
+    fn push(&mut self, step: Step) {
+        if step.kind != StepKind::Runs {
+            self.wanted = AFTER + 1;
+        }
+        self.recent.push_back(step);
+        if self.wanted > 0 {
+            self.wanted -= 1;
+            self.recent[0].skipped = std::mem::take(&mut self.skipped);
+            self.kept.extend(self.recent.drain(..));
+        } else if self.recent.len() > BEFORE {
+            self.recent.pop_front();
+            self.skipped += 1;
+        }
+    }
+
+    pub(super) fn finish(mut self) -> Vec<Step> {
+        let mut numbers = BTreeMap::new();
+        for object in self.kept.iter_mut().filter_map(|step| step.object.as_mut()) {
+            let next = numbers.len() as u64 + 1;
+            *object = *numbers.entry(*object).or_insert(next);
+        }
+        self.kept
+    }
+}
