@@ -226,6 +226,7 @@ fn a_mistake_in_the_table_of_a_program_is_named() {
     for (keys, what) in [
         ("count = 2", "only [client] has `count`"),
         ("log.leeder = 'x'", "leader"),
+        ("log.leader = 'I lead {trem}'", "placeholder"),
         ("log.commit = 'x'", "commit needs {index}"),
         ("without = ['partition']", "machine fault"),
         ("files = { a = 'b' }", "expected an absolute one"),
@@ -263,6 +264,10 @@ fn run_and_hunt_take_clusters_and_check_their_expectations() {
         let (said, code) = command(&arguments);
         assert!(code == 1 && said.contains("lines printed by S1 = 2 (actual: 1)"), "{said}");
     }
+    let idle = path("idle.toml");
+    fs::write(&idle, "step = [{ at = '1s', do = 'crash', node = 'leader' }]\n[program]\nwasm = 'a.wasm'").unwrap();
+    let (said, _) = command(&["cluster", &idle, "--seeds", "0..3"]);
+    assert!(said.contains("warning: in every seed, step 1") && said.contains("no server has logged"), "{said}");
     let (said, code) = command(&["run", &met, "--nodes", "3"]);
     assert!(code == 2 && said.contains("--nodes is for Raft guests"), "{said}");
     let (said, code) = command(&["run", "calm", "--set", "x=1"]);

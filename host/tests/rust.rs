@@ -48,7 +48,7 @@ fn seeds_find_a_bug_and_the_printed_command_repeats_it() {
     let lost = |flag| raftbox(&["cargo", "test", "--test", "bugs", "lost", "--seeds", "0..30", flag]);
     assert_eq!(lost("--interrupt=none").1, 0);
     let (said, code) = lost("--shrink");
-    assert!(code == 1 && said.contains("fails with 1 interruption") && said.contains("bugs::deposit"), "{said}");
+    assert!(code == 1 && said.contains("needs 1 of its") && said.contains("bugs::deposit"), "{said}");
 }
 
 #[test]
@@ -68,7 +68,7 @@ fn the_built_in_client_judges_a_server() {
     let (said, code) = cluster("count = 2", "port = 1", &[]);
     assert!(
         code == 1
-            && said.contains("no read succeeds after the faults have ended; last error: s1:1: connection refused"),
+            && said.contains("no read succeeds at the end, without any fault; last error: s1:1: connection refused"),
         "{said}"
     );
     let (said, code) =

@@ -140,7 +140,7 @@ pub(crate) fn start(config: Config, mut plan: Plan, mut process: Process) -> Exe
 
 fn describe(errno: Errno) -> &'static str {
     match errno {
-        Errno::Refused => "connection refused",
+        Errno::Refused => "connection refused; does the server listen on this port, and on 0.0.0.0?",
         Errno::Again | Errno::TimedOut => "timeout",
         _ => "connection lost",
     }
@@ -163,7 +163,7 @@ impl Client<'_> {
             if self.process.clock.now >= end {
                 let what = if self.finished < self.config.keys { "read" } else { "write" };
                 self.process
-                    .say(&format!("no {what} succeeds after the faults have ended; last error: {}", self.error));
+                    .say(&format!("no {what} succeeds at the end, without any fault; last error: {}", self.error));
                 return Err(Stop::Exit(1));
             }
             let until = workers.iter().map(|worker| worker.until).fold(end, u64::min);

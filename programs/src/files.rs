@@ -331,7 +331,13 @@ impl Files {
     pub(crate) fn resize(&mut self, node: NodeId, size: u64, now: u64) -> Answer {
         let len = usize::try_from(size).ok().filter(|_| size <= FILE_BYTES_MAX).ok_or(Errno::Invalid)?;
         self.remember(node, len, usize::MAX)?;
-        self.bytes(node)?.resize(len, 0);
+        let bytes = self.bytes(node)?;
+        if len / 2 > bytes.len() {
+            // Databases reserve large files. New memory is zero already, and costs nothing until it is used.
+            let old = std::mem::replace(bytes, vec![0; len]);
+            bytes[..old.len()].copy_from_slice(&old);
+        }
+        bytes.resize(len, 0);
         self.touch(node, now);
         Ok(())
     }

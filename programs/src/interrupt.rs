@@ -20,6 +20,8 @@ use story::Story;
 
 /// The number of groups of call sites in [`Strategy::Sites`].
 const GROUPS: u64 = 4;
+/// The number of points, of all goroutines, for which one keeps a low priority. Longer starvation makes correct tests time out.
+const DEMOTION: u64 = 500;
 /// The packages of Go whose own locks and channels are no points: they would only dilute the search.
 const QUIET: [&str; 16] = [
     "crypto", "encoding", "fmt", "internal", "log", "math", "os", "reflect", "regexp", "runtime", "strings", "sync",
@@ -92,7 +94,8 @@ struct Task {
     points: u64,
     /// The number of its points at which another goroutine could run.
     contended: u64,
-    is_demoted: bool,
+    /// The number of points of the run up to which it has a low priority.
+    demoted_until: u64,
 }
 
 /// Decides at each point of a run.
@@ -103,6 +106,8 @@ pub(crate) struct Interrupter {
     chance: Chance,
     wanted: BTreeSet<PointId>,
     lists: bool,
+    /// The number of points so far.
+    points: u64,
     tasks: BTreeMap<u64, Task>,
     /// The interrupted goroutines.
     held: BTreeSet<u64>,
@@ -131,6 +136,7 @@ impl Interrupter {
             chance: Chance::new(seed, Purpose::Interrupt),
             wanted,
             lists: plan.lists,
+            points: 0,
             tasks: BTreeMap::new(),
             held: BTreeSet::new(),
             sites: BTreeMap::new(),
@@ -183,7 +189,7 @@ impl Interrupter {
         let Point { task, site, object, .. } = point;
         self.held.remove(&task);
         let state = self.tasks.entry(task).or_default();
-        state.points += 1;
+        (state.points, self.points) = (state.points + 1, self.points + 1);
         let id = (task, state.points);
         let before = (object != 0).then(|| self.objects.insert(object, (task, site))).flatten();
         let interrupts =
@@ -216,8 +222,10 @@ impl Interrupter {
                 let task = self.tasks.entry(point.task).or_default();
                 task.contended += 1;
                 let changes = self.chance.below(2 * task.contended + 2) == 0;
-                task.is_demoted |= changes;
-                changes || task.is_demoted && point.others_are_ready
+                if changes {
+                    task.demoted_until = self.points + DEMOTION;
+                }
+                changes || self.points < task.demoted_until && point.others_are_ready
             }
             Strategy::Sites => {
                 let turn = self.seed / strategy::SITES_EVERY;

@@ -39,6 +39,8 @@ pub(crate) struct Process {
     random: Chance,
     order: Chance,
     pub(crate) interrupter: Interrupter,
+    /// Whether the next look at the clock is due to an interruption, and so takes no time.
+    pub(crate) is_switching: bool,
     pub(crate) files: Files,
     pub(crate) descriptors: Descriptors,
     /// The arguments, each with a final 0.
@@ -89,6 +91,7 @@ impl Process {
             create_mode: None,
             is_released_0_1_1: settings.is_released_0_1_1,
             is_ending: false,
+            is_switching: false,
             work: Work::new(settings.work),
             deadline: START.saturating_add(settings.timeout),
             ends: settings.ends,
@@ -113,7 +116,8 @@ impl Process {
 
     /// Looks at a clock, which moves it.
     pub(crate) fn look(&mut self, clock: u32) -> u64 {
-        let now = self.clock.look(self.schedule.look);
+        let now =
+            if std::mem::take(&mut self.is_switching) { self.clock.now } else { self.clock.look(self.schedule.look) };
         self.clock.skew.shown(clock, now)
     }
 

@@ -44,6 +44,8 @@ struct Running {
     has_ended: bool,
     had_disk_fault: bool,
     had_sigterm: bool,
+    /// Its last line, if that is the error that `main` of a Rust program has returned.
+    error: Option<String>,
     /// Whether the last line was the place of a Rust panic. Its message follows.
     panics: bool,
     /// The first line that gives a reason for its end.
@@ -139,6 +141,7 @@ impl Programs {
 
     fn printed(&mut self, node: NodeId, line: &str) {
         let running = self.running(node);
+        running.error = line.starts_with("Error: ").then(|| printable(line).into_owned());
         if std::mem::take(&mut running.panics) {
             running.reason.get_or_insert_default().extend([" ", &printable(line)]);
         } else if let Some(place) = line.find("panicked at ").filter(|_| line.starts_with("thread '")) {
@@ -155,7 +158,8 @@ impl Programs {
         let running = self.running(node);
         running.has_ended = true;
         if is_failure && !running.had_disk_fault {
-            let reason = running.reason.take().map(|reason| format!(": {reason}")).unwrap_or_default();
+            let reason =
+                running.reason.take().or(running.error.take()).map(|reason| format!(": {reason}")).unwrap_or_default();
             self.failures.push(Failure { program: Endpoint::of_node(node), event, what: format!("{how}{reason}") });
         }
     }
@@ -201,6 +205,9 @@ impl Programs {
     /// Whether a server has led after the faults, if logs name roles and the run lasted long enough to tell.
     #[must_use]
     pub fn liveness(&self) -> Option<(&'static str, Verdict)> {
+        if self.calm.is_some() && self.logs.has_leader_rule() && !self.has_roles {
+            return Some((LIVENESS, Verdict::Unknown { why: "no line of a server matches `log.leader`".into() }));
+        }
         let (calm, (event, at)) = (self.calm.as_ref().filter(|_| self.has_roles)?, self.last);
         if self.has_led {
             return Some((LIVENESS, Verdict::Pass));
@@ -376,6 +383,9 @@ mod tests {
         assert_eq!(judge(&[(1, leads), (5, follows), (25, "hello")]), Some(false));
         assert_eq!(judge(&[(5, follows), (15, "hello")]), None, "the run is too short");
         assert_eq!(judge(&[(25, "hello")]), None, "this is no Raft");
+        let silent =
+            Programs::new(vec![0], Logs::new(1, vec![("boss".into(), crate::observe::logs::KEYS[0].1)]), Some(10..20));
+        assert!(matches!(silent.liveness(), Some((_, Verdict::Unknown { .. }))));
     }
 
     #[test]
@@ -398,6 +408,7 @@ mod tests {
         let rust = judged(&["thread 'main' (1) panicked at src/main.rs:3:5:", "no quorum", "note"], 101);
         assert_eq!(rust.failures()[0].what, "ends with exit code 101: panicked at src/main.rs:3:5: no quorum");
         assert_eq!(judged(&[], TERMINATED).failures().len(), 1, "it got no SIGTERM");
+        assert_eq!(judged(&["Error: full"], 1).failures()[0].what, "ends with exit code 1: Error: full");
         let mut late = Programs::default();
         let event = Event::Cause(Cause::Boot { node: SERVERS_MAX + 1, survivors: Vec::new() });
         late.observe(&Observed { index: 0, at: 0, event: &event, note: None });

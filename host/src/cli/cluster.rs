@@ -34,6 +34,7 @@ use crate::scenario::plan::{Header, Plan};
 use crate::sim::engine::Abort;
 use crate::sim::scheduler::swarm::FAULTS_OF_GUESTS;
 use crate::sim::simulation::{Record, Simulation};
+use crate::tools::hunt::tally::Tally;
 use crate::tools::run_file::RunFile;
 use crate::tools::shrink::{Failure, shrink_until, told};
 use clap::ValueHint;
@@ -43,6 +44,7 @@ use source::Built;
 use std::io::Write;
 use std::path::{Path, PathBuf};
 use std::rc::Rc;
+use std::sync::Mutex;
 
 const EXAMPLES: &str = "\
 Examples:
@@ -100,6 +102,8 @@ struct Prepared<'a> {
     scenario: Scenario,
     servers: Servers,
     environment: &'a Environment,
+    /// Counts the steps that did nothing in runs that are not shown.
+    tally: Mutex<Tally>,
 }
 
 impl Prepared<'_> {
@@ -123,6 +127,7 @@ impl Prepared<'_> {
                 }
             };
             while simulation.step(&mut see)? {}
+            self.tally.lock().expect("no thread fails with it").finish(simulation.remarks());
             let record = simulation.record().clone();
             output.extend(record.trace.digest().to_string().into_bytes());
             let (verdicts, expectations) = (record.verdicts(), simulation.expectations());
@@ -174,7 +179,7 @@ impl Prepared<'_> {
         }
         if let Some(file) = wanted.run {
             let size = files::write_run(file, &run.with_guests(self.servers.packed(&disk)?))?;
-            writeln!(out, "saved seed {seed}, {} KiB: raftbox replay {}", size >> 10, file.display())?;
+            writeln!(out, "saved seed {seed}, {} KiB: raftbox replay {}", size >> 10, quoted(&file.to_string_lossy()))?;
         }
         Ok(())
     }
@@ -198,7 +203,11 @@ impl Prepared<'_> {
         files::write_new("--shrink", file, text.as_bytes())?;
         let (before, steps, runs) = (shrunk.before, shrunk.len(), shrunk.runs);
         let rest = if interrupts::received().is_some() { ", then interrupted" } else { "" };
-        writeln!(out, "{before} steps shrunk to {steps} in {runs} runs{rest}: raftbox cluster {}", file.display())?;
+        writeln!(
+            out,
+            "{before} steps shrunk to {steps} in {runs} runs{rest}: raftbox cluster {}",
+            quoted(&file.to_string_lossy())
+        )?;
         Ok(())
     }
 }
@@ -311,7 +320,7 @@ pub(super) fn run(
     if options.is_text() && !ignored.is_empty() {
         writeln!(out, "ignored: {}; only Raft guests have these faults", ignored.join(", "))?;
     }
-    let prepared = Prepared { scenario, servers, environment };
+    let prepared = Prepared { scenario, servers, environment, tally: Mutex::default() };
     let name = args.file.to_string_lossy();
     let command = |seed| format!("raftbox cluster {}{}", quoted(&name), options.flags(seed));
     let format = if options.is_text() { Format::Text } else { Format::Json };
@@ -333,6 +342,9 @@ pub(super) fn run(
     // In JSON output every line is an object, so it has no notes about files.
     let mut nowhere = std::io::sink();
     let notes: &mut dyn Write = if options.is_text() { out } else { &mut nowhere };
+    for remark in prepared.tally.lock().expect("no thread fails with it").never_happened() {
+        writeln!(notes, "warning: in every seed, {remark}")?;
+    }
     let unwritten = |file: &str| format!("no seed failed, so {file} was not written");
     let shrunk = match (&args.shrink, tested.first) {
         (Some(file), Some(seed)) => prepared.shrink(seed, file, &args.file, notes),

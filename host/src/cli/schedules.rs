@@ -74,6 +74,9 @@ impl Shrink {
         command: &dyn Fn(&Options, u64) -> String,
         out: &mut dyn Write,
     ) -> Result<(), CliError> {
+        if let (None, Some(file), true) = (seed, &self.svg, options.is_text()) {
+            writeln!(out, "no seed failed, so there is nothing to draw in {}", file.display())?;
+        }
         let Some(seed) = seed.filter(|_| self.is_wanted() && interrupts::received().is_none()) else { return Ok(()) };
         let run = |choice, tells| single.run_with(seed, options, Plan { choice, lists: true, tells });
         let Ran { run: first, failures } = run(options.interrupt.clone(), false)?;
@@ -95,10 +98,10 @@ impl Shrink {
         let word = if single.tests.is_some() { "task" } else { "goroutine" };
         if options.is_text() {
             let needed = match count {
-                0 => format!("without interruptions: the timing and the order of ready {word}s cause it"),
-                _ => format!("with {count} interruption{} of {before}; {runs} runs", if count == 1 { "" } else { "s" }),
+                0 => "fails without interruptions too".into(),
+                _ => format!("needs {count} of its {before} interruptions (shrunk in {runs} runs)"),
             };
-            writeln!(out, "\nseed {seed}: {name} fails {needed}")?;
+            writeln!(out, "\nseed {seed}: {name} {needed}")?;
             write!(out, "{}", lanes::text(&story, word))?;
             writeln!(out, "  ✗ {message}\n  {FAINT}{command}{FAINT:#}")?;
         } else {

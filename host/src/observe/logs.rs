@@ -151,6 +151,12 @@ impl Logs {
         Self { own_rules, servers: (0..nodes).map(|_| Default::default()).collect() }
     }
 
+    /// Whether the cluster file has a rule for leaders.
+    #[must_use]
+    pub fn has_leader_rule(&self) -> bool {
+        self.own_rules.iter().any(|(_, meaning)| *meaning == LEADER)
+    }
+
     /// Whether a running server reports that it leads.
     #[must_use]
     pub fn has_leader(&self) -> bool {
@@ -199,7 +205,7 @@ impl Logs {
         match (meaning, other == Some(node)) {
             (LEADER, _) | (FOLLOWER, true) => (server.role, server.leader) = (Some(Role::Leader), Some(node)),
             (FOLLOWER, _) => {
-                (server.role, server.leader) = (Some(Role::Follower), other.or(server.leader.filter(|id| *id != node)))
+                (server.role, server.leader) = (Some(Role::Follower), other.or(server.leader.filter(|id| *id != node)));
             }
             (Meaning::Role(role), _) => (server.role, server.leader) = (Some(role), None),
             (Meaning::Vote, true) => (server.role, server.vote) = (Some(Role::Candidate), other),

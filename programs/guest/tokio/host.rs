@@ -26,11 +26,11 @@ pub(crate) fn shuffle<T>(tasks: &mut VecDeque<T>) {
 static HAS_POINTS: AtomicBool = AtomicBool::new(false);
 /// Parts of the names of tokio's files, with the action that they serve.
 const ACTIONS: [(&str, &str); 6] = [
-    ("semaphore", "await a lock or a permit"),
-    ("sync", "await a channel"),
-    ("time/", "await a timer"),
-    ("join", "await a task"),
-    ("io/", "await I/O"),
+    ("semaphore", "lock.await"),
+    ("sync", "channel.await"),
+    ("time/", "timer.await"),
+    ("join", "task.await"),
+    ("io/", "io.await"),
     ("", "await"),
 ];
 

@@ -1,7 +1,7 @@
 //! The functions by which Go and tokio report their [points](crate::interrupt).
 
 use super::{RAFTBOX, parts};
-use crate::interrupt::Point;
+use crate::interrupt::{Decision, Point};
 use crate::process::Process;
 use wasmtime::{Caller, Linker, WasmBacktrace};
 
@@ -16,7 +16,7 @@ fn function(caller: &Call<'_>) -> String {
         let name = name.trim_start_matches(['<', '&']).trim_start_matches("mut ");
         !["tokio::", "core::", "std::", "F as"].iter().any(|library| name.starts_with(library))
     };
-    names.find(is_own).unwrap_or_default().replace("::{{closure}}", "")
+    names.find(is_own).unwrap_or_default().split("::{").next().unwrap_or_default().into()
 }
 
 /// Defines the functions.
@@ -28,8 +28,13 @@ pub(super) fn define(linker: &mut Linker<Process>) -> wasmtime::Result<()> {
         |mut caller: Call<'_>, task: u64, site: u64, object: u64, at: u32, len: u32, ready: u32, timer: u64| {
             let (memory, process) = parts(&mut caller);
             let (action, others_are_ready) = (memory.read(at, len).unwrap_or_default(), ready != 0);
-            let is_contended = others_are_ready || timer != 0 && process.may_be_due(timer);
-            process.interrupter.reach(Point { task, site, object, action, others_are_ready, is_contended }) as u32
+            let is_due = timer != 0 && process.may_be_due(timer);
+            let is_contended = others_are_ready || is_due;
+            let decision =
+                process.interrupter.reach(Point { task, site, object, action, others_are_ready, is_contended });
+            // The scheduler looks at the clock at each switch. Many interruptions must not make the machine slow.
+            process.is_switching = decision == Decision::Interrupt && !is_due;
+            decision as u32
         },
     )?;
     linker.func_wrap(

@@ -203,7 +203,7 @@ mod tests {
     #[test]
     fn a_new_database_has_its_limits_in_another_package() {
         let folder = tempfile::tempdir().unwrap();
-        let missing = || LACKING[0].1(folder.path());
+        let missing = || LACKING[0].2(folder.path());
         assert!(missing().unwrap().1.starts_with("package bbolt\n"));
         fs::create_dir_all(folder.path().join("internal/common")).unwrap();
         fs::write(folder.path().join("internal/common/bolt_amd64.go"), "").unwrap();

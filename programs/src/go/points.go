@@ -17,7 +17,17 @@ const (
 // raftboxPatience is the number of goroutine switches after which an interrupted goroutine continues, even if others are ready.
 const raftboxPatience = 200
 
+// A goroutine that passes raftboxSlice points without a switch has used up its time slice, of raftboxSliceMicros. So a loop that
+// polls an atomic value or a context ends, as it does on Linux.
+const (
+	raftboxSlice       = 20_000
+	raftboxSliceMicros = 5_000
+)
+
 var (
+	// raftboxAsks tells whether the host wants to hear of points, and raftboxPassed counts those since the last switch.
+	raftboxAsks   bool
+	raftboxPassed int
 	// raftboxHeld has the interrupted goroutines. They are runnable, but run after all others.
 	raftboxHeld   gQueue
 	raftboxWaited int
@@ -42,15 +52,23 @@ func raftboxFrame(function *byte, functionSize uint32, file *byte, fileSize, lin
 func raftboxResumed(goroutine uint64)
 
 func init() {
-	if raftboxHasPoints() {
-		sys.RaftboxPoint = raftboxReach
-	}
+	raftboxAsks, sys.RaftboxPoint = raftboxHasPoints(), raftboxReach
 }
 
 // raftboxReach runs before a goroutine uses a lock, a channel or the like.
 func raftboxReach(action string, object, site uintptr) {
+	if raftboxPassed++; raftboxPassed < raftboxSlice && !raftboxAsks {
+		return
+	}
 	gp, ignored := getg(), &raftboxIgnored[site%uintptr(len(raftboxIgnored))]
-	if *ignored == site || gp != gp.m.curg || !canPreemptM(gp.m) {
+	if gp != gp.m.curg || !canPreemptM(gp.m) {
+		return
+	}
+	if raftboxPassed >= raftboxSlice {
+		usleep(raftboxSliceMicros)
+		mcall(gosched_m)
+	}
+	if *ignored == site || !raftboxAsks {
 		return
 	}
 	pp, pc, sp := gp.m.p.ptr(), sys.GetCallerPC(), sys.GetCallerSP()
@@ -87,6 +105,8 @@ func raftboxFrames(gp *g, pc, sp uintptr) {
 }
 
 func raftboxHold(gp *g) {
+	// The runtime would read the clock for its statistics.
+	gp.tracking, gp.trackingSeq = false, gp.trackingSeq|1
 	casgstatus(gp, _Grunning, _Grunnable)
 	dropg()
 	raftboxHeld.pushBack(gp)
@@ -95,6 +115,7 @@ func raftboxHold(gp *g) {
 
 // raftboxRelease returns the goroutine that was interrupted first, if it is its turn.
 func raftboxRelease(pp *p) *g {
+	raftboxPassed = 0
 	if raftboxHeld.empty() {
 		return nil
 	}

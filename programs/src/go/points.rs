@@ -4,7 +4,7 @@
 
 use super::overlay::Change;
 
-/// All packages reach the runtime through this variable. It is `nil` in a run without interruptions.
+/// All packages reach the runtime through this variable. It is `nil` until the runtime has started.
 const HOOK: &str = "package sys\n\nvar RaftboxPoint func(action string, object, site uintptr)\n";
 
 /// The files whose exported methods are points, each with the hidden type that implements `Context`, if it has one.

@@ -59,6 +59,11 @@ impl Story {
         };
         let (action, object) = (String::from_utf8_lossy(point.action).into(), Some(point.object).filter(|at| *at != 0));
         let step = Step { skipped: 0, task: point.task, kind, action, object, place };
+        // One await of tokio can pass several points.
+        let is_same = |last: &Step| (last.task, &last.action, &last.place) == (step.task, &step.action, &step.place);
+        if kind == StepKind::Runs && object.is_none() && self.recent.back().or(self.kept.last()).is_some_and(is_same) {
+            return;
+        }
         self.pending.extend(interrupts.then(|| (point.task, step.clone())));
         self.push(step);
     }
@@ -85,6 +90,14 @@ impl Story {
     }
 
     pub(super) fn finish(mut self) -> Vec<Step> {
+        // The story begins with a goroutine that has a part in it.
+        let is_alone = |step: &Step| {
+            step.kind == StepKind::Runs && self.kept.iter().filter(|other| other.task == step.task).count() == 1
+        };
+        let unrelated =
+            |step: &&Step| is_alone(step) && self.kept.iter().filter(|other| other.object == step.object).count() == 1;
+        let start = self.kept.iter().take_while(unrelated).count();
+        self.kept.drain(..start);
         let mut numbers = BTreeMap::new();
         for object in self.kept.iter_mut().filter_map(|step| step.object.as_mut()) {
             let next = numbers.len() as u64 + 1;

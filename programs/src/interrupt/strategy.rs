@@ -11,7 +11,7 @@ pub enum Strategy {
     None,
     /// One in this many points, at random.
     OneIn(u32),
-    /// A few goroutines lose their priority at a random point. From then on they give way at each point.
+    /// A few goroutines lose their priority at a random point. For a while they then give way at each point.
     Priorities,
     /// The call sites of one group. The next seeds with this strategy take the other groups.
     Sites,

@@ -6,7 +6,9 @@ use std::collections::BTreeSet;
 
 /// The variable that lets Rust's harness run one test and exit.
 const INVOKE: &str = "__RUST_TEST_INVOKE";
-/// Its exit code if the test has passed.
+/// Rust prints this after a panic, but has no backtraces on WASI.
+const BACKTRACE_HINT: &str = "note: run with `RUST_BACKTRACE=1` environment variable to display a backtrace";
+/// The exit code of the harness if the test has passed.
 const PASSED: u32 = 50;
 
 /// The tests of a program that its arguments select.
@@ -25,7 +27,7 @@ pub fn message(output: &str) -> Option<String> {
     let place = lines.next().and_then(|line| line.split_once(" panicked at "));
     let panic = place.map(|(_, place)| format!("{place} {}", lines.next().unwrap_or_default()));
     let other = |start: &str| output.lines().find(|line| line.starts_with(start)).map(str::to_owned);
-    other("Error: ").or_else(|| other("raftbox: ")).or(panic).or_else(|| other("test did not panic"))
+    ["Error: ", "raftbox: ", "panic did not contain", "test did not panic"].into_iter().find_map(other).or(panic)
 }
 
 impl Tests {
@@ -88,7 +90,7 @@ impl Tests {
             let (output, has_passed) = (String::from_utf8_lossy(&one.output), one.ending == Ending::Exit(PASSED));
             results += &format!("test {name} ... {}\n", if has_passed { "ok" } else { "FAILED" });
             if !has_passed || self.shows_output && !output.is_empty() {
-                outputs += &format!("\n---- {name} stdout ----\n{}\n", output.trim());
+                outputs += &format!("\n---- {name} stdout ----\n{}\n", output.replace(BACKTRACE_HINT, "").trim());
             }
             if !has_passed && failures.is_empty() {
                 sum.interruptions = Report { covered: BTreeSet::new(), ..one.interruptions };

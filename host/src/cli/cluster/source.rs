@@ -78,7 +78,15 @@ fn rust(
     out: &mut dyn Write,
 ) -> Result<(Vec<u8>, Settings), CliError> {
     let cargo = cargo::prepare(path, flags.to_vec(), false, environment, is_text, out)?;
-    let mut programs = cargo.build(false, environment.progress).map_err(|failure| wrong(failure.0))?;
+    let mut programs = cargo
+        .build(false, environment.progress)
+        .map_err(|failure| wrong(format!("{} does not build\n{failure}", path.join("Cargo.toml").display())))?;
+    let manifest =
+        std::fs::read_to_string(path.join("Cargo.toml")).ok().and_then(|text| text.parse::<toml::Table>().ok());
+    let default = manifest.as_ref().and_then(|manifest| manifest.get("package")?.get("default-run")?.as_str());
+    if let Some(place) = programs.iter().position(|program| Some(program.name.as_str()) == default) {
+        programs = vec![programs.remove(place)];
+    }
     let names: Vec<&str> = programs.iter().map(|program| program.name.as_str()).collect();
     let what = match names[..] {
         [] => "this package has no program; for an example, add flags = [\"--example\", \"NAME\"]".into(),
@@ -90,7 +98,7 @@ fn rust(
             return Ok((programs.remove(0).module, settings));
         }
     };
-    Err(wrong(format!("{}: {what}", path.display())))
+    Err(wrong(format!("{}: {what}", path.join("Cargo.toml").display())))
 }
 
 fn go(

@@ -68,7 +68,7 @@ mod tests {
         let summary = |last_new: u64| {
             let coverage = Coverage::default();
             (0..200).rev().for_each(|seed| {
-                coverage.add(seed, &[Covered::Reached(1), Covered::Order(seed.min(last_new), 0)].into())
+                coverage.add(seed, &[Covered::Reached(1), Covered::Order(seed.min(last_new), 0)].into());
             });
             coverage.summary().unwrap().to_string()
         };

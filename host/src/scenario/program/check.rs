@@ -8,6 +8,7 @@ use crate::scenario::step::Name;
 use crate::scenario::{CLIENTS_MAX, Scenario};
 
 const PROTOCOLS: [&str; 3] = ["etcd", "http", "redis"];
+const FIELDS: [&str; 3] = ["index", "node", "term"];
 /// The random faults that hit one machine.
 const MACHINE_FAULTS: [&str; 11] =
     ["clock", "crash", "full", "lie", "misdirect", "pause", "rot", "stall", "sync_fails", "wipe", "write_fails"];
@@ -98,7 +99,12 @@ impl Program {
     fn check_log(&self) -> Checked {
         let keys = logs::KEYS.map(|(key, _)| key);
         for (key, rule) in &self.log {
+            let fields = rule.split('{').skip(1).filter_map(|rest| Some(rest.split_once('}')?.0));
+            let mut words = fields.filter(|field| !field.is_empty() && field.chars().all(char::is_alphabetic));
             let what = match key.as_str() {
+                _ if let Some(word) = words.find(|word| !FIELDS.contains(word)) => {
+                    unknown("placeholder", word, &FIELDS)
+                }
                 key if !keys.contains(&key) => unknown("rule", key, &keys),
                 _ if rule.trim_matches([' ', '*']).is_empty() => format!("{key} would match every line"),
                 "vote" if !rule.contains("{node}") => "vote needs {node}: the server that gets the vote".into(),

@@ -60,7 +60,7 @@ impl Scheduler {
 
     fn act(&mut self, act: &Act) -> Done {
         if self.programs.is_some() && act.target() == Some(Target::Leader) && self.leader().is_none() {
-            return Err("no server has logged that it leads".into());
+            return Err("no server has logged that it leads; `log.leader` names such a line".into());
         }
         match act {
             Act::Terminate(target) => self.terminate(self.target(*target)),

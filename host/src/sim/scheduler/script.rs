@@ -341,7 +341,7 @@ impl Script {
         let untaken = std::mem::take(&mut self.untaken);
         if let Some(fact) = self.once.take().filter(|_| self.faults_began.is_none()) {
             let is = Some(fact.actual(self.known()));
-            self.expectations.push(Expectation { what: format!("the random faults wait for {fact}"), is });
+            self.expectations.push(Expectation { what: format!("random faults begin once {fact}"), is });
         }
         for number in &untaken {
             if let Some(fact) = self.step(*number).act.expects() {

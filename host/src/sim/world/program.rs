@@ -6,6 +6,8 @@ use crate::sim::engine;
 use raftbox_abi::boundary::status;
 use raftbox_programs::simulator::{Connection, Simulator, Stop, Written};
 
+const ZEROS: [u8; 4096] = [0; 4096];
+
 fn stop(stop: engine::Stop) -> Stop {
     match stop {
         engine::Stop::Down => Stop::Crash,
@@ -75,7 +77,14 @@ impl Simulator for Turn {
     fn disk_read(&mut self, file: u32) -> Vec<u8> {
         let disk = &mut self.context().disk;
         let mut bytes = vec![0; usize::try_from(disk.len(file)).expect("it is in memory")];
-        disk.read(file, 0, &mut bytes);
+        // Most of a reserved file is zero. Memory that is never written costs nothing.
+        let mut page = ZEROS;
+        for (offset, room) in (0..).step_by(page.len()).zip(bytes.chunks_mut(page.len())) {
+            disk.read(file, offset, &mut page);
+            if page != ZEROS {
+                room.copy_from_slice(&page[..room.len()]);
+            }
+        }
         bytes
     }
 
