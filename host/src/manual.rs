@@ -26,6 +26,8 @@ macro_rules! pages {
             "[performance.md]: crate::manual::performance\n",
             "[run-files.md]: crate::manual::run_files\n",
             "[run-files.md#ledger]: crate::manual::run_files#ledger\n",
+            "[rust.md]: crate::manual::rust\n",
+            "[schedules.md]: crate::manual::schedules\n",
             "[scenarios.md]: crate::manual::scenarios\n",
             "[scenarios.md#broken-nodes]: crate::manual::scenarios#broken-nodes\n",
             "[scenarios.md#network]: crate::manual::scenarios#network\n",
@@ -52,6 +54,8 @@ pages! {
     page "docs/page.md"
     performance "docs/performance.md"
     run_files "docs/run-files.md"
+    rust "docs/rust.md"
+    schedules "docs/schedules.md"
     scenarios "docs/scenarios.md"
     settings "docs/settings.md"
     guide "host/scenarios/README.md"

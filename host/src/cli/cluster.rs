@@ -127,7 +127,9 @@ impl Prepared<'_> {
                 }
             };
             while simulation.step(&mut see)? {}
-            self.tally.lock().expect("no thread fails with it").finish(simulation.remarks());
+            let mut tally = Tally::default();
+            tally.finish(simulation.remarks());
+            self.tally.lock().expect("no thread fails with it").merge(&tally);
             let record = simulation.record().clone();
             output.extend(record.trace.digest().to_string().into_bytes());
             let (verdicts, expectations) = (record.verdicts(), simulation.expectations());

@@ -21,7 +21,7 @@ func datagrams() {
 	_, err := net.ListenUDP("udp", at)
 	show("bind twice", errors.Unwrap(err), server.RemoteAddr(), server.SetReadBuffer(1<<20))
 	client := must(net.DialUDP("udp", nil, at))
-	for _, text := range []string{"too long", "", "ok"} {
+	for _, text := range []string{"overlong", "", "ok"} {
 		must(client.Write([]byte(text)))
 		n, from, err := server.ReadFromUDPAddrPort(bytes)
 		show("read", string(bytes[:n]), from.String() == client.LocalAddr().String(), err)

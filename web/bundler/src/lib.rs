@@ -40,7 +40,7 @@ const TARGET: &str = "wasm32-unknown-unknown";
 
 /// The most bytes that the page may load at first, all files together, compressed with Brotli: what it takes today, so that it
 /// does not grow unseen.
-pub const BUDGET: u64 = 739_000;
+pub const BUDGET: u64 = 730_000;
 
 /// The modules: the package that each is built from, and the name of its files. The first is the page itself.
 const MODULES: [(&str, &str); 3] =
