@@ -52,6 +52,15 @@ fn seeds_find_a_bug_and_the_printed_command_repeats_it() {
 }
 
 #[test]
+fn a_changed_copy_is_older_than_its_build_so_that_cargo_builds_it_once() {
+    assert_eq!(raftbox(&["cargo", "test", "--test", "bugs", "--no-run"]).1, 0);
+    let time = |file: &Path| fs::metadata(file).and_then(|about| about.modified()).ok();
+    let builds = fs::read_dir(Path::new(TEMPORARY).join("raftbox")).unwrap().map(|entry| entry.unwrap().path());
+    let build = builds.max_by_key(|build| time(&build.join("link"))).unwrap();
+    assert!(time(&build.join("tokio-1.55.0/src/lib.rs")).unwrap() <= time(&build.join("link")).unwrap());
+}
+
+#[test]
 fn the_built_in_client_judges_a_server() {
     let original = fs::read_to_string(Path::new(PACKAGE).join("cluster.toml")).unwrap();
     let [file, saved] = ["store.toml", "store.run"].map(|name| format!("{TEMPORARY}/{name}"));

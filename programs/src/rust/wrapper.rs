@@ -2,8 +2,9 @@
 
 use super::limits::TLS;
 use super::patches::PATCHES;
-use super::{LINK_FILE, TARGET, keep, run};
+use super::{LINK_FILE, TARGET, files_below, keep, run};
 use crate::Failure;
+use std::fs::{self, File};
 use std::io::Write as _;
 use std::path::Path;
 use std::process::{Command, Stdio};
@@ -35,6 +36,7 @@ pub fn compile(mut args: Vec<String>, variable: &dyn Fn(&str) -> String) -> Resu
         Some(root) if TLS.contains(&package.as_str()) && (is_guest || name.starts_with("build_script_")) => {
             let empty = folder.join(format!("empty/{package}-{version}-{name}.rs"));
             keep(&empty, "fn main() {}\n")?;
+            backdate(&empty, folder);
             args[root] = empty.to_string_lossy().into_owned();
         }
         Some(root) if is_guest => {
@@ -44,6 +46,7 @@ pub fn compile(mut args: Vec<String>, variable: &dyn Fn(&str) -> String) -> Resu
             if let (Some(patch), Ok(file)) = (patch, Path::new(&args[root]).strip_prefix(source)) {
                 sources = folder.join(&full_name);
                 patch.copy(source, &sources, &version)?;
+                files_below(&sources).iter().for_each(|file| backdate(file, folder));
                 args[root] = sources.join(file).to_string_lossy().into_owned();
                 rustc.arg("--cap-lints=allow");
                 args = without(args, "--cap-lints", |_| true);
@@ -67,6 +70,12 @@ pub fn compile(mut args: Vec<String>, variable: &dyn Fn(&str) -> String) -> Resu
     }
     let status = rustc.args(args).status().map_err(|error| Failure(format!("cannot run rustc: {error}")))?;
     Ok(status.code().unwrap_or(1))
+}
+
+/// Makes a new file older than the build. Otherwise cargo takes it for changed, and compiles its crate again the next time.
+fn backdate(file: &Path, folder: &Path) {
+    let time = fs::metadata(folder.join(LINK_FILE)).and_then(|about| about.modified());
+    drop(time.and_then(|time| File::options().append(true).open(file)?.set_modified(time)));
 }
 
 /// Removes a flag wherever its value matches.
