@@ -51,7 +51,7 @@ fn clients_stand_on_the_stage_and_hide_neither_nodes_nor_their_logs() {
                     const log = stage.roomy ? 77 : 40;
                     for (let node = 1; node <= count; node++) for (const place of [0, 1, 2]) {
                         const [x, y] = stage.beside(node, place);
-                        const isOut = x < 18 || x > width - 18 || y < 12 || y > height - 14;
+                        const isOut = !Number.isFinite(x + y) || x < 18 || x > width - 18 || y < 12 || y > height - 14;
                         const isOn = stage.nodes.some(([a, b]) => Math.hypot(a - x, b - y) < stage.radius + 17);
                         const isOver = stage.labels.some(([a, b]) => Math.abs(a - x) < log + 14 && y > b - 22 && y < b + 34);
                         if (isOut || isOn || isOver) hidden.push(`${width} wide, ${count} nodes: client ${place} of S${node}`);

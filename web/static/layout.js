@@ -54,6 +54,7 @@ export class Layout {
    */
   ring(beside) {
     const { width, height, count, radius } = this;
+    if (count === 1) return [this.middle];
     const low = count % 2 ? Math.cos(TURN / 2 / count) : 1;
     const top = radius + (this.roomy ? 58 : 50);
     const high = Math.max(30, (height - top - radius - (this.roomy ? 62 : 42)) / (1 + low));
@@ -91,7 +92,8 @@ export class Layout {
    */
   client(client, clients, walked) {
     // A program talks to all nodes, so it stands between them.
-    if (!client.node) return [this.middle[0] + 46 * clients.indexOf(client), this.middle[1] + (this.count > 1 ? 0 : this.radius + 90)];
+    if (!client.node && this.count === 1) return [Math.max(32, this.middle[0] - 300), this.middle[1] + 56 * clients.indexOf(client)];
+    if (!client.node) return [this.middle[0] + 46 * clients.indexOf(client), this.middle[1]];
     const place = clients.filter((other) => other.node === client.node && other.id < client.id).length;
     const here = this.beside(client.node, place);
     return walked >= 1 ? here : between(this.beside(client.moved[0], place), here, walked);
