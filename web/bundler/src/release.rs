@@ -28,7 +28,7 @@ const TEXTS: [&str; 10] = [
     "host/scenarios/README.md",
     "tests/mutants/README.md",
     "host/reports",
-    "web/pictures/election.png",
+    "web/pictures",
 ];
 
 /// Compresses files together, as `raftbox::scenario::release::archive` reads them.
