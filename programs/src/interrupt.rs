@@ -87,6 +87,8 @@ pub(crate) enum Decision {
     Describe = 2,
     /// It need not ask again at this call site.
     Ignore = 3,
+    /// As `Describe`, but without files and lines, which are slow to find.
+    Name = 4,
 }
 
 #[derive(Clone, Copy, Debug, Default)]
@@ -166,7 +168,7 @@ impl Interrupter {
             (Some(false), None) if !self.tells() => String::new(),
             (_, None) => {
                 self.described = Some((point.site, point.action.starts_with(b"Context."), String::new()));
-                return Decision::Describe;
+                return if self.tells() { Decision::Describe } else { Decision::Name };
             }
         };
         self.decide(Point { is_contended: point.is_contended || !self.held.is_empty(), ..point }, place)

@@ -12,6 +12,7 @@ const (
 	raftboxInterrupt = 1 + iota
 	raftboxDescribe  // it wants the stack, and then the same question again
 	raftboxIgnore    // this call site is never of interest
+	raftboxName      // as raftboxDescribe, without files and lines
 )
 
 // raftboxPatience is the number of goroutine switches after which an interrupted goroutine continues, even if others are ready.
@@ -74,9 +75,9 @@ func raftboxReach(action string, object, site uintptr) {
 	pp, pc, sp := gp.m.p.ptr(), sys.GetCallerPC(), sys.GetCallerSP()
 	othersReady := !runqempty(pp) || !sched.runq.empty()
 	for {
-		switch raftboxPoint(gp.goid, uint64(site), uint64(object), unsafe.StringData(action), uint32(len(action)), othersReady, pp.timers.wakeTime()) {
-		case raftboxDescribe:
-			systemstack(func() { raftboxFrames(gp, pc, sp) })
+		switch answer := raftboxPoint(gp.goid, uint64(site), uint64(object), unsafe.StringData(action), uint32(len(action)), othersReady, pp.timers.wakeTime()); answer {
+		case raftboxDescribe, raftboxName:
+			systemstack(func() { raftboxFrames(gp, pc, sp, answer == raftboxDescribe) })
 			continue
 		case raftboxIgnore:
 			*ignored = site
@@ -90,13 +91,15 @@ func raftboxReach(action string, object, site uintptr) {
 
 // raftboxFrames describes the callers of the function at pc. The search for lines draws random numbers, which must not change
 // the run.
-func raftboxFrames(gp *g, pc, sp uintptr) {
+func raftboxFrames(gp *g, pc, sp uintptr, hasLines bool) {
 	random, cache := gp.m.cheaprand, gp.m.pcvalueCache
 	var u unwinder
 	u.initAt(pc, sp, 0, gp, unwindSilentErrors)
 	for u.next(); u.valid(); u.next() {
-		function := funcname(u.frame.fn)
-		file, line := funcline(u.frame.fn, u.symPC())
+		function, file, line := funcname(u.frame.fn), "", int32(0)
+		if hasLines {
+			file, line = funcline(u.frame.fn, u.symPC())
+		}
 		if !raftboxFrame(unsafe.StringData(function), uint32(len(function)), unsafe.StringData(file), uint32(len(file)), uint32(line)) {
 			break
 		}
