@@ -96,6 +96,7 @@ use model::{Model, Seen, Transition};
 use own_properties::OwnProperties;
 use programs::Programs;
 use raftbox_abi::client::Attempt;
+use raftbox_abi::note::{Body, Note};
 use verdict::{Excused, Finding};
 pub use verdict::{Verdict, Violation};
 
@@ -166,6 +167,7 @@ checkers! {
 impl Properties {
     /// Passes a transition to the checkers that need it, which are few for the most frequent transitions. Returns whether a property of theirs
     /// is violated so far. `tests/check.rs` compares the verdicts with those of [`observe_all`](Self::observe_all).
+    #[inline]
     fn observe(&mut self, seen: &Seen, model: &Model) -> bool {
         macro_rules! ask {
             ($($field:ident)+) => {{
@@ -315,39 +317,72 @@ impl Checkers {
     }
 
     /// Processes the next event. The most frequent kinds of events concern few checkers.
+    #[inline]
     pub fn observe(&mut self, observed: &Observed<'_>) {
         if let Some(programs) = self.programs_mut() {
             return programs.observe(observed);
         }
         self.liveness.follow(observed);
-        match observed.event {
+        let at = observed.at;
+        match *observed.event {
             _ if self.asks_all => self.observe_all(observed),
-            Event::Effect(Effect::WakeAt { .. }) => {}
-            Event::Effect(Effect::Note { .. }) => {
-                self.liveness.observe(observed, &self.model);
+            Event::Effect(Effect::Note { .. })
+                if !matches!(observed.note, Some(Note { body: Body::Role { .. }, .. })) =>
+            {
                 self.observe_state(observed);
             }
-            Event::Effect(Effect::Write { .. } | Effect::Truncate { .. } | Effect::Sync { .. }) => {
-                self.assumptions.observe(observed, &self.model);
-                self.observe_disk(observed);
-                self.calm.observe(observed);
+            Event::Effect(Effect::WakeAt { node, at: local, .. }) => {
+                self.election_ends.alarm(at, node, local, &self.model)
             }
-            Event::Effect(Effect::Sent { message, .. }) if message.is_between_nodes() => self.calm.observe(observed),
-            Event::Cause(Cause::Deliver { message, .. }) if message.is_between_nodes() => {
+            Event::Effect(Effect::Sent { message, bytes, .. }) if message.is_between_nodes() => {
+                self.calm.sent(at, message);
+                self.member_catches_up.sent(message, bytes);
+            }
+            Event::Effect(Effect::Sent { .. } | Effect::Received { .. }) => self.observe_clients(observed),
+            Event::Effect(Effect::Write { .. }) => self.observe_disk(observed),
+            Event::Effect(Effect::Sync { node, sync, .. }) => {
                 self.observe_disk(observed);
-                self.calm.observe(observed);
+                self.calm.sync_requested(at, node, sync);
+            }
+            Event::Cause(Cause::Synced { node, sync, status, .. }) => {
+                self.observe_disk(observed);
+                self.calm.synced(at, node, sync, status);
+            }
+            Event::Cause(Cause::Deliver { message, ref alterations, .. }) if alterations.is_empty() => {
+                self.properties.durable_is_synced.next_turn();
+                match message.from {
+                    Endpoint::Node(_) => self.calm.arrives(at, message, false),
+                    Endpoint::Client(_) => self.recorder.observe(observed.index, at, observed.event),
+                }
+            }
+            Event::Cause(Cause::Wake { .. }) => self.properties.durable_is_synced.next_turn(),
+            Event::Cause(Cause::Request { .. }) => {
+                self.properties.durable_is_synced.next_turn();
+                self.observe_clients(observed);
             }
             _ => self.observe_all(observed),
         }
-        self.election_ends.observe(observed, &self.model, &self.calm);
-        self.member_catches_up.observe(observed, &self.model, &self.calm);
+        self.election_ends.check(observed, &self.model, &self.calm);
+        self.member_catches_up.check(observed, &self.model, &self.calm);
     }
 
-    /// Passes an event to all checkers but those of the time without faults, which get every event.
+    /// Passes an event to all checkers.
     #[inline(never)]
     fn observe_all(&mut self, observed: &Observed<'_>) {
-        self.liveness.observe(observed, &self.model);
         self.assumptions.observe(observed, &self.model);
+        self.observe_clients(observed);
+        self.observe_state(observed);
+        self.observe_disk(observed);
+        self.calm.observe(observed);
+        self.election_ends.observe(observed, &self.model);
+        if let Event::Effect(Effect::Sent { message, bytes, .. }) = observed.event {
+            self.member_catches_up.sent(*message, bytes);
+        }
+    }
+
+    /// Passes an event to the checkers of requests and answers.
+    fn observe_clients(&mut self, observed: &Observed<'_>) {
+        self.liveness.observe(observed, &self.model);
         self.recorder.observe(observed.index, observed.at, observed.event);
         match observed.event {
             Event::Cause(Cause::Request { client, operation, attempt, body, .. }) => {
@@ -367,10 +402,8 @@ impl Checkers {
                     self.first = self.first.or(self.properties.violated());
                 }
             }
-            _ => self.observe_state(observed),
+            _ => {}
         }
-        self.observe_disk(observed);
-        self.calm.observe(observed);
     }
 
     /// Passes the state that a node notes to the model, and its changes to the checkers.
@@ -387,8 +420,8 @@ impl Checkers {
         }
     }
 
-    #[inline]
     fn observe_disk(&mut self, observed: &Observed<'_>) {
+        self.assumptions.follow_disks(observed.event);
         if self.properties.durable_is_synced.disk(observed.event, &self.model) {
             self.first = self.properties.violated();
         }

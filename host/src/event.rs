@@ -469,7 +469,7 @@ impl Connection {
 
 impl<'a> Effect<'a> {
     /// Its message, body or reason. Empty if it has none.
-    #[inline]
+    #[cfg_attr(not(target_family = "wasm"), inline(always))]
     pub(crate) fn bytes(&self) -> &'a [u8] {
         match *self {
             Self::Sent { bytes, .. } => bytes,
@@ -489,7 +489,7 @@ impl<'a> Effect<'a> {
     }
 
     /// The same effect with other bytes.
-    #[inline]
+    #[cfg_attr(not(target_family = "wasm"), inline(always))]
     pub(crate) fn with_bytes(self, bytes: &[u8]) -> Effect<'_> {
         match self {
             Self::Sent { message, operation, .. } => Effect::Sent { message, operation, bytes },

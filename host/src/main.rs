@@ -28,7 +28,17 @@ fn handle_signals() {
     drop(ctrlc::set_handler(|| handle(Signal::Interrupt)));
 }
 
+/// A release build aborts at a panic. This ends it with the usual exit code of a panic instead.
+fn handle_panics() {
+    let print = std::panic::take_hook();
+    std::panic::set_hook(Box::new(move |panic| {
+        print(panic);
+        std::process::exit(101);
+    }));
+}
+
 fn main() -> ExitCode {
+    handle_panics();
     if let Some(code) = wrap_rustc() {
         std::process::exit(code);
     }

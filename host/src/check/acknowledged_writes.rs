@@ -93,6 +93,7 @@ impl AcknowledgedWrites {
         let operations = self.clients.get(client)?;
         let place = match operations.last() {
             Some((last, _)) if *last < operation => Err(operations.len()),
+            Some((last, _)) if *last == operation => Ok(operations.len() - 1),
             _ => operations.binary_search_by_key(&operation, |(operation, _)| *operation),
         };
         Some((client, place))

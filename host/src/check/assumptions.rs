@@ -119,7 +119,12 @@ impl Assumptions {
         if let Event::Cause(cause) = observed.event {
             self.cause(observed, cause, model);
         }
-        unsynced::follow(&mut self.disks, |disk| disk, observed.event);
+    }
+
+    /// Follows the disks, after `observe` has seen the event.
+    #[inline]
+    pub(super) fn follow_disks(&mut self, event: &Event<'_>) {
+        unsynced::follow(&mut self.disks, |disk| disk, event);
     }
 
     fn cause(&mut self, observed: &Observed<'_>, cause: &Cause, model: &Model) {

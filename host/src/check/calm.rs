@@ -71,10 +71,12 @@ impl Calm {
             && !self.messages.iter().any(late)
     }
 
+    #[inline]
     pub(super) fn is_up(&self, node: NodeId) -> bool {
         self.find(node).is_some_and(|node| node.up)
     }
 
+    #[inline]
     fn find(&self, node: NodeId) -> Option<&Health> {
         self.nodes.get((node as usize).checked_sub(1)?)
     }
@@ -83,16 +85,8 @@ impl Calm {
     pub(super) fn observe(&mut self, observed: &Observed<'_>) {
         let at = observed.at;
         match observed.event {
-            Event::Effect(Effect::Sent { message, .. }) => {
-                if let Some(link) = self.link(*message) {
-                    link.get_or_insert((message.n, at));
-                }
-            }
-            Event::Effect(Effect::Sync { node, sync, .. }) => {
-                if let Some(node) = self.node(*node) {
-                    node.sync.get_or_insert((*sync, at));
-                }
-            }
+            Event::Effect(Effect::Sent { message, .. }) => self.sent(at, *message),
+            Event::Effect(Effect::Sync { node, sync, .. }) => self.sync_requested(at, *node, *sync),
             Event::Effect(Effect::Halted { node, .. } | Effect::Trapped { node }) => self.goes(at, *node, false),
             Event::Effect(_) => {}
             Event::Cause(cause) => self.cause(at, cause),
@@ -103,16 +97,7 @@ impl Calm {
         match cause {
             Cause::Deliver { message, alterations, .. } => self.arrives(at, *message, !alterations.is_empty()),
             Cause::Lose { message, .. } => self.arrives(at, *message, true),
-            Cause::Synced { node, sync, status, .. } => {
-                let Some(health) = self.node(*node) else { return };
-                let late = health.sync.filter(|(number, _)| number == sync).map(|(_, since)| since + LATE < at);
-                if late.is_some() {
-                    health.sync = None;
-                }
-                if *status != 0 || late == Some(true) {
-                    self.since = at;
-                }
-            }
+            Cause::Synced { node, sync, status, .. } => self.synced(at, *node, *sync, *status),
             Cause::Boot { node, .. } => self.goes(at, *node, true),
             Cause::Crash { node } => self.goes(at, *node, false),
             Cause::Pause { node } => self.becomes(at, *node, |node| node.paused = true),
@@ -140,23 +125,50 @@ impl Calm {
         }
     }
 
+    #[inline]
     fn node(&mut self, node: NodeId) -> Option<&mut Health> {
         self.nodes.get_mut((node as usize).checked_sub(1)?)
     }
 
     /// The place of a link between nodes.
+    #[inline]
     fn place(&self, message: MessageName) -> Option<usize> {
         let (Endpoint::Node(from), Endpoint::Node(to)) = (message.from, message.to) else { return None };
         Some((from as usize).checked_sub(1)? * self.nodes.len() + (to as usize).checked_sub(1)?)
     }
 
     /// The message that `Calm` follows on a link between nodes.
+    #[inline]
     fn link(&mut self, message: MessageName) -> Option<&mut Option<(u64, Micros)>> {
         let place = self.place(message)?;
         self.messages.get_mut(place)
     }
 
-    fn arrives(&mut self, at: Micros, message: MessageName, broken: bool) {
+    #[inline]
+    pub(super) fn sync_requested(&mut self, at: Micros, node: NodeId, sync: u64) {
+        if let Some(node) = self.node(node) {
+            node.sync.get_or_insert((sync, at));
+        }
+    }
+
+    #[inline]
+    pub(super) fn synced(&mut self, at: Micros, node: NodeId, sync: u64, status: i32) {
+        let Some(health) = self.node(node) else { return };
+        let is_late = health.sync.take_if(|(number, _)| *number == sync).is_some_and(|(_, since)| since + LATE < at);
+        if status != 0 || is_late {
+            self.since = at;
+        }
+    }
+
+    #[inline]
+    pub(super) fn sent(&mut self, at: Micros, message: MessageName) {
+        if let Some(link) = self.link(message) {
+            link.get_or_insert((message.n, at));
+        }
+    }
+
+    #[inline]
+    pub(super) fn arrives(&mut self, at: Micros, message: MessageName, broken: bool) {
         // The loss of a message to a node that is down is no further fault.
         let to_node = matches!(message.to, Endpoint::Node(node) if self.is_up(node));
         let Some(place) = self.place(message) else { return };

@@ -70,8 +70,7 @@ impl DurableIsSynced {
             // A decision is taken within a turn.
             Event::Cause(Cause::Decide { .. }) => {}
             Event::Cause(ref cause) => {
-                self.turn += 1;
-                self.open = None;
+                self.next_turn();
                 if let Cause::Synced { node, boot, sync, status } = *cause
                     && model.find(node).is_some_and(|is| is.up && is.boots == boot)
                 {
@@ -94,6 +93,13 @@ impl DurableIsSynced {
         self.disks != before && self.finding.is_violated()
     }
 
+    /// Processes a cause other than a decision or the answer to a sync.
+    pub(super) fn next_turn(&mut self) {
+        self.turn += 1;
+        self.open = None;
+    }
+
+    #[inline]
     fn node(&mut self, node: NodeId) -> &mut Disk {
         let place = node as usize - 1;
         if self.nodes.len() <= place {

@@ -46,9 +46,8 @@ impl Default for ElectionEnds {
 }
 
 impl ElectionEnds {
-    /// Processes an event. `model` and `calm` are those after it.
-    #[inline]
-    pub(super) fn observe(&mut self, observed: &Observed<'_>, model: &Model, calm: &Calm) {
+    /// Processes an event. `model` is the one after it.
+    pub(super) fn observe(&mut self, observed: &Observed<'_>, model: &Model) {
         let at = observed.at;
         match observed.event {
             Event::Effect(Effect::Note { .. }) => {
@@ -58,20 +57,29 @@ impl ElectionEnds {
                     self.look(at, model);
                 }
             }
-            Event::Effect(Effect::WakeAt { node, at: local, .. })
-                if *local != u64::MAX && self.leaderless.is_some() =>
-            {
-                let now = model.find(*node).map_or(0, |node| node.clock.local(at));
-                self.alarm = self.alarm.max(local.saturating_sub(now));
-            }
+            Event::Effect(Effect::WakeAt { node, at: local, .. }) => self.alarm(at, *node, *local, model),
             Event::Effect(Effect::Halted { .. } | Effect::Trapped { .. })
             | Event::Cause(Cause::Crash { .. } | Cause::Decide { decision: Decision::Crash, .. }) => {
                 self.look(at, model);
             }
             _ => {}
         }
+    }
+
+    /// A node sets its alarm to the time `local` on its clock.
+    #[inline]
+    pub(super) fn alarm(&mut self, at: Micros, node: NodeId, local: u64, model: &Model) {
+        if self.leaderless.is_some() && local != u64::MAX {
+            let now = model.find(node).map_or(0, |node| node.clock.local(at));
+            self.alarm = self.alarm.max(local.saturating_sub(now));
+        }
+    }
+
+    /// Checks the time limit after an event of any kind.
+    #[inline]
+    pub(super) fn check(&mut self, observed: &Observed<'_>, model: &Model, calm: &Calm) {
         let Some(since) = self.leaderless else { return };
-        let since = since.max(calm.since());
+        let (at, since) = (observed.at, since.max(calm.since()));
         if self.told && at >= since + LEAST && at >= since + TIMEOUTS * self.alarm && !self.finding.is_violated() {
             self.judge(observed, since, model, calm);
         }

@@ -15,10 +15,12 @@
 
 use super::model::{Model, Seen, Transition};
 use super::verdict::{Finding, Verdict};
+use crate::event::sorted::Map;
 use crate::event::{ClientId, NodeId};
 use crate::observe::Observed;
+use hashbrown::HashTable;
 use raftbox_abi::client::{Attempt, Operation, Outcome, Reply, Request};
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 use std::fmt;
 
 /// The largest number of results that a hash is compared with.
@@ -89,8 +91,8 @@ struct Command {
     client: ClientId,
     operation: u64,
     kind: Kind,
-    /// Its operation in words.
-    does: String,
+    /// Its encoded request, with only the part of a value that a message shows.
+    request: Vec<u8>,
     /// The index at which it was first applied with an effect, and the hash of that result.
     applied: Option<(u64, u64)>,
     /// The first effect that a node answered.
@@ -103,8 +105,8 @@ pub(super) struct ExactlyOnce {
     pub(super) finding: Finding,
     commands: Vec<Command>,
     /// The place of each command, by the hash of its request, and by its client and operation.
-    by_hash: BTreeMap<u64, usize>,
-    by_name: BTreeMap<(ClientId, u64), usize>,
+    by_hash: HashTable<(u64, usize)>,
+    by_name: Map<ClientId, Map<u64, usize>>,
     /// The bytes of all values in requests: no value is longer.
     bytes: u64,
     /// The sums of all negative and of all positive increments.
@@ -123,7 +125,7 @@ impl ExactlyOnce {
             return;
         }
         self.seen = index;
-        let Some(place) = self.by_hash.get(&command).copied() else { return };
+        let Some(&(_, place)) = self.by_hash.find(command, |(hash, _)| *hash == command) else { return };
         self.executed = true;
         let Command { kind, applied, .. } = self.commands[place];
         let Some((before, first)) = applied else {
@@ -169,16 +171,18 @@ impl ExactlyOnce {
     /// A client sends a request. A read is no command, also if it goes through the log.
     pub(super) fn request(&mut self, client: ClientId, operation: u64, body: &[u8]) {
         let Some(request) = Request::decode(body).filter(|request| request.session > 0) else { return };
-        let name = |key: &[u8]| key.escape_ascii().to_string();
-        let (kind, does) = match request.operation {
-            Operation::Append(key, value) => (Kind::Append, format!("append {} to {}", shown(value), name(key))),
-            Operation::Increment(key, by) => (Kind::Increment, format!("increment {} by {by}", name(key))),
-            Operation::CompareAndSet(key, ..) => (Kind::CompareAndSet, format!("compare and set {}", name(key))),
-            Operation::Put(key, _) => (Kind::Set, format!("put {}", name(key))),
-            Operation::Delete(key) => (Kind::Set, format!("delete {}", name(key))),
+        let (kind, short) = match request.operation {
+            Operation::Append(key, value) => {
+                (Kind::Append, Operation::Append(key, value.get(..=VALUE_SHOWN).unwrap_or(value)))
+            }
+            Operation::Increment(..) => (Kind::Increment, request.operation),
+            Operation::CompareAndSet(key, ..) => (Kind::CompareAndSet, Operation::CompareAndSet(key, None, &[])),
+            Operation::Put(key, _) => (Kind::Set, Operation::Put(key, &[])),
+            Operation::Delete(_) => (Kind::Set, request.operation),
             _ => return,
         };
-        if self.by_name.contains_key(&(client, operation)) {
+        let known = self.by_name.or_default(client);
+        if known.contains_key(&operation) {
             return;
         }
         match request.operation {
@@ -189,9 +193,12 @@ impl ExactlyOnce {
             }
             _ => {}
         }
-        self.by_name.insert((client, operation), self.commands.len());
-        self.by_hash.entry(raftbox_abi::hash(body)).or_insert(self.commands.len());
-        self.commands.push(Command { client, operation, kind, does, applied: None, answered: None });
+        let (place, hash) = (self.commands.len(), raftbox_abi::hash(body));
+        known.insert(operation, place);
+        self.by_hash.entry(hash, |(other, _)| *other == hash, |(other, _)| *other).or_insert((hash, place));
+        let mut encoded = Vec::with_capacity(56);
+        Request { operation: short, ..request }.encode(&mut encoded);
+        self.commands.push(Command { client, operation, kind, request: encoded, applied: None, answered: None });
     }
 
     /// A node sends an answer to a client. Returns whether it shows the first violation.
@@ -203,7 +210,8 @@ impl ExactlyOnce {
         name: u64,
         body: &[u8],
     ) -> bool {
-        let Some(place) = self.by_name.get(&(client, Attempt::unpack(name).operation)).copied() else { return false };
+        let known = self.by_name.get(&client);
+        let Some(&place) = known.and_then(|known| known.get(&Attempt::unpack(name).operation)) else { return false };
         let Some(Reply::Ok(outcome)) = Reply::decode(body) else { return false };
         self.executed = true;
         let Some(again) = Returned::of(&outcome) else { return false };
@@ -231,7 +239,15 @@ impl ExactlyOnce {
 /// "Operation 3 of C1 (increment c0 by 1)".
 impl fmt::Display for Command {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "operation {} of C{} ({})", self.operation, self.client, self.does)
+        write!(f, "operation {} of C{}", self.operation, self.client)?;
+        match Request::decode(&self.request).map(|request| request.operation) {
+            Some(Operation::Append(key, value)) => write!(f, " (append {} to {})", shown(value), key.escape_ascii()),
+            Some(Operation::Increment(key, by)) => write!(f, " (increment {} by {by})", key.escape_ascii()),
+            Some(Operation::CompareAndSet(key, ..)) => write!(f, " (compare and set {})", key.escape_ascii()),
+            Some(Operation::Put(key, _)) => write!(f, " (put {})", key.escape_ascii()),
+            Some(Operation::Delete(key)) => write!(f, " (delete {})", key.escape_ascii()),
+            _ => Ok(()),
+        }
     }
 }
 

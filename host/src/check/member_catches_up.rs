@@ -8,7 +8,7 @@
 use super::calm::Calm;
 use super::model::Model;
 use super::verdict::{Finding, Verdict};
-use crate::event::{Effect, Endpoint, Event, Micros, NodeId};
+use crate::event::{Endpoint, MessageName, Micros, NodeId};
 use crate::observe::Observed;
 
 /// The longest time without a new commit at a member that is behind.
@@ -39,15 +39,19 @@ struct Watch {
 }
 
 impl MemberCatchesUp {
-    /// Processes an event. `model` and `calm` are those after it.
+    /// Counts a message.
     #[inline]
-    pub(super) fn observe(&mut self, observed: &Observed<'_>, model: &Model, calm: &Calm) {
-        if let Event::Effect(Effect::Sent { message, bytes, .. }) = observed.event
-            && let (Endpoint::Node(_), Endpoint::Node(to)) = (message.from, message.to)
+    pub(super) fn sent(&mut self, message: MessageName, bytes: &[u8]) {
+        if let (Endpoint::Node(_), Endpoint::Node(to)) = (message.from, message.to)
             && let Some(sent) = self.sent.get_mut((to as usize).wrapping_sub(1))
         {
             *sent += bytes.len() as u64;
         }
+    }
+
+    /// Checks the time limit after an event of any kind.
+    #[inline]
+    pub(super) fn check(&mut self, observed: &Observed<'_>, model: &Model, calm: &Calm) {
         let is_over = |watch: &Watch| {
             watch.since < calm.since()
                 || watch.leaders != model.leaderships.len()
@@ -55,20 +59,29 @@ impl MemberCatchesUp {
                 || observed.at >= watch.since + STILL
         };
         if self.watch.as_ref().is_none_or(is_over) {
-            self.judge(observed, model, calm);
+            self.restart(observed, model, calm);
         }
     }
 
-    fn judge(&mut self, observed: &Observed<'_>, model: &Model, calm: &Calm) {
-        let watch = Watch {
+    /// Ends the watch, and begins the next one. Each lost message does this, so it allocates nothing.
+    #[inline(never)]
+    fn restart(&mut self, observed: &Observed<'_>, model: &Model, calm: &Calm) {
+        let before = self.watch.take().inspect(|before| self.judge(before, observed, model, calm));
+        let mut commits = before.map(|before| before.commits).unwrap_or_default();
+        commits.clear();
+        commits.extend(model.commits());
+        self.sent.clear();
+        self.sent.resize(commits.len(), 0);
+        self.watch = Some(Watch {
             since: observed.at,
             leaders: model.leaderships.len(),
             configurations: model.configurations(),
             committed: model.leader().map_or(0, |leader| model.commit_of(leader)),
-            commits: model.commits(),
-        };
-        let sent = std::mem::replace(&mut self.sent, vec![0; watch.commits.len()]);
-        let Some(before) = self.watch.replace(watch) else { return };
+            commits,
+        });
+    }
+
+    fn judge(&mut self, before: &Watch, observed: &Observed<'_>, model: &Model, calm: &Calm) {
         let whole = observed.at >= before.since + STILL
             && before.since >= calm.since()
             && before.leaders == model.leaderships.len()
@@ -83,7 +96,7 @@ impl MemberCatchesUp {
         }
         let is_stuck = |node: &NodeId| {
             let (then, now) = (before.commits[*node as usize - 1], model.commit_of(*node));
-            let gets_much = sent.get(*node as usize - 1).is_some_and(|bytes| *bytes > MUCH);
+            let gets_much = self.sent.get(*node as usize - 1).is_some_and(|bytes| *bytes > MUCH);
             let is_known = model.knows_commit_of(*node);
             members.has(*node) && calm.is_up(*node) && is_known && then == now && now < before.committed && !gets_much
         };

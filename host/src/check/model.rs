@@ -97,11 +97,13 @@ impl Node {
     }
 
     /// The whole log.
+    #[inline]
     pub(super) fn end(&self) -> Id {
         self.log.last().copied().unwrap_or(ROOT)
     }
 
     /// The entry at an index, with its past; the root at 0.
+    #[inline]
     pub(super) fn at(&self, index: u64) -> Option<Id> {
         match index.checked_sub(1) {
             None => Some(ROOT),
@@ -127,6 +129,7 @@ impl Node {
     }
 
     /// Whether the entry, with its past, is on the disk.
+    #[inline]
     pub(super) fn has_durable(&self, index: u64, id: Id) -> bool {
         index <= self.durable && self.at(index) == Some(id)
     }
@@ -308,20 +311,24 @@ impl Model {
     ///
     /// # Panics
     /// If there is no such node; but no [`Seen`] is about one.
+    #[inline]
     pub(super) fn node(&self, node: NodeId) -> &Node {
         self.find(node).expect("a transition is about an existing node")
     }
 
     /// The state of a node, if it exists: a note may name any number.
+    #[inline]
     pub(super) fn find(&self, node: NodeId) -> Option<&Node> {
         self.nodes.get(usize::try_from(node).ok()?.checked_sub(1)?)
     }
 
+    #[inline]
     fn node_mut(&mut self, node: NodeId) -> &mut Node {
         &mut self.nodes[node as usize - 1]
     }
 
     /// The entry that was committed first at an index, if there is one.
+    #[inline]
     pub(super) fn committed_at(&self, index: u64) -> Option<Id> {
         match index.checked_sub(1) {
             None => Some(ROOT),
@@ -346,6 +353,7 @@ impl Model {
     }
 
     /// Processes an event; `None` if it does not change the model.
+    #[inline]
     pub(super) fn observe(&mut self, observed: &Observed<'_>) -> Option<Seen> {
         if let Event::Cause(Cause::Clock { node, jump, ppm }) = observed.event {
             if self.find(*node).is_some() {
@@ -383,12 +391,14 @@ impl Model {
             }
             _ => (self.stop(node)?, None),
         };
-        let state = (self.node(node).term, self.node(node).clock.local(observed.at));
+        let Node { term, clock, .. } = &self.nodes[node as usize - 1];
+        let state = || (*term, clock.local(observed.at));
         self.leases.observe(observed.at, node, &transition, state);
         Some(Seen { event: observed.index, at: observed.at, node, transition, odd })
     }
 
     /// Starts a node; ignored if the node is up.
+    #[cold]
     fn boot(&mut self, node: NodeId) -> Option<Transition> {
         let node = self.node_mut(node);
         if node.up {
@@ -409,6 +419,7 @@ impl Model {
         std::mem::take(&mut node.up).then_some(Transition::Down)
     }
 
+    #[inline]
     fn noted(&mut self, event: u64, node: NodeId, body: &Body) -> Change {
         if !self.node(node).up {
             return (Transition::Told, Some(Odd::WhileDown));
@@ -466,6 +477,7 @@ impl Model {
         }
     }
 
+    #[cold]
     fn role(&mut self, event: u64, id: NodeId, role: Role, term: u64) -> Change {
         let node = self.node_mut(id);
         let (before, current) = (node.role.replace((role, term)), node.term);
@@ -484,6 +496,7 @@ impl Model {
         (Transition::Elected { term, rival, again }, odd)
     }
 
+    #[cold]
     fn hard_state(&mut self, node: NodeId, now: HardState) -> HardChange {
         let place = self.leaderships.partition_point(|led| led.term < now.term);
         let leaders = self.leaderships[place..].iter().take_while(|led| led.term == now.term);

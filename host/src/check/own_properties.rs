@@ -15,6 +15,7 @@ pub(super) struct OwnProperties {
 }
 
 impl OwnProperties {
+    #[inline]
     pub(super) fn observe(&mut self, observed: &Observed<'_>) {
         let (Event::Effect(Effect::Note { node, .. }), Some(note)) = (observed.event, observed.note) else { return };
         let Body::Property { kind, value, name } = &note.body else { return };

@@ -7,9 +7,9 @@
 use super::model::{Model, Seen, Transition};
 use super::verdict::{Finding, Verdict, missing_commit};
 use crate::event::ClientId;
+use crate::event::sorted::Map;
 use raftbox_abi::client::{Attempt, Operation, Reply, Request};
 use raftbox_abi::note::ReadMode;
-use std::collections::BTreeMap;
 
 /// An attempt to read without the log.
 #[derive(Clone, Copy, Debug)]
@@ -24,7 +24,7 @@ struct Asked {
 #[derive(Clone, Debug, Default)]
 pub(super) struct ReadSafety {
     pub(super) finding: Finding,
-    asked: BTreeMap<(ClientId, Attempt), Asked>,
+    asked: Map<ClientId, Map<Attempt, Asked>>,
     /// The first answer without a note.
     without_note: Option<String>,
 }
@@ -35,7 +35,7 @@ impl ReadSafety {
         if mode == ReadMode::Log {
             return;
         }
-        let Some(asked) = self.asked.get_mut(&(client, attempt)) else {
+        let Some(asked) = self.asked.get_mut(&client).and_then(|asked| asked.get_mut(&attempt)) else {
             return self.finding.violated(seen, || {
                 let Attempt { operation, attempt } = attempt;
                 format!(
@@ -67,14 +67,16 @@ impl ReadSafety {
     /// A client sends a request.
     pub(super) fn request(&mut self, client: ClientId, attempt: Attempt, body: &[u8], model: &Model) {
         if let Some(Operation::Read(mode, _)) = Request::decode(body).map(|request| request.operation) {
-            let committed = model.committed_to();
-            self.asked.entry((client, attempt)).or_insert(Asked { mode, committed, noted: false });
+            let asked = self.asked.or_default(client);
+            if !asked.contains_key(&attempt) {
+                asked.insert(attempt, Asked { mode, committed: model.committed_to(), noted: false });
+            }
         }
     }
 
     /// A client receives an answer.
     pub(super) fn received(&mut self, client: ClientId, attempt: Attempt, body: &[u8]) {
-        let Some(asked) = self.asked.get(&(client, attempt)) else { return };
+        let Some(asked) = self.asked.get(&client).and_then(|asked| asked.get(&attempt)) else { return };
         if !asked.noted && matches!(Reply::decode(body), Some(Reply::Ok(_))) {
             let missing = || format!("a note about the answer to C{client}'s read {}", attempt.operation);
             self.without_note.get_or_insert_with(missing);

@@ -46,6 +46,7 @@ pub(super) struct Tree {
 
 impl Tree {
     /// The entry of a tree node other than the root.
+    #[inline]
     pub(super) fn entry(&self, id: Id) -> &Entry {
         &self.entries[id.0 as usize]
     }
@@ -57,6 +58,7 @@ impl Tree {
     }
 
     /// The index of a tree node; 0 for the root.
+    #[inline]
     pub(super) fn index(&self, id: Id) -> u64 {
         if id == ROOT { 0 } else { self.entry(id).index }
     }

@@ -38,6 +38,7 @@ impl Clock {
 
     /// The time on the clock at `at`, which must not be before the clock was last set.
     #[must_use]
+    #[inline]
     pub fn local(&self, at: Micros) -> u64 {
         if self.ppm == 0 {
             // Most clocks keep time, and wide divisions are slow.
@@ -57,6 +58,7 @@ impl Clock {
     /// When an alarm for the time `alarm` on this clock rings: the first time after `now` at which the clock shows
     /// `alarm` or more. `None` for `u64::MAX`, which means never, and for times beyond the range.
     #[must_use]
+    #[inline]
     pub fn rings(&self, now: Micros, alarm: u64) -> Option<Micros> {
         if alarm == u64::MAX {
             return None;
@@ -81,6 +83,7 @@ impl Clock {
 }
 
 /// Returns `time · times / by`, rounded down; `None` if it is too large.
+#[inline]
 fn scale(time: u64, times: u64, by: u64) -> Option<u64> {
     match time.checked_mul(times) {
         Some(product) => Some(product / by),
@@ -90,6 +93,7 @@ fn scale(time: u64, times: u64, by: u64) -> Option<u64> {
 }
 
 /// The same, rounded up.
+#[inline]
 fn scale_up(time: u64, times: u64, by: u64) -> Option<u64> {
     match time.checked_mul(times) {
         Some(product) => Some(product.div_ceil(by)),

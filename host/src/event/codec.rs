@@ -68,6 +68,7 @@ enum Value {
 impl Encoder {
     /// The events written since the last [`clear`](Self::clear).
     #[must_use]
+    #[inline]
     pub fn bytes(&self) -> &[u8] {
         &self.bytes
     }
@@ -80,6 +81,7 @@ impl Encoder {
 
     /// Where each of them ends.
     #[must_use]
+    #[inline]
     pub fn ends(&self) -> &[u32] {
         &self.ends
     }
@@ -89,10 +91,11 @@ impl Encoder {
     /// # Panics
     /// If there is no such event.
     #[must_use]
-    #[inline]
+    #[cfg_attr(not(target_family = "wasm"), inline(always))]
     pub fn event(&self, number: usize) -> Event<'_> {
         let end = self.ends[number] as usize;
         match self.values[number] {
+            Value::Effect(effect, 0) => Event::Effect(effect),
             Value::Effect(effect, len) => Event::Effect(effect.with_bytes(&self.bytes[end - len..end])),
             Value::Cause => self.decode(number),
         }
@@ -106,13 +109,14 @@ impl Encoder {
     }
 
     /// Forgets all events, and keeps the room.
+    #[inline]
     pub fn clear(&mut self) {
         self.bytes.clear();
         self.ends.clear();
         self.values.clear();
     }
 
-    #[inline]
+    #[cfg_attr(not(target_family = "wasm"), inline(always))]
     fn end(&mut self, value: Value) {
         self.ends.push(u32::try_from(self.bytes.len()).expect("the events of one step stay below 4 GiB"));
         self.values.push(value);
@@ -182,8 +186,8 @@ impl Encoder {
         self.end(Value::Cause);
     }
 
-    /// Writes an effect.
-    #[inline]
+    /// Writes an effect. Most callers know its kind, so only one arm remains after inlining.
+    #[cfg_attr(not(target_family = "wasm"), inline(always))]
     pub fn effect(&mut self, effect: &Effect<'_>) {
         match *effect {
             Effect::Sent { message, operation, bytes } => {
@@ -237,7 +241,7 @@ impl Encoder {
     }
 
     /// Writes a tag and numbers.
-    #[inline]
+    #[cfg_attr(not(target_family = "wasm"), inline(always))]
     fn row(&mut self, tag: u8, fill: impl FnOnce(&mut Row<'_>)) {
         self.more(|row| {
             row.byte(tag);
@@ -246,10 +250,10 @@ impl Encoder {
     }
 
     /// Writes numbers, in room that is made for all of them at once: to ask for each byte would be slow.
-    #[inline]
+    #[cfg_attr(not(target_family = "wasm"), inline(always))]
     fn more(&mut self, fill: impl FnOnce(&mut Row<'_>)) {
         let start = self.bytes.len();
-        self.bytes.resize(start + ROW_BYTES, 0);
+        self.bytes.extend_from_slice(&[0; ROW_BYTES]);
         let room = self.bytes[start..].first_chunk_mut().expect("it was made longer by so much");
         let mut row = Row { room, len: 0 };
         fill(&mut row);
@@ -270,7 +274,9 @@ struct Row<'a> {
 impl Row<'_> {
     #[inline(always)]
     fn byte(&mut self, byte: u8) {
-        self.room[self.len] = byte;
+        debug_assert!(self.len < ROW_BYTES, "a row fits into its room");
+        // The remainder saves a bounds check.
+        self.room[self.len % ROW_BYTES] = byte;
         self.len += 1;
     }
 
@@ -285,7 +291,9 @@ impl Row<'_> {
 
     #[inline(always)]
     fn numbers<const N: usize>(&mut self, values: [u64; N]) {
-        values.into_iter().for_each(|value| self.number(value));
+        for value in &values {
+            self.number(*value);
+        }
     }
 
     #[inline(always)]

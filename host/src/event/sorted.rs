@@ -62,17 +62,20 @@ impl<K, V> Default for Map<K, V> {
 
 impl<K: Ord, V> Map<K, V> {
     /// The place of a key, or the place where it belongs.
+    #[inline]
     fn place<Q: Ord + ?Sized>(&self, key: &Q) -> Result<usize, usize>
     where
         K: Borrow<Q>,
     {
-        // New keys are mostly the last ones.
-        match self.0.last() {
-            Some((last, _)) if last.borrow() < key => Err(self.0.len()),
+        // New and recent keys are mostly the last ones.
+        match self.0.last().map(|(last, _)| last.borrow().cmp(key)) {
+            None | Some(Ordering::Less) => Err(self.0.len()),
+            Some(Ordering::Equal) => Ok(self.0.len() - 1),
             _ => self.0.binary_search_by(|(other, _)| other.borrow().cmp(key)),
         }
     }
 
+    #[inline]
     pub(crate) fn get<Q: Ord + ?Sized>(&self, key: &Q) -> Option<&V>
     where
         K: Borrow<Q>,
@@ -93,6 +96,7 @@ impl<K: Ord, V> Map<K, V> {
         self.0.get(place).map(|(key, value)| (key, value))
     }
 
+    #[inline]
     pub(crate) fn contains_key<Q: Ord + ?Sized>(&self, key: &Q) -> bool
     where
         K: Borrow<Q>,
@@ -111,6 +115,7 @@ impl<K: Ord, V> Map<K, V> {
         }
     }
 
+    #[inline]
     pub(crate) fn remove<Q: Ord + ?Sized>(&mut self, key: &Q) -> Option<V>
     where
         K: Borrow<Q>,
@@ -119,6 +124,7 @@ impl<K: Ord, V> Map<K, V> {
     }
 
     /// The value of a key. If there is none, it gets the default value.
+    #[inline]
     pub(crate) fn or_default(&mut self, key: K) -> &mut V
     where
         V: Default,
@@ -207,6 +213,7 @@ impl<K: Ord> Set<K> {
         self.0.remove(key).is_some()
     }
 
+    #[inline]
     pub(crate) fn contains(&self, key: &K) -> bool {
         self.0.contains_key(key)
     }

@@ -95,6 +95,7 @@ impl Trace {
     }
 
     /// Appends the events of one step: a cause at `at` and its effects.
+    #[inline]
     pub fn append(&mut self, at: Micros, step: &Encoder) {
         self.at = at;
         let bytes = step.bytes();

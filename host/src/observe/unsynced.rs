@@ -87,19 +87,33 @@ pub struct Unsynced {
 
 /// Follows an event on the disks of all nodes. `disk` returns the disk of an element of `nodes`, which begin with S1. Events that
 /// the world ignores change nothing.
-#[inline]
+#[cfg_attr(not(target_family = "wasm"), inline(always))]
 pub fn follow<T>(nodes: &mut [T], disk: impl Fn(&mut T) -> &mut Unsynced, event: &Event<'_>) {
     match event {
         // The most frequent events, which are not about disks.
         Event::Cause(Cause::Deliver { .. } | Cause::Lose { .. } | Cause::Wake { .. } | Cause::Request { .. })
         | Event::Effect(Effect::Sent { .. } | Effect::WakeAt { .. } | Effect::Note { .. } | Effect::Received { .. }) => {
         }
+        Event::Effect(effect @ (Effect::Write { node, .. } | Effect::Sync { node, .. })) => {
+            if let Some(node) = nodes.get_mut(place(*node)) {
+                disk(node).observe(effect);
+            }
+        }
+        Event::Cause(Cause::Synced { node, boot, sync, status }) => {
+            if let Some(disk) = nodes.get_mut(place(*node)).map(disk).filter(|disk| disk.awaits(*boot, *sync)) {
+                disk.answer(*status == 0);
+            }
+        }
         _ => follow_disks(nodes, disk, event),
     }
 }
 
+fn place(node: NodeId) -> usize {
+    (node as usize).wrapping_sub(1)
+}
+
+#[cold]
 fn follow_disks<T>(nodes: &mut [T], disk: impl Fn(&mut T) -> &mut Unsynced, event: &Event<'_>) {
-    let place = |node: NodeId| (node as usize).wrapping_sub(1);
     if let Event::Cause(Cause::Disk { node, fault: DiskFault::Swapped { with } }) = event {
         if let Ok([one, other]) = nodes.get_disjoint_mut([place(*node), place(*with)]) {
             disk(one).swap(disk(other));
@@ -161,7 +175,6 @@ impl Unsynced {
             Cause::Crash { .. } | Cause::Decide { decision: Decision::Crash, .. } => self.run.up = false,
             Cause::Pause { .. } => self.run.paused = self.run.up,
             Cause::Resume { .. } => self.run.paused = false,
-            Cause::Synced { boot, sync, status, .. } if self.awaits(boot, sync) => self.answer(status == 0),
             Cause::Disk { fault: DiskFault::Wiped, .. } if !self.run.up => {
                 let (run, changes) = (std::mem::take(&mut self.run), self.changes + 1);
                 *self = Self { run, lies: self.lies, changes, ..Self::default() };
@@ -183,6 +196,7 @@ impl Unsynced {
 
     /// Whether the node waits for the answer to this sync, and can get it.
     #[must_use]
+    #[inline]
     pub fn awaits(&self, boot: u32, sync: u64) -> bool {
         let is_next = self.pending.front().is_some_and(|pending| pending.number == sync);
         is_next && self.run.boot == boot && self.run.up && !self.run.paused
@@ -206,6 +220,7 @@ impl Unsynced {
         self.operations.push_back(Operation { bytes, sectors, file, end, truncates, durable });
     }
 
+    #[inline]
     fn ask(&mut self, number: u64, file: Option<u32>) {
         let covers = self.settled + self.operations.len() as u64;
         self.pending.push_back(Pending { number, covers, file });
@@ -261,6 +276,7 @@ impl Unsynced {
     }
 
     /// An operation is no longer in doubt.
+    #[inline]
     fn settle(&mut self, operation: Operation, succeeds: bool) {
         self.settled += 1;
         if succeeds {
@@ -271,6 +287,7 @@ impl Unsynced {
     }
 
     /// An operation becomes durable.
+    #[inline]
     fn save(&mut self, operation: Operation) {
         self.changes += 1;
         let file = self.files.or_default(operation.file);

@@ -141,7 +141,7 @@ impl Fact {
     pub fn actual(&self, facts: &Facts) -> String {
         let (is, _) = self.ask(facts);
         if self.relation == Relation::HasPrinted {
-            return format!("none of its {is} lines has this text");
+            return format!("output without this text (lines: {is})");
         }
         match &self.value {
             Operand::Value(_) => is.to_string(),

@@ -53,8 +53,9 @@ fn mix(value: u64) -> u64 {
 
 /// A hash of seed, concern and key; well spread, and stable for ever.
 #[must_use]
+#[inline]
 pub fn key(seed: u64, concern: Concern, key: [u64; 3]) -> u64 {
-    key.into_iter().fold(mix(seed ^ mix(concern as u64)), |hash, word| mix(hash ^ word))
+    mix(mix(mix(mix(seed ^ mix(concern as u64)) ^ key[0]) ^ key[1]) ^ key[2])
 }
 
 /// A generator for one decision.
@@ -64,29 +65,34 @@ pub struct Draw(Pcg64Mcg);
 impl Draw {
     /// The generator of the decision named by seed, concern and key.
     #[must_use]
+    #[inline]
     pub fn new(seed: u64, concern: Concern, name: [u64; 3]) -> Self {
         let low = key(seed, concern, name);
         Self(Pcg64Mcg::new(u128::from(mix(low)) << 64 | u128::from(low)))
     }
 
     /// A number uniform over all of `u64`.
+    #[inline]
     pub fn number(&mut self) -> u64 {
         self.0.next_u64()
     }
 
     /// A number below `bound`, and 0 if that is 0. (By multiplication; its bias is below 2⁻³² for bounds below 2³².)
+    #[inline]
     pub fn below(&mut self, bound: u64) -> u64 {
         let wide = u128::from(self.number()) * u128::from(bound);
         (wide >> 64) as u64
     }
 
     /// A number of the closed range.
+    #[inline]
     pub fn within(&mut self, range: Range) -> u64 {
         range.low + self.below((range.high - range.low).saturating_add(1))
     }
 
     /// Whether something that happens `ratio` of the time happens now. Always takes one number, so that what is drawn
     /// after it does not depend on the ratio.
+    #[inline]
     pub fn happens(&mut self, ratio: Ratio) -> bool {
         self.below(u64::from(ratio.of)) < u64::from(ratio.times)
     }

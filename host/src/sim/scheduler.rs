@@ -92,7 +92,7 @@ struct NodeTracker {
     slow: Micros,
     /// The items that were due while the node was paused.
     waiting: Vec<Due>,
-    /// The crash that is to come within a turn: the step that wants it, and after which effect.
+    /// A pending crash within a turn: its step, and the effect that triggers it.
     armed: Option<(Number, CrashPoint)>,
     /// For a program: whether it has ended by itself, and whether its disk failed or it got SIGTERM since it started.
     has_exited: bool,
@@ -244,14 +244,14 @@ impl Scheduler {
         scheduler
     }
 
-    /// Takes what is to be done next in a run of so many events, and says when; `None` when the run is over.
+    /// Returns the next action and its time, given the number of events so far; `None` when the run is over.
     pub fn pop(&mut self, events: u64) -> Option<(Micros, Action)> {
         loop {
             if let Some(action) = self.urgent.pop_front() {
                 return Some((self.now, action));
             }
             if let Some(number) = self.script.after(events) {
-                // What the step wants goes before what was ready, and the next such step sees what came of this one.
+                // The step's actions come first, so the next waiting step sees their results.
                 let ready = std::mem::take(&mut self.ready);
                 self.perform(number);
                 self.urgent = std::mem::replace(&mut self.ready, ready);
@@ -282,10 +282,11 @@ impl Scheduler {
     }
 
     /// Takes what is due first, from the queue or from the alarms.
+    #[inline]
     fn earliest(&mut self) -> Option<Due> {
-        let alarm = self.alarms.first().copied();
-        match (alarm, self.queue.first()) {
-            (Some(due), first) if first.is_none_or(|first| due < *first) => {
+        match (self.alarms.first(), self.queue.first()) {
+            (Some(alarm), first) if first.is_none_or(|first| alarm < first) => {
+                let due = *alarm;
                 if let Item::Wake(node, ..) = due.item {
                     self.set_alarm(node, None);
                 }
@@ -300,6 +301,7 @@ impl Scheduler {
         if node > SERVERS_MAX { node - SERVERS_MAX + self.servers } else { node }
     }
 
+    #[inline]
     fn node(&mut self, node: NodeId) -> &mut NodeTracker {
         let place = self.dense(node) as usize - 1;
         &mut self.nodes[place]
@@ -314,6 +316,7 @@ impl Scheduler {
     }
 
     /// Sets the alarm of a node; it rings only while the node takes turns.
+    #[inline]
     fn set_alarm(&mut self, node: NodeId, alarm: Option<(u64, Due)>) {
         let tracker = self.node(node);
         tracker.alarm = alarm;
@@ -326,6 +329,7 @@ impl Scheduler {
     }
 
     /// The cause of an item that is due. Some items make actions ready instead, or no longer apply.
+    #[cfg_attr(not(target_family = "wasm"), inline(always))]
     fn cause_of(&mut self, due: Due) -> Option<Cause> {
         match due.item {
             Item::Boot(node) => self.boot(node, None),
@@ -379,6 +383,7 @@ impl Scheduler {
     }
 
     /// A message is due at its addressee.
+    #[cfg_attr(not(target_family = "wasm"), inline(always))]
     fn arrive(&mut self, due: Due, message: MessageName, copy: u32, keep: bool) -> Option<Cause> {
         let watched = !self.message_overrides.is_idle();
         if watched && self.message_overrides.passes_over(message, due.item) {
@@ -413,6 +418,7 @@ impl Scheduler {
         self.ready.push_back(Action::Order(order));
     }
 
+    #[cold]
     fn boot(&mut self, node: NodeId, survive: Option<Survive>) -> Option<Cause> {
         let (seed, ratio) = (self.seed, self.disk.of(node).1);
         let tracker = self.node(node);
@@ -451,21 +457,30 @@ impl Scheduler {
         self.script.faults_began
     }
 
-    /// Looks at the events of a step, unless its cause was moot.
+    /// Schedules the results of an event. The caller leaves out the steps whose cause was ignored.
+    #[inline]
     pub fn observe(&mut self, observed: &Observed<'_>) {
+        let at = observed.at;
+        match *observed.event {
+            Event::Effect(Effect::Note { .. }) | Event::Cause(Cause::Deliver { .. } | Cause::Wake { .. }) => {}
+            Event::Effect(Effect::Sent { message, bytes, .. }) => self.schedule_message(at, message, bytes),
+            Event::Effect(Effect::WakeAt { node, alarm, at: local }) => self.schedule_alarm(at, node, alarm, local),
+            _ => return self.observe_other(observed),
+        }
+        if self.script.facts().is_some() {
+            self.update_facts(observed);
+        }
+    }
+
+    /// Observes the less frequent events: those of disks, clients and faults.
+    fn observe_other(&mut self, observed: &Observed<'_>) {
         unsynced::follow(&mut self.nodes, |node| &mut node.disk, observed.event);
         match observed.event {
             Event::Cause(cause) => self.observe_cause(observed.at, cause),
             Event::Effect(effect) => self.observe_effect(observed.at, effect),
         }
         if self.script.facts().is_some() {
-            let decided = [Target::Leader, Target::Crashed].map(|target| self.target(target));
-            self.script.observe(observed, self.healed, decided);
-            if self.script.faults_begin(observed.at) {
-                let times =
-                    self.script.times().into_iter().filter(|(at, number, _)| self.script.is_deferred(*at, *number));
-                times.for_each(|(at, number, says)| self.queue.push(observed.at + at, Item::Step(number, says)));
-            }
+            self.update_facts(observed);
         }
         if let Event::Cause(Cause::Request { client, .. } | Cause::ClientTimeout { client, .. })
         | Event::Effect(Effect::Received { client, .. }) = observed.event
@@ -474,6 +489,37 @@ impl Scheduler {
         }
     }
 
+    #[inline(never)]
+    fn update_facts(&mut self, observed: &Observed<'_>) {
+        self.script.observe(observed, self.healed, [self.target(Target::Leader), self.target(Target::Crashed)]);
+        if self.script.faults_begin(observed.at) {
+            let times = self.script.times().into_iter().filter(|(at, number, _)| self.script.is_deferred(*at, *number));
+            times.for_each(|(at, number, says)| self.queue.push(observed.at + at, Item::Step(number, says)));
+        }
+    }
+
+    fn schedule_message(&mut self, at: Micros, message: MessageName, bytes: &[u8]) {
+        if bytes.len() >= audit::MUCH && matches!(message.to, Endpoint::Node(_)) {
+            self.sent_much = at;
+        }
+        let bytes = u32::try_from(bytes.len()).expect("a message is at most 1 MiB");
+        if let Some(alteration) = self.network.send(at, message, bytes, &mut self.queue) {
+            self.corrupt(message, alteration);
+        }
+        if !self.message_overrides.is_idle() {
+            self.apply_overrides(message);
+        }
+    }
+
+    /// Schedules the alarm with this number, for the time `local` on the node's clock.
+    fn schedule_alarm(&mut self, at: Micros, node: NodeId, alarm: u64, local: u64) {
+        let NodeTracker { boot, clock, .. } = *self.node(node);
+        let due = clock.rings(at, local).map(|rings| self.queue.due(rings, Item::Wake(node, boot, alarm)));
+        self.set_alarm(node, due.map(|due| (local, due)));
+        self.waited(node);
+    }
+
+    #[inline]
     fn observe_cause(&mut self, at: Micros, cause: &Cause) {
         match *cause {
             Cause::Boot { node, .. } => {
@@ -529,20 +575,9 @@ impl Scheduler {
         }
     }
 
+    #[inline]
     fn observe_effect(&mut self, at: Micros, effect: &Effect<'_>) {
         match *effect {
-            Effect::Sent { message, bytes, .. } => {
-                if bytes.len() >= audit::MUCH && matches!(message.to, Endpoint::Node(_)) {
-                    self.sent_much = at;
-                }
-                let bytes = u32::try_from(bytes.len()).expect("a message is at most 1 MiB");
-                if let Some(alteration) = self.network.send(at, message, bytes, &mut self.queue) {
-                    self.corrupt(message, alteration);
-                }
-                if !self.message_overrides.is_idle() {
-                    self.apply_overrides(message);
-                }
-            }
             Effect::Received { client, operation, body } => {
                 let before = self.workload.audited();
                 self.workload.observe_reply(at, client, operation, body, &mut self.queue);
@@ -555,13 +590,6 @@ impl Scheduler {
                 {
                     self.audit_ends(again);
                 }
-            }
-            Effect::WakeAt { node, alarm, at: local } => {
-                let boot = self.node(node).boot;
-                let rings = self.node(node).clock.rings(at, local);
-                let due = rings.map(|rings| self.queue.due(rings, Item::Wake(node, boot, alarm)));
-                self.set_alarm(node, due.map(|due| (local, due)));
-                self.waited(node);
             }
             Effect::Sync { node, sync, .. } | Effect::SyncFile { node, sync, .. } => {
                 let boot = self.node(node).boot;
@@ -578,6 +606,8 @@ impl Scheduler {
             }
             Effect::Halted { node, .. } | Effect::Trapped { node } => self.down(at, node),
             Effect::Exited { node, .. } => self.exits(at, node),
+            // `observe` has handled them.
+            Effect::Sent { .. } | Effect::WakeAt { .. } => {}
             Effect::Write { .. }
             | Effect::Truncate { .. }
             | Effect::Note { .. }

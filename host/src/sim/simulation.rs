@@ -123,40 +123,48 @@ impl Record {
         self.log.push((after, LogLine { node: *node, level: *level, line: kept }));
     }
 
-    /// Takes down the world's last step, which `cause` began, and shows each of its events to the checkers and to `see`.
-    fn take<E: Engine<Turn>>(
-        &mut self,
-        world: &World<E>,
-        at: Micros,
-        cause: Cause,
-        mut see: impl FnMut(&Observed<'_>, &[LogLine]),
-    ) {
-        let step = world.step();
+    /// Records a step, and shows each of its events to the checkers, the scheduler and `see`.
+    fn take(&mut self, turn: &Turn, at: Micros, cause: Cause, mut scheduler: Option<&mut Scheduler>, see: See<'_>) {
         let first = self.trace.events();
-        let has_log = !world.log().is_empty();
+        let has_log = !turn.log.is_empty();
         let is_violated = has_log && self.checkers.first_violation().is_some();
-        let mut show = |index, event: &Event<'_>| {
-            let note = match event {
-                Event::Effect(Effect::Note { kind, body, .. }) => Note::decode(*kind, body),
-                _ => None,
+        let cause = Event::Cause(cause);
+        for number in 0..turn.step.ends().len() {
+            let (effect, decoded);
+            let event = if number == 0 {
+                &cause
+            } else {
+                effect = turn.step.event(number);
+                &effect
             };
-            let observed = Observed { index, at, event, note: note.as_ref() };
-            self.checkers.observe(&observed);
-            let number = usize::try_from(index - first).unwrap_or(usize::MAX);
-            let lines = if has_log { world.logged_after(number) } else { &[] };
-            if let (Event::Effect(Effect::Trapped { .. }), None, [reason, ..]) = (event, &self.trap, lines) {
-                self.trap = Some(one_line(&reason.line));
+            let mut observed = Observed { index: first + number as u64, at, event, note: None };
+            if let Event::Effect(Effect::Note { kind, body, .. }) = event {
+                decoded = Note::decode(*kind, body);
+                observed.note = decoded.as_ref();
             }
-            lines.iter().for_each(|line| self.keep(index, line, is_violated));
+            self.checkers.observe(&observed);
+            if let Some(scheduler) = &mut scheduler {
+                scheduler.observe(&observed);
+            }
+            let lines = if has_log { self.keep_all(&observed, turn.logged_after(number), is_violated) } else { &[] };
             see(&observed, lines);
-        };
-        show(first, &Event::Cause(cause));
-        for (index, number) in (first + 1..).zip(1..step.ends().len()) {
-            show(index, &step.event(number));
         }
-        self.trace.append(at, step);
+        self.trace.append(at, &turn.step);
+    }
+
+    /// Keeps the log lines of an event, and returns them.
+    #[cold]
+    fn keep_all<'a>(&mut self, observed: &Observed<'_>, lines: &'a [LogLine], is_violated: bool) -> &'a [LogLine] {
+        if let (Event::Effect(Effect::Trapped { .. }), None, [reason, ..]) = (observed.event, &self.trap, lines) {
+            self.trap = Some(one_line(&reason.line));
+        }
+        lines.iter().for_each(|line| self.keep(observed.index, line, is_violated));
+        lines
     }
 }
+
+/// Gets each event with the lines that were logged right after it. All callers share one copy of the loop.
+type See<'a> = &'a mut dyn FnMut(&Observed<'_>, &[LogLine]);
 
 impl Header {
     /// The world that the plan runs in.
@@ -253,7 +261,7 @@ impl<E: Engine<Turn>> Simulation<E> {
         // Release 0.1.1 ran the node of 0.1.0 with its scheduler.
         let has_first_node = header.guests.iter().any(|guest| *guest == RELEASES[0].guest);
         Ok(Self {
-            // What is done to a run makes another one of it.
+            // The expectations of a scenario do not apply to a run with interventions.
             expect: header.plan.scenario.expect.clone().filter(|_| header.plan.interventions.is_empty()),
             world: World::new(engine, Rc::new(header.setup()), Injector::default())?,
             scheduler: match header.format_of(identity) {
@@ -279,6 +287,10 @@ impl<E: Engine<Turn>> Simulation<E> {
     /// # Errors
     /// If the engine failed.
     pub fn step_with_log(&mut self, mut see: impl FnMut(&Observed<'_>, &[LogLine])) -> Result<bool, Abort> {
+        self.next_step(&mut see)
+    }
+
+    fn next_step(&mut self, see: See<'_>) -> Result<bool, Abort> {
         loop {
             if self.scheduler.has_audited() {
                 self.scheduler.set_settled(self.record.checkers.have_settled());
@@ -291,14 +303,8 @@ impl<E: Engine<Turn>> Simulation<E> {
                 Some((_, Action::Order(order))) => self.world.injector().order(order),
                 Some((at, Action::Apply(cause))) => {
                     self.world.apply(at, &cause)?;
-                    let moot = self.world.was_moot();
-                    let scheduler = &mut self.scheduler;
-                    self.record.take(&self.world, at, cause, |observed, lines| {
-                        if !moot {
-                            scheduler.observe(observed);
-                        }
-                        see(observed, lines);
-                    });
+                    let scheduler = (!self.world.was_moot()).then_some(&mut self.scheduler);
+                    self.record.take(self.world.last_turn(), at, cause, scheduler, see);
                     return Ok(true);
                 }
             }
@@ -411,7 +417,7 @@ pub fn replay_with_log<E: Engine<Turn>>(
     for (at, cause) in causes {
         if !matches!(cause, Cause::Decide { .. }) {
             world.apply(*at, cause)?;
-            record.take(&world, *at, cause.clone(), &mut see);
+            record.take(world.last_turn(), *at, cause.clone(), None, &mut see);
         }
     }
     record.checkers.finish();

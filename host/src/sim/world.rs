@@ -77,13 +77,13 @@ impl<N> Slot<N> {
 #[derive(Clone)]
 pub struct Image<I> {
     slots: Vec<(Option<I>, State, Clock, NodeContext)>,
-    mail: in_flight::InFlight,
-    decider: Injector,
+    in_flight: in_flight::InFlight,
+    injector: Injector,
     at: Micros,
     turns: u64,
 }
 
-/// Nodes, disks, clocks and mail, over an engine.
+/// Nodes, disks, clocks and messages, over an engine.
 pub struct World<E: Engine<Turn>> {
     engine: Rc<E>,
     setup: Rc<Setup>,
@@ -91,7 +91,7 @@ pub struct World<E: Engine<Turn>> {
     turn: Option<Box<Turn>>,
     at: Micros,
     turns: u64,
-    moot: bool,
+    was_ignored: bool,
 }
 
 type NodeImage<E> = <<E as Engine<Turn>>::Node as crate::sim::engine::Node<Turn>>::Image;
@@ -101,7 +101,7 @@ impl<E: Engine<Turn>> World<E> {
     ///
     /// # Errors
     /// If the engine has no room for its nodes.
-    pub fn new(engine: Rc<E>, setup: Rc<Setup>, decider: Injector) -> Result<Self, Abort> {
+    pub fn new(engine: Rc<E>, setup: Rc<Setup>, injector: Injector) -> Result<Self, Abort> {
         let mut slots = Vec::new();
         for (node, (guest, _)) in setup.ids().zip(&setup.nodes) {
             let mut others: Vec<(usize, E::Node)> = Vec::new();
@@ -119,7 +119,15 @@ impl<E: Engine<Turn>> World<E> {
                 context: Some(Box::new(NodeContext::new(setup.seed, node))),
             });
         }
-        Ok(Self { engine, setup, slots, turn: Some(Box::new(Turn::new(decider))), at: 0, turns: 0, moot: false })
+        Ok(Self {
+            engine,
+            setup,
+            slots,
+            turn: Some(Box::new(Turn::new(injector))),
+            at: 0,
+            turns: 0,
+            was_ignored: false,
+        })
     }
 
     /// Applies a cause at a time not before the last one's, and returns it with its effects, encoded.
@@ -136,7 +144,7 @@ impl<E: Engine<Turn>> World<E> {
         turn.clear();
         turn.step.cause(later, cause);
         let acted = self.act(cause)?;
-        self.moot = acted.is_err();
+        self.was_ignored = acted.is_err();
         if let Err(reason) = acted {
             self.turn().step.effect(&Effect::Moot { reason });
         }
@@ -149,13 +157,13 @@ impl<E: Engine<Turn>> World<E> {
     /// If the engine failed in it.
     #[must_use]
     pub fn step(&self) -> &Encoder {
-        &self.turn.as_ref().expect("the turn is over").step
+        &self.last_turn().step
     }
 
     /// Whether the cause of the last step had nothing to act on.
     #[must_use]
     pub fn was_moot(&self) -> bool {
-        self.moot
+        self.was_ignored
     }
 
     /// The lines that were logged in the last step.
@@ -164,12 +172,12 @@ impl<E: Engine<Turn>> World<E> {
     /// If the engine failed in it.
     #[must_use]
     pub fn log(&self) -> &[LogLine] {
-        &self.turn.as_ref().expect("the turn is over").log
+        &self.last_turn().log
     }
 
-    /// The lines that nodes logged in the last step, right after one of its events. The first event has the number 0.
-    pub(super) fn logged_after(&self, event: usize) -> &[LogLine] {
-        self.turn.as_ref().expect("the turn is over").logged_after(event)
+    /// The events and log lines of the last step.
+    pub(super) fn last_turn(&self) -> &Turn {
+        self.turn.as_ref().expect("the turn is over")
     }
 
     /// The faults within turns.
@@ -194,7 +202,7 @@ impl<E: Engine<Turn>> World<E> {
     /// If the engine failed in the last step.
     #[must_use]
     pub fn mail(&self) -> &in_flight::InFlight {
-        &self.turn.as_ref().expect("the turn is over").mail
+        &self.last_turn().mail
     }
 
     /// Whether a node takes turns; a node that does not exist is down.
@@ -240,6 +248,7 @@ impl<E: Engine<Turn>> World<E> {
     }
 
     /// Applies a cause.
+    #[inline]
     fn act(&mut self, cause: &Cause) -> Result<Applied, Abort> {
         match cause {
             Cause::Boot { node, survivors } => self.boot(*node, survivors),
@@ -248,7 +257,7 @@ impl<E: Engine<Turn>> World<E> {
                     message.alter(alterations);
                     self.deliver(*name, message)
                 }
-                Err(moot) => Ok(Err(moot)),
+                Err(reason) => Ok(Err(reason)),
             },
             Cause::Wake { node, boot, alarm } => match self.awake(*node, *boot) {
                 Ok(index) => {
@@ -259,24 +268,25 @@ impl<E: Engine<Turn>> World<E> {
                     context.alarm_set = false;
                     self.call(index, Call::Wake).map(Ok)
                 }
-                Err(moot) => Ok(Err(moot)),
+                Err(reason) => Ok(Err(reason)),
             },
             Cause::Synced { node, boot, sync, status } => match self.awake(*node, *boot) {
                 Ok(index) => match self.context(index).disk.synced(*sync, *status == 0) {
                     Some(ticket) => self.call(index, Call::Synced(ticket, *status)).map(Ok),
                     None => Ok(Err(Moot::NoSuchSync)),
                 },
-                Err(moot) => Ok(Err(moot)),
+                Err(reason) => Ok(Err(reason)),
             },
             Cause::Terminate { node } => match self.up(*node) {
                 Ok(index) => self.call(index, Call::SIGTERM).map(Ok),
-                Err(moot) => Ok(Err(moot)),
+                Err(reason) => Ok(Err(reason)),
             },
             _ => Ok(self.set(cause)),
         }
     }
 
     /// Applies a cause that gives no node a turn.
+    #[inline(never)]
     fn set(&mut self, cause: &Cause) -> Applied {
         match cause {
             Cause::Crash { node } => {
@@ -327,6 +337,7 @@ impl<E: Engine<Turn>> World<E> {
     }
 
     /// Damages, repairs or swaps a disk.
+    #[cold]
     fn apply_disk_fault(&mut self, node: NodeId, fault: DiskFault) -> Applied {
         let index = self.index(node).ok_or(Moot::NoSuchEndpoint)?;
         let is_down = |index: usize| if self.slots[index].state == State::Down { Ok(()) } else { Err(Moot::NodeUp) };
@@ -369,6 +380,7 @@ impl<E: Engine<Turn>> World<E> {
     }
 
     /// The place of a node that takes turns, and in that boot.
+    #[inline]
     fn awake(&mut self, node: NodeId, boot: u32) -> Result<usize, Moot> {
         let index = self.up(node)?;
         if self.slots[index].state == State::Paused {
@@ -377,6 +389,7 @@ impl<E: Engine<Turn>> World<E> {
         if self.context(index).boot == boot { Ok(index) } else { Err(Moot::BootOver) }
     }
 
+    #[cold]
     fn boot(&mut self, node: NodeId, survivors: &[Survivor]) -> Result<Applied, Abort> {
         let Some(index) = self.index(node) else { return Ok(Err(Moot::NoSuchEndpoint)) };
         if self.slots[index].state != State::Down && !self.context(index).has_exited {
@@ -395,13 +408,14 @@ impl<E: Engine<Turn>> World<E> {
     }
 
     /// Takes a message off the network, unless its receiver cannot take a turn now.
+    #[inline]
     fn arrive(&mut self, name: MessageName, keep: bool) -> Result<Message, Moot> {
         if let Some(node) = self.setup.receiver(name.to) {
             match self.index(node).map(|index| self.slots[index].state) {
                 Some(State::Paused) => return Err(Moot::NodePaused),
                 Some(State::Up) => {}
                 Some(State::Down) | None => {
-                    // Whoever is down never gets it: it is gone, as if it had arrived.
+                    // A message to a node that is down is dropped.
                     self.turn().mail.take(name, keep).ok_or(Moot::NoSuchMessage)?;
                     return Err(Moot::NodeDown);
                 }
@@ -410,6 +424,7 @@ impl<E: Engine<Turn>> World<E> {
         self.turn().mail.take(name, keep).ok_or(Moot::NoSuchMessage)
     }
 
+    #[inline]
     fn deliver(&mut self, name: MessageName, message: Message) -> Result<Applied, Abort> {
         match (name.from, name.to) {
             (from, to) if self.setup.servers.is_some() => {
@@ -469,13 +484,13 @@ impl<E: Engine<Turn>> World<E> {
             .iter_mut()
             .map(|slot| {
                 let context = slot.context.as_deref().expect("the turn is over").clone();
-                // What a node that is down had in its memory is gone, so there is nothing to keep.
+                // A node that is down has no memory to save.
                 let guest = (slot.state != State::Down).then(|| slot.guest.save());
                 (guest, slot.state, slot.clock, context)
             })
             .collect();
         let turn = self.turn.as_deref().expect("the turn is over");
-        Image { slots, mail: turn.mail.clone(), decider: turn.decider.clone(), at: self.at, turns: self.turns }
+        Image { slots, in_flight: turn.mail.clone(), injector: turn.decider.clone(), at: self.at, turns: self.turns }
     }
 
     /// Puts everything into the state of an image, which a world of the same setup gave.
@@ -495,8 +510,8 @@ impl<E: Engine<Turn>> World<E> {
         (self.at, self.turns) = (image.at, image.turns);
         let turn = self.turn();
         turn.clear();
-        turn.mail.clone_from(&image.mail);
-        turn.decider.clone_from(&image.decider);
+        turn.mail.clone_from(&image.in_flight);
+        turn.decider.clone_from(&image.injector);
     }
 
     /// Another world in the same state, which goes its own way from here.

@@ -96,7 +96,7 @@ pub fn judge_and_observe<E: Engine<Turn>>(
     let mut simulation = Simulation::new(engine, header, Keep::Nothing)?;
     let mut tally = Tally::of(&header.plan);
     let mut both = |observed: &Observed<'_>| {
-        tally.observe(observed);
+        tally.count(observed);
         observe(observed);
     };
     while simulation.step(&mut both)? {

@@ -56,12 +56,20 @@ impl Leases {
     }
 
     /// Takes a change of the model into account. `term` is the term of the node, and `local` the time on its clock.
-    pub(super) fn observe(&mut self, at: Micros, node: NodeId, transition: &Transition, (term, local): (u64, u64)) {
+    #[inline]
+    pub(super) fn observe(
+        &mut self,
+        at: Micros,
+        node: NodeId,
+        transition: &Transition,
+        state: impl Fn() -> (u64, u64),
+    ) {
         match *transition {
             Transition::Booted | Transition::Down | Transition::Trapped | Transition::Lease { until: 0 } => {
                 _ = self.by_node.remove(&node);
             }
             Transition::Lease { until } => {
+                let (term, local) = state();
                 self.longest = self.longest.max(until.saturating_sub(local));
                 self.by_node.insert(node, Lease { until, term, noted: at });
             }

@@ -41,8 +41,8 @@ impl Model {
     }
 
     /// The commit index of each node, from S1 on.
-    pub(in crate::check) fn commits(&self) -> Vec<u64> {
-        self.nodes.iter().map(|node| node.commit).collect()
+    pub(in crate::check) fn commits(&self) -> impl Iterator<Item = u64> {
+        self.nodes.iter().map(|node| node.commit)
     }
 
     /// Handles a disk fault: a node that is down may get another disk, an empty one, or older data.

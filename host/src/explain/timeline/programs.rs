@@ -69,7 +69,7 @@ impl Programs {
             return;
         }
         let more = match self.told.insert(key, (story.at, 0)) {
-            Some((_, more @ 1..)) => format!(" ({more} more times since then)"),
+            Some((_, more @ 1..)) => format!(" (and {more} like it, not shown)"),
             _ => String::new(),
         };
         let (mark, tone) = if change == Connection::Made { ('·', Tone::Faint) } else { ('✗', Tone::Bad) };

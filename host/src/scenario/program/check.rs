@@ -36,7 +36,11 @@ fn exist(key: &str, names: &[Name], are_clients: bool, scenario: &Scenario) -> C
     };
     let missing = names.iter().find(|name| !exists(name));
     missing.map_or(Ok(()), |name| {
-        wrong(key, format!("there is no {word} {name}; the {word}s are {letter}1 to {letter}{count}"))
+        let known = match count {
+            1 => format!("the only {word} is {letter}1"),
+            _ => format!("the {word}s are {letter}1 to {letter}{count}"),
+        };
+        wrong(key, format!("there is no {word} {name}; {known}"))
     })
 }
 

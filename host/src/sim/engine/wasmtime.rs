@@ -21,47 +21,62 @@ use crate::sim::gate::{Admitted, budget};
 use counters::Counters;
 use raftbox_abi::boundary::{BUFFER_STAYS, MEMORY, MODULE, TRANSFER_BYTES_MAX};
 use std::cell::RefCell;
+use std::ptr::NonNull;
 use std::rc::Rc;
 use wasmtime::{Caller, Global, InstancePre, Linker, Memory, Store, Trap, TypedFunc, Val, WasmBacktrace};
 
 /// The data of a store.
 struct State<H> {
     host: Option<Box<H>>,
-    memory: Option<Memory>,
+    /// The bytes of the guest's memory. A lookup in the store would cost more than most imports.
+    memory: Option<NonNull<[u8]>>,
     /// Whether imports may be called now: not during `buffer`, `inspect` and `describe`.
     serving: bool,
     /// Why an import ended the turn.
     stop: Option<Stop>,
 }
 
+impl<H> State<H> {
+    /// The guest's memory, and the host if imports may be called now.
+    #[inline]
+    #[allow(unsafe_code, reason = "the memory never moves")]
+    fn parts(&mut self) -> (&mut [u8], Option<&mut H>) {
+        // SAFETY: the store that owns this state owns the memory, which `Instance::new` has checked to have a fixed size. So the
+        // memory neither moves nor ends. This borrow of the state borrows the whole store, so nobody else uses the memory.
+        let memory = self.memory.map_or(&mut [][..], |mut memory| unsafe { memory.as_mut() });
+        (memory, self.host.as_deref_mut().filter(|_| self.serving))
+    }
+
+    /// Ends the turn from within an import.
+    #[cold]
+    #[inline(never)]
+    fn end_turn(&mut self, stop: Option<Stop>) -> wasmtime::Error {
+        self.stop = stop.or_else(|| Some(Stop::Forbidden("an import was called outside a turn".into())));
+        wasmtime::Error::msg("the host ended the turn")
+    }
+}
+
 type Serve<'a, H> = Caller<'a, State<H>>;
 
-/// Runs an import: the host and the guest's memory for `serve`, and a trap for whoever may not call it now.
+/// Runs an import with the host and the guest's memory. It traps outside a turn.
+#[inline]
 fn import<H: Host, R>(
     caller: &mut Serve<'_, H>,
     serve: impl FnOnce(&mut H, &mut [u8]) -> Result<R, Stop>,
 ) -> wasmtime::Result<R> {
-    let memory = caller.data().memory;
-    let (bytes, state): (&mut [u8], _) = match memory {
-        Some(memory) => memory.data_and_store_mut(&mut *caller),
-        None => (&mut [], caller.data_mut()),
-    };
-    let served = match (&mut state.host, state.serving) {
-        (Some(host), true) => serve(host, bytes),
-        _ => Err(Stop::Forbidden("an import was called outside a turn".into())),
-    };
-    served.map_err(|stop| {
-        state.stop = Some(stop);
-        wasmtime::Error::msg("the host ended the turn")
-    })
+    let state = caller.data_mut();
+    let (memory, Some(host)) = state.parts() else { return Err(state.end_turn(None)) };
+    serve(host, memory).map_err(|stop| state.end_turn(Some(stop)))
 }
 
 /// The guest's bytes from `at` on, `len` of them.
+#[inline]
 fn slice(memory: &[u8], at: u32, len: u32) -> Result<&[u8], Stop> {
     let (start, end) = (at as usize, at as usize + len as usize);
     memory.get(start..end).ok_or_else(|| outside(at, len))
 }
 
+#[cold]
 fn outside(at: u32, len: u32) -> Stop {
     Stop::Forbidden(format!("{len} bytes at {at} lie outside the guest's memory"))
 }
@@ -203,7 +218,11 @@ impl<H: Host> Instance<H> {
         let instance = guest.pre.instantiate(&mut store)?;
         let missing = |name: &str| wasmtime::Error::msg(format!("the module has no export {name}"));
         let memory = instance.get_memory(&mut store, MEMORY).ok_or_else(|| missing(MEMORY))?;
-        store.data_mut().memory = Some(memory);
+        if memory.ty(&store).maximum() != Some(memory.size(&store)) {
+            return Err(wasmtime::Error::msg("the module's memory has no fixed size"));
+        }
+        let bytes = std::ptr::slice_from_raw_parts_mut(memory.data_ptr(&store), memory.data_size(&store));
+        store.data_mut().memory = NonNull::new(bytes);
         let mut globals = Vec::new();
         for global in &guest.admitted.globals {
             globals.push(instance.get_global(&mut store, &global.name).ok_or_else(|| missing(&global.name))?);
@@ -241,6 +260,7 @@ impl<H: Host> Instance<H> {
     }
 
     /// Puts an argument into the guest's buffer; returns its length.
+    #[inline]
     fn give(&mut self, bytes: &[u8]) -> wasmtime::Result<u32> {
         let len = u32::try_from(bytes.len())?;
         assert!(len <= TRANSFER_BYTES_MAX, "no argument is larger than a transfer");
@@ -248,7 +268,7 @@ impl<H: Host> Instance<H> {
             Some((at, size)) if len <= size => at,
             _ => self.ask_for_room(len)?,
         };
-        let room = self.memory.data_mut(&mut self.store).get_mut(at..at + bytes.len());
+        let room = self.store.data_mut().parts().0.get_mut(at..at + bytes.len());
         room.ok_or_else(|| wasmtime::Error::msg("the guest's buffer lies outside its memory"))?.copy_from_slice(bytes);
         Ok(len)
     }
@@ -277,6 +297,7 @@ impl<H: Host> Instance<H> {
         }
     }
 
+    #[inline]
     fn enter(&mut self, call: Call<'_>) -> wasmtime::Result<()> {
         self.begin();
         let len = match call {
@@ -313,6 +334,7 @@ fn begin<H>(instance: &wasmtime::Instance, store: &mut Store<State<H>>, has_init
 }
 
 /// Translates a failed call.
+#[cold]
 fn ended(error: &wasmtime::Error, stop: Option<Stop>, exceeded: Option<String>) -> Result<Ended, Abort> {
     let trapped = |what: String| {
         let frames = error.downcast_ref::<WasmBacktrace>().map_or(&[][..], WasmBacktrace::frames);

@@ -1,5 +1,4 @@
-//! What is admitted, here; what is refused for its code or for anything else, other sizes of memory, and bytes out of
-//! nowhere, in a file each.
+//! Tests of admitted modules. Refusals, memory sizes and random bytes have a file each.
 //!
 //! Each case is one small guest in wasm text with something replaced.
 

@@ -31,6 +31,7 @@ impl Alarms {
     }
 
     /// Sets the alarm of a node, or takes it away. Nodes are numbered without gaps here.
+    #[inline]
     pub(super) fn set(&mut self, node: NodeId, due: Option<Due>) {
         let place = node as usize - 1;
         self.due[place] = due;
@@ -43,6 +44,7 @@ impl Alarms {
     }
 
     /// The alarm that rings first.
+    #[inline]
     pub(super) fn first(&mut self) -> Option<&Due> {
         if let First::Unknown = self.first {
             let set = self.due.iter().enumerate().filter_map(|(place, due)| Some((due.as_ref()?, place)));

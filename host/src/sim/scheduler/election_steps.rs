@@ -60,7 +60,7 @@ impl Scheduler {
         if self.node(node).alarm.is_some() { Ok(()) } else { Err(no_alarm(node)) }
     }
 
-    /// The alarms of all others do not ring for so long, unless they are set again.
+    /// The alarms of all others do not ring during this time, unless they are set again.
     fn make_wait(&mut self, except: &[NodeId], long: Micros) {
         for node in (1..=self.count()).filter(|node| !except.contains(node)) {
             let now = self.now;

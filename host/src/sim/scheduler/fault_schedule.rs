@@ -84,7 +84,7 @@ impl Kind {
 /// In a crash within a turn, the node gets at most so far: most turns have few effects.
 const EFFECTS_MAX: u64 = 4;
 
-/// A node that crashes again does so at most so long after its boot.
+/// The longest time between a boot and a repeated crash.
 const AGAIN_MAX: u64 = 300_000;
 
 /// All faults of a scenario for a seed, and the state in which its clocks start.

@@ -101,6 +101,7 @@ pub(super) struct MessageOverrides {
 
 impl MessageOverrides {
     /// Whether there is nothing to look up.
+    #[inline]
     pub(super) fn is_idle(&self) -> bool {
         self.messages.is_empty() && self.held.is_empty() && self.ahead.is_empty() && self.slow.is_empty()
     }

@@ -39,9 +39,9 @@ impl Scheduler {
         sent
     }
 
-    pub(super) fn hold(&mut self, mail: &Mail) -> Done {
+    pub(super) fn hold(&mut self, messages: &Mail) -> Done {
         let step = self.performing;
-        match mail {
+        match messages {
             Mail::One(name) => {
                 if self.is_sent(*name) {
                     let items = self.items(*name);
@@ -150,8 +150,8 @@ impl Scheduler {
         Ok(())
     }
 
-    pub(super) fn delay(&mut self, mail: &Mail, later: Later) -> Done {
-        match (mail, later) {
+    pub(super) fn delay(&mut self, messages: &Mail, later: Later) -> Done {
+        match (messages, later) {
             (Mail::One(name), later) => {
                 if !self.is_sent(*name) {
                     return Ok(());

@@ -35,7 +35,7 @@ pub struct Network {
 }
 
 impl Network {
-    /// A network among so many nodes and clients, all of whose links are up.
+    /// Creates a network in which all links are up.
     #[must_use]
     pub fn new(seed: u64, policy: &scenario::Network, nodes: NodeId, clients: ClientId) -> Self {
         let link = Link { up: true, latency: policy.latency.range(), last: 0, sent: 0, busy: 0, calm: false };
@@ -49,6 +49,7 @@ impl Network {
         network
     }
 
+    #[inline]
     fn index(&self, endpoint: Endpoint) -> Option<usize> {
         let (number, most, before) = match endpoint {
             Endpoint::Node(node) => (node, self.nodes, 0),
@@ -57,17 +58,20 @@ impl Network {
         (1..=most).contains(&number).then_some((before + number - 1) as usize)
     }
 
+    #[inline]
     fn place(&self, from: Endpoint, to: Endpoint) -> Option<usize> {
         let ends = (self.nodes + self.clients) as usize;
         Some(self.index(from)? * ends + self.index(to)?)
     }
 
+    #[inline]
     fn link(&mut self, from: Endpoint, to: Endpoint) -> Option<&mut Link> {
         let place = self.place(from, to)?;
         self.links.get_mut(place)
     }
 
     /// Whether a link carries messages.
+    #[inline]
     pub fn is_up(&mut self, from: Endpoint, to: Endpoint) -> bool {
         self.link(from, to).is_some_and(|link| link.up)
     }
@@ -114,6 +118,7 @@ impl Network {
     }
 
     /// Decides the fate of a message that is sent now, and returns the byte that the network changes.
+    #[inline]
     pub fn send(&mut self, at: Micros, message: MessageName, bytes: u32, queue: &mut Queue) -> Option<Alteration> {
         let key = [queue::endpoint(message.from), queue::endpoint(message.to), message.n];
         let mut draw = Draw::new(self.seed, Concern::Message, key);

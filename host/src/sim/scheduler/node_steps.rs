@@ -89,11 +89,11 @@ impl Scheduler {
                 self.script.expect(self.performing, fact);
                 Ok(())
             }
-            Act::Hold(mail) => self.hold(mail),
+            Act::Hold(messages) => self.hold(messages),
             Act::Release(from, to) => self.release(from, to),
             Act::Deliver(name) => self.deliver(*name),
             Act::Drop(name) => self.lose(*name),
-            Act::Delay(mail, later) => self.delay(mail, *later),
+            Act::Delay(messages, later) => self.delay(messages, *later),
             Act::Duplicate(name, later) => self.duplicate(*name, *later),
             Act::Alter(name, alteration) => self.alter(*name, *alteration),
             Act::Stall(syncs) => self.stall(*syncs),

@@ -5,7 +5,7 @@
 
 use crate::event::{ClientId, Endpoint, MessageName, Micros, NodeId};
 use crate::sim::draw::{self, Concern};
-use std::cmp::Reverse;
+use std::cmp::{Ordering, Reverse};
 use std::collections::BinaryHeap;
 
 /// Something that is due.
@@ -13,7 +13,7 @@ use std::collections::BinaryHeap;
 pub enum Item {
     /// A node is booted for the first time.
     Boot(NodeId),
-    /// A copy of a message arrives; the flag says whether more is to come of it.
+    /// A copy of a message arrives; the flag says whether another copy follows.
     Deliver(MessageName, u32, bool),
     /// A message is lost; the flag as above.
     Lose(MessageName, bool),
@@ -77,11 +77,11 @@ impl Item {
 }
 
 /// An item with its time and its place among those of the same time.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Due {
     /// When.
     pub at: Micros,
-    tie: u64,
+    seed: u64,
     /// The item.
     pub item: Item,
 }
@@ -92,59 +92,134 @@ impl Due {
     pub fn moved(self, at: Micros) -> Self {
         Self { at, ..self }
     }
+
+    /// Orders two items of the same time. Ties are rare, so their hashes are not stored.
+    #[cold]
+    #[inline(never)]
+    fn break_tie(&self, other: &Self) -> Ordering {
+        let key = |due: &Self| (draw::key(due.seed, Concern::Tie, due.item.name()), due.item);
+        key(self).cmp(&key(other))
+    }
 }
 
-/// The scheduled items.
+impl Ord for Due {
+    #[inline]
+    fn cmp(&self, other: &Self) -> Ordering {
+        if self.at == other.at { self.break_tie(other) } else { self.at.cmp(&other.at) }
+    }
+}
+
+impl PartialOrd for Due {
+    #[inline]
+    fn partial_cmp(&self, other: &Self) -> Option<Ordering> {
+        Some(self.cmp(other))
+    }
+}
+
+/// The most items in the sorted front of a queue.
+const FRONT_MAX: usize = 48;
+
+/// The scheduled items. Most items are due soon after they are pushed. They pass only a short sorted list, and never the heap with
+/// the faults and timeouts of the whole run.
 #[derive(Clone, Debug)]
 pub struct Queue {
     seed: u64,
-    heap: BinaryHeap<Reverse<Due>>,
+    /// The earliest items, from the latest to the earliest. All come before those of `rest`.
+    front: Vec<Due>,
+    rest: BinaryHeap<Reverse<Due>>,
 }
 
 impl Queue {
     /// Nothing is due.
     #[must_use]
     pub fn new(seed: u64) -> Self {
-        Self { seed, heap: BinaryHeap::new() }
+        Self { seed, front: Vec::new(), rest: BinaryHeap::new() }
     }
 
     /// An item at its time.
     #[must_use]
     pub fn due(&self, at: Micros, item: Item) -> Due {
-        Due { at, tie: draw::key(self.seed, Concern::Tie, item.name()), item }
+        Due { at, seed: self.seed, item }
     }
 
     /// Puts an item in its place.
+    #[inline]
     pub fn push(&mut self, at: Micros, item: Item) {
-        let due = self.due(at, item);
-        self.heap.push(Reverse(due));
+        self.insert(&self.due(at, item));
     }
 
     /// Puts an item back, for another time.
     pub fn defer(&mut self, at: Micros, due: Due) {
-        self.heap.push(Reverse(due.moved(at)));
+        self.insert(&due.moved(at));
+    }
+
+    fn insert(&mut self, due: &Due) {
+        if self.rest.peek().is_some_and(|Reverse(first)| first < due) {
+            return self.rest.push(Reverse(*due));
+        }
+        let mut place = self.front.len();
+        self.front.push(*due);
+        while place > 0 && self.front[place - 1] < *due {
+            self.front[place] = self.front[place - 1];
+            place -= 1;
+        }
+        self.front[place] = *due;
+        if self.front.len() > FRONT_MAX {
+            self.rest.push(Reverse(self.front.remove(0)));
+        }
     }
 
     /// The earliest item.
     #[must_use]
+    #[inline]
     pub fn first(&self) -> Option<&Due> {
-        self.heap.peek().map(|Reverse(due)| due)
+        self.front.last().or_else(|| self.rest.peek().map(|Reverse(due)| due))
     }
 
     /// Takes the earliest item.
+    #[inline]
     pub fn pop(&mut self) -> Option<Due> {
-        self.heap.pop().map(|Reverse(due)| due)
+        if self.front.len() < FRONT_MAX / 3 && !self.rest.is_empty() {
+            self.refill();
+        }
+        self.front.pop()
+    }
+
+    /// Moves the next item of the heap to the front, so that new items seldom come after the front.
+    #[inline(never)]
+    fn refill(&mut self) {
+        if let Some(Reverse(due)) = self.rest.pop() {
+            self.front.insert(0, due);
+        }
     }
 
     /// Everything that is due, in no order.
     pub fn iter(&self) -> impl Iterator<Item = &Due> {
-        self.heap.iter().map(|Reverse(due)| due)
+        self.front.iter().chain(self.rest.iter().map(|Reverse(due)| due))
     }
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn a_queue_of_any_length_returns_items_as_a_heap_does() {
+        let (mut queue, mut heap, mut draw) =
+            (Queue::new(3), BinaryHeap::new(), draw::Draw::new(0, Concern::Tie, [0; 3]));
+        for n in 0..20_000 {
+            let grows = n / 500 % 2 == 0;
+            if draw.below(4) < if grows { 3 } else { 1 } {
+                let (at, item) = (draw.below(100), Item::Ask(1, n));
+                queue.push(at, item);
+                heap.push(Reverse(queue.due(at, item)));
+            } else {
+                assert_eq!(queue.first().copied().map(Reverse).as_ref(), heap.peek());
+                assert_eq!(queue.pop().map(Reverse), heap.pop());
+            }
+            assert_eq!(queue.iter().count(), heap.len());
+        }
+    }
 
     #[test]
     fn items_come_by_time_and_ties_by_seed() {

@@ -229,8 +229,14 @@ impl Script {
         }
     }
 
-    /// The next step that waited for so many events, or for what is so now, if there is one.
+    /// The next step whose number of events is reached, or whose fact is true.
+    #[inline]
     pub(super) fn after(&mut self, events: u64) -> Option<Number> {
+        if self.waiting.is_empty() && self.hopeful.is_empty() { None } else { self.take_waiting(events) }
+    }
+
+    #[cold]
+    fn take_waiting(&mut self, events: u64) -> Option<Number> {
         if let Some((due, number)) = self.waiting.first().copied()
             && due <= events
         {

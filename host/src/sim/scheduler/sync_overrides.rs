@@ -37,6 +37,7 @@ pub(super) struct SyncOverrides {
 
 impl SyncOverrides {
     /// Whether there is nothing to look up.
+    #[inline]
     pub(super) fn is_idle(&self) -> bool {
         self.stalled.is_empty()
             && self.failing.is_empty()

@@ -181,7 +181,7 @@ impl Workload {
     /// A step wants a client to ask this, of that node first or of whom it likes, after all that it was to ask before.
     pub fn want(&mut self, id: ClientId, step: u32, ask: Ask, to: Option<NodeId>) {
         let client = self.client_mut(id);
-        // Whoever is to ask something of a node begins there, and opens a session there first.
+        // A client that must ask a certain node also opens its session there.
         if client.session.is_none() {
             client.to = to.unwrap_or(client.to);
         }
@@ -244,7 +244,7 @@ impl Workload {
         if client.operation != operation || client.asked.is_some() || enough || audits && self.is_audited() {
             return None;
         }
-        let (mut body, mut wanted, mut of, mut by) = (Vec::new(), None, Of::Leader, None);
+        let (mut body, mut wanted, mut of, mut by) = (Vec::with_capacity(128), None, Of::Leader, None);
         match client.session {
             None => Request { session: 0, sequence: 0, operation: Operation::Register }.encode(&mut body),
             Some(session) => {
@@ -266,7 +266,7 @@ impl Workload {
             }
         }
         let client = self.client(id);
-        // What nobody sent somewhere, and any node may serve, is asked of one or another.
+        // A request that any node may serve goes to a random node, unless a step names one.
         let to = wanted.unwrap_or_else(|| {
             if of == Of::Leader {
                 return client.to;
@@ -310,23 +310,24 @@ impl Workload {
         }
         let key = draw.below(u64::from(self.spec.keys));
         let kind = weighted(&mut draw, &self.spec.mix);
-        let register = format!("r{key}");
-        let mut value = format!("{id}.{number};").into_bytes();
+        let name = format!("{}{key}", ['a', 'c', 'r'][kind.min(2)]);
+        let token = || format!("{id}.{number};").into_bytes();
         match kind {
-            0 => then(Operation::Append(format!("a{key}").as_bytes(), &value)),
+            0 => then(Operation::Append(name.as_bytes(), &token())),
             1 => {
                 let by = 1 + i64::try_from(draw.below(9)).expect("it is below nine");
-                then(Operation::Increment(format!("c{key}").as_bytes(), by));
+                then(Operation::Increment(name.as_bytes(), by));
             }
+            2 => then(read(self.mode(&mut draw), name.as_bytes())),
+            4 => then(Operation::Delete(name.as_bytes())),
             kind => {
                 let size = usize::try_from(self.spec.value.0).expect("a value is at most 64 KiB");
+                let mut value = token();
                 value.resize(size.max(value.len()), b'.');
                 let seen = client.seen[usize::try_from(key).expect("there are few keys")].as_deref();
                 then(match kind {
-                    2 => read(self.mode(&mut draw), register.as_bytes()),
-                    3 => Operation::Put(register.as_bytes(), &value),
-                    4 => Operation::Delete(register.as_bytes()),
-                    _ => Operation::CompareAndSet(register.as_bytes(), seen, &value),
+                    3 => Operation::Put(name.as_bytes(), &value),
+                    _ => Operation::CompareAndSet(name.as_bytes(), seen, &value),
                 });
             }
         }
@@ -378,7 +379,7 @@ impl Workload {
         Some(Cause::ClientTimeout { client: id, operation, attempt, last: attempt + 1 >= attempts })
     }
 
-    /// A request was sent: its answer is awaited only so long.
+    /// Schedules the timeout of a request.
     pub fn observe_request(&mut self, at: Micros, id: ClientId, operation: u64, attempt: u64, queue: &mut Queue) {
         let deadline = at + self.spec.timeout.0;
         let client = self.client_mut(id);

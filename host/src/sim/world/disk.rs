@@ -51,7 +51,7 @@ impl File {
         self.len = len;
         let (block, start) = place(len);
         self.blocks.truncate(block + usize::from(start > 0));
-        // What is cut off reads as zero if the file grows again.
+        // Truncated bytes read as zero if the file grows again.
         if let Some(last) = self.blocks.get_mut(block) {
             Arc::make_mut(last)[start..].fill(0);
         }
@@ -207,7 +207,7 @@ impl Disk {
         }
         self.durable.get_mut(file).write(offset, &[byte[0] ^ xor]);
         match &mut self.current {
-            // What the node reads is put together anew, or, if it cannot be, changes alike.
+            // After a failed sync the node's view cannot be rebuilt, so it gets the same damage.
             Some(current) if self.failed => {
                 current.get(file).map(|file| file.read(offset, &mut byte));
                 current.get_mut(file).write(offset, &[byte[0] ^ xor]);
@@ -317,7 +317,7 @@ impl Disk {
         let sync = *self.syncs.front().filter(|sync| sync.number == number)?;
         self.syncs.pop_front();
         if !ok {
-            // What the node reads is put together now, while everything that it wrote is known.
+            // Build the node's view now, before the failed writes are dropped.
             self.failed = true;
             self.current();
         }

@@ -1,6 +1,6 @@
 //! Messages that are on their way: what the network holds, by name.
 //!
-//! The world keeps a message until the cause that delivers or loses it says that nothing more is to come of it. When
+//! The world keeps a message until the cause that delivers or loses it says that no copy follows. When
 //! that is, the scheduler decides; the world only obeys, so that a replay holds exactly what the run held.
 
 use crate::event::sorted::Map;
@@ -22,6 +22,7 @@ pub struct Message {
 
 impl Message {
     /// Changes bytes of this copy. What lies outside it stays as it is.
+    #[inline]
     pub fn alter(&mut self, alterations: &[Alteration]) {
         for Alteration { offset, xor } in alterations {
             let bytes = Arc::make_mut(&mut self.bytes);
@@ -61,6 +62,7 @@ impl Clone for InFlight {
 }
 
 /// The place of an endpoint in a row of links; none for numbers that no scenario gives.
+#[inline]
 fn place(endpoint: Endpoint) -> Option<usize> {
     const PLACES: u32 = 256;
     let place = match endpoint {
@@ -79,7 +81,19 @@ fn at<T: Default>(row: &mut Vec<T>, place: usize) -> &mut T {
 }
 
 impl InFlight {
+    #[inline]
     fn link(&mut self, from: Endpoint, to: Endpoint) -> &mut Link {
+        match (place(from), place(to)) {
+            (Some(from), Some(to)) if self.links.get(from).is_some_and(|row| to < row.len()) => {
+                &mut self.links[from][to]
+            }
+            _ => self.rare_link(from, to),
+        }
+    }
+
+    /// A link that is new, or that leads to an unknown endpoint.
+    #[cold]
+    fn rare_link(&mut self, from: Endpoint, to: Endpoint) -> &mut Link {
         match (place(from), place(to)) {
             (Some(from), Some(to)) => at(at(&mut self.links, from), to),
             _ => self.astray.or_default((from, to)),
@@ -92,6 +106,7 @@ impl InFlight {
     }
 
     /// Posts a message, and returns its name.
+    #[inline]
     pub fn post(&mut self, from: Endpoint, to: Endpoint, operation: u64, bytes: &[u8]) -> MessageName {
         let mut room = self.spare.pop().unwrap_or_default();
         let buffer = Arc::make_mut(&mut room);
@@ -105,6 +120,7 @@ impl InFlight {
     }
 
     /// The message of that name, which the network goes on holding if `keep`.
+    #[inline]
     pub fn take(&mut self, name: MessageName, keep: bool) -> Option<Message> {
         let link = self.link(name.from, name.to);
         let index = usize::try_from(name.n.checked_sub(link.first)?).ok()?;
@@ -122,6 +138,7 @@ impl InFlight {
     }
 
     /// Gives back the room of a message that is not needed any more.
+    #[inline]
     pub fn recycle(&mut self, message: Message) {
         const SPARE_MAX: usize = 64;
         if self.spare.len() < SPARE_MAX && Arc::strong_count(&message.bytes) == 1 {
@@ -146,44 +163,44 @@ mod tests {
 
     #[test]
     fn messages_are_numbered_by_link_and_taken_by_name() {
-        let mut mail = InFlight::default();
-        let first = mail.post(A, B, 0, b"first");
-        let second = mail.post(A, B, 7, b"second");
-        assert_eq!((first.n, second.n, mail.post(B, A, 0, b"").n), (0, 1, 0));
-        assert_eq!(**mail.take(second, false).unwrap().bytes, *b"second");
-        assert!(mail.take(second, false).is_none(), "it is gone");
-        assert_eq!(mail.count(), 2);
+        let mut in_flight = InFlight::default();
+        let first = in_flight.post(A, B, 0, b"first");
+        let second = in_flight.post(A, B, 7, b"second");
+        assert_eq!((first.n, second.n, in_flight.post(B, A, 0, b"").n), (0, 1, 0));
+        assert_eq!(**in_flight.take(second, false).unwrap().bytes, *b"second");
+        assert!(in_flight.take(second, false).is_none(), "it is gone");
+        assert_eq!(in_flight.count(), 2);
     }
 
     #[test]
     fn a_message_that_is_kept_can_come_again() {
-        let mut mail = InFlight::default();
-        let name = mail.post(A, B, 0, b"again");
+        let mut in_flight = InFlight::default();
+        let name = in_flight.post(A, B, 0, b"again");
         for keep in [true, true, false] {
-            assert_eq!(**mail.take(name, keep).unwrap().bytes, *b"again");
+            assert_eq!(**in_flight.take(name, keep).unwrap().bytes, *b"again");
         }
-        assert!(mail.take(name, true).is_none());
-        assert_eq!(mail.post(A, B, 0, b"next").n, 1, "a number is never given twice");
+        assert!(in_flight.take(name, true).is_none());
+        assert_eq!(in_flight.post(A, B, 0, b"next").n, 1, "a number is never given twice");
     }
 
     #[test]
     fn a_message_to_a_number_that_nobody_has_is_held_as_any_other() {
-        let mut mail = InFlight::default();
+        let mut in_flight = InFlight::default();
         let nobody = Endpoint::Node(u32::MAX);
-        let first = mail.post(A, nobody, 0, b"first");
-        assert_eq!((first.n, mail.post(A, nobody, 0, b"second").n, mail.count()), (0, 1, 2));
-        assert_eq!(**mail.take(first, false).unwrap().bytes, *b"first");
-        assert!(mail.take(first, false).is_none() && mail.count() == 1);
+        let first = in_flight.post(A, nobody, 0, b"first");
+        assert_eq!((first.n, in_flight.post(A, nobody, 0, b"second").n, in_flight.count()), (0, 1, 2));
+        assert_eq!(**in_flight.take(first, false).unwrap().bytes, *b"first");
+        assert!(in_flight.take(first, false).is_none() && in_flight.count() == 1);
     }
 
     #[test]
     fn room_is_used_again_unless_a_fork_still_reads_it() {
-        let mut mail = InFlight::default();
-        let name = mail.post(A, B, 0, b"old");
-        let mut fork = mail.clone();
-        let message = mail.take(name, false).unwrap();
-        mail.recycle(message);
-        mail.post(A, B, 0, b"new");
+        let mut in_flight = InFlight::default();
+        let name = in_flight.post(A, B, 0, b"old");
+        let mut fork = in_flight.clone();
+        let message = in_flight.take(name, false).unwrap();
+        in_flight.recycle(message);
+        in_flight.post(A, B, 0, b"new");
         assert_eq!(**fork.take(name, false).unwrap().bytes, *b"old");
     }
 }

@@ -28,7 +28,7 @@ pub enum Injection {
     Mend(NodeId),
     /// The node's next disk operation fails.
     FailWrite(NodeId),
-    /// The node's next write goes so much further on in its file.
+    /// The node's next write lands this number of bytes later in its file.
     Misdirect(NodeId, u64),
     /// Every disk operation of the node fails, since its disk is full; or none does any more.
     Full(NodeId, bool),
@@ -47,6 +47,12 @@ pub struct Sites {
     pub fires: Ratio,
 }
 
+impl Sites {
+    fn is_active(&self, site: u32) -> bool {
+        Draw::new(self.seed, Concern::Site, [u64::from(site), 0, 0]).happens(self.active)
+    }
+}
+
 /// The kind of thing that a place counts.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 enum Kind {
@@ -63,6 +69,8 @@ pub struct Injector {
     full: Set<NodeId>,
     misdirects: Map<NodeId, u64>,
     sites: Option<Sites>,
+    /// A bit for each of the first 64 sites that is inactive in this run. Visits to them need no draw.
+    inactive: u64,
     recorded: Map<(Kind, Site), Decision>,
 }
 
@@ -82,7 +90,7 @@ impl Injector {
     /// Takes an order.
     pub fn order(&mut self, order: Injection) {
         match order {
-            Injection::Crash(node, moment) => drop(self.crashes.insert(node, moment)),
+            Injection::Crash(node, point) => drop(self.crashes.insert(node, point)),
             Injection::NoCrash(node) => drop(self.crashes.remove(&node)),
             Injection::Mend(node) => {
                 self.misdirects.remove(&node);
@@ -93,12 +101,16 @@ impl Injector {
             Injection::Misdirect(node, by) => drop(self.misdirects.insert(node, by)),
             Injection::Full(node, true) => drop(self.full.insert(node)),
             Injection::Full(node, false) => drop(self.full.remove(&node)),
-            Injection::Sites(sites) => self.sites = Some(sites),
+            Injection::Sites(sites) => {
+                self.sites = Some(sites);
+                self.inactive = (0..u64::BITS).map(|site| u64::from(!sites.is_active(site)) << site).sum();
+            }
         }
     }
 
     /// Whether nothing is to be decided at effects, which makes most turns quick.
     #[must_use]
+    #[inline]
     pub fn is_idle(&self) -> bool {
         self.crashes.is_empty() && self.recorded.is_empty()
     }
@@ -108,7 +120,7 @@ impl Injector {
         if self.recorded.contains_key(&(Kind::Effect, site)) {
             return true;
         }
-        let crashes = self.crashes.get(&site.0).is_some_and(|moment| moment.is(site.3, effect));
+        let crashes = self.crashes.get(&site.0).is_some_and(|point| point.is(site.3, effect));
         if crashes {
             self.crashes.remove(&site.0);
         }
@@ -116,20 +128,22 @@ impl Injector {
     }
 
     /// Whether the named fault happens at this visit.
+    #[inline]
     pub fn chance(&mut self, at: Site, name: u32) -> bool {
         if self.recorded.get(&(Kind::Visit, at)) == Some(&Decision::Chance { site: name }) {
             return true;
         }
-        let Some(Sites { seed, active, fires }) = self.sites else { return false };
+        let is_inactive = self.inactive.unbounded_shr(name) & 1 == 1;
+        let Some(sites) = self.sites.as_ref().filter(|_| !is_inactive) else { return false };
         let (node, boot, call, n) = at;
         let key = [u64::from(node) << 32 | u64::from(boot), call, u64::from(name) << 32 | u64::from(n)];
         // Few visits fire, so this is drawn first.
-        let fires = Draw::new(seed, Concern::Site, key).happens(fires);
-        fires && Draw::new(seed, Concern::Site, [u64::from(name), 0, 0]).happens(active)
+        Draw::new(sites.seed, Concern::Site, key).happens(sites.fires) && sites.is_active(name)
     }
 
     /// How a disk operation goes, if not as it should; `begins` is where a write would, and `None` for what
     /// is no write.
+    #[inline]
     pub fn operation(&mut self, site: Site, begins: Option<u64>) -> Option<Decision> {
         if let Some(decision) = self.recorded.get(&(Kind::Operation, site)) {
             return Some(*decision);
@@ -155,13 +169,13 @@ mod tests {
 
     #[test]
     fn an_armed_crash_bites_once_and_only_in_a_turn_that_gets_so_far() {
-        let mut decider = Injector::default();
-        decider.order(Injection::Crash(2, CrashPoint::Nth(1)));
-        assert!(!decider.crashes((1, 1, 0, 1), &ALARM), "another node");
-        assert!(!decider.crashes((2, 1, 0, 0), &ALARM), "too early in the turn");
-        assert!(decider.crashes((2, 1, 1, 1), &ALARM));
-        assert!(!decider.crashes((2, 1, 2, 1), &ALARM), "once");
-        assert!(decider.is_idle());
+        let mut injector = Injector::default();
+        injector.order(Injection::Crash(2, CrashPoint::Nth(1)));
+        assert!(!injector.crashes((1, 1, 0, 1), &ALARM), "another node");
+        assert!(!injector.crashes((2, 1, 0, 0), &ALARM), "too early in the turn");
+        assert!(injector.crashes((2, 1, 1, 1), &ALARM));
+        assert!(!injector.crashes((2, 1, 2, 1), &ALARM), "once");
+        assert!(injector.is_idle());
     }
 
     #[test]
@@ -179,8 +193,8 @@ mod tests {
             Effect::Sync { node: 1, sync: 0, ticket: 0 },
             ALARM,
         ];
-        let which = |moment: CrashPoint| {
-            let is = |(n, effect): &(u32, &Effect<'_>)| moment.is(*n, effect);
+        let which = |point: CrashPoint| {
+            let is = |(n, effect): &(u32, &Effect<'_>)| point.is(*n, effect);
             (0..).zip(&effects).filter(is).map(|(n, _)| n).collect::<Vec<_>>()
         };
         assert_eq!(which(CrashPoint::Nth(4)), [4]);
@@ -195,38 +209,38 @@ mod tests {
     fn a_recorded_decision_is_taken_again_at_its_place_and_kinds_do_not_get_in_each_other_s_way() {
         let failed = Decision::Failed { status: -1 };
         let site = (1, 2, 0, 0);
-        let mut decider =
+        let mut injector =
             Injector::recorded([((1, 1, 5, 0), Decision::Crash), (site, Decision::Chance { site: 9 }), (site, failed)]);
-        assert!(!decider.crashes((1, 1, 4, 0), &ALARM));
-        assert!(decider.crashes((1, 1, 5, 0), &ALARM));
-        assert!(decider.chance(site, 9));
-        assert!(!decider.chance(site, 8) && !decider.crashes(site, &ALARM));
-        assert_eq!(decider.operation(site, None), Some(failed));
-        assert_eq!(decider.operation((1, 2, 0, 1), None), None);
+        assert!(!injector.crashes((1, 1, 4, 0), &ALARM));
+        assert!(injector.crashes((1, 1, 5, 0), &ALARM));
+        assert!(injector.chance(site, 9));
+        assert!(!injector.chance(site, 8) && !injector.crashes(site, &ALARM));
+        assert_eq!(injector.operation(site, None), Some(failed));
+        assert_eq!(injector.operation((1, 2, 0, 1), None), None);
     }
 
     #[test]
     fn a_disk_fails_once_or_for_as_long_as_it_is_full() {
-        let mut decider = Injector::default();
-        decider.order(Injection::FailWrite(1));
-        assert_eq!(decider.operation((1, 1, 0, 0), None), Some(Decision::Failed { status: status::IO }));
-        assert_eq!(decider.operation((1, 1, 0, 1), Some(0)), None);
-        decider.order(Injection::Full(1, true));
+        let mut injector = Injector::default();
+        injector.order(Injection::FailWrite(1));
+        assert_eq!(injector.operation((1, 1, 0, 0), None), Some(Decision::Failed { status: status::IO }));
+        assert_eq!(injector.operation((1, 1, 0, 1), Some(0)), None);
+        injector.order(Injection::Full(1, true));
         let full = Some(Decision::Failed { status: status::FULL });
-        assert_eq!([decider.operation((1, 1, 1, 0), None), decider.operation((1, 1, 2, 0), Some(7))], [full, full]);
-        decider.order(Injection::Full(1, false));
-        decider.order(Injection::Misdirect(1, 512));
-        assert_eq!(decider.operation((1, 1, 3, 0), None), None, "no write");
-        assert_eq!(decider.operation((1, 1, 3, 1), Some(7)), Some(Decision::Misdirected { to: 519 }));
+        assert_eq!([injector.operation((1, 1, 1, 0), None), injector.operation((1, 1, 2, 0), Some(7))], [full, full]);
+        injector.order(Injection::Full(1, false));
+        injector.order(Injection::Misdirect(1, 512));
+        assert_eq!(injector.operation((1, 1, 3, 0), None), None, "no write");
+        assert_eq!(injector.operation((1, 1, 3, 1), Some(7)), Some(Decision::Misdirected { to: 519 }));
     }
 
     #[test]
     fn some_sites_are_active_in_a_run_and_fire_now_and_then() {
         let half = Ratio { times: 1, of: 2 };
         let fires = |seed, name| {
-            let mut decider = Injector::default();
-            decider.order(Injection::Sites(Sites { seed, active: half, fires: half }));
-            (0..200).filter(|n| decider.chance((1, 1, *n, 0), name)).count()
+            let mut injector = Injector::default();
+            injector.order(Injection::Sites(Sites { seed, active: half, fires: half }));
+            (0..200).filter(|n| injector.chance((1, 1, *n, 0), name)).count()
         };
         let counts: Vec<usize> = (0..40).map(|name| fires(1, name)).collect();
         assert!((10..30).contains(&counts.iter().filter(|count| **count > 0).count()), "{counts:?}");

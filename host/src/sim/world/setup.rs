@@ -22,6 +22,7 @@ pub struct Setup {
 
 impl Setup {
     /// The place of a node in `nodes`. It may not exist.
+    #[inline]
     pub(super) fn place(&self, node: NodeId) -> Option<usize> {
         let place = (node as usize).checked_sub(1)?;
         match self.servers {
@@ -40,6 +41,7 @@ impl Setup {
     }
 
     /// The node that gets messages to an endpoint. Only a client that is a program is one.
+    #[inline]
     pub(super) fn receiver(&self, to: Endpoint) -> Option<NodeId> {
         match to {
             Endpoint::Node(node) => Some(node),

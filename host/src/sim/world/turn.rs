@@ -77,6 +77,7 @@ impl NodeContext {
     ///
     /// # Errors
     /// If it caused too many events. The text says so.
+    #[inline]
     pub(super) fn enter(&mut self, at: Micros) -> Result<(), String> {
         let second = at / 1_000_000;
         if self.load.0 != second && self.load.1 <= EVENTS_MAX {
@@ -86,13 +87,15 @@ impl NodeContext {
     }
 
     /// Counts an event.
+    #[inline]
     fn cause(&mut self) -> Result<(), String> {
         self.load.1 = self.load.1.saturating_add(1);
-        if self.load.1 <= EVENTS_MAX {
-            return Ok(());
-        }
-        let Self { node, .. } = self;
-        Err(format!("S{node} causes more than {} million events per simulated second", EVENTS_MAX / 1_000_000))
+        if self.load.1 <= EVENTS_MAX { Ok(()) } else { Err(self.overload()) }
+    }
+
+    #[cold]
+    fn overload(&self) -> String {
+        format!("S{} causes more than {} million events per simulated second", self.node, EVENTS_MAX / 1_000_000)
     }
 
     /// The next boot begins: only disk, backup, boot number and load stay.
@@ -103,7 +106,7 @@ impl NodeContext {
     }
 }
 
-/// A line that a guest told, or why it trapped; for people alone, and in no digest.
+/// A line that a guest logged, or why it trapped; for people alone, and in no digest.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct LogLine {
     /// Whose.
@@ -142,11 +145,11 @@ pub struct Turn {
 impl Turn {
     /// Between two turns, at the start.
     #[must_use]
-    pub fn new(decider: Injector) -> Self {
+    pub fn new(injector: Injector) -> Self {
         Self {
             step: Encoder::default(),
             mail: InFlight::default(),
-            decider,
+            decider: injector,
             log: Vec::new(),
             places: Vec::new(),
             context: None,
@@ -161,6 +164,7 @@ impl Turn {
     }
 
     /// The next step begins.
+    #[inline]
     pub(super) fn clear(&mut self) {
         self.step.clear();
         self.log.clear();
@@ -168,7 +172,7 @@ impl Turn {
     }
 
     /// Returns what was logged right after an event of this step, which begins with event 0.
-    pub(super) fn logged_after(&self, event: usize) -> &[LogLine] {
+    pub(in crate::sim) fn logged_after(&self, event: usize) -> &[LogLine] {
         let [start, end] = [event, event + 1].map(|events| self.places.partition_point(|place| *place <= events));
         &self.log[start..end]
     }
@@ -192,6 +196,7 @@ impl Turn {
     }
 
     /// It is the node's turn now, and its clock reads `now`.
+    #[inline]
     pub fn begin(&mut self, context: Box<NodeContext>, now: u64) {
         assert!(self.context.is_none(), "one turn ends before the next begins");
         self.context = Some(context);
@@ -200,6 +205,7 @@ impl Turn {
     }
 
     /// Counts the turn, at the time `at`.
+    #[inline]
     pub(super) fn enter(&mut self, at: Micros) -> Result<(), String> {
         self.at = at;
         self.context().enter(at)
@@ -215,42 +221,49 @@ impl Turn {
     ///
     /// # Panics
     /// If there was none.
+    #[inline]
     pub fn end(&mut self) -> Box<NodeContext> {
         let mut context = self.context.take().expect("a turn was begun");
         context.calls += 1;
         context
     }
 
+    #[inline]
     pub(super) fn context(&mut self) -> &mut NodeContext {
         self.context.as_mut().expect("imports are served within a turn only")
     }
 
     /// Counts bytes that the guest hands over against the limits.
+    #[cfg_attr(not(target_family = "wasm"), inline(always))]
     fn accept(&mut self, what: &str, len: usize, most: u32) -> Result<(), Stop> {
         if len as u64 > u64::from(most) {
-            return Err(Stop::Forbidden(format!("{what} has {len} bytes; at most {most} are allowed")));
+            return Err(forbidden(format_args!("{what} has {len} bytes; at most {most} are allowed")));
         }
         self.bytes += len as u64;
         if self.bytes > TURN_BYTES_MAX {
-            return Err(Stop::Forbidden(format!("a turn handed over more than {TURN_BYTES_MAX} bytes")));
+            return Err(forbidden(format_args!("a turn handed over more than {TURN_BYTES_MAX} bytes")));
         }
         Ok(())
     }
 
     /// Writes down an effect; the node may crash right after it.
+    #[cfg_attr(not(target_family = "wasm"), inline(always))]
     pub(super) fn effect(&mut self, effect: &Effect<'_>) -> Result<(), Stop> {
         let n = self.effects;
         self.effects += 1;
         if self.effects > TURN_EFFECTS_MAX {
-            return Err(Stop::Forbidden(format!("a turn had more than {TURN_EFFECTS_MAX} effects")));
+            return Err(forbidden(format_args!("a turn had more than {TURN_EFFECTS_MAX} effects")));
         }
         self.context().cause().map_err(Stop::Forbidden)?;
         self.step.effect(effect);
-        if self.decider.is_idle() {
-            return Ok(());
-        }
+        if self.decider.is_idle() { Ok(()) } else { self.crash_after(n, *effect) }
+    }
+
+    /// Crashes the node after its effect with this number, if the injector decides so.
+    #[cold]
+    fn crash_after(&mut self, n: u32, effect: Effect<'_>) -> Result<(), Stop> {
         let NodeContext { node, boot, calls, .. } = *self.context();
-        if self.decider.crashes((node, boot, calls, n), effect) {
+        if self.decider.crashes((node, boot, calls, n), &effect) {
             self.step.cause(0, &Cause::Decide { node, boot, call: calls, n, decision: Decision::Crash });
             return Err(Stop::Down);
         }
@@ -258,6 +271,7 @@ impl Turn {
     }
 
     /// How the next disk operation goes, if not as it should; `begins` is where a write does.
+    #[inline]
     pub(super) fn operation(&mut self, begins: Option<u64>) -> Option<Decision> {
         let n = self.operations;
         self.operations = n.saturating_add(1);
@@ -267,11 +281,12 @@ impl Turn {
         Some(decision)
     }
 
-    fn tell(&mut self, what: &str, len: usize) -> Result<(), Stop> {
+    #[cfg_attr(not(target_family = "wasm"), inline(always))]
+    fn count_note(&mut self, what: &str, len: usize) -> Result<(), Stop> {
         self.accept(what, len, NOTE_BYTES_MAX)?;
         self.notes += 1;
         if self.notes > TURN_EFFECTS_MAX {
-            return Err(Stop::Forbidden(format!("a turn had more than {TURN_EFFECTS_MAX} notes and log lines")));
+            return Err(forbidden(format_args!("a turn had more than {TURN_EFFECTS_MAX} notes and log lines")));
         }
         self.context().cause().map_err(Stop::Forbidden)
     }
@@ -279,21 +294,28 @@ impl Turn {
     pub(super) fn post(&mut self, to: Endpoint, operation: u64, bytes: &[u8]) -> Result<(), Stop> {
         let from = Endpoint::of_node(self.context().node);
         if self.mail.bytes() + bytes.len() as u64 > IN_FLIGHT_BYTES_MAX {
-            return Err(Stop::Forbidden(format!("more than {IN_FLIGHT_BYTES_MAX} bytes of messages are on their way")));
+            return Err(forbidden(format_args!("more than {IN_FLIGHT_BYTES_MAX} bytes of messages are on their way")));
         }
         let message = self.mail.post(from, to, operation, bytes);
         self.effect(&Effect::Sent { message, operation, bytes })
     }
 }
 
+/// Ends a turn that exceeds a limit.
+#[cold]
+fn forbidden(reason: std::fmt::Arguments<'_>) -> Stop {
+    Stop::Forbidden(std::fmt::format(reason))
+}
+
 /// Refuses a file or a place in it that no disk has.
+#[inline]
 fn check_file(file: u32, end: Option<u64>) -> Result<(), Stop> {
     if file > FILE_MAX {
-        return Err(Stop::Forbidden(format!("there is no file {file}; the highest is {FILE_MAX}")));
+        return Err(forbidden(format_args!("there is no file {file}; the highest is {FILE_MAX}")));
     }
     match end {
         Some(end) if end <= FILE_BYTES_MAX => Ok(()),
-        _ => Err(Stop::Forbidden(format!("file {file} would exceed {FILE_BYTES_MAX} bytes"))),
+        _ => Err(forbidden(format_args!("file {file} would exceed {FILE_BYTES_MAX} bytes"))),
     }
 }
 
@@ -306,11 +328,13 @@ impl Host for Turn {
         self.context().stream.number()
     }
 
+    #[inline]
     fn send(&mut self, to: u32, datagram: &[u8]) -> Result<(), Stop> {
         self.accept("a datagram", datagram.len(), TRANSFER_BYTES_MAX)?;
         self.post(Endpoint::Node(to), 0, datagram)
     }
 
+    #[inline]
     fn wake_at(&mut self, at: u64) -> Result<(), Stop> {
         let context = self.context();
         let (node, alarm) = (context.node, context.alarms);
@@ -335,11 +359,11 @@ impl Host for Turn {
         self.accept("a disk write", bytes.len(), TRANSFER_BYTES_MAX)?;
         check_file(file, offset.checked_add(bytes.len() as u64))?;
         if self.context().disk.size() + bytes.len() as u64 > DISK_BYTES_MAX {
-            return Err(Stop::Forbidden(format!("the disk would exceed {DISK_BYTES_MAX} bytes")));
+            return Err(forbidden(format_args!("the disk would exceed {DISK_BYTES_MAX} bytes")));
         }
         let at = match self.operation(Some(offset)) {
             Some(Decision::Failed { status }) => return Ok(status),
-            // What would lie past the end of every disk stays where it should be.
+            // A write is not misdirected past the largest file size.
             Some(Decision::Misdirected { to }) if check_file(file, to.checked_add(bytes.len() as u64)).is_ok() => to,
             _ => offset,
         };
@@ -363,6 +387,7 @@ impl Host for Turn {
         Ok(status::OK)
     }
 
+    #[inline]
     fn disk_sync(&mut self, ticket: u64) -> Result<(), Stop> {
         let context = self.context();
         let node = context.node;
@@ -370,18 +395,21 @@ impl Host for Turn {
         self.effect(&Effect::Sync { node, sync, ticket })
     }
 
+    #[inline]
     fn reply(&mut self, client: u32, operation: u64, body: &[u8]) -> Result<(), Stop> {
         self.accept("a reply", body.len(), TRANSFER_BYTES_MAX)?;
         self.post(Endpoint::Client(client), operation, body)
     }
 
+    #[inline]
     fn note(&mut self, kind: u32, body: &[u8]) -> Result<(), Stop> {
-        self.tell("a note", body.len())?;
+        self.count_note("a note", body.len())?;
         let node = self.context().node;
         self.step.effect(&Effect::Note { node, kind, body });
         Ok(())
     }
 
+    #[inline]
     fn chance(&mut self, site: u32) -> bool {
         let n = self.visits;
         self.visits = n.saturating_add(1);
@@ -395,7 +423,7 @@ impl Host for Turn {
     }
 
     fn halt(&mut self, code: u32, reason: &[u8]) -> Stop {
-        if let Err(stop) = self.tell("the reason of a halt", reason.len()) {
+        if let Err(stop) = self.count_note("the reason of a halt", reason.len()) {
             return stop;
         }
         let node = self.context().node;
@@ -404,7 +432,7 @@ impl Host for Turn {
     }
 
     fn log(&mut self, level: u32, line: &[u8]) -> Result<(), Stop> {
-        self.tell("a log line", line.len())?;
+        self.count_note("a log line", line.len())?;
         let node = self.context().node;
         self.add_line(node, level, String::from_utf8_lossy(line).into_owned());
         Ok(())

@@ -23,9 +23,11 @@ pub struct Tally {
     pub reached: Counts,
     /// The terms with a leader. A leader reports its role again when the members change, so each term counts once.
     led: BTreeSet<(NodeId, u64)>,
-    /// The lost messages that the network can still deliver late, in the order of their numbers. There are few, so a list is quicker
-    /// than a tree.
-    kept: Vec<MessageName>,
+    /// The lost messages that the network can still deliver late, in buckets by their numbers.
+    late: Vec<Vec<MessageName>>,
+    /// The counts that [`flush`](Self::flush) has not yet added to `befell` and `reached`.
+    faults: Pending,
+    actions: Pending,
     /// The number of notes. A guest need not write any, but then most properties cannot be judged.
     pub notes: u64,
     /// The properties that the guest reports, by kind and name. Each has the number of reports, and of those that were
@@ -42,6 +44,26 @@ fn add(counts: &mut Counts, name: &str, by: u64) {
     match counts.get_mut(name) {
         Some(count) => *count += by,
         None => drop(counts.insert(name.to_owned(), by)),
+    }
+}
+
+/// The number of buckets for lost messages. Most stay empty, so a delivery needs no search.
+const BUCKETS: u64 = 256;
+
+/// Counts by the address of their name, which is quicker to compare than its text. A name can occur twice.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+struct Pending(Vec<(&'static str, u64)>);
+
+impl Pending {
+    fn count(&mut self, name: &'static str) {
+        match self.0.iter_mut().find(|(known, _)| std::ptr::eq(*known, name)) {
+            Some((_, count)) => *count += 1,
+            None => self.0.push((name, 1)),
+        }
+    }
+
+    fn flush(&mut self, counts: &mut Counts) {
+        self.0.drain(..).for_each(|(name, count)| add(counts, name, count));
     }
 }
 
@@ -90,25 +112,36 @@ impl Tally {
 
     /// Counts an event.
     pub fn observe(&mut self, observed: &Observed<'_>) {
-        let befell = |tally: &mut Self, name: &str| add(&mut tally.befell, name, 1);
+        self.count(observed);
+        self.flush();
+    }
+
+    fn flush(&mut self) {
+        self.faults.flush(&mut self.befell);
+        self.actions.flush(&mut self.reached);
+    }
+
+    /// Counts an event more quickly. The counts are complete only after [`finish`](Self::finish).
+    #[inline]
+    pub(super) fn count(&mut self, observed: &Observed<'_>) {
         match observed.event {
             Event::Cause(cause) => {
-                match cause {
-                    Cause::Lose { message, keep: true } => {
-                        if let Err(place) = self.find_kept(message) {
-                            self.kept.insert(place, *message);
-                        }
+                match *cause {
+                    Cause::Lose { message, keep: true } if !self.bucket(message).contains(&message) => {
+                        self.bucket(message).push(message);
                     }
                     Cause::Deliver { message, .. } => {
-                        if let Ok(place) = self.find_kept(message) {
-                            self.kept.remove(place);
-                            befell(self, "messages delivered late");
+                        let bucket = self.bucket(message);
+                        if let Some(place) = bucket.iter().position(|lost| *lost == message) {
+                            bucket.swap_remove(place);
+                            self.faults.count("messages delivered late");
                         }
                     }
+                    Cause::Lose { message, keep: false } => self.bucket(message).retain(|lost| *lost != message),
                     _ => {}
                 }
                 if let Some(name) = Self::name(cause) {
-                    befell(self, name);
+                    self.faults.count(name);
                 }
             }
             Event::Effect(Effect::Note { node, .. }) => {
@@ -117,22 +150,27 @@ impl Tally {
                     self.note(*node, &note.body);
                 }
             }
-            Event::Effect(Effect::Halted { .. }) => befell(self, "halts"),
-            Event::Effect(Effect::Trapped { .. }) => befell(self, "traps"),
+            Event::Effect(Effect::Halted { .. }) => self.faults.count("halts"),
+            Event::Effect(Effect::Trapped { .. }) => self.faults.count("traps"),
             Event::Effect(Effect::Received { body, .. }) => match Reply::decode(body) {
-                Some(Reply::Ok(_)) => add(&mut self.reached, "operations acknowledged", 1),
-                Some(Reply::SessionExpired) => add(&mut self.reached, "sessions expired", 1),
+                Some(Reply::Ok(_)) => self.actions.count("operations acknowledged"),
+                Some(Reply::SessionExpired) => self.actions.count("sessions expired"),
                 _ => {}
             },
             Event::Effect(_) => {}
         }
     }
 
-    /// The place of a message among those that can arrive late, or the place to insert it.
-    fn find_kept(&self, message: &MessageName) -> Result<usize, usize> {
-        self.kept.binary_search_by(|kept| kept.n.cmp(&message.n).then_with(|| kept.cmp(message)))
+    #[inline]
+    fn bucket(&mut self, message: MessageName) -> &mut Vec<MessageName> {
+        let place = usize::try_from(message.n % BUCKETS).expect("there are few buckets");
+        if self.late.len() <= place {
+            self.late.resize(place + 1, Vec::new());
+        }
+        &mut self.late[place]
     }
 
+    #[inline]
     fn name(cause: &Cause) -> Option<&'static str> {
         Some(match cause {
             Cause::Lose { .. } => "messages lost",
@@ -183,11 +221,13 @@ impl Tally {
             }
             _ => return,
         };
-        add(&mut self.reached, name, 1);
+        self.actions.count(name);
     }
 
     /// Counts a completed run with the remarks about its steps.
     pub fn finish(&mut self, remarks: &[Remark]) {
+        self.flush();
+        self.late = Vec::new();
         self.runs += 1;
         for remark in remarks.iter().filter(|remark| remark.origin == Origin::Scenario && remark.is_ignored()) {
             self.ignored.entry(remark.number).or_insert_with(|| (1, remark.to_string()));

@@ -25,7 +25,7 @@ fn an_arena_changes_the_memory_section_and_no_other_byte() {
         let expected = [&bytes[..at], &limits, &bytes[at + 6..]].concat();
         let admitted = admit(&bytes, Some(arena)).unwrap();
         assert_eq!(admitted.bytes, expected);
-        // What was resized is valid, is fixed, and is admitted as it is.
+        // A resized module is valid, has a fixed memory, and is admitted unchanged.
         let again = admit(&admitted.bytes, None).unwrap();
         assert_eq!(again, admitted);
         assert_eq!(again.memory_bytes, arena.next_multiple_of(65_536));

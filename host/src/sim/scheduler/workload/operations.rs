@@ -38,7 +38,7 @@ pub(super) fn encode(ask: &Ask, then: impl FnOnce(Operation<'_>)) {
         Question::CompareAndSet(old, new) => {
             then(Operation::CompareAndSet(key, old.as_deref().map(str::as_bytes), new.as_bytes()));
         }
-        // What the auditor reads is a row of values, each with its end.
+        // The auditor expects a `;` after each value.
         Question::Append(value) if family(key) == Some(b'a') && !value.ends_with(';') => {
             then(Operation::Append(key, format!("{value};").as_bytes()));
         }

@@ -42,7 +42,12 @@ impl Writer<'_> {
     /// Writes the script.
     pub(super) fn programs(&mut self, detail: u64) {
         let clients = self.recording.tables().programs.iter().flat_map(|programs| programs.clients(u64::MAX)).count();
-        let more = if clients > 0 { "A client uses them." } else { "" };
+        let more = match (clients, self.nodes) {
+            (0, _) => "",
+            (1, 1) => "A client uses it.",
+            (1, _) => "A client uses them.",
+            _ => "Clients send requests.",
+        };
         let servers = if self.nodes == 1 { "server starts" } else { "servers start" };
         let because = "The programs run in a simulated network. Its messages take milliseconds, so they are shown in slow motion.";
         let text = format!("{} {servers}.", upper(&count(self.nodes)));
