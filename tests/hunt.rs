@@ -1,7 +1,7 @@
 //! The hunt finds what it is for: leaks of what the host does not decide, clusters that stand still, and the same whatever the
 //! number of threads.
 
-use raftbox::check::Verdict;
+use raftbox::check::{Checkers, Observed, Verdict};
 use raftbox::event::trace::{Keep, causes, difference};
 use raftbox::event::units::Span;
 use raftbox::scenario::Setting;
@@ -11,7 +11,8 @@ use raftbox::sim::engine::Engine;
 use raftbox::sim::engine::native::Native;
 use raftbox::sim::simulation::replay;
 use raftbox::sim::world::turn::Turn;
-use raftbox::tools::hunt::{Difference, Hunt, Outcome, judge, twice};
+use raftbox::tools::hunt::tally::Tally;
+use raftbox::tools::hunt::{Difference, Hunt, Outcome, judge, judge_and_observe, twice};
 use raftbox_abi::{Boot, Guest, Imports};
 use raftbox_node::Node;
 use raftbox_tests::{header, run, wasmtime};
@@ -216,4 +217,26 @@ fn what_is_violated_or_cannot_be_judged_is_told_and_what_was_not_seen_is_not() {
     let well = record.checkers.verdicts().iter().filter(|(_, verdict)| is_well(verdict)).count();
     assert_eq!(outcome.broken.len() + well, record.checkers.verdicts().len());
     assert!(!outcome.is_well());
+}
+
+/// Frequent events reach only some checkers, and a hunt adds up its counts at the end. Neither may change any state.
+#[test]
+fn the_shortcuts_for_frequent_events_change_nothing() {
+    for (name, seed) in [("chaos", 0), ("chaos", 1), ("chaos", 2), ("leases", 0), ("churn", 0)] {
+        let header = header(name, seed, |_| ());
+        let mut quick = Checkers::new(header.plan.scenario.nodes, header.clients());
+        let (mut all, mut tally) = (quick.clone().asking_all(), Tally::of(&header.plan));
+        let observe = |observed: &Observed<'_>| {
+            quick.observe(observed);
+            all.observe(observed);
+            tally.observe(observed);
+            if observed.index.is_multiple_of(10_000) {
+                let is_equal = format!("{:?}", quick.clone().asking_all()) == format!("{all:?}");
+                assert!(is_equal, "{name}, seed {seed}: the checkers differ at event {}", observed.index);
+            }
+        };
+        let outcome = judge_and_observe(wasmtime(), &header, &AtomicBool::new(false), observe).unwrap().unwrap();
+        assert!(outcome.events > 10_000);
+        assert_eq!((outcome.tally.befell, outcome.tally.reached), (tally.befell, tally.reached));
+    }
 }

@@ -316,7 +316,8 @@ impl Checkers {
         self
     }
 
-    /// Processes the next event. The most frequent kinds of events concern few checkers.
+    /// Processes the next event. The most frequent kinds of events concern few checkers. A checker that needs one of them must be
+    /// called here too, besides `observe_all`: `tests/hunt.rs` compares both ways.
     #[inline]
     pub fn observe(&mut self, observed: &Observed<'_>) {
         if let Some(programs) = self.programs_mut() {
@@ -332,7 +333,7 @@ impl Checkers {
                 self.observe_state(observed);
             }
             Event::Effect(Effect::WakeAt { node, at: local, .. }) => {
-                self.election_ends.alarm(at, node, local, &self.model)
+                self.election_ends.alarm(at, node, local, &self.model);
             }
             Event::Effect(Effect::Sent { message, bytes, .. }) if message.is_between_nodes() => {
                 self.calm.sent(at, message);
