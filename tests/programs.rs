@@ -8,22 +8,30 @@ mod wasi;
 use command::command;
 use raftbox_programs::go::Toolchain;
 use raftbox_programs::go::flags::Flags;
-use raftbox_programs::{Ending, Order, Outcome, Program, Schedule, Settings};
+use raftbox_programs::{Compiler, Ending, Order, Outcome, Program, Schedule, Settings};
 use std::path::Path;
 use std::process::Command;
 use wasi::{HEAD, with_file};
 
 fn program(body: &str) -> Program {
+    compiled(body, Compiler::Optimizing)
+}
+
+fn compiled(body: &str, compiler: Compiler) -> Program {
     let module = wat::parse_str(format!("(module {HEAD} {body})")).unwrap();
-    Program::new(&module, None).unwrap()
+    Program::with_compiler(&module, None, compiler).unwrap()
 }
 
 fn settings() -> Settings {
     Settings { hashes: true, work: 10_000_000, timeout: 2 * HOUR, ..Settings::new("program".into()) }
 }
 
+/// Runs a program with both compilers, which must give the same run.
 fn run(body: &str, seed: u64) -> Outcome {
-    program(body).run(&settings(), seed, Schedule::of(seed)).unwrap()
+    let run = |compiler| compiled(body, compiler).run(&settings(), seed, Schedule::of(seed)).unwrap();
+    let outcome = run(Compiler::Optimizing);
+    assert_eq!(outcome, run(Compiler::Baseline));
+    outcome
 }
 
 /// Returns the numbers of 64 bits in an output.
@@ -186,6 +194,10 @@ fn go_tests_run_under_a_seed() {
     let failed = (1..100).find(|seed| run(*seed).ending != Ending::Exit(0)).unwrap();
     let (one, other) = (run(failed), run(failed));
     assert!(one == other && String::from_utf8_lossy(&one.output).contains("--- FAIL: TestLostUpdate"));
+    let baseline = Program::with_compiler(&module, Some(&cache), Compiler::Baseline).unwrap();
+    for seed in 0..50 {
+        assert_eq!(baseline.run(&settings, seed, Schedule::of(seed)).unwrap(), run(seed), "seed {seed}");
+    }
 }
 
 #[test]

@@ -55,7 +55,7 @@ mod udp;
 mod work;
 
 pub use files::{Disk, Recording};
-pub use program::Program;
+pub use program::{Compiler, Program};
 pub use schedule::{Order, Schedule};
 
 use errno::Answer;

@@ -7,7 +7,7 @@ use crate::{Ending, Failure, Outcome, Settings, cache, calls, client};
 use std::path::Path;
 use std::pin::Pin;
 use std::task::{Context, Poll, Waker};
-use wasmtime::{Config, Engine, InstancePre, Linker, Store, Trap, WasmBacktrace};
+use wasmtime::{Config, Engine, InstancePre, Linker, Store, Strategy, Trap, WasmBacktrace};
 
 /// The bytes of native stack that a program may use. Go keeps its own stacks in memory, but its calls nest on this one too.
 /// Go's limit is below this one, so that deep recursion ends at the same call on every machine. Memory is used only for the
@@ -32,9 +32,22 @@ enum Code {
     Client(client::Config),
 }
 
-fn config() -> Config {
+/// The compiler that makes the machine code of a program. A seed gives the same run with each.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Compiler {
+    /// Cranelift, which makes fast code.
+    Optimizing,
+    /// Winch, which compiles quickly.
+    Baseline,
+}
+
+fn config(compiler: Compiler) -> Config {
     let mut config = Config::new();
     config
+        .strategy(match compiler {
+            Compiler::Optimizing => Strategy::Cranelift,
+            Compiler::Baseline => Strategy::Winch,
+        })
         .wasm_relaxed_simd(false)
         .cranelift_nan_canonicalization(true)
         .memory_init_cow(true)
@@ -50,11 +63,19 @@ impl Program {
     /// # Errors
     /// If the module is not a command for WASI preview 1.
     pub fn new(bytes: &[u8], cache: Option<&Path>) -> Result<Self, Failure> {
+        Self::with_compiler(bytes, cache, Compiler::Optimizing)
+    }
+
+    /// Does the same as [`new`](Self::new), with this compiler.
+    ///
+    /// # Errors
+    /// If the module is not a command for WASI preview 1, or the compiler does not support it or this processor.
+    pub fn with_compiler(bytes: &[u8], cache: Option<&Path>, compiler: Compiler) -> Result<Self, Failure> {
         if let Some(client) = client::Config::decode(bytes) {
             return Ok(Self(Code::Client(client)));
         }
         let failure = |error: wasmtime::Error| Failure(format!("{error:#}"));
-        let engine = Engine::new(&config()).map_err(failure)?;
+        let engine = Engine::new(&config(compiler)).map_err(failure)?;
         let module = cache::module(&engine, bytes, cache).map_err(failure)?;
         if module.get_export("_start").is_none() || module.get_export("memory").is_none() {
             return Err(Failure("the module is not a WASI command: it does not export `_start` and `memory`".into()));

@@ -20,7 +20,7 @@ use indicatif::{ProgressBar, ProgressStyle};
 use quick_junit::TestSuite;
 use raftbox_programs::interrupt::{Choice, Plan};
 use raftbox_programs::rust::harness::Tests;
-use raftbox_programs::{Ending, Order, Outcome as Run, Program, Schedule, Settings};
+use raftbox_programs::{Compiler, Ending, Order, Outcome as Run, Program, Schedule, Settings};
 use serde_json::json;
 use std::io::Write;
 use std::ops::Range;
@@ -161,9 +161,19 @@ pub(super) fn compiling(name: &str, environment: &Environment) -> ProgressBar {
     bar
 }
 
-/// Shows in the same way that a module is compiled to machine code.
-pub(super) fn translating(name: &str, module: &[u8], environment: &Environment) -> ProgressBar {
-    compiling(&format!("{name} to machine code, {} MB", module.len().div_ceil(1_000_000)), environment)
+/// The variable that chooses the compiler of programs.
+const COMPILER: &str = "RAFTBOX_COMPILER";
+
+/// Compiles a module to machine code, or loads it from the cache. `name` is its name in messages.
+pub(super) fn compile(name: &str, module: &[u8], environment: &Environment) -> Result<Program, CliError> {
+    let compiler = match &*std::env::var_os(COMPILER).unwrap_or_default().to_string_lossy() {
+        "" | "optimizing" => Compiler::Optimizing,
+        "baseline" => Compiler::Baseline,
+        other => return Err(wrong(format!("{COMPILER} is {other:?}; expected baseline or optimizing"))),
+    };
+    let _shown = compiling(&format!("{name} to machine code, {} MB", module.len().div_ceil(1_000_000)), environment);
+    Program::with_compiler(module, environment.cache.as_deref(), compiler)
+        .map_err(|failure| wrong(format!("{name}: {failure}")))
 }
 
 /// Something that runs under seeds: a program, or a cluster of them.
@@ -206,9 +216,7 @@ impl Single {
         options: &Options,
         environment: &Environment,
     ) -> Result<Self, CliError> {
-        let _shown = translating(name, module, environment);
-        let program = Program::new(module, environment.cache.as_deref())
-            .map_err(|failure| wrong(format!("{name}: {failure}")))?;
+        let program = compile(name, module, environment)?;
         let settings = Settings { hashes: options.twice, ends: Some(interrupts::ends_seeds()), ..settings };
         Ok(Self { program, settings, tests: None, failures })
     }

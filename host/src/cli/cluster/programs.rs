@@ -1,6 +1,7 @@
 //! The programs of a cluster: built from their sources, or read from a run file.
 
 use super::{Built, source};
+use crate::cli::programs::compile;
 use crate::cli::{CliError, Environment, files, wrong};
 use crate::event::SERVERS_MAX;
 use crate::scenario::Scenario;
@@ -8,7 +9,7 @@ use crate::scenario::plan::sha256;
 use crate::sim::engine::programs::{Kind, Programs};
 use crate::tools::run_file::{PackedGuest, RunFile};
 use raftbox_programs::interrupt::Choice;
-use raftbox_programs::{Disk, Program, Recording, Settings};
+use raftbox_programs::{Disk, Recording, Settings};
 use serde::{Deserialize, Serialize};
 use std::io::Write;
 use std::path::{Path, PathBuf};
@@ -120,8 +121,7 @@ impl Servers {
         }
         let mut kinds = Vec::new();
         for (module, settings) in unpacked.iter().zip(settings) {
-            let program = Program::new(module, environment.cache.as_deref());
-            let program = program.map_err(|failure| wrong(format!("{}: {failure}", name.display())))?;
+            let program = compile(&name.to_string_lossy(), module, environment)?;
             kinds.push(Kind { program, settings });
         }
         Ok((Self { kinds, modules: unpacked, packed: OnceLock::new(), is_tested }, Disk::replay(machine)))

@@ -1,7 +1,7 @@
 //! Builds a program from its source, or reads its module.
 
 use crate::cli::go::{toolchain, variables};
-use crate::cli::programs::{compiling, translating};
+use crate::cli::programs::{compile, compiling};
 use crate::cli::{CliError, Environment, cargo, files, interrupts, wrong};
 use crate::scenario;
 use raftbox_programs::client::{Config, Protocol};
@@ -42,9 +42,7 @@ pub(super) fn build(
     settings.environment.extend(source.env.clone());
     settings.ends = Some(interrupts::ends_seeds());
     settings.mounts.extend(source.files.iter().map(|(path, source)| (path.clone(), source.into())));
-    let _shown = translating(&path.to_string_lossy(), &module, environment);
-    let program = Program::new(&module, environment.cache.as_deref())
-        .map_err(|failure| wrong(format!("{}: {failure}", path.display())))?;
+    let program = compile(&path.to_string_lossy(), &module, environment)?;
     Ok(Built { program, settings, module })
 }
 
