@@ -194,7 +194,7 @@ fn what_is_found_does_not_depend_on_the_number_of_threads() {
 
 #[test]
 fn every_kind_of_fault_that_chaos_has_is_drawn_and_bites() {
-    let mut tally = raftbox::tools::hunt::tally::Tally::default();
+    let mut tally = Tally::default();
     for seed in 0..30 {
         let header = header("chaos", seed, |_| ());
         let outcome = judge(wasmtime(), &header).unwrap();

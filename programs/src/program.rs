@@ -32,7 +32,8 @@ enum Code {
     Client(client::Config),
 }
 
-/// The compiler that makes the machine code of a program. A seed gives the same run with each.
+/// The compiler that makes the machine code of a program. A seed gives the same run with each, except at the limits: they count
+/// the work of a copy differently, and their stack frames have different sizes.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Compiler {
     /// Cranelift, which makes fast code.
