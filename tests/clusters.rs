@@ -364,7 +364,8 @@ fn go_programs_speak_tcp_and_their_history_is_checked() {
     let [good, bad, small] = [&good, &bad, &small].map(|path| path.to_str().unwrap());
     let (said, code) = command(&["cluster", good, "--seeds", "0..4", "--twice"]);
     assert_eq!(code, 0, "{said}");
-    let (said, code) = command(&["cluster", bad, "--seeds", "0..8", "--fail-fast", "--shrink", small]);
+    // A third of the seeds fail. The folder and the environment decide which, because programs see both.
+    let (said, code) = command(&["cluster", bad, "--seeds", "0..64", "--fail-fast", "--shrink", small]);
     assert!(code == 1 && said.contains("linearizability: "), "{said}");
     let (said, code) = command(&["cluster", small]);
     assert!(code == 1 && said.contains("C1 connects to S1:7000") && said.contains("✗ linearizability "), "{said}");
