@@ -211,9 +211,14 @@ fn interruptions_find_reported_bugs_and_explain_them() {
     let (said, code) = test(&["-run=Fixed", "--seeds=0..200", "--twice"]);
     assert!(code == 0 && !said.contains("warning"), "{said}");
     let (list, _) = test(&["-list=Bug", "-v", "--schedule=2"]);
-    let (said, _) = test(&["-run=Bug", "--seeds=0..400", "--format=json"]);
+    let (said, _) = test(&["-run=Bug", "--seeds=0..200", "--format=json"]);
     let bugs: Vec<&str> = list.lines().filter(|line| line.starts_with("TestBug")).collect();
-    assert!(bugs.len() == 13 && bugs.iter().all(|bug| said.contains(bug)), "{list}{}", said.lines().last().unwrap());
+    assert_eq!(bugs.len(), 13, "{list}");
+    // The rarest bug fails one seed of 100. The folder and the environment decide which.
+    for bug in bugs.iter().filter(|bug| !said.contains(*bug)) {
+        let (said, code) = test(&[&format!("-run={bug}$"), "--seeds=0..5000", "--fail-fast"]);
+        assert!(code == 1 && said.contains(&format!("{bug}:")), "{said}");
+    }
 
     let lock_order = |flags: &[&str]| test(&[&["-run=BugLockOrder"], flags].concat());
     assert_eq!(lock_order(&["--seeds=0..100", "--interrupt=none"]).1, 0);

@@ -40,12 +40,12 @@ fn tests_have_the_same_results_as_on_linux() {
 #[test]
 fn seeds_find_a_bug_and_the_printed_command_repeats_it() {
     assert_eq!(raftbox(&["cargo", "test", "--test", "bugs"]).1, 0);
-    let (said, code) = raftbox(&["cargo", "test", "--test", "bugs", "reader", "--seeds", "0..20"]);
+    let (said, code) = raftbox(&["cargo", "test", "--test", "bugs", "reader", "--seeds", "0..80"]);
     assert!(code == 1 && said.contains("a_reader_needs_the_writer_first: tests/bugs.rs:"), "{said}");
     let again = said.lines().find_map(|line| line.strip_prefix("  raftbox ")).unwrap();
     let (said, code) = raftbox(&again.split(' ').collect::<Vec<_>>());
     assert!(code == 1 && said.contains("0 passed; 1 failed"), "{said}");
-    let lost = |flag| raftbox(&["cargo", "test", "--test", "bugs", "lost", "--seeds", "0..30", flag]);
+    let lost = |flag| raftbox(&["cargo", "test", "--test", "bugs", "lost", "--seeds", "0..80", flag]);
     assert_eq!(lost("--interrupt=none").1, 0);
     let (said, code) = lost("--shrink");
     assert!(code == 1 && said.contains("needs 1 of its") && said.contains("bugs::deposit"), "{said}");
