@@ -16,9 +16,9 @@ fn methods<'a>(source: &'a str, head: &str) -> Vec<&'a str> {
 #[test]
 fn hosts_serve_and_guests_call_what_the_list_says() {
     let list: Vec<_> = IMPORTS.iter().map(|import| import.name).collect();
-    assert_eq!(methods(include_str!("../host/src/sim/engine.rs"), "pub trait Host"), list);
+    assert_eq!(methods(include_str!("../host/sim/src/engine.rs"), "pub trait Host"), list);
     assert_eq!(methods(include_str!("../node-guest/abi/src/guest.rs"), "pub trait Imports"), list);
-    let linked: Vec<_> = include_str!("../host/src/sim/engine/wasmtime.rs")
+    let linked: Vec<_> = include_str!("../host/sim/src/engine/wasmtime.rs")
         .lines()
         .filter_map(|line| line.trim().strip_prefix(".func_wrap(MODULE, \"")?.split('"').next())
         .collect();

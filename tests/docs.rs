@@ -42,7 +42,7 @@ fn every_setting_of_a_node_is_in_the_manual() {
 
 #[test]
 fn every_random_fault_is_in_the_manual() {
-    let source = read("host/src/scenario/faults.rs");
+    let source = read("host/scenarios/src/faults.rs");
     let table = source.split("\nfaults! {").nth(1).and_then(|rest| rest.split("\n}").next()).unwrap();
     let name = |line: &str| {
         line.trim().split_once(": ").filter(|(name, _)| !name.contains(' ')).map(|(name, _)| name.to_owned())

@@ -1,4 +1,4 @@
-//! Situations in which other implementations of Raft have failed, and faults that real use has shown: each file of `host/reports`
+//! Situations in which other implementations of Raft have failed, and faults that real use has shown: each file of `host/tools/reports`
 //! says what is right, and the built-in node shows it under several seeds.
 
 use raftbox::event::trace::Keep;
@@ -17,10 +17,10 @@ use std::rc::Rc;
 /// The seeds that each file and each variant runs under.
 const SEEDS: Range<u64> = 0..5;
 
-/// Every file of `host/reports` and each of its variants, by name: `slow-syncs.toml`, `slow-syncs.toml:slower`.
+/// Every file of `host/tools/reports` and each of its variants, by name: `slow-syncs.toml`, `slow-syncs.toml:slower`.
 fn reports() -> Vec<(String, Scenario)> {
     let mut reports = Vec::new();
-    for entry in fs::read_dir(Path::new(env!("CARGO_MANIFEST_DIR")).join("../host/reports")).unwrap() {
+    for entry in fs::read_dir(Path::new(env!("CARGO_MANIFEST_DIR")).join("../host/tools/reports")).unwrap() {
         let path = entry.unwrap().path();
         let file = path.file_name().unwrap().to_string_lossy().into_owned();
         let text = fs::read_to_string(&path).unwrap();

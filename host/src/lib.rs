@@ -31,20 +31,18 @@
 //!
 //! Without default features the library has no engine, and builds for `wasm32-unknown-unknown`.
 
-// In the order of the data flow: a module uses only modules above it. The blank lines keep this order.
-pub mod event;
+/// The events of a run: causes and effects, their binary form, digests, times and random numbers.
+pub mod event {
+    pub use raftbox_event::*;
+    // The path of release 0.1.0.
+    pub use raftbox_explain::event_lines as text;
+}
 
-pub mod observe;
-
-pub mod check;
-
-pub mod scenario;
-
-pub mod sim;
-
-pub mod explain;
-
-pub mod tools;
+#[doc(inline)]
+pub use {
+    raftbox_check as check, raftbox_explain as explain, raftbox_observe as observe, raftbox_scenario as scenario,
+    raftbox_sim as sim, raftbox_tools as tools,
+};
 
 #[cfg(feature = "cli")]
 pub mod cli;

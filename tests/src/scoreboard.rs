@@ -21,7 +21,7 @@ fn is_violation(broken: &Violation) -> bool {
     broken.event.is_some() && broken.property != EXPECTATION
 }
 
-/// A built-in scenario by its name, or one of `host/reports` by its path from the root.
+/// A built-in scenario by its name, or one of `host/tools/reports` by its path from the root.
 fn scenario(name: &str) -> Result<Scenario, String> {
     let scenario = if name.contains('/') {
         let text = std::fs::read_to_string(here().join(name)).map_err(|error| format!("{name}: {error}"))?;

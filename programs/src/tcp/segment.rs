@@ -1,4 +1,4 @@
-//! The binary form of a TCP segment. `host/src/event/datagram.rs` describes it to people.
+//! The binary form of a TCP segment. `host/event/src/datagram.rs` describes it to people.
 //!
 //! A segment is one datagram. Its header holds the facts of a real TCP header with its usual options (window scaling,
 //! timestamps, selective acknowledgement), in fields of a fixed size. All numbers are big-endian:

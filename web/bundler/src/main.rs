@@ -4,7 +4,7 @@
 //! |---|---|
 //! | `cargo web` | the page, in `web/dist` |
 //! | `cargo web pack FILE` | the page and all broken nodes as one archive, for a command that is installed |
-//! | `cargo web keep VERSION` | the scenarios and guests of this version, in `host/releases/VERSION`: for each release |
+//! | `cargo web keep VERSION` | the scenarios and guests of this version, in `host/scenarios/releases/VERSION`: for each release |
 //! | `cargo dist` | the command with all of it, in an archive, and the packages of all crates |
 
 use raftbox_web_bundler::{Result, build, check_budget, dist, profile, release, table};

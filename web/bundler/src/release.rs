@@ -27,7 +27,7 @@ const TEXTS: [&str; 10] = [
     "LICENSE-APACHE",
     "host/scenarios/README.md",
     "tests/mutants/README.md",
-    "host/reports",
+    "host/tools/reports",
     "web/pictures",
 ];
 
@@ -90,13 +90,13 @@ pub fn keep(version: &str) -> Result<()> {
     guests.extend(broken_nodes(None)?);
     let hashes = guests.iter().map(|(name, bytes)| (name.clone(), sha256(bytes))).collect();
     let texts = serde_json::to_vec(&Texts::current(hashes))?;
-    let folder = workspace().join("host").join("releases").join(version);
+    let folder = workspace().join("host/scenarios/releases").join(version);
     fs::create_dir_all(&folder)?;
     fs::write(folder.join("texts.json.gz"), gzip::pack(&texts))?;
     fs::write(folder.join("guests.br"), archive(&guests)?)?;
     println!("{} has what links and run files of {version} need.", folder.display());
     println!(
-        "Add this line to `releases!` in host/src/scenario/release.rs:\n    {version:?} {:?}",
+        "Add this line to `releases!` in host/scenarios/src/release.rs:\n    {version:?} {:?}",
         sha256(raftbox_guest_bytes::BYTES)
     );
     Ok(())

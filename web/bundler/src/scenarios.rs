@@ -63,7 +63,7 @@ pub(crate) fn scenarios(folder: &Path, guests: &Path) -> Result<()> {
 fn released(guests: &Path) -> Result<()> {
     let mut list = Vec::new();
     for release in RELEASES {
-        let packed = fs::read(workspace().join("host/releases").join(release.version).join("guests.br"))?;
+        let packed = fs::read(workspace().join("host/scenarios/releases").join(release.version).join("guests.br"))?;
         let all = archive::unpack(&packed).context("the guests of a release are damaged")?;
         for (_, bytes) in all {
             let name = format!("{}.wasm.gz", &sha256(&bytes)[..8]);

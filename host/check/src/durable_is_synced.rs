@@ -1,0 +1,206 @@
+//! A node notes state as durable only after a successful sync that was requested after the write (paper, figure 2:
+//! nodes update persistent state on stable storage before they respond).
+//!
+//! The other checkers trust these notes. This one compares them with the disk operations of the trace:
+//!
+//! - A sync covers the log as it was noted when the sync was requested. Entries noted later in the same turn count too,
+//!   until the node writes to its disk again: a guest may write first and note afterwards.
+//! - A new term or vote needs a sync that succeeded since the previous durable term or vote. If the node noted the term
+//!   in an earlier turn, that sync must have been requested after the note.
+//!
+//! Without disk operations in the trace, the property is inconclusive.
+
+use super::model::{Model, Seen, Transition};
+use super::tree::{Id, ROOT};
+use super::verdict::{Finding, Verdict};
+use raftbox_event::{Cause, Effect, Event, NodeId};
+use std::collections::VecDeque;
+
+/// Compares notes about durable state with the syncs before them.
+#[derive(Clone, Debug, Default)]
+pub(super) struct DurableIsSynced {
+    pub(super) finding: Finding,
+    /// Whether the trace shows disk operations, and notes about durable state.
+    disks: bool,
+    noted: bool,
+    /// From S1 on.
+    nodes: Vec<Disk>,
+    /// The node whose last sync still covers entries that it notes in this turn.
+    open: Option<NodeId>,
+    /// The number of the turn, counted in causes.
+    turn: u64,
+}
+
+/// The state of a disk as far as syncs prove it.
+#[derive(Clone, Debug)]
+struct Disk {
+    pending: VecDeque<Sync>,
+    /// The log that the last successful sync covered.
+    log: Id,
+    /// The turn in which that sync was requested.
+    requested: u64,
+    /// Whether a sync has succeeded since the last new term or vote, and the turn in which that one was noted.
+    fresh: bool,
+    used: Option<u64>,
+    /// The term that the node noted first in its memory, and the turn in which it did.
+    term: (u64, u64),
+}
+
+impl Default for Disk {
+    fn default() -> Self {
+        Self { pending: VecDeque::new(), log: ROOT, requested: 0, fresh: false, used: None, term: (0, 0) }
+    }
+}
+
+/// A sync that was requested.
+#[derive(Clone, Copy, Debug)]
+struct Sync {
+    number: u64,
+    log: Id,
+    turn: u64,
+}
+
+impl DurableIsSynced {
+    /// Processes a cause or a disk operation; `model` is the one after the event. Returns whether this is the first
+    /// disk operation and shows that earlier notes were wrong.
+    #[inline]
+    pub(super) fn disk(&mut self, event: &Event<'_>, model: &Model) -> bool {
+        let before = self.disks;
+        match *event {
+            // A decision is taken within a turn.
+            Event::Cause(Cause::Decide { .. }) => {}
+            Event::Cause(ref cause) => {
+                self.next_turn();
+                if let Cause::Synced { node, boot, sync, status } = *cause
+                    && model.find(node).is_some_and(|is| is.up && is.boots == boot)
+                {
+                    self.synced(node, sync, status == 0);
+                }
+            }
+            Event::Effect(Effect::Write { node, .. } | Effect::Truncate { node, .. }) => {
+                self.sees_disks();
+                self.open = self.open.filter(|open| *open != node);
+            }
+            Event::Effect(Effect::Sync { node, sync, .. }) => {
+                self.sees_disks();
+                let Some(log) = model.find(node).map(super::model::Node::end) else { return false };
+                let turn = self.turn;
+                self.node(node).pending.push_back(Sync { number: sync, log, turn });
+                self.open = Some(node);
+            }
+            Event::Effect(_) => {}
+        }
+        self.disks != before && self.finding.is_violated()
+    }
+
+    /// Processes a cause other than a decision or the answer to a sync.
+    pub(super) fn next_turn(&mut self) {
+        self.turn += 1;
+        self.open = None;
+    }
+
+    #[inline]
+    fn node(&mut self, node: NodeId) -> &mut Disk {
+        let place = node as usize - 1;
+        if self.nodes.len() <= place {
+            self.nodes.resize_with(place + 1, Disk::default);
+        }
+        &mut self.nodes[place]
+    }
+
+    fn sees_disks(&mut self) {
+        if !self.disks {
+            self.disks = true;
+            self.finding.confirm();
+        }
+    }
+
+    /// A disk answers a sync. Syncs are answered in order.
+    fn synced(&mut self, node: NodeId, number: u64, succeeded: bool) {
+        let disk = self.node(node);
+        while let Some(sync) = disk.pending.front().copied().filter(|sync| sync.number <= number) {
+            disk.pending.pop_front();
+            if succeeded && sync.number == number {
+                (disk.log, disk.requested, disk.fresh, disk.used) = (sync.log, sync.turn, true, None);
+            }
+        }
+    }
+
+    pub(super) fn observe(&mut self, seen: &Seen, model: &Model) {
+        let node = seen.node;
+        match seen.transition {
+            Transition::Booted | Transition::Down => self.node(node).pending.clear(),
+            Transition::Recovered { .. } => {
+                let (log, term) = (model.node(node).end(), (model.node(node).term, self.turn));
+                let disk = self.node(node);
+                (disk.log, disk.fresh, disk.term) = (log, false, term);
+            }
+            Transition::Appended { .. } | Transition::Truncated(_) | Transition::Installed { .. }
+                if self.open == Some(node) =>
+            {
+                if let Some(sync) = self.node(node).pending.back_mut() {
+                    sync.log = model.node(node).end();
+                }
+            }
+            Transition::Durable | Transition::Snapshot { .. } => self.log(seen, model),
+            Transition::HardState { change } if change.now != change.before => self.hard_state(seen, change.now.term),
+            _ => {}
+        }
+        let (term, turn) = (model.node(node).term, self.turn);
+        let disk = self.node(node);
+        if disk.term.0 < term {
+            disk.term = (term, turn);
+        }
+    }
+
+    /// A node notes that a prefix of its log is durable.
+    fn log(&mut self, seen: &Seen, model: &Model) {
+        self.noted = true;
+        let node = model.node(seen.node);
+        let covered = self.node(seen.node).log;
+        let Some(claimed) = node.at(node.durable).filter(|_| node.known) else { return };
+        if model.tree.holds(covered, claimed) {
+            return;
+        }
+        let what = || {
+            let (claimed, covered) = (model.tree.name(claimed), model.tree.log_name(covered));
+            format!(
+                "S{} noted {claimed} as durable, but its last successful sync covered {covered} (figure 2)",
+                seen.node
+            )
+        };
+        if self.disks { self.finding.violated(seen, what) } else { self.finding.doubted(seen, what) }
+    }
+
+    /// A node notes that a new term or vote is durable.
+    fn hard_state(&mut self, seen: &Seen, term: u64) {
+        self.noted = true;
+        let turn = self.turn;
+        let disk = self.node(seen.node);
+        // One sync may cover several states, which are noted in one turn then.
+        let synced = disk.fresh && disk.used.is_none_or(|used| used == turn);
+        let late = disk.term.0 == term && disk.term.1 < turn && disk.requested < disk.term.1;
+        disk.used = Some(turn);
+        if synced && !late {
+            return;
+        }
+        let what = || {
+            format!(
+                "S{} noted term {term} and its vote as durable, but no sync has succeeded since it set them (figure 2)",
+                seen.node
+            )
+        };
+        if self.disks { self.finding.violated(seen, what) } else { self.finding.doubted(seen, what) }
+    }
+
+    pub(super) fn verdict(&self, model: &Model) -> Verdict {
+        let missing = if !self.noted {
+            Some("a durable term or entry")
+        } else if !self.disks {
+            Some("a disk operation")
+        } else {
+            model.gap.as_deref()
+        };
+        self.finding.verdict(missing)
+    }
+}

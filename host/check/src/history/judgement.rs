@@ -1,0 +1,246 @@
+//! Judges a history: checks it, and says whether the result means anything.
+//!
+//! A history whose answers could not be wrong shows nothing. Neither does one whose answers only fit a first value that
+//! was guessed against the history's own writes. Then there is a [`Doubt`].
+
+use super::first_values::first_values;
+use super::linearizability::{Checked, Counterexample, Initial, Options, Verdict, check_until};
+use super::{Answer, Call, History, Operation, by_key, shown};
+use std::collections::BTreeSet;
+use std::fmt;
+
+/// The reason why a history without a contradiction shows nothing.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum Doubt {
+    /// No operation has an answer.
+    NoAnswer,
+    /// The answers fit every order.
+    NoValue,
+    /// The first values are unknown, and the answers only show these.
+    OnlyFirstValues,
+    /// The key needs this first value, but the history itself writes it, or tries to.
+    OwnValue { key: Vec<u8>, value: Vec<u8> },
+    /// The key needs a first value that no answer shows.
+    HiddenValue { key: Vec<u8> },
+}
+
+impl fmt::Display for Doubt {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Self::NoAnswer => f.write_str("no operation succeeded"),
+            Self::NoValue => f.write_str("no answer shows a value, so no answer could be wrong"),
+            Self::OnlyFirstValues => f.write_str("the answers only show the unknown first values of the keys"),
+            Self::OwnValue { key, value } => {
+                let (key, value) = (shown(key), shown(value));
+                write!(
+                    f,
+                    "an answer fits only if {key} was {value} at first, but operations of this history write {value}"
+                )
+            }
+            Self::HiddenValue { key } => {
+                write!(f, "the answers fit only if {} had a first value that no answer shows", shown(key))
+            }
+        }
+    }
+}
+
+impl Doubt {
+    /// Whether a given first value could remove the doubt.
+    pub fn is_about_first_values(&self) -> bool {
+        matches!(self, Self::OnlyFirstValues | Self::OwnValue { .. } | Self::HiddenValue { .. })
+    }
+}
+
+/// The result of a check, with the doubt if there is one.
+pub struct Judgement<'a> {
+    pub checked: Checked,
+    pub doubt: Option<Doubt>,
+    /// The keys that had a value before the first operation, sorted, each with that value. Empty if the caller gave the
+    /// first values.
+    pub first_values: Vec<(&'a [u8], &'a [u8])>,
+}
+
+/// Checks a history, and says whether it shows anything. `failed` are its operations that did not happen.
+pub fn judge<'a>(
+    history: &'a History,
+    failed: &[Operation],
+    initial: &Initial,
+    options: Options,
+    is_over: &dyn Fn() -> bool,
+) -> Judgement<'a> {
+    let keys = by_key(&history.operations);
+    let unknown = Some(keys.as_slice()).filter(|_| *initial == Initial::Unknown);
+    let first_values = unknown.map(|keys| first_values(history, keys)).unwrap_or_default();
+    let check = |keys: &[_], initial: &Initial| check_until(history, keys, initial, options, is_over);
+    let hidden = |found: &Counterexample| Doubt::HiddenValue { key: history.operations[found.culprit].key.clone() };
+    let (checked, guess) = if unknown.is_some() && first_values.is_empty() {
+        // Most stores are empty at first, and then no value need be guessed.
+        let absent = check(&keys, &Initial::Absent);
+        match &absent.report.verdict {
+            Verdict::Not(found) => (check(&keys, initial), Some(hidden(found))),
+            _ => (absent, None),
+        }
+    } else {
+        let checked = check(&keys, initial);
+        let is_guess = unknown.is_some() && checked.report.verdict == Verdict::Linearizable;
+        let guess = is_guess.then(|| {
+            own_value(history, failed, &first_values).or_else(|| {
+                let is_unknown =
+                    |key: &&(&[u8], _)| first_values.binary_search_by_key(&key.0, |(key, _)| *key).is_err();
+                let others: Vec<_> = keys.iter().filter(is_unknown).cloned().collect();
+                match check(&others, &Initial::Absent).report.verdict {
+                    Verdict::Not(found) => Some(hidden(&found)),
+                    _ => None,
+                }
+            })
+        });
+        (checked, guess.flatten())
+    };
+    let is_well = checked.report.verdict == Verdict::Linearizable;
+    let doubt = if is_well { guess.or_else(|| missing(history, unknown)) } else { None };
+    Judgement { checked, doubt, first_values }
+}
+
+/// Returns the first key that needs a first value which operations of the history write, or would have written.
+fn own_value(history: &History, failed: &[Operation], first: &[(&[u8], &[u8])]) -> Option<Doubt> {
+    let mut written = BTreeSet::new();
+    for (operation, has_failed) in
+        history.operations.iter().map(|one| (one, false)).chain(failed.iter().map(|one| (one, true)))
+    {
+        let Ok(place) = first.binary_search_by_key(&operation.key.as_slice(), |(key, _)| *key) else { continue };
+        let value = first[place].1;
+        let is_own = match &operation.call {
+            Call::Put(new) | Call::CompareAndSet(_, new) => new == value,
+            Call::Append(text) => !text.is_empty() && value.windows(text.len()).any(|part| part == text),
+            // An increment that failed must not be part of the number.
+            Call::Increment(by) => has_failed && *by != 0,
+            Call::Get | Call::Delete => false,
+        };
+        if is_own {
+            written.insert(place);
+        }
+    }
+    let (key, value) = first[*written.first()?];
+    Some(Doubt::OwnValue { key: key.to_vec(), value: value.to_vec() })
+}
+
+/// Returns why no answer of a history could be wrong; `None` if one could. `keys`: the keys, if their first values are
+/// unknown.
+pub(crate) fn missing(history: &History, keys: Option<&[(&[u8], Vec<usize>)]>) -> Option<Doubt> {
+    let mut answers = history.operations.iter().filter_map(|operation| operation.answered.as_ref()).peekable();
+    if answers.peek().is_none() {
+        return Some(Doubt::NoAnswer);
+    }
+    if answers.all(|(_, answer)| *answer == Answer::Done) {
+        return Some(Doubt::NoValue);
+    }
+    let is_tested = |(_, places): &(&[u8], Vec<usize>)| can_be_wrong(history, places);
+    keys.is_some_and(|keys| !keys.iter().any(is_tested)).then_some(Doubt::OnlyFirstValues)
+}
+
+/// Whether an answer to these operations of a key could be wrong, if the first value is unknown.
+fn can_be_wrong(history: &History, places: &[usize]) -> bool {
+    let operations = || places.iter().map(|place| &history.operations[*place]);
+    let answer =
+        |operation: &&Operation| operation.answered.as_ref().is_some_and(|(_, answer)| *answer != Answer::Done);
+    let is_full =
+        |operation: &Operation| !matches!(operation.answered, None | Some((_, Answer::Done | Answer::Swapped(false))));
+    // Two answers can contradict each other, if one of them shows the whole value.
+    if operations().filter(answer).nth(1).is_some() && operations().any(is_full) {
+        return true;
+    }
+    // After a write, the value is known.
+    let is_write = |operation: &&Operation| matches!(operation.call, Call::Put(_) | Call::Delete | Call::Append(_));
+    let written = operations().filter(is_write).filter_map(|operation| Some(operation.answered.as_ref()?.0)).min();
+    written.is_some_and(|written| operations().filter(answer).any(|operation| operation.asked > written))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    /// One operation after the other, each with its key, and whether it failed.
+    fn judged(calls: &[(&str, Call, Option<Answer>)], failed: &[(&str, Call)], initial: &Initial) -> Option<Doubt> {
+        let operation = |(number, (key, call, answer)): (u64, (&str, Call, Option<Answer>))| Operation {
+            process: number,
+            key: key.into(),
+            call,
+            asked: 2 * number,
+            answered: answer.map(|answer| (2 * number + 1, answer)),
+        };
+        let operations = (0..).zip(calls.iter().cloned()).map(operation).collect();
+        let failed: Vec<_> = (100..)
+            .zip(failed.iter().cloned())
+            .map(|(number, (key, call))| operation((number, (key, call, None))))
+            .collect();
+        let history = History { operations, empty_is_absent: false };
+        let judgement = judge(&history, &failed, initial, Options::default(), &|| false);
+        assert_eq!(judgement.checked.report.verdict, Verdict::Linearizable, "{calls:?}");
+        judgement.doubt
+    }
+
+    fn get<'a>(key: &'a str, value: &str) -> (&'a str, Call, Option<Answer>) {
+        (key, Call::Get, Some(Answer::Value(Some(value.into()))))
+    }
+
+    fn put<'a>(key: &'a str, value: &str) -> (&'a str, Call, Option<Answer>) {
+        (key, Call::Put(value.into()), Some(Answer::Done))
+    }
+
+    fn done(key: &str, call: Call) -> (&str, Call, Option<Answer>) {
+        (key, call, Some(Answer::Done))
+    }
+
+    #[test]
+    fn a_history_needs_an_answer_that_could_be_wrong() {
+        let unknown = |calls: &[_]| judged(calls, &[], &Initial::Unknown);
+        let absent = |calls: &[_]| judged(calls, &[], &Initial::Absent);
+        for judged in [&unknown as &dyn Fn(&[_]) -> _, &absent] {
+            assert_eq!(judged(&[("x", Call::Put(b"1".into()), None)]), Some(Doubt::NoAnswer));
+            assert_eq!(judged(&[put("x", "1"), put("x", "2")]), Some(Doubt::NoValue));
+            assert_eq!(judged(&[put("x", "1"), get("x", "1")]), None);
+        }
+        let nothing = ("y", Call::Get, Some(Answer::Value(None)));
+        assert_eq!(absent(&[put("x", "1"), nothing.clone()]), None);
+        assert_eq!(unknown(&[put("x", "1"), nothing]), Some(Doubt::OnlyFirstValues));
+        assert_eq!(unknown(&[get("x", "5"), get("y", "6")]), Some(Doubt::OnlyFirstValues));
+        assert_eq!(unknown(&[get("x", "5"), get("x", "5")]), None);
+        let swap = ("x", Call::CompareAndSet(Some(b"9".into()), b"1".into()), Some(Answer::Swapped(false)));
+        assert_eq!(unknown(std::slice::from_ref(&swap)), Some(Doubt::OnlyFirstValues));
+        assert_eq!(unknown(&[swap, get("x", "5")]), None);
+    }
+
+    #[test]
+    fn a_first_value_that_the_history_writes_is_a_guess() {
+        let write = |value: &str| ("x", Call::Put(value.into()));
+        let own = |value: &str| Some(Doubt::OwnValue { key: b"x".into(), value: value.into() });
+        let reads = [get("x", "3"), get("x", "3")];
+        assert_eq!(judged(&reads, &[write("4")], &Initial::Unknown), None);
+        assert_eq!(judged(&reads, &[("y", Call::Put(b"3".into()))], &Initial::Unknown), None);
+        assert_eq!(judged(&reads, &[write("3")], &Initial::Unknown), own("3"));
+        assert_eq!(judged(&reads, &[write("3")], &Initial::Value(b"3".into())), None);
+        // A value is read before it is written.
+        assert_eq!(judged(&[get("x", "3"), put("x", "3"), get("x", "3")], &[], &Initial::Unknown), own("3"));
+        let swap = ("x", Call::CompareAndSet(Some(b"3".into()), b"4".into()), Some(Answer::Swapped(true)));
+        assert_eq!(judged(&[swap.clone(), get("x", "4")], &[write("3")], &Initial::Unknown), own("3"));
+        assert_eq!(judged(&[swap, get("x", "4")], &[write("4")], &Initial::Unknown), None);
+    }
+
+    #[test]
+    fn texts_and_counters_can_need_a_guess_too() {
+        let hidden = Some(Doubt::HiddenValue { key: b"x".into() });
+        let append = |text: &str| Call::Append(text.into());
+        let judged = |calls: &[_], failed: &[_]| judged(calls, failed, &Initial::Unknown);
+        assert_eq!(judged(&[done("x", append("b")), get("x", "b")], &[]), None);
+        assert_eq!(judged(&[done("x", append("b")), get("x", "ab")], &[("x", append("a"))]), hidden);
+        assert_eq!(judged(&[get("x", "a"), done("x", append("b")), get("x", "ab")], &[]), None);
+        let own = Doubt::OwnValue { key: b"x".into(), value: b"a".into() };
+        assert_eq!(judged(&[get("x", "a"), get("x", "a")], &[("x", append("a"))]), Some(own));
+        let add = Call::Increment(5);
+        assert_eq!(judged(&[done("x", add.clone()), get("x", "5"), get("x", "5")], &[]), None);
+        assert_eq!(judged(&[done("x", add.clone()), get("x", "10"), get("x", "10")], &[("x", add.clone())]), hidden);
+        assert_eq!(judged(&[get("x", "7"), done("x", add.clone()), get("x", "12")], &[]), None);
+        let own = Doubt::OwnValue { key: b"x".into(), value: b"5".into() };
+        assert_eq!(judged(&[get("x", "5"), get("x", "5")], &[("x", add)]), Some(own));
+    }
+}

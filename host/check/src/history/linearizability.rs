@@ -1,0 +1,237 @@
+//! Checks whether a history is linearizable: each operation could have taken effect at one point between its request
+//! and its answer (Herlihy and Wing, 1990).
+//!
+//! A history is linearizable if the history of each key is, so the checker searches the keys one by one by default.
+//! [`check`] returns a [`Verdict`]. If the history is not linearizable, the verdict has a [`Counterexample`]: the first
+//! impossible answer, the operations that contradict it, and the answers that would have been possible.
+//!
+//! | file | concept |
+//! |---|---|
+//! | `machine` | the effect of an operation on a key |
+//! | `explanation`, `drawing` | a counterexample as text, and as a picture |
+//! | `first` | partial knowledge of an unknown first value |
+//! | `index` | numbers for items, found by their hash |
+//! | `search` | the search for an order |
+//! | `pieces` | the search of a long history, piece by piece |
+//! | `reason` | the operations that contradict an impossible answer |
+//! | `tests` | comparison with all orders of small histories |
+//! | `initial_tests` | the same, with values before the first operation |
+
+mod demand;
+#[doc(hidden)]
+pub mod drawing;
+mod entries;
+mod explanation;
+mod first;
+mod index;
+#[cfg(test)]
+mod initial_tests;
+mod machine;
+mod order;
+mod part;
+mod pieces;
+mod places;
+mod reason;
+mod search;
+mod starts;
+mod states;
+#[cfg(test)]
+mod tests;
+mod unanswered;
+
+use crate::history::{Answer, History, by_key};
+use part::Part;
+use pieces::{Outcome, Pieces};
+use search::{Bounds, Found, Used};
+
+pub use explanation::explain;
+#[doc(hidden)]
+pub use explanation::in_one_line;
+
+/// Options of the search.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct Options {
+    /// Whether each key is searched separately.
+    pub by_key: bool,
+    /// The memory limit of a search, in bytes. Beyond it, the verdict is [`Verdict::Unknown`].
+    pub memory: u64,
+}
+
+impl Default for Options {
+    fn default() -> Self {
+        Self { by_key: true, memory: 64 << 20 }
+    }
+}
+
+/// The value of each key before the first operation.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub enum Initial {
+    /// No value.
+    #[default]
+    Absent,
+    /// An unknown value: the first operation that reads it determines it.
+    Unknown,
+    /// This value.
+    Value(Vec<u8>),
+}
+
+/// The verdict on a history.
+///
+/// ```
+/// use raftbox::check::history::{Answer, Call, History, Operation};
+/// use raftbox::check::history::linearizability::{Options, Verdict, check};
+///
+/// let key = b"x".to_vec();
+/// let put = Call::Put(b"new".to_vec());
+/// let operations = vec![
+///     Operation { process: 1, key: key.clone(), call: put, asked: 1, answered: Some((2, Answer::Done)) },
+///     Operation { process: 2, key, call: Call::Get, asked: 3, answered: Some((4, Answer::Value(None))) },
+/// ];
+/// let history = History { operations, empty_is_absent: false };
+/// let Verdict::Not(found) = check(&history, Options::default()).verdict else { panic!("a stale read") };
+/// assert_eq!((found.culprit, found.conflict), (1, vec![0]));
+/// assert_eq!(found.instead, [Answer::Value(Some(b"new".to_vec()))]);
+/// ```
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum Verdict {
+    /// One order of the operations explains all answers.
+    Linearizable,
+    /// No order explains all answers.
+    Not(Counterexample),
+    /// The search reached its memory limit for this key (empty if all keys are searched together).
+    Unknown(Vec<u8>),
+}
+
+/// The reason why a history is not linearizable. Operations are named by their places in [`History::operations`].
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Counterexample {
+    /// The operation with the first impossible answer.
+    pub culprit: usize,
+    /// The operations that contradict the culprit, in the order of their requests. Without any one of them, an order
+    /// would exist.
+    pub conflict: Vec<usize>,
+    /// Further operations, which wrote the values that these read.
+    pub seen: Vec<usize>,
+    /// Possible answers to the culprit that the search found.
+    pub instead: Vec<Answer>,
+}
+
+/// The result of a check, with its cost.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Report {
+    /// The verdict.
+    pub verdict: Verdict,
+    /// The number of keys that were searched separately (1 if all together).
+    pub parts: u64,
+    /// The number of different search states.
+    pub configurations: u64,
+    /// The largest memory of one search, in bytes.
+    pub bytes: u64,
+}
+
+impl Report {
+    /// Adds the cost of a search.
+    fn add(&mut self, used: Used) {
+        self.configurations += used.configurations;
+        self.bytes = self.bytes.max(used.bytes);
+    }
+}
+
+/// Checks a history whose keys are all absent at first. If several keys are not linearizable, the verdict is about the
+/// key with the earliest impossible answer.
+#[must_use]
+pub fn check(history: &History, options: Options) -> Report {
+    check_from(history, &Initial::Absent, options)
+}
+
+/// Checks a history like [`check`], but each key has the value `initial` at first.
+///
+/// ```
+/// use raftbox::check::history::{Answer, Call, History, Operation};
+/// use raftbox::check::history::linearizability::{Initial, Options, Verdict, check_from};
+///
+/// let (key, seen) = (b"x".to_vec(), Answer::Value(Some(b"0".to_vec())));
+/// let get = Operation { process: 1, key, call: Call::Get, asked: 1, answered: Some((2, seen)) };
+/// let history = History { operations: vec![get], empty_is_absent: false };
+/// let verdict = |initial| check_from(&history, &initial, Options::default()).verdict;
+/// assert_eq!(verdict(Initial::Unknown), Verdict::Linearizable);
+/// assert_eq!(verdict(Initial::Value(b"0".to_vec())), Verdict::Linearizable);
+/// assert!(matches!(verdict(Initial::Absent), Verdict::Not(_)));
+/// ```
+#[must_use]
+pub fn check_from(history: &History, initial: &Initial, options: Options) -> Report {
+    check_until(history, &by_key(&history.operations), initial, options, &|| false).report
+}
+
+/// The result of a check that can end early.
+#[doc(hidden)]
+pub struct Checked {
+    pub report: Report,
+    /// If the verdict is [`Verdict::Unknown`]: the time of the last answer of that key that has an order with all
+    /// answers before; 0 if there is none.
+    pub reached: u64,
+    /// The number of keys that were decided.
+    pub decided: u64,
+}
+
+/// Checks a history like [`check_from`], but ends without a verdict soon after `is_over` returns true. The check calls
+/// `is_over` after a fixed amount of work. `keys` are those of [`by_key`].
+pub(crate) fn check_until(
+    history: &History,
+    keys: &[(&[u8], Vec<usize>)],
+    initial: &Initial,
+    options: Options,
+    is_over: &dyn Fn() -> bool,
+) -> Checked {
+    let bounds = Bounds { memory: options.memory, steps: u64::MAX, is_over };
+    if options.by_key {
+        return each_key(history, keys, initial, bounds);
+    }
+    let all: Vec<usize> = (0..history.operations.len()).collect();
+    let mut part = Part::new(history, initial, (&all, false), bounds);
+    let found = part.is_linearizable();
+    if found == Found::Nothing {
+        // Then one of the keys is not linearizable either, and gives a shorter reason.
+        let checked = each_key(history, keys, initial, bounds);
+        return Checked { report: Report { parts: 1, ..checked.report }, ..checked };
+    }
+    let verdict = if found == Found::Order { Verdict::Linearizable } else { Verdict::Unknown(Vec::new()) };
+    let Used { configurations, bytes, .. } = part.used;
+    Checked { report: Report { verdict, parts: 1, configurations, bytes }, reached: 0, decided: 0 }
+}
+
+fn each_key(history: &History, parts: &[(&[u8], Vec<usize>)], initial: &Initial, bounds: Bounds<'_>) -> Checked {
+    let mut report = Report { verdict: Verdict::Linearizable, parts: parts.len() as u64, configurations: 0, bytes: 0 };
+    let (mut unknown, mut worst, mut decided) = (None, None::<(u64, Pieces, Part<'_>)>, 0);
+    for (key, places) in parts {
+        let mut part = Part::new(history, initial, (places, true), bounds);
+        // Only the earliest impossible answer is reported, so later ones do not matter.
+        let until = worst.as_ref().map_or(u64::MAX, |(earliest, ..)| *earliest);
+        let mut pieces = Pieces::new(&part, until);
+        let outcome = pieces.run(&mut part);
+        report.add(part.used);
+        decided += u64::from(outcome != Outcome::Undecided);
+        match outcome {
+            Outcome::Linearizable => {}
+            Outcome::Undecided => unknown = unknown.or(Some((key.to_vec(), pieces.reached()))),
+            Outcome::Impossible(time) => worst = Some((time, pieces, part)),
+        }
+        if outcome == Outcome::Undecided && (bounds.is_over)() {
+            break;
+        }
+    }
+    // Only one counterexample is reported, so only one is shortened.
+    let worst = worst.map(|(time, mut pieces, mut part)| {
+        part.used = Used::default();
+        let found = reason::counterexample(&mut pieces, &mut part, history, time);
+        report.add(part.used);
+        found
+    });
+    let (verdict, reached) = match (worst, unknown) {
+        (Some(found), _) => (Verdict::Not(found), 0),
+        (None, Some((key, reached))) => (Verdict::Unknown(key), reached),
+        (None, None) => (Verdict::Linearizable, 0),
+    };
+    report.verdict = verdict;
+    Checked { report, reached, decided }
+}

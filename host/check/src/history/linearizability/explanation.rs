@@ -1,0 +1,61 @@
+//! A counterexample as text.
+
+use super::Counterexample;
+use crate::history::{History, Operation};
+
+/// The most operations of one kind that are listed.
+const SHOWN_MAX: usize = 8;
+
+/// The most answers that are listed.
+const ANSWERS_MAX: usize = 3;
+
+/// Explains a counterexample in at most 20 lines; `place` names a place of the recording.
+#[must_use]
+pub fn explain(history: &History, found: &Counterexample, place: impl Fn(u64) -> String) -> Vec<String> {
+    let culprit = &history.operations[found.culprit];
+    let when = |operation: &Operation| match &operation.answered {
+        Some((answered, _)) => format!("{} to {}", place(operation.asked), place(*answered)),
+        None => format!("from {} on", place(operation.asked)),
+    };
+    let mut lines = vec![format!("{}: {culprit}, but no order of the operations explains this answer", when(culprit))];
+    lines.extend(possible(found));
+    let mut list = |title: &str, places: &[usize]| {
+        if !places.is_empty() {
+            lines.push(title.to_owned());
+        }
+        // The last ones are closest to the answer.
+        let more = places.len().saturating_sub(SHOWN_MAX);
+        if more > 0 {
+            lines.push(format!("  {more} earlier operations, and"));
+        }
+        lines.extend(places[more..].iter().map(|place| {
+            let operation = &history.operations[*place];
+            format!("  {}: {operation}", when(operation))
+        }));
+    };
+    list("it conflicts with:", &found.conflict);
+    list("the values they read were written by:", &found.seen);
+    if found.conflict.is_empty() {
+        lines.push("no operation before it can lead to this answer".to_owned());
+    }
+    lines
+}
+
+/// Joins the lines of an explanation.
+pub fn in_one_line(lines: &[String]) -> String {
+    lines.iter().fold(String::new(), |text, line| match text.chars().last() {
+        None => line.trim().to_owned(),
+        Some(':') => text + " " + line.trim(),
+        Some(_) => text + "; " + line.trim(),
+    })
+}
+
+/// The answers that would have been possible, if any are known.
+fn possible(found: &Counterexample) -> Option<String> {
+    let mut answers: Vec<String> = found.instead.iter().take(ANSWERS_MAX).map(ToString::to_string).collect();
+    let more = found.instead.len() - answers.len();
+    if more > 0 {
+        answers.push(if more == 1 { "another one".into() } else { format!("{more} others") });
+    }
+    (!answers.is_empty()).then(|| format!("possible answers: {}", answers.join(" or ")))
+}

@@ -1,0 +1,211 @@
+//! Finds the reason why an answer is impossible: the few operations that contradict it.
+//!
+//! The verdict is known before this begins, so [`EFFORT`] bounds everything here. If the search reaches the bound, the
+//! reason is longer than necessary, but still correct.
+//!
+//! 1. The reason need not begin at the start of the history. So the search takes a **window** of the last operations,
+//!    over a key with an unknown first value. If the window has no order, neither has the history. The window grows
+//!    until it has no order. For a stale read after a million operations, a window of four is enough.
+//! 2. As many operations of the window as possible become optional, the oldest first (QuickXplain by Junker, 2004, with
+//!    a binary search for each operation that must stay). The others are the **conflict**.
+
+use super::Counterexample;
+use super::first::First;
+use super::machine::{Op, Step, ValueId};
+use super::part::{Part, Selection};
+use super::pieces::Pieces;
+use super::search::{Found, Watch};
+use crate::history::{Answer, History};
+use raftbox_event::sorted::SharedSort as _;
+use std::collections::BTreeSet;
+
+/// The total steps of the searches for a reason: some tenths of a second.
+const EFFORT: u64 = 4_000_000;
+
+/// The most steps of one of these searches.
+const SEARCH_MAX: u64 = EFFORT / 8;
+
+/// The memory limit of one of these searches, in bytes.
+const MEMORY_MAX: u64 = 64 << 20;
+
+/// The number of operations in the first window. Each next window has four times as many.
+const WINDOW: usize = 4;
+
+/// The most answers that are tried instead of the culprit's.
+const TRIED_MAX: usize = 8;
+
+/// The most reported writers of one value.
+const WRITERS_MAX: usize = 2;
+
+/// A step limit for several searches together.
+struct Effort {
+    most: u64,
+}
+
+impl Effort {
+    fn new(part: &Part<'_>) -> Self {
+        Self { most: part.used.steps + EFFORT }
+    }
+
+    /// Whether there is certainly no order of these operations.
+    fn contradicts(&self, part: &mut Part<'_>, selection: &Selection) -> bool {
+        self.order(part, selection, &mut None) == Found::Nothing
+    }
+
+    fn order(&self, part: &mut Part<'_>, selection: &Selection, watch: &mut Option<Watch>) -> Found {
+        let steps = self.most.saturating_sub(part.used.steps).min(SEARCH_MAX);
+        if steps == 0 {
+            return Found::OutOfBounds;
+        }
+        let all = part.bounds;
+        part.bounds.steps = steps;
+        part.bounds.memory = all.memory.min(MEMORY_MAX);
+        let found = part.order_of(selection, watch).err();
+        part.bounds = all;
+        found.unwrap_or(Found::Order)
+    }
+}
+
+/// Whether a short window before this answer, the first one that may be impossible, shows that it is.
+pub(super) fn is_impossible(pieces: &Pieces, part: &mut Part<'_>, answer: usize) -> bool {
+    let effort = Effort::new(part);
+    short_window(pieces, part, &effort, answer).is_some()
+}
+
+/// The reason why `last`, the time of the first impossible answer, is impossible.
+pub(super) fn counterexample(pieces: &mut Pieces, part: &mut Part<'_>, history: &History, last: u64) -> Counterexample {
+    let effort = Effort::new(part);
+    let culprit = part.ops.iter().position(|op| op.answered == last && !op.open).expect("it is somebody's answer");
+    let answer = pieces.answers.partition_point(|answer| *answer < last);
+    let window = window(pieces, part, &effort, answer, culprit);
+    let conflict = conflict(part, &effort, window.clone(), culprit);
+    let instead = instead(pieces, part, &effort, history, &window, (answer, culprit));
+    let seen = writers(part, &conflict, culprit);
+    let named = |numbers: Vec<usize>| numbers.into_iter().map(|number| part.whose[number]).collect();
+    Counterexample { culprit: part.whose[culprit], conflict: named(conflict), seen: named(seen), instead }
+}
+
+/// The smallest window without an order after any first value, or everything up to the answer.
+fn window(pieces: &Pieces, part: &mut Part<'_>, effort: &Effort, answer: usize, culprit: usize) -> Selection {
+    let last = pieces.answers[answer];
+    // If no operation at all can lead to an answer, the answer needs no conflict.
+    let sources = sources(part, culprit, part.requested_before(last));
+    let optional = sources.into_iter().map(|number| (number, number != culprit)).collect();
+    let alone = Selection { first: part.first, ops: optional, keeps_answers: false };
+    if effort.contradicts(part, &alone) {
+        return alone;
+    }
+    short_window(pieces, part, effort, answer).unwrap_or_else(|| {
+        let there = 0..part.requested_before(last);
+        let ops = there.map(|number| (number, part.ops[number].open || part.ops[number].answered > last)).collect();
+        Selection { first: part.first, ops, keeps_answers: false }
+    })
+}
+
+fn short_window(pieces: &Pieces, part: &mut Part<'_>, effort: &Effort, answer: usize) -> Option<Selection> {
+    let first = part.values.unknown(First::default()).into();
+    let mut size = WINDOW;
+    loop {
+        let window = pieces.window(part, answer, size, first)?;
+        if effort.contradicts(part, &window) {
+            return Some(window);
+        }
+        if part.used.steps >= effort.most {
+            return None;
+        }
+        size *= 4;
+    }
+}
+
+/// The operations before `end` that can lead to the value which the culprit saw, and the culprit.
+fn sources(part: &Part<'_>, culprit: usize, end: usize) -> Vec<usize> {
+    let ops = &part.ops[..end];
+    let is_register = |op: &Op| matches!(op.step, Step::Read(_) | Step::Write(_) | Step::Swap(..));
+    let Some(value) = ops[culprit].expects().filter(|_| ops.iter().all(is_register)) else {
+        return (0..end).collect();
+    };
+    let mut values = BTreeSet::from([value]);
+    loop {
+        let before = values.len();
+        let swaps = ops.iter().filter(|op| op.leaves().is_some_and(|value| values.contains(&value)));
+        let expected: Vec<ValueId> = swaps.filter_map(Op::expects).collect();
+        values.extend(expected);
+        if values.len() == before {
+            break;
+        }
+    }
+    let can_lead =
+        |number: &usize| *number == culprit || ops[*number].leaves().is_some_and(|value| values.contains(&value));
+    (0..end).filter(can_lead).collect()
+}
+
+/// The operations that contradict the culprit. If one more of them were optional, there would be no contradiction.
+fn conflict(part: &mut Part<'_>, effort: &Effort, mut window: Selection, culprit: usize) -> Vec<usize> {
+    let mut places: Vec<usize> = (0..window.ops.len()).filter(|place| !window.ops[*place].1).collect();
+    places.retain(|place| window.ops[*place].0 != culprit);
+    let mut needed = Vec::new();
+    while !places.is_empty() {
+        // This many of the oldest may be optional, and this many may not.
+        let (mut fits, mut breaks) = (0, places.len() + 1);
+        while fits + 1 < breaks {
+            let middle = fits.midpoint(breaks);
+            let mut fewer = window.clone();
+            places[..middle].iter().for_each(|place| fewer.ops[*place].1 = true);
+            if effort.contradicts(part, &fewer) { fits = middle } else { breaks = middle }
+        }
+        places[..fits].iter().for_each(|place| window.ops[*place].1 = true);
+        needed.extend(places.get(fits).map(|place| window.ops[*place].0));
+        places.drain(..places.len().min(fits + 1));
+    }
+    needed
+}
+
+/// Possible answers to the culprit: the values that the key can have then, as far as they fit all operations before.
+fn instead(
+    pieces: &mut Pieces,
+    part: &mut Part<'_>,
+    effort: &Effort,
+    history: &History,
+    window: &Selection,
+    (answer, culprit): (usize, usize),
+) -> Vec<Answer> {
+    let mut watch = Some(Watch { of: culprit, op: culprit, held: Vec::new() });
+    effort.order(part, window, &mut watch);
+    let mut held = watch.map(|watch| watch.held).unwrap_or_default();
+    if held.is_empty() {
+        let mut watch = Some(Watch { of: culprit, op: culprit, held: Vec::new() });
+        effort.order(part, &pieces.piece(part, answer + 1), &mut watch);
+        held = watch.map(|watch| watch.held).unwrap_or_default();
+    }
+    let call = &history.operations[part.whose[culprit]].call;
+    let (op, mut instead) = (part.ops[culprit], Vec::new());
+    for value in held.into_iter().take(TRIED_MAX) {
+        let Some((step, answer_at)) = op.answered_at(call, value, &mut part.values) else { continue };
+        part.ops[culprit].step = step;
+        if pieces.fits(part, answer) {
+            instead.push(answer_at);
+        }
+    }
+    part.ops[culprit] = op;
+    instead.shared_sort();
+    instead.dedup();
+    instead
+}
+
+/// Further operations: the last ones that wrote the values which these read.
+fn writers(part: &Part<'_>, conflict: &[usize], culprit: usize) -> Vec<usize> {
+    let mut writers = Vec::new();
+    for observer in conflict.iter().chain([&culprit]) {
+        let (seen, answered) = (part.ops[*observer].sees(), part.ops[*observer].answered);
+        let wrote = |number: &usize| {
+            let op = &part.ops[*number];
+            op.leaves().is_some_and(|value| Some((op.key, value)) == seen) && number != observer
+        };
+        let before = (0..part.requested_before(answered)).rev();
+        writers.extend(before.filter(wrote).take(WRITERS_MAX).filter(|number| *number != culprit));
+    }
+    writers.retain(|number| !conflict.contains(number));
+    writers.shared_sort();
+    writers.dedup();
+    writers
+}

@@ -1,0 +1,56 @@
+//! A leader never overwrites or deletes entries of its log; it only appends new ones (Leader Append-Only; paper, 5.3).
+//!
+//! A leader that learns of a later term is a follower, and may then remove entries. Not every node notes that step at once. So a
+//! removal counts only when the node goes on in the term that it led: when it appends or commits another entry.
+
+use super::model::{Model, Seen, Transition};
+use super::verdict::{Finding, Verdict};
+use raftbox_event::NodeId;
+
+/// Reports leaders that remove entries from their own logs.
+#[derive(Clone, Debug, Default)]
+pub(super) struct LeaderAppendOnly {
+    pub(super) finding: Finding,
+    /// A node that removed entries, and the term that it led as far as its notes show.
+    suspect: Option<(NodeId, u64)>,
+}
+
+impl LeaderAppendOnly {
+    /// Whether the next transitions decide if a removal was a violation.
+    pub(super) fn has_suspect(&self) -> bool {
+        self.suspect.is_some()
+    }
+
+    pub(super) fn observe(&mut self, seen: &Seen, model: &Model) {
+        let leads = model.node(seen.node).leads();
+        if let Some((_, term)) = self.suspect.filter(|(node, _)| *node == seen.node) {
+            if leads != Some(term) {
+                self.suspect = None;
+                self.finding.dismiss();
+            } else if matches!(seen.transition, Transition::Appended { .. } | Transition::Committed { .. }) {
+                self.suspect = None;
+                self.finding.confirm();
+            }
+        }
+        let (how, removed) = match seen.transition {
+            Transition::Truncated(removed) => ("deleted", removed),
+            Transition::Appended { replaced: Some(removed), .. } => ("overwrote", removed),
+            Transition::Installed { removed: Some(removed), .. } => ("installed a snapshot over", removed),
+            _ => return,
+        };
+        let (Some(term), None) = (leads, self.suspect) else { return };
+        let id = seen.node;
+        let what = || format!("S{id} {how} {removed} of its log while it led term {term} (Leader Append-Only, 5.3)");
+        if matches!(seen.transition, Transition::Appended { .. }) {
+            self.finding.violated(seen, what);
+        } else {
+            self.suspect = Some((id, term));
+            self.finding.doubted(seen, what);
+        }
+    }
+
+    pub(super) fn verdict(&self, model: &Model) -> Verdict {
+        let missing = model.leaderships.is_empty().then_some("a leader");
+        self.finding.verdict(missing.or(model.gap.as_deref()))
+    }
+}

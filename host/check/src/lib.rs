@@ -1,0 +1,492 @@
+//! Judges a run by its events.
+//!
+//! [`Checkers`] receive every event of a run, once and in order, and return a verdict for each property. Events are
+//! their only input: the nodes' [notes](raftbox_abi::note), requests and answers of clients, boots and crashes. So the
+//! checkers work for any guest that writes these notes, and for recorded runs as well as live ones.
+//!
+//! The model (`check/model.rs`) builds logs, roles and durable states from the notes, and passes each change to the
+//! checkers as a transition. It stores all logs in one tree, in which a number stands for a log prefix. So the cost of a note
+//! does not depend on the length of the logs. Each checker has its own file: a struct with `observe` and `verdict`. A
+//! property keeps its first violation.
+//!
+//! | property | claim | section of the paper |
+//! |---|---|---|
+//! | `election-safety` | At most one node becomes leader in a term. | 5.2 |
+//! | `leader-append-only` | A leader never deletes or replaces entries of its log. | 5.3 |
+//! | `log-matching` | Logs that share an entry (index and term) are identical up to it. | 5.3 |
+//! | `leader-completeness` | A new leader's log has every entry that was committed in earlier terms. | 5.4 |
+//! | `state-machine-safety` | Nodes apply the same committed entries in order, with the same results. | 5.4.3 |
+//! | `one-durable-vote` | A node's durable votes in a term are all for the same candidate. | 5.2 |
+//! | `durable-state-monotonic` | A node keeps its durable term, vote and log, and the term never falls. | figure 2 |
+//! | `leader-has-votes` | A new leader has durable votes from a quorum of its configuration. | 5.2 |
+//! | `commit-is-durable` | All nodes commit the same entries, each with durable copies on a quorum. | 5.3, 5.4 |
+//! | `configuration-safety` | Configurations that commit successive entries have no disjoint quorums. | 6 |
+//! | `commit-monotonic` | A running node never lowers its commit index or removes committed entries. | figure 2 |
+//! | `snapshot-safety` | A snapshot covers only applied entries, and equal logs give equal snapshot states. | 7 |
+//! | `read-safety` | A read by index or lease sees every entry that was committed before the request. | thesis, 6.4 |
+//! | `lease-safety` | During a lease no later leader is elected, and no read uses an expired lease. | thesis, 6.4.1 |
+//! | `exactly-once` | A client's command that is executed again returns its first result or is refused. | thesis, 6.3 |
+//! | `guest-trap` | No guest traps. | |
+//! | `notes` | The notes of each node are valid and consistent. | |
+//! | `acknowledged-writes` | The last reads show all acknowledged writes, and no more than clients requested. | 8 |
+//! | `own-properties` | The guests' own [assertions](raftbox_abi::property) hold. | |
+//! | `durable-is-synced` | A node notes state as durable only after a successful sync. | figure 2 |
+//! | `election-ends` | Without faults, a quorum elects a leader within ten election timeouts (at least 10 s). | 5.2 |
+//! | `member-catches-up` | Without faults, a member that lacks commits learns of a new one within 2 s. | 5.3 |
+//! | `liveness` | After the faults, the healed majority answers reads and agrees within the time limit. | 5.6 |
+//! | `linearizability` | One order explains all answers, with each operation between request and answer. | 8 |
+//!
+//! A property passes only if the run has the notes that it needs. Otherwise its verdict is [`Verdict::Unobserved`].
+//!
+//! Two losses are allowed. A crash may lose a vote that was not yet durable, so the node may vote for another
+//! candidate. And a commit index is volatile, so it may start again from the snapshot.
+//!
+//! The checkers follow only one Raft group in a guest, group 0.
+
+mod acknowledged_writes;
+pub mod assumptions;
+mod calm;
+mod claim;
+mod commit_is_durable;
+mod commit_monotonic;
+mod configuration_safety;
+mod durable_is_synced;
+mod durable_state_monotonic;
+mod election_ends;
+mod election_safety;
+mod exactly_once;
+mod guest_trap;
+pub mod history;
+mod leader_append_only;
+mod leader_completeness;
+mod leader_has_votes;
+mod lease_safety;
+mod linearizability;
+mod liveness;
+mod log_matching;
+mod member_catches_up;
+mod model;
+pub mod needs;
+mod notes;
+mod one_durable_vote;
+mod own_properties;
+pub mod programs;
+mod quorum;
+mod read_safety;
+mod snapshot_safety;
+mod state_machine_safety;
+mod tree;
+mod verdict;
+
+use crate::history::recorder::Recorder;
+use acknowledged_writes::AcknowledgedWrites;
+#[doc(hidden)]
+pub use acknowledged_writes::family;
+use assumptions::Assumptions;
+use calm::Calm;
+pub use claim::claim;
+use election_ends::ElectionEnds;
+pub use linearizability::Contradiction;
+pub use liveness::Expected;
+use liveness::Liveness;
+use member_catches_up::MemberCatchesUp;
+use model::{Model, Seen, Transition};
+use own_properties::OwnProperties;
+use programs::Programs;
+use raftbox_abi::client::Attempt;
+use raftbox_abi::note::{Body, Note};
+use raftbox_event::{Cause, Effect, Endpoint, Event, MessageName};
+pub use raftbox_observe::Observed;
+use raftbox_observe::builds::Builds;
+use verdict::{Excused, Finding};
+pub use verdict::{Verdict, Violation};
+
+/// Lists the checkers that receive transitions of the model, in the order of their verdicts.
+macro_rules! checkers {
+    ($($name:literal: $field:ident: $module:ident::$checker:ident,)+) => {
+        #[derive(Clone, Debug, Default)]
+        struct Properties { $($field: $module::$checker,)+ }
+
+        impl Properties {
+            /// Passes a transition to each checker. Returns whether any property is violated so far.
+            #[inline(never)]
+            fn observe_all(&mut self, seen: &Seen, model: &Model) -> bool {
+                $(self.$field.observe(seen, model);)+
+                $(self.$field.finding.is_violated())|+
+            }
+
+            /// The place of the property that was violated first.
+            fn violated(&self) -> Option<usize> {
+                let findings: &[&Finding] = &[$(&self.$field.finding,)+];
+                let violated = findings.iter().enumerate().filter_map(|(place, finding)| {
+                    finding.violation().map(|violation| (violation.event, place))
+                });
+                violated.min().map(|(_, place)| place)
+            }
+
+            fn violation(&self, place: usize) -> Option<(&'static str, &Violation)> {
+                let findings: &[(&'static str, &Finding)] = &[$(($name, &self.$field.finding),)+];
+                let (name, finding) = findings.get(place)?;
+                Some((*name, finding.violation()?))
+            }
+
+            fn verdicts(&self, model: &Model) -> Vec<(&'static str, Verdict)> {
+                vec![$(($name, self.$field.verdict(model)),)+]
+            }
+
+            /// The violations that prove no bug, each with its property.
+            fn excused(&self) -> impl Iterator<Item = (&'static str, &Excused)> {
+                let all = [$(($name, self.$field.finding.excused()),)+];
+                all.into_iter().filter_map(|(name, excused)| Some((name, excused?)))
+            }
+        }
+    };
+}
+
+checkers! {
+    "election-safety": election_safety: election_safety::ElectionSafety,
+    "leader-append-only": leader_append_only: leader_append_only::LeaderAppendOnly,
+    "log-matching": log_matching: log_matching::LogMatching,
+    "leader-completeness": leader_completeness: leader_completeness::LeaderCompleteness,
+    "state-machine-safety": state_machine_safety: state_machine_safety::StateMachineSafety,
+    "one-durable-vote": one_durable_vote: one_durable_vote::OneDurableVote,
+    "durable-state-monotonic": durable_state_monotonic:
+        durable_state_monotonic::DurableStateMonotonic,
+    "leader-has-votes": leader_has_votes: leader_has_votes::LeaderHasVotes,
+    "commit-is-durable": commit_is_durable: commit_is_durable::CommitIsDurable,
+    "configuration-safety": configuration_safety: configuration_safety::ConfigurationSafety,
+    "commit-monotonic": commit_monotonic: commit_monotonic::CommitMonotonic,
+    "snapshot-safety": snapshot_safety: snapshot_safety::SnapshotSafety,
+    "read-safety": read_safety: read_safety::ReadSafety,
+    "lease-safety": lease_safety: lease_safety::LeaseSafety,
+    "exactly-once": exactly_once: exactly_once::ExactlyOnce,
+    "guest-trap": guest_trap: guest_trap::GuestTrap,
+    "notes": notes: notes::Notes,
+    "durable-is-synced": durable_is_synced: durable_is_synced::DurableIsSynced,
+}
+
+impl Properties {
+    /// Passes a transition to the checkers that need it, which are few for the most frequent transitions. Returns whether a property of theirs
+    /// is violated so far. `tests/check.rs` compares the verdicts with those of [`observe_all`](Self::observe_all).
+    #[inline]
+    fn observe(&mut self, seen: &Seen, model: &Model) -> bool {
+        macro_rules! ask {
+            ($($field:ident)+) => {{
+                $(self.$field.observe(seen, model);)+
+                $(self.$field.finding.is_violated())|+
+            }};
+        }
+        if seen.odd.is_some() || self.leader_append_only.has_suspect() {
+            return self.observe_all(seen, model);
+        }
+        match seen.transition {
+            Transition::Told => ask!(notes durable_is_synced),
+            Transition::Durable => ask!(notes durable_is_synced commit_is_durable),
+            Transition::Appended { clash: None, replaced: None, .. } => ask!(notes durable_is_synced log_matching),
+            Transition::Applied { .. } => ask!(notes state_machine_safety exactly_once),
+            Transition::Committed { clash: None, .. } => ask!(
+                notes leader_completeness state_machine_safety commit_is_durable configuration_safety commit_monotonic
+            ),
+            _ => self.observe_all(seen, model),
+        }
+    }
+}
+
+/// The property of reads that do not go through the log.
+const READ_SAFETY: &str = "read-safety";
+
+/// The property that depends on client events alone.
+const ACKNOWLEDGED_WRITES: &str = "acknowledged-writes";
+
+/// The property of the clients' history.
+pub const LINEARIZABILITY: &str = "linearizability";
+/// The name of the property that no guest traps.
+pub const TRAP: &str = "guest-trap";
+
+/// The properties that limit the time without faults.
+const ELECTION_ENDS: &str = "election-ends";
+const MEMBER_CATCHES_UP: &str = "member-catches-up";
+
+/// The property of the time after the faults.
+const LIVENESS: &str = "liveness";
+
+/// The common name of all assertions in guests.
+const OWN_PROPERTIES: &str = "own-properties";
+
+/// All checkers of a run. A clone continues at the same event, so a run is saved and forked together with its checkers.
+#[derive(Clone, Debug)]
+pub struct Checkers {
+    model: Model,
+    properties: Properties,
+    acknowledged_writes: AcknowledgedWrites,
+    recorder: Recorder,
+    calm: Calm,
+    election_ends: ElectionEnds,
+    member_catches_up: MemberCatchesUp,
+    liveness: Liveness,
+    own: OwnProperties,
+    assumptions: Assumptions,
+    /// The properties that the scenario expects to be violated.
+    wanted: Vec<String>,
+    /// The place of the property that was violated first.
+    first: Option<usize>,
+    /// In a cluster of programs, what they have shown. The other checkers need the notes of Raft guests.
+    programs: Option<Programs>,
+    asks_all: bool,
+}
+
+impl Checkers {
+    /// Creates the checkers for a run with this number of nodes and clients. The last client is the auditor of
+    /// `acknowledged-writes`.
+    #[must_use]
+    pub fn new(nodes: u32, clients: u32) -> Self {
+        Self {
+            model: Model::new(nodes),
+            properties: Properties::default(),
+            acknowledged_writes: AcknowledgedWrites::new(clients),
+            recorder: Recorder::default(),
+            calm: Calm::new(nodes),
+            election_ends: ElectionEnds::default(),
+            member_catches_up: MemberCatchesUp::default(),
+            liveness: Liveness::default(),
+            own: OwnProperties::default(),
+            assumptions: Assumptions::new(nodes),
+            wanted: Vec::new(),
+            first: None,
+            programs: None,
+            asks_all: false,
+        }
+    }
+
+    /// The checkers of a cluster of programs.
+    #[must_use]
+    pub fn of_programs(mut self, programs: Programs) -> Self {
+        self.programs = Some(programs);
+        self
+    }
+
+    /// The state of the programs of a cluster. A browser runs no programs, so its module has no code for them.
+    #[must_use]
+    pub fn programs(&self) -> Option<&Programs> {
+        if cfg!(target_family = "wasm") { None } else { self.programs.as_ref() }
+    }
+
+    fn programs_mut(&mut self) -> Option<&mut Programs> {
+        if cfg!(target_family = "wasm") { None } else { self.programs.as_mut() }
+    }
+
+    /// Sets the expectation for `liveness`. Without it, that property is inconclusive.
+    #[must_use]
+    pub fn expecting(mut self, expected: Expected) -> Self {
+        self.liveness.expected = Some(expected);
+        self
+    }
+
+    /// Sets by how much the speeds of clocks may differ during a lease, in parts per million, if it is not the usual 10000. A
+    /// violation of the `wanted` properties always counts, also if wrong clocks explain it.
+    #[must_use]
+    pub fn assuming(mut self, lease_drift: Option<u32>, wanted: Vec<String>) -> Self {
+        self.model.leases.drift = lease_drift.unwrap_or(self.model.leases.drift);
+        self.wanted = wanted;
+        self
+    }
+
+    /// Sets the builds of the nodes, to name them in a violation.
+    #[must_use]
+    pub fn naming(mut self, builds: Builds) -> Self {
+        self.properties.guest_trap.builds = builds;
+        self
+    }
+
+    /// Whether the healed nodes agree and have left any joint configuration, as `liveness` demands.
+    #[must_use]
+    pub fn have_settled(&self) -> bool {
+        self.liveness.unsettled(&self.model).is_none()
+    }
+
+    /// Ends the run.
+    pub fn finish(&mut self) {
+        self.liveness.finish();
+        self.programs_mut().into_iter().for_each(Programs::finish);
+    }
+
+    /// Passes each event and each transition to all checkers. The verdicts are the same: `tests/check.rs` compares them.
+    #[must_use]
+    pub fn asking_all(mut self) -> Self {
+        self.asks_all = true;
+        self
+    }
+
+    /// Processes the next event. The most frequent kinds of events concern few checkers. A checker that needs one of them must be
+    /// called here too, besides `observe_all`: `tests/hunt.rs` compares both ways.
+    #[inline]
+    pub fn observe(&mut self, observed: &Observed<'_>) {
+        if let Some(programs) = self.programs_mut() {
+            return programs.observe(observed);
+        }
+        self.liveness.follow(observed);
+        let at = observed.at;
+        match *observed.event {
+            _ if self.asks_all => self.observe_all(observed),
+            Event::Effect(Effect::Note { .. })
+                if !matches!(observed.note, Some(Note { body: Body::Role { .. }, .. })) =>
+            {
+                self.observe_state(observed);
+            }
+            Event::Effect(Effect::WakeAt { node, at: local, .. }) => {
+                self.election_ends.alarm(at, node, local, &self.model);
+            }
+            Event::Effect(Effect::Sent { message, bytes, .. }) if message.is_between_nodes() => {
+                self.calm.sent(at, message);
+                self.member_catches_up.sent(message, bytes);
+            }
+            Event::Effect(Effect::Sent { .. } | Effect::Received { .. }) => self.observe_clients(observed),
+            Event::Effect(Effect::Write { .. }) => self.observe_disk(observed),
+            Event::Effect(Effect::Sync { node, sync, .. }) => {
+                self.observe_disk(observed);
+                self.calm.sync_requested(at, node, sync);
+            }
+            Event::Cause(Cause::Synced { node, sync, status, .. }) => {
+                self.observe_disk(observed);
+                self.calm.synced(at, node, sync, status);
+            }
+            Event::Cause(Cause::Deliver { message, ref alterations, .. }) if alterations.is_empty() => {
+                self.properties.durable_is_synced.next_turn();
+                match message.from {
+                    Endpoint::Node(_) => self.calm.arrives(at, message, false),
+                    Endpoint::Client(_) => self.recorder.observe(observed.index, at, observed.event),
+                }
+            }
+            Event::Cause(Cause::Wake { .. }) => self.properties.durable_is_synced.next_turn(),
+            Event::Cause(Cause::Request { .. }) => {
+                self.properties.durable_is_synced.next_turn();
+                self.observe_clients(observed);
+            }
+            _ => self.observe_all(observed),
+        }
+        self.election_ends.check(observed, &self.model, &self.calm);
+        self.member_catches_up.check(observed, &self.model, &self.calm);
+    }
+
+    /// Passes an event to all checkers.
+    #[inline(never)]
+    fn observe_all(&mut self, observed: &Observed<'_>) {
+        self.assumptions.observe(observed, &self.model);
+        self.observe_clients(observed);
+        self.observe_state(observed);
+        self.observe_disk(observed);
+        self.calm.observe(observed);
+        self.election_ends.observe(observed, &self.model);
+        if let Event::Effect(Effect::Sent { message, bytes, .. }) = observed.event {
+            self.member_catches_up.sent(*message, bytes);
+        }
+    }
+
+    /// Passes an event to the checkers of requests and answers.
+    fn observe_clients(&mut self, observed: &Observed<'_>) {
+        self.liveness.observe(observed, &self.model);
+        self.recorder.observe(observed.index, observed.at, observed.event);
+        match observed.event {
+            Event::Cause(Cause::Request { client, operation, attempt, body, .. }) => {
+                self.acknowledged_writes.observe(observed);
+                let attempt = Attempt { operation: *operation, attempt: *attempt };
+                self.properties.read_safety.request(*client, attempt, body, &self.model);
+                self.properties.exactly_once.request(*client, *operation, body);
+            }
+            Event::Effect(Effect::Received { client, operation, body }) => {
+                self.acknowledged_writes.observe(observed);
+                self.properties.read_safety.received(*client, Attempt::unpack(*operation), body);
+            }
+            Event::Effect(Effect::Sent { message, operation, bytes }) => {
+                if let MessageName { from: Endpoint::Node(node), to: Endpoint::Client(client), .. } = *message
+                    && self.properties.exactly_once.answer(observed, node, client, *operation, bytes)
+                {
+                    self.first = self.first.or(self.properties.violated());
+                }
+            }
+            _ => {}
+        }
+    }
+
+    /// Passes the state that a node notes to the model, and its changes to the checkers.
+    fn observe_state(&mut self, observed: &Observed<'_>) {
+        self.own.observe(observed);
+        if let Some(seen) = self.model.observe(observed) {
+            let violated = match self.asks_all {
+                true => self.properties.observe_all(&seen, &self.model),
+                false => self.properties.observe(&seen, &self.model),
+            };
+            if violated && self.first.is_none() {
+                self.first = self.properties.violated();
+            }
+        }
+    }
+
+    fn observe_disk(&mut self, observed: &Observed<'_>) {
+        self.assumptions.follow_disks(observed.event);
+        if self.properties.durable_is_synced.disk(observed.event, &self.model) {
+            self.first = self.properties.violated();
+        }
+    }
+
+    /// The verdict for each property, as if the run ended here.
+    #[must_use]
+    pub fn verdicts(&self) -> Vec<(&'static str, Verdict)> {
+        if let Some(programs) = self.programs() {
+            return programs.verdicts();
+        }
+        let mut verdicts = self.properties.verdicts(&self.model);
+        verdicts.push((ACKNOWLEDGED_WRITES, self.acknowledged_writes.verdict()));
+        verdicts.push((LINEARIZABILITY, linearizability::verdict(&self.recorder)));
+        verdicts.extend(self.own.verdict().map(|verdict| (OWN_PROPERTIES, verdict)));
+        verdicts.push((ELECTION_ENDS, self.election_ends.verdict()));
+        verdicts.push((MEMBER_CATCHES_UP, self.member_catches_up.verdict(&self.model)));
+        verdicts.push((LIVENESS, self.liveness.verdict(&self.model)));
+        let stale = self.properties.excused().find(|(name, _)| *name == READ_SAFETY).map(|(_, excused)| excused);
+        let slow = self.election_ends.too_slow(&self.calm);
+        for (name, verdict) in &mut verdicts {
+            let mut excused = self.properties.excused();
+            if self.is_wanted(name) {
+                if let Some((_, excused)) = excused.find(|(of, _)| of == name && !verdict.is_violated()) {
+                    *verdict = (&excused.violation).into();
+                }
+            } else if let Some(stale) = stale.filter(|_| *name == LINEARIZABILITY && verdict.is_violated()) {
+                // A stale read by lease is not linearizable, and proves as little.
+                *verdict = stale.into();
+            }
+            self.assumptions.name(name, verdict, &self.model, slow.as_ref());
+        }
+        verdicts
+    }
+
+    fn is_wanted(&self, property: &str) -> bool {
+        self.wanted.iter().any(|wanted| wanted == property)
+    }
+
+    /// Explains why the answers so far are not linearizable; `None` if they are. Each call repeats the search, as
+    /// [`verdicts`](Self::verdicts) does.
+    #[must_use]
+    pub fn contradiction(&self) -> Option<Contradiction> {
+        linearizability::contradiction(&self.recorder)
+    }
+
+    /// The recorder of the clients' history.
+    #[must_use]
+    pub fn recorder(&self) -> &Recorder {
+        &self.recorder
+    }
+
+    /// The first violation so far, with its property. `acknowledged-writes`, `linearizability` and `liveness` depend on
+    /// the end of the run, so only [`verdicts`](Self::verdicts) reports them.
+    #[must_use]
+    pub fn first_violation(&self) -> Option<(&'static str, &Violation)> {
+        let first = self.first.and_then(|place| self.properties.violation(place));
+        let own = self.own.violation().map(|violation| (OWN_PROPERTIES, violation));
+        let timed =
+            [(ELECTION_ENDS, &self.election_ends.finding), (MEMBER_CATCHES_UP, &self.member_catches_up.finding)];
+        let timed = timed.into_iter().filter_map(|(name, finding)| Some((name, finding.violation()?)));
+        let wanted = self.properties.excused().filter(|(name, _)| self.is_wanted(name));
+        let wanted = wanted.map(|(name, excused)| (name, &excused.violation));
+        first.into_iter().chain(own).chain(timed).chain(wanted).min_by_key(|(_, violation)| violation.event)
+    }
+}

@@ -1,0 +1,164 @@
+//! Liveness: after the fault window, the healed majority elects a leader, serves clients and agrees on commits, within
+//! the time that the scenario allows. That time grows while the cluster answers, so many keys on a slow network are no violation.
+//!
+//! The cluster must also have left any joint configuration. Clients cannot ask it to leave one.
+//!
+//! A node may have a one-way connection to the leader, since the leader may be a node that was not healed. Such a node
+//! need not agree.
+//!
+//! The verdict is reached at the end of the run. Manual steps after the fault window may keep the cluster from
+//! recovering, so a failure after such steps is inconclusive.
+//!
+//! If the members change, the checker only asks that the cluster elects a leader, answers, and leaves a joint
+//! configuration. It does not ask that all nodes agree, since a removed node learns nothing more.
+
+use super::model::Model;
+use super::verdict::Verdict;
+use raftbox_abi::client::{Attempt, Outcome, Reply};
+use raftbox_abi::note::{Body, Role};
+use raftbox_event::units::seconds;
+use raftbox_event::{Cause, ClientId, Effect, Endpoint, Event, Micros, NodeId};
+use raftbox_observe::Observed;
+use raftbox_observe::links::Cuts;
+
+/// The expected recovery of a run.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Expected {
+    /// When the fault window ends.
+    pub healed: Micros,
+    /// The time limit from then on.
+    pub within: Micros,
+    /// The healed nodes.
+    pub core: Vec<NodeId>,
+    /// Whether they must agree in the end.
+    pub agree: bool,
+    /// Whether a person acted in addition to the scenario.
+    pub acted: bool,
+    /// The client that then reads every key.
+    pub auditor: ClientId,
+    /// The number of keys.
+    pub keys: u64,
+}
+
+/// A healed cluster that serves clients, but is not done.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum Unsettled {
+    /// This leader of that term has a joint configuration.
+    Joint(NodeId, u64),
+    /// This node has not learned of every commit.
+    Behind(NodeId),
+}
+
+#[derive(Clone, Debug, Default)]
+pub(super) struct Liveness {
+    pub(super) expected: Option<Expected>,
+    /// The auditor's reads that were answered.
+    answered: Vec<u64>,
+    /// The highest index that any node had noted as committed when the last of them was answered.
+    owed: u64,
+    /// The last node that became leader, and its term.
+    led: Option<(NodeId, u64)>,
+    /// The number of elections since the healing.
+    elections: u64,
+    cuts: Cuts,
+    /// The last event.
+    last: (u64, Micros),
+    over: bool,
+}
+
+impl Liveness {
+    /// Takes note of an event of any kind.
+    #[inline]
+    pub(super) fn follow(&mut self, observed: &Observed<'_>) {
+        self.last = (observed.index, observed.at);
+    }
+
+    #[inline]
+    pub(super) fn observe(&mut self, observed: &Observed<'_>, model: &Model) {
+        let Some(expected) = &self.expected else { return };
+        match observed.event {
+            Event::Cause(Cause::Link { from, to, up }) => self.cuts.set(*from, *to, *up),
+            Event::Effect(Effect::Received { client, operation, body }) if *client == expected.auditor => {
+                let number = Attempt::unpack(*operation).operation;
+                let is_value = matches!(Reply::decode(body), Some(Reply::Ok(Outcome::Value(_))));
+                if is_value && !self.answered.contains(&number) {
+                    self.answered.push(number);
+                    self.owed = model.committed_to();
+                }
+            }
+            Event::Effect(Effect::Note { node, .. }) => {
+                if let Some(Body::Role { role: Role::Leader, term, .. }) = observed.note.map(|note| &note.body) {
+                    self.led = Some((*node, *term));
+                    self.elections += u64::from(observed.at >= expected.healed);
+                }
+            }
+            _ => {}
+        }
+    }
+
+    /// Ends the run.
+    pub(super) fn finish(&mut self) {
+        self.over = true;
+    }
+
+    pub(super) fn verdict(&self, model: &Model) -> Verdict {
+        let unobserved = |missing: &str| Verdict::Unobserved { missing: missing.to_owned() };
+        let Some(expected) = &self.expected else { return unobserved("a time limit for recovery") };
+        if !self.over {
+            return unobserved("the end of the run");
+        }
+        let answered = self.answered.len() as u64;
+        let violated = |what: String| match expected.acted {
+            true => unobserved("a recovery without manual steps"),
+            false => Verdict::Violated { event: self.last.0, at: self.last.1, what },
+        };
+        let core = expected.core.iter().map(|node| format!("S{node}")).collect::<Vec<_>>().join(", ");
+        if answered < expected.keys {
+            let led = match self.led.filter(|_| self.elections > 0) {
+                Some((node, term)) => {
+                    format!("elections since then: {}, the last won by S{node} in term {term}", self.elections)
+                }
+                None => "no leader was elected since then".into(),
+            };
+            // The time limit grows while the cluster answers.
+            let (within, keys) = (expected.within.max(self.last.1.saturating_sub(expected.healed)), expected.keys);
+            let within = seconds(within);
+            return violated(format!(
+                "{within} after the fault window ended and {core} were healed, only {answered} of {keys} reads were \
+                 answered; {led}"
+            ));
+        }
+        match self.unsettled(model) {
+            None => Verdict::Pass,
+            Some(Unsettled::Joint(leader, term)) => violated(format!(
+                "{core} were healed, but in the end S{leader}, leader of term {term}, still has the configuration {}",
+                model.node(leader).configuration
+            )),
+            Some(Unsettled::Behind(node)) => violated(format!(
+                "{core} were healed, but in the end S{node} has commit index {} instead of at least {}",
+                model.commit_of(node),
+                self.owed
+            )),
+        }
+    }
+
+    /// Returns the first condition that the healed nodes do not meet yet after the last read.
+    pub(super) fn unsettled(&self, model: &Model) -> Option<Unsettled> {
+        let expected = self.expected.as_ref()?;
+        if let Some((leader, term)) = self.led
+            && model.node(leader).configuration.is_joint()
+        {
+            return Some(Unsettled::Joint(leader, term));
+        }
+        let leader = self.led.map_or(0, |(node, _)| node);
+        let reaches = |from, to| !self.cuts.is_cut(Endpoint::Node(from), Endpoint::Node(to));
+        let behind = |node: &&NodeId| {
+            model.knows_commit_of(**node)
+                && model.commit_of(**node) < self.owed
+                && reaches(leader, **node)
+                && reaches(**node, leader)
+        };
+        let behind = expected.core.iter().filter(|_| expected.agree).find(behind);
+        behind.map(|node| Unsettled::Behind(*node))
+    }
+}

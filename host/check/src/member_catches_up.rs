@@ -1,0 +1,122 @@
+//! Without faults and under one leader, each running member learns of committed entries.
+//!
+//! The property is violated if a member learns of no commit for two seconds of such a time, although its leader's commit index
+//! was higher all the time. A slow member that still makes progress is no violation. Neither is one that the leader sends much
+//! data, for example a snapshot over a slow link. Neither is a leader that cannot commit:
+//! that is a matter of liveness. The members are those of the last committed configuration, including learners.
+
+use super::calm::Calm;
+use super::model::Model;
+use super::verdict::{Finding, Verdict};
+use raftbox_event::{Endpoint, MessageName, Micros, NodeId};
+use raftbox_observe::Observed;
+
+/// The longest time without a new commit at a member that is behind.
+const STILL: Micros = 2_000_000;
+
+/// A member that gets more bytes than this in that time is catching up. Heartbeats are much less.
+const MUCH: u64 = 16 << 10;
+
+/// Follows the commit indexes of members.
+#[derive(Clone, Debug, Default)]
+pub(super) struct MemberCatchesUp {
+    pub(super) finding: Finding,
+    watch: Option<Watch>,
+    /// The bytes that other nodes sent to each node in the watch, from S1 on.
+    sent: Vec<u64>,
+}
+
+/// A time in which the checker watches members.
+#[derive(Clone, Debug)]
+struct Watch {
+    since: Micros,
+    /// The numbers of leaders and of configurations so far. A new one restarts the watch.
+    leaders: usize,
+    configurations: usize,
+    /// The commit index of the leader when the watch began, and that of each node, from S1 on.
+    committed: u64,
+    commits: Vec<u64>,
+}
+
+impl MemberCatchesUp {
+    /// Counts a message.
+    #[inline]
+    pub(super) fn sent(&mut self, message: MessageName, bytes: &[u8]) {
+        if let (Endpoint::Node(_), Endpoint::Node(to)) = (message.from, message.to)
+            && let Some(sent) = self.sent.get_mut((to as usize).wrapping_sub(1))
+        {
+            *sent += bytes.len() as u64;
+        }
+    }
+
+    /// Checks the time limit after an event of any kind.
+    #[inline]
+    pub(super) fn check(&mut self, observed: &Observed<'_>, model: &Model, calm: &Calm) {
+        let is_over = |watch: &Watch| {
+            watch.since < calm.since()
+                || watch.leaders != model.leaderships.len()
+                || watch.configurations != model.configurations()
+                || observed.at >= watch.since + STILL
+        };
+        if self.watch.as_ref().is_none_or(is_over) {
+            self.restart(observed, model, calm);
+        }
+    }
+
+    /// Ends the watch, and begins the next one. Each lost message does this, so it allocates nothing.
+    #[inline(never)]
+    fn restart(&mut self, observed: &Observed<'_>, model: &Model, calm: &Calm) {
+        let before = self.watch.take().inspect(|before| self.judge(before, observed, model, calm));
+        let mut commits = before.map(|before| before.commits).unwrap_or_default();
+        commits.clear();
+        commits.extend(model.commits());
+        self.sent.clear();
+        self.sent.resize(commits.len(), 0);
+        self.watch = Some(Watch {
+            since: observed.at,
+            leaders: model.leaderships.len(),
+            configurations: model.configurations(),
+            committed: model.leader().map_or(0, |leader| model.commit_of(leader)),
+            commits,
+        });
+    }
+
+    fn judge(&mut self, before: &Watch, observed: &Observed<'_>, model: &Model, calm: &Calm) {
+        let whole = observed.at >= before.since + STILL
+            && before.since >= calm.since()
+            && before.leaders == model.leaderships.len()
+            && before.configurations == model.configurations();
+        if !whole || !calm.is_now(observed.at) {
+            return;
+        }
+        let (Some(leader), Some(members)) = (model.leader(), model.members()) else { return };
+        // A removed leader, or an old one, sends nothing to these members.
+        if !members.has(leader) || !members.is_quorum(|node| calm.is_up(node)) {
+            return;
+        }
+        let is_stuck = |node: &NodeId| {
+            let (then, now) = (before.commits[*node as usize - 1], model.commit_of(*node));
+            let gets_much = self.sent.get(*node as usize - 1).is_some_and(|bytes| *bytes > MUCH);
+            let is_known = model.knows_commit_of(*node);
+            members.has(*node) && calm.is_up(*node) && is_known && then == now && now < before.committed && !gets_much
+        };
+        if let Some(node) = (1..).zip(&before.commits).map(|(node, _)| node).find(is_stuck) {
+            let (committed, now) = (before.committed, model.commit_of(node));
+            self.finding.violated_at(observed, || {
+                format!(
+                    "member S{node} has commit index {now}, and leader S{leader} has {committed}: S{node} learned of no \
+                     commit for 2 s without any fault (5.3)"
+                )
+            });
+        }
+    }
+
+    pub(super) fn verdict(&self, model: &Model) -> Verdict {
+        let missing = if model.committed_to() == 0 {
+            Some("a commit")
+        } else {
+            (!model.followers_commit).then_some("a follower's note of a commit")
+        };
+        self.finding.verdict(missing)
+    }
+}

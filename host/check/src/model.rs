@@ -1,0 +1,516 @@
+//! The state of the cluster according to the notes: each node's log, durable state and role, and the committed log.
+//!
+//! The model trusts the nodes; only the checkers judge. It processes each event once, and turns it into a [`Transition`]: the
+//! change, with the old state that a checker needs. If a note contradicts earlier notes, an [`Odd`] remark says how.
+//!
+//! A node has one log here, the one in memory. The part up to [`Node::durable`] is also on its disk. A crash changes
+//! neither: while a node is down, only its durable part counts. After the restart, the note `Recovered` has the log
+//! that the node found. That may be longer than the part noted as durable (an unsynced write survived), or shorter than
+//! the log in memory. An entry that a node truncates in memory stops being durable at once, although the disk may have
+//! it a little longer. Snapshots remove nothing here: a snapshot covers a prefix whose entries were noted, and is found
+//! by its hash.
+//!
+//! A node that gets another disk while it is no member counts as a new node, without earlier votes and entries
+//! (`members.rs`).
+
+mod leases;
+mod log;
+mod members;
+
+use super::quorum::Configuration;
+use super::tree::{Id, ROOT, Tree};
+use leases::Leases;
+use raftbox_abi::client::Attempt;
+use raftbox_abi::note::{Body, OWN_KINDS, ReadMode, Role};
+use raftbox_event::clock::Clock;
+use raftbox_event::{Cause, ClientId, Decision, Effect, Event, Micros, NodeId};
+use raftbox_observe::Observed;
+use std::fmt;
+
+/// A durable term, and the vote in it (0: none).
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub(super) struct HardState {
+    pub(super) term: u64,
+    pub(super) vote: NodeId,
+}
+
+/// One node, according to its notes.
+#[derive(Clone, Debug)]
+pub(super) struct Node {
+    pub(super) up: bool,
+    pub(super) boots: u32,
+    /// Whether this boot has noted its recovered state.
+    recovered: bool,
+    /// The role in this boot and its term, if noted.
+    pub(super) role: Option<(Role, u64)>,
+    /// The current term, durable or not.
+    pub(super) term: u64,
+    pub(super) hard: HardState,
+    /// All durable votes of all boots, by term.
+    votes: Vec<(u64, NodeId)>,
+    /// The log from index 1 on, each entry with its past.
+    pub(super) log: Vec<Id>,
+    /// Whether the log is known. It becomes unknown with a note that contradicts it.
+    pub(super) known: bool,
+    /// How many entries of the log are durable.
+    pub(super) durable: u64,
+    /// In this boot.
+    pub(super) commit: u64,
+    /// In this boot.
+    pub(super) applied: u64,
+    /// The highest index that earlier boots applied, until this one notes an applied entry. The state machine may be on the disk.
+    resumes: u64,
+    /// In this boot; unknown until the node notes it.
+    pub(super) configuration: Configuration,
+    pub(super) clock: Clock,
+    /// The highest committed index when its disk was replaced, until it boots with the new one.
+    replaced: Option<u64>,
+}
+
+impl Default for Node {
+    fn default() -> Self {
+        Self {
+            up: false,
+            boots: 0,
+            recovered: false,
+            role: None,
+            term: 0,
+            hard: HardState::default(),
+            votes: Vec::new(),
+            log: Vec::new(),
+            known: true,
+            durable: 0,
+            commit: 0,
+            applied: 0,
+            resumes: 0,
+            configuration: Configuration::default(),
+            clock: Clock::default(),
+            replaced: None,
+        }
+    }
+}
+
+impl Node {
+    /// The last index of the log.
+    pub(super) fn last(&self) -> u64 {
+        self.log.len() as u64
+    }
+
+    /// The whole log.
+    #[inline]
+    pub(super) fn end(&self) -> Id {
+        self.log.last().copied().unwrap_or(ROOT)
+    }
+
+    /// The entry at an index, with its past; the root at 0.
+    #[inline]
+    pub(super) fn at(&self, index: u64) -> Option<Id> {
+        match index.checked_sub(1) {
+            None => Some(ROOT),
+            Some(place) => self.log.get(usize::try_from(place).ok()?).copied(),
+        }
+    }
+
+    /// The durable vote in a term, from any boot.
+    pub(super) fn voted(&self, term: u64) -> Option<NodeId> {
+        let place = match self.votes.last() {
+            Some((last, _)) if *last == term => self.votes.len() - 1,
+            _ => self.votes.binary_search_by_key(&term, |(term, _)| *term).ok()?,
+        };
+        Some(self.votes[place].1)
+    }
+
+    /// The term that it leads. A leader that learns of a later term leads no more, also if it does not note that.
+    pub(super) fn leads(&self) -> Option<u64> {
+        match self.role {
+            Some((Role::Leader, term)) if term == self.term => Some(term),
+            _ => None,
+        }
+    }
+
+    /// Whether the entry, with its past, is on the disk.
+    #[inline]
+    pub(super) fn has_durable(&self, index: u64, id: Id) -> bool {
+        index <= self.durable && self.at(index) == Some(id)
+    }
+
+    fn cut(&mut self, last: u64) {
+        self.log.truncate(usize::try_from(last).unwrap_or(usize::MAX));
+        self.durable = self.durable.min(last);
+        self.commit = self.commit.min(last);
+    }
+}
+
+/// A node that led a term.
+#[derive(Clone, Copy, Debug)]
+pub(super) struct Leadership {
+    pub(super) term: u64,
+    pub(super) node: NodeId,
+    /// Its log when it was elected.
+    pub(super) log: Id,
+    pub(super) event: u64,
+}
+
+/// The state of all nodes according to their notes.
+#[derive(Clone, Debug)]
+pub(super) struct Model {
+    /// From S1 on.
+    nodes: Vec<Node>,
+    pub(super) tree: Tree,
+    /// By term.
+    pub(super) leaderships: Vec<Leadership>,
+    /// For each index from 1 on, the entry that was committed there first, and the node that noted it.
+    pub(super) committed: Vec<(Id, NodeId)>,
+    /// The noted configurations, each with its log entry.
+    configurations: Vec<(Id, Configuration)>,
+    /// The first information that is missing to know every log.
+    pub(super) gap: Option<String>,
+    pub(super) leases: Leases,
+    /// Whether any node noted an appended entry. Without such notes, all logs are unknown.
+    pub(super) appends: bool,
+    /// Whether any node noted an applied entry.
+    pub(super) applies: bool,
+    /// Whether any node that does not lead noted a commit.
+    pub(super) followers_commit: bool,
+}
+
+/// A change, and its event.
+#[derive(Clone, Copy, Debug)]
+pub(super) struct Seen {
+    pub(super) event: u64,
+    pub(super) at: Micros,
+    pub(super) node: NodeId,
+    pub(super) transition: Transition,
+    pub(super) odd: Option<Odd>,
+}
+
+/// A change.
+#[derive(Clone, Copy, Debug)]
+pub(super) enum Transition {
+    /// A node started.
+    Booted,
+    /// A node stopped.
+    Down,
+    /// A node trapped.
+    Trapped,
+    /// A note without any change that checkers need.
+    Told,
+    /// A node noted the state that it found on its disk. `lost` was durable and is gone. `clash` has the index and term
+    /// of the last entry, but a different past.
+    Recovered { change: HardChange, lost: Option<Id>, clash: Option<Id> },
+    /// Term and vote became durable.
+    HardState { change: HardChange },
+    /// A node became leader.
+    Elected { term: u64, rival: Option<NodeId>, again: bool },
+    /// An entry was appended to the log, and may have `replaced` others. `clash` has the same index and term, but a
+    /// different past or content.
+    Appended { id: Id, clash: Option<Id>, replaced: Option<Removed> },
+    /// Entries were removed from the log.
+    Truncated(Removed),
+    /// The leader's snapshot `image` replaced the log. `clash` has its index and term, but a different past.
+    Installed { removed: Option<Removed>, clash: Option<Id>, image: Option<Image> },
+    /// A snapshot is durable. `own` is the entry of the node's log at the last index of the snapshot, if there is one.
+    Snapshot { index: u64, term: u64, image: Option<Image>, own: Option<Id>, applied: u64 },
+    /// A node answered a client's read.
+    Read { client: ClientId, attempt: Attempt, mode: ReadMode, index: u64 },
+    /// A node has a lease until then, by its own clock; 0: it has none any more.
+    Lease { until: u64 },
+    /// A prefix of the log became durable.
+    Durable,
+    /// A node set its commit index to `index`, where its log has the entry `id`.
+    Committed { index: u64, id: Id, before: u64, new: bool, clash: Option<Clash>, term: u64 },
+    /// A node applied an entry.
+    Applied { index: u64, term: u64, command: u64, result: u64, before: u64 },
+}
+
+/// A snapshot: the log that it stands for, and the hash of the state.
+#[derive(Clone, Copy, Debug)]
+pub(super) struct Image {
+    pub(super) log: Id,
+    pub(super) state: u64,
+}
+
+/// How the durable term and vote changed.
+#[derive(Clone, Copy, Debug)]
+pub(super) struct HardChange {
+    pub(super) before: HardState,
+    pub(super) now: HardState,
+    /// Another durable vote that was given in that term before.
+    pub(super) other: Option<NodeId>,
+    /// Whether the vote names a node that was elected in that term already. Some nodes store their leader so.
+    pub(super) follows: bool,
+}
+
+/// The entries that were removed from a log: from one index to the last.
+#[derive(Clone, Copy, Debug)]
+pub(super) struct Removed {
+    pub(super) from: u64,
+    pub(super) last: u64,
+    /// The commit index then.
+    pub(super) commit: u64,
+}
+
+impl fmt::Display for Removed {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        if self.from == self.last {
+            write!(f, "entry {}", self.last)
+        } else {
+            write!(f, "entries {} to {}", self.from, self.last)
+        }
+    }
+}
+
+/// Two different entries that were committed at the same index.
+#[derive(Clone, Copy, Debug)]
+pub(super) struct Clash {
+    pub(super) mine: Id,
+    pub(super) theirs: Id,
+    /// The node that committed the other.
+    pub(super) by: NodeId,
+}
+
+/// How a note contradicts earlier ones.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum Odd {
+    Undecoded { kind: u32 },
+    OtherGroup { group: u32 },
+    WhileDown,
+    NoRecovered,
+    RecoveredAgain,
+    RecoveredUnknown { last: (u64, u64) },
+    SnapshotUnknown { index: u64, term: u64 },
+    AppendBeyond { index: u64, last: u64 },
+    TruncateBeyond { from: u64, last: u64 },
+    DurableBeyond { durable: u64, last: u64 },
+    CommitBeyond { commit: u64, last: u64 },
+    TermFell { from: u64, to: u64 },
+}
+
+type Change = (Transition, Option<Odd>);
+
+/// Nothing to judge, and nothing odd.
+const TOLD: Change = (Transition::Told, None);
+
+impl Model {
+    pub(super) fn new(nodes: u32) -> Self {
+        Self {
+            nodes: (0..nodes).map(|_| Node::default()).collect(),
+            tree: Tree::default(),
+            leaderships: Vec::new(),
+            committed: Vec::new(),
+            configurations: Vec::new(),
+            gap: None,
+            leases: Leases::new(nodes),
+            appends: false,
+            applies: false,
+            followers_commit: false,
+        }
+    }
+
+    /// The state of a node.
+    ///
+    /// # Panics
+    /// If there is no such node; but no [`Seen`] is about one.
+    #[inline]
+    pub(super) fn node(&self, node: NodeId) -> &Node {
+        self.find(node).expect("a transition is about an existing node")
+    }
+
+    /// The state of a node, if it exists: a note may name any number.
+    #[inline]
+    pub(super) fn find(&self, node: NodeId) -> Option<&Node> {
+        self.nodes.get(usize::try_from(node).ok()?.checked_sub(1)?)
+    }
+
+    #[inline]
+    fn node_mut(&mut self, node: NodeId) -> &mut Node {
+        &mut self.nodes[node as usize - 1]
+    }
+
+    /// The entry that was committed first at an index, if there is one.
+    #[inline]
+    pub(super) fn committed_at(&self, index: u64) -> Option<Id> {
+        match index.checked_sub(1) {
+            None => Some(ROOT),
+            Some(place) => self.committed.get(usize::try_from(place).ok()?).map(|(id, _)| *id),
+        }
+    }
+
+    /// The commit index of a node; 0 if the node does not exist.
+    pub(super) fn commit_of(&self, node: NodeId) -> u64 {
+        let place = (node as usize).checked_sub(1);
+        place.and_then(|place| self.nodes.get(place)).map_or(0, |node| node.commit)
+    }
+
+    /// Whether the notes of a node show its commit index: not if followers write no such notes, or if its log is unknown.
+    pub(super) fn knows_commit_of(&self, node: NodeId) -> bool {
+        self.followers_commit && self.find(node).is_some_and(|node| node.known)
+    }
+
+    /// The highest index that any node has noted as committed.
+    pub(super) fn committed_to(&self) -> u64 {
+        self.committed.len() as u64
+    }
+
+    /// Processes an event; `None` if it does not change the model.
+    #[inline]
+    pub(super) fn observe(&mut self, observed: &Observed<'_>) -> Option<Seen> {
+        if let Event::Cause(Cause::Clock { node, jump, ppm }) = observed.event {
+            if self.find(*node).is_some() {
+                self.node_mut(*node).clock.set(observed.at, *jump, *ppm);
+                self.leases.clock(observed.at, *node, *jump, *ppm);
+            }
+            return None;
+        }
+        if let Event::Cause(Cause::Disk { node, fault }) = observed.event {
+            self.damaged(*node, *fault);
+            return None;
+        }
+        let node = match observed.event {
+            Event::Effect(Effect::Note { node, .. } | Effect::Halted { node, .. } | Effect::Trapped { node })
+            | Event::Cause(
+                Cause::Boot { node, .. }
+                | Cause::Crash { node }
+                | Cause::Decide { node, decision: Decision::Crash, .. },
+            ) => *node,
+            _ => return None,
+        };
+        // A cause may name a node that does not exist. It is ignored then.
+        self.find(node)?;
+        let (transition, odd) = match observed.event {
+            Event::Effect(Effect::Note { kind, .. }) => match observed.note {
+                Some(note) if note.group == 0 => self.noted(observed.index, node, &note.body),
+                Some(note) => (Transition::Told, Some(Odd::OtherGroup { group: note.group })),
+                None if *kind >= OWN_KINDS => return None,
+                None => (Transition::Told, Some(Odd::Undecoded { kind: *kind })),
+            },
+            Event::Cause(Cause::Boot { .. }) => (self.boot(node)?, None),
+            Event::Effect(Effect::Trapped { .. }) => {
+                self.stop(node);
+                (Transition::Trapped, None)
+            }
+            _ => (self.stop(node)?, None),
+        };
+        let Node { term, clock, .. } = &self.nodes[node as usize - 1];
+        let state = || (*term, clock.local(observed.at));
+        self.leases.observe(observed.at, node, &transition, state);
+        Some(Seen { event: observed.index, at: observed.at, node, transition, odd })
+    }
+
+    /// Starts a node; ignored if the node is up.
+    #[cold]
+    fn boot(&mut self, node: NodeId) -> Option<Transition> {
+        let node = self.node_mut(node);
+        if node.up {
+            return None;
+        }
+        (node.up, node.recovered, node.role) = (true, false, None);
+        node.boots += 1;
+        node.resumes = node.resumes.max(node.applied);
+        (node.term, node.commit, node.applied) = (0, 0, 0);
+        node.configuration.clear();
+        Some(Transition::Booted)
+    }
+
+    /// Stops a node; ignored if the node is down.
+    fn stop(&mut self, node: NodeId) -> Option<Transition> {
+        let node = self.node_mut(node);
+        node.role = None;
+        std::mem::take(&mut node.up).then_some(Transition::Down)
+    }
+
+    #[inline]
+    fn noted(&mut self, event: u64, node: NodeId, body: &Body) -> Change {
+        if !self.node(node).up {
+            return (Transition::Told, Some(Odd::WhileDown));
+        }
+        match *body {
+            Body::Recovered { term, vote, snapshot, last, prefix } => {
+                return self.recovered(node, HardState { term, vote }, snapshot, last, prefix);
+            }
+            Body::Role { role, term, .. } => return self.role(event, node, role, term),
+            Body::HardState { term, vote } => {
+                let change = self.hard_state(node, HardState { term, vote });
+                return (Transition::HardState { change }, None);
+            }
+            Body::Config { index, ref voters, ref outgoing, ref learners } => {
+                self.node_mut(node).configuration.set(voters, outgoing, learners);
+                self.configured(node, index);
+                return TOLD;
+            }
+            Body::Read { client, operation, mode, index } => {
+                return (Transition::Read { client, attempt: Attempt::unpack(operation), mode, index }, None);
+            }
+            Body::Lease { until } => return (Transition::Lease { until }, None),
+            Body::Refused { .. } | Body::Property { .. } => return TOLD,
+            _ => {}
+        }
+        // All others are about the log.
+        let odd = self.without_recovered(node);
+        self.appends |= matches!(body, Body::Append { .. });
+        let last = match *body {
+            Body::Durable { last } => last,
+            Body::Commit { index } | Body::Apply { index, .. } | Body::Snapshot { index, .. } => index,
+            _ => 0,
+        };
+        if !self.appends && self.node(node).known && last > self.node(node).last() {
+            self.lose(node, || "an appended entry".to_owned());
+        }
+        if !self.node(node).known {
+            return (Transition::Told, odd);
+        }
+        match *body {
+            Body::Append { index, term, kind, hash } => self.append(node, index, term, kind, hash),
+            Body::Truncate { from } => self.truncate(node, from),
+            Body::Durable { last } => self.durable(node, last),
+            Body::Commit { index } => self.commit(node, index),
+            Body::Apply { index, term, command, result } => {
+                let before = self.applied_before(node, index);
+                let node = self.node_mut(node);
+                (node.applied, node.resumes) = (index, 0);
+                self.applies = true;
+                (Transition::Applied { index, term, command, result, before }, None)
+            }
+            Body::Snapshot { index, term, prefix, state } => self.snapshot(node, (index, term), prefix, state),
+            Body::Install { index, term, prefix, state } => self.install(node, (index, term), prefix, state),
+            _ => TOLD,
+        }
+    }
+
+    #[cold]
+    fn role(&mut self, event: u64, id: NodeId, role: Role, term: u64) -> Change {
+        let node = self.node_mut(id);
+        let (before, current) = (node.role.replace((role, term)), node.term);
+        node.term = current.max(term);
+        let odd = (before.is_some() && term < current).then_some(Odd::TermFell { from: current, to: term });
+        if role != Role::Leader || before == node.role {
+            return (Transition::Told, odd);
+        }
+        let odd = odd.or(self.without_recovered(id));
+        let place = self.leaderships.partition_point(|leadership| leadership.term <= term);
+        let same = || self.leaderships[..place].iter().rev().take_while(|led| led.term == term);
+        let rival = same().map(|led| led.node).find(|node| *node != id);
+        let again = same().any(|led| led.node == id);
+        let log = self.node(id).end();
+        self.leaderships.insert(place, Leadership { term, node: id, log, event });
+        (Transition::Elected { term, rival, again }, odd)
+    }
+
+    #[cold]
+    fn hard_state(&mut self, node: NodeId, now: HardState) -> HardChange {
+        let place = self.leaderships.partition_point(|led| led.term < now.term);
+        let leaders = self.leaderships[place..].iter().take_while(|led| led.term == now.term);
+        let follows = leaders.into_iter().any(|led| led.node == now.vote);
+        let node = self.node_mut(node);
+        let before = std::mem::replace(&mut node.hard, now);
+        node.term = node.term.max(now.term);
+        let mut other = None;
+        if now.vote != 0 && now != before {
+            match node.votes.binary_search_by_key(&now.term, |(term, _)| *term) {
+                Ok(place) => other = Some(node.votes[place].1).filter(|vote| *vote != now.vote && !follows),
+                Err(place) => node.votes.insert(place, (now.term, now.vote)),
+            }
+        }
+        HardChange { before, now, other, follows }
+    }
+}

@@ -1,0 +1,418 @@
+//! Judges a cluster of programs: by how they end, and by the history that they print.
+//!
+//! A program fails if it exits with another code than 0, or if the host has to stop it. After a disk fault an exit is no failure.
+
+use super::history::judgement::{Doubt, Judgement, judge};
+use super::history::linearizability::{Initial, Options, Verdict as Found, explain, in_one_line};
+use super::history::{Operation, edn};
+use super::{Contradiction, Verdict, Violation};
+use raftbox_event::units::seconds;
+use raftbox_event::{Cause, Decision, Effect, Endpoint, Event, Micros, NodeId, SERVERS_MAX, printable};
+use raftbox_observe::Observed;
+use raftbox_observe::logs::{Logs, Reported};
+use std::collections::BTreeMap;
+use std::ops::Range;
+
+/// The property that every program ends well.
+pub const PROGRAMS: &str = "programs-end-well";
+/// The property that a term has at most one leader.
+pub const ELECTION_SAFETY: &str = "election-safety";
+/// The property that a server leads after the faults have ended.
+pub const LIVENESS: &str = "liveness";
+/// The exit code of a program that SIGTERM has ended.
+const TERMINATED: u32 = 143;
+/// The property that a printed history has the right form.
+pub const HISTORY: &str = "history";
+
+/// The beginnings of lines that give the reason why a program ends.
+const REASONS: [&str; 3] = ["panic: ", "fatal error: ", "raftbox: "];
+
+/// A program that failed.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Failure {
+    /// The program.
+    pub program: Endpoint,
+    /// The event that showed it, and its time.
+    pub event: (u64, Micros),
+    /// Its mistake, to follow its name.
+    pub what: String,
+}
+
+/// A program that runs.
+#[derive(Clone, Debug, Default)]
+struct Running {
+    has_ended: bool,
+    had_disk_fault: bool,
+    had_sigterm: bool,
+    /// Its last line, if that is the error that `main` of a Rust program has returned.
+    error: Option<String>,
+    /// Whether the last line was the place of a Rust panic. Its message follows.
+    panics: bool,
+    /// The first line that gives a reason for its end.
+    reason: Option<String>,
+}
+
+/// The line of a history, with its event.
+#[derive(Clone, Debug)]
+struct Entry {
+    event: (u64, Micros),
+    line: String,
+}
+
+/// The state of the programs of a run, as far as the checks need it.
+#[derive(Clone, Debug, Default)]
+pub struct Programs {
+    running: BTreeMap<NodeId, Running>,
+    failures: Vec<Failure>,
+    entries: Vec<Entry>,
+    last: (u64, Micros),
+    /// The program with which each server began. Servers of different programs are no Raft group.
+    first: Vec<usize>,
+    /// The leader of each term among the servers of a program, as their logs tell it.
+    leaders: BTreeMap<(Option<usize>, u64), NodeId>,
+    second_leader: Option<Violation>,
+    logs: Logs,
+    /// The time after the faults, in which a server must lead.
+    calm: Option<Range<Micros>>,
+    /// Whether a log has named a role, and whether a server has led in that time.
+    has_roles: bool,
+    has_led: bool,
+}
+
+/// Whether a line is an entry of a history, such as `{"process": 0, "type": "invoke", "f": "read", "key": "x"}`. Structured logs
+/// often have some of these keys.
+#[must_use]
+pub fn is_entry(line: &str) -> bool {
+    let line = line.trim();
+    let has = |key: &str| line.contains(key);
+    line.starts_with('{') && line.ends_with('}') && has("\"process\"") && has("\"type\"") && has("\"f\"")
+}
+
+impl Programs {
+    /// Before the first event. `first` tells which program each server runs first. A server must lead during `calm`.
+    #[must_use]
+    pub fn new(first: Vec<usize>, logs: Logs, calm: Option<Range<Micros>>) -> Self {
+        Self { first, logs, calm, ..Self::default() }
+    }
+
+    /// Processes the next event.
+    pub fn observe(&mut self, observed: &Observed<'_>) {
+        self.last = (observed.index, observed.at);
+        let Some(node) = observed.event.node() else { return };
+        if let Some(Reported { server, is_only, .. }) = self.logs.observe(observed.event) {
+            self.has_roles |= server.role.is_some();
+            if is_only {
+                self.leads(node, server.term);
+            }
+        }
+        self.has_led |= self.calm.as_ref().is_some_and(|calm| observed.at > calm.start) && self.logs.has_leader();
+        match observed.event {
+            Event::Cause(Cause::Terminate { .. }) => self.running(node).had_sigterm = true,
+            Event::Cause(Cause::Boot { .. }) => drop(self.running.insert(node, Running::default())),
+            Event::Cause(Cause::Synced { status, .. }) if *status != 0 => self.running(node).had_disk_fault = true,
+            Event::Cause(Cause::Decide { decision: Decision::Failed { .. }, .. }) => {
+                self.running(node).had_disk_fault = true;
+            }
+            Event::Effect(Effect::Printed { line, .. }) => self.printed(node, &String::from_utf8_lossy(line)),
+            Event::Effect(Effect::Exited { code, .. }) => {
+                let is_orderly = *code == 0 || *code == TERMINATED && self.running(node).had_sigterm;
+                self.ends(node, !is_orderly, &format!("ends with exit code {code}"));
+            }
+            Event::Effect(Effect::Trapped { .. }) => self.ends(node, true, "is stopped"),
+            _ => {}
+        }
+    }
+
+    fn running(&mut self, node: NodeId) -> &mut Running {
+        self.running.entry(node).or_default()
+    }
+
+    /// A Raft server tells that it leads.
+    fn leads(&mut self, node: NodeId, term: u64) {
+        let group = self.first.get(node as usize - 1).copied();
+        let first = *self.leaders.entry((group, term)).or_insert(node);
+        if first != node && self.second_leader.is_none() {
+            let (event, at) = self.last;
+            let [one, other] = [first, node].map(Endpoint::of_node);
+            let what = format!("{one} and {other} both led term {term}, as their logs say (Election Safety, 5.2)");
+            self.second_leader = Some(Violation { event, at, what });
+        }
+    }
+
+    fn printed(&mut self, node: NodeId, line: &str) {
+        let running = self.running(node);
+        running.error = line.starts_with("Error: ").then(|| printable(line).into_owned());
+        if std::mem::take(&mut running.panics) {
+            running.reason.get_or_insert_default().extend([" ", &printable(line)]);
+        } else if let Some(place) = line.find("panicked at ").filter(|_| line.starts_with("thread '")) {
+            (running.reason, running.panics) = (Some(printable(&line[place..]).into_owned()), true);
+        } else if is_entry(line) {
+            self.entries.push(Entry { event: self.last, line: line.trim().to_owned() });
+        } else if REASONS.iter().any(|reason| line.starts_with(reason)) {
+            self.running(node).reason.get_or_insert_with(|| printable(line).into_owned());
+        }
+    }
+
+    fn ends(&mut self, node: NodeId, is_failure: bool, how: &str) {
+        let event = self.last;
+        let running = self.running(node);
+        running.has_ended = true;
+        if is_failure && !running.had_disk_fault {
+            let reason =
+                running.reason.take().or(running.error.take()).map(|reason| format!(": {reason}")).unwrap_or_default();
+            self.failures.push(Failure { program: Endpoint::of_node(node), event, what: format!("{how}{reason}") });
+        }
+    }
+
+    /// Ends the run. All clients must have ended by now.
+    pub fn finish(&mut self) {
+        let waits = |(node, running): (&NodeId, &Running)| (*node > SERVERS_MAX && !running.has_ended).then_some(*node);
+        for node in self.running.iter().filter_map(waits).collect::<Vec<_>>() {
+            self.running(node).has_ended = true;
+            let what = "has not ended in time".to_owned();
+            self.failures.push(Failure { program: Endpoint::of_node(node), event: self.last, what });
+        }
+    }
+
+    /// The programs that failed, in order.
+    #[must_use]
+    pub fn failures(&self) -> &[Failure] {
+        &self.failures
+    }
+
+    /// The number of entries in the printed history.
+    #[must_use]
+    pub fn entries(&self) -> usize {
+        self.entries.len()
+    }
+
+    /// The verdict for each property.
+    #[must_use]
+    pub fn verdicts(&self) -> Vec<(&'static str, Verdict)> {
+        [Some(self.end()), self.elections(), self.liveness(), self.judged().map(|judged| judged.verdict)]
+            .into_iter()
+            .flatten()
+            .collect()
+    }
+
+    /// Whether each term had one leader, if the logs of Raft servers name any.
+    #[must_use]
+    pub fn elections(&self) -> Option<(&'static str, Verdict)> {
+        let verdict = self.second_leader.as_ref().map_or(Verdict::Pass, Verdict::from);
+        (!self.leaders.is_empty()).then_some((ELECTION_SAFETY, verdict))
+    }
+
+    /// Whether a server has led after the faults, if logs name roles and the run lasted long enough to tell.
+    #[must_use]
+    pub fn liveness(&self) -> Option<(&'static str, Verdict)> {
+        if self.calm.is_some() && self.logs.has_leader_rule() && !self.has_roles {
+            return Some((LIVENESS, Verdict::Unknown { why: "no line of a server matches `log.leader`".into() }));
+        }
+        let (calm, (event, at)) = (self.calm.as_ref().filter(|_| self.has_roles)?, self.last);
+        if self.has_led {
+            return Some((LIVENESS, Verdict::Pass));
+        }
+        let all_run = self.running.range(..=SERVERS_MAX).all(|(_, server)| !server.has_ended);
+        (all_run && at >= calm.end).then(|| {
+            let what =
+                format!("no server has led in the {} after the faults, as their logs say", seconds(at - calm.start));
+            (LIVENESS, Verdict::Violated { event, at, what })
+        })
+    }
+
+    /// Whether every program has ended well.
+    #[must_use]
+    pub fn end(&self) -> (&'static str, Verdict) {
+        let verdict = self.failures.first().map_or(Verdict::Pass, |Failure { program, event, what }| {
+            Verdict::Violated { event: event.0, at: event.1, what: format!("{program} {what}") }
+        });
+        (PROGRAMS, verdict)
+    }
+
+    /// The event of a line in the history, from 1.
+    fn event(&self, line: u64) -> Option<(u64, Micros)> {
+        let place = usize::try_from(line).ok()?.checked_sub(1)?;
+        self.entries.get(place).map(|entry| entry.event)
+    }
+
+    /// The printed history with its verdict, if there is one.
+    #[must_use]
+    pub fn judged(&self) -> Option<Judged> {
+        let (first, last) = (self.entries.first()?, self.entries.last()?);
+        let text: String = self.entries.iter().map(|entry| format!("{}\n", entry.line)).collect();
+        let recorded = match edn::parse(&text) {
+            Ok(recorded) => recorded,
+            Err(mistake) => {
+                let (event, at) = self.event(mistake.line).unwrap_or(first.event);
+                let what = format!("{}: {}", seconds(at), mistake.what);
+                let verdict = (HISTORY, Verdict::Violated { event, at, what });
+                return Some(Judged { verdict, operations: Vec::new(), failed: Vec::new(), contradiction: None });
+            }
+        };
+        let place = |place: u64| self.event(place).map_or_else(|| recorded.place(place), |(_, at)| seconds(at));
+        let history = &recorded.history;
+        let Judgement { checked, doubt, .. } =
+            judge(history, recorded.failed(), &Initial::Unknown, Options::default(), &|| false);
+        let event = |place: u64| self.event(place).unwrap_or(last.event);
+        let mut contradiction = None;
+        let verdict = match (checked.report.verdict, doubt) {
+            (Found::Not(found), _) => {
+                let culprit = history.operations.get(found.culprit).and_then(|one| one.answered.as_ref());
+                let (event, at) = culprit.map_or(last.event, |(place, _)| event(*place));
+                let what = in_one_line(&explain(history, &found, place));
+                contradiction =
+                    Some(Contradiction::new(history, &found, |place| self.event(place).unwrap_or_default().0));
+                Verdict::Violated { event, at, what }
+            }
+            (Found::Unknown(_), _) => Verdict::Unknown { why: "the history needs too much memory to check".into() },
+            // Random faults can leave a client with few answers, but a run without any shows nothing.
+            (Found::Linearizable, None | Some(Doubt::NoValue | Doubt::OnlyFirstValues)) => Verdict::Pass,
+            (Found::Linearizable, Some(doubt)) => Verdict::Unknown { why: doubt.to_string() },
+        };
+        let with_events = |operations: &[Operation]| {
+            let mut operations = operations.to_vec();
+            for operation in &mut operations {
+                operation.asked = event(operation.asked).0;
+                operation.answered.iter_mut().for_each(|(place, _)| *place = event(*place).0);
+            }
+            operations
+        };
+        let (operations, failed) = (with_events(&history.operations), with_events(recorded.failed()));
+        Some(Judged { verdict: (super::LINEARIZABILITY, verdict), operations, failed, contradiction })
+    }
+}
+
+/// A printed history with its verdict. Its places are events.
+#[derive(Clone, Debug)]
+pub struct Judged {
+    /// The property, and whether the history has it.
+    pub verdict: (&'static str, Verdict),
+    /// The operations.
+    pub operations: Vec<Operation>,
+    /// The operations that did not happen.
+    pub failed: Vec<Operation>,
+    /// Why the history is not linearizable, if it is not.
+    pub contradiction: Option<Contradiction>,
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    /// The verdicts on a client that prints a line each second, and then exits with this code.
+    fn judged(lines: &[&str], code: u32) -> Programs {
+        let mut programs = Programs::default();
+        let node = SERVERS_MAX + 1;
+        let boot = Event::Cause(Cause::Boot { node, survivors: Vec::new() });
+        let printed = lines.iter().map(|line| Event::Effect(Effect::Printed { node, line: line.as_bytes() }));
+        let events: Vec<_> =
+            [boot].into_iter().chain(printed).chain([Event::Effect(Effect::Exited { node, code })]).collect();
+        for (index, event) in (0..).zip(&events) {
+            programs.observe(&Observed { index, at: index * 1_000_000, event, note: None });
+        }
+        programs.finish();
+        programs
+    }
+
+    fn history(lines: &[&str]) -> Option<(&'static str, Verdict)> {
+        judged(lines, 0).verdicts().into_iter().nth(1)
+    }
+
+    const WRITE: &str = r#"{"process": 0, "type": "invoke", "f": "write", "key": "x", "value": 1}"#;
+    const READ: &str = r#"{"process": 1, "type": "invoke", "f": "read", "key": "x"}"#;
+
+    fn read(value: u32) -> String {
+        format!(r#"{{"process": 1, "type": "ok", "f": "read", "key": "x", "value": {value}}}"#)
+    }
+
+    #[test]
+    fn a_printed_history_is_judged_and_other_lines_are_not() {
+        let written = r#"{"process": 0, "type": "ok", "f": "write", "key": "x", "value": 1}"#;
+        let log = r#"{"process": "api", "type": "server", "level": "info"}"#;
+        assert_eq!(history(&["hello", log]), None);
+        assert_eq!(
+            history(&[WRITE, log, written, READ, &read(1)]),
+            Some((super::super::LINEARIZABILITY, Verdict::Pass))
+        );
+        let Some((_, Verdict::Violated { event, what, .. })) = history(&[WRITE, written, READ, &read(2)]) else {
+            panic!()
+        };
+        assert!(event == 4 && what.contains("3.000 s"), "{event} {what}");
+        assert!(matches!(history(&[&read(1)]), Some((HISTORY, Verdict::Violated { event: 1, .. }))));
+    }
+
+    #[test]
+    fn two_leaders_of_a_term_are_found_in_the_logs() {
+        let judge = |lines: &[(NodeId, &str)], first: [usize; 2]| {
+            let mut programs = Programs::new(first.into(), Logs::new(2, Vec::new()), None);
+            for (index, (node, line)) in (0..).zip(lines) {
+                let event = Event::Effect(Effect::Printed { node: *node, line: line.as_bytes() });
+                programs.observe(&Observed { index, at: index, event: &event, note: None });
+            }
+            programs
+                .verdicts()
+                .into_iter()
+                .find(|(property, _)| *property == ELECTION_SAFETY)
+                .map(|(_, verdict)| verdict)
+        };
+        let won = |term: u32| format!("[INFO]  raft: election won: term={term} tally=2");
+        assert_eq!(
+            judge(&[(1, "ready"), (2, "1 became leader at term 2")], [0, 0]),
+            None,
+            "nobody says that there is one group"
+        );
+        assert_eq!(judge(&[(1, &won(2)), (2, &won(3)), (1, &won(2))], [0, 0]), Some(Verdict::Pass));
+        let both = [(1, &*won(2)), (2, &*won(2))];
+        assert_eq!(judge(&both, [0, 2]), Some(Verdict::Pass), "different programs are no group");
+        let Some(Verdict::Violated { event: 1, what, .. }) = judge(&both, [0, 0]) else { panic!() };
+        assert!(what.starts_with("S1 and S2 both led term 2"), "{what}");
+    }
+
+    #[test]
+    fn a_server_must_lead_after_the_faults() {
+        let judge = |lines: &[(Micros, &str)]| {
+            let mut programs = Programs::new(vec![0], Logs::new(1, Vec::new()), Some(10..20));
+            for (at, line) in lines {
+                let event = Event::Effect(Effect::Printed { node: 1, line: line.as_bytes() });
+                programs.observe(&Observed { index: *at, at: *at, event: &event, note: None });
+            }
+            programs.liveness().map(|(_, verdict)| verdict == Verdict::Pass)
+        };
+        let (leads, follows) = ("became leader at term 1", "became follower at term 2");
+        assert_eq!(judge(&[(1, leads), (25, "hello")]), Some(true));
+        assert_eq!(judge(&[(1, leads), (5, follows), (25, "hello")]), Some(false));
+        assert_eq!(judge(&[(5, follows), (15, "hello")]), None, "the run is too short");
+        assert_eq!(judge(&[(25, "hello")]), None, "this is no Raft");
+        let silent =
+            Programs::new(vec![0], Logs::new(1, vec![("boss".into(), raftbox_observe::logs::KEYS[0].1)]), Some(10..20));
+        assert!(matches!(silent.liveness(), Some((_, Verdict::Unknown { .. }))));
+    }
+
+    #[test]
+    fn a_client_without_any_answer_does_not_pass() {
+        let failed = r#"{"process": 0, "type": "fail", "f": "write", "key": "x", "value": 1}"#;
+        let why = |lines: &[&str]| history(lines).and_then(|(_, verdict)| verdict.inconclusive());
+        assert_eq!(why(&[WRITE, failed, READ]).as_deref(), Some("no operation succeeded"));
+        assert_eq!(why(&[WRITE, failed, READ, &read(0)]), None);
+        let what = why(&[WRITE, failed, READ, &read(1)]).unwrap();
+        assert!(what.starts_with("an answer fits only if \"x\" was \"1\" at first"), "{what}");
+    }
+
+    #[test]
+    fn an_exit_code_is_a_failure_with_its_reason_and_a_client_must_end() {
+        assert_eq!(judged(&[], 0).failures(), []);
+        let failed = judged(&["panic: no quorum", "goroutine 1"], 2);
+        assert_eq!(failed.failures()[0].what, "ends with exit code 2: panic: no quorum");
+        let Some((PROGRAMS, Verdict::Violated { what, .. })) = failed.verdicts().into_iter().next() else { panic!() };
+        assert_eq!(what, "C1 ends with exit code 2: panic: no quorum");
+        let rust = judged(&["thread 'main' (1) panicked at src/main.rs:3:5:", "no quorum", "note"], 101);
+        assert_eq!(rust.failures()[0].what, "ends with exit code 101: panicked at src/main.rs:3:5: no quorum");
+        assert_eq!(judged(&[], TERMINATED).failures().len(), 1, "it got no SIGTERM");
+        assert_eq!(judged(&["Error: full"], 1).failures()[0].what, "ends with exit code 1: Error: full");
+        let mut late = Programs::default();
+        let event = Event::Cause(Cause::Boot { node: SERVERS_MAX + 1, survivors: Vec::new() });
+        late.observe(&Observed { index: 0, at: 0, event: &event, note: None });
+        late.finish();
+        assert_eq!(late.failures()[0].what, "has not ended in time");
+    }
+}

@@ -1,0 +1,89 @@
+//! A linearizable read sees every entry that was committed before the request (thesis, 6.4).
+//!
+//! An entry counts as committed when any node has noted that, and an acknowledged write was committed before. The
+//! checker stores the highest committed index with each request. It does not compare reads through the log, which have
+//! an index of their own, or local reads, which may be stale.
+
+use super::model::{Model, Seen, Transition};
+use super::verdict::{Finding, Verdict, missing_commit};
+use raftbox_abi::client::{Attempt, Operation, Reply, Request};
+use raftbox_abi::note::ReadMode;
+use raftbox_event::ClientId;
+use raftbox_event::sorted::Map;
+
+/// An attempt to read without the log.
+#[derive(Clone, Copy, Debug)]
+struct Asked {
+    mode: ReadMode,
+    /// The highest index that any node had noted as committed at the request.
+    committed: u64,
+    noted: bool,
+}
+
+/// Compares reads with the commits before their requests.
+#[derive(Clone, Debug, Default)]
+pub(super) struct ReadSafety {
+    pub(super) finding: Finding,
+    asked: Map<ClientId, Map<Attempt, Asked>>,
+    /// The first answer without a note.
+    without_note: Option<String>,
+}
+
+impl ReadSafety {
+    pub(super) fn observe(&mut self, seen: &Seen, model: &Model) {
+        let Transition::Read { client, attempt, mode, index } = seen.transition else { return };
+        if mode == ReadMode::Log {
+            return;
+        }
+        let Some(asked) = self.asked.get_mut(&client).and_then(|asked| asked.get_mut(&attempt)) else {
+            return self.finding.violated(seen, || {
+                let Attempt { operation, attempt } = attempt;
+                format!(
+                    "S{} answered a read that no client sent: operation {operation} of C{client}, attempt {attempt}",
+                    seen.node
+                )
+            });
+        };
+        asked.noted = true;
+        let (node, applied, committed) = (seen.node, model.applied_to(seen.node), asked.committed);
+        if model.applies && index > applied {
+            return self.finding.violated(seen, || {
+                format!("S{node} answered a read at index {index}, but has applied only up to {applied} (thesis, 6.4)")
+            });
+        }
+        // The mode of the request counts, not the mode in the note.
+        if asked.mode != ReadMode::Local && index < committed {
+            let doubt = if mode == ReadMode::Lease { model.leases.doubt(node) } else { None };
+            self.finding.violated_unless(seen, doubt, || {
+                let mode = mode.word();
+                format!(
+                    "S{node} answered C{client}'s read ({mode}) at index {index}, but index {committed} was committed \
+                     before the request (thesis, 6.4)"
+                )
+            });
+        }
+    }
+
+    /// A client sends a request.
+    pub(super) fn request(&mut self, client: ClientId, attempt: Attempt, body: &[u8], model: &Model) {
+        if let Some(Operation::Read(mode, _)) = Request::decode(body).map(|request| request.operation) {
+            let asked = self.asked.or_default(client);
+            if !asked.contains_key(&attempt) {
+                asked.insert(attempt, Asked { mode, committed: model.committed_to(), noted: false });
+            }
+        }
+    }
+
+    /// A client receives an answer.
+    pub(super) fn received(&mut self, client: ClientId, attempt: Attempt, body: &[u8]) {
+        let Some(asked) = self.asked.get(&client).and_then(|asked| asked.get(&attempt)) else { return };
+        if !asked.noted && matches!(Reply::decode(body), Some(Reply::Ok(_))) {
+            let missing = || format!("a note about the answer to C{client}'s read {}", attempt.operation);
+            self.without_note.get_or_insert_with(missing);
+        }
+    }
+
+    pub(super) fn verdict(&self, model: &Model) -> Verdict {
+        self.finding.verdict(missing_commit(model).or(self.without_note.as_deref()))
+    }
+}

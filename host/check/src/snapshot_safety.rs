@@ -1,0 +1,77 @@
+//! A snapshot equals the log that it replaces (thesis, 5.1): it covers only entries that the node has applied from its
+//! own log, and all snapshots of the same log have the same state.
+//!
+//! A note about a snapshot has a hash of the log up to its end, and a hash of its state. So a wrong or incomplete state
+//! is found as soon as there are two snapshots of the same log. Snapshots that a leader sent count as well.
+
+use super::model::{Image, Model, Seen, Transition};
+use super::tree::Id;
+use super::verdict::{Finding, Verdict, missing_commit};
+use raftbox_event::NodeId;
+use raftbox_event::sorted::Map;
+
+/// Compares snapshots with logs, and with each other.
+#[derive(Clone, Debug, Default)]
+pub(super) struct SnapshotSafety {
+    pub(super) finding: Finding,
+    /// The state of each log that has a snapshot, and the first node that noted it.
+    states: Map<Id, (u64, NodeId)>,
+}
+
+impl SnapshotSafety {
+    pub(super) fn observe(&mut self, seen: &Seen, model: &Model) {
+        match seen.transition {
+            Transition::Snapshot { index, term, image, own, applied } => {
+                self.taken(seen, model, (index, term), image, own, applied);
+            }
+            Transition::Installed { image: Some(image), .. } => self.compare(seen, model, image),
+            _ => {}
+        }
+    }
+
+    fn taken(
+        &mut self,
+        seen: &Seen,
+        model: &Model,
+        (index, term): (u64, u64),
+        image: Option<Image>,
+        own: Option<Id>,
+        applied: u64,
+    ) {
+        let node = seen.node;
+        if index > applied {
+            return self.finding.violated(seen, || {
+                format!(
+                    "S{node} has a snapshot up to {index}@{term}, but has applied only up to {applied} (thesis, 5.1)"
+                )
+            });
+        }
+        match (image, own) {
+            (Some(image), Some(own)) if image.log == own => self.compare(seen, model, image),
+            (_, Some(own)) => self.finding.violated(seen, || {
+                let own = model.tree.log_name(own);
+                format!("S{node} has a snapshot up to {index}@{term} that is not of its own log, {own} (thesis, 5.1)")
+            }),
+            // The checker `notes` reports unknown logs.
+            (_, None) => {}
+        }
+    }
+
+    fn compare(&mut self, seen: &Seen, model: &Model, Image { log, state }: Image) {
+        let known = self.states.get(&log).copied();
+        let (first, by) = known.unwrap_or((state, seen.node));
+        if known.is_none() {
+            self.states.insert(log, (first, by));
+        }
+        if first != state {
+            self.finding.violated(seen, || {
+                let (node, name) = (seen.node, model.tree.name(log));
+                format!("S{node} has a snapshot up to {name} with a different state than that of S{by} (thesis, 5.1)")
+            });
+        }
+    }
+
+    pub(super) fn verdict(&self, model: &Model) -> Verdict {
+        self.finding.verdict(missing_commit(model).or(model.gap.as_deref()))
+    }
+}

@@ -1,0 +1,199 @@
+//! An account of a run of programs for the page: its story, the verdicts, and the history that the programs printed.
+//!
+//! The page shows such a run, but its first module leaves out what judges and tells it, since few readers need that. The second module
+//! makes the account as a text, a line for each item, with tabs between the fields.
+
+use crate::signs::Tone;
+use crate::timeline::{Entry, Timeline};
+use raftbox_check::history::{Operation, REGISTER, shown};
+use raftbox_check::programs::{ELECTION_SAFETY, HISTORY, LIVENESS, PROGRAMS};
+use raftbox_check::{Contradiction, LINEARIZABILITY, Verdict};
+use raftbox_event::{ClientId, Event, Micros, printable};
+use raftbox_observe::Observed;
+use raftbox_scenario::plan::Plan;
+use std::fmt::Display;
+
+/// An account of a run of programs.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct Account {
+    /// The story, in order.
+    pub story: Vec<Entry>,
+    /// The verdict for each property.
+    pub verdicts: Vec<(&'static str, Verdict)>,
+    /// The operations in the printed history.
+    pub history: Vec<Printed>,
+    /// Why the history is not linearizable, if it is not.
+    pub contradiction: Option<Contradiction>,
+}
+
+/// An operation in a printed history.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Printed {
+    /// Its process.
+    pub process: ClientId,
+    /// The event with its request.
+    pub asked: u64,
+    /// The event with its answer, if there is one. An operation that failed has no answer, and ends with its request.
+    pub answered: Option<u64>,
+    /// Its text.
+    pub words: String,
+    /// The text of its answer.
+    pub answer: String,
+}
+
+/// The properties that programs can violate.
+const PROPERTIES: [&str; 5] = [PROGRAMS, ELECTION_SAFETY, LINEARIZABILITY, HISTORY, LIVENESS];
+
+/// The letters for the tones of a story. Programs have no terms.
+const TONES: [(char, Tone); 4] = [('p', Tone::Plain), ('f', Tone::Faint), ('g', Tone::Good), ('b', Tone::Bad)];
+
+impl Account {
+    /// Reads the events of a run.
+    #[must_use]
+    pub fn of<'a>(plan: &Plan, events: impl Iterator<Item = (Micros, Event<'a>)>) -> Self {
+        let (mut timeline, mut programs) = (Timeline::new(&plan.scenario), plan.program_checks());
+        for (index, (at, event)) in (0..).zip(events) {
+            let observed = Observed { index, at, event: &event, note: None };
+            timeline.observe(&observed);
+            programs.observe(&observed);
+        }
+        timeline.finish();
+        programs.finish();
+        let mut account = Self { story: timeline.take(), ..Self::default() };
+        account.story.sort_by_key(|entry| entry.event);
+        account.verdicts.push(programs.end());
+        account.verdicts.extend(programs.elections().into_iter().chain(programs.liveness()));
+        if let Some(judged) = programs.judged() {
+            account.verdicts.push(judged.verdict);
+            account.history.extend(judged.operations.iter().map(|operation| printed(operation, false)));
+            account.history.extend(judged.failed.iter().map(|operation| printed(operation, true)));
+            account.history.sort_by_key(|operation| operation.asked);
+            account.contradiction = judged.contradiction;
+        }
+        account
+    }
+
+    /// Writes the account as a text.
+    #[must_use]
+    pub fn write(&self) -> String {
+        let mut text = String::new();
+        let mut line = |kind: char, fields: &[&dyn Display]| {
+            text.push(kind);
+            for field in fields {
+                text.push('\t');
+                text += &printable(&field.to_string());
+            }
+            text.push('\n');
+        };
+        for Entry { event, at, mark, tone, text } in &self.story {
+            let tone = TONES.iter().find(|(_, other)| other == tone).map_or('p', |(letter, _)| *letter);
+            line('s', &[event, at, mark, &tone, text]);
+        }
+        for (property, verdict) in &self.verdicts {
+            match verdict {
+                Verdict::Violated { event, at, what } => line('v', &[property, event, at, what]),
+                Verdict::Pass => line('h', &[property]),
+                open => line('i', &[property, &open.inconclusive().unwrap_or_default()]),
+            }
+        }
+        for Printed { process, asked, answered, words, answer } in &self.history {
+            line('o', &[process, asked, &answered.unwrap_or(u64::MAX), words, answer]);
+        }
+        if let Some(Contradiction { culprit, instead, conflict, seen }) = &self.contradiction {
+            line('c', &[culprit]);
+            instead.iter().for_each(|answer| line('a', &[answer]));
+            conflict.iter().for_each(|event| line('x', &[event]));
+            seen.iter().for_each(|event| line('w', &[event]));
+        }
+        text
+    }
+
+    /// Reads the text of an account. It skips what it does not know.
+    #[must_use]
+    pub fn read(text: &str) -> Self {
+        let mut account = Self::default();
+        for line in text.lines() {
+            let fields: Vec<&str> = line.split('\t').collect();
+            account.line(&fields);
+        }
+        account
+    }
+
+    fn line(&mut self, fields: &[&str]) {
+        let number = |place: usize| fields.get(place).and_then(|text| text.parse::<u64>().ok()).unwrap_or_default();
+        let text = |place: usize| fields.get(place).copied().unwrap_or_default();
+        let letter = |place: usize| text(place).chars().next().unwrap_or('·');
+        let property = || PROPERTIES.into_iter().find(|name| *name == text(1)).unwrap_or(PROGRAMS);
+        let (event, at) = (number(1), number(2));
+        match text(0) {
+            "s" => {
+                let tone = TONES.iter().find(|(other, _)| *other == letter(4)).map_or(Tone::Plain, |(_, tone)| *tone);
+                self.story.push(Entry { event, at, mark: letter(3), tone, text: text(5).into() });
+            }
+            "v" => {
+                let violated = Verdict::Violated { event: number(2), at: number(3), what: text(4).into() };
+                self.verdicts.push((property(), violated));
+            }
+            "h" => self.verdicts.push((property(), Verdict::Pass)),
+            "i" => self.verdicts.push((property(), Verdict::Unknown { why: text(2).into() })),
+            "o" => self.history.push(Printed {
+                process: ClientId::try_from(event).unwrap_or(ClientId::MAX),
+                asked: at,
+                answered: Some(number(3)).filter(|event| *event != u64::MAX),
+                words: text(4).into(),
+                answer: text(5).into(),
+            }),
+            "c" => {
+                let (instead, conflict, seen) = (Vec::new(), Vec::new(), Vec::new());
+                self.contradiction = Some(Contradiction { culprit: event, instead, conflict, seen });
+            }
+            more => match (&mut self.contradiction, more) {
+                (Some(found), "a") => found.instead.push(text(1).into()),
+                (Some(found), "x") => found.conflict.push(event),
+                (Some(found), "w") => found.seen.push(event),
+                _ => {}
+            },
+        }
+    }
+}
+
+fn printed(Operation { process, key, call, asked, answered }: &Operation, has_failed: bool) -> Printed {
+    let of = if key == REGISTER { String::new() } else { format!(" of {}", shown(key)) };
+    let answer = answered.as_ref().map(|(_, answer)| answer.to_string()).unwrap_or_default();
+    Printed {
+        process: ClientId::try_from(*process).unwrap_or(ClientId::MAX),
+        asked: *asked,
+        answered: answered.as_ref().map(|(event, _)| *event).or(has_failed.then_some(*asked)),
+        words: format!("{call}{of}"),
+        answer,
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn an_account_survives_its_text() {
+        let entry = |tone, text: &str| Entry { event: 7, at: 9, mark: '✗', tone, text: text.into() };
+        let operation =
+            |answered| Printed { process: 2, asked: 3, answered, words: "get".into(), answer: "\"1\"".into() };
+        let account = Account {
+            story: vec![entry(Tone::Bad, "S1 crashes; its files are lost"), entry(Tone::Faint, "S2 ends")],
+            verdicts: vec![
+                (PROGRAMS, Verdict::Pass),
+                (LINEARIZABILITY, Verdict::Violated { event: 5, at: 6, what: "old value".into() }),
+                (HISTORY, Verdict::Unknown { why: "no answer".into() }),
+            ],
+            history: vec![operation(Some(4)), operation(None)],
+            contradiction: Some(Contradiction {
+                culprit: 3,
+                instead: vec!["\"2\"".into(), "\"3\"".into()],
+                conflict: vec![1, 2],
+                seen: vec![0],
+            }),
+        };
+        assert_eq!(Account::read(&account.write()), account);
+        assert_eq!(Account::read("z\nv\ns"), Account::read(&Account::read("z\nv\ns").write()));
+    }
+}

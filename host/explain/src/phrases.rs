@@ -1,0 +1,232 @@
+//! The words for operations, replies, roles, clocks and members.
+//!
+//! Every description of a run uses them: event lines, sentences, the timeline and the views.
+
+use raftbox_abi::client::{Attempt, Operation, Outcome, Reason, Reply, Request};
+use raftbox_abi::note::{ReadMode, Role};
+use raftbox_event::units::Span;
+use raftbox_event::{Endpoint, Micros, NodeId, one_line};
+pub use raftbox_event::{names, printable};
+
+/// The name of a log level.
+#[must_use]
+pub fn level(level: u32) -> &'static str {
+    match level {
+        0 | 1 => "error",
+        2 => "warn",
+        3 => "info",
+        4 => "debug",
+        _ => "trace",
+    }
+}
+
+/// A line that a node logs, as a sentence.
+#[must_use]
+pub fn log_line(node: NodeId, number: u32, text: &str) -> String {
+    format!("S{node} logs {}: {}", level(number), one_line(text))
+}
+
+/// Bytes as a quoted text, or their number if there are many.
+fn quoted(bytes: &[u8]) -> String {
+    const SHOWN: usize = 24;
+    match bytes {
+        [head @ .., _] if head.len() >= SHOWN => format!("({} bytes)", bytes.len()),
+        bytes => format!("\"{}\"", bytes.escape_ascii()),
+    }
+}
+
+/// A key without quotes, if it is a short and plain word.
+fn bare(bytes: &[u8]) -> String {
+    let plain = !bytes.is_empty() && bytes.len() <= 24 && bytes.iter().all(u8::is_ascii_graphic);
+    if plain { String::from_utf8_lossy(bytes).into_owned() } else { quoted(bytes) }
+}
+
+/// How a node makes a read linearizable, or that it does not.
+#[must_use]
+pub fn read_mode(mode: ReadMode) -> &'static str {
+    match mode {
+        ReadMode::Log => "through the log",
+        ReadMode::Index => "by read index",
+        ReadMode::Lease => "by lease",
+        ReadMode::Local => "from local state",
+    }
+}
+
+/// The operation that a client requests.
+#[must_use]
+pub fn operation(operation: &Operation<'_>) -> String {
+    match operation {
+        Operation::Register => "open a session".into(),
+        Operation::Get(key) => format!("get {}", bare(key)),
+        Operation::Put(key, value) => format!("put {} {}", bare(key), quoted(value)),
+        Operation::Delete(key) => format!("delete {}", bare(key)),
+        Operation::CompareAndSet(key, old, new) => {
+            let old = old.map_or("absent".into(), quoted);
+            format!("set {} to {} if it is {old}", bare(key), quoted(new))
+        }
+        Operation::Append(key, value) => format!("append {} {}", bare(key), quoted(value)),
+        Operation::Increment(key, by) => format!("increment {} by {by}", bare(key)),
+        Operation::Transfer(to) => format!("make S{to} the leader"),
+        Operation::Read(mode, key) => format!("get {}, {}", bare(key), read_mode(*mode)),
+        Operation::Compact => "take a snapshot".into(),
+        Operation::Members { voters, learners, gone } => {
+            let some = |verb: &str, nodes: &[u8]| {
+                let names = names(nodes.iter().map(|id| Endpoint::Node((*id).into())));
+                (!nodes.is_empty()).then(|| format!("{verb} {names}"))
+            };
+            let all = [some("add voters", voters), some("add learners", learners), some("remove", gone)];
+            format!("members: {}", all.into_iter().flatten().collect::<Vec<_>>().join(", "))
+        }
+    }
+}
+
+/// The operation in the body of a client's request.
+pub(super) fn request(body: &[u8]) -> String {
+    let decoded = Request::decode(body);
+    decoded.map_or_else(|| malformed(body), |request| operation(&request.operation))
+}
+
+fn malformed(body: &[u8]) -> String {
+    format!("{} malformed bytes", body.len())
+}
+
+/// The attempt that a request or a reply belongs to, to follow its words.
+pub(super) fn attempt(packed: u64) -> String {
+    let Attempt { operation, attempt } = Attempt::unpack(packed);
+    format!(" (operation {operation}, attempt {attempt})")
+}
+
+/// The answer that a client gets.
+#[must_use]
+pub fn reply(body: &[u8]) -> String {
+    match Reply::decode(body) {
+        None => malformed(body),
+        Some(Reply::Ok(outcome)) => match outcome {
+            Outcome::Done => "done".into(),
+            Outcome::Session(session) => format!("session {session} opened"),
+            Outcome::Value(None) => "no such key".into(),
+            Outcome::Value(Some(value)) => quoted(value),
+            Outcome::Swapped(true) => "set".into(),
+            Outcome::Swapped(false) => "not set: the value differs".into(),
+            Outcome::Length(length) => format!("new length {length}"),
+            Outcome::Number(number) => format!("new value {number}"),
+            Outcome::Undefined => "no effect: the value has another type".into(),
+        },
+        Some(Reply::Redirect(0)) => "not the leader; no leader known".into(),
+        Some(Reply::Redirect(hint)) => format!("not the leader; ask S{hint}"),
+        Some(Reply::Refused(reason)) => {
+            let reason = match reason {
+                Reason::LogFull => "the log is full",
+                Reason::Malformed => "malformed request",
+                Reason::Members => "member change not allowed",
+                Reason::NoVoter => "only a voter can lead",
+                Reason::Stale => "a later operation was already applied",
+            };
+            format!("rejected: {reason}")
+        }
+        Some(Reply::SessionExpired) => "the session has expired".into(),
+    }
+}
+
+/// The new role of a node, as a sentence.
+#[must_use]
+pub fn role(node: NodeId, role: Role, term: u64, leader: NodeId) -> String {
+    match role {
+        Role::Leader => format!("S{node} becomes leader of term {term}"),
+        Role::Follower | Role::Learner if leader == 0 => {
+            format!("S{node} becomes {} in term {term}, leader unknown", role.word())
+        }
+        Role::Follower | Role::Learner => format!("S{node} becomes {} of S{leader} in term {term}", role.word()),
+        Role::PreCandidate => format!("S{node} starts a pre-vote for term {}", term.saturating_add(1)),
+        Role::Candidate => format!("S{node} becomes candidate in term {term}"),
+    }
+}
+
+/// A leader steps down. `why` follows its name; `next` is the leader that it follows now, or 0.
+pub(super) fn steps_down(node: NodeId, term: u64, why: &str, next: NodeId) -> String {
+    let follows = if next == 0 { String::new() } else { format!(", to follow S{next}") };
+    format!("S{node} {why} and steps down as leader of term {term}{follows}")
+}
+
+/// A configuration: its voters, in a joint one also the old voters, and its learners.
+pub(super) fn members(voters: &[NodeId], outgoing: &[NodeId], learners: &[NodeId]) -> String {
+    let some = |kind: &str, ids: &[NodeId]| {
+        if ids.is_empty() { String::new() } else { format!("; {kind} {}", node_names(ids)) }
+    };
+    format!("voters {}{}{}", node_names(voters), some("old voters", outgoing), some("learners", learners))
+}
+
+/// A span in milliseconds.
+#[must_use]
+pub fn milliseconds(micros: Micros) -> String {
+    format!("{}.{} ms", micros / 1000, micros % 1000 / 100)
+}
+
+/// A number as a place in an order: `1st`, `2nd`, `3rd`.
+pub(super) fn ordinal(number: u32) -> String {
+    let ending = match (number % 100 / 10, number % 10) {
+        (1, _) | (_, 0 | 4..=9) => "th",
+        (_, 1) => "st",
+        (_, 2) => "nd",
+        _ => "rd",
+    };
+    format!("{number}{ending}")
+}
+
+/// The names of nodes as a list.
+pub(super) fn node_names<'a>(ids: impl IntoIterator<Item = &'a NodeId>) -> String {
+    names(ids.into_iter().map(|id| Endpoint::Node(*id)))
+}
+
+/// How a clock jumped, and how fast it runs.
+#[must_use]
+pub fn clock(jump: i64, ppm: i32) -> String {
+    let jumps = match jump {
+        0 => None,
+        jump => {
+            let way = if jump > 0 { "ahead" } else { "back" };
+            let by = jump.unsigned_abs();
+            let is_long = by >= 60_000_000 && by % 1_000_000 == 0;
+            Some(format!("jumps {way} by {}", if is_long { Span(by).to_string() } else { milliseconds(by) }))
+        }
+    };
+    let runs = match ppm {
+        0 => "runs normally".to_owned(),
+        ppm => {
+            let way = if ppm > 0 { "fast" } else { "slow" };
+            let ppm = ppm.unsigned_abs();
+            format!("runs {}.{:02} % {way}", ppm / 10_000, ppm % 10_000 / 100)
+        }
+    };
+    jumps.map_or_else(|| runs.clone(), |jumps| format!("{jumps} and {runs}"))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_clock_is_described_by_its_jump_and_its_speed() {
+        assert_eq!(clock(-1_500, 0), "jumps back by 1.5 ms and runs normally");
+        assert_eq!(clock(3_600_000_000, 0), "jumps ahead by 1h and runs normally");
+        assert_eq!(clock(0, 12_345), "runs 1.23 % fast");
+    }
+
+    #[test]
+    fn a_place_in_an_order_has_its_english_ending() {
+        let places = [1, 2, 3, 4, 11, 12, 21, 113].map(ordinal);
+        assert_eq!(places, ["1st", "2nd", "3rd", "4th", "11th", "12th", "21st", "113th"]);
+    }
+
+    #[test]
+    fn a_configuration_names_only_the_members_that_it_has() {
+        assert_eq!(members(&[1, 2, 3], &[], &[]), "voters S1, S2 and S3");
+        assert_eq!(members(&[1], &[2, 3], &[4]), "voters S1; old voters S2 and S3; learners S4");
+    }
+
+    #[test]
+    fn a_member_change_is_described_by_what_it_adds_and_removes() {
+        let change = Operation::Members { voters: &[4], learners: &[], gone: &[1, 2] };
+        assert_eq!(operation(&change), "members: add voters S4, remove S1 and S2");
+    }
+}

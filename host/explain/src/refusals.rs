@@ -1,0 +1,226 @@
+//! Why a node denies a vote, rejects an append or a request, or steps down.
+//!
+//! Each reason has a sentence, and the values that were compared together with the rule. A denied vote also has a
+//! caption for the film.
+
+use super::phrases::milliseconds;
+use super::view::why::{Why, rule};
+use raftbox_abi::note::Refusal;
+use raftbox_event::NodeId;
+
+/// What a refusal is about.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum Family {
+    /// A vote request, or a pre-vote.
+    Vote,
+    /// An append.
+    Append,
+    /// A request of a client.
+    Request,
+    /// The node's own leadership.
+    Leadership,
+}
+
+/// The family of a refusal. The story mentions a refusal of each number once for each node, and none without a number.
+pub(super) const fn family(refusal: &Refusal) -> (Family, Option<u8>) {
+    match refusal {
+        Refusal::VoteStaleTerm { .. } => (Family::Vote, Some(0)),
+        Refusal::VoteTaken { .. } => (Family::Vote, Some(1)),
+        Refusal::VoteOlderLog { .. } => (Family::Vote, Some(2)),
+        Refusal::VoteLeaderAlive { .. } | Refusal::VotePromised { .. } => (Family::Vote, Some(3)),
+        Refusal::AppendStaleTerm { .. } => (Family::Append, Some(4)),
+        Refusal::AppendGap { .. } | Refusal::AppendMismatch { .. } => (Family::Append, None),
+        Refusal::LogFull { .. } => (Family::Request, Some(5)),
+        Refusal::Uncommitted { .. } => (Family::Request, Some(6)),
+        Refusal::LeadQuorumSilent { .. } | Refusal::LeadDiskStalled { .. } => (Family::Leadership, None),
+        Refusal::NotLeader { .. }
+        | Refusal::ChangeUnderWay { .. }
+        | Refusal::NothingCommitted { .. }
+        | Refusal::LearnerBehind { .. }
+        | Refusal::NoVoters
+        | Refusal::NotSimple { .. }
+        | Refusal::Joint
+        | Refusal::NotJoint
+        | Refusal::Transferring { .. }
+        | Refusal::NoVoter { .. } => (Family::Request, None),
+    }
+}
+
+/// Why node `who` rejected a message of `peer`, as a sentence.
+#[must_use]
+pub fn refusal(who: NodeId, peer: NodeId, refusal: &Refusal) -> String {
+    let vote = |why: String| format!("S{who} denies S{peer}'s vote request: {why}");
+    let append = |why: String| format!("S{who} rejects S{peer}'s append: {why} (paper, 5.3)");
+    let request = |why: String| format!("S{who} rejects a request: {why}");
+    let members = |why: String| format!("S{who} rejects a member change: {why}");
+    match *refusal {
+        // Only a pre-vote can ask for the term that the node is in.
+        Refusal::VoteStaleTerm { mine, theirs } if mine == theirs => {
+            format!("S{who} denies S{peer}'s pre-vote request: S{who} is already in term {mine} (paper, 5.1)")
+        }
+        Refusal::VoteStaleTerm { mine, theirs } => {
+            vote(format!("term {theirs} is over, S{who} is in term {mine} (paper, 5.1)"))
+        }
+        Refusal::VoteTaken { term, by } => vote(format!("it already voted for S{by} in term {term} (paper, 5.2)")),
+        Refusal::VoteOlderLog { mine, theirs } if mine.1 != theirs.1 => {
+            vote(format!("S{peer}'s last log term is {}, S{who}'s is {} (paper, 5.4.1)", theirs.1, mine.1))
+        }
+        Refusal::VoteOlderLog { mine, theirs } => {
+            vote(format!("S{peer}'s log ends at {}, S{who}'s at {} (paper, 5.4.1)", theirs.0, mine.0))
+        }
+        Refusal::VoteLeaderAlive { leader, heard, .. } => {
+            vote(format!("S{who} heard from leader S{leader} {} ago (thesis, 4.2.3)", milliseconds(heard)))
+        }
+        Refusal::VotePromised { left } => {
+            vote(format!("an earlier leader may have a lease for another {} (thesis, 6.4.1)", milliseconds(left)))
+        }
+        Refusal::AppendStaleTerm { mine, theirs } => {
+            format!("S{who} rejects S{peer}'s append: term {theirs} is over, S{who} is in term {mine} (paper, 5.1)")
+        }
+        Refusal::AppendGap { previous, last } => {
+            append(format!("it follows entry {previous}, S{who}'s log ends at {last}"))
+        }
+        Refusal::AppendMismatch { previous, mine, theirs } => {
+            append(format!("it follows {previous}@{theirs}, S{who} has {previous}@{mine}"))
+        }
+        Refusal::NotLeader { hint: 0 } => request("it is not the leader, and knows none".into()),
+        Refusal::NotLeader { hint } => request(format!("S{hint} is the leader")),
+        Refusal::Uncommitted { bytes, bound } => {
+            request(format!("{bytes} bytes would be uncommitted, the limit is {bound}"))
+        }
+        Refusal::LogFull { bytes, bound } => request(format!("the log would have {bytes} bytes, the limit is {bound}")),
+        Refusal::Transferring { to } => request(format!("it is transferring leadership to S{to} (thesis, 3.10)")),
+        Refusal::ChangeUnderWay { index, commit } => {
+            members(format!("the change at {index} is not committed yet (commit index {commit}; thesis, 4.1)"))
+        }
+        Refusal::NothingCommitted { term, commit } => {
+            members(format!("no entry of its term {term} is committed yet (commit index {commit})"))
+        }
+        Refusal::NoVoters => members("no voter would be left".into()),
+        Refusal::NotSimple { changed } => {
+            members(format!("{changed} voters would change at once, not 1 (thesis, 4.1)"))
+        }
+        Refusal::Joint => members("the joint configuration must end first".into()),
+        Refusal::NotJoint => members("the configuration is not joint".into()),
+        Refusal::LearnerBehind { learner, matched, needed } => {
+            format!(
+                "S{who} gives S{learner} no vote: S{learner} has the log up to {matched}, not {needed} (thesis, 4.2.1)"
+            )
+        }
+        Refusal::NoVoter { node } => format!("S{who} does not transfer leadership to S{node}, which is no voter"),
+        Refusal::LeadQuorumSilent { heard, voters, within } => {
+            format!(
+                "S{who} steps down: it heard from {heard} of {voters} voters in {} (thesis, 6.2)",
+                milliseconds(within)
+            )
+        }
+        Refusal::LeadDiskStalled { stalled, .. } => {
+            format!("S{who} steps down: its disk has not answered for {}", milliseconds(stalled))
+        }
+    }
+}
+
+/// Why `node` does not vote for `candidate`, as a caption of the film: what happened, and the reason behind it.
+pub(super) fn caption(node: NodeId, candidate: NodeId, refusal: &Refusal) -> Option<(String, &'static str)> {
+    Some(match *refusal {
+        Refusal::VoteTaken { term, by } if by == candidate => {
+            (format!("It already voted in term {term}."), "Each node votes once in a term (paper, 5.2).")
+        }
+        Refusal::VoteTaken { term, by } => (
+            format!("It already voted for S{by} in term {term}."),
+            "Each node votes once in a term. So a term can't have two leaders (paper, 5.2).",
+        ),
+        Refusal::VoteOlderLog { .. } => (
+            format!("S{candidate} lacks entries that S{node} has."),
+            "A leader must have every committed entry. So nodes vote only for a candidate whose log is at least as \
+             complete as their own (paper, 5.4.1).",
+        ),
+        Refusal::VoteLeaderAlive { leader, .. } => (
+            format!("S{node} hears from the leader, S{leader}."),
+            "While a leader works, nobody needs another one. So a node with a bad connection can't disturb the others \
+             (thesis, 4.2.3 and 9.6).",
+        ),
+        Refusal::VotePromised { .. } => (
+            "A leader may still have a lease.".to_owned(),
+            "A leader with a lease answers reads alone. No node may vote for another one before the lease ends \
+             (thesis, 4.2.3 and 6.4.1).",
+        ),
+        _ => return None,
+    })
+}
+
+/// The values that a node compared, and its rule.
+pub(super) fn why(headline: String, refusal: &Refusal) -> Why {
+    let entry = |(index, term): (u64, u64)| format!("{index}@{term}");
+    let terms = |why: Why, mine: u64, theirs: u64, whose: &str| {
+        why.row(format!("term of the {whose}"), theirs).row("own term", mine)
+    };
+    let because = |rule| Why::new(headline, rule);
+    match *refusal {
+        Refusal::VoteStaleTerm { mine, theirs } => terms(because(rule::VOTE_TERM), mine, theirs, "candidate"),
+        Refusal::AppendStaleTerm { mine, theirs } => terms(because(rule::APPEND_TERM), mine, theirs, "sender"),
+        Refusal::VoteTaken { term, by } => {
+            because(rule::VOTE_ONCE).row("term", term).row("own vote in it", format!("S{by}"))
+        }
+        Refusal::VoteOlderLog { mine, theirs } => because(rule::VOTE_LOG)
+            .row("candidate's last entry", entry(theirs))
+            .row("own last entry", entry(mine))
+            .row("decided by", if mine.1 == theirs.1 { "the index" } else { "the term" }),
+        Refusal::VoteLeaderAlive { leader, heard, minimum } => because(rule::VOTE_ALIVE)
+            .row("leader", format!("S{leader}"))
+            .row("heard", format!("{} ago", milliseconds(heard)))
+            .row("minimum election timeout", milliseconds(minimum)),
+        Refusal::VotePromised { left } => because(rule::LEASE).row("lease may last another", milliseconds(left)),
+        Refusal::AppendGap { previous, last } => because(rule::APPEND_PREVIOUS)
+            .row("prevLogIndex", previous)
+            .row("own last index", last)
+            .row("own entry there", "none"),
+        Refusal::AppendMismatch { previous, mine, theirs } => because(rule::APPEND_PREVIOUS)
+            .row("prevLogIndex", previous)
+            .row("prevLogTerm", theirs)
+            .row("own entry there", entry((previous, mine))),
+        Refusal::NotLeader { hint } => {
+            because(rule::REDIRECT).row("known leader", if hint == 0 { "none".to_owned() } else { format!("S{hint}") })
+        }
+        Refusal::Uncommitted { bytes, bound } => {
+            because(rule::UNCOMMITTED).row("uncommitted bytes", bytes).row("limit", bound)
+        }
+        Refusal::LogFull { bytes, bound } => because(rule::LOG_FULL).row("bytes in the log", bytes).row("limit", bound),
+        Refusal::ChangeUnderWay { index, commit } => {
+            because(rule::ONE_CHANGE).row("entry of the last change", index).row("commit index", commit)
+        }
+        Refusal::NothingCommitted { term, commit } => {
+            because(rule::OWN_COMMIT).row("own term", term).row("commit index, of an earlier term", commit)
+        }
+        Refusal::LearnerBehind { learner, matched, needed } => because(rule::CATCH_UP)
+            .row("learner", format!("S{learner}"))
+            .row("match index", matched)
+            .row("index that it needs", needed),
+        Refusal::NoVoters => because(rule::VOTERS).row("voters afterwards", 0),
+        Refusal::NotSimple { changed } => because(rule::ONE_VOTER).row("voters that would change", changed),
+        Refusal::Joint => because(rule::JOINT).row("configuration", "joint"),
+        Refusal::NotJoint => because(rule::JOINT).row("configuration", "not joint"),
+        Refusal::Transferring { to } => because(rule::TRANSFER).row("next leader", format!("S{to}")),
+        Refusal::NoVoter { node } => because(rule::TRANSFER).row("next leader", format!("S{node}")).row("voter", "no"),
+        Refusal::LeadQuorumSilent { heard, voters, within } => because(rule::CHECK_QUORUM)
+            .row("voters heard, itself included", heard)
+            .row("voters", voters)
+            .row("within", milliseconds(within)),
+        Refusal::LeadDiskStalled { stalled, bound } => {
+            because(rule::DISK_STALL).row("sync has taken", milliseconds(stalled)).row("limit", milliseconds(bound))
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_refusal_says_what_was_compared() {
+        let older = |mine, theirs| refusal(2, 3, &Refusal::VoteOlderLog { mine, theirs });
+        let denied = "S2 denies S3's vote request: S3's";
+        assert_eq!(older((9, 2), (12, 1)), format!("{denied} last log term is 1, S2's is 2 (paper, 5.4.1)"));
+        assert_eq!(older((9, 2), (8, 2)), format!("{denied} log ends at 8, S2's at 9 (paper, 5.4.1)"));
+    }
+}

@@ -1,0 +1,103 @@
+//! The sign of each event: its mark, its word and its tone. [`event_lines`](super::event_lines) explains the marks.
+//! The words are values of the JSON output as well, so programs rely on them.
+
+use raftbox_abi::client::Reply;
+use raftbox_abi::note::Body;
+use raftbox_event::{Cause, Connection, Decision, Effect, Event};
+use raftbox_observe::Observed;
+
+/// What a line means to the reader. It is a hint for the colour, and never the only sign.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Tone {
+    /// Nothing special.
+    Plain,
+    /// Bookkeeping.
+    Faint,
+    /// Things go well.
+    Good,
+    /// Something is broken, on purpose or not.
+    Bad,
+    /// It is about this term.
+    Term(u64),
+}
+
+/// A mark, one or two words for what happens, and the tone.
+pub(super) type Sign = (char, &'static str, Tone);
+
+/// The sign of an event.
+pub(super) fn sign(observed: &Observed<'_>) -> Sign {
+    match observed.event {
+        Event::Cause(cause) => of_cause(cause),
+        Event::Effect(effect) => of_effect(effect, observed.note.map(|note| &note.body)),
+    }
+}
+
+fn of_cause(cause: &Cause) -> Sign {
+    match cause {
+        Cause::Boot { .. } => ('▲', "boots", Tone::Good),
+        Cause::Crash { .. } | Cause::Decide { decision: Decision::Crash, .. } => ('✗', "crashes", Tone::Bad),
+        Cause::Pause { .. } => ('‖', "pauses", Tone::Bad),
+        Cause::Terminate { .. } => ('✗', "SIGTERM", Tone::Bad),
+        Cause::Resume { .. } => ('▲', "goes on", Tone::Good),
+        Cause::Deliver { .. } => ('●', "arrives", Tone::Plain),
+        Cause::Lose { .. } => ('✗', "lost", Tone::Bad),
+        Cause::Wake { .. } => ('·', "wakes", Tone::Faint),
+        Cause::Synced { status: 0, .. } => ('✓', "synced", Tone::Faint),
+        Cause::Synced { .. } => ('✗', "not synced", Tone::Bad),
+        Cause::Request { .. } => ('→', "asks", Tone::Plain),
+        Cause::ClientTimeout { .. } => ('✗', "waited", Tone::Bad),
+        Cause::Clock { .. } => ('·', "clock", Tone::Bad),
+        Cause::Link { up: true, .. } => ('✓', "heals", Tone::Good),
+        Cause::Link { up: false, .. } => ('✗', "is cut", Tone::Bad),
+        Cause::Disk { fault, .. } if fault.mends() => ('✓', "disk", Tone::Good),
+        Cause::Disk { .. } => ('✗', "disk", Tone::Bad),
+        Cause::Decide { decision: Decision::Chance { .. }, .. } => ('·', "chance", Tone::Plain),
+        Cause::Decide { decision: Decision::Failed { .. }, .. } => ('✗', "not done", Tone::Bad),
+        Cause::Decide { decision: Decision::Misdirected { .. }, .. } => ('✗', "misled", Tone::Bad),
+    }
+}
+
+fn of_effect(effect: &Effect<'_>, note: Option<&Body>) -> Sign {
+    match effect {
+        Effect::Sent { .. } => ('→', "sent", Tone::Plain),
+        Effect::Received { body, .. } => match Reply::decode(body) {
+            Some(Reply::Ok(_)) => ('✓', "answered", Tone::Good),
+            _ => ('✗', "answered", Tone::Bad),
+        },
+        Effect::WakeAt { .. } => ('·', "sets", Tone::Faint),
+        Effect::Write { .. } => ('·', "writes", Tone::Faint),
+        Effect::Truncate { .. } => ('·', "cuts", Tone::Faint),
+        Effect::Sync { .. } => ('·', "syncs", Tone::Faint),
+        Effect::Note { .. } => note.map_or(('·', "notes", Tone::Faint), of_note),
+        Effect::Halted { .. } => ('✗', "halts", Tone::Bad),
+        Effect::Trapped { .. } => ('✗', "traps", Tone::Bad),
+        Effect::Moot { .. } => ('·', "ignored", Tone::Faint),
+        Effect::Printed { .. } => ('·', "prints", Tone::Plain),
+        Effect::Exited { code: 0, .. } => ('·', "exits", Tone::Plain),
+        Effect::Exited { .. } => ('✗', "exits", Tone::Bad),
+        Effect::SyncFile { .. } => ('·', "syncs", Tone::Faint),
+        Effect::Connection { change: Connection::Made, .. } => ('✓', "connects", Tone::Plain),
+        Effect::Connection { .. } => ('✗', "connects", Tone::Bad),
+    }
+}
+
+fn of_note(body: &Body) -> Sign {
+    match *body {
+        Body::Recovered { .. } => ('▲', "recovered", Tone::Plain),
+        Body::Role { term, .. } => ('◆', "role", Tone::Term(term)),
+        Body::HardState { term, .. } => ('✓', "vote", Tone::Term(term)),
+        Body::Append { term, .. } => ('·', "appends", Tone::Term(term)),
+        Body::Truncate { .. } => ('✗', "drops", Tone::Bad),
+        Body::Durable { .. } => ('✓', "durable", Tone::Faint),
+        Body::Commit { .. } => ('✓', "commits", Tone::Good),
+        Body::Apply { .. } => ('✓', "applies", Tone::Faint),
+        Body::Config { .. } => ('·', "members", Tone::Plain),
+        Body::Snapshot { .. } => ('✓', "snapshot", Tone::Plain),
+        Body::Install { .. } => ('▲', "installs", Tone::Plain),
+        Body::Read { .. } => ('✓', "reads", Tone::Faint),
+        Body::Lease { .. } => ('·', "lease", Tone::Faint),
+        Body::Refused { .. } => ('✗', "refuses", Tone::Bad),
+        Body::Property { value: true, .. } => ('✓', "property", Tone::Faint),
+        Body::Property { value: false, .. } => ('✗', "property", Tone::Plain),
+    }
+}

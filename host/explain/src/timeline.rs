@@ -1,0 +1,218 @@
+//! The story of a run: one sentence for each important event.
+//!
+//! [`Timeline`] is a fold over the events of a run. It prints nothing: the command and the page show its [`Entry`]s. It
+//! combines events that belong together. The twelve cut links of a partition become one sentence that names the sides.
+//! A cut-off node's failed pre-votes are counted, and reported when the node finds a leader. Of many rejections, the
+//! story has the first of each kind. The timeline reads the [notes](raftbox_abi::note), and does not know how a guest
+//! works.
+//!
+//! | file | concept |
+//! |---|---|
+//! | `elections` | vote requests, new leaders, leaders that step down, entries that a leader overwrites |
+//! | `faults` | crashes and what they leave on the disk, pauses, clocks, partitions |
+//! | `disks` | disks that do not answer |
+//! | `clients` | acknowledged operations, and clients that wait |
+//! | `log_lines` | log lines of nodes |
+//! | `programs` | starts, ends, output and connections of programs |
+//! | `violations` | violated properties |
+
+mod clients;
+mod disks;
+mod elections;
+mod faults;
+mod log_lines;
+mod programs;
+mod violations;
+
+use crate::phrases::node_names;
+use crate::signs::Tone;
+use clients::Clients;
+pub use clients::Tally;
+use disks::Disks;
+use elections::Elections;
+pub use elections::dropped;
+use faults::Faults;
+use log_lines::LogLines;
+use programs::Programs;
+pub use raftbox_event::units::seconds;
+use raftbox_event::{Cause, Event, Micros, NodeId};
+use raftbox_observe::Observed;
+use raftbox_observe::nodes::{Node, Nodes};
+use raftbox_scenario::Scenario;
+pub use violations::with_violations;
+
+/// A sentence of the story.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Entry {
+    /// The number of its event, or of the first one if it has several.
+    pub event: u64,
+    /// The time of that event.
+    pub at: Micros,
+    /// A mark, as in [`event::text`](crate::event_lines).
+    pub mark: char,
+    /// What the sentence means to the reader.
+    pub tone: Tone,
+    /// The sentence.
+    pub text: String,
+}
+
+/// The sentences so far, and the current event.
+#[derive(Clone, Debug, Default)]
+struct Story {
+    event: u64,
+    at: Micros,
+    entries: Vec<Entry>,
+}
+
+impl Story {
+    fn tell(&mut self, mark: char, tone: Tone, text: impl Into<String>) {
+        self.tell_of((self.event, self.at), mark, tone, text);
+    }
+
+    /// Adds a sentence about an earlier event.
+    fn tell_of(&mut self, (event, at): (u64, Micros), mark: char, tone: Tone, text: impl Into<String>) {
+        self.entries.push(Entry { event, at, mark, tone, text: text.into() });
+    }
+}
+
+/// Nodes as a list or a range: `S1, S2 and S4`, or `S1 to S5`.
+fn nodes_of(nodes: &[NodeId]) -> String {
+    match nodes {
+        [first, .., last] if nodes.len() > 2 && last - first + 1 == u32::try_from(nodes.len()).unwrap_or(0) => {
+            format!("S{first} to S{last}")
+        }
+        _ => node_names(nodes),
+    }
+}
+
+/// The story of a run.
+#[derive(Clone, Debug)]
+pub struct Timeline {
+    nodes: Nodes,
+    elections: Elections,
+    faults: Faults,
+    disks: Disks,
+    clients: Clients,
+    log_lines: LogLines,
+    programs: Programs,
+    story: Story,
+    /// When all faults end.
+    heals: Micros,
+    healed: bool,
+    /// Whether only a majority is healed then.
+    core: bool,
+}
+
+impl Timeline {
+    /// The story of a run of this scenario, before its first event.
+    #[must_use]
+    pub fn new(scenario: &Scenario) -> Self {
+        Self {
+            nodes: Nodes::new(scenario.nodes),
+            elections: Elections::default(),
+            faults: Faults::new(scenario),
+            disks: Disks::new(&scenario.disk),
+            clients: Clients::new(scenario),
+            log_lines: LogLines::default(),
+            programs: Programs::new(scenario),
+            story: Story::default(),
+            heals: scenario.duration.0,
+            healed: false,
+            core: scenario.faults.core,
+        }
+    }
+
+    /// Takes the next event into account.
+    pub fn observe(&mut self, observed: &Observed<'_>) {
+        let cause = match observed.event {
+            Event::Cause(cause) => Some(cause),
+            Event::Effect(_) => None,
+        };
+        if let Some(cause) = cause {
+            self.faults.flush(Some(cause), observed.at, &mut self.story);
+        }
+        self.clients.pass(observed.at, &self.nodes, &mut self.story);
+        self.disks.pass(observed.at, &mut self.story);
+        (self.story.event, self.story.at) = (observed.index, observed.at);
+        if !self.healed && observed.at >= self.heals && !matches!(cause, Some(Cause::Synced { .. }) | None) {
+            self.healed = true;
+            let healed = if self.core { "only a majority" } else { "everything" };
+            let text = format!("the fault window ends: {healed} is healed; clients finish their operations");
+            self.story.tell('·', Tone::Plain, text);
+        }
+        self.log_lines.observe(observed.event, &mut self.story);
+        self.programs.observe(observed.event, &mut self.story);
+        self.elections.observe(observed, &self.nodes, &mut self.story);
+        self.faults.observe(observed, &self.nodes, &mut self.story);
+        self.disks.observe(observed, &mut self.story);
+        self.clients.observe(observed, &mut self.story);
+        self.nodes.observe(observed);
+    }
+
+    /// Takes a line into account that a node logged right after the last event.
+    pub fn log(&mut self, node: NodeId, level: u32, line: &str) {
+        self.log_lines.add(node, level, line, &mut self.story);
+    }
+
+    /// Returns the number of log lines that are not in the story.
+    #[must_use]
+    pub fn hidden_lines(&self) -> u64 {
+        self.log_lines.hidden()
+    }
+
+    /// Adds the last sentences at the end of the run.
+    pub fn finish(&mut self) {
+        self.faults.flush(None, self.story.at, &mut self.story);
+        self.clients.finish();
+        if let Some(refusals) = self.elections.refusals() {
+            self.story.tell('·', Tone::Faint, refusals);
+        }
+        let commit = self.nodes.iter().map(|(_, node)| node.commit).max().unwrap_or(0);
+        if commit > 0 {
+            self.tell_applied(commit);
+        }
+    }
+
+    /// Adds a sentence about the nodes that have applied the last committed entry, and the others.
+    fn tell_applied(&mut self, commit: u64) {
+        let those = |is: &dyn Fn(&Node) -> bool| {
+            let nodes = self.nodes.iter().filter(|(_, node)| is(node));
+            nodes.map(|(id, _)| id).collect::<Vec<NodeId>>()
+        };
+        let down = those(&|node| !node.state.is_up());
+        let same = those(&|node| node.state.is_up() && node.applied == commit);
+        let behind = those(&|node| node.state.is_up() && node.applied != commit);
+        let mut text = if same.is_empty() {
+            format!("the last committed entry is {commit}")
+        } else {
+            let have = if same.len() == 1 { "has" } else { "have" };
+            format!("{} {have} applied all committed entries, up to {commit}", nodes_of(&same))
+        };
+        if !behind.is_empty() {
+            text += &format!("; {} {} behind", nodes_of(&behind), if behind.len() == 1 { "is" } else { "are" });
+        }
+        if !down.is_empty() {
+            text += &format!("; {} {} down", nodes_of(&down), if down.len() == 1 { "is" } else { "are" });
+        }
+        let (mark, tone) =
+            if same.len() == self.nodes.iter().count() { ('✓', Tone::Good) } else { ('·', Tone::Plain) };
+        self.story.tell(mark, tone, text);
+    }
+
+    /// Returns and removes the sentences since the last call.
+    pub fn take(&mut self) -> Vec<Entry> {
+        std::mem::take(&mut self.story.entries)
+    }
+
+    /// The current state of the nodes.
+    #[must_use]
+    pub fn nodes(&self) -> &Nodes {
+        &self.nodes
+    }
+
+    /// The outcomes of the clients' operations so far.
+    #[must_use]
+    pub fn tally(&self) -> Tally {
+        self.clients.tally()
+    }
+}

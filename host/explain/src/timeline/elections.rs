@@ -1,0 +1,328 @@
+//! Elections in the story: vote requests, new leaders with their votes, leaders that step down, and overwritten
+//! entries.
+//!
+//! A vote counts when a message arrives at the candidate that the voter sent after its vote was durable. A node hears
+//! its leader when a message arrives intact that the other node sent as leader.
+
+use super::{Story, seconds};
+use crate::phrases::{members, node_names, steps_down};
+use crate::refusals::{Family, family, refusal};
+use crate::signs::Tone;
+use raftbox_abi::note::{Body, Refusal, Role};
+use raftbox_event::sorted::{Map, Set};
+use raftbox_event::{Cause, Decision, Effect, Endpoint, Event, MessageName, Micros, NodeId};
+use raftbox_observe::Observed;
+use raftbox_observe::nodes::{Node, Nodes};
+use std::collections::VecDeque;
+
+/// A durable vote for another node.
+#[derive(Clone, Copy, Debug)]
+struct Vote {
+    term: u64,
+    candidate: NodeId,
+    /// The number of the next message from voter to candidate when the vote became durable.
+    from: u64,
+}
+
+/// The current campaign of a candidate.
+#[derive(Clone, Debug, Default)]
+struct Campaign {
+    term: u64,
+    since: Micros,
+    votes: Set<NodeId>,
+}
+
+/// A snapshot that a node installed.
+#[derive(Clone, Copy, Debug)]
+struct Installed {
+    node: NodeId,
+    last: (u64, u64),
+    event: u64,
+    at: Micros,
+}
+
+/// The number of leader changes that are kept for a link. An older message does not count as one of a leader.
+const CHANGES: usize = 8;
+
+#[derive(Clone, Debug, Default)]
+pub(super) struct Elections {
+    /// The time when a node last heard a leader: (receiver, leader).
+    heard: Map<(NodeId, NodeId), Micros>,
+    /// For a link, the first message of each term in which its sender led; term 0 if it did not lead.
+    led: Map<(NodeId, NodeId), VecDeque<(u64, u64)>>,
+    /// The snapshots that nodes installed in this turn.
+    installed: Vec<Installed>,
+    /// The receiver and the sender of the message in this turn.
+    hears: Option<(NodeId, NodeId)>,
+    /// The number of the next message on a link.
+    next: Map<(NodeId, NodeId), u64>,
+    votes: Map<NodeId, Vote>,
+    campaigns: Map<NodeId, Campaign>,
+    /// The number of pre-votes of a node since it lost its leader.
+    asked: Map<NodeId, u32>,
+    /// The rejections in the story since the last election: the rejected node, and the kind.
+    told: Set<(NodeId, u8)>,
+    /// Whether the story has a sentence about a snapshot, and the leases that it mentions.
+    snapshot: bool,
+    leases: Set<(NodeId, u64)>,
+    /// The numbers of rejected votes, appends and requests.
+    refused: [u64; 3],
+}
+
+impl Elections {
+    pub(super) fn observe(&mut self, observed: &Observed<'_>, nodes: &Nodes, story: &mut Story) {
+        if let Event::Cause(cause) = observed.event {
+            self.hears = None;
+            if !matches!(cause, Cause::Decide { .. }) {
+                self.tell_installed(story);
+            }
+        }
+        match observed.event {
+            Event::Effect(Effect::Sent {
+                message: MessageName { from: Endpoint::Node(from), to: Endpoint::Node(to), n },
+                ..
+            }) => {
+                self.next.insert((*from, *to), n.saturating_add(1));
+                let leader = nodes.get(*from).filter(|node| node.role == Some(Role::Leader));
+                self.leaves((*from, *to), *n, leader.map_or(0, |node| node.term));
+            }
+            Event::Cause(Cause::Deliver {
+                message: MessageName { from: Endpoint::Node(from), to: Endpoint::Node(to), n },
+                alterations,
+                ..
+            }) if alterations.is_empty() => {
+                if let Some(hearer) = nodes.get(*to).filter(|node| node.state.is_up()) {
+                    self.arrives((*from, *to), *n, hearer.term, observed.at);
+                }
+            }
+            Event::Cause(
+                Cause::Crash { node }
+                | Cause::Boot { node, .. }
+                | Cause::Decide { node, decision: Decision::Crash, .. },
+            )
+            | Event::Effect(Effect::Halted { node, .. } | Effect::Trapped { node }) => {
+                self.campaigns.remove(node);
+                self.asked.remove(node);
+                // A node that stops in the turn in which it installs a snapshot loses it.
+                self.installed.retain(|installed| installed.node != *node);
+            }
+            Event::Effect(Effect::Note { node, .. }) => {
+                if let (Some(note), Some(before)) = (observed.note, nodes.get(*node)) {
+                    self.note(*node, &note.body, before, nodes, story);
+                }
+            }
+            _ => {}
+        }
+    }
+
+    /// A node sends a message. `term` is the term that it leads, or 0.
+    fn leaves(&mut self, link: (NodeId, NodeId), n: u64, term: u64) {
+        let led = self.led.or_default(link);
+        if led.back().is_none_or(|(_, last)| *last != term) {
+            led.push_back((n, term));
+            if led.len() > CHANGES {
+                led.pop_front();
+            }
+        }
+    }
+
+    /// A message arrives intact at a node in this term.
+    fn arrives(&mut self, (from, to): (NodeId, NodeId), n: u64, term: u64, at: Micros) {
+        let led = self.led.get(&(from, to)).and_then(|led| led.iter().rev().find(|(first, _)| *first <= n));
+        if led.is_some_and(|(_, led)| *led > 0 && *led >= term) {
+            self.heard.insert((to, from), at);
+        }
+        self.hears = Some((to, from));
+        if let (Some(vote), Some(campaign)) = (self.votes.get(&from), self.campaigns.get_mut(&to))
+            && vote.candidate == to
+            && vote.term == campaign.term
+            && n >= vote.from
+        {
+            campaign.votes.insert(from);
+        }
+    }
+
+    fn note(&mut self, node: NodeId, body: &Body, before: &Node, nodes: &Nodes, story: &mut Story) {
+        match *body {
+            Body::Role { role, term, leader } => self.role(node, role, term, leader, before, story),
+            Body::HardState { term, vote } if vote == node => {
+                if let Some(campaign) = self.campaigns.get_mut(&node).filter(|campaign| campaign.term == term) {
+                    campaign.votes.insert(node);
+                }
+            }
+            Body::HardState { term, vote } if vote != 0 => {
+                let from = self.next.get(&(node, vote)).copied().unwrap_or(0);
+                self.votes.insert(node, Vote { term, candidate: vote, from });
+            }
+            Body::Truncate { from } => {
+                if let Some(text) = dropped(node, from, before) {
+                    story.tell('✗', Tone::Term(before.term), text);
+                }
+            }
+            Body::Refused { peer, refusal: why } => self.refuses(node, peer, &why, nodes, story),
+            // Only the leader changes the members. Other nodes note a configuration too, for example when they boot.
+            Body::Config { index, ref voters, ref outgoing, ref learners } if before.role == Some(Role::Leader) => {
+                let now = members(voters, outgoing, learners);
+                let text = format!("S{node} changes the members in entry {index}: {now}");
+                story.tell('◆', Tone::Term(before.term), text);
+            }
+            // The story mentions only the first snapshot.
+            Body::Snapshot { index, term, .. } if !std::mem::replace(&mut self.snapshot, true) => {
+                let text = format!("S{node} takes the first snapshot, which replaces its log up to {index}@{term}");
+                story.tell('·', Tone::Plain, text);
+            }
+            Body::Lease { until } if until > 0 && self.leases.insert((node, before.term)) => {
+                let text = format!("S{node} has a lease as leader of term {}: it answers reads by itself", before.term);
+                story.tell('◆', Tone::Term(before.term), text);
+            }
+            Body::Install { index, term, .. } => {
+                let (event, at) = (story.event, story.at);
+                self.installed.push(Installed { node, last: (index, term), event, at });
+            }
+            _ => {}
+        }
+    }
+
+    fn role(&mut self, node: NodeId, role: Role, term: u64, leader: NodeId, before: &Node, story: &mut Story) {
+        let asked = self.asked.get(&node).copied().unwrap_or(0);
+        match (before.role, role) {
+            (was, Role::PreCandidate | Role::Candidate) => {
+                if was == Some(Role::Candidate) {
+                    self.lost(node, story);
+                }
+                let goal = if role == Role::PreCandidate { term.saturating_add(1) } else { term };
+                if role == Role::PreCandidate {
+                    self.asked.insert(node, asked + 1);
+                }
+                // The story does not repeat a candidate whose pre-vote it has.
+                if asked == 0 && was != Some(Role::PreCandidate) {
+                    let how = if role == Role::PreCandidate { "starts a pre-vote for" } else { "asks for votes in" };
+                    // A campaign right after a message of the leader is a leadership transfer (thesis, 3.10).
+                    let why = match before.leader {
+                        leader if leader != 0 && self.hears == Some((node, leader)) => {
+                            format!("gets a leadership transfer from S{leader}")
+                        }
+                        leader => self.why(node, leader, story.at),
+                    };
+                    let text = format!("S{node} {why} and {how} term {goal}");
+                    story.tell('◆', Tone::Term(goal), text);
+                }
+                if role == Role::Candidate {
+                    self.campaigns.insert(node, Campaign { term, since: story.at, votes: Set::default() });
+                }
+            }
+            // A leader that changes the members notes its role again.
+            (Some(Role::Leader), Role::Leader) => {}
+            (_, Role::Leader) => {
+                let campaign = self.campaigns.remove(&node).unwrap_or_default();
+                let mut text = format!("S{node} is elected leader of term {term}");
+                if !campaign.votes.is_empty() {
+                    text += &format!(" by {}", node_names(campaign.votes.iter()));
+                    text += &format!(" in {}", seconds(story.at - campaign.since));
+                }
+                story.tell('◆', Tone::Term(term), text);
+                self.asked.clear();
+                self.told.clear();
+            }
+            (was, Role::Follower | Role::Learner) => {
+                match was {
+                    Some(Role::Candidate) => self.lost(node, story),
+                    Some(Role::Leader) if before.term == term && role == Role::Learner => {
+                        story.tell('◆', Tone::Term(term), steps_down(node, term, "is no longer a member", 0));
+                    }
+                    // The rejection that it noted before is in the story already.
+                    Some(Role::Leader) if before.term == term && leader == 0 => {}
+                    Some(Role::Leader) => {
+                        let text = steps_down(node, before.term, &format!("discovers term {term}"), leader);
+                        story.tell('◆', Tone::Term(term), text);
+                    }
+                    _ if leader != 0 && asked > 1 => {
+                        let text = format!("S{node} follows S{leader} in term {term}, after {asked} failed pre-votes");
+                        story.tell('◆', Tone::Term(term), text);
+                    }
+                    _ => {}
+                }
+                if leader != 0 {
+                    self.asked.remove(&node);
+                }
+            }
+        }
+    }
+
+    /// The turn is over, so its snapshots are installed.
+    fn tell_installed(&mut self, story: &mut Story) {
+        for Installed { node, last: (index, term), event, at } in std::mem::take(&mut self.installed) {
+            let text = format!("S{node} installs the leader's snapshot up to {index}@{term}");
+            story.tell_of((event, at), '▲', Tone::Term(term), text);
+        }
+    }
+
+    /// The reason why a node asks for votes.
+    fn why(&self, node: NodeId, leader: NodeId, at: Micros) -> String {
+        match self.heard.get(&(node, leader)) {
+            _ if leader == 0 => "knows no leader".into(),
+            Some(heard) if *heard <= at => format!("has not heard from leader S{leader} for {}", seconds(at - heard)),
+            _ => format!("does not hear from leader S{leader}"),
+        }
+    }
+
+    /// A candidate lost its election.
+    fn lost(&mut self, node: NodeId, story: &mut Story) {
+        if let Some(Campaign { term, votes, .. }) = self.campaigns.remove(&node) {
+            let text = format!("S{node} is not elected in term {term}, with votes from {}", node_names(votes.iter()));
+            story.tell('✗', Tone::Term(term), text);
+        }
+    }
+
+    fn refuses(&mut self, node: NodeId, peer: NodeId, why: &Refusal, nodes: &Nodes, story: &mut Story) {
+        let (family, kind) = family(why);
+        let counted = match family {
+            Family::Vote => 0,
+            Family::Append => 1,
+            Family::Request => 2,
+            // The reason why a leader steps down always has a sentence.
+            Family::Leadership => return story.tell('✗', Tone::Plain, refusal(node, peer, why)),
+        };
+        self.refused[counted] += 1;
+        // The answer to a late duplicate is not worth a sentence.
+        let role = nodes.get(peer).and_then(|peer| peer.role);
+        let current = match family {
+            Family::Vote => matches!(role, Some(Role::PreCandidate | Role::Candidate)),
+            Family::Append => role == Some(Role::Leader),
+            Family::Request | Family::Leadership => true,
+        };
+        if let Some(kind) = kind
+            && current
+            && self.told.insert((peer, kind))
+        {
+            story.tell('✗', Tone::Plain, refusal(node, peer, why));
+        }
+    }
+
+    /// The total numbers of rejections.
+    pub(super) fn refusals(&self) -> Option<String> {
+        let [votes, appends, requests] = self.refused;
+        (self.refused != [0; 3]).then(|| {
+            format!(
+                "in all, nodes denied {votes} votes or pre-votes, and rejected {appends} appends and {requests} \
+                 requests"
+            )
+        })
+    }
+}
+
+/// The entries that a node deletes from `from` on, as a sentence; `None` if it has none there.
+#[must_use]
+pub fn dropped(node: NodeId, from: u64, before: &Node) -> Option<String> {
+    let last = before.log.last();
+    if from > last {
+        return None;
+    }
+    let entries = if from == last { format!("entry {from}") } else { format!("entries {from} to {last}") };
+    let (first, newest) = (before.log.term(from), before.log.term(last));
+    let terms = if first == newest { format!("term {first}") } else { format!("terms {first} to {newest}") };
+    let leader = before.term;
+    Some(format!(
+        "S{node} deletes {entries} of {terms}: the leader of term {leader} has other entries there (paper, 5.3)"
+    ))
+}

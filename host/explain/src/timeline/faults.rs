@@ -1,0 +1,338 @@
+//! Faults in the story: crashes and what they leave on the disk, pauses, clocks and links.
+//!
+//! Events of one kind at one time become one sentence, which is added when another cause comes.
+
+use super::{Story, nodes_of};
+use crate::phrases::{clock, names, node_names, printable};
+use crate::signs::Tone;
+use raftbox_abi::boundary::status;
+use raftbox_abi::note::Body;
+use raftbox_event::sorted::Map;
+use raftbox_event::{Cause, Decision, DiskFault, Effect, Endpoint, Event, Micros, NodeId};
+use raftbox_observe::Observed;
+use raftbox_observe::builds::Builds;
+use raftbox_observe::links::{Cuts, Link};
+use raftbox_observe::nodes::Nodes;
+use raftbox_observe::unsynced::{self, Unsynced};
+use raftbox_scenario::Scenario;
+
+/// The number and the time of an event.
+type Moment = (u64, Micros);
+/// A clock change: the node, the jump and the drift.
+type Set = (NodeId, i64, i32);
+
+/// The last effect of a node, after which it may crash.
+#[derive(Clone, Copy, Debug)]
+enum Last {
+    Sent(Endpoint),
+    Wrote(u32),
+    Cut,
+    Synced,
+    Alarm,
+}
+
+impl Last {
+    fn of(effect: &Effect<'_>) -> Option<Self> {
+        match *effect {
+            Effect::Sent { message, .. } => Some(Self::Sent(message.to)),
+            Effect::Write { len, .. } => Some(Self::Wrote(len)),
+            Effect::Truncate { .. } => Some(Self::Cut),
+            Effect::Sync { .. } => Some(Self::Synced),
+            Effect::WakeAt { .. } => Some(Self::Alarm),
+            _ => None,
+        }
+    }
+
+    fn words(self) -> String {
+        match self {
+            Self::Sent(to) => format!("sent a message to {to}"),
+            Self::Wrote(len) => format!("wrote {len} bytes"),
+            Self::Cut => "truncated a file".into(),
+            Self::Synced => "started a sync".into(),
+            Self::Alarm => "set its alarm".into(),
+        }
+    }
+}
+
+/// A boot that is not complete yet.
+#[derive(Clone, Debug)]
+struct Booting {
+    moment: Moment,
+    left: Option<String>,
+    /// The last index before.
+    last: u64,
+    cuts: bool,
+}
+
+/// A disk that is found full again within this time is not told again.
+const AGAIN: Micros = 1_000_000;
+
+#[derive(Clone, Debug, Default)]
+pub(super) struct Faults {
+    /// The disks, from S1 on.
+    disks: Vec<Unsynced>,
+    builds: Builds,
+    last: Map<NodeId, Last>,
+    booting: Map<NodeId, Booting>,
+    /// When each node last found its disk full. Programs go on and try again, which is not told each time.
+    full: Map<NodeId, Micros>,
+    /// Nodes that booted with an empty disk.
+    fresh: Vec<NodeId>,
+    cuts: Cuts,
+    /// The links that were just cut, those that just healed, and the event.
+    links: Option<(Moment, Vec<Link>, Vec<Link>)>,
+    /// The clocks that were just changed, and the event.
+    clocks: Option<(Moment, Vec<Set>)>,
+}
+
+impl Faults {
+    pub(super) fn new(scenario: &Scenario) -> Self {
+        let disks = vec![Unsynced::default(); scenario.nodes as usize];
+        Self { disks, builds: scenario.builds(), ..Self::default() }
+    }
+
+    fn disk(&self, node: NodeId) -> Option<&Unsynced> {
+        self.disks.get((node as usize).wrapping_sub(1))
+    }
+
+    /// The build that a node runs, to follow its name, if the nodes run different ones.
+    fn build(&self, node: NodeId) -> String {
+        self.disk(node).map(|disk| self.builds.beside(node, disk.boot())).unwrap_or_default()
+    }
+
+    /// The writes of a node that are not on its disk, as a clause.
+    fn unsynced(&self, node: NodeId) -> String {
+        self.disk(node).map(Unsynced::words).unwrap_or_default()
+    }
+
+    pub(super) fn observe(&mut self, observed: &Observed<'_>, nodes: &Nodes, story: &mut Story) {
+        self.tell(observed, nodes, story);
+        unsynced::follow(&mut self.disks, |disk| disk, observed.event);
+    }
+
+    fn tell(&mut self, observed: &Observed<'_>, nodes: &Nodes, story: &mut Story) {
+        match observed.event {
+            Event::Cause(cause) => self.cause(cause, nodes, story),
+            Event::Effect(effect) => {
+                if let Some(node) = observed.event.node() {
+                    self.effect(node, effect, observed, story);
+                }
+            }
+        }
+    }
+
+    fn cause(&mut self, cause: &Cause, nodes: &Nodes, story: &mut Story) {
+        let is_up = |node: &NodeId| nodes.get(*node).is_some_and(|node| node.state.is_up());
+        match cause {
+            Cause::Boot { node, survivors } if nodes.get(*node).is_some_and(|node| !node.state.is_up()) => {
+                let left = self.disk(*node).and_then(|disk| disk.after(survivors));
+                let last = nodes.get(*node).map_or(0, |node| node.log.last());
+                self.booting.insert(*node, Booting { moment: (story.event, story.at), left, last, cuts: false });
+            }
+            Cause::Crash { node } if is_up(node) => {
+                let unsynced = self.unsynced(*node);
+                story.tell('✗', Tone::Bad, format!("S{node}{} crashes; {unsynced}", leading(*node, nodes)));
+            }
+            Cause::Decide { node, decision: Decision::Crash, .. } if is_up(node) => {
+                let unsynced = self.unsynced(*node);
+                let after =
+                    self.last.get(node).map_or_else(String::new, |last| format!(", right after it {}", last.words()));
+                let text = format!("S{node}{} crashes during a turn{after}; {unsynced}", leading(*node, nodes));
+                story.tell('✗', Tone::Bad, text);
+            }
+            Cause::Pause { node } if is_up(node) => {
+                let text = format!("S{node}{} pauses: it does nothing, and keeps its memory", leading(*node, nodes));
+                story.tell('‖', Tone::Bad, text);
+            }
+            Cause::Terminate { node } => story.tell('✗', Tone::Bad, format!("S{node} gets SIGTERM")),
+            Cause::Resume { node } if is_up(node) => {
+                story.tell('▲', Tone::Good, format!("S{node} resumes"));
+            }
+            Cause::Synced { node, status, boot, sync } if *status != 0 => {
+                if let Some(disk) = self.disk(*node).filter(|disk| disk.awaits(*boot, *sync)) {
+                    let text = format!("S{node}'s sync {sync} fails, with status {status}{}", disk.failing());
+                    story.tell('✗', Tone::Bad, text);
+                }
+            }
+            // The world ignores what would replace the disk of a running node.
+            Cause::Disk { node, fault: DiskFault::Wiped | DiskFault::Restored { .. } } if is_up(node) => {}
+            Cause::Disk { node, fault: DiskFault::Swapped { with } } if is_up(node) || is_up(with) => {}
+            Cause::Disk { node, fault } => {
+                let (mark, tone) = if fault.mends() { ('✓', Tone::Good) } else { ('✗', Tone::Bad) };
+                story.tell(mark, tone, format!("S{node}'s disk {}", fault.words()));
+            }
+            Cause::Decide { node, decision: Decision::Failed { status: status::FULL }, .. }
+                if self.full.insert(*node, story.at).is_some_and(|last| story.at - last < AGAIN) => {}
+            Cause::Decide {
+                node,
+                decision: decision @ (Decision::Failed { .. } | Decision::Misdirected { .. }),
+                ..
+            } => {
+                story.tell('✗', Tone::Bad, format!("S{node} {}", decision.words()));
+            }
+            Cause::Clock { node, jump, ppm } => {
+                let set = self.clocks.get_or_insert_with(|| ((story.event, story.at), Vec::new()));
+                set.1.push((*node, *jump, *ppm));
+            }
+            Cause::Link { from, to, up } => {
+                let set = self.links.get_or_insert_with(|| ((story.event, story.at), Vec::new(), Vec::new()));
+                if *up {
+                    set.2.push((*from, *to));
+                } else {
+                    set.1.push((*from, *to));
+                }
+                self.cuts.set(*from, *to, *up);
+            }
+            _ => {}
+        }
+    }
+
+    fn effect(&mut self, node: NodeId, effect: &Effect<'_>, observed: &Observed<'_>, story: &mut Story) {
+        if let Some(last) = Last::of(effect) {
+            self.last.insert(node, last);
+        }
+        match effect {
+            Effect::Truncate { .. } => {
+                if let Some(booting) = self.booting.get_mut(&node) {
+                    booting.cuts = true;
+                }
+            }
+            Effect::Halted { reason, code, .. } => {
+                self.booting.remove(&node);
+                let reason = String::from_utf8_lossy(reason);
+                let build = self.build(node);
+                let text = format!("S{node}{build} halts: {} (code {code})", printable(&reason));
+                story.tell('✗', Tone::Bad, text);
+            }
+            Effect::Trapped { .. } => {
+                self.booting.remove(&node);
+                let build = self.build(node);
+                story.tell(
+                    '✗',
+                    Tone::Bad,
+                    format!("S{node}{build} traps and is down: its guest panicked or broke a rule"),
+                );
+            }
+            Effect::Note { .. } => {
+                if let Some(Body::Recovered { term, vote, last, .. }) = observed.note.map(|note| &note.body) {
+                    self.recovered(node, *term, *vote, last.0, story);
+                }
+            }
+            _ => {}
+        }
+    }
+
+    fn recovered(&mut self, node: NodeId, term: u64, vote: NodeId, last: u64, story: &mut Story) {
+        let Some(booting) = self.booting.remove(&node) else { return };
+        if (term, last) == (0, 0) && booting.left.is_none() {
+            self.fresh.push(node);
+            return;
+        }
+        let vote = if vote == 0 { String::new() } else { format!(", a vote for S{vote}") };
+        let mut text = format!("S{node}{} restarts with term {term}{vote}", self.build(node));
+        text += &if last == 0 { " and an empty log".into() } else { format!(" and log 1 to {last}") };
+        if let Some(left) = booting.left {
+            text += &format!("; {left}");
+        }
+        if booting.cuts {
+            text += "; it truncates a torn write";
+        }
+        match booting.last.saturating_sub(last) {
+            0 => {}
+            1 => text += &format!("; entry {} is lost", booting.last),
+            _ => text += &format!("; entries {} to {} are lost", last.saturating_add(1), booting.last),
+        }
+        story.tell_of(booting.moment, '▲', Tone::Good, text);
+    }
+
+    /// Adds the combined sentences, unless `next` may belong to them.
+    pub(super) fn flush(&mut self, next: Option<&Cause>, at: Micros, story: &mut Story) {
+        let may_belong = matches!(next, Some(Cause::Boot { .. } | Cause::Clock { .. } | Cause::Link { .. }));
+        if may_belong && at == story.at {
+            return;
+        }
+        if !self.fresh.is_empty() {
+            let mut fresh = std::mem::take(&mut self.fresh);
+            fresh.sort_unstable();
+            let does = if fresh.len() == 1 { "boots with an empty disk" } else { "boot with empty disks" };
+            story.tell('▲', Tone::Good, format!("{} {does}", nodes_of(&fresh)));
+        }
+        if let Some((moment, set)) = self.clocks.take() {
+            story.tell_of(moment, '·', Tone::Bad, clocks(&set));
+        }
+        if let Some((moment, cut, healed)) = self.links.take() {
+            let tone = if cut.is_empty() { Tone::Good } else { Tone::Bad };
+            let mark = if cut.is_empty() { '✓' } else { '✗' };
+            story.tell_of(moment, mark, tone, self.network(&cut, &healed));
+        }
+    }
+
+    /// The changes of links, as a sentence.
+    fn network(&self, cut: &[Link], healed: &[Link]) -> String {
+        if self.cuts.is_empty() {
+            return match healed {
+                [(from, to)] => format!("{from} reaches {to} again: all links work"),
+                _ => "the network heals: all links work".into(),
+            };
+        }
+        if let Some(sides) = self.cuts.sides() {
+            let how = if cut.is_empty() { "some links heal, the network stays split" } else { "the network splits" };
+            return format!("{how}: {sides}");
+        }
+        let list = |links: &[Link]| {
+            const SHOWN: usize = 6;
+            let shown: Vec<String> = links.iter().take(SHOWN).map(|(from, to)| format!("{from}→{to}")).collect();
+            let more = links.len().saturating_sub(SHOWN);
+            if more == 0 { names(shown) } else { format!("{} and {more} more", shown.join(", ")) }
+        };
+        let does = |links: &[Link], one: &str, many: &str| {
+            if links.len() == 1 {
+                format!("link {} {one}", list(links))
+            } else {
+                format!("links {} {many}", list(links))
+            }
+        };
+        let cuts = does(cut, "is cut", "are cut");
+        let heals = does(healed, "heals", "heal");
+        match (cut.is_empty(), healed.is_empty()) {
+            (true, _) => heals,
+            (false, true) => cuts,
+            (false, false) => format!("{cuts}; {heals}"),
+        }
+    }
+}
+
+fn leading(node: NodeId, nodes: &Nodes) -> &'static str {
+    let leads = nodes.get(node).is_some_and(|node| node.role == Some(raftbox_abi::note::Role::Leader));
+    if leads { ", the leader," } else { "" }
+}
+
+/// Clock changes, as a sentence.
+fn clocks(set: &[Set]) -> String {
+    if let [(node, jump, ppm)] = set {
+        return format!("S{node}'s clock {}", clock(*jump, *ppm));
+    }
+    if set.iter().all(|(_, jump, ppm)| (*jump, *ppm) == (0, 0)) {
+        return format!("the clocks of {} run normally again", node_names(set.iter().map(|(node, ..)| node)));
+    }
+    let each: Vec<String> = set.iter().map(|(node, jump, ppm)| format!("S{node}'s {}", clock(*jump, *ppm))).collect();
+    format!("clocks change: {}", each.join("; "))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn cut(links: &[(u32, u32)]) -> Faults {
+        let mut faults = Faults::default();
+        links.iter().for_each(|(from, to)| faults.cuts.set(Endpoint::Node(*from), Endpoint::Node(*to), false));
+        faults
+    }
+
+    #[test]
+    fn a_clean_partition_names_its_sides_and_other_cuts_their_links() {
+        let sides = |links: &[(u32, u32)]| cut(links).network(&[(Endpoint::Node(1), Endpoint::Node(2))], &[]);
+        assert_eq!(sides(&[(1, 2), (2, 1), (1, 3), (3, 1)]), "the network splits: S1 | S2 S3");
+        assert_eq!(sides(&[(1, 2)]), "link S1→S2 is cut");
+    }
+}

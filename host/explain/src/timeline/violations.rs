@@ -1,0 +1,33 @@
+//! Adds the violations of a run to its story.
+
+use super::{Entry, seconds};
+use crate::signs::Tone;
+use raftbox_check::{Checkers, Verdict};
+use raftbox_event::Micros;
+
+/// The story of a finished run, with a sentence for each violated property. `told` has the other sentences, each with
+/// the number of the event that completed it. `end` is the number and the time of the last event.
+///
+/// A sentence stands at the time of its violation. There is one exception: only the whole run shows some violations. If
+/// such a violation is earlier than all that the checkers saw during the run, its sentence stands at the end. So the
+/// command can print the story during the run.
+#[must_use]
+pub fn with_violations(
+    mut told: Vec<(u64, Entry)>,
+    checkers: &Checkers,
+    verdicts: &[(&'static str, Verdict)],
+    end: (u64, Micros),
+) -> Vec<Entry> {
+    let first = checkers.first_violation().map_or(end.0, |(_, violation)| violation.event);
+    for (property, verdict) in verdicts {
+        let Verdict::Violated { event, at, what } = verdict else { continue };
+        let (text, (event, at)) = if *event < first {
+            (format!("{property} is violated since event {event}, at {}: {what}", seconds(*at)), end)
+        } else {
+            (format!("{property} is violated: {what}"), (*event, *at))
+        };
+        let place = told.partition_point(|(number, _)| *number <= event);
+        told.insert(place, (event, Entry { event, at, mark: '✗', tone: Tone::Bad, text }));
+    }
+    told.into_iter().map(|(_, entry)| entry).collect()
+}

@@ -1,0 +1,192 @@
+//! A run as a film: its speed on the screen, and its captions.
+//!
+//! Both depend only on the recorded events. So the page, an embedded figure and an exported film show the same run in
+//! the same way.
+//!
+//! | file | concept |
+//! |---|---|
+//! | [`beat`] | turning points from notes |
+//! | [`script`] | what happens, in order: a caption for each turning point, and its time on the screen |
+//! | [`pace`] | the map between the time of the run and the time on the screen |
+//! | [`subject`] | the write that the film follows |
+//! | [`reel`] | a part of a film as data, for a page that has no engine yet |
+
+pub mod beat;
+pub mod pace;
+pub mod reel;
+pub mod script;
+pub mod subject;
+
+use super::{Recording, View, in_order};
+use pace::Pace;
+use raftbox_event::Micros;
+use script::{Script, Told, Weight};
+
+/// The speed of a film.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Speed {
+    /// The speed follows the story: 0 shows only the story, and 100 shows every event.
+    Detail(u64),
+    /// A constant speed, in microseconds on the screen for a thousand of the run.
+    Fixed(Micros),
+}
+
+/// A sentence on the screen.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct Caption {
+    /// The time on the screen at which it appears.
+    pub from: Micros,
+    /// Its place in the script.
+    pub told: usize,
+}
+
+/// A film of a run.
+#[derive(Clone, Debug, Default)]
+pub struct Film {
+    /// Its pace.
+    pub pace: Pace,
+    /// All sentences, in order.
+    pub script: Vec<Told>,
+    /// The sentences that are shown, one at a time.
+    pub captions: Vec<Caption>,
+}
+
+/// The time to start reading, and to read a word.
+const READ: (Micros, Micros) = (700_000, 190_000);
+/// The maximum delay of an important sentence, of an optional one, and of one about a write.
+const LATE: (Micros, Micros, Micros) = (4_000_000, 1_200_000, 3_000_000);
+/// The minimum time of a sentence on the screen.
+const SHORT: Micros = 300_000;
+
+impl Film {
+    /// The film of a recording so far. In quiet times it shows `ideas` first, each after its own time, and explanations of the picture.
+    #[must_use]
+    pub fn new(recording: &Recording, speed: Speed, ideas: Vec<Told>) -> Self {
+        let detail = if let Speed::Detail(detail) = speed { detail.min(100) } else { 0 };
+        let Script { told, claims, calm } = Script::with_ideas(recording, detail, ideas);
+        let pace = match speed {
+            Speed::Detail(_) => Pace::new(claims, recording.at()),
+            Speed::Fixed(thousand) => Pace::fixed(thousand, recording.at()),
+        };
+        let (mut script, mut captions) = (told, Vec::new());
+        captions.extend(self::captions(&script, &pace));
+        explain(&mut script, &mut captions, &pace, calm);
+        Self { script: ordered(script, &mut captions), pace, captions }
+    }
+
+    /// The sentence at a time on the screen.
+    #[must_use]
+    pub fn caption(&self, film: Micros) -> Option<&Told> {
+        let place = self.captions.partition_point(|caption| caption.from <= film);
+        self.script.get(self.captions.get(place.checked_sub(1)?)?.told)
+    }
+
+    /// The sentence at a time on the screen, as it is true in that state of the run. While time stands still, it is about the last write,
+    /// unless something has happened since.
+    #[must_use]
+    pub fn said(&self, film: Micros, recording: &Recording, view: &View, stands: bool) -> Option<Told> {
+        let caption = self.caption(film);
+        let last = if stands { subject::last(recording, view) } else { None };
+        let last = last.filter(|told| caption.is_none_or(|caption| caption.moment.event < told.moment.event));
+        let told = last.as_ref().or(caption)?;
+        let subject = told.subject.as_ref().filter(|_| told.weight == Weight::Calm);
+        Some(subject.map_or_else(|| told.clone(), |subject| subject.told(told, recording, view)))
+    }
+
+    /// A good time of the run to start: the cluster works, and nothing is wrong.
+    #[must_use]
+    pub fn opening(&self) -> Option<Micros> {
+        self.script.iter().find(|told| told.weight == Weight::Calm && told.subject.is_none()).map(|told| told.moment.at)
+    }
+}
+
+/// The time to read a sentence.
+fn reading(told: &Told) -> Micros {
+    let words = told.text.split(' ').count() + told.more.split(' ').filter(|word| !word.is_empty()).count();
+    READ.0 + READ.1 * words as Micros
+}
+
+/// Chooses the sentences to show, one at a time, each for as long as it takes to read.
+fn captions(script: &[Told], pace: &Pace) -> Vec<Caption> {
+    let mut shown: Vec<Caption> = Vec::new();
+    for (place, told) in script.iter().enumerate() {
+        let at = pace.film(told.moment.at);
+        // An urgent sentence replaces one that has just appeared.
+        while told.weight == Weight::Now && shown.last().is_some_and(|last| last.from + SHORT > at && last.from > 0) {
+            shown.pop();
+        }
+        let from = match shown.last() {
+            Some(last) if told.weight != Weight::Now => {
+                let before = &script[last.told];
+                let hurries = told.weight >= Weight::Must && before.weight < Weight::Must;
+                at.max(last.from + reading(before) / if hurries { 2 } else { 1 })
+            }
+            _ => at,
+        };
+        let late = if told.weight >= Weight::Must { LATE.0 } else { LATE.1 };
+        let again = told.weight == Weight::Once
+            && shown.iter().rev().take(5).any(|caption| script[caption.told].kind == told.kind);
+        if from - at <= late && !again {
+            shown.push(Caption { from, told: place });
+        }
+    }
+    shown
+}
+
+/// Fills quiet times with sentences. Alternatives for the same time are used in turn.
+fn explain(script: &mut Vec<Told>, captions: &mut Vec<Caption>, pace: &Pace, calm: Vec<Vec<Told>>) {
+    let mut next = 0;
+    for mut alternatives in calm.into_iter().filter(|alternatives| !alternatives.is_empty()) {
+        let said = alternatives.swap_remove(next % alternatives.len());
+        let from = pace.film(said.moment.at);
+        let place = captions.partition_point(|caption| caption.from <= from);
+        let free = place.checked_sub(1).map_or(0, |place| {
+            let before = &script[captions[place].told];
+            let read = match (before.weight, said.subject.is_some()) {
+                // A write that begins takes the place of an explanation.
+                (Weight::Calm, true) => 2 * SHORT,
+                (Weight::Calm, false) => reading(before) * 9 / 10,
+                _ => reading(before),
+            };
+            captions[place].from + read
+        });
+        let after = captions.get(place).map_or(Micros::MAX, |caption| caption.from);
+        // A sentence about a write is true until the write ends, so it can be late.
+        let is_in_time = said.subject.is_some() && free <= from + LATE.2;
+        let from = if is_in_time { from.max(free) } else { from };
+        if from >= free && after >= from + reading(&said) {
+            captions.insert(place, Caption { from, told: script.len() });
+            script.push(said);
+            next += 1;
+        }
+    }
+}
+
+/// Sorts the script by its events, and updates the places in the captions.
+fn ordered(script: Vec<Told>, captions: &mut [Caption]) -> Vec<Told> {
+    let numbered: Vec<(usize, Told)> = script.into_iter().enumerate().collect();
+    let ordered = in_order(numbered, |(_, told)| told.moment.event);
+    let mut places = vec![0; ordered.len()];
+    for (now, (before, _)) in ordered.iter().enumerate() {
+        places[*before] = now;
+    }
+    for caption in captions {
+        caption.told = places[caption.told];
+    }
+    ordered.into_iter().map(|(_, told)| told).collect()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::view::EventRef;
+
+    #[test]
+    fn alternatives_are_used_in_turn() {
+        let told = |at, text| Told { moment: EventRef { event: 0, at }, ..Told::new(Weight::Calm, text, "", "") };
+        let calm = [10, 20, 30].map(|second| ["one", "two"].map(|text| told(second * 1_000_000, text)).to_vec());
+        let (mut script, mut captions) = (Vec::new(), Vec::new());
+        explain(&mut script, &mut captions, &Pace::fixed(1_000, 60_000_000), calm.to_vec());
+        assert_eq!(script.iter().map(|told| &*told.text).collect::<Vec<_>>(), ["one", "two", "one"]);
+    }
+}

@@ -1,0 +1,93 @@
+//! A part of a film as data. A page shows it while its engine loads.
+
+use super::Film;
+use super::script::Told;
+use super::subject::Subject;
+use crate::view::Recording;
+use crate::view::picture::Picture;
+use raftbox_event::Micros;
+use serde::Serialize;
+use serde_json::Value;
+
+/// The time between two pictures: about that of a screen refresh.
+const EVERY: Micros = 33_000;
+/// The time for which messages stay visible after their arrival.
+pub const TRAIL: Micros = 600_000;
+
+/// A part of a film between two times on the screen. It has equal parts of its pictures only once.
+#[derive(Clone, Debug, Serialize)]
+pub struct Reel {
+    /// Its start on the screen.
+    from: Micros,
+    /// Its end.
+    to: Micros,
+    /// The times of the run at which its pace changes.
+    run: Vec<Micros>,
+    /// The same times on the screen.
+    film: Vec<Micros>,
+    /// The nodes of all pictures.
+    nodes: Vec<Value>,
+    /// The messages of all pictures.
+    flights: Vec<Value>,
+    /// The start of each picture, and the picture with the places of its nodes and messages.
+    pictures: Vec<(Micros, Value)>,
+    /// The start of each sentence, its text, its second sentence, and the write that it is about.
+    captions: Vec<(Micros, String, String, Option<Subject>)>,
+}
+
+/// The place of a value in a list. A new value is added.
+fn place(all: &mut Vec<Value>, value: Value) -> usize {
+    // An equal value is probably a recent one.
+    let known = all.iter().rposition(|other| *other == value);
+    known.unwrap_or_else(|| {
+        all.push(value);
+        all.len() - 1
+    })
+}
+
+impl Reel {
+    /// The part of a film of this recording.
+    #[must_use]
+    pub fn new(recording: &Recording, film: &Film, (from, to): (Micros, Micros)) -> Self {
+        let (run, times) = film.pace.knots().iter().copied().unzip();
+        let mut reel =
+            Self { from, to, run, film: times, nodes: vec![], flights: vec![], pictures: vec![], captions: vec![] };
+        let mut view = recording.start().clone();
+        for at in (from..to).step_by(usize::try_from(EVERY).unwrap_or(1)) {
+            let Some(event) = recording.event_at(film.pace.run(at)) else { continue };
+            recording.seek(&mut view, event);
+            let since = film.pace.run(at.saturating_sub(TRAIL));
+            reel.take(at, &Picture::new(recording, &view, since));
+            reel.say(at, film.said(at, recording, &view, false));
+        }
+        reel
+    }
+
+    fn say(&mut self, at: Micros, told: Option<Told>) {
+        let Some(Told { text, more, subject, .. }) = told else { return };
+        let is_new = |(_, before, second, _): &(Micros, String, String, _)| (before, second) != (&text, &more);
+        if self.captions.last().is_none_or(is_new) {
+            self.captions.push((at, text, more, subject));
+        }
+    }
+
+    fn take(&mut self, at: Micros, picture: &Picture) {
+        let mut value = serde_json::to_value(picture).unwrap_or_default();
+        for (field, all) in [("nodes", &mut self.nodes), ("flights", &mut self.flights)] {
+            if let Some(Value::Array(items)) = value.get_mut(field).map(Value::take) {
+                value[field] = items.into_iter().map(|item| place(all, item)).collect();
+            }
+        }
+        if self.pictures.last().is_none_or(|(_, last)| !looks_like(last, &value)) {
+            self.pictures.push((at, value));
+        }
+    }
+}
+
+/// Whether two pictures show the same. An event that changes nothing in the picture still changes its number and time.
+fn looks_like(one: &Value, other: &Value) -> bool {
+    fn seen(picture: &Value) -> impl Iterator<Item = (&String, &Value)> {
+        picture.as_object().into_iter().flatten().filter(|(field, _)| !["events", "at"].contains(&field.as_str()))
+    }
+    seen(one).eq(seen(other))
+}

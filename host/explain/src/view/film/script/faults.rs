@@ -1,0 +1,189 @@
+//! Faults and repairs of nodes, links, disks and clocks.
+
+use super::{Told, Weight, Writer, count, lasts, upper};
+use crate::phrases::names;
+use crate::view::EventRef;
+use crate::view::band::{Band, Fault};
+use raftbox_event::sorted::SharedSort as _;
+use raftbox_event::{Endpoint, NodeId};
+
+impl Writer<'_> {
+    pub(super) fn breaks(&mut self, band: &Band) -> Option<Told> {
+        let at = band.from.at;
+        if let Fault::Down(_) | Fault::Paused(_) | Fault::Split(_) = band.fault {
+            self.claim(at, at, lasts::TURN);
+        }
+        Some(match &band.fault {
+            Fault::Down(node) => self.crashes(*node),
+            Fault::Paused(node) => Told::new(
+                Weight::Now,
+                format!("S{node} pauses."),
+                "It keeps its memory, but does nothing.",
+                "This happens in real systems: a long garbage collection, a busy host, a laptop that sleeps. The \
+                 others can't tell it from a crash.",
+            )
+            .mark(format!("S{node} pauses")),
+            Fault::Split(sides) => splits(sides, self.nodes),
+            Fault::Lies(node) => Told::new(
+                Weight::May,
+                format!("S{node}'s disk begins to lie."),
+                "It reports writes as saved, and saves nothing.",
+                "Some disks and drivers do this. The node can't notice until it restarts, and then its last entries \
+                 and votes are gone.",
+            ),
+            Fault::Stalled(node) => Told::new(
+                Weight::Once,
+                format!("S{node}'s disk doesn't answer."),
+                "Its writes aren't safe yet.",
+                "A node must save its term, its vote and its entries before it answers anybody. While the disk is \
+                 silent, so is the node.",
+            )
+            .of("disk"),
+            Fault::Clock(node, ppm) => Told::new(
+                Weight::Once,
+                format!("S{node}'s clock runs {}.", if *ppm > 0 { "fast" } else { "slow" }),
+                "",
+                "Raft needs clocks only for its timers, so a wrong clock costs time, but no data. Leases are the \
+                 exception: they trust that clocks run at nearly the same rate.",
+            )
+            .of("clock"),
+            Fault::Late((from, to)) => Told::new(
+                Weight::Once,
+                format!("Messages from {from} to {to} are slow."),
+                "",
+                "A late message is as good as a lost one if a timer runs out before it arrives.",
+            )
+            .of("late"),
+            Fault::Cut(_) => return None,
+        })
+    }
+
+    /// A node is down.
+    fn crashes(&mut self, node: NodeId) -> Told {
+        let nodes = count(self.nodes);
+        let led = self.leader == Some(node);
+        self.down.insert(node);
+        self.leader = self.leader.filter(|_| !led);
+        let up = self.nodes - self.down.len();
+        let more = if up < self.majority() {
+            let left = if up == 1 { "Only one".into() } else { format!("Only {}", count(up)) };
+            format!(
+                "{left} of {nodes} {} left, and it takes {}.",
+                if up == 1 { "is" } else { "are" },
+                count(self.majority())
+            )
+        } else if led {
+            "The others wait for their leader.".into()
+        } else {
+            "The others go on without it.".into()
+        };
+        let because = if led {
+            "A leader sends heartbeats all the time. Now none come, and the ring around each node runs out. No \
+             message reports the crash: silence is the only sign."
+                .into()
+        } else {
+            let (majority, spare) = (self.majority(), self.nodes - self.majority());
+            format!(
+                "Each decision needs {} of {nodes} nodes. So the cluster can lose {} of them and still work.",
+                count(majority),
+                count(spare)
+            )
+        };
+        Told::new(Weight::Now, format!("S{node} crashes."), more, because).mark(format!("S{node} crashes"))
+    }
+
+    pub(super) fn mends(&mut self, band: &Band) -> Option<Told> {
+        let at = band.until?.at;
+        let told = match &band.fault {
+            Fault::Down(node) => {
+                self.down.remove(node);
+                let more =
+                    if self.leader.is_some() { "The leader sends what it missed." } else { "It kept its log on disk." };
+                let because = "A node saves its term, its vote and its log before it answers anybody. So a crash costs \
+                               time, but no data (paper, figure 2).";
+                Told::new(Weight::Now, format!("S{node} is back."), more, because).mark(format!("S{node} restarts"))
+            }
+            Fault::Paused(node) => {
+                let leads = self.leader == Some(*node);
+                let more =
+                    if leads { "It still believes that it leads." } else { "It reads the messages that waited." };
+                let because =
+                    "A paused node can't know what it missed. It finds out from the first message with a higher term.";
+                Told::new(Weight::Now, format!("S{node} resumes."), more, because).mark(format!("S{node} resumes"))
+            }
+            Fault::Split(_) => {
+                // A split that changes into another has not healed.
+                let goes_on =
+                    |other: &Band| matches!(other.fault, Fault::Split(_) | Fault::Cut(_)) && other.from.at == at;
+                if self.recording.tables().bands.all().any(goes_on) {
+                    return None;
+                }
+                let because = "Messages arrive again. The next one from the newest leader brings its term along, and \
+                               the highest term wins.";
+                Told::new(Weight::Now, "The network heals.", "All nodes reach each other again.", because)
+                    .mark("healed")
+            }
+            _ => return None,
+        };
+        self.claim(at, at, lasts::TURN);
+        Some(told)
+    }
+
+    pub(super) fn links(&mut self, moment: EventRef, links: &[(Endpoint, Endpoint)]) -> Option<Told> {
+        self.claim(moment.at, moment.at, lasts::TURN);
+        let both = |link: &&(Endpoint, Endpoint)| links.contains(&(link.1, link.0));
+        let pairs: Vec<_> = links.iter().filter(both).filter(|(from, to)| from < to).collect();
+        let because = "Real networks break like this too: a bad cable, a firewall rule, a switch that forgets. Some \
+                       nodes reach each other, and some don't, so they disagree about who is alive.";
+        let (text, more) = match (&pairs[..], links) {
+            ([(from, to)], [_, _]) => {
+                (format!("{from} and {to} can't reach each other."), "All other links work.".into())
+            }
+            ([], [(from, to)]) => (format!("{from} can't reach {to}."), format!("The way back from {to} still works.")),
+            (pairs, links) if pairs.len() * 2 == links.len() => {
+                let shown: Vec<String> = pairs.iter().take(3).map(|(from, to)| format!("{from} and {to}")).collect();
+                let rest = pairs.len().saturating_sub(3);
+                let more = if rest > 0 {
+                    format!("{}, and {rest} more.", shown.join(", "))
+                } else {
+                    format!("{}.", shown.join(", "))
+                };
+                (format!("{} pairs of nodes can't reach each other.", upper(&count(pairs.len()))), more)
+            }
+            _ => {
+                let shown =
+                    links.iter().take(4).map(|(from, to)| format!("{from}→{to}")).collect::<Vec<_>>().join(", ");
+                let rest = links.len().saturating_sub(4);
+                let more = if rest > 0 { format!("{shown} and {rest} more.") } else { format!("{shown}.") };
+                (format!("{} links break.", upper(&count(links.len()))), more)
+            }
+        };
+        Some(Told::new(Weight::Now, text, more, because).mark("links break"))
+    }
+}
+
+/// The network splits into sides. Nodes on none of them reach all others.
+fn splits(sides: &str, nodes: usize) -> Told {
+    let nodes_of = |side: &str| side.split(' ').filter(|name| name.starts_with('S')).map(str::to_owned).collect();
+    let mut sides: Vec<Vec<String>> = sides.split(" | ").map(nodes_of).collect();
+    if sides.iter().map(Vec::len).sum::<usize>() < nodes {
+        let sides: Vec<String> = sides.into_iter().filter(|side| !side.is_empty()).map(names).collect();
+        let because = "Some nodes still reach both sides. So the nodes disagree about who is alive.";
+        let text = format!("{} can't reach each other.", sides.join(" and "));
+        return Told::new(Weight::Now, text, "The others reach everybody.", because).mark("links break");
+    }
+    if sides.len() > 2 {
+        let because = "Each message between the sides is lost. Only a side with a majority can elect a leader and \
+                       store anything.";
+        let text = format!("The network splits into {}.", count(sides.len()));
+        let sides: Vec<String> = sides.into_iter().map(names).collect();
+        return Told::new(Weight::Now, text, format!("{}.", sides.join("; ")), because).mark("split");
+    }
+    // All but the largest side are cut off.
+    sides.shared_sort_by_key(Vec::len);
+    sides.pop();
+    let because = "Each message between the sides is lost. All nodes still run, and neither side can know whether the \
+                   other one crashed.";
+    let more = format!("{} can't reach the others.", names(sides.concat()));
+    Told::new(Weight::Now, "The network splits.", more, because).mark("split")
+}

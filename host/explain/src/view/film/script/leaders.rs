@@ -1,0 +1,158 @@
+//! Elections, leaders that step down, and membership.
+
+use super::{Told, Weight, Writer, count, upper};
+use crate::phrases::{self, names, node_names};
+use crate::refusals;
+use crate::view::entry::NOOP;
+use crate::view::film::beat::Reason;
+use crate::view::message::Shape;
+use raftbox_abi::note::Refusal;
+use raftbox_event::sorted::SharedSort as _;
+use raftbox_event::units::seconds;
+use raftbox_event::{Micros, NodeId};
+
+impl Writer<'_> {
+    pub(super) fn leads(
+        &self,
+        node: NodeId,
+        (term, voters): (u64, usize),
+        (event, since): (u64, Micros),
+        rival: Option<NodeId>,
+        after: Option<Micros>,
+    ) -> Told {
+        let mut voted = self.recording.tables().messages.granted(node, Shape::VoteReply, since, event);
+        voted.shared_sort();
+        let more = match (rival, after) {
+            (Some(rival), _) => format!("S{rival} doesn't know it yet."),
+            (None, Some(after)) => format!("It took {}.", seconds(after)),
+            // More votes may be on their way.
+            (None, None) => match &voted[..] {
+                [] => String::new(),
+                [one] => format!("The vote of S{one} was enough."),
+                _ => format!("The votes of {} were enough.", node_names(&voted)),
+            },
+        };
+        let mut because = format!(
+            "{} of {} votes are a majority, and each node votes once in a term. So term {term} can't have a second \
+             leader (paper, 5.2).",
+            upper(&count(voters / 2 + 1)),
+            count(voters)
+        );
+        if let Some(rival) = rival {
+            because += &format!(
+                " S{rival} still leads an older term, but it reaches no majority. So it can't commit new entries."
+            );
+        }
+        Told::new(Weight::Must, format!("S{node} is the new leader."), more, because).mark(format!("S{node} leads"))
+    }
+
+    pub(super) fn drops(&self, node: NodeId, entries: &[(u64, u64)], dropped: u64, committed: bool) -> Told {
+        let known = &self.recording.tables().entries;
+        let labels = entries.iter().map(|(index, term)| known.label(*index, *term));
+        let labels: Vec<String> = labels.filter(|label| label != NOOP).collect();
+        let what = match labels.len() as u64 {
+            0 => "an entry".into(),
+            named if dropped > entries.len() as u64 => format!("{} and {} more", labels.join(", "), dropped - named),
+            _ => names(labels),
+        };
+        let text = format!("S{node} deletes {what}.");
+        if committed {
+            let because = "A committed entry is on a majority of the nodes, and each later leader must have it. Here \
+                           one did not.";
+            return Told::new(Weight::Must, text, "But it was committed!", because).mark("deleted");
+        }
+        let because = format!(
+            "The leader's log decides. S{node} replaces each entry that differs from the leader's. Only entries that \
+             were never committed can be lost like this (paper, 5.3)."
+        );
+        Told::new(Weight::May, text, "The leader has other entries there.", because)
+    }
+}
+
+/// The votes that a candidate needs, and whether it can get them.
+fn needs((reach, voters): (usize, usize)) -> String {
+    let need = voters / 2 + 1;
+    match reach {
+        1 if need > 1 => "It reaches nobody, so it can't win.".into(),
+        reach if reach < need => format!("It reaches only {} of {}, so it can't win.", count(reach), count(voters)),
+        _ => format!("It asks for votes, and needs {}.", count(need)),
+    }
+}
+
+pub(super) fn asks(node: NodeId, first: bool, reach: (usize, usize)) -> Told {
+    let how = if first {
+        "First it only asks whether it would win, so it doesn't disturb the others (a pre-vote; thesis, 9.6)."
+    } else {
+        "It starts a new term and votes for itself (paper, 5.2)."
+    };
+    let because =
+        format!("S{node}'s timer ran out first. Each node waits for a random time, so usually only one asks. {how}");
+    Told::new(Weight::Must, format!("S{node} hears no leader."), needs(reach), because)
+}
+
+pub(super) fn asks_again(node: NodeId, reach: (usize, usize)) -> Told {
+    let can_win = reach.0 > reach.1 / 2;
+    let (weight, more) =
+        if can_win { (Weight::Must, "Nobody got enough votes.".into()) } else { (Weight::Once, needs(reach)) };
+    let because =
+        "Each attempt is for a new term. Timeouts are random, so two nodes rarely keep asking at the same time.";
+    Told::new(weight, format!("S{node} asks again."), more, because).of("asks again")
+}
+
+pub(super) fn forced_to_ask(node: NodeId, reach: (usize, usize)) -> Told {
+    let because = "Any node may ask for votes at any time. It starts a new term, so the others leave their leader. \
+                   They vote for it if its log is as complete as their own (paper, 5.4.1).";
+    Told::new(Weight::Now, format!("S{node}'s timer runs out early."), needs(reach), because)
+}
+
+pub(super) fn denies(node: NodeId, candidate: NodeId, refusal: &Refusal) -> Option<Told> {
+    let (more, because) = refusals::caption(node, candidate, refusal)?;
+    Some(Told::new(Weight::May, format!("S{node} won't vote for S{candidate}."), more, because))
+}
+
+pub(super) fn hands_over(leader: NodeId, node: NodeId) -> Told {
+    let because = "A leader can choose its successor: it brings the log of that node up to date, and tells it to ask \
+                   for votes at once (thesis, 3.10).";
+    Told::new(
+        Weight::Must,
+        format!("S{leader} transfers leadership to S{node}."),
+        format!("S{node} asks for votes at once."),
+        because,
+    )
+}
+
+pub(super) fn steps_down(node: NodeId, reason: Reason) -> Told {
+    let (more, because) = match reason {
+        Reason::Newer => (
+            "It discovers a newer term.",
+            "The highest term wins. That is how an old leader learns that the others have moved on (paper, 5.1).",
+        ),
+        Reason::Alone => (
+            "It no longer hears a majority.",
+            "A leader without a majority can't decide anything. It gives up, so that its clients look for another one \
+             (thesis, 6.2).",
+        ),
+        Reason::Disk => (
+            "Its disk doesn't answer.",
+            "A leader that can't save anything only holds the others up, so it lets another one lead.",
+        ),
+        Reason::Removed => (
+            "It is no longer a member.",
+            "A leader that removes itself keeps leading until the change is committed. Then it steps down (thesis, \
+             4.2.2).",
+        ),
+    };
+    Told::new(Weight::Must, format!("S{node} steps down."), more, because)
+}
+
+pub(super) fn members(node: NodeId, voters: &[NodeId], learners: &[NodeId], joint: bool) -> Told {
+    let because = if joint {
+        "While several members change, each decision needs a majority of the old voters and one of the new ones. So \
+         the two groups can't decide apart (paper, 6)."
+    } else {
+        "One voter changes at a time. So each majority of the old voters shares a node with each majority of the new \
+         ones (thesis, 4.1)."
+    };
+    let more = format!("The cluster now has {}.", phrases::members(voters, &[], learners));
+    Told::new(Weight::Must, format!("S{node} changes the members."), more, because).mark("members")
+}

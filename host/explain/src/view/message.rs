@@ -1,0 +1,430 @@
+//! Messages: their content, their start, and their fate.
+//!
+//! The view knows the whole run, so it knows the fate of a message in flight, and its position on the link at any time.
+//! The content of a message between nodes comes from a describer. The words have a fixed form, which the built-in guest
+//! uses: a kind, then fields as `name=value`, then flags, as in `append-reply term=1 ok match=43`. The kind and the
+//! flags determine the [`Shape`] of the message in a picture. Other words are shown as they are, with [`Shape::Other`].
+
+use super::{EventRef, Seen};
+use crate::phrases::{reply, request};
+use raftbox_abi::client::Reply;
+use raftbox_event::sorted::{Map, Set};
+use raftbox_event::{Cause, DATAGRAM, Effect, Endpoint, Event, MessageName, Micros, Moot, NodeId};
+use std::sync::Arc;
+
+/// A possible fate of a message, or of a copy of it.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum What {
+    /// It arrives.
+    Arrives {
+        /// The number of the copy, from 0.
+        copy: u32,
+        /// The number of altered bytes.
+        altered: u32,
+    },
+    /// It is lost.
+    Lost,
+    /// It arrives, but is ignored.
+    Ignored(Moot),
+}
+
+/// One event in the fate of a message.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct Fate {
+    /// The event.
+    pub moment: EventRef,
+    /// What happens.
+    pub what: What,
+    /// Whether the network keeps the message for more.
+    pub keep: bool,
+}
+
+/// The kind of a message in a picture.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub enum Shape {
+    /// A pre-vote request.
+    PreVote,
+    /// A reply to a pre-vote request.
+    PreVoteReply,
+    /// A vote request.
+    Vote,
+    /// A reply to a vote request.
+    VoteReply,
+    /// An append without entries.
+    Heartbeat,
+    /// An append with this number of entries.
+    Append(u64),
+    /// A reply to a heartbeat or an append.
+    AppendReply,
+    /// A snapshot, or a part of one.
+    Snapshot,
+    /// A leader tells the receiver to campaign at once.
+    TimeoutNow,
+    /// A client's request.
+    Request,
+    /// An answer to a client.
+    Reply,
+    /// Anything else.
+    Other,
+    /// Bytes of a program.
+    Data,
+    /// The start or the end of a connection of programs.
+    Connection,
+    /// An acknowledgement between programs, without bytes.
+    Quiet,
+}
+
+/// A message.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Message {
+    /// Its name.
+    pub name: MessageName,
+    /// For a request or a reply the attempt that it belongs to, packed; else 0. [`DATAGRAM`] between programs.
+    pub operation: u64,
+    /// Its length in bytes.
+    pub bytes: u64,
+    /// Its content.
+    pub words: Arc<str>,
+    /// Whether it grants or rejects something; `None` if it does neither.
+    pub grants: Option<bool>,
+    /// The event that sent it.
+    pub sent: EventRef,
+    /// Its fate so far, in order.
+    pub fates: Vec<Fate>,
+}
+
+impl Message {
+    /// Its kind: the first of its words.
+    #[must_use]
+    pub fn kind(&self) -> &str {
+        self.words.split(' ').next().unwrap_or_default()
+    }
+
+    /// Its fields, with their names.
+    pub fn fields(&self) -> impl Iterator<Item = (&str, &str)> {
+        self.words.split(' ').filter_map(|word| word.split_once('='))
+    }
+
+    /// The number in a field. It is the index of `index@term`, and the start of `from..to`.
+    #[must_use]
+    pub fn number(&self, name: &str) -> Option<u64> {
+        let (_, value) = self.fields().find(|(field, _)| *field == name)?;
+        value.split(['@', '.']).next()?.parse().ok()
+    }
+
+    /// Its kind in a picture.
+    #[must_use]
+    pub fn shape(&self) -> Shape {
+        if self.operation == DATAGRAM {
+            return match self.kind() {
+                "ok" | "probe" => Shape::Quiet,
+                "connect" | "accept" | "end" | "refuse" | "reset" => Shape::Connection,
+                _ => Shape::Data,
+            };
+        }
+        match (self.name.from, self.name.to) {
+            (Endpoint::Client(_), _) => return Shape::Request,
+            (_, Endpoint::Client(_)) => return Shape::Reply,
+            (Endpoint::Node(_), Endpoint::Node(_)) => {}
+        }
+        match self.kind() {
+            "pre-vote" => Shape::PreVote,
+            "pre-vote-reply" => Shape::PreVoteReply,
+            "vote" => Shape::Vote,
+            "vote-reply" => Shape::VoteReply,
+            "append" => match self.fields().find(|(name, _)| *name == "entries").map(|(_, count)| count.parse()) {
+                Some(Ok(count)) if count > 0 => Shape::Append(count),
+                _ => Shape::Heartbeat,
+            },
+            "append-reply" => Shape::AppendReply,
+            "snapshot" | "snapshot-reply" => Shape::Snapshot,
+            "timeout-now" => Shape::TimeoutNow,
+            _ => Shape::Other,
+        }
+    }
+
+    /// Its next fate after an event; `None` if there is none, or if it is unknown yet.
+    #[must_use]
+    pub fn next(&self, event: u64) -> Option<&Fate> {
+        let known = self.fates.iter().find(|fate| fate.moment.event > event);
+        // The network keeps messages that a paused node ignores.
+        known.filter(|_| self.is_held(event))
+    }
+
+    /// Whether a copy of it has arrived up to an event.
+    #[must_use]
+    pub fn has_arrived(&self, event: u64) -> bool {
+        self.fates.iter().any(|fate| fate.moment.event <= event && matches!(fate.what, What::Arrives { .. }))
+    }
+
+    /// Whether the network holds it after an event.
+    #[must_use]
+    pub fn is_held(&self, event: u64) -> bool {
+        let gone = |fate: &Fate| !fate.keep && fate.what != What::Ignored(Moot::NodePaused);
+        self.sent.event <= event && !self.fates.iter().any(|fate| fate.moment.event <= event && gone(fate))
+    }
+
+    /// Its position on the link at `at`, after an event: the time since its start, and its whole flight time. `None` if
+    /// it is not in flight, or if its end is unknown yet.
+    #[must_use]
+    pub fn progress(&self, event: u64, at: Micros) -> Option<(Micros, Micros)> {
+        let whole = self.next(event)?.moment.at.saturating_sub(self.sent.at).max(1);
+        Some((at.saturating_sub(self.sent.at).min(whole), whole))
+    }
+}
+
+/// All messages of a run, in the order in which they were sent.
+#[derive(Clone, Debug, Default)]
+pub struct Messages {
+    /// Whether they are datagrams of programs.
+    are_datagrams: bool,
+    all: Vec<Message>,
+    links: Map<(Endpoint, Endpoint), Link>,
+    /// The places in `all` of the messages that confirm entries for the first time.
+    confirms: Set<u32>,
+}
+
+/// The messages from one endpoint to another.
+#[derive(Clone, Debug, Default)]
+struct Link {
+    /// The places in `all` of its messages, in order.
+    sent: Vec<u32>,
+    /// The arrivals that no later message had overtaken: the event and the number of each message.
+    newest: Vec<(u64, u64)>,
+    /// The term and the index of the last confirmation.
+    confirmed: (u64, u64),
+}
+
+impl Messages {
+    pub(super) fn new(are_datagrams: bool) -> Self {
+        Self { are_datagrams, ..Self::default() }
+    }
+
+    /// Each message.
+    #[must_use]
+    pub fn all(&self) -> &[Message] {
+        &self.all
+    }
+
+    /// The message with this name.
+    #[must_use]
+    pub fn get(&self, name: MessageName) -> Option<&Message> {
+        self.all.get(self.place(name)?)
+    }
+
+    fn place(&self, name: MessageName) -> Option<usize> {
+        let link = self.links.get(&(name.from, name.to))?;
+        // The numbers on a link have no gaps, except in a forged run file.
+        let number = |place: &u32| self.all[*place as usize].name.n;
+        let link = &link.sent;
+        let guess = usize::try_from(name.n).ok().and_then(|n| link.get(n)).filter(|place| number(place) == name.n);
+        let found = || link.iter().rev().find(|place| number(place) == name.n);
+        guess.or_else(found).map(|place| *place as usize)
+    }
+
+    /// Whether a later message on the same link has arrived up to an event.
+    #[must_use]
+    pub fn is_overtaken(&self, name: MessageName, event: u64) -> bool {
+        let Some(link) = self.links.get(&(name.from, name.to)) else { return false };
+        let place = link.newest.partition_point(|(arrived, _)| *arrived <= event);
+        place.checked_sub(1).is_some_and(|last| link.newest[last].1 > name.n)
+    }
+
+    /// Whether it is the first on its link to confirm an entry.
+    #[must_use]
+    pub fn confirms(&self, name: MessageName) -> bool {
+        self.place(name).and_then(|place| u32::try_from(place).ok()).is_some_and(|place| self.confirms.contains(&place))
+    }
+
+    /// The nodes that granted `node` a request. It counts replies of this shape, sent since `since` and arrived up to
+    /// `event`.
+    #[must_use]
+    pub fn granted(&self, node: NodeId, shape: Shape, since: Micros, event: u64) -> Vec<NodeId> {
+        let grants = |link: &Link| {
+            let sent = link.sent.iter().rev().map(|place| &self.all[*place as usize]);
+            let mut recent = sent.take_while(|message| message.sent.at >= since);
+            recent.any(|message| message.grants == Some(true) && message.shape() == shape && message.has_arrived(event))
+        };
+        let to = Endpoint::Node(node);
+        let from = |((from, _), _): (&(Endpoint, Endpoint), &Link)| match from {
+            Endpoint::Node(from) => Some(*from),
+            Endpoint::Client(_) => None,
+        };
+        self.links.iter().filter(|((_, link), all)| *link == to && grants(all)).filter_map(from).collect()
+    }
+
+    /// The message that an event sends.
+    #[must_use]
+    pub fn sent_by(&self, event: u64) -> Option<&Message> {
+        self.all.get(self.all.binary_search_by_key(&event, |message| message.sent.event).ok()?)
+    }
+
+    /// The messages sent between two times, without the last time itself.
+    #[must_use]
+    pub fn sent_between(&self, from: Micros, to: Micros) -> &[Message] {
+        let start = self.all.partition_point(|message| message.sent.at < from);
+        let end = self.all.partition_point(|message| message.sent.at < to);
+        &self.all[start..end.max(start)]
+    }
+
+    /// Takes the next event into account; `describe` describes messages between nodes.
+    pub(super) fn observe(&mut self, seen: &Seen<'_>, describe: &mut dyn FnMut(&[u8]) -> Option<String>) {
+        match seen.observed.event {
+            Event::Effect(Effect::Sent { message, operation, bytes }) => {
+                let operation = if self.are_datagrams { DATAGRAM } else { *operation };
+                let (words, grants) = words(*message, operation, bytes, describe);
+                let Ok(place) = u32::try_from(self.all.len()) else { return };
+                let sent = Message {
+                    name: *message,
+                    operation,
+                    bytes: bytes.len() as u64,
+                    words: words.into(),
+                    grants,
+                    sent: seen.moment(),
+                    fates: Vec::new(),
+                };
+                let link = self.links.or_default((message.from, message.to));
+                link.sent.push(place);
+                if let (Some(term), Some(index)) = (sent.number("term"), sent.number("match"))
+                    && (term, index) > link.confirmed
+                {
+                    // The first confirmation to a new leader may only repeat an old one.
+                    if term == link.confirmed.0 || index > link.confirmed.1 {
+                        self.confirms.insert(place);
+                    }
+                    link.confirmed = (term, index);
+                }
+                self.all.push(sent);
+            }
+            Event::Cause(Cause::Deliver { message, copy, keep, alterations }) => {
+                let altered = u32::try_from(alterations.len()).unwrap_or(u32::MAX);
+                let what = seen.moot.map_or(What::Arrives { copy: *copy, altered }, What::Ignored);
+                self.becomes(*message, seen, what, *keep);
+            }
+            Event::Cause(Cause::Lose { message, keep }) => {
+                self.becomes(*message, seen, seen.moot.map_or(What::Lost, What::Ignored), *keep);
+            }
+            _ => {}
+        }
+    }
+
+    fn becomes(&mut self, name: MessageName, seen: &Seen<'_>, what: What, keep: bool) {
+        if matches!(what, What::Arrives { .. })
+            && let Some(link) = self.links.get_mut(&(name.from, name.to))
+            && link.newest.last().is_none_or(|(_, newest)| *newest < name.n)
+        {
+            link.newest.push((seen.moment().event, name.n));
+        }
+        if let Some(place) = self.place(name) {
+            self.all[place].fates.push(Fate { moment: seen.moment(), what, keep });
+        }
+    }
+}
+
+/// The content of a message, and whether it grants or rejects something.
+fn words(
+    name: MessageName,
+    operation: u64,
+    bytes: &[u8],
+    describe: &mut dyn FnMut(&[u8]) -> Option<String>,
+) -> (String, Option<bool>) {
+    if operation == DATAGRAM {
+        let words = describe(bytes).unwrap_or_else(|| format!("{} bytes", bytes.len()));
+        let is_refusal = words.starts_with("refuse") || words.ends_with("reset");
+        return (words, is_refusal.then_some(false));
+    }
+    match (name.from, name.to) {
+        (Endpoint::Client(_), _) => (request(bytes), None),
+        (Endpoint::Node(_), Endpoint::Client(_)) => {
+            (reply(bytes), Some(matches!(Reply::decode(bytes), Some(Reply::Ok(_)))))
+        }
+        (Endpoint::Node(_), Endpoint::Node(_)) => {
+            let words = describe(bytes).unwrap_or_else(|| format!("{} bytes", bytes.len()));
+            let says = |flags: &[&str]| words.split(' ').any(|word| flags.contains(&word));
+            let grants = match (says(&["granted", "ok"]), says(&["refused", "short", "conflict", "stale"])) {
+                (true, _) => Some(true),
+                (false, refuses) => refuses.then_some(false),
+            };
+            (words, grants)
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use raftbox_observe::Observed;
+
+    const NAME: MessageName = MessageName { from: Endpoint::Node(1), to: Endpoint::Node(2), n: 0 };
+
+    fn observe(messages: &mut Messages, index: u64, event: &Event<'_>, moot: Option<Moot>) {
+        let observed = Observed { index, at: index * 10, event, note: None };
+        messages.observe(&Seen { observed, moot }, &mut |bytes| Some(String::from_utf8_lossy(bytes).into_owned()));
+    }
+
+    fn sent(words: &str) -> Messages {
+        let mut messages = Messages::default();
+        let event = Event::Effect(Effect::Sent { message: NAME, operation: 0, bytes: words.as_bytes() });
+        observe(&mut messages, 1, &event, None);
+        messages
+    }
+
+    #[test]
+    fn a_message_moves_evenly_towards_its_arrival() {
+        let mut messages = sent("append term=1 entries=2");
+        assert_eq!(messages.get(NAME).unwrap().progress(1, 15), None, "its arrival is unknown yet");
+        let deliver = |keep| Event::Cause(Cause::Deliver { message: NAME, copy: 0, keep, alterations: Vec::new() });
+        observe(&mut messages, 5, &deliver(true), None);
+        observe(&mut messages, 9, &deliver(false), None);
+        let message = messages.get(NAME).unwrap();
+        assert_eq!([message.progress(1, 10), message.progress(4, 45)], [Some((0, 40)), Some((35, 40))]);
+        assert_eq!(message.progress(5, 50), Some((40, 80)), "its second copy is half way");
+        assert_eq!((message.is_held(8), message.is_held(9), message.progress(9, 90)), (true, false, None));
+    }
+
+    #[test]
+    fn the_network_keeps_a_message_to_a_paused_node() {
+        let mut messages = sent("append");
+        let deliver = Event::Cause(Cause::Deliver { message: NAME, copy: 0, keep: false, alterations: Vec::new() });
+        observe(&mut messages, 2, &deliver, Some(Moot::NodePaused));
+        assert!(messages.get(NAME).unwrap().is_held(2));
+        observe(&mut messages, 3, &deliver, Some(Moot::NodeDown));
+        assert!(!messages.get(NAME).unwrap().is_held(3));
+    }
+
+    #[test]
+    fn a_message_is_overtaken_by_a_later_one_that_arrives_first() {
+        let mut messages = Messages::default();
+        let name = |n| MessageName { n, ..NAME };
+        for n in 0..3 {
+            observe(
+                &mut messages,
+                n,
+                &Event::Effect(Effect::Sent { message: name(n), operation: 0, bytes: b"append" }),
+                None,
+            );
+        }
+        let deliver =
+            |n, keep| Event::Cause(Cause::Deliver { message: name(n), copy: 0, keep, alterations: Vec::new() });
+        observe(&mut messages, 3, &deliver(1, true), None);
+        observe(&mut messages, 4, &deliver(0, false), None);
+        let overtaken = |event| [0, 1, 2].map(|n| messages.is_overtaken(name(n), event));
+        assert_eq!([overtaken(2), overtaken(3)], [[false; 3], [true, false, false]]);
+        let arrived = |event| messages.get(name(1)).unwrap().has_arrived(event);
+        assert_eq!([arrived(2), arrived(3)], [false, true]);
+    }
+
+    #[test]
+    fn words_determine_shape_and_outcome() {
+        let of = |words: &str| {
+            let messages = sent(words);
+            (messages.all()[0].shape(), messages.all()[0].grants)
+        };
+        assert_eq!(of("append term=1 prev=0@0 entries=3 commit=0"), (Shape::Append(3), None));
+        assert_eq!(of("append term=1 prev=0@0 entries=0 commit=0"), (Shape::Heartbeat, None));
+        assert_eq!(of("append-reply term=1 ok match=3"), (Shape::AppendReply, Some(true)));
+        assert_eq!(of("append-reply term=1 short prev=3 last=2"), (Shape::AppendReply, Some(false)));
+        assert_eq!(of("vote-reply term=1 refused"), (Shape::VoteReply, Some(false)));
+        assert_eq!(of("gossip ok"), (Shape::Other, Some(true)));
+    }
+}

@@ -1,0 +1,394 @@
+//! A recorded run: its events, and views after any of them.
+//!
+//! A [`Recording`] has the bytes of all events, and places in them where reading can start. It also keeps some views.
+//! For any other view, it copies the nearest one before and applies the events between. The number of kept views is
+//! limited: if there are too many, it drops every second one. So a step back costs the same as a step forward, and
+//! memory beside the events and the [tables](super::tables) does not grow with the run.
+//!
+//! A recording can grow while the run continues.
+
+use super::causality::Cone;
+use super::diagram::{Diagram, Window};
+use super::sentence::Scene;
+use super::why::{self, Why};
+use super::{EventRef, Seen, Tables, View, lane};
+use crate::account::Account;
+use crate::timeline::{Entry, Timeline};
+use raftbox_abi::Note;
+use raftbox_check::Verdict;
+use raftbox_event::codec::Malformed;
+use raftbox_event::sorted::SharedSort as _;
+use raftbox_event::trace::{Keep, Trace};
+use raftbox_event::{Cause, Decoder, Effect, Endpoint, Event, Micros};
+use raftbox_observe::Observed;
+use raftbox_scenario::Scenario;
+
+/// The number of events between two places where reading can start.
+const PLACE_EVENTS: u64 = 64;
+/// The maximum number of kept views.
+const VIEWS_MAX: usize = 256;
+
+/// A place where reading can start, and the time of the last cause before it.
+#[derive(Clone, Copy, Debug)]
+struct Place {
+    bytes: usize,
+    at: Micros,
+}
+
+/// A recorded run.
+#[derive(Clone, Debug)]
+pub struct Recording {
+    bytes: Vec<u8>,
+    places: Vec<Place>,
+    events: u64,
+    start: View,
+    /// The view after the last event.
+    last: View,
+    /// The kept views in order, each with the number of events before it.
+    views: Vec<(u64, View)>,
+    /// The number of events between two kept views.
+    spacing: u64,
+    tables: Tables,
+    /// The page leaves it out, and has its own story. So it has less to load.
+    timeline: Option<Timeline>,
+    story: Vec<Entry>,
+}
+
+impl Recording {
+    /// A recording of a run of this scenario, before its first event.
+    #[must_use]
+    pub fn new(scenario: &Scenario) -> Self {
+        let start = View::of(scenario);
+        Self {
+            bytes: Vec::new(),
+            places: Vec::new(),
+            events: 0,
+            last: start.clone(),
+            start,
+            views: Vec::new(),
+            spacing: PLACE_EVENTS,
+            tables: Tables::of(scenario),
+            timeline: if cfg!(target_family = "wasm") { None } else { Some(Timeline::new(scenario)) },
+            story: Vec::new(),
+        }
+    }
+
+    /// Adds the new events of a trace. `describe` describes a message between nodes in one line.
+    ///
+    /// # Panics
+    /// If the trace does not keep every event, or does not continue this recording.
+    pub fn follow(&mut self, trace: &Trace, mut describe: impl FnMut(&[u8]) -> Option<String>) {
+        assert!(trace.keep() == Keep::All, "a recording needs every event");
+        for piece in trace.since(self.bytes.len() as u64) {
+            self.extend(piece, &mut describe).expect("the events of a trace are readable");
+        }
+        assert!(trace.events() == self.events, "the trace belongs to another run");
+    }
+
+    /// Adds the events of whole steps, in the canonical form of a run file.
+    ///
+    /// # Errors
+    /// The first unreadable event. The recording has the events before it.
+    pub fn extend(&mut self, steps: &[u8], mut describe: impl FnMut(&[u8]) -> Option<String>) -> Result<(), Malformed> {
+        let (base, mut bytes) = (self.bytes.len(), std::mem::take(&mut self.bytes));
+        bytes.extend_from_slice(steps);
+        let read = self.read(base, &bytes, &mut describe);
+        bytes.truncate(read.as_ref().map_or_else(|(place, _)| *place, |()| bytes.len()));
+        self.bytes = bytes;
+        self.tables.bands.pause(&self.last);
+        self.tell();
+        read.map_err(|(_, malformed)| malformed)
+    }
+
+    fn read(
+        &mut self,
+        base: usize,
+        bytes: &[u8],
+        describe: &mut dyn FnMut(&[u8]) -> Option<String>,
+    ) -> Result<(), (usize, Malformed)> {
+        let mut decoder = Decoder::new(&bytes[base..], self.last.at());
+        loop {
+            let place = base + decoder.place();
+            let before = decoder.at();
+            let (at, event) = match decoder.next() {
+                None => return Ok(()),
+                Some(Ok(event)) => event,
+                Some(Err(Malformed { what, .. })) => {
+                    return Err((place, Malformed { offset: place as u64, what }));
+                }
+            };
+            if self.events.is_multiple_of(PLACE_EVENTS) {
+                self.places.push(Place { bytes: place, at: before });
+            }
+            let moot = match (&event, decoder.next_is_moot()) {
+                (Event::Cause(_), true) => match decoder.clone().next() {
+                    Some(Ok((_, Event::Effect(Effect::Moot { reason })))) => Some(reason),
+                    _ => None,
+                },
+                _ => None,
+            };
+            let note = note(&event);
+            let observed = Observed { index: self.events, at, event: &event, note: note.as_ref() };
+            let seen = Seen { observed, moot };
+            self.tables.observe(&seen, &self.last, describe);
+            self.last.observe(&seen, &self.tables.entries);
+            if let Some(timeline) = self.timeline() {
+                timeline.observe(&observed);
+            }
+            self.events += 1;
+            if self.events.is_multiple_of(self.spacing) {
+                self.keep();
+            }
+        }
+    }
+
+    /// Keeps the last view, and drops others if there are too many.
+    fn keep(&mut self) {
+        self.views.push((self.events, self.last.clone()));
+        if self.views.len() >= VIEWS_MAX {
+            self.spacing *= 2;
+            let spacing = self.spacing;
+            self.views.retain(|(events, _)| events.is_multiple_of(spacing));
+        }
+    }
+
+    /// Completes the story. Call it once, at the end of the run.
+    pub fn finish(&mut self) {
+        if let Some(timeline) = self.timeline() {
+            timeline.finish();
+        }
+        self.tell();
+    }
+
+    fn timeline(&mut self) -> Option<&mut Timeline> {
+        if cfg!(target_family = "wasm") { None } else { self.timeline.as_mut() }
+    }
+
+    fn tell(&mut self) {
+        let Some(new) = self.timeline().map(Timeline::take) else { return };
+        self.story.extend(new);
+        // A sentence about several events belongs to the first of them.
+        self.story.shared_sort_by_key(|entry| entry.event);
+    }
+
+    /// Adds a marker for each violated property.
+    pub fn judge(&mut self, verdicts: &[(&'static str, Verdict)]) {
+        self.tables.ticks.judge(verdicts);
+    }
+
+    /// Adds what an account of this run tells: its story, its history, and a marker for each violated property.
+    pub fn add_account(&mut self, account: &Account) {
+        self.story.clone_from(&account.story);
+        let mut operations = std::mem::take(&mut self.tables.operations);
+        operations
+            .add_printed(&account.history, |event| EventRef { event, at: self.event(event).map_or(0, |(at, _)| at) });
+        self.tables.operations = operations;
+        self.judge(&account.verdicts);
+    }
+
+    /// The number of events.
+    #[must_use]
+    pub fn events(&self) -> u64 {
+        self.events
+    }
+
+    /// The time of the last event.
+    #[must_use]
+    pub fn at(&self) -> Micros {
+        self.last.at()
+    }
+
+    /// The tables of the whole run.
+    #[must_use]
+    pub fn tables(&self) -> &Tables {
+        &self.tables
+    }
+
+    /// The story of the run: one sentence for each important event.
+    #[must_use]
+    pub fn story(&self) -> &[Entry] {
+        &self.story
+    }
+
+    /// The size of the events in bytes.
+    #[must_use]
+    pub fn bytes(&self) -> u64 {
+        self.bytes.len() as u64
+    }
+
+    /// The events from this number on, each with its number and time.
+    pub fn iter(&self, from: u64) -> impl Iterator<Item = (EventRef, Event<'_>)> {
+        let place = usize::try_from(from / PLACE_EVENTS).ok().and_then(|index| self.places.get(index));
+        let (bytes, at) = place.map_or((self.bytes.len(), 0), |place| (place.bytes, place.at));
+        let first = from / PLACE_EVENTS * PLACE_EVENTS;
+        let events = Decoder::new(&self.bytes[bytes..], at).map(|event| event.expect("it was read before"));
+        let numbered = (first..).zip(events).map(|(event, (at, body))| (EventRef { event, at }, body));
+        numbered.skip_while(move |(moment, _)| moment.event < from)
+    }
+
+    /// An event and its time; `None` if there is no such event.
+    #[must_use]
+    pub fn event(&self, event: u64) -> Option<(Micros, Event<'_>)> {
+        self.iter(event).next().map(|(moment, event)| (moment.at, event))
+    }
+
+    /// The last event up to `at`; `None` if there is none.
+    #[must_use]
+    pub fn event_at(&self, at: Micros) -> Option<u64> {
+        self.events_at(at).checked_sub(1)
+    }
+
+    /// The number of events up to `at`.
+    #[must_use]
+    pub fn events_at(&self, at: Micros) -> u64 {
+        let place = self.places.partition_point(|place| place.at <= at).saturating_sub(1) as u64;
+        let later = self.iter(place * PLACE_EVENTS).find(|(moment, _)| moment.at > at);
+        later.map_or(self.events, |(moment, _)| moment.event)
+    }
+
+    /// The state before the first event.
+    #[must_use]
+    pub fn start(&self) -> &View {
+        &self.start
+    }
+
+    /// The state after the last event.
+    #[must_use]
+    pub fn last(&self) -> &View {
+        &self.last
+    }
+
+    /// The state after an event, or after the last one if there is no such event.
+    #[must_use]
+    pub fn view(&self, event: u64) -> View {
+        let mut view = self.nearest(event.saturating_add(1)).1.clone();
+        self.seek(&mut view, event);
+        view
+    }
+
+    /// The state before an event.
+    #[must_use]
+    pub fn before(&self, event: u64) -> View {
+        event.checked_sub(1).map_or_else(|| self.start.clone(), |before| self.view(before))
+    }
+
+    /// The last kept view with at most `events` events before it.
+    fn nearest(&self, events: u64) -> (u64, &View) {
+        if events >= self.events {
+            return (self.events, &self.last);
+        }
+        let place = self.views.partition_point(|(before, _)| *before <= events);
+        let kept = place.checked_sub(1).and_then(|place| self.views.get(place));
+        kept.map_or((0, &self.start), |(before, view)| (*before, view))
+    }
+
+    /// Moves a view of this recording to an event. It starts from the view itself if that is near, or from a kept view.
+    pub fn seek(&self, view: &mut View, event: u64) {
+        let goal = event.saturating_add(1).min(self.events);
+        let mut done = view.after.map_or(0, |moment| moment.event.saturating_add(1));
+        let (before, kept) = self.nearest(goal);
+        if done > goal || done < before {
+            view.clone_from(kept);
+            done = before;
+        }
+        if done == goal {
+            return;
+        }
+        for (moment, body) in self.iter(done) {
+            if moment.event >= goal {
+                break;
+            }
+            self.seen(moment, &body, |seen| view.observe(seen, &self.tables.entries));
+        }
+    }
+
+    fn seen<T>(&self, moment: EventRef, event: &Event<'_>, then: impl FnOnce(&Seen<'_>) -> T) -> T {
+        let note = note(event);
+        let observed = Observed { index: moment.event, at: moment.at, event, note: note.as_ref() };
+        then(&Seen { observed, moot: self.tables.moot(moment.event) })
+    }
+
+    /// The sentence of an event; `None` if there is no such event.
+    #[must_use]
+    pub fn sentence(&self, event: u64) -> Option<Entry> {
+        self.sentences(event, 1).pop()
+    }
+
+    /// The sentences of at most `most` events, from this number on.
+    #[must_use]
+    pub fn sentences(&self, from: u64, most: usize) -> Vec<Entry> {
+        let mut view = self.before(from);
+        let tell = |(moment, body): (EventRef, Event<'_>)| {
+            self.seen(moment, &body, |seen| {
+                let sentence = Scene { tables: &self.tables, before: &view, seen: *seen }.sentence();
+                view.observe(seen, &self.tables.entries);
+                sentence
+            })
+        };
+        self.iter(from).take(most).map(tell).collect()
+    }
+
+    /// The rule behind an event, with the compared values; `None` if there is no such event or no rule. For a message
+    /// that rejects something, it explains the decision of the sender.
+    #[must_use]
+    pub fn why(&self, event: u64) -> Option<Why> {
+        let (moment, body) = self.iter(event).next()?;
+        let event = self.refusal(event, &body).unwrap_or(event);
+        let (moment, body) = if event == moment.event { (moment, body) } else { self.iter(event).next()? };
+        let before = self.before(event);
+        self.seen(moment, &body, |seen| why::of(&Scene { tables: &self.tables, before: &before, seen: *seen }))
+    }
+
+    /// The event in which the sender of a rejection noted its reason.
+    fn refusal(&self, event: u64, body: &Event<'_>) -> Option<u64> {
+        let name = match body {
+            Event::Cause(Cause::Deliver { message, .. }) if self.tables.moot(event).is_none() => *message,
+            Event::Effect(Effect::Sent { message, .. }) => *message,
+            _ => return None,
+        };
+        let message = self.tables.messages.get(name).filter(|message| message.grants == Some(false))?;
+        match (name.from, name.to) {
+            (Endpoint::Node(node), Endpoint::Node(peer)) => self.tables.refusal(node, peer, message.sent.event),
+            _ => None,
+        }
+    }
+
+    /// Explains why an entry is committed after an event, or is not.
+    #[must_use]
+    pub fn why_committed(&self, event: u64, index: u64) -> Why {
+        why::commit::of(&self.tables, &self.view(event), index)
+    }
+
+    /// The causal past and future of an event; `None` if it is in no lane.
+    #[must_use]
+    pub fn cone(&self, event: u64) -> Option<Cone> {
+        let (_, body) = self.event(event)?;
+        Some(self.tables.arrivals.cone(lane(&body)?, event))
+    }
+
+    /// The space-time diagram of a window.
+    #[must_use]
+    pub fn diagram(&self, window: &Window) -> Diagram {
+        let before = self.event_at(window.from).map_or_else(|| self.start.clone(), |event| self.view(event));
+        Diagram::new(&self.tables, &before, window)
+    }
+
+    /// The first event at which two runs differ; `None` if one is the start of the other.
+    #[must_use]
+    pub fn parts_from(&self, other: &Self) -> Option<u64> {
+        let ours = self.bytes.chunks(4096);
+        let same = ours.zip(other.bytes.chunks(4096)).take_while(|(one, two)| one == two).count() * 4096;
+        let place = self.places.partition_point(|place| place.bytes <= same).saturating_sub(1) as u64;
+        let from = place * PLACE_EVENTS;
+        let both = self.iter(from).zip(other.iter(from));
+        both.into_iter().find(|(one, two)| one != two).map(|(one, _)| one.0.event)
+    }
+}
+
+/// The note in an event, if it is readable.
+fn note(event: &Event<'_>) -> Option<Note> {
+    match event {
+        Event::Effect(Effect::Note { kind, body, .. }) => Note::decode(*kind, body),
+        _ => None,
+    }
+}

@@ -1,0 +1,198 @@
+//! The match and next index that each leader has for its followers, as far as messages prove them.
+//!
+//! Nodes do not note these indexes. But an append starts at the follower's *next* index, and its answer contains
+//! *match* (paper, figure 2). So the view derives both from the messages. At first a leader probes: *next* stays the
+//! same until the follower accepts an append. After that, each append increases *next*, and a rejection decreases it.
+//! If the follower needs entries that a snapshot replaced, the leader sends the snapshot until the follower has all of
+//! it.
+//!
+//! This needs the words of [messages](super::message) in the form of the built-in guest.
+
+use super::message::{Message, Messages};
+use super::{Seen, View};
+use raftbox_abi::note::Role;
+use raftbox_event::sorted::Map;
+use raftbox_event::{Cause, Effect, Endpoint, Event, MessageName, NodeId};
+
+/// How a leader sends to a follower.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Mode {
+    /// One append at a time, to find where the logs agree.
+    Probing,
+    /// Appends ahead of their answers.
+    Replicating,
+    /// A snapshot, in parts.
+    Snapshot {
+        /// The bytes that the follower has confirmed.
+        received: u64,
+        /// The size of the snapshot in bytes.
+        of: u64,
+    },
+}
+
+/// The progress of a follower, as its leader sees it.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct Progress {
+    /// How the leader sends to it.
+    pub mode: Mode,
+    /// The leader.
+    pub leader: NodeId,
+    /// The leader's term.
+    pub term: u64,
+    /// The follower.
+    pub follower: NodeId,
+    /// The match index; 0 if it is unknown.
+    pub matched: u64,
+    /// The next index.
+    pub next: u64,
+}
+
+/// The state of a leader and a follower since an event.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+struct Step {
+    event: u64,
+    term: u64,
+    matched: u64,
+    next: u64,
+    /// [`Mode::Probing`] until the follower accepts an append after the last rejection.
+    mode: Mode,
+}
+
+/// The progress of every follower of a run, in order.
+#[derive(Clone, Debug, Default)]
+pub struct Replications {
+    /// By leader and follower.
+    pairs: Map<(NodeId, NodeId), Vec<Step>>,
+}
+
+impl Replications {
+    /// The progress of the followers in this state, for every leader. It includes an old leader that still believes to
+    /// lead.
+    #[must_use]
+    pub fn at(&self, view: &View) -> Vec<Progress> {
+        let Some(now) = view.after else { return Vec::new() };
+        let mut all = Vec::new();
+        for (leader, node) in view.nodes() {
+            if node.noted.role != Some(Role::Leader) || !node.noted.state.is_up() {
+                continue;
+            }
+            let term = node.noted.term;
+            for ((_, follower), steps) in self.pairs.iter().filter(|((of, _), _)| *of == leader) {
+                let place = steps.partition_point(|step| step.event <= now.event);
+                let step = place.checked_sub(1).map(|place| steps[place]).filter(|step| step.term == term);
+                all.extend(step.map(|Step { matched, next, mode, .. }| Progress {
+                    mode,
+                    leader,
+                    term,
+                    follower: *follower,
+                    matched,
+                    next,
+                }));
+            }
+        }
+        all
+    }
+
+    /// Takes the next event into account; `messages` already contains it.
+    pub(super) fn observe(&mut self, seen: &Seen<'_>, messages: &Messages) {
+        let event = seen.observed.index;
+        let (name, arrives) = match seen.observed.event {
+            Event::Effect(Effect::Sent { message, .. }) => (*message, false),
+            Event::Cause(Cause::Deliver { message, alterations, .. })
+                if seen.moot.is_none() && alterations.is_empty() =>
+            {
+                (*message, true)
+            }
+            _ => return,
+        };
+        let MessageName { from: Endpoint::Node(from), to: Endpoint::Node(to), .. } = name else { return };
+        let Some(message) = messages.get(name) else { return };
+        match (message.kind(), arrives) {
+            ("append", false) => self.sends((from, to), event, message),
+            ("append-reply", true) => self.gets((to, from), event, message),
+            ("snapshot", false) => self.sends_snapshot((from, to), event, message),
+            ("snapshot-reply", true) => self.gets_snapshot_reply((to, from), event, message),
+            _ => {}
+        }
+    }
+
+    fn sends(&mut self, pair: (NodeId, NodeId), event: u64, message: &Message) {
+        let (Some(term), Some(prev)) = (message.number("term"), message.number("prev")) else { return };
+        let last = self.last(pair, term);
+        let (matched, mode) = last.map_or((0, Mode::Probing), |step| (step.matched, step.mode));
+        let entries = if mode == Mode::Replicating { message.number("entries").unwrap_or(0) } else { 0 };
+        let next = prev.saturating_add(entries).saturating_add(1);
+        self.step(pair, Step { event, term, matched, next, mode });
+    }
+
+    fn sends_snapshot(&mut self, pair: (NodeId, NodeId), event: u64, message: &Message) {
+        let (Some(term), Some(last)) = (message.number("term"), message.number("last")) else { return };
+        let (Some(of), next) = (message.number("of"), last.saturating_add(1)) else { return };
+        let before = self.last(pair, term);
+        let matched = before.map_or(0, |step| step.matched);
+        // Parts are sent ahead of their answers, so a part does not say how much the follower has.
+        let received = match before.filter(|step| step.next == next).map(|step| step.mode) {
+            Some(Mode::Snapshot { received, .. }) => received,
+            _ => 0,
+        };
+        let mode = Mode::Snapshot { received, of };
+        self.step(pair, Step { event, term, matched, next, mode });
+    }
+
+    fn gets_snapshot_reply(&mut self, pair: (NodeId, NodeId), event: u64, message: &Message) {
+        let Some(received) = message.number("received") else { return };
+        let Some(last) = message.number("term").and_then(|term| self.last(pair, term)) else { return };
+        if let (Mode::Snapshot { of, .. }, Some(end)) = (last.mode, message.number("last"))
+            && last.next == end.saturating_add(1)
+        {
+            self.step(pair, Step { event, mode: Mode::Snapshot { received, of }, ..last });
+        }
+    }
+
+    fn gets(&mut self, pair: (NodeId, NodeId), event: u64, message: &Message) {
+        let Some(term) = message.number("term") else { return };
+        let Some(last) = self.last(pair, term) else { return };
+        if let Some(index) = message.number("match") {
+            // An answer that a later one overtook does not decrease the index.
+            if index >= last.matched {
+                let next = last.next.max(index.saturating_add(1));
+                let sends_it = matches!(last.mode, Mode::Snapshot { .. }) && index.saturating_add(1) < last.next;
+                let mode = if sends_it { last.mode } else { Mode::Replicating };
+                self.step(pair, Step { event, matched: index, next, mode, ..last });
+            }
+            return;
+        }
+        let retry = message.number("first").or_else(|| message.number("last").map(|last| last.saturating_add(1)));
+        let (Some(prev), Some(retry)) = (message.number("prev"), retry) else { return };
+        let old = prev <= last.matched
+            || prev >= last.next
+            || last.mode == Mode::Probing && prev.saturating_add(1) != last.next;
+        if !old && !matches!(last.mode, Mode::Snapshot { .. }) {
+            let next = retry.max(last.matched.saturating_add(1)).min(prev);
+            self.step(pair, Step { event, next, mode: Mode::Probing, ..last });
+        }
+    }
+
+    /// The last state of the pair in this term, if there is one.
+    fn last(&self, pair: (NodeId, NodeId), term: u64) -> Option<Step> {
+        self.pairs.get(&pair)?.last().copied().filter(|step| step.term == term)
+    }
+
+    fn step(&mut self, pair: (NodeId, NodeId), step: Step) {
+        let steps = self.pairs.or_default(pair);
+        let same = |last: &Step| Step { event: step.event, ..*last } == step;
+        if !steps.last().is_some_and(same) {
+            steps.push(step);
+        }
+    }
+}
+
+impl std::fmt::Display for Mode {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        match self {
+            Self::Probing => f.write_str("probes"),
+            Self::Replicating => f.write_str("replicates"),
+            Self::Snapshot { received, of } => write!(f, "sends a snapshot, {received} of {of} bytes"),
+        }
+    }
+}

@@ -1,0 +1,316 @@
+//! One sentence for each event, with numbers.
+//!
+//! A [line](crate::event_lines) is for readers who know what they look for. A sentence also uses the state
+//! before the event, so it can say which writes are lost and what an entry carries.
+
+use super::{Seen, Tables, View};
+use crate::phrases::{attempt, clock, members, milliseconds, ordinal, printable, read_mode, reply, request};
+use crate::phrases::{role, steps_down};
+use crate::refusals::refusal;
+use crate::signs::{Tone, sign};
+use crate::timeline::{Entry, dropped, seconds};
+use crate::view::film::beat::{Reason, What};
+use raftbox_abi::client::Attempt;
+use raftbox_abi::note::{Body, PropertyKind, Role};
+use raftbox_event::{
+    Cause, DATAGRAM, Decision, Effect, Endpoint, Event, MessageName, Micros, NodeId, SERVERS_MAX, Survivor,
+};
+
+/// An event and its surroundings.
+#[derive(Clone, Copy, Debug)]
+pub struct Scene<'a> {
+    /// The tables of the run.
+    pub tables: &'a Tables,
+    /// The state before the event.
+    pub before: &'a View,
+    /// The event.
+    pub seen: Seen<'a>,
+}
+
+impl Scene<'_> {
+    /// The sentence of the event.
+    #[must_use]
+    pub fn sentence(&self) -> Entry {
+        let observed = &self.seen.observed;
+        let text = match (observed.event, self.seen.moot) {
+            (Event::Cause(cause), Some(moot)) => format!("{} is ignored: {}", self.subject(cause), moot.words()),
+            (Event::Cause(cause), None) => self.cause(cause),
+            (Event::Effect(effect), _) => self.effect(effect),
+        };
+        // The nodes after the servers are clients.
+        let text = match observed.event.node().filter(|node| *node > SERVERS_MAX) {
+            Some(node) => text.replacen(&format!("S{node}"), &Endpoint::of_node(node).to_string(), 1),
+            None => text,
+        };
+        let (mark, _, tone) = if self.seen.moot.is_some() { ('·', "", Tone::Faint) } else { sign(observed) };
+        Entry { event: observed.index, at: observed.at, mark, tone, text: printable(&text).into_owned() }
+    }
+
+    /// The name of a node, and whether it leads.
+    fn named(&self, node: NodeId) -> String {
+        let leads = self.before.node(node).is_some_and(|node| node.noted.role == Some(Role::Leader));
+        if leads { format!("S{node}, the leader,") } else { format!("S{node}") }
+    }
+
+    fn unsynced(&self, node: NodeId) -> String {
+        self.before.node(node).map_or_else(String::new, |node| format!("; {}", node.unsynced.words()))
+    }
+
+    /// How long a message was in flight.
+    fn travelled(&self, name: MessageName) -> String {
+        let sent = self.tables.messages.get(name).map(|message| message.sent.at);
+        sent.map_or_else(String::new, |sent| format!(", after {}", milliseconds(self.seen.observed.at - sent)))
+    }
+
+    /// The content of a message.
+    fn says(&self, name: MessageName) -> &str {
+        self.tables.messages.get(name).map_or("a message that was never sent", |message| &message.words)
+    }
+
+    /// The name of a cause that was ignored.
+    fn subject(&self, cause: &Cause) -> String {
+        match cause {
+            Cause::Boot { node, .. } => format!("S{node}'s boot"),
+            Cause::Crash { node } => format!("S{node}'s crash"),
+            Cause::Pause { node } => format!("S{node}'s pause"),
+            Cause::Terminate { node } => format!("S{node}'s SIGTERM"),
+            Cause::Resume { node } => format!("S{node}'s resume"),
+            Cause::Deliver { message, .. } => format!("{message} ({})", self.says(*message)),
+            Cause::Lose { message, .. } => format!("the loss of {message}"),
+            Cause::Wake { node, alarm, .. } => format!("S{node}'s alarm {alarm}"),
+            Cause::Synced { node, sync, .. } => format!("the answer to S{node}'s sync {sync}"),
+            Cause::Request { client, to, .. } => format!("C{client}'s request to S{to}"),
+            Cause::ClientTimeout { client, .. } => format!("C{client}'s timeout"),
+            Cause::Clock { node, .. } => format!("the change of S{node}'s clock"),
+            Cause::Link { from, to, .. } => format!("the change of link {from}→{to}"),
+            Cause::Disk { node, .. } => format!("the fault of S{node}'s disk"),
+            Cause::Decide { node, .. } => format!("the fault in S{node}'s turn"),
+        }
+    }
+
+    fn cause(&self, cause: &Cause) -> String {
+        match cause {
+            Cause::Boot { node, survivors } => self.boots(*node, survivors),
+            Cause::Crash { node } => format!("{} crashes{}", self.named(*node), self.unsynced(*node)),
+            Cause::Pause { node } => format!("{} pauses: it does nothing, and keeps its memory", self.named(*node)),
+            Cause::Terminate { node } => format!("S{node} gets SIGTERM"),
+            Cause::Resume { node } => format!("S{node} resumes"),
+            Cause::Deliver { message, copy, alterations, .. } => self.arrives(*message, *copy, alterations.len()),
+            Cause::Lose { message, keep } => {
+                let why = if self.before.cuts.is_cut(message.from, message.to) { " (the link is cut)" } else { "" };
+                let now = if *keep { " for now" } else { "" };
+                format!("{message} is lost{now}{why}: {}", self.says(*message))
+            }
+            Cause::Wake { node, .. } => {
+                let set = self.before.node(*node).and_then(|node| node.alarm).map(|alarm| alarm.set);
+                let after = set.map_or_else(String::new, |set| format!(", {} after it was set", self.since(set)));
+                format!("S{node}'s alarm rings{after}")
+            }
+            Cause::Synced { node, sync, status, .. } => {
+                let asked = self.before.node(*node).and_then(|node| node.syncs.front().map(|sync| sync.asked));
+                let after =
+                    asked.map_or_else(String::new, |at| format!(" after {}", milliseconds(self.seen.observed.at - at)));
+                match status {
+                    0 => format!("S{node}'s disk reports sync {sync} as done{after}"),
+                    status => {
+                        let lost = self.before.node(*node).map(|node| node.unsynced.failing()).unwrap_or_default();
+                        format!("S{node}'s sync {sync} fails{after}, with status {status}{lost}")
+                    }
+                }
+            }
+            Cause::Request { client, operation, attempt, to, body } => {
+                format!("C{client} asks S{to}: {} (operation {operation}, attempt {attempt})", request(body))
+            }
+            Cause::ClientTimeout { client, operation: number, attempt, last } => {
+                let asked = self.tables.operations.get(*client, *number);
+                let attempt = asked.and_then(|asked| asked.attempts.iter().find(|sent| sent.number == *attempt));
+                let within = attempt.map_or_else(String::new, |attempt| {
+                    format!(" from S{} within {}", attempt.to, self.since(attempt.asked.at))
+                });
+                let then = if *last {
+                    format!("gives up operation {number}: its outcome is unknown")
+                } else {
+                    format!("retries operation {number} elsewhere")
+                };
+                format!("C{client} gets no answer{within}, and {then}")
+            }
+            Cause::Clock { node, jump, ppm } => format!("S{node}'s clock {}", clock(*jump, *ppm)),
+            Cause::Link { from, to, up: true } => format!("link {from}→{to} heals"),
+            Cause::Link { from, to, up: false } => format!("link {from}→{to} is cut"),
+            Cause::Decide { node, n, decision: Decision::Crash, .. } => {
+                let unsynced = self.unsynced(*node);
+                format!("{} crashes during a turn, after effect {n}{unsynced}", self.named(*node))
+            }
+            Cause::Decide { node, decision, .. } => format!("S{node} {}", decision.words()),
+            Cause::Disk { node, fault } => format!("S{node}'s disk {}", fault.words()),
+        }
+    }
+
+    /// The time since then.
+    fn since(&self, at: Micros) -> String {
+        seconds(self.seen.observed.at.saturating_sub(at))
+    }
+
+    fn boots(&self, node: NodeId, survivors: &[Survivor]) -> String {
+        match self.before.node(node) {
+            Some(before) if before.noted.boots > 0 => {
+                let left = before.unsynced.after(survivors).map_or_else(String::new, |left| format!("; {left}"));
+                format!("S{node} restarts ({} boot){left}", ordinal(before.noted.boots.saturating_add(1)))
+            }
+            _ if self.tables.programs.is_some() => format!("S{node} starts"),
+            _ => format!("S{node} boots with an empty disk"),
+        }
+    }
+
+    fn arrives(&self, name: MessageName, copy: u32, altered: usize) -> String {
+        let MessageName { from, to, n } = name;
+        let copy = if copy > 0 { format!(", copy {copy}") } else { String::new() };
+        let altered = if altered > 0 { format!(", with {altered} bytes altered") } else { String::new() };
+        let is_datagram = self.tables.messages.get(name).is_some_and(|message| message.operation == DATAGRAM);
+        let what = match (from, to) {
+            _ if is_datagram => "a message",
+            (Endpoint::Client(_), _) => "a request",
+            (_, Endpoint::Client(_)) => "an answer",
+            (Endpoint::Node(_), Endpoint::Node(_)) => "a message",
+        };
+        format!("{to} gets {what} from {from}: {} (#{n}{copy}{altered}{})", self.says(name), self.travelled(name))
+    }
+
+    fn effect(&self, effect: &Effect<'_>) -> String {
+        match *effect {
+            Effect::Sent { message: MessageName { from, to, n }, operation, .. } => {
+                let words = self.tables.messages.sent_by(self.seen.observed.index).map_or("", |message| &message.words);
+                match (from, to) {
+                    _ if operation == DATAGRAM => format!("{from} sends to {to}: {words} (#{n})"),
+                    (Endpoint::Node(_), Endpoint::Client(_)) => {
+                        format!("{from} answers {to}: {words}{}", attempt(operation))
+                    }
+                    (Endpoint::Client(_), _) => format!("{from}'s request to {to} is on its way: {words} (#{n})"),
+                    _ => format!("{from} sends to {to}: {words} (#{n})"),
+                }
+            }
+            Effect::Received { client, operation, body } => {
+                let Attempt { operation: number, .. } = Attempt::unpack(operation);
+                let asked = self.tables.operations.get(client, number).map(|asked| asked.asked.at);
+                let after =
+                    asked.map_or_else(String::new, |at| format!(", {} after its first request", self.since(at)));
+                format!("C{client} gets an answer: {}{}{after}", reply(body), attempt(operation))
+            }
+            Effect::WakeAt { node, at: u64::MAX, .. } => format!("S{node} turns its alarm off"),
+            Effect::WakeAt { node, at, .. } => {
+                let rings = self.before.node(node).and_then(|node| node.clock.rings(self.seen.observed.at, at));
+                match rings {
+                    Some(rings) => {
+                        format!("S{node} sets its alarm to ring in {}", seconds(rings - self.seen.observed.at))
+                    }
+                    None => format!("S{node} sets an alarm that never rings"),
+                }
+            }
+            Effect::Write { node, file, offset, len, .. } => {
+                format!("S{node} writes {len} bytes at {offset} of file {file}, not synced yet")
+            }
+            Effect::Truncate { node, file, len } => format!("S{node} truncates file {file} to {len} bytes"),
+            Effect::Sync { node, sync, .. } => {
+                let unsynced = self.before.node(node).map(|node| (node.unsynced.operations(), node.unsynced.bytes()));
+                let (count, bytes) = unsynced.unwrap_or_default();
+                let writes = if count == 1 { "write" } else { "writes" };
+                format!("S{node} syncs its last {count} {writes}, {bytes} bytes (sync {sync})")
+            }
+            Effect::Note { node, kind, body } => match self.seen.observed.note {
+                Some(note) => self.note(node, &note.body),
+                None => format!("S{node} logs a custom note: kind {kind:#x}, {} bytes", body.len()),
+            },
+            Effect::Halted { node, code, reason } => {
+                format!("{} halts: {} (code {code})", self.named(node), String::from_utf8_lossy(reason))
+            }
+            Effect::Trapped { node } => {
+                format!("{} traps and is down: its guest panicked or broke a rule", self.named(node))
+            }
+            Effect::Moot { reason } => format!("ignored: {}", reason.words()),
+            Effect::Printed { node, line } => {
+                format!("{} prints: {}", Endpoint::of_node(node), String::from_utf8_lossy(line))
+            }
+            Effect::Exited { node, code } => format!("{} ends with exit code {code}", Endpoint::of_node(node)),
+            Effect::SyncFile { node, file, .. } => format!("{} syncs file {file}", Endpoint::of_node(node)),
+            Effect::Connection { node, peer, port, change } => {
+                format!("{} {}", Endpoint::of_node(node), change.words(peer, port))
+            }
+        }
+    }
+
+    /// The reason why a leader steps down in this event, to follow its name. `term` is its new term.
+    fn reason(&self, term: u64) -> String {
+        match self.tables.beats.of(self.seen.observed.index).map(|beat| &beat.what) {
+            Some(What::StepsDown(Reason::Alone)) => "hears no majority".into(),
+            Some(What::StepsDown(Reason::Disk)) => "gets no answer from its disk".into(),
+            Some(What::StepsDown(Reason::Removed)) => "is no longer a member".into(),
+            _ => format!("discovers term {term}"),
+        }
+    }
+
+    fn note(&self, node: NodeId, body: &Body) -> String {
+        let who = format!("S{node}");
+        let before = self.before.node(node).map(|node| &node.noted);
+        match body {
+            Body::Recovered { term, vote, snapshot, last, .. } => {
+                let vote = if *vote == 0 { "no vote".into() } else { format!("its vote for S{vote}") };
+                let log = match (snapshot.0, last.0) {
+                    (0, 0) => "an empty log".into(),
+                    (0, last) => format!("log 1 to {last}"),
+                    (base, last) => format!("a snapshot up to {base} and the log up to {last}"),
+                };
+                format!("{who} recovers term {term}, {vote} and {log} from its disk")
+            }
+            Body::Role { role: new, term, leader } => match before {
+                Some(before) if before.role == Some(Role::Leader) && *new != Role::Leader => {
+                    steps_down(node, before.term, &self.reason(*term), *leader)
+                }
+                _ => role(node, *new, *term, *leader),
+            },
+            Body::HardState { term, vote: 0 } => format!("{who} has term {term} on disk, and no vote yet"),
+            Body::HardState { term, vote } => format!("{who} has term {term} and its vote for S{vote} on disk"),
+            Body::Append { index, term, .. } => {
+                let carries = self.tables.entries.words(*index, *term);
+                format!("{who} appends entry {index} of term {term}: {carries}")
+            }
+            Body::Truncate { from } => before
+                .and_then(|before| dropped(node, *from, before))
+                .unwrap_or_else(|| format!("{who} deletes entries from {from} on, and had none")),
+            Body::Durable { last } => format!("{who} has its log up to entry {last} on disk"),
+            Body::Commit { index } => {
+                let first = before.map_or(0, |before| before.commit).saturating_add(1);
+                let leads = before.is_some_and(|before| before.role == Some(Role::Leader));
+                match (leads, first < *index) {
+                    (true, true) => format!("{who} commits entries {first} to {index}"),
+                    (true, false) => format!("{who} commits entry {index}"),
+                    (false, true) => format!("{who} learns that entries {first} to {index} are committed"),
+                    (false, false) => format!("{who} learns that entry {index} is committed"),
+                }
+            }
+            Body::Apply { index, term, .. } => {
+                format!("{who} applies entry {index}: {}", self.tables.entries.words(*index, *term))
+            }
+            Body::Config { voters, outgoing, learners, .. } => {
+                format!("{who} now has {}", members(voters, outgoing, learners))
+            }
+            Body::Snapshot { index, term, .. } => {
+                format!("{who} has a snapshot up to {index}@{term} on disk")
+            }
+            Body::Install { index, term, .. } => format!("{who} installs a snapshot up to {index}@{term}"),
+            Body::Read { client, mode, index, .. } => {
+                format!("{who} answers C{client}'s read from its state at entry {index}, {}", read_mode(*mode))
+            }
+            Body::Lease { until: 0 } => format!("{who} gives up its lease"),
+            Body::Lease { until } => format!("{who} may serve reads until {} on its clock", seconds(*until)),
+            Body::Refused { peer, refusal: why } => refusal(node, *peer, why),
+            Body::Property { kind, value, name } => match kind {
+                PropertyKind::Always | PropertyKind::Sometimes => {
+                    format!("{who} reports {name:?} ({}): {value}", kind.word())
+                }
+                PropertyKind::Reachable | PropertyKind::Unreachable => {
+                    format!("{who} reaches {name:?} ({})", kind.word())
+                }
+            },
+        }
+    }
+}

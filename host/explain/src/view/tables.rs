@@ -1,0 +1,101 @@
+//! Tables about the whole run so far.
+//!
+//! Each table grows with the run. Its rows have the events at which they began and ended. So a table shows the state
+//! after any event, and also what happened later.
+
+use super::band::Bands;
+use super::causality::Arrivals;
+use super::client::Operations;
+use super::diagram::Marks;
+use super::entry::Entries;
+use super::film::beat::Beats;
+use super::marker::Ticks;
+use super::message::Messages;
+use super::program::Programs;
+use super::replication::Replications;
+use super::{Seen, View};
+use raftbox_abi::note::Body;
+use raftbox_event::sorted::Map;
+use raftbox_event::{Effect, Event, Moot, NodeId};
+use raftbox_scenario::Scenario;
+
+/// The tables of a run.
+#[derive(Clone, Debug, Default)]
+pub struct Tables {
+    /// Messages and their fates.
+    pub messages: Messages,
+    /// Operations of clients and their outcomes.
+    pub operations: Operations,
+    /// Log entries and the clients behind them.
+    pub entries: Entries,
+    /// Spans of time with a fault.
+    pub bands: Bands,
+    /// The markers of the timeline.
+    pub ticks: Ticks,
+    /// Arrivals, for causality.
+    pub arrivals: Arrivals,
+    /// Match and next index of each leader's followers.
+    pub replications: Replications,
+    /// The marks of a diagram.
+    pub marks: Marks,
+    /// Turning points from notes.
+    pub beats: Beats,
+    /// The programs, in a cluster of programs.
+    pub programs: Option<Programs>,
+    /// Whether nodes run a guest that the scenario names, such as one with a bug.
+    pub has_bugs: bool,
+    /// The ignored causes, with the reasons.
+    moots: Map<u64, Moot>,
+    /// The events in which a node noted a rejection, by the node and the rejected one.
+    refusals: Map<(NodeId, NodeId), Vec<u64>>,
+}
+
+impl Tables {
+    /// Empty tables for a run of this scenario.
+    pub(super) fn of(scenario: &Scenario) -> Self {
+        let programs = scenario.has_programs().then(|| Programs::of(scenario));
+        let has_bugs = scenario.guests().iter().any(Option::is_some);
+        Self { messages: Messages::new(programs.is_some()), programs, has_bugs, ..Self::default() }
+    }
+
+    /// The reason why the world ignored a cause; `None` if it did not, or if the event is no cause.
+    #[must_use]
+    pub fn moot(&self, event: u64) -> Option<Moot> {
+        self.moots.get(&event).copied()
+    }
+
+    /// The last event up to `event` in which `node` noted that it rejected `peer`.
+    #[must_use]
+    pub fn refusal(&self, node: NodeId, peer: NodeId, event: u64) -> Option<u64> {
+        let refusals = self.refusals.get(&(node, peer))?;
+        let before = refusals.partition_point(|refusal| *refusal <= event);
+        refusals.get(before.checked_sub(1)?).copied()
+    }
+
+    /// Takes the next event into account; `before` is the state before it.
+    pub(super) fn observe(
+        &mut self,
+        seen: &Seen<'_>,
+        before: &View,
+        describe: &mut dyn FnMut(&[u8]) -> Option<String>,
+    ) {
+        if let Some(moot) = seen.moot {
+            self.moots.insert(seen.observed.index, moot);
+        }
+        if let (Event::Effect(Effect::Note { node, .. }), Some(note)) = (seen.observed.event, seen.observed.note)
+            && let Body::Refused { peer, .. } = note.body
+        {
+            self.refusals.or_default((*node, peer)).push(seen.observed.index);
+        }
+        self.programs.iter_mut().for_each(|programs| programs.observe(seen));
+        self.messages.observe(seen, describe);
+        self.operations.observe(seen);
+        self.entries.observe(seen);
+        self.bands.observe(seen, before);
+        self.ticks.observe(seen, before);
+        self.arrivals.observe(seen, &self.messages);
+        self.replications.observe(seen, &self.messages);
+        self.marks.observe(seen, before);
+        self.beats.observe(seen, before);
+    }
+}

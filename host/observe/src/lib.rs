@@ -1,0 +1,25 @@
+//! The state of nodes, links and disks, as events tell it.
+//!
+//! Everything here is a fold over events: it never asks the world. So it works for a run under way and for a recorded one.
+
+pub mod builds;
+pub mod links;
+pub mod logs;
+pub mod nodes;
+pub mod unsynced;
+
+use raftbox_abi::Note;
+use raftbox_event::{Event, Micros};
+
+/// An event, with its place in the run.
+#[derive(Clone, Copy, Debug)]
+pub struct Observed<'a> {
+    /// The number of the event in its run, from 0.
+    pub index: u64,
+    /// When it was.
+    pub at: Micros,
+    /// The event.
+    pub event: &'a Event<'a>,
+    /// The note, if the event is one of a kind that the host understands and it can be read.
+    pub note: Option<&'a Note>,
+}

@@ -1,0 +1,265 @@
+//! The state of Raft servers, as their logs report it: a real server writes no notes.
+//!
+//! A rule is a text that occurs in a line. It can contain `{term}`, `{index}`, `{node}`, and `*` for any text. The rules of
+//! well-known servers are built in, and a cluster file can add its own.
+
+use raftbox_abi::note::Role;
+use raftbox_event::{Cause, Effect, Event, NodeId};
+
+/// The meaning of a rule.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Meaning {
+    /// The server has this role now. The `{node}` of a follower is its leader.
+    Role(Role),
+    /// It votes for `{node}`.
+    Vote,
+    /// It has committed the entries up to `{index}`.
+    Commit,
+}
+
+const LEADER: Meaning = Meaning::Role(Role::Leader);
+const FOLLOWER: Meaning = Meaning::Role(Role::Follower);
+const CANDIDATE: Meaning = Meaning::Role(Role::Candidate);
+
+/// The keys of rules in a cluster file.
+pub const KEYS: [(&str, Meaning); 5] = [
+    ("leader", LEADER),
+    ("follower", FOLLOWER),
+    ("candidate", CANDIDATE),
+    ("vote", Meaning::Vote),
+    ("commit", Meaning::Commit),
+];
+
+/// The built-in rules. The first one that matches counts.
+const RULES: &[(&str, Meaning)] = &[
+    // etcd and raft-rs
+    ("became leader at term {term}", LEADER),
+    ("became follower at term {term}", FOLLOWER),
+    ("became candidate at term {term}", CANDIDATE),
+    ("became pre-candidate at term {term}", Meaning::Role(Role::PreCandidate)),
+    ("elected leader {node} at term {term}", FOLLOWER),
+    ("changed leader from * to {node} at term {term}", FOLLOWER),
+    ("cast MsgVote for {node} * at term {term}", Meaning::Vote),
+    ("newRaft *, commit: {index}", Meaning::Commit),
+    // hashicorp/raft
+    ("raft: election won: term={term}", LEADER),
+    ("raft: entering leader state: ", LEADER),
+    ("raft: entering follower state: ", FOLLOWER),
+    ("raft: entering candidate state: * term={term}", CANDIDATE),
+    // NATS
+    ("Switching to leader", LEADER),
+    ("Switching to follower", FOLLOWER),
+    ("Switching to candidate", CANDIDATE),
+    ("Switching to observer", Meaning::Role(Role::Learner)),
+    // openraft
+    ("vote is changing from * to T{term}-N{node}:committed", FOLLOWER),
+    ("vote is changing from * to T{term}-N{node}:uncommitted", Meaning::Vote),
+    ("become leader id=", LEADER),
+    ("quit leader id=", FOLLOWER),
+    // Tube
+    ("becomeLeader of term {term}", LEADER),
+    ("becomeFollower. new term = {term}", FOLLOWER),
+];
+
+/// The values in a line.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+struct Values<'a> {
+    term: Option<u64>,
+    index: Option<u64>,
+    node: Option<&'a str>,
+}
+
+fn is_in_name(letter: char) -> bool {
+    letter.is_ascii_alphanumeric() || matches!(letter, '.' | '-' | '_')
+}
+
+/// Matches a rule without `*` at the start of a text, and returns the rest of the text.
+fn starts<'a>(mut rule: &str, mut text: &'a str, values: &mut Values<'a>) -> Option<&'a str> {
+    /// Longer words are no numbers or names. The limit keeps the search linear.
+    const WORD_MAX: usize = 64;
+    while let Some(letter) = rule.chars().next() {
+        let Some(field) = ["{term}", "{index}", "{node}"].into_iter().find(|field| rule.starts_with(field)) else {
+            (rule, text) = (&rule[letter.len_utf8()..], text.strip_prefix(letter)?);
+            continue;
+        };
+        rule = &rule[field.len()..];
+        let belongs = |letter: &char| if field == "{node}" { is_in_name(*letter) } else { letter.is_ascii_digit() };
+        let word = text[..text.chars().take_while(belongs).take(WORD_MAX).count()].trim_end_matches('.');
+        match field {
+            "{term}" => values.term = Some(word.parse().ok()?),
+            "{index}" => values.index = Some(word.parse().ok()?),
+            _ => values.node = Some(word),
+        }
+        text = &text[word.len()..];
+    }
+    Some(text)
+}
+
+/// Returns the values of a rule in a line, if the line has its text.
+fn find<'a>(rule: &str, mut line: &'a str) -> Option<Values<'a>> {
+    let mut values = Values::default();
+    for part in rule.split('*') {
+        let text = &line[line.find(part.split('{').next().unwrap_or_default())?..];
+        line = (0..=text.len()).find_map(|place| starts(part, text.get(place..)?, &mut values))?;
+    }
+    Some(values)
+}
+
+/// The state of a server since its start.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub struct Server {
+    /// Its role.
+    pub role: Option<Role>,
+    /// Its term, or 0 if that is unknown.
+    pub term: u64,
+    /// Its leader.
+    pub leader: Option<NodeId>,
+    /// The server that it voted for in this term.
+    pub vote: Option<NodeId>,
+    /// Its commit index.
+    pub commit: u64,
+}
+
+/// A line that matches a rule.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct Reported {
+    /// The server that printed it.
+    pub node: NodeId,
+    /// The meaning of the rule.
+    pub meaning: Meaning,
+    /// The state of the server after the line.
+    pub server: Server,
+    /// Whether the line changed this state.
+    pub is_new: bool,
+    /// Whether the server claims to be the only leader of the term. A process can belong to several groups, and openraft
+    /// allows several leaders in a term.
+    pub is_only: bool,
+}
+
+/// Follows the logs of all servers.
+#[derive(Clone, Debug, Default)]
+pub struct Logs {
+    own_rules: Vec<(String, Meaning)>,
+    /// The state of each server, and the name that it has for itself.
+    servers: Vec<(Server, String)>,
+}
+
+impl Logs {
+    /// Creates the state before the first line of `nodes` servers.
+    #[must_use]
+    pub fn new(nodes: NodeId, own_rules: Vec<(String, Meaning)>) -> Self {
+        Self { own_rules, servers: (0..nodes).map(|_| Default::default()).collect() }
+    }
+
+    /// Whether the cluster file has a rule for leaders.
+    #[must_use]
+    pub fn has_leader_rule(&self) -> bool {
+        self.own_rules.iter().any(|(_, meaning)| *meaning == LEADER)
+    }
+
+    /// Whether a running server reports that it leads.
+    #[must_use]
+    pub fn has_leader(&self) -> bool {
+        self.servers.iter().any(|(server, _)| server.role == Some(Role::Leader))
+    }
+
+    /// Returns the server that calls itself so. Otherwise the number at the end counts, as in `2`, `s2` and `10.0.0.2`.
+    fn named(&self, name: &str) -> Option<NodeId> {
+        let number = name
+            .rsplit(|letter: char| !letter.is_ascii_digit())
+            .next()?
+            .parse()
+            .ok()
+            .filter(|number: &NodeId| (1..=self.servers.len()).contains(&(*number as usize)));
+        (1..).zip(&self.servers).find(|(_, (_, own))| !own.is_empty() && own == name).map(|(node, _)| node).or(number)
+    }
+
+    /// Processes the next event. Returns its meaning if it is a line that matches a rule.
+    pub fn observe(&mut self, event: &Event<'_>) -> Option<Reported> {
+        let node = event.node()?;
+        let (server, _) = self.servers.get_mut((node as usize).checked_sub(1)?)?;
+        match event {
+            Event::Effect(Effect::Printed { line, .. }) => return self.read(node, &String::from_utf8_lossy(line)),
+            // A leader of openraft resumes its term after a restart, and does not print it again.
+            Event::Cause(Cause::Boot { .. }) | Event::Effect(Effect::Exited { .. } | Effect::Trapped { .. }) => {
+                *server = Server { term: server.term, ..Server::default() };
+            }
+            _ => {}
+        }
+        None
+    }
+
+    fn read(&mut self, node: NodeId, line: &str) -> Option<Reported> {
+        let own = self.own_rules.iter().find_map(|(rule, meaning)| Some((find(rule, line)?, *meaning)));
+        let (values, meaning) =
+            own.or_else(|| RULES.iter().find_map(|(rule, meaning)| Some((find(rule, line)?, *meaning))))?;
+        let other = values.node.and_then(|name| self.named(name));
+        let (server, name) = &mut self.servers[node as usize - 1];
+        if let Some((before, _)) = line.split_once(" became ") {
+            *name = before.rsplit(|letter| !is_in_name(letter)).next().unwrap_or_default().into();
+        }
+        let before = *server;
+        if let Some(term) = values.term.filter(|term| *term != server.term) {
+            (server.term, server.leader, server.vote) = (term, None, None);
+        }
+        match (meaning, other == Some(node)) {
+            (LEADER, _) | (FOLLOWER, true) => (server.role, server.leader) = (Some(Role::Leader), Some(node)),
+            (FOLLOWER, _) => {
+                (server.role, server.leader) = (Some(Role::Follower), other.or(server.leader.filter(|id| *id != node)));
+            }
+            (Meaning::Role(role), _) => (server.role, server.leader) = (Some(role), None),
+            (Meaning::Vote, true) => (server.role, server.vote) = (Some(Role::Candidate), other),
+            (Meaning::Vote, false) => (server.role, server.vote) = (Some(Role::Follower), other),
+            (Meaning::Commit, _) => server.commit = values.index.unwrap_or(server.commit),
+        }
+        let has_one_group = line.starts_with("became")
+            || ["raft: election won", "\"logger\":\"raft\""].iter().any(|text| line.contains(text));
+        let is_only = meaning == LEADER && values.term.is_some() && (own.is_some() || has_one_group);
+        Some(Reported { node, meaning, server: *server, is_new: *server != before, is_only })
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_logs_of_known_servers_tell_role_and_term() {
+        for (line, role, term, is_only) in [
+            (r#"{"level":"info","logger":"raft","msg":"ee27 became leader at term 12"}"#, Role::Leader, 12, true),
+            ("INFO 1 became pre-candidate at term 3", Role::PreCandidate, 3, false),
+            (
+                r#"[INFO] raft: entering candidate state: node="Node at 10.0.0.1:7001" term=2"#,
+                Role::Candidate,
+                2,
+                false,
+            ),
+            ("[INFO] raft: election won: term=2 tally=2", Role::Leader, 2, true),
+            ("became leader at term 7", Role::Leader, 7, true),
+            ("vote is changing from T0-N0:uncommitted to T4-N1:uncommitted", Role::Candidate, 4, false),
+            ("vote is changing from T4-N1:uncommitted to T4-N1:committed", Role::Leader, 4, false),
+            ("vote is changing from T4-N1:committed to T5-N2:committed", Role::Follower, 5, false),
+            ("ü, now I lead {it}: term one, term 7", Role::Leader, 7, true),
+        ] {
+            let read = Logs::new(3, vec![("I lead {it}*term {term}".into(), LEADER)]).read(1, line).unwrap();
+            assert_eq!((read.server.role, read.server.term, read.is_only), (Some(role), term, is_only), "{line}");
+        }
+        assert_eq!(Logs::new(3, Vec::new()).read(1, "peer became active"), None);
+    }
+
+    #[test]
+    fn votes_and_leaders_are_servers_by_any_of_their_names() {
+        let mut logs =
+            Logs::new(3, vec![("I follow {node}.".into(), FOLLOWER), ("{index} is safe".into(), Meaning::Commit)]);
+        let mut read = |node, line| logs.read(node, line).unwrap().server;
+        read(3, "9e2 became candidate at term 2");
+        assert_eq!(read(1, "aa [vote: 0] cast MsgVote for 9e2 [logterm: 1, index: 3] at term 2").vote, Some(3));
+        assert_eq!(read(1, "raft.node: aa elected leader 9e2 at term 2").leader, Some(3));
+        assert_eq!(read(1, "I follow 10.0.0.2.").leader, Some(2));
+        assert_eq!(read(1, "entry 41 is safe").commit, 41);
+        assert_eq!(
+            read(1, "aa became follower at term 3"),
+            Server { role: Some(Role::Follower), term: 3, commit: 41, ..Server::default() }
+        );
+    }
+}

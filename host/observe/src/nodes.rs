@@ -1,0 +1,375 @@
+//! The state of each node after an event.
+//!
+//! [`Nodes`] is a fold over the events of a run: boots, crashes and [notes](raftbox_abi::note). The timeline uses it,
+//! and the command prints it as a table at the end. Without notes it only knows whether a node is up.
+
+use crate::Observed;
+use raftbox_abi::note::{Body, EntryKind, Role};
+use raftbox_event::{Cause, Decision, DiskFault, Effect, Event, NodeId};
+
+/// The terms of the entries of a log, stored as runs, because a log has few terms and many entries.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct Log {
+    /// The last index that the snapshot covers. The entries begin after it.
+    base: u64,
+    /// The last index.
+    last: u64,
+    /// The first index of each run of entries with one term, and that term.
+    runs: Vec<(u64, u64)>,
+    /// The indexes of the entries that a leader appended by itself, without a request of a client.
+    own: Vec<u64>,
+}
+
+impl Log {
+    /// The first index that is not in a snapshot.
+    #[must_use]
+    pub fn first(&self) -> u64 {
+        self.base.saturating_add(1)
+    }
+
+    /// The last index; 0 in an empty log.
+    #[must_use]
+    pub fn last(&self) -> u64 {
+        self.last
+    }
+
+    /// The term of an entry; 0 where there is none.
+    #[must_use]
+    pub fn term(&self, index: u64) -> u64 {
+        if index > self.last {
+            return 0;
+        }
+        self.runs.iter().rev().find(|(first, _)| *first <= index).map_or(0, |(_, term)| *term)
+    }
+
+    /// The first entry of a term, after what a snapshot covers; `None` if there is none.
+    #[must_use]
+    pub fn first_of(&self, term: u64) -> Option<u64> {
+        let (first, _) = self.runs.iter().find(|(_, of)| *of == term)?;
+        Some((*first).max(self.first())).filter(|first| *first <= self.last && self.term(*first) == term)
+    }
+
+    /// The number of entries up to an index that clients asked for.
+    #[must_use]
+    pub fn requested(&self, index: u64) -> u64 {
+        index - self.own.partition_point(|own| *own <= index) as u64
+    }
+
+    /// The index of the n-th entry that clients asked for, from 1.
+    #[must_use]
+    pub fn nth_requested(&self, n: u64) -> u64 {
+        self.own.iter().fold(n, |index, own| if *own <= index { index.saturating_add(1) } else { index })
+    }
+
+    /// Marks an entry that no client asked for: an empty one, or the first configuration.
+    fn classify(&mut self, index: u64, kind: EntryKind, hash: u64) {
+        let is_own = match kind {
+            EntryKind::Noop => true,
+            EntryKind::Command => hash == raftbox_abi::hash(b""),
+            EntryKind::Config => self.requested(index) == 1,
+        };
+        if is_own {
+            self.own.push(index);
+        }
+    }
+
+    fn append(&mut self, index: u64, term: u64) {
+        self.cut(index);
+        self.last = index;
+        if self.runs.last().is_none_or(|(_, last)| *last != term) {
+            self.runs.push((index, term));
+        }
+    }
+
+    fn cut(&mut self, from: u64) {
+        self.last = self.last.min(from.saturating_sub(1));
+        self.runs.retain(|(first, _)| *first < from);
+        self.own.truncate(self.own.partition_point(|own| *own < from));
+    }
+
+    /// Sets the length of the log, and keeps the terms that are known.
+    fn resize(&mut self, base: u64, last: (u64, u64)) {
+        self.base = base;
+        self.cut(last.0.saturating_add(1));
+        if self.term(last.0) != last.1 {
+            self.append(last.0, last.1);
+        }
+        self.last = last.0;
+    }
+}
+
+/// Whether a node runs.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub enum State {
+    /// Not booted, or crashed.
+    #[default]
+    Down,
+    /// It runs.
+    Up,
+    /// It is up, but takes no turns.
+    Paused,
+    /// It stopped itself.
+    Halted,
+    /// Its guest panicked or broke a rule.
+    Trapped,
+}
+
+impl State {
+    /// The word for it.
+    #[must_use]
+    pub fn word(self) -> &'static str {
+        match self {
+            Self::Down => "down",
+            Self::Up => "up",
+            Self::Paused => "paused",
+            Self::Halted => "halted",
+            Self::Trapped => "trapped",
+        }
+    }
+
+    /// Whether the node is booted, paused or not.
+    #[must_use]
+    pub fn is_up(self) -> bool {
+        matches!(self, Self::Up | Self::Paused)
+    }
+}
+
+/// One node.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct Node {
+    /// Whether it runs.
+    pub state: State,
+    /// Its role, if it noted one since its boot.
+    pub role: Option<Role>,
+    /// Its term.
+    pub term: u64,
+    /// The leader that it knows; 0 for none.
+    pub leader: NodeId,
+    /// Its durable term and vote.
+    pub hard: (u64, NodeId),
+    /// Its log.
+    pub log: Log,
+    /// The last durable index.
+    pub durable: u64,
+    /// Its commit index.
+    pub commit: u64,
+    /// The last applied index.
+    pub applied: u64,
+    /// The number of its boots.
+    pub boots: u32,
+    /// The number of times that it crashed, halted or trapped.
+    pub crashes: u32,
+    /// The state on the last copy of its disk.
+    pub backup: Option<Box<Saved>>,
+}
+
+/// The state of a node on its disk, as its notes tell it.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct Saved {
+    hard: (u64, NodeId),
+    log: Log,
+    durable: u64,
+}
+
+impl Node {
+    /// The vote that it has cast in its term and that is durable; 0 for none.
+    #[must_use]
+    pub fn vote(&self) -> NodeId {
+        if self.hard.0 == self.term { self.hard.1 } else { 0 }
+    }
+
+    /// Takes the next event of this node into account. It skips causes that the world ignored, such as the boot of a
+    /// node that is up.
+    pub fn observe(&mut self, observed: &Observed<'_>) {
+        match observed.event {
+            Event::Cause(Cause::Boot { .. }) if !self.state.is_up() => {
+                let (boots, crashes) = (self.boots + 1, self.crashes);
+                let (log, backup) = (std::mem::take(&mut self.log), self.backup.take());
+                *self = Self { state: State::Up, boots, crashes, log, backup, ..Self::default() };
+            }
+            Event::Cause(Cause::Crash { .. } | Cause::Decide { decision: Decision::Crash, .. })
+                if self.state.is_up() =>
+            {
+                self.down(State::Down);
+            }
+            Event::Cause(Cause::Pause { .. }) if self.state == State::Up => self.state = State::Paused,
+            Event::Cause(Cause::Resume { .. }) if self.state == State::Paused => self.state = State::Up,
+            Event::Effect(Effect::Halted { .. }) => self.down(State::Halted),
+            Event::Effect(Effect::Trapped { .. }) => self.down(State::Trapped),
+            Event::Effect(Effect::Note { .. }) => {
+                if let Some(note) = observed.note.filter(|note| note.group == 0) {
+                    self.note(&note.body);
+                }
+            }
+            _ => {}
+        }
+    }
+
+    fn down(&mut self, state: State) {
+        self.state = state;
+        self.role = None;
+        self.leader = 0;
+        self.crashes = self.crashes.saturating_add(1);
+    }
+
+    fn note(&mut self, body: &Body) {
+        match *body {
+            Body::Recovered { term, vote, snapshot, last, .. } => {
+                (self.term, self.hard) = (term, (term, vote));
+                self.log.resize(snapshot.0, last);
+                self.durable = last.0;
+                self.commit = self.commit.max(snapshot.0);
+                self.applied = self.applied.max(snapshot.0);
+            }
+            Body::Role { role, term, leader } => {
+                (self.role, self.term, self.leader) = (Some(role), term, leader);
+            }
+            Body::HardState { term, vote } => self.hard = (term, vote),
+            Body::Append { index, term, kind, hash } => {
+                self.log.append(index, term);
+                self.log.classify(index, kind, hash);
+            }
+            Body::Truncate { from } => {
+                self.log.cut(from);
+                self.durable = self.durable.min(self.log.last());
+            }
+            Body::Durable { last } => self.durable = last,
+            Body::Commit { index } => self.commit = index,
+            Body::Apply { index, .. } => self.applied = index,
+            Body::Snapshot { index, .. } => self.log.base = index,
+            Body::Install { index, term, .. } => {
+                self.log = Log::default();
+                self.log.resize(index, (index, term));
+                (self.durable, self.commit, self.applied) = (index, index, index);
+            }
+            _ => {}
+        }
+    }
+}
+
+impl Node {
+    /// The state on its disk.
+    fn saved(&self) -> Saved {
+        let mut log = self.log.clone();
+        log.cut(self.durable.saturating_add(1));
+        Saved { hard: self.hard, log, durable: self.durable }
+    }
+
+    /// Its disk has other data now, unless the world ignores that because the node is up.
+    fn load(&mut self, saved: Saved) {
+        if !self.state.is_up() {
+            (self.hard, self.log, self.durable) = (saved.hard, saved.log, saved.durable);
+        }
+    }
+}
+
+/// Nodes exchange, copy or restore their disks in this event, with the state that is on them. `noted` returns the state of an
+/// element of `nodes`, which begin with S1.
+pub fn follow_disks<T>(nodes: &mut [T], noted: impl Fn(&mut T) -> &mut Node, event: &Event<'_>) {
+    let Event::Cause(Cause::Disk { node, fault }) = event else { return };
+    let place = |node: NodeId| (node as usize).wrapping_sub(1);
+    match *fault {
+        DiskFault::Swapped { with } => {
+            let Ok([one, other]) = nodes.get_disjoint_mut([place(*node), place(with)]) else { return };
+            let (one, other) = (noted(one), noted(other));
+            if !one.state.is_up() && !other.state.is_up() {
+                std::mem::swap(&mut one.hard, &mut other.hard);
+                std::mem::swap(&mut one.log, &mut other.log);
+                std::mem::swap(&mut one.durable, &mut other.durable);
+            }
+        }
+        DiskFault::BackedUp => {
+            if let Some(node) = nodes.get_mut(place(*node)).map(noted) {
+                node.backup = Some(Box::new(node.saved()));
+            }
+        }
+        DiskFault::Restored { from } => {
+            let backup = nodes.get_mut(place(from)).and_then(|from| noted(from).backup.clone());
+            if let (Some(backup), Some(node)) = (backup, nodes.get_mut(place(*node))) {
+                noted(node).load(*backup);
+            }
+        }
+        DiskFault::Rot { .. } | DiskFault::Wiped | DiskFault::Lies { .. } => {}
+    }
+}
+
+/// All nodes.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Nodes(Vec<Node>);
+
+impl Nodes {
+    /// `count` nodes, none of them booted.
+    #[must_use]
+    pub fn new(count: u32) -> Self {
+        Self(vec![Node::default(); count as usize])
+    }
+
+    /// A node, from 1; `None` if there is none of that number.
+    #[must_use]
+    pub fn get(&self, node: NodeId) -> Option<&Node> {
+        self.0.get(usize::try_from(node).ok()?.checked_sub(1)?)
+    }
+
+    /// Each node with its number.
+    pub fn iter(&self) -> impl Iterator<Item = (NodeId, &Node)> {
+        (1..).zip(&self.0)
+    }
+
+    /// Takes the next event into account.
+    pub fn observe(&mut self, observed: &Observed<'_>) {
+        follow_disks(&mut self.0, |node| node, observed.event);
+        let Some(node) = observed.event.node() else { return };
+        let Some(place) = (node as usize).checked_sub(1).filter(|place| *place < self.0.len()) else { return };
+        self.0[place].observe(observed);
+        if let Some(Body::Install { index, .. }) = observed.note.map(|note| &note.body) {
+            // The entries that the snapshot replaces were committed, so another node noted them.
+            let known = self.0.iter().filter(|node| node.commit >= *index).max_by_key(|node| node.log.own.len());
+            let own = known.map(|node| node.log.own.iter().copied().filter(|own| own <= index).collect());
+            self.0[place].log.own = own.unwrap_or_default();
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn entries_that_no_client_asked_for_are_known() {
+        let mut log = Log::default();
+        let command = raftbox_abi::hash(b"x");
+        let kinds = [
+            (EntryKind::Config, 1),
+            (EntryKind::Noop, 2),
+            (EntryKind::Command, command),
+            (EntryKind::Config, 3),
+            (EntryKind::Command, raftbox_abi::hash(b"")),
+            (EntryKind::Command, command),
+        ];
+        for (index, (kind, hash)) in (1..).zip(kinds) {
+            log.append(index, 1);
+            log.classify(index, kind, hash);
+        }
+        assert_eq!([0, 1, 2, 3, 4, 5, 6].map(|index| log.requested(index)), [0, 0, 0, 1, 2, 2, 3]);
+        assert_eq!([1, 2, 3, 4].map(|n| log.nth_requested(n)), [3, 4, 6, 7]);
+        log.cut(2);
+        assert_eq!((log.requested(1), log.nth_requested(1)), (0, 2));
+    }
+
+    #[test]
+    fn a_log_is_known_by_its_terms() {
+        let mut log = Log::default();
+        for (index, term) in [(1, 1), (2, 1), (3, 2), (4, 4)] {
+            log.append(index, term);
+        }
+        assert_eq!([0, 1, 2, 3, 4, 5].map(|index| log.term(index)), [0, 1, 1, 2, 4, 0]);
+        assert_eq!([1, 2, 3, 4].map(|term| log.first_of(term)), [Some(1), Some(3), None, Some(4)]);
+        log.cut(3);
+        assert_eq!((log.first(), log.last(), log.term(2), log.term(3)), (1, 2, 1, 0));
+        log.append(3, 4);
+        log.resize(0, (2, 1));
+        assert_eq!((log.last(), log.term(2), log.term(3)), (2, 1, 0));
+        log.resize(7, (9, 5));
+        assert_eq!((log.first(), log.last(), log.term(9)), (8, 9, 5));
+    }
+}

@@ -1,0 +1,321 @@
+//! Facts: statements about a run, in one line that people can read and raftbox can check.
+//!
+//! A fact has a quantity, a comparison and a value: `winner of term 5 = S5`, `commit of S1 >= 3`. The value can be another
+//! quantity: `commit of S3 = commit of S1`. Scenarios wait for facts (`once` of a step), expect them at some time (the step
+//! `expect`), and expect them in the end (`[expect]`).
+//!
+//! The [guide](crate::GUIDE) lists all quantities.
+
+mod facts;
+mod membership;
+mod quantity;
+mod subject;
+
+use crate::step::{Name, Target};
+pub use facts::Facts;
+pub use quantity::{OfNode, Quantity, Value};
+use raftbox_event::as_text;
+use raftbox_event::{ClientId, Endpoint, NodeId};
+use std::fmt;
+use std::str::FromStr;
+use subject::{Operand, Subject};
+
+/// A comparison of a quantity with a value.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+enum Relation {
+    Equal,
+    Other,
+    AtMost,
+    AtLeast,
+    Less,
+    More,
+    /// The first node has all entries of the second one's log.
+    Has,
+    /// The program has printed a line with this text.
+    HasPrinted,
+}
+
+/// The text of each relation. Those with two characters come first, since their first character alone is a relation
+/// too.
+const RELATIONS: &[(&str, Relation)] = &[
+    ("!=", Relation::Other),
+    ("<=", Relation::AtMost),
+    (">=", Relation::AtLeast),
+    ("<", Relation::Less),
+    (">", Relation::More),
+    ("=", Relation::Equal),
+];
+
+/// The words of the relations that are no comparisons: between two nodes, and between a program and a text.
+const HAS: &str = " has the log of ";
+const HAS_PRINTED: &str = " has printed ";
+
+/// A statement about a run, true or false at a given time.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Fact {
+    subject: Subject,
+    relation: Relation,
+    value: Operand,
+}
+
+impl Fact {
+    fn new(quantity: Quantity, relation: Relation, value: Value) -> Self {
+        Self { subject: quantity.into(), relation, value: Operand::Value(value) }
+    }
+
+    /// A fact that is true in every run.
+    pub(crate) fn always() -> Self {
+        Self::new(Quantity::Elections, Relation::AtLeast, Value::Number(0))
+    }
+
+    /// The fact that this is the answer to the client's last operation.
+    pub(crate) fn of_answer(client: ClientId, answer: &str) -> Self {
+        Self::new(Quantity::Answer(client), Relation::Equal, Value::Text(answer.into()))
+    }
+
+    /// The fact that the node has this place in the last committed configuration.
+    #[doc(hidden)]
+    pub fn of_membership(node: NodeId, place: &str) -> Self {
+        Self::new(Quantity::Node(OfNode::Membership, node), Relation::Equal, Value::Text(place.into()))
+    }
+
+    /// Its quantities. Those of `leader` and `crashed` are of any node.
+    #[doc(hidden)]
+    pub fn quantities(&self) -> impl Iterator<Item = Quantity> {
+        let other = match &self.value {
+            Operand::Subject(other) => Some(*other),
+            _ => None,
+        };
+        [Some(self.subject), other].into_iter().flatten().map(Subject::of_any)
+    }
+
+    /// The current value of the quantity, and whether the fact is true.
+    #[must_use]
+    pub fn ask(&self, facts: &Facts) -> (Value, bool) {
+        let is = facts.value(self.subject.quantity(facts));
+        let other = match &self.value {
+            Operand::Value(value) => value,
+            Operand::Target(target) => &Value::Node(Some(facts.target(*target))),
+            Operand::Subject(other) => &facts.value(other.quantity(facts)),
+        };
+        let so = match self.relation {
+            Relation::Equal => is == *other,
+            Relation::Other => is != *other,
+            Relation::AtMost => is <= *other,
+            Relation::AtLeast => is >= *other,
+            Relation::Less => is < *other,
+            Relation::More => is > *other,
+            Relation::Has => self.has_log(facts),
+            Relation::HasPrinted => self.has_printed(facts),
+        };
+        (is, so)
+    }
+
+    /// Whether the first node has all entries of the second one's log.
+    fn has_log(&self, facts: &Facts) -> bool {
+        let node = |subject: &Subject| match subject.quantity(facts) {
+            Quantity::Node(_, node) => node,
+            _ => 0,
+        };
+        match &self.value {
+            Operand::Subject(other) => facts.has_log(node(&self.subject), node(other)),
+            _ => false,
+        }
+    }
+
+    /// The text that a program has to print.
+    pub(crate) fn printed(&self) -> Option<&str> {
+        match &self.value {
+            Operand::Value(Value::Text(text)) if self.relation == Relation::HasPrinted => Some(text),
+            _ => None,
+        }
+    }
+
+    fn has_printed(&self, facts: &Facts) -> bool {
+        match (self.subject.quantity(facts), self.printed()) {
+            (Quantity::Lines(program), Some(text)) => facts.has_printed(program, text),
+            _ => false,
+        }
+    }
+
+    /// The current values on both sides, for a report of a fact that is not true.
+    #[must_use]
+    pub fn actual(&self, facts: &Facts) -> String {
+        let (is, _) = self.ask(facts);
+        if self.relation == Relation::HasPrinted {
+            return format!("output without this text (lines: {is})");
+        }
+        match &self.value {
+            Operand::Value(_) => is.to_string(),
+            Operand::Target(target) => format!("{is}, and {target} = S{}", facts.target(*target)),
+            Operand::Subject(other) => {
+                let subject =
+                    if self.relation == Relation::Has { format!("{} = ", self.subject) } else { String::new() };
+                format!("{subject}{is}, and {other} = {}", facts.value(other.quantity(facts)))
+            }
+        }
+    }
+
+    /// # Errors
+    /// If the fact is about printed lines, and the nodes are Raft guests, which print none.
+    pub(crate) fn check_kind(&self, has_programs: bool) -> Result<(), String> {
+        let is_printed = |quantity| matches!(quantity, Quantity::Lines(_));
+        match has_programs || !self.quantities().any(is_printed) {
+            true => Ok(()),
+            false => Err(format!("{self}: only programs print lines, and these nodes are Raft guests")),
+        }
+    }
+
+    /// # Errors
+    /// If a node or client does not exist.
+    pub fn check(&self, nodes: NodeId, clients: ClientId) -> Result<(), String> {
+        let other = match &self.value {
+            Operand::Value(Value::Node(Some(node))) => Some(Name(Endpoint::Node(*node))),
+            Operand::Subject(other) => other.names(),
+            Operand::Value(_) | Operand::Target(_) => None,
+        };
+        self.subject.names().into_iter().chain(other).try_for_each(|name| name.check(nodes, clients))
+    }
+}
+
+impl fmt::Display for Fact {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        if let (Relation::Has, Operand::Subject(other)) = (self.relation, &self.value) {
+            return write!(f, "{}{HAS}{}", self.subject.node(), other.node());
+        }
+        if let Some(text) = self.printed() {
+            return write!(f, "{}{HAS_PRINTED}{text}", self.subject.node());
+        }
+        let (sign, _) = RELATIONS.iter().find(|(_, known)| *known == self.relation).expect("the table has all");
+        write!(f, "{} {sign} {}", self.subject, self.value)
+    }
+}
+
+impl FromStr for Fact {
+    type Err = String;
+
+    fn from_str(text: &str) -> Result<Self, String> {
+        let wrong = |what: String| format!("is {text:?}: {what}");
+        if text.trim() == "a leader is known" {
+            return Ok(Self::new(Quantity::Elections, Relation::AtLeast, Value::Number(1)));
+        }
+        if let Some((program, printed)) = text.split_once(HAS_PRINTED) {
+            let subject = Subject::lines_of(program.trim()).map_err(wrong)?;
+            let value = Operand::Value(Value::Text(printed.trim().into()));
+            return Ok(Self { subject, relation: Relation::HasPrinted, value });
+        }
+        let at = text.find(['=', '!', '<', '>']);
+        if let (None, Some((one, other))) = (at, text.split_once(HAS)) {
+            let log = |node: &str| {
+                let target: Result<Target, _> = node.trim().parse();
+                target.map(Subject::log_of).map_err(|_| wrong(format!("{node:?} is not a node such as S1")))
+            };
+            return Ok(Self { subject: log(one)?, relation: Relation::Has, value: Operand::Subject(log(other)?) });
+        }
+        let found = at.and_then(|at| {
+            let (quantity, rest) = text.split_at(at);
+            let sign = RELATIONS.iter().find_map(|(sign, relation)| Some((*relation, rest.strip_prefix(sign)?)));
+            sign.map(|(relation, value)| (quantity.trim(), relation, value.trim()))
+        });
+        let (subject, relation, value) = found.ok_or_else(|| {
+            format!("is {text:?}; expected a quantity, a comparison and a value, for example \"commit of S1 >= 3\"")
+        })?;
+        let subject: Subject = subject.parse().map_err(wrong)?;
+        if !subject.is_ordered() && !matches!(relation, Relation::Equal | Relation::Other) {
+            return Err(wrong(format!("{subject} has no order; use = or !=")));
+        }
+        let value = subject.compared_with(value).map_err(wrong)?;
+        Ok(Self { subject, relation, value })
+    }
+}
+
+as_text!(Fact, "a fact, for example \"commit of S1 >= 3\"");
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn what_is_written_is_what_was_read() {
+        let written = [
+            "winner of term 5 = S5",
+            "winner of term 2 = nobody",
+            "elections >= 3",
+            "entry 3 of S2 = 2",
+            "commit of S1 < 4",
+            "role of S1 != leader",
+            "leader of S3 = nobody",
+            "votes refused to S1 > 0",
+            "appends refused by S2 = 6",
+            "answer to C1 = by S5;",
+            "time without a leader <= 1500ms",
+            "membership of S3 = none",
+            "commit of S3 = commit of S1",
+            "log of S3 >= log of leader",
+            "role of crashed = follower",
+            "entry 3 of leader = entry 3 of S1",
+            "winner of term 3 != crashed",
+            "leader of S1 = leader of S2",
+            "S3 has the log of S1",
+            "crashed has the log of leader",
+            "lines printed by C1 >= 2",
+            "S2 has printed term=3, I lead",
+            "crashed has printed ready",
+        ];
+        for text in written {
+            assert_eq!(text.parse::<Fact>().unwrap().to_string(), text);
+        }
+        assert_eq!("commit of S1=3".parse::<Fact>().unwrap().to_string(), "commit of S1 = 3");
+    }
+
+    #[test]
+    fn every_quantity_is_in_the_guide() {
+        let others = [
+            "winner of term 5",
+            "elections",
+            "entry 3 of S1",
+            "answer to C1",
+            "time without a leader",
+            "lines printed by S1",
+        ];
+        let of_node = quantity::OF_NODE.iter().map(|(words, _)| format!("{words} S1"));
+        for quantity in of_node.chain(others.map(str::to_owned)) {
+            assert!(crate::GUIDE.contains(&format!("`{quantity}`")), "{quantity}");
+        }
+        let words = quantity::ROLES.iter().chain(quantity::MEMBERSHIPS);
+        words.for_each(|word| assert!(crate::GUIDE.contains(&format!("`{word}`")), "{word}"));
+    }
+
+    #[test]
+    fn what_is_no_fact_is_refused() {
+        let wrong = |text: &str| text.parse::<Fact>().unwrap_err();
+        assert!(wrong("commit of S1").contains("expected a quantity, a comparison and a value"));
+        assert!(wrong("height of S1 = 3").contains("there is no quantity \"height of S1\""));
+        assert!(wrong("commit of C1 = 3").contains("\"C1\" is not a node such as S1"));
+        assert!(wrong("commit of S1 = three").contains("\"three\" is not a number"));
+        assert!(wrong("role of S1 = king").contains("available: leader, follower"));
+        assert!(wrong("membership of S1 = leader").contains("available: voter, learner, none"));
+        assert!(wrong("membership of S1 > none").contains("use = or !="));
+        assert!(wrong("winner of term 2 >= S1").contains("use = or !="));
+        assert!(wrong("commit of S1 = comit of S2").contains("did you mean \"commit of S2\"?"));
+        assert!(wrong("commit of S1 = commit of C2").contains("\"C2\" is not a node such as S1"));
+        assert!(wrong("commit of S1 = role of S2").contains("commit of S1 is a number, and role of S2 is a role"));
+        assert!(wrong("role of S1 < role of S2").contains("use = or !="));
+        assert!(wrong("S3 has the log of C1").contains("\"C1\" is not a node such as S1"));
+        assert!(wrong("commit of S1 ! 3").contains("expected a quantity"));
+        assert!(wrong("time without a leader = long").contains("a time with its unit"));
+        assert!(wrong("server has printed ready").contains("\"server\" is not a program such as S1 or C1"));
+        assert!(wrong("lines printed by x > 3").contains("\"x\" is not a program such as S1 or C1"));
+    }
+
+    #[test]
+    fn it_is_about_whom_there_is() {
+        let check = |text: &str| text.parse::<Fact>().unwrap().check(3, 1);
+        assert_eq!(check("winner of term 2 = S3"), Ok(()));
+        assert!(check("winner of term 2 = S4").unwrap_err().contains("there is no S4"));
+        assert!(check("commit of S3 = commit of S4").unwrap_err().contains("there is no S4"));
+        assert!(check("S3 has the log of S4").unwrap_err().contains("there is no S4"));
+        assert_eq!(check("commit of leader = commit of crashed"), Ok(()));
+        assert!(check("answer to C2 = x").unwrap_err().contains("there is no C2"));
+    }
+}

@@ -1,0 +1,377 @@
+//! The current values of all quantities, computed from the events of a run.
+
+use super::Fact;
+use super::membership::Membership;
+use super::quantity::{OfNode, Quantity, Value};
+use crate::step::Target;
+use raftbox_abi::client::{Attempt, Operation, Outcome, Reply, Request};
+use raftbox_abi::note::{Body, EntryKind, Note, Refusal, Role, kind};
+use raftbox_check::needs::NoteKinds;
+use raftbox_event::sorted::Map;
+use raftbox_event::units::Span;
+use raftbox_event::{Cause, ClientId, Effect, Endpoint, Event, Micros, NodeId};
+use raftbox_observe::Observed;
+use raftbox_observe::logs::{Logs, Meaning, Reported};
+use raftbox_observe::nodes::{Node, Nodes, State};
+
+/// Counters of a node.
+#[derive(Clone, Copy, Debug, Default)]
+struct Counts {
+    votes_refused: u64,
+    appends_refused: u64,
+    requests_refused: u64,
+    dropped: u64,
+    installed: u64,
+}
+
+/// A client's last operation, and its answer. Registrations do not count.
+#[derive(Clone, Debug)]
+struct Asked {
+    operation: u64,
+    answer: Option<String>,
+}
+
+/// The answer of a node that rejects a request.
+const REFUSED: &str = "refused";
+
+/// The current values of all quantities of a run.
+#[derive(Clone, Debug)]
+pub struct Facts {
+    nodes: Nodes,
+    counts: Vec<Counts>,
+    membership: Membership,
+    /// The first leader of each term. There are few, so a list is enough, and needs less code than a tree.
+    winners: Vec<(u64, NodeId)>,
+    elections: u64,
+    asked: Vec<(ClientId, Asked)>,
+    /// Since when there is no leader, and the total time without one before.
+    leaderless: (Option<Micros>, Micros),
+    at: Micros,
+    /// Whether indexes count only the entries that clients asked for.
+    only_requested: bool,
+    notes: NoteKinds,
+    /// Whether a leader appended an empty entry.
+    own_entries: bool,
+    /// The nodes that steps call `leader` and `crashed` now.
+    decided: [NodeId; 2],
+    /// The number of lines of each program.
+    lines: Map<Endpoint, u64>,
+    /// The texts that facts ask for, each with the programs that have printed it.
+    printed: Vec<(String, Vec<Endpoint>)>,
+    /// The logs of programs, which take the place of notes.
+    logs: Option<Logs>,
+    /// The node that last became the leader.
+    elected: Option<NodeId>,
+}
+
+impl Facts {
+    /// The facts of a run with `nodes` nodes, before its first event.
+    #[must_use]
+    pub fn new(nodes: NodeId) -> Self {
+        Self {
+            nodes: Nodes::new(nodes),
+            counts: vec![Counts::default(); nodes as usize],
+            membership: Membership::default(),
+            winners: Vec::new(),
+            elections: 0,
+            asked: Vec::new(),
+            leaderless: (None, 0),
+            at: 0,
+            only_requested: false,
+            notes: NoteKinds::default(),
+            own_entries: false,
+            decided: [1; 2],
+            lines: Map::default(),
+            printed: Vec::new(),
+            logs: None,
+            elected: None,
+        }
+    }
+
+    /// Looks for the texts that these facts ask for in the lines that programs print.
+    #[must_use]
+    #[doc(hidden)]
+    pub fn reading<'a>(self, facts: impl Iterator<Item = &'a Fact>) -> Self {
+        let texts = facts.filter_map(Fact::printed).map(|text| (text.to_owned(), Vec::new()));
+        Self { printed: texts.collect(), ..self }
+    }
+
+    /// Reads the state of programs from their logs.
+    #[doc(hidden)]
+    pub fn with_logs(self, logs: Option<Logs>) -> Self {
+        Self { logs, ..self }
+    }
+
+    /// The node that last became the leader.
+    #[doc(hidden)]
+    pub fn elected(&self) -> Option<NodeId> {
+        self.elected
+    }
+
+    /// Processes an event of a program as the one that a guest would have.
+    fn translate(&mut self, observed: &Observed<'_>) {
+        let Some(logs) = &mut self.logs else { return };
+        if let Some(Reported { node, meaning, server, .. }) = logs.observe(observed.event) {
+            let (kind, body) = match server.role.filter(|_| meaning != Meaning::Commit) {
+                Some(role) => (kind::ROLE, Body::Role { role, term: server.term, leader: server.leader.unwrap_or(0) }),
+                None => (kind::COMMIT, Body::Commit { index: server.commit }),
+            };
+            let event = Event::Effect(Effect::Note { node, kind, body: &[] });
+            self.observe(&Observed { event: &event, note: Some(&Note { group: 0, body }), ..*observed });
+        } else if let Event::Effect(Effect::Exited { node, .. }) = *observed.event {
+            self.observe(&Observed { event: &Event::Cause(Cause::Crash { node }), ..*observed });
+        }
+    }
+
+    /// Sets whether indexes count only the entries that clients asked for. A scenario with `no_op = false` needs that for nodes
+    /// whose leaders append entries of their own nevertheless.
+    #[must_use]
+    pub fn counting_only_requested(self, only_requested: bool) -> Self {
+        Self { only_requested, ..self }
+    }
+
+    /// Whether a leader appended an empty entry.
+    pub(crate) fn has_own_entries(&self) -> bool {
+        self.own_entries
+    }
+
+    /// The note that this quantity needs, if the nodes do not write it.
+    pub(crate) fn lacks(&self, quantity: Quantity) -> Option<&'static str> {
+        let (kind, note) = match quantity {
+            Quantity::Winner(_)
+            | Quantity::Elections
+            | Quantity::Leaderless
+            | Quantity::Node(OfNode::Term | OfNode::Role | OfNode::Leader, _) => (kind::ROLE, "Role"),
+            Quantity::Entry(..) | Quantity::Node(OfNode::Log | OfNode::Dropped, _) => (kind::APPEND, "Append"),
+            Quantity::Node(OfNode::Commit, _) => (kind::COMMIT, "Commit"),
+            Quantity::Node(OfNode::Applied, _) => (kind::APPLY, "Apply"),
+            Quantity::Node(OfNode::Membership, _) => (kind::CONFIG, "Config"),
+            Quantity::Node(OfNode::VotesRefused | OfNode::AppendsRefused | OfNode::RequestsRefused, _) => {
+                // A node that never refuses anything has nothing to note. But a log with a wrong end was refused before it was cut.
+                let was_due = self.counts.iter().any(|counts| counts.dropped > 0);
+                return (was_due && !self.notes.has(kind::REFUSED)).then_some("Refused");
+            }
+            Quantity::Node(OfNode::Installed, _) | Quantity::Answer(_) | Quantity::Lines(_) => return None,
+        };
+        self.notes.lacks(kind).then_some(note)
+    }
+
+    /// An index of a node's log, as facts have it.
+    fn count(&self, node: &Node, index: u64) -> u64 {
+        if self.only_requested { node.log.requested(index) } else { index }
+    }
+
+    /// Processes the next event.
+    pub fn observe(&mut self, observed: &Observed<'_>) {
+        self.at = observed.at;
+        self.translate(observed);
+        self.notes.observe(observed);
+        match observed.event {
+            Event::Cause(Cause::Request { client, operation, body, .. }) => self.asks(*client, *operation, body),
+            Event::Cause(Cause::ClientTimeout { client, operation, last: true, .. }) => {
+                self.answered(*client, *operation, || Some("unknown".into()));
+            }
+            Event::Effect(Effect::Received { client, operation, body }) => {
+                let Attempt { operation, .. } = Attempt::unpack(*operation);
+                self.answered(*client, operation, || answer(body));
+            }
+            Event::Effect(Effect::Note { node, .. }) => {
+                if let Some(note) = observed.note.filter(|note| note.group == 0) {
+                    self.membership.note(*node, self.nodes.get(*node).map_or(0, |node| node.commit), &note.body);
+                    self.note(*node, &note.body);
+                }
+            }
+            Event::Effect(Effect::Printed { node, line }) => self.prints(Endpoint::of_node(*node), line),
+            _ => {}
+        }
+        self.nodes.observe(observed);
+        let leads = self.nodes.iter().any(|(_, node)| node.role == Some(Role::Leader));
+        match (self.leaderless.0, leads) {
+            (None, false) if self.elections > 0 => self.leaderless.0 = Some(self.at),
+            (Some(since), true) => self.leaderless = (None, self.leaderless.1 + (self.at - since)),
+            _ => {}
+        }
+    }
+
+    fn prints(&mut self, program: Endpoint, line: &[u8]) {
+        *self.lines.or_default(program) += 1;
+        let line = String::from_utf8_lossy(line);
+        for (text, programs) in &mut self.printed {
+            if !programs.contains(&program) && line.contains(text.as_str()) {
+                programs.push(program);
+            }
+        }
+    }
+
+    /// Whether a program has printed a line with a text that a fact asks for.
+    pub(super) fn has_printed(&self, program: Endpoint, text: &str) -> bool {
+        self.printed.iter().any(|(of, programs)| of == text && programs.contains(&program))
+    }
+
+    fn asks(&mut self, client: ClientId, operation: u64, body: &[u8]) {
+        let registers = Request::decode(body).is_none_or(|request| request.operation == Operation::Register);
+        if !registers {
+            // A new request has no answer yet.
+            self.asked.retain(|(id, _)| *id != client);
+            self.asked.push((client, Asked { operation, answer: None }));
+        }
+    }
+
+    fn answered(&mut self, client: ClientId, operation: u64, answer: impl FnOnce() -> Option<String>) {
+        if let Some((_, asked)) = self.asked.iter_mut().find(|(id, _)| *id == client)
+            && asked.operation == operation
+            // A node may reject an earlier attempt, and a later one may still succeed.
+            && asked.answer.as_deref().is_none_or(|answer| answer == REFUSED)
+        {
+            asked.answer = answer().or_else(|| asked.answer.take());
+        }
+    }
+
+    fn note(&mut self, node: NodeId, body: &Body) {
+        let count = |node: NodeId| (node as usize).wrapping_sub(1);
+        match *body {
+            Body::Role { role: Role::Leader, term, .. } => {
+                if self.winner(term).is_none() {
+                    self.winners.push((term, node));
+                }
+                // A leader that changes the members notes its role again.
+                let led = self.nodes.get(node).is_some_and(|node| node.role == Some(Role::Leader));
+                self.elections += u64::from(!led);
+                self.elected = Some(node);
+            }
+            Body::Refused { peer, refusal } => {
+                use Refusal as R;
+                let (whose, what): (_, fn(&mut Counts) -> &mut u64) = match refusal {
+                    R::VoteStaleTerm { .. }
+                    | R::VoteTaken { .. }
+                    | R::VoteOlderLog { .. }
+                    | R::VoteLeaderAlive { .. }
+                    | R::VotePromised { .. } => (peer, |counts| &mut counts.votes_refused),
+                    R::AppendStaleTerm { .. } | R::AppendGap { .. } | R::AppendMismatch { .. } => {
+                        (node, |counts| &mut counts.appends_refused)
+                    }
+                    _ if peer == 0 => (node, |counts| &mut counts.requests_refused),
+                    _ => return,
+                };
+                if let Some(counts) = self.counts.get_mut(count(whose)) {
+                    *what(counts) += 1;
+                }
+            }
+            Body::Append { kind, hash, .. } => {
+                self.own_entries |=
+                    kind == EntryKind::Noop || kind == EntryKind::Command && hash == raftbox_abi::hash(b"");
+            }
+            Body::Truncate { from } => {
+                let dropped = self.nodes.get(node).map_or(0, |node| {
+                    self.count(node, node.log.last()).saturating_sub(self.count(node, from.saturating_sub(1)))
+                });
+                if let Some(counts) = self.counts.get_mut(count(node)) {
+                    counts.dropped += dropped;
+                }
+            }
+            Body::Install { .. } => {
+                if let Some(counts) = self.counts.get_mut(count(node)) {
+                    counts.installed += 1;
+                }
+            }
+            _ => {}
+        }
+    }
+
+    /// Sets the nodes that steps call `leader` and `crashed`.
+    #[doc(hidden)]
+    pub fn decide(&mut self, leader: NodeId, crashed: NodeId) {
+        self.decided = [leader, crashed];
+    }
+
+    /// The node that a step with this target means now.
+    pub(super) fn target(&self, target: Target) -> NodeId {
+        match target {
+            Target::Node(node) => node,
+            Target::Leader => self.decided[0],
+            Target::Crashed => self.decided[1],
+        }
+    }
+
+    /// Whether a node has all entries of another node's log. If it has the last one, it has the others too (5.3).
+    pub(super) fn has_log(&self, node: NodeId, of: NodeId) -> bool {
+        let (Some(own), Some(other)) = (self.nodes.get(node), self.nodes.get(of)) else { return false };
+        let last = other.log.last();
+        let has_entry = last <= own.log.last() && own.log.term(last) == other.log.term(last);
+        // A snapshot covers all entries before the first one.
+        last < own.log.first() || has_entry
+    }
+
+    fn winner(&self, term: u64) -> Option<NodeId> {
+        self.winners.iter().find(|(of, _)| *of == term).map(|(_, node)| *node)
+    }
+
+    /// The current value of a quantity.
+    #[must_use]
+    pub fn value(&self, quantity: Quantity) -> Value {
+        match quantity {
+            Quantity::Winner(term) => Value::Node(self.winner(term)),
+            Quantity::Elections => Value::Number(self.elections),
+            Quantity::Node(what, node) => self.of_node(what, node),
+            Quantity::Entry(index, node) => Value::Number(self.nodes.get(node).map_or(0, |node| {
+                node.log.term(if self.only_requested { node.log.nth_requested(index) } else { index })
+            })),
+            Quantity::Answer(client) => {
+                let asked = self.asked.iter().find(|(id, _)| *id == client);
+                let answer = asked.and_then(|(_, asked)| asked.answer.clone());
+                Value::Text(answer.unwrap_or_else(|| "none".into()))
+            }
+            Quantity::Leaderless => {
+                let (since, before) = self.leaderless;
+                Value::Time(Span(before + since.map_or(0, |since| self.at - since)))
+            }
+            Quantity::Lines(program) => Value::Number(self.lines.get(&program).copied().unwrap_or(0)),
+        }
+    }
+
+    fn of_node(&self, what: OfNode, id: NodeId) -> Value {
+        let (Some(node), Some(counts)) = (self.nodes.get(id), self.counts.get((id as usize).wrapping_sub(1))) else {
+            return Value::Text("no such node".into());
+        };
+        Value::Number(match what {
+            OfNode::Role => {
+                let word = match node.state {
+                    State::Paused => "paused",
+                    // A program, or a node before its first note, has no known role.
+                    State::Up => node.role.map_or("unknown", Role::word),
+                    _ => "down",
+                };
+                return Value::Text(word.into());
+            }
+            OfNode::Membership => return Value::Text(self.membership.of(id).into()),
+            OfNode::Leader => return Value::Node(Some(node.leader).filter(|leader| *leader != 0)),
+            OfNode::Term => node.term,
+            OfNode::Log => self.count(node, node.log.last()),
+            OfNode::Commit => self.count(node, node.commit),
+            OfNode::Applied => self.count(node, node.applied),
+            OfNode::VotesRefused => counts.votes_refused,
+            OfNode::AppendsRefused => counts.appends_refused,
+            OfNode::RequestsRefused => counts.requests_refused,
+            OfNode::Dropped => counts.dropped,
+            OfNode::Installed => counts.installed,
+        })
+    }
+}
+
+/// The answer to a client, as text; `None` if it is invalid.
+fn answer(body: &[u8]) -> Option<String> {
+    Some(match Reply::decode(body)? {
+        Reply::Ok(outcome) => match outcome {
+            Outcome::Done => "done".into(),
+            Outcome::Session(_) => return None,
+            Outcome::Value(None) => "nothing".into(),
+            Outcome::Value(Some(value)) => String::from_utf8_lossy(value).into_owned(),
+            Outcome::Swapped(swapped) => if swapped { "swapped" } else { "not swapped" }.into(),
+            Outcome::Length(length) => length.to_string(),
+            Outcome::Number(number) => number.to_string(),
+            Outcome::Undefined => "undefined".into(),
+        },
+        Reply::Redirect(_) | Reply::Refused(_) => REFUSED.into(),
+        Reply::SessionExpired => "unknown".into(),
+    })
+}

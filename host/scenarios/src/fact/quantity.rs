@@ -1,0 +1,219 @@
+//! The quantities of a run, and their values.
+
+use crate::mistake::{nearest, unknown};
+use crate::step::Name;
+use raftbox_event::units::Span;
+use raftbox_event::{ClientId, Endpoint, NodeId};
+use std::fmt;
+use std::str::FromStr;
+
+/// A quantity of a run.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Quantity {
+    /// The node that became leader in this term.
+    Winner(u64),
+    /// The number of elections with a winner.
+    Elections,
+    /// A quantity of a node.
+    Node(OfNode, NodeId),
+    /// The term of an entry of a node's log.
+    Entry(u64, NodeId),
+    /// The answer to a client's last operation.
+    Answer(ClientId),
+    /// The total time without a leader.
+    Leaderless,
+    /// The number of lines that a program has printed.
+    Lines(Endpoint),
+}
+
+/// A quantity of a node.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum OfNode {
+    /// Its term.
+    Term,
+    /// Its role.
+    Role,
+    /// The leader that it follows.
+    Leader,
+    /// The index of its last entry.
+    Log,
+    /// Its commit index.
+    Commit,
+    /// The last index that it has applied.
+    Applied,
+    /// How often another node denied it a vote.
+    VotesRefused,
+    /// How often it rejected an append.
+    AppendsRefused,
+    /// How often it rejected a client's request.
+    RequestsRefused,
+    /// How many entries it removed from its log.
+    Dropped,
+    /// How often it installed a snapshot.
+    Installed,
+    /// Its place in the last committed configuration.
+    Membership,
+}
+
+/// The words before a node's name.
+pub(super) const OF_NODE: &[(&str, OfNode)] = &[
+    ("term of", OfNode::Term),
+    ("role of", OfNode::Role),
+    ("leader of", OfNode::Leader),
+    ("log of", OfNode::Log),
+    ("commit of", OfNode::Commit),
+    ("applied of", OfNode::Applied),
+    ("votes refused to", OfNode::VotesRefused),
+    ("appends refused by", OfNode::AppendsRefused),
+    ("requests refused by", OfNode::RequestsRefused),
+    ("entries dropped by", OfNode::Dropped),
+    ("snapshots installed by", OfNode::Installed),
+    ("membership of", OfNode::Membership),
+];
+
+/// The words before a program's name.
+const LINES: &str = "lines printed by ";
+
+/// The roles of a node, and the states without a role.
+pub(super) const ROLES: &[&str] =
+    &["leader", "follower", "candidate", "pre-candidate", "learner", "down", "paused", "unknown"];
+
+/// The possible places of a node in a configuration.
+pub(super) const MEMBERSHIPS: &[&str] = &["voter", "learner", "none"];
+
+/// The kinds of values that are nodes, and those that have an order.
+pub(super) const NODE: &str = "a node";
+pub(super) const TIME: &str = "a time";
+pub(super) const NUMBER: &str = "a number";
+
+/// The value of a quantity.
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub enum Value {
+    /// A number.
+    Number(u64),
+    /// A time.
+    Time(Span),
+    /// A node, or none.
+    Node(Option<NodeId>),
+    /// A word, or the answer to a client.
+    Text(String),
+}
+
+impl fmt::Display for Value {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Self::Number(number) => write!(f, "{number}"),
+            Self::Time(span) => write!(f, "{span}"),
+            Self::Node(Some(node)) => write!(f, "S{node}"),
+            Self::Node(None) => f.write_str("nobody"),
+            Self::Text(text) => f.write_str(text),
+        }
+    }
+}
+
+impl fmt::Display for Quantity {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Self::Winner(term) => write!(f, "winner of term {term}"),
+            Self::Elections => f.write_str("elections"),
+            Self::Node(what, node) => {
+                let (words, _) = OF_NODE.iter().find(|(_, known)| known == what).expect("the table has all");
+                write!(f, "{words} S{node}")
+            }
+            Self::Entry(index, node) => write!(f, "entry {index} of S{node}"),
+            Self::Answer(client) => write!(f, "answer to C{client}"),
+            Self::Leaderless => f.write_str("time without a leader"),
+            Self::Lines(program) => write!(f, "{LINES}{program}"),
+        }
+    }
+}
+
+impl FromStr for Quantity {
+    type Err = String;
+
+    fn from_str(text: &str) -> Result<Self, String> {
+        let node = |text: &str| match text.parse() {
+            Ok(Name(Endpoint::Node(node))) => Ok(node),
+            _ => Err(format!("{text:?} is not a node such as S1")),
+        };
+        let number = |text: &str| text.parse::<u64>().map_err(|_| format!("{text:?} is not a number"));
+        if let Some(term) = text.strip_prefix("winner of term ") {
+            return Ok(Self::Winner(number(term)?));
+        }
+        if let Some((index, of)) = text.strip_prefix("entry ").and_then(|rest| rest.split_once(" of ")) {
+            return Ok(Self::Entry(number(index)?, node(of)?));
+        }
+        if let Some(client) = text.strip_prefix("answer to ") {
+            return match client.parse() {
+                Ok(Name(Endpoint::Client(client))) => Ok(Self::Answer(client)),
+                _ => Err(format!("{client:?} is not a client such as C1")),
+            };
+        }
+        if let Some(program) = text.strip_prefix(LINES) {
+            let program = program.parse().map(|Name(program)| Self::Lines(program));
+            return program.map_err(|_| format!("{:?} is not a program such as S1 or C1", &text[LINES.len()..]));
+        }
+        let of_node = |(words, what): &(&str, OfNode)| Some((*what, text.strip_prefix(words)?.strip_prefix(' ')?));
+        match (text, OF_NODE.iter().find_map(of_node)) {
+            (_, Some((what, of))) => Ok(Self::Node(what, node(of)?)),
+            ("elections", _) => Ok(Self::Elections),
+            ("time without a leader", _) => Ok(Self::Leaderless),
+            _ => Err(format!("there is no quantity {text:?}; {}", near_quantity(text))),
+        }
+    }
+}
+
+/// The quantity that was probably meant, or examples of quantities.
+fn near_quantity(text: &str) -> String {
+    let (words, node) = text.rsplit_once(' ').unwrap_or((text, ""));
+    match (
+        nearest(words, OF_NODE.iter().map(|(words, _)| *words)),
+        nearest(text, ["elections", "time without a leader"]),
+    ) {
+        (Some(near), _) => format!("did you mean \"{near} {node}\"?"),
+        (None, Some(near)) => format!("did you mean {near:?}?"),
+        (None, None) => "examples are \"winner of term 5\", \"commit of S1\" and \"answer to C1\"".into(),
+    }
+}
+
+impl Quantity {
+    /// Reads a value of this quantity.
+    pub(super) fn read(self, text: &str) -> Result<Value, String> {
+        match self {
+            Self::Winner(_) | Self::Node(OfNode::Leader, _) => match (text, text.parse()) {
+                ("nobody", _) => Ok(Value::Node(None)),
+                (_, Ok(Name(Endpoint::Node(node)))) => Ok(Value::Node(Some(node))),
+                _ => Err(format!("{text:?} is not a node such as S1, or nobody")),
+            },
+            Self::Node(OfNode::Role, _) if ROLES.contains(&text) => Ok(Value::Text(text.into())),
+            Self::Node(OfNode::Role, _) => Err(unknown("role", text, ROLES)),
+            Self::Node(OfNode::Membership, _) if MEMBERSHIPS.contains(&text) => Ok(Value::Text(text.into())),
+            Self::Node(OfNode::Membership, _) => Err(unknown("membership", text, MEMBERSHIPS)),
+            Self::Answer(_) => Ok(Value::Text(text.into())),
+            Self::Leaderless => text.parse().map(Value::Time).map_err(|what| format!("the time {what}")),
+            _ => text.parse().map(Value::Number).map_err(|_| format!("{text:?} is not a number")),
+        }
+    }
+
+    /// The kind of its values, in words. Only quantities of the same kind can be compared.
+    pub(super) fn kind(self) -> &'static str {
+        match self {
+            Self::Winner(_) | Self::Node(OfNode::Leader, _) => NODE,
+            Self::Node(OfNode::Role, _) => "a role",
+            Self::Node(OfNode::Membership, _) => "a membership",
+            Self::Answer(_) => "an answer",
+            Self::Leaderless => TIME,
+            Self::Elections | Self::Node(..) | Self::Entry(..) | Self::Lines(_) => NUMBER,
+        }
+    }
+
+    /// The node or client in it.
+    pub(super) fn names(self) -> Option<Name> {
+        match self {
+            Self::Node(_, node) | Self::Entry(_, node) => Some(Name(Endpoint::Node(node))),
+            Self::Answer(client) => Some(Name(Endpoint::Client(client))),
+            Self::Lines(program) => Some(Name(program)),
+            Self::Winner(_) | Self::Elections | Self::Leaderless => None,
+        }
+    }
+}

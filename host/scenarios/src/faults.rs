@@ -1,0 +1,336 @@
+//! Random faults: their kinds, how often they happen, and how long they last.
+//!
+//! | key | fault |
+//! |---|---|
+//! | `crash` | a node crashes, perhaps within a turn, and restarts, perhaps to crash again soon |
+//! | `pause` | a node takes no turns for a while |
+//! | `slow` | all messages from and to a node take longer |
+//! | `partition` | nodes are split into groups |
+//! | `one_way` | one direction between two nodes is cut |
+//! | `deaf`, `mute` | a node receives no messages, or no messages from it arrive |
+//! | `flap` | a link is cut and heals again and again |
+//! | `jam` | messages between two groups wait, and then arrive all at once |
+//! | `clog` | messages between two nodes take longer |
+//! | `swizzle` | nodes are clogged one after the other, and freed in another order |
+//! | `clock` | a clock jumps, and drifts |
+//! | `stall` | a disk does not answer |
+//! | `sync_fails`, `write_fails` | a sync or a write fails; the node restarts after the given time |
+//! | `full` | a disk is full; the node restarts when there is space again |
+//! | `rot` | a durable byte changes |
+//! | `sites` | fault points of the guest fire |
+//! | `transfer`, `members` | a client requests another leader, or other voters and learners |
+//! | `replace` | a member is removed, and comes back with a new disk; in runs without `members` |
+//! | `compact` | a client requests a snapshot; each seed also draws the log size at which nodes take snapshots |
+//! | `burst` | two or three faults of other kinds happen within a short time |
+//! | `misdirect` | a write goes to a wrong place |
+//! | `lie` | a disk reports successful syncs, but keeps nothing |
+//! | `wipe`, `swap` | a disk is wiped, or exchanged with another node's |
+//!
+//! Raft does not promise to survive `misdirect`, `lie`, `wipe` and `swap`, so `chaos` has none of them. `rot` damages a
+//! node permanently, since the node stops itself. So `rot` and these four hit at most `budget` nodes, always the same
+//! ones. If the members may change, they hit no node, since the majority is not known in advance.
+//!
+//! `replace` always removes the same member. Two replaced nodes could elect a third one that does not know of their
+//! removal, since an empty disk does not remember a vote.
+
+use super::fact::Fact;
+use super::mistake::unknown;
+use raftbox_event::units::Ratio;
+use raftbox_event::units::{Size, Span, Spans};
+use serde::{Deserialize, Serialize};
+use std::ops::Not;
+
+/// Makes the table of kinds.
+macro_rules! faults {
+    ($($(#[$about:meta])* $kind:ident: $type:ty,)*) => {
+        /// Random faults. Each kind happens once in `every` on average, and lasts for a random time.
+        #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+        #[serde(default, deny_unknown_fields)]
+        pub struct Faults {
+            /// The start of the fault window.
+            pub from: Span,
+            /// The end of the fault window; 0 for the whole of `for`.
+            pub until: Span,
+            /// The fact for which the faults wait. `from` and `until` count from the time at which it is first true.
+            #[serde(skip_serializing_if = "Option::is_none")]
+            pub once: Option<Fact>,
+            /// Whether each seed has its own mix: it leaves out some kinds, and changes the frequency of the others.
+            #[serde(skip_serializing_if = "Not::not")]
+            pub swarm: bool,
+            /// Whether only a majority is healed after the fault window, and the other nodes keep their faults.
+            #[serde(skip_serializing_if = "Not::not")]
+            pub core: bool,
+            /// The most nodes with permanent damage. By default, a majority stays undamaged.
+            #[serde(skip_serializing_if = "Option::is_none")]
+            pub budget: Option<u32>,
+            /// The kinds that are switched off. They stay in the scenario, so that a seed mixes the other kinds as before.
+            #[serde(skip_serializing_if = "Vec::is_empty")]
+            pub without: Vec<String>,
+            $($(#[$about])* #[serde(skip_serializing_if = "Option::is_none")] pub $kind: Option<$type>,)*
+        }
+
+        impl Faults {
+            /// The names of all kinds.
+            pub const KINDS: &[&str] = &[$(stringify!($kind)),*];
+
+            /// Whether the scenario has a kind, which `without` can switch off.
+            #[must_use]
+            pub fn has(&self, kind: &str) -> bool {
+                false $(|| kind == stringify!($kind) && self.$kind.is_some())*
+            }
+
+            /// The kinds that the scenario has, each with its mean interval.
+            #[doc(hidden)] pub fn every(&mut self) -> Vec<(&'static str, &mut Span)> {
+                let mut every = Vec::new();
+                $(every.extend(self.$kind.as_mut().and_then(Kind::every).map(|every| (stringify!($kind), every)));)*
+                every
+            }
+
+            /// Leaves out a kind.
+            #[doc(hidden)] pub fn leave_out(&mut self, kind: &str) {
+                $(if kind == stringify!($kind) { self.$kind = None; })*
+            }
+        }
+    };
+}
+
+faults! {
+    /// A node crashes, and restarts.
+    crash: Crashes,
+    /// A node pauses, and resumes.
+    pause: Recurring,
+    /// The network is split, and heals.
+    partition: Partitions,
+    /// One direction between two nodes is cut, and heals.
+    one_way: Recurring,
+    /// A clock jumps, and drifts.
+    clock: ClockFaults,
+    /// A node receives no messages.
+    deaf: Recurring,
+    /// No messages from a node arrive.
+    mute: Recurring,
+    /// A link is cut and heals again and again.
+    flap: Flaps,
+    /// Messages between two groups wait.
+    jam: Recurring,
+    /// Messages between two nodes take longer.
+    clog: Slows,
+    /// Nodes are clogged one after the other, and freed in another order.
+    swizzle: Slows,
+    /// All messages from and to a node take longer.
+    slow: Slows,
+    /// A disk does not answer.
+    stall: Recurring,
+    /// A disk fails a sync.
+    sync_fails: Recurring,
+    /// A disk fails a write.
+    write_fails: Recurring,
+    /// A disk is full.
+    full: Recurring,
+    /// A durable byte changes.
+    rot: Rare,
+    /// A write goes to a wrong place.
+    misdirect: Rare,
+    /// A disk reports successful syncs, but keeps nothing.
+    lie: Recurring,
+    /// A node crashes, and its disk is wiped.
+    wipe: Recurring,
+    /// Two nodes crash, and get each other's disks.
+    swap: Recurring,
+    /// Fault points of the guest fire.
+    sites: Sites,
+    /// A client requests another leader.
+    transfer: Rare,
+    /// A client requests other members.
+    members: Rare,
+    /// A member is removed, and comes back with a new disk.
+    replace: Recurring,
+    /// A client requests a snapshot.
+    compact: Compactions,
+    /// Faults of other kinds happen within a short time.
+    burst: Bursts,
+}
+
+/// A kind of fault in a file.
+trait Kind {
+    /// The mean time between two faults of the kind.
+    fn every(&mut self) -> Option<&mut Span>;
+}
+
+/// Defines the tables of kinds with a mean interval.
+macro_rules! kinds {
+    ($($(#[$about:meta])* $name:ident { $($(#[$key_about:meta])* $key:ident: $type:ty,)* })*) => {$(
+        $(#[$about])*
+        #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+        #[serde(deny_unknown_fields)]
+        pub struct $name {
+            /// The mean time between two faults of the kind.
+            pub every: Span,
+            $($(#[$key_about])* pub $key: $type,)*
+        }
+
+        impl Kind for $name {
+            fn every(&mut self) -> Option<&mut Span> {
+                Some(&mut self.every)
+            }
+        }
+    )*};
+}
+
+kinds! {
+    /// A kind of fault without a duration.
+    Rare {}
+    /// A kind of fault with a duration.
+    Recurring {
+        /// The duration.
+        lasts: Spans,
+    }
+    /// Crashes.
+    Crashes {
+        /// How long a node is down.
+        lasts: Spans,
+        /// The share of crashes within a turn, after one of its effects.
+        #[serde(default = "never")]
+        within_turn: Ratio,
+        /// The share of crashes with another one soon after the restart.
+        #[serde(default = "never", skip_serializing_if = "Ratio::is_never")]
+        again: Ratio,
+    }
+    /// Partitions.
+    Partitions {
+        /// The duration.
+        lasts: Spans,
+        /// The most groups.
+        #[serde(default = "two", skip_serializing_if = "is_two")]
+        groups: u32,
+    }
+    /// Flapping links.
+    Flaps {
+        /// The duration.
+        lasts: Spans,
+        /// How long the link stays cut or healed each time.
+        period: Spans,
+    }
+    /// Slow links and nodes.
+    Slows {
+        /// The duration.
+        lasts: Spans,
+        /// The additional latency.
+        by: Spans,
+    }
+    /// Requests for snapshots.
+    Compactions {
+        /// Log sizes at which nodes take a snapshot automatically. Each seed draws one as the setting `snapshot_bytes`.
+        #[serde(default, skip_serializing_if = "Vec::is_empty")]
+        at: Vec<Size>,
+    }
+    /// Faults that happen close together.
+    Bursts {
+        /// The longest time between the first and the last of them. Most bursts are shorter.
+        within: Span,
+    }
+    /// Wrong clocks.
+    ClockFaults {
+        /// How far a clock jumps, forward or back.
+        jump: Spans,
+        /// The largest drift from then on in either direction, in parts per million.
+        drift: u32,
+    }
+}
+
+/// Fault points that fire in guests. A guest asks at each visit to one.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct Sites {
+    /// The share of fault points that are active in a run.
+    pub active: Ratio,
+    /// The share of visits to an active fault point that fire.
+    pub fires: Ratio,
+}
+
+impl Kind for Sites {
+    fn every(&mut self) -> Option<&mut Span> {
+        None
+    }
+}
+
+const fn never() -> Ratio {
+    Ratio::NEVER
+}
+
+const fn two() -> u32 {
+    2
+}
+
+#[allow(clippy::trivially_copy_pass_by_ref, reason = "serde asks so")]
+fn is_two(groups: &u32) -> bool {
+    *groups == 2
+}
+
+/// The largest drift, in parts per million.
+pub(super) const DRIFT_MAX: u32 = 900_000;
+
+impl Faults {
+    /// The warning that a run is too short for its random faults, if it is.
+    #[doc(hidden)]
+    pub fn begin_too_late(&self, duration: Span) -> Option<String> {
+        let (from, has_faults) = (self.from, !self.clone().every().is_empty());
+        (has_faults && from >= duration).then(|| {
+            format!("no random faults happen: they begin at {from}, and clients write for {duration} only; use a longer --for")
+        })
+    }
+
+    /// Switches a kind off, if the scenario has it.
+    ///
+    /// # Errors
+    /// If there is no such kind. The message has the names of all kinds, or the similar one.
+    pub fn switch_off(&mut self, kind: &str) -> Result<(), String> {
+        if !Self::KINDS.contains(&kind) {
+            return Err(unknown("random fault", kind, Self::KINDS));
+        }
+        if self.has(kind) && !self.without.iter().any(|off| off == kind) {
+            self.without.push(kind.to_owned());
+            self.without.sort();
+        }
+        Ok(())
+    }
+
+    /// Removes the kinds that are switched off.
+    #[doc(hidden)]
+    pub fn leave_out_switched_off(&mut self) {
+        std::mem::take(&mut self.without).iter().for_each(|kind| self.leave_out(kind));
+    }
+
+    /// Checks whether the faults are valid for a cluster with `nodes` nodes.
+    ///
+    /// # Errors
+    /// The wrong key, and the mistake.
+    pub(super) fn check(&self, nodes: u32) -> Result<(), (String, String)> {
+        let no = |key: &str, what: String| Err((format!("faults.{key}"), what));
+        let Self { from, until, .. } = self;
+        if until.0 != 0 && until < from {
+            return no("until", format!("until is {until}; expected a time after from, {from}"));
+        }
+        if let Some(kind) = self.without.iter().find(|kind| !Self::KINDS.contains(&kind.as_str())) {
+            return no("without", unknown("random fault", kind, Self::KINDS));
+        }
+        for (kind, every) in self.clone().every() {
+            if *every < Span(1_000) {
+                return no(kind, format!("every of {kind} is {every}; expected at least 1ms"));
+            }
+        }
+        if let Some(drift) = self.clock.as_ref().map(|clock| clock.drift).filter(|drift| *drift > DRIFT_MAX) {
+            return no("clock", format!("drift is {drift}; expected at most {DRIFT_MAX} ppm"));
+        }
+        if let Some(groups) = self.partition.as_ref().map(|split| split.groups).filter(|groups| *groups < 2) {
+            return no("partition", format!("groups is {groups}; expected at least 2"));
+        }
+        if let Some(flap) = self.flap.as_ref().filter(|flap| flap.period.low < Span(1_000)) {
+            return no("flap", format!("period begins with {}; expected at least 1ms", flap.period.low));
+        }
+        if let Some(budget) = self.budget.filter(|budget| *budget > nodes) {
+            return no("budget", format!("budget is {budget}; expected at most {nodes}, the number of nodes"));
+        }
+        Ok(())
+    }
+}

@@ -1,0 +1,232 @@
+//! Lessons: explanations of a scenario, step by step with its run.
+//!
+//! A lesson has steps. Each step plays a part of the run, and then waits. Some steps first ask a question, which the
+//! run answers: each option is a [fact](crate::fact) about the run of the scenario or a variant, and exactly
+//! one of them is true. A goal is a task for the reader; facts and checkers notice when it is reached. A [`challenge`]
+//! is a goal with a broken node and a limited number of moves.
+//!
+//! ```
+//! use raftbox::scenario::lesson::{LESSONS, Lesson};
+//!
+//! let (name, _) = LESSONS[0];
+//! let lesson = Lesson::built_in(name).unwrap();
+//! assert_eq!(lesson.topic, "Start here");
+//! assert!(lesson.question.iter().all(|question| question.options.len() >= 2));
+//! ```
+
+pub mod challenge;
+
+use crate::fact::{Fact, Facts};
+use crate::step::Step;
+use crate::{Mistake, whole};
+use raftbox_check::Verdict;
+use raftbox_event::units::Span;
+use serde::Deserialize;
+
+/// The lessons in reading order: the name of the scenario, and the text.
+pub const LESSONS: &[(&str, &str)] = &[
+    ("first-election", include_str!("../lessons/first-election.toml")),
+    ("log-replication", include_str!("../lessons/log-replication.toml")),
+    ("first-write", include_str!("../lessons/first-write.toml")),
+    ("leader-crash", include_str!("../lessons/leader-crash.toml")),
+    ("two-leaders", include_str!("../lessons/two-leaders.toml")),
+    ("split-vote", include_str!("../lessons/split-vote.toml")),
+    ("election-timeout", include_str!("../lessons/election-timeout.toml")),
+    ("denied-vote", include_str!("../lessons/denied-vote.toml")),
+    ("election-restriction", include_str!("../lessons/election-restriction.toml")),
+    ("vote-lost", include_str!("../lessons/vote-lost.toml")),
+    ("figure-7", include_str!("../lessons/figure-7.toml")),
+    ("late-append", include_str!("../lessons/late-append.toml")),
+    ("heartbeat", include_str!("../lessons/heartbeat.toml")),
+    ("commit-beyond", include_str!("../lessons/commit-beyond.toml")),
+    ("rolled-back", include_str!("../lessons/rolled-back.toml")),
+    ("figure-8", include_str!("../lessons/figure-8.toml")),
+    ("silent-leader", include_str!("../lessons/silent-leader.toml")),
+    ("slow-leader-disk", include_str!("../lessons/slow-leader-disk.toml")),
+    ("disruptive-rejoin", include_str!("../lessons/disruptive-rejoin.toml")),
+    ("removed-server", include_str!("../lessons/removed-server.toml")),
+    ("partial-partition", include_str!("../lessons/partial-partition.toml")),
+    ("one-link-down", include_str!("../lessons/one-link-down.toml")),
+    ("check-quorum", include_str!("../lessons/check-quorum.toml")),
+    ("stalled-disk", include_str!("../lessons/stalled-disk.toml")),
+    ("stale-read", include_str!("../lessons/stale-read.toml")),
+    ("follower-read", include_str!("../lessons/follower-read.toml")),
+    ("slow-clock", include_str!("../lessons/slow-clock.toml")),
+    ("duplicate-request", include_str!("../lessons/duplicate-request.toml")),
+    ("duplicate-after-snapshot", include_str!("../lessons/duplicate-after-snapshot.toml")),
+    ("session-expired", include_str!("../lessons/session-expired.toml")),
+    ("empty-voter", include_str!("../lessons/empty-voter.toml")),
+    ("empty-voter-at-once", include_str!("../lessons/empty-voter-at-once.toml")),
+    ("single-server-change", include_str!("../lessons/single-server-change.toml")),
+    ("joint-consensus", include_str!("../lessons/joint-consensus.toml")),
+    ("remove-leader", include_str!("../lessons/remove-leader.toml")),
+    ("removal-uncommitted", include_str!("../lessons/removal-uncommitted.toml")),
+    ("leadership-transfer", include_str!("../lessons/leadership-transfer.toml")),
+    ("lost-disk", include_str!("../lessons/lost-disk.toml")),
+    ("snapshot-sent", include_str!("../lessons/snapshot-sent.toml")),
+    ("snapshot-race", include_str!("../lessons/snapshot-race.toml")),
+];
+
+/// The explanation of a scenario.
+#[derive(Clone, Debug, PartialEq, Eq, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct Lesson {
+    /// The title.
+    pub title: String,
+    /// The chapter.
+    pub topic: String,
+    /// Keywords for the index.
+    pub about: Vec<String>,
+    /// Why it matters.
+    pub why: String,
+    /// The events to watch for in the scenario's own run, in order. By default, these are the steps.
+    #[serde(default)]
+    pub watch: Vec<String>,
+    /// The conclusion, in one sentence.
+    #[serde(default)]
+    pub learnt: String,
+    /// Sections for further reading, each with its source.
+    #[serde(default)]
+    pub read: Vec<String>,
+    /// The steps, in order.
+    #[serde(default)]
+    pub step: Vec<Shown>,
+    /// The questions before the run.
+    #[serde(default)]
+    pub question: Vec<Question>,
+    /// The task for the reader.
+    pub goal: Option<Goal>,
+}
+
+/// A step of a lesson: a part of a run, with its explanation.
+#[derive(Clone, Debug, PartialEq, Eq, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct Shown {
+    /// The title of the step.
+    pub title: String,
+    /// The explanation.
+    pub text: String,
+    /// The variant whose run is shown; by default that of the question.
+    pub variant: Option<String>,
+    /// The start; by default the end of the previous step.
+    pub from: Option<Span>,
+    /// The time at which the run waits.
+    pub until: Span,
+    /// The number of the question of this step, from 1. The run continues after an answer.
+    pub asks: Option<usize>,
+    /// The time at which it is asked: what the text says has been shown then, and the answer has not. By default, the start.
+    pub asked: Option<Span>,
+}
+
+/// A question about a run.
+#[derive(Clone, Debug, PartialEq, Eq, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct Question {
+    /// The question.
+    pub ask: String,
+    /// The variant whose run answers it; by default the scenario itself.
+    pub variant: Option<String>,
+    /// The options, each with the fact that makes it correct.
+    pub options: Vec<(String, Fact)>,
+    /// The explanation after the run.
+    pub told: String,
+}
+
+/// A task for the reader.
+#[derive(Clone, Debug, PartialEq, Eq, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct Goal {
+    /// The task.
+    #[serde(rename = "do")]
+    pub what: String,
+    /// The variant in which to do it; by default the scenario itself.
+    pub variant: Option<String>,
+    /// The property that must be violated.
+    pub violates: Option<String>,
+    /// The fact that must be true.
+    pub fact: Option<Fact>,
+    /// A solution.
+    pub by: Vec<Step>,
+}
+
+impl Lesson {
+    /// The lesson of a built-in situation.
+    ///
+    /// # Errors
+    /// If there is no lesson with this name.
+    pub fn built_in(name: &str) -> Result<Self, Mistake> {
+        let mistake = |what: String| Mistake { file: name.into(), place: String::new(), what };
+        let found = LESSONS.iter().find(|(known, _)| *known == name);
+        let (_, text) =
+            found.ok_or_else(|| mistake("there is no lesson with this name; `raftbox lesson` lists them".into()))?;
+        let mut lesson: Self = toml::from_str(text).map_err(|error| mistake(error.to_string()))?;
+        if lesson.watch.is_empty() {
+            let own = lesson.step.iter().filter(|step| lesson.variant(step).is_none());
+            lesson.watch = own.map(|step| format!("{}. {}", step.title, step.text)).collect();
+        }
+        Ok(lesson)
+    }
+
+    /// The variant whose run a step shows.
+    #[must_use]
+    pub fn variant<'a>(&'a self, step: &'a Shown) -> Option<&'a str> {
+        let asked = step.asks.and_then(|number| self.question.get(number.checked_sub(1)?));
+        step.variant.as_deref().or_else(|| asked?.variant.as_deref())
+    }
+
+    /// The name of the scenario or variant whose run a step shows, for the lesson with this name.
+    #[must_use]
+    pub fn scenario(&self, step: &Shown, lesson: &str) -> String {
+        self.variant(step).map_or_else(|| lesson.to_owned(), |variant| whole(lesson, variant))
+    }
+}
+
+/// The name of a scenario, or of its variant.
+fn of(lesson: &str, variant: Option<&String>) -> String {
+    variant.map_or_else(|| lesson.to_owned(), |variant| whole(lesson, variant))
+}
+
+impl Goal {
+    /// The name of the scenario or variant of the task, for the lesson with this name.
+    #[must_use]
+    pub fn scenario(&self, lesson: &str) -> String {
+        of(lesson, self.variant.as_ref())
+    }
+
+    /// Whether a completed run reaches the goal; see [`is_reached`].
+    #[must_use]
+    pub fn is_reached(&self, facts: &Facts, judge: impl FnOnce() -> Vec<(&'static str, Verdict)>) -> bool {
+        is_reached(self.violates.as_deref(), self.fact.as_ref(), facts, judge)
+    }
+}
+
+/// Whether a completed run violates the given property and makes the given fact true. To check properties takes long,
+/// so `judge` is called only if a property is given.
+#[must_use]
+pub fn is_reached(
+    violates: Option<&str>,
+    fact: Option<&Fact>,
+    facts: &Facts,
+    judge: impl FnOnce() -> Vec<(&'static str, Verdict)>,
+) -> bool {
+    let is_violated = |property| judge().iter().any(|(name, verdict)| *name == property && verdict.is_violated());
+    fact.is_none_or(|fact| fact.ask(facts).1) && violates.is_none_or(is_violated)
+}
+
+impl Question {
+    /// The name of the scenario or variant whose run answers the question, for the lesson with this name.
+    #[must_use]
+    pub fn scenario(&self, lesson: &str) -> String {
+        of(lesson, self.variant.as_ref())
+    }
+
+    /// The number of the correct option, from 0, for a run with these facts; `None` if there is not exactly one.
+    #[must_use]
+    pub fn answer(&self, facts: &Facts) -> Option<usize> {
+        let mut right = self.options.iter().enumerate().filter(|(_, (_, fact))| fact.ask(facts).1);
+        match (right.next(), right.next()) {
+            (Some((place, _)), None) => Some(place),
+            _ => None,
+        }
+    }
+}

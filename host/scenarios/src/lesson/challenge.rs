@@ -1,0 +1,55 @@
+//! Challenges: use a broken node to violate a property in few moves. The checkers judge, and the link to the run proves
+//! it.
+
+use super::Goal;
+use crate::Mistake;
+use serde::Deserialize;
+
+/// The scenario whose variants the challenges use.
+pub const PRACTICE: &str = "practice";
+
+/// The challenges, from easy to hard: a name, and the text.
+pub const CHALLENGES: &[(&str, &str)] = &[
+    ("two-truths", include_str!("../../challenges/two-truths.toml")),
+    ("old-value", include_str!("../../challenges/old-value.toml")),
+    ("lose-a-write", include_str!("../../challenges/lose-a-write.toml")),
+];
+
+/// A challenge.
+#[derive(Clone, Debug, PartialEq, Eq, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct Challenge {
+    /// The title: the task.
+    pub title: String,
+    /// The bug in the nodes.
+    pub bug: String,
+    /// The most moves.
+    pub moves: usize,
+    /// Hints, the vaguest first.
+    pub hint: Vec<String>,
+    /// The rule that the nodes break.
+    pub rule: String,
+    /// The section with that rule.
+    pub section: String,
+    /// The goal.
+    pub goal: Goal,
+}
+
+impl Challenge {
+    /// A built-in challenge.
+    ///
+    /// # Errors
+    /// If there is no challenge with this name.
+    pub fn built_in(name: &str) -> Result<Self, Mistake> {
+        let mistake = |what: String| Mistake { file: name.into(), place: String::new(), what };
+        let found = CHALLENGES.iter().find(|(known, _)| *known == name);
+        let (_, text) = found.ok_or_else(|| mistake("there is no challenge with this name".into()))?;
+        toml::from_str(text).map_err(|error| mistake(error.to_string()))
+    }
+
+    /// The scenario of the challenge.
+    #[must_use]
+    pub fn scenario(&self) -> String {
+        self.goal.scenario(PRACTICE)
+    }
+}

@@ -1,0 +1,294 @@
+//! The settings of the built-in node: which of them are times, sizes, numbers and switches.
+//!
+//! A guest gets its settings as lines of text, in which a time is a number of microseconds. So the number 50 in a file
+//! would silently mean 50 microseconds. The built-in node cannot notice that, and a user's own node can have a setting
+//! of the same name, in any unit. So the command checks what people write for the built-in node, and passes on the
+//! rest. Run files and links keep the numbers that they have.
+//!
+//! Earlier releases documented times as numbers of microseconds, and files with such numbers still work. So the command
+//! refuses only the numbers that cannot have been meant so, those below a millisecond, and warns about the others.
+
+use super::mistake::nearest;
+use super::{Scenario, Setting};
+use raftbox_event::units::{Size, Span};
+
+/// The kind of a setting.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+enum Kind {
+    Time,
+    Size,
+    /// A number, in the words of the manual.
+    Number(&'static str),
+    Switch,
+}
+
+/// The settings of the built-in node. The node itself refuses unknown ones, so a setting that is missing here still works.
+const SETTINGS: &[(&str, Kind)] = &[
+    ("heartbeat", Kind::Time),
+    ("election_min", Kind::Time),
+    ("election_max", Kind::Time),
+    ("pre_vote", Kind::Switch),
+    ("no_op", Kind::Switch),
+    ("check_quorum", Kind::Switch),
+    ("sticky_leader", Kind::Switch),
+    ("disk_stall", Kind::Time),
+    ("lease", Kind::Switch),
+    ("lease_drift", Kind::Number("parts per million")),
+    ("inflight_max", Kind::Number("number")),
+    ("batch_entries", Kind::Number("number")),
+    ("batch_bytes", Kind::Size),
+    ("log_bytes", Kind::Size),
+    ("uncommitted_bytes", Kind::Size),
+    ("snapshot_bytes", Kind::Size),
+    ("snapshot_keep", Kind::Number("number")),
+    ("sessions_max", Kind::Number("number")),
+    ("session_expiry", Kind::Time),
+];
+
+/// The least number of microseconds that a time without a unit can mean.
+const BARE_TIME_MIN: u64 = 1_000;
+
+/// The longest election timeout of a node that sets none.
+const ELECTION_MAX: u64 = 300_000;
+
+/// The built-in node accepts commands up to this part of its memory.
+const COMMANDS_IN_ARENA: u64 = 64;
+/// Room for the other parts of a command with a value: its key, client and number.
+const COMMAND_HEAD_BYTES: u64 = 64;
+
+fn kind(key: &str) -> Option<Kind> {
+    SETTINGS.iter().find(|(known, _)| *known == key).map(|(_, kind)| *kind)
+}
+
+/// Returns the time of a setting that has no unit, if it can be written with one.
+fn time_without_unit(key: &str, setting: &Setting) -> Option<Span> {
+    match (kind(key), setting) {
+        (Some(Kind::Time), Setting::Number(micros)) if (1..=Span::MAX.0).contains(micros) => Some(Span(*micros)),
+        _ => None,
+    }
+}
+
+/// Checks a setting for the built-in node.
+///
+/// # Errors
+/// If the value has no unit or the wrong one, or if the name is misspelt.
+#[doc(hidden)]
+pub fn check(key: &str, setting: &Setting) -> Result<(), String> {
+    let Some(kind) = kind(key) else {
+        return match nearest(key, SETTINGS.iter().map(|(known, _)| *known)) {
+            Some(near) => Err(format!("there is no setting {key:?}; did you mean {near}?")),
+            None => Ok(()),
+        };
+    };
+    let quantity = |text: &str| match kind {
+        Kind::Time => text.parse::<Span>().map(drop),
+        Kind::Size => text.parse::<Size>().map(drop),
+        Kind::Number(_) => Err(format!("is {text:?}; expected a whole number without a unit")),
+        Kind::Switch => Err(format!("is {text:?}; expected true or false")),
+    };
+    let wrong = match (kind, setting) {
+        (Kind::Time, Setting::Number(number)) if (1..BARE_TIME_MIN).contains(number) => {
+            Err(format!("is {number} without a unit; write \"{number}ms\", or \"{number}us\" for microseconds"))
+        }
+        (Kind::Switch, Setting::Number(number)) => Err(format!("is {number}; expected true or false")),
+        (_, Setting::Number(_)) | (Kind::Switch, Setting::Switch(_)) => Ok(()),
+        (_, Setting::Switch(switch)) => quantity(&switch.to_string()),
+        (_, Setting::Text(text)) => quantity(text),
+    };
+    wrong.map_err(|wrong| format!("{key} {wrong}"))
+}
+
+impl Scenario {
+    /// Whether leaders should append no entries of their own.
+    #[doc(hidden)]
+    pub fn has_no_own_entries(&self) -> bool {
+        self.node.get("no_op").is_some_and(|setting| setting.value().as_deref() == Ok("false"))
+    }
+
+    /// Checks the settings for the built-in node. The error has the path of the wrong key, and the mistake.
+    ///
+    /// # Errors
+    /// The first setting whose value has no unit or the wrong one, or whose name is misspelt; or values of clients that
+    /// no node would ever accept.
+    #[doc(hidden)]
+    pub fn check_node_settings(&self) -> Result<(), (String, String)> {
+        let (value, most) = (self.clients.value, Size(self.arena.0 / COMMANDS_IN_ARENA));
+        let is_written = self.clients.mix[3] > 0 || self.clients.mix[5] > 0;
+        if value.0 + COMMAND_HEAD_BYTES > most.0 && is_written {
+            let enough = Size(((value.0 + COMMAND_HEAD_BYTES) * COMMANDS_IN_ARENA).next_multiple_of(1 << 20));
+            let what = format!(
+                "value is {value}, and nodes refuse each command above 1/{COMMANDS_IN_ARENA} of their memory, {most} with its \
+                 key; use a smaller value, or arena = \"{enough}\""
+            );
+            return Err(("clients.value".into(), what));
+        }
+        for (key, setting) in &self.node {
+            check(key, setting).map_err(|what| (format!("node.{key}"), what))?;
+        }
+        for (key, setting) in self.draws() {
+            check(key, setting).map_err(|what| (format!("draw.{key}"), what))?;
+        }
+        for (number, version) in self.version.iter().enumerate() {
+            for (key, setting) in &version.set {
+                check(key, setting).map_err(|what| (format!("version.{number}.set.{key}"), what))?;
+            }
+        }
+        Ok(())
+    }
+
+    /// The settings that seeds can draw, each with every value.
+    fn draws(&self) -> impl Iterator<Item = (&String, &Setting)> {
+        self.draw.iter().flat_map(|(key, values)| values.iter().map(move |setting| (key, setting)))
+    }
+
+    /// The times of the built-in node that are written without a unit, each with the text to replace it.
+    #[doc(hidden)]
+    pub fn times_without_unit(&self) -> Vec<String> {
+        let settings = self.version.iter().flat_map(|version| &version.set).chain(&self.node).chain(self.draws());
+        let told = settings.filter_map(|(key, setting)| {
+            let time = time_without_unit(key, setting)?;
+            Some(format!("{key} = {} has no unit and means microseconds; write \"{time}\"", time.0))
+        });
+        told.collect()
+    }
+
+    /// The same scenario, with a unit for each time of the built-in node. It makes the same run.
+    #[doc(hidden)]
+    pub fn with_units(mut self) -> Self {
+        let versions = self.version.iter_mut().map(|version| &mut version.set);
+        let draws = self.draw.iter_mut().flat_map(|(key, values)| values.iter_mut().map(move |setting| (key, setting)));
+        for (key, setting) in versions.chain([&mut self.node]).flatten().chain(draws) {
+            if let Some(time) = time_without_unit(key, setting) {
+                *setting = Setting::Text(time.to_string());
+            }
+        }
+        self
+    }
+
+    /// The reason why no built-in node can ever win an election, if there is one: its election timeouts end before an
+    /// answer can arrive.
+    #[doc(hidden)]
+    pub fn no_leader_possible(&self) -> Option<String> {
+        if self.draw.get("election_max").is_some_and(|values| !values.is_empty()) {
+            return None;
+        }
+        let timeout = |node| {
+            let settings = self.settings(node);
+            let set = settings.iter().map(|(_, settings)| match settings.get("election_max").map(Setting::value) {
+                Some(Ok(micros)) => micros.parse().unwrap_or(ELECTION_MAX),
+                _ => ELECTION_MAX,
+            });
+            set.max().unwrap_or(ELECTION_MAX)
+        };
+        let longest = (1..=self.nodes).map(timeout).max()?;
+        let latencies = self.network.link.iter().map(|link| link.latency).chain([self.network.latency]);
+        let round_trip = 2 * latencies.map(|latency| latency.low.0).min()?;
+        let is_alone = self.voters.unwrap_or(self.nodes) == 1;
+        (longest <= round_trip && !is_alone).then(|| {
+            format!(
+                "no node can win an election: the longest election timeout is {}, and a round trip of the network takes \
+                 at least {}; see election_max in [node] and latency in [network]",
+                Span(longest),
+                Span(round_trip)
+            )
+        })
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::LIBRARY;
+
+    #[test]
+    fn the_manual_has_the_same_kinds() {
+        let path = concat!(env!("CARGO_MANIFEST_DIR"), "/../../docs/settings.md");
+        let manual = std::fs::read_to_string(path).unwrap();
+        for (name, kind) in SETTINGS {
+            let word = match kind {
+                Kind::Time => "time",
+                Kind::Size => "size",
+                Kind::Number(words) => words,
+                Kind::Switch => "switch",
+            };
+            assert!(manual.contains(&format!("| `{name}` | {word} |")), "{name} is no {word} in docs/settings.md");
+        }
+        let rows = manual.lines().filter(|line| line.starts_with("| `") && !line.starts_with("| `arena`")).count();
+        assert_eq!(rows, SETTINGS.len(), "docs/settings.md has other settings");
+        assert!(manual.contains("| `election_max` | time | 300 ms |"));
+    }
+
+    #[test]
+    fn a_value_without_its_unit_is_refused_with_the_fix() {
+        let wrong = |key: &str, setting: Setting| check(key, &setting).unwrap_err();
+        let text = |text: &str| Setting::Text(text.into());
+        assert_eq!(
+            wrong("heartbeat", Setting::Number(50)),
+            "heartbeat is 50 without a unit; write \"50ms\", or \"50us\" for microseconds"
+        );
+        assert!(wrong("heartbeat", text("64KiB")).starts_with("heartbeat is \"64KiB\"; expected a time with its unit"));
+        assert!(wrong("log_bytes", text("5ms")).starts_with("log_bytes is \"5ms\"; expected a size with its unit"));
+        assert_eq!(
+            wrong("batch_entries", text("5ms")),
+            "batch_entries is \"5ms\"; expected a whole number without a unit"
+        );
+        assert_eq!(wrong("pre_vote", text("no")), "pre_vote is \"no\"; expected true or false");
+        assert_eq!(wrong("pre_vote", Setting::Number(0)), "pre_vote is 0; expected true or false");
+        assert_eq!(wrong("heartbeet", text("5ms")), "there is no setting \"heartbeet\"; did you mean heartbeat?");
+        for (key, setting) in [
+            ("heartbeat", text("50ms")),
+            ("heartbeat", Setting::Number(50_000)),
+            ("disk_stall", Setting::Number(0)),
+            ("session_expiry", Setting::Number(90_000_000_000)),
+            ("log_bytes", Setting::Number(4096)),
+            ("lease", Setting::Switch(true)),
+            ("something_else", text("fast")),
+        ] {
+            assert_eq!(check(key, &setting), Ok(()), "{key}");
+        }
+    }
+
+    #[test]
+    fn a_value_that_every_node_refuses_is_refused_first() {
+        let check = |text: &str| Scenario::read("a", text, None).unwrap().check_node_settings();
+        let (key, what) = check("[clients]\nvalue = \"64KiB\"").unwrap_err();
+        assert_eq!(key, "clients.value");
+        assert!(what.ends_with("64KiB with its key; use a smaller value, or arena = \"5MiB\""), "{what}");
+        assert_eq!(check("arena = \"5MiB\"\n[clients]\nvalue = \"64KiB\""), Ok(()));
+        assert_eq!(check("[clients]\nvalue = \"63KiB\""), Ok(()));
+        assert_eq!(check("[clients]\nvalue = \"64KiB\"\nmix = [1, 1, 1, 0, 0, 0]"), Ok(()));
+    }
+
+    #[test]
+    fn a_time_gets_its_unit_and_stays_the_same() {
+        let text = "[node]\nheartbeat = 50\nlog_bytes = 50\n[[version]]\nnodes = [\"S1\"]\nset.election_min = 150000";
+        let read = Scenario::read("a", text, None).unwrap();
+        assert!(read.check_node_settings().is_err());
+        let warnings = read.times_without_unit();
+        assert_eq!(warnings[0], "election_min = 150000 has no unit and means microseconds; write \"150ms\"");
+        let united = read.clone().with_units();
+        assert_eq!((united.check_node_settings(), united.times_without_unit().len()), (Ok(()), 0));
+        assert_eq!(united.node["heartbeat"], Setting::Text("50us".into()));
+        assert_eq!(united.node["log_bytes"], Setting::Number(50));
+        let values = |scenario: &Scenario| {
+            let settings = scenario.settings(1).remove(0).1;
+            settings.into_values().map(|setting| setting.value().unwrap()).collect::<Vec<_>>()
+        };
+        assert_eq!(values(&united), values(&read));
+    }
+
+    #[test]
+    fn elections_that_nobody_can_win_are_explained() {
+        let reason = |text: &str| Scenario::read("a", text, None).unwrap().no_leader_possible();
+        let typed_without_units = "[node]\nelection_min = \"150us\"\nelection_max = \"300us\"";
+        let why = reason(typed_without_units).unwrap();
+        assert!(
+            why.contains("the longest election timeout is 300us, and a round trip of the network takes at least 1ms")
+        );
+        assert!(reason("[network]\nlatency = \"200ms\"").is_some());
+        assert_eq!(reason("nodes = 1\n[network]\nlatency = \"200ms\""), None);
+        for (name, _) in LIBRARY {
+            assert_eq!(Scenario::built_in(name, None).unwrap().no_leader_possible(), None, "{name}");
+        }
+    }
+}

@@ -1,0 +1,122 @@
+//! The inputs of a run: a scenario, a seed, and interventions.
+//!
+//! Shrinking, sharing and branching change the [`Plan`] and run it again. The [`Header`] adds the guests and the
+//! version of the boundary. A run's digest starts with the [identity](Header::bytes) of its header.
+
+mod identity;
+
+use crate::Scenario;
+use crate::step::Step;
+use serde::{Deserialize, Serialize};
+use sha2::{Digest as _, Sha256};
+use std::fmt::Write as _;
+
+/// The inputs of a run.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct Plan {
+    /// The scenario, with all defaults filled in.
+    pub scenario: Scenario,
+    /// The seed of all random choices.
+    pub seed: u64,
+    /// Manual steps, in addition to those of the scenario.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub interventions: Vec<Step>,
+}
+
+/// A plan, with the guests that run it.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct Header {
+    /// The version of the boundary.
+    pub abi: u32,
+    /// The SHA-256 of each guest, in hex, in the order of [`Scenario::guests`].
+    pub guests: Vec<String>,
+    /// The plan.
+    pub plan: Plan,
+}
+
+/// The start of an identity, with the number of the scheduler's rules.
+const RULES: &[u8] = b"{\"rules\":3,";
+
+/// The SHA-256 of a guest, in hex.
+#[must_use]
+pub fn sha256(guest: &[u8]) -> String {
+    Sha256::digest(guest).iter().fold(String::new(), |mut hex, byte| {
+        write!(hex, "{byte:02x}").expect("a string takes everything");
+        hex
+    })
+}
+
+impl Header {
+    /// The header of a plan that one guest runs on every node.
+    #[must_use]
+    pub fn new(plan: Plan, guest_sha256: String) -> Self {
+        Self::by(plan, vec![guest_sha256])
+    }
+
+    /// The header of a plan with these guests, in the order of [`Scenario::guests`]. A single guest runs on all nodes.
+    #[must_use]
+    pub fn by(plan: Plan, guests: Vec<String>) -> Self {
+        Self { abi: raftbox_abi::VERSION, guests, plan }
+    }
+
+    /// The identity of the run, with which its digest starts: the JSON of everything that determines the run. It has no
+    /// names, descriptions or expectations, so these do not change a digest.
+    ///
+    /// It also names the rules of the scheduler. When they change, the same plan makes another run, so `RULES` and the
+    /// formats of run files and links get a new number, and the older rules stay for the older formats.
+    ///
+    /// A new field of a scenario must be skipped while it has its default value, so that the identity of older plans
+    /// stays.
+    ///
+    /// # Panics
+    /// Never: every field has a JSON form.
+    #[must_use]
+    pub fn bytes(&self) -> Vec<u8> {
+        [RULES, &self.bytes_of_format_2()[1..]].concat()
+    }
+
+    /// The header in an identity of any format. `None` if the bytes are none.
+    #[doc(hidden)]
+    pub fn of_identity(identity: &[u8]) -> Option<Self> {
+        match identity.strip_prefix(RULES) {
+            Some(rest) => serde_json::from_slice(&[b"{", rest].concat()).ok(),
+            None => serde_json::from_slice(identity).ok(),
+        }
+    }
+
+    /// The format of run files and links that first had this form of identity.
+    #[must_use]
+    pub fn format_of(&self, identity: &[u8]) -> u8 {
+        match identity {
+            _ if identity.starts_with(RULES) => 3,
+            _ if identity == self.bytes_of_format_1() => 1,
+            _ => 2,
+        }
+    }
+
+    /// The identity in format 2, of release 0.1.1, which does not name the rules of the scheduler.
+    ///
+    /// # Panics
+    /// Never: every field has a JSON form.
+    #[must_use]
+    pub fn bytes_of_format_2(&self) -> Vec<u8> {
+        serde_json::to_vec(&identity::of(self)).expect("every field has a JSON form")
+    }
+
+    /// The identity in format 1, of release 0.1.0: the JSON of the whole header, descriptions included.
+    ///
+    /// # Panics
+    /// Never: every field has a JSON form.
+    #[must_use]
+    pub fn bytes_of_format_1(&self) -> Vec<u8> {
+        serde_json::to_vec(self).expect("every field has a JSON form")
+    }
+
+    /// The number of clients, including the auditor.
+    #[must_use]
+    pub fn clients(&self) -> u32 {
+        self.plan.scenario.client_count() + 1
+    }
+}

@@ -1,0 +1,144 @@
+//! The part of a header that determines its run.
+//!
+//! Two headers with the same identity make the same run, event for event. People may rename a scenario, rewrite its
+//! description or change what they expect of it: its digest stays.
+
+use super::{Header, Plan};
+use crate::fact::Fact;
+use crate::step::{Act, Step};
+use crate::{Program, Scenario, Setting};
+
+/// The header without everything that only describes its run.
+pub(super) fn of(header: &Header) -> Header {
+    let mut header = header.clone();
+    let Plan { scenario, interventions, .. } = &mut header.plan;
+    number_guests(scenario);
+    for text in [&mut scenario.name, &mut scenario.about, &mut scenario.profile] {
+        text.clear();
+    }
+    scenario.expect = None;
+    for program in [&mut scenario.program, &mut scenario.client] {
+        *program = program.take().map(Program::without_sources);
+    }
+    let versions = scenario.version.iter_mut().map(|version| &mut version.set);
+    versions.chain([&mut scenario.node]).flat_map(|settings| settings.values_mut()).for_each(normalize);
+    scenario.draw.values_mut().flatten().for_each(normalize);
+    scenario.step.iter_mut().chain(interventions).for_each(expect_nothing);
+    header
+}
+
+/// Replaces the names of guests by their places in the header's list of hashes.
+fn number_guests(scenario: &mut Scenario) {
+    let names: Vec<Option<String>> = scenario.guests().into_iter().map(|name| name.map(str::to_owned)).collect();
+    let versions = scenario.version.iter_mut().map(|version| &mut version.guest);
+    for guest in versions.chain([&mut scenario.guest]).filter(|guest| guest.is_some()) {
+        if let Some(place) = names.iter().position(|name| name == guest) {
+            *guest = Some(place.to_string());
+        }
+    }
+}
+
+/// Writes a setting as the guest reads it: `150ms` and `150000us` are the same value.
+fn normalize(setting: &mut Setting) {
+    let Ok(value) = setting.value() else { return };
+    // The text "007" is not the number 7.
+    if let Some(number) = value.parse::<u64>().ok().filter(|number| number.to_string() == value) {
+        *setting = Setting::Number(number);
+    }
+}
+
+/// Removes what a step expects. An `expect` step stays, since other steps may wait for it.
+fn expect_nothing(step: &mut Step) {
+    match &mut step.act {
+        Act::Expect(fact) => *fact = Fact::always(),
+        Act::Request(_, ask, _) => ask.answer = None,
+        _ => {}
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    const SCENARIO: &str = r#"
+        name = "mine"
+        about = "What I wanted to see."
+        guest = "vote_forgotten"
+
+        [node]
+        election_min = "150ms"
+
+        [[step]]
+        at = "1s"
+        do = "request"
+        client = "C1"
+        ask = "put"
+        key = "x"
+        value = "3"
+        answer = "done"
+
+        [[step]]
+        then = "1s"
+        do = "expect"
+        that = "leader of S1 = S2"
+
+        [[version]]
+        nodes = ["S3"]
+        guest = "usual"
+
+        [expect]
+        facts = ["commit of S1 = 1"]
+    "#;
+
+    fn bytes(scenario: &str, guest: &str) -> Vec<u8> {
+        let scenario = Scenario::read("mine", scenario, None).unwrap_or_else(|mistake| panic!("{mistake}"));
+        Header::by(Plan { scenario, seed: 7, interventions: Vec::new() }, vec![guest.into(), "b".into()]).bytes()
+    }
+
+    #[test]
+    fn descriptions_and_expectations_are_no_part_of_it() {
+        let before = bytes(SCENARIO, "a");
+        for (old, new) in [
+            ("mine", "yours"),
+            ("What I wanted to see.", ""),
+            ("vote_forgotten", "vote_not_durable"),
+            ("150ms", "150000us"),
+            ("\"done\"", "\"4\""),
+            ("leader of S1 = S2", "term of S1 = 9"),
+            ("commit of S1 = 1", "commit of S1 = 2"),
+            ("[node]", "# A comment.\n[node]"),
+            ("[node]", "seed = 9\n[node]"),
+        ] {
+            assert!(SCENARIO.contains(old), "{old}");
+            assert_eq!(bytes(&SCENARIO.replace(old, new), "a"), before, "{old} became {new}");
+        }
+    }
+
+    #[test]
+    fn an_identity_of_each_format_is_known_and_read_again() {
+        let scenario = Scenario::read("mine", SCENARIO, None).unwrap();
+        let header = Header::new(Plan { scenario, seed: 7, interventions: Vec::new() }, "a".into());
+        let identities = [header.bytes_of_format_1(), header.bytes_of_format_2(), header.bytes()];
+        for (format, identity) in (1..).zip(&identities) {
+            assert_eq!(header.format_of(identity), format);
+            assert_eq!(Header::of_identity(identity).unwrap().bytes(), header.bytes(), "format {format}");
+        }
+        assert_eq!(Header::of_identity(b"{\"rules\":3,}"), None);
+    }
+
+    #[test]
+    fn everything_else_is_part_of_it() {
+        let before = bytes(SCENARIO, "a");
+        assert_ne!(bytes(SCENARIO, "c"), before, "another guest");
+        for (old, new) in [
+            ("150ms", "151ms"),
+            ("value = \"3\"", "value = \"4\""),
+            ("then = \"1s\"", "then = \"2s\""),
+            ("[\"S3\"]", "[\"S4\"]"),
+            ("[node]", "[disk]\nsync = \"1ms\"\n[node]"),
+        ] {
+            assert!(SCENARIO.contains(old), "{old}");
+            assert_ne!(bytes(&SCENARIO.replace(old, new), "a"), before, "{old} became {new}");
+        }
+    }
+}

@@ -1,0 +1,237 @@
+//! Scenarios and guests of earlier releases, so that their links and run files always work.
+//!
+//! A link names a built-in scenario, and a run file names its guests by their hashes. Both change between releases. So
+//! `host/scenarios/releases` keeps the compressed scenarios and guests of each release, and an old run unpacks them.
+//! `cargo web keep VERSION` writes that folder.
+
+#[cfg(feature = "archive")]
+pub mod archive;
+pub mod gzip;
+
+use crate::plan::Header;
+use crate::{Library, Mistake, Scenario};
+use serde::{Deserialize, Serialize};
+
+/// A release.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct Release {
+    /// Its version.
+    pub version: &'static str,
+    /// The SHA-256 of its built-in guest, in hex.
+    pub guest: &'static str,
+}
+
+/// Lists the releases, each with the hash of its guest, and finds their files. Unused files are not linked, so the
+/// page's first module has none of them.
+macro_rules! releases {
+    ($($version:literal $guest:literal)*) => {
+        /// Every release, the oldest first.
+        pub const RELEASES: &[Release] = &[$(Release { version: $version, guest: $guest }),*];
+
+        /// The [`Texts`] of a release, compressed.
+        fn packed_texts(version: &str) -> &'static [u8] {
+            match version {
+                $($version => include_bytes!(concat!("../releases/", $version, "/texts.json.gz")),)*
+                other => unreachable!("there was no release {other}"),
+            }
+        }
+
+        /// The guests of a release, as one archive.
+        #[cfg(feature = "archive")]
+        fn packed_guests(version: &str) -> &'static [u8] {
+            match version {
+                $($version => include_bytes!(concat!("../releases/", $version, "/guests.br")),)*
+                other => unreachable!("there was no release {other}"),
+            }
+        }
+    };
+}
+
+releases! {
+    "0.1.0" "45de79635803c95c0104543f6f1b177428767820acb6569a7faf7bee7ad60705"
+    "0.1.1" "0c84e486041e947200a1bc4901c876f4ce3b2c8e9ff07804b98fad13fa53a02e"
+}
+
+/// The texts of a release, by name.
+#[derive(Debug, Serialize, Deserialize)]
+pub struct Texts {
+    /// The built-in scenarios.
+    pub scenarios: Vec<(String, String)>,
+    /// The profiles.
+    pub profiles: Vec<(String, String)>,
+    /// Its guests: the built-in [`NODE`] first, then the broken ones, each with its SHA-256 in hex.
+    pub guests: Vec<(String, String)>,
+}
+
+/// The name of the built-in guest among those of a release.
+pub const NODE: &str = "node";
+
+/// The size limit for the texts of a release, in bytes.
+const TEXTS_MAX: usize = 16 << 20;
+
+impl Release {
+    /// Its scenarios and profiles.
+    ///
+    /// # Panics
+    /// Never: a test reads all of them.
+    #[must_use]
+    pub fn texts(&self) -> Texts {
+        let json = gzip::unpack(packed_texts(self.version), TEXTS_MAX).expect("the texts of a release are whole");
+        serde_json::from_slice(&json).expect("the texts of a release can be read")
+    }
+
+    /// Returns a scenario as this release has it: the built-in scenario of the same name in this release, with the
+    /// changes that `scenario` makes to today's. A user's own scenario gets the profile of this release instead. Returns
+    /// `None` if this release cannot read the result.
+    #[must_use]
+    pub fn version_of(&self, scenario: &Scenario) -> Option<Scenario> {
+        self.version_from(Library::CURRENT, scenario)
+    }
+
+    /// The same, if the texts of today are those of `today`.
+    #[doc(hidden)]
+    pub fn version_from(&self, today: Library<'_>, scenario: &Scenario) -> Option<Scenario> {
+        let profile = Some(&*scenario.profile);
+        let texts = self.texts();
+        let both =
+            |read: &dyn Fn(Library<'_>) -> Result<Scenario, Mistake>| Some([read(today).ok()?, texts.with(read).ok()?]);
+        let [today, then] = both(&|library| library.built_in(&scenario.name, profile))
+            .or_else(|| both(&|library| library.read("", "", None, profile)))?;
+        let [changed, today, mut then] = [scenario, &today, &then].map(toml::Table::try_from);
+        rebase(&today.ok()?, &changed.ok()?, then.as_mut().ok()?);
+        then.ok()?.try_into().ok()
+    }
+
+    /// The SHA-256 of its guests for a scenario, in the order of [`Scenario::guests`]. `None` if it lacks one of them.
+    #[must_use]
+    pub fn guests_of(&self, scenario: &Scenario) -> Option<Vec<String>> {
+        let guests = self.texts().guests;
+        let hash = |name: &Option<&str>| {
+            let (_, sha256) = guests.iter().find(|(known, _)| known == name.unwrap_or(NODE))?;
+            Some(sha256.clone())
+        };
+        scenario.guests().iter().map(hash).collect()
+    }
+
+    /// One of its guests: a broken node by its name, or the built-in one.
+    #[cfg(feature = "archive")]
+    #[must_use]
+    pub fn guest(&self, name: Option<&str>) -> Option<Vec<u8>> {
+        let guests = archive::unpack(packed_guests(self.version)).expect("the guests of a release are whole");
+        guests.into_iter().find(|(known, _)| known == name.unwrap_or(NODE)).map(|(_, bytes)| bytes)
+    }
+}
+
+/// Removes the values from a table that are equal in another table.
+#[doc(hidden)]
+pub fn strip(table: &mut toml::Table, base: &toml::Table) {
+    table.retain(|key, value| match (value, base.get(key)) {
+        (toml::Value::Table(table), Some(toml::Value::Table(base))) => {
+            strip(table, base);
+            !table.is_empty()
+        }
+        (value, Some(base)) => value != base,
+        (_, None) => true,
+    });
+}
+
+/// Makes the changes between two tables, `old` and `new`, in a third one.
+fn rebase(old: &toml::Table, new: &toml::Table, third: &mut toml::Table) {
+    for key in old.keys().chain(new.keys()) {
+        match (old.get(key), new.get(key), third.get_mut(key)) {
+            (old, new, _) if old == new => {}
+            (Some(toml::Value::Table(old)), Some(toml::Value::Table(new)), Some(toml::Value::Table(third))) => {
+                rebase(old, new, third);
+            }
+            (_, Some(new), _) => drop(third.insert(key.clone(), new.clone())),
+            (_, None, _) => drop(third.remove(key)),
+        }
+    }
+}
+
+/// The releases before this version.
+fn earlier() -> impl Iterator<Item = &'static Release> {
+    RELEASES.iter().filter(|release| release.version != env!("CARGO_PKG_VERSION"))
+}
+
+/// The earlier release whose built-in guest or broken nodes include one with a hash that starts with these bytes.
+#[must_use]
+pub fn with_guest(first: [u8; 4]) -> Option<&'static Release> {
+    let first = format!("{:08x}", u32::from_be_bytes(first));
+    let has = |release: &&Release| release.texts().guests.iter().any(|(_, sha256)| sha256.starts_with(&first));
+    earlier().find(has)
+}
+
+/// The earlier release whose guests made a run, if there is one.
+#[must_use]
+pub fn of(header: &Header) -> Option<&'static Release> {
+    let guest = header.guests.first()?;
+    earlier().find(|release| release.texts().guests.iter().any(|(_, sha256)| sha256 == guest))
+}
+
+/// The guest of a release with this SHA-256, in hex.
+#[cfg(feature = "archive")]
+#[must_use]
+pub fn guest(sha256: &str) -> Option<(&'static Release, Vec<u8>)> {
+    RELEASES.iter().find_map(|release| {
+        let texts = release.texts();
+        let (name, _) = texts.guests.iter().find(|(_, known)| known == sha256)?;
+        Some((release, release.guest(Some(name))?))
+    })
+}
+
+impl Texts {
+    /// The texts of this version, which ships these guests.
+    #[must_use]
+    pub fn current(guests: Vec<(String, String)>) -> Self {
+        let owned =
+            |texts: &[(&str, &str)]| texts.iter().map(|(name, text)| ((*name).into(), (*text).into())).collect();
+        let Library { scenarios, profiles } = Library::CURRENT;
+        Self { scenarios: owned(scenarios), profiles: owned(profiles), guests }
+    }
+
+    /// Calls a function with these texts as a library.
+    #[doc(hidden)]
+    pub fn with<T>(&self, what: impl FnOnce(Library<'_>) -> T) -> T {
+        let scenarios: Vec<(&str, &str)> = self.scenarios.iter().map(|(name, text)| (&**name, &**text)).collect();
+        let profiles: Vec<(&str, &str)> = self.profiles.iter().map(|(name, text)| (&**name, &**text)).collect();
+        what(Library { scenarios: &scenarios, profiles: &profiles })
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[cfg(feature = "archive")]
+    #[test]
+    fn every_guest_of_every_release_is_here() {
+        for release in RELEASES {
+            let texts = release.texts();
+            assert_eq!(texts.guests[0], (NODE.to_owned(), release.guest.to_owned()));
+            for (name, sha256) in [&texts.guests[0], &texts.guests[7]] {
+                let bytes = release.guest(Some(name)).unwrap_or_default();
+                assert_eq!(&crate::plan::sha256(&bytes), sha256, "{name}");
+                assert_eq!(guest(sha256), Some((release, bytes)));
+            }
+            assert_eq!(with_guest([0x45, 0xde, 0x79, 0x63]).map(|release| release.version), Some("0.1.0"));
+            assert_eq!(with_guest([0; 4]), None);
+        }
+    }
+
+    #[test]
+    fn every_scenario_of_every_release_can_still_be_read() {
+        for release in RELEASES {
+            let texts = release.texts();
+            assert!(texts.scenarios.len() > 40 && texts.profiles.len() >= 4, "{}", release.version);
+            texts.with(|library| {
+                for (name, text) in library.scenarios {
+                    let variants = crate::variants(name, text).into_iter().map(|variant| variant.whole);
+                    for whole in variants.chain([(*name).to_owned()]) {
+                        library.built_in(&whole, None).unwrap_or_else(|mistake| panic!("{whole}: {mistake}"));
+                    }
+                }
+            });
+        }
+    }
+}

@@ -1,0 +1,103 @@
+//! Steps: scripted events in `[[step]]` tables, and manual interventions, which have the same form.
+//!
+//! A step has one of these times:
+//!
+//! * `at = "1.5s"`: at this time of the run.
+//! * `after = 1234`: as soon as the run has this number of events, before its next cause. So a replay repeats a manual
+//!   step at exactly the same place.
+//! * `then = "50ms"`: this long after the previous step in the file.
+//! * `once = "winner of term 2 = S3"`: after the previous step, as soon as this [fact](crate::fact) is true.
+//!
+//! `then` and `once` are only for steps of a scenario. Steps with the same time run in the order of the file, and each
+//! sees the effects of the one before. A manual step after the fault window is not healed. It extends the run by two
+//! seconds, in which the auditor reads again.
+//!
+//! The [guide](super::GUIDE), `host/scenarios/README.md`, has an example of every step. A step without effect is not a
+//! mistake, but is reported as a remark of the scheduler.
+
+mod act;
+mod describe;
+#[doc(hidden)]
+pub mod encode;
+mod names;
+mod verbs;
+
+use super::Scenario;
+use crate::fact::Fact;
+use raftbox_event::units::Span;
+use serde::{Deserialize, Serialize};
+use std::fmt;
+
+pub use act::{Act, Ask, Damage, Later, Mail, Place, Question, Syncs};
+#[doc(hidden)]
+pub use act::{READ_MODES, isolated, separated};
+pub use names::{CrashPoint, CrashPoint as Moment, Jump, Message, Name, Survive, Sync, Target};
+pub use raftbox_abi::note::ReadMode;
+pub(crate) use verbs::Table;
+
+/// An action at a given time.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(try_from = "Table", into = "Table")]
+pub struct Step {
+    /// The time.
+    pub when: When,
+    /// The action.
+    pub act: Act,
+}
+
+/// The time of a step.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum When {
+    /// At this time.
+    At(Span),
+    /// As soon as the run has this number of events, before its next cause.
+    After(u64),
+    /// This long after the previous step in the file, or after the start of the run.
+    Then(Span),
+    /// After the previous step in the file, as soon as this fact is true.
+    Once(Fact),
+}
+
+impl fmt::Display for When {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Self::At(at) => write!(f, "at {at}"),
+            Self::After(events) => write!(f, "after {events} events"),
+            Self::Then(span) => write!(f, "{span} later"),
+            Self::Once(fact) => write!(f, "once {fact}"),
+        }
+    }
+}
+
+impl fmt::Display for Step {
+    /// The verb, its object and the time: `crash S1 at 2s`.
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "{} {}", self.sentence(), self.when)
+    }
+}
+
+impl Step {
+    /// The verb and its object: `crash S1`.
+    #[must_use]
+    pub fn sentence(&self) -> String {
+        Table::from(self.clone()).sentence()
+    }
+
+    /// The facts that the step waits for, and expects.
+    #[doc(hidden)]
+    pub fn facts(&self) -> impl Iterator<Item = &Fact> {
+        let awaited = if let When::Once(fact) = &self.when { Some(fact) } else { None };
+        let expected = if let Act::Expect(fact) = &self.act { Some(fact) } else { None };
+        awaited.into_iter().chain(expected)
+    }
+
+    /// # Errors
+    /// If a node, client or key does not exist.
+    pub(super) fn check(&self, scenario: &Scenario) -> Result<(), String> {
+        self.facts().try_for_each(|fact| fact.check_kind(scenario.has_programs()))?;
+        if let When::Once(fact) = &self.when {
+            fact.check(scenario.nodes, scenario.client_count())?;
+        }
+        self.act.check(scenario)
+    }
+}

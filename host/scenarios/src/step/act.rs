@@ -1,0 +1,412 @@
+//! The actions of steps.
+
+use super::names::{CrashPoint, Jump, Message, Name, Survive, Sync, Target};
+use crate::Scenario;
+use crate::fact::Fact;
+use raftbox_abi::note::ReadMode;
+use raftbox_check::family;
+use raftbox_event::units::Span;
+use raftbox_event::{Alteration, ClientId, Endpoint, MessageName, NodeId};
+
+/// The action of a step.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum Act {
+    /// A node crashes, now or within a turn.
+    Crash(Target, Option<CrashPoint>),
+    /// A node restarts. The surviving writes are random, unless given.
+    Restart(Target, Option<Survive>),
+    /// A node pauses: it takes no turns.
+    Pause(Target),
+    /// A node resumes.
+    Resume(Target),
+    /// Links are cut in this direction.
+    Cut(Vec<Name>, Vec<Name>),
+    /// Links heal in this direction; all links, if both lists are empty.
+    Heal(Vec<Name>, Vec<Name>),
+    /// The network splits into these groups.
+    Partition(Vec<Vec<Name>>),
+    /// A node and this number of others after it are cut off from the rest.
+    Isolate(Target, u32),
+    /// A clock is set: it jumps, and has this drift in parts per million.
+    Clock(Target, Jump, i32),
+    /// A node's clock jumps to its alarm.
+    Timeout(Target),
+    /// A message, or all messages on links in this direction, wait.
+    Hold(Mail),
+    /// Waiting messages on links in this direction arrive, in order; all waiting messages, if both lists are empty.
+    Release(Vec<Name>, Vec<Name>),
+    /// A message arrives now.
+    Deliver(MessageName),
+    /// A message is lost.
+    Drop(MessageName),
+    /// A message, or all messages on links in this direction, arrive later.
+    Delay(Mail, Later),
+    /// Another copy of a message arrives, now or later.
+    Duplicate(MessageName, Later),
+    /// A byte of a message changes, in all copies that arrive from now on.
+    Alter(MessageName, Alteration),
+    /// A sync, or every sync of a node, stalls.
+    Stall(Syncs),
+    /// A sync completes now, or a node's disk completes syncs again, the stalled ones first.
+    Complete(Syncs),
+    /// A sync, or the next sync of a node, fails.
+    Fail(Syncs),
+    /// A client sends a request, after its current one; to this node, or to one of its choice.
+    Request(ClientId, Ask, Option<Target>),
+    /// A node campaigns now, and no other node does.
+    Elect(Target),
+    /// Nodes campaign at the same time and split the votes, so that none wins.
+    SplitVote(Vec<Target>),
+    /// A node's disk has a fault.
+    Disk(Target, Damage),
+    /// This fact is expected now.
+    Expect(Fact),
+    /// A program gets SIGTERM.
+    Terminate(Target),
+}
+
+/// A disk fault.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Damage {
+    /// A durable byte changes: this one, or a random one whose change the node can detect.
+    Rot(Option<Place>),
+    /// The disk loses everything.
+    Wipe,
+    /// Two nodes exchange their disks.
+    Swap(Target),
+    /// The disk reports successful syncs but keeps nothing, or stops doing so.
+    Lie(bool),
+    /// The disk is full, or has space again.
+    Fill(bool),
+    /// The next write or truncate fails.
+    FailWrite,
+    /// The next write goes to a wrong place.
+    Misdirect,
+    /// The durable data is copied.
+    Backup,
+    /// The last copy of this node's disk, or of its own, replaces all data.
+    Restore(Option<Target>),
+    /// Each sync takes this much longer.
+    Slow(Span),
+}
+
+/// A byte of a disk, and how it changes.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct Place {
+    /// The file.
+    pub file: u32,
+    /// The place in the file.
+    pub offset: u32,
+    /// The value for the exclusive or with the byte.
+    pub xor: u8,
+}
+
+/// One message, or the messages on links.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum Mail {
+    /// This one.
+    One(MessageName),
+    /// The messages from any of the first to any of the second.
+    Links(Vec<Name>, Vec<Name>),
+}
+
+/// One sync, or the syncs of a node.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Syncs {
+    /// This one.
+    One(Sync),
+    /// The syncs of this node.
+    Of(Target),
+}
+
+/// A later time.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Later {
+    /// After this delay.
+    By(Span),
+    /// At that time of the run.
+    Until(Span),
+}
+
+/// A request of a client.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Ask {
+    /// The key.
+    pub key: String,
+    /// The operation.
+    pub what: Question,
+    /// The expected answer, as in the fact `answer to C1`. The report says whether the client received it.
+    pub answer: Option<String>,
+}
+
+/// An operation in a request.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum Question {
+    /// Reads the value in this mode.
+    Get(ReadMode),
+    /// Sets the value.
+    Put(String),
+    /// Removes the key.
+    Delete,
+    /// Sets the second value if the key has the first (`None`: if the key is absent).
+    CompareAndSet(Option<String>, String),
+    /// Appends to the value.
+    Append(String),
+    /// Adds to the number.
+    Increment(i64),
+    /// Transfers leadership to this node. This has no key.
+    Transfer(NodeId),
+    /// Makes the node take a snapshot. This has no key.
+    Compact,
+    /// Changes the members. This has no key.
+    Members {
+        /// Nodes that become voters.
+        voters: Vec<NodeId>,
+        /// Nodes that become learners.
+        learners: Vec<NodeId>,
+        /// Nodes that are removed.
+        gone: Vec<NodeId>,
+    },
+}
+
+/// The read modes.
+#[doc(hidden)]
+pub const READ_MODES: [ReadMode; 4] = [ReadMode::Log, ReadMode::Index, ReadMode::Lease, ReadMode::Local];
+
+/// The longest key or value in a request.
+const TEXT_MAX: usize = 1024;
+
+impl Damage {
+    /// The second node of the fault, if there is one.
+    fn other(self) -> Option<Target> {
+        match self {
+            Self::Swap(with) => Some(with),
+            Self::Restore(from) => from,
+            _ => None,
+        }
+    }
+}
+
+impl Ask {
+    /// A request without an expected answer.
+    #[must_use]
+    pub fn new(key: &str, what: Question) -> Self {
+        Self { key: key.into(), what, answer: None }
+    }
+
+    /// The nodes in the request.
+    fn nodes(&self) -> Vec<NodeId> {
+        match &self.what {
+            Question::Transfer(to) => vec![*to],
+            Question::Members { voters, learners, gone } => [&voters[..], learners, gone].concat(),
+            _ => Vec::new(),
+        }
+    }
+
+    /// Checks the key and the values. Keys of the auditor take only operations that it can check.
+    fn check(&self, keys: u32) -> Result<(), String> {
+        if let Question::Transfer(_) | Question::Compact | Question::Members { .. } = self.what {
+            return Ok(());
+        }
+        let (key, long) = (&self.key, |text: &String| text.len() > TEXT_MAX);
+        if key.is_empty() || long(key) {
+            return Err(format!("expected a key of 1 to {TEXT_MAX} bytes"));
+        }
+        let values = match &self.what {
+            Question::Put(value) | Question::Append(value) | Question::CompareAndSet(None, value) => vec![value],
+            Question::CompareAndSet(Some(expect), value) => vec![expect, value],
+            Question::Get(_)
+            | Question::Delete
+            | Question::Increment(_)
+            | Question::Transfer(_)
+            | Question::Compact
+            | Question::Members { .. } => {
+                vec![]
+            }
+        };
+        if values.into_iter().any(long) {
+            return Err(format!("expected a value of at most {TEXT_MAX} bytes"));
+        }
+        if matches!(self.what, Question::Get(_)) {
+            return Ok(());
+        }
+        let Some(letter) = family(key.as_bytes()).map(char::from) else { return Ok(()) };
+        let exists = key[1..].parse().is_ok_and(|number: u32| number < keys && key[1..] == number.to_string());
+        let last = keys - 1;
+        match (letter, &self.what) {
+            ('a', Question::Append(value)) if exists => {
+                let token = value.strip_suffix(';').unwrap_or(value);
+                if token.is_empty() || token.contains(';') {
+                    return Err(format!("{value:?} is not a value for {key:?}; expected text without \";\""));
+                }
+                Ok(())
+            }
+            ('c', Question::Increment(1..)) if exists => Ok(()),
+            _ => {
+                let takes = if letter == 'a' { "\"append\"" } else { "\"increment\" by more than 0" };
+                Err(format!(
+                    "key {key:?} is {letter} and a number, which is for the auditor: only {letter}0 to {letter}{last} \
+                     exist, and only take {takes}; use another key, for example \"x\""
+                ))
+            }
+        }
+    }
+}
+
+impl Act {
+    /// The fact that the step expects, now or after the client's answer.
+    #[doc(hidden)]
+    pub fn expects(&self) -> Option<Fact> {
+        match self {
+            Self::Expect(fact) => Some(fact.clone()),
+            Self::Request(client, Ask { answer, .. }, _) => Some(Fact::of_answer(*client, answer.as_deref()?)),
+            _ => None,
+        }
+    }
+
+    /// The node whose machine the step acts on, if it is one.
+    #[doc(hidden)]
+    pub fn target(&self) -> Option<Target> {
+        match *self {
+            Self::Crash(node, _)
+            | Self::Restart(node, _)
+            | Self::Pause(node)
+            | Self::Resume(node)
+            | Self::Terminate(node)
+            | Self::Isolate(node, _)
+            | Self::Clock(node, ..)
+            | Self::Disk(node, _)
+            | Self::Stall(Syncs::Of(node))
+            | Self::Complete(Syncs::Of(node))
+            | Self::Fail(Syncs::Of(node)) => Some(node),
+            _ => None,
+        }
+    }
+
+    /// Why programs cannot have this step, if only Raft guests have it.
+    pub(crate) fn needs_guests(&self) -> Option<&'static str> {
+        match self {
+            Self::Elect(_) | Self::SplitVote(_) | Self::Timeout(_) => Some(
+                "programs measure their timeouts with a clock that never jumps; crash, pause or isolate a node instead",
+            ),
+            Self::Request(..) => Some("only Raft guests take requests; a program in the table [client] can send them"),
+            _ => None,
+        }
+    }
+
+    /// # Errors
+    /// If a node, client or key does not exist.
+    pub(super) fn check(&self, scenario: &Scenario) -> Result<(), String> {
+        if let Some(why) = self.needs_guests().filter(|_| scenario.has_programs()) {
+            return Err(why.into());
+        }
+        let (nodes, clients) = (scenario.nodes, scenario.client_count());
+        let name = |name: &Name| name.check(nodes, clients);
+        let target = |target: &Target| match target {
+            Target::Node(node) => name(&Name(Endpoint::Node(*node))),
+            Target::Leader | Target::Crashed => Ok(()),
+        };
+        let links = |from: &[Name], to: &[Name]| from.iter().chain(to).try_for_each(name);
+        match self {
+            Self::Terminate(_) if !scenario.has_programs() => Err("only programs get signals; use \"crash\"".into()),
+            Self::Crash(node, _)
+            | Self::Terminate(node)
+            | Self::Restart(node, _)
+            | Self::Pause(node)
+            | Self::Resume(node)
+            | Self::Isolate(node, _)
+            | Self::Clock(node, ..)
+            | Self::Timeout(node)
+            | Self::Elect(node)
+            | Self::Stall(Syncs::Of(node))
+            | Self::Complete(Syncs::Of(node))
+            | Self::Fail(Syncs::Of(node)) => target(node),
+            Self::Disk(node, damage) => {
+                let other = damage.other().unwrap_or(*node);
+                [node, &other].into_iter().try_for_each(target)?;
+                if *damage == Damage::Swap(*node) { Err(format!("{node} cannot swap with itself")) } else { Ok(()) }
+            }
+            Self::Stall(Syncs::One(sync)) | Self::Complete(Syncs::One(sync)) | Self::Fail(Syncs::One(sync)) => {
+                target(&Target::Node(sync.node))
+            }
+            Self::Cut(from, to)
+            | Self::Heal(from, to)
+            | Self::Release(from, to)
+            | Self::Hold(Mail::Links(from, to))
+            | Self::Delay(Mail::Links(from, to), _) => links(from, to),
+            Self::Hold(Mail::One(one))
+            | Self::Delay(Mail::One(one), _)
+            | Self::Deliver(one)
+            | Self::Drop(one)
+            | Self::Duplicate(one, _)
+            | Self::Alter(one, _) => check_message(one, nodes, clients),
+            Self::Partition(groups) => {
+                groups.iter().flatten().try_for_each(name)?;
+                twice(groups.iter().flatten()).map_or(Ok(()), |name| Err(format!("{name} is in two groups")))
+            }
+            Self::SplitVote(candidates) => {
+                candidates.iter().try_for_each(target)?;
+                let names: Vec<String> = candidates.iter().map(ToString::to_string).collect();
+                match twice(names.iter()) {
+                    Some(name) => Err(format!("{name} is named twice")),
+                    None if names.len() < 2 => Err("a split vote needs at least two nodes".into()),
+                    None => Ok(()),
+                }
+            }
+            Self::Expect(fact) => fact.check(nodes, clients),
+            Self::Request(client, ask, node) => {
+                name(&Name(Endpoint::Client(*client)))?;
+                node.iter().try_for_each(target)?;
+                let meant = ask.nodes();
+                meant.iter().try_for_each(|id| name(&Name(Endpoint::Node(*id))))?;
+                if let Some(id) = twice(meant.iter()) {
+                    return Err(format!("S{id} is named twice"));
+                }
+                ask.check(scenario.clients.keys)
+            }
+        }
+    }
+}
+
+fn check_message(message: &MessageName, nodes: NodeId, clients: u32) -> Result<(), String> {
+    let MessageName { from, to, .. } = message;
+    // Steps may also change messages of the auditor.
+    [*from, *to].into_iter().try_for_each(|end| Name(end).check(nodes, clients + 1))?;
+    match (from, to) {
+        (Endpoint::Client(_), Endpoint::Client(_)) => Err("clients do not message each other".to_owned()),
+        _ => Ok(()),
+    }
+}
+
+/// Each pair of different groups, in both directions: a partition cuts the links between them.
+#[doc(hidden)]
+pub fn separated(groups: &[Vec<Name>]) -> impl Iterator<Item = (&Vec<Name>, &Vec<Name>)> {
+    let others = |number: usize| groups[..number].iter().chain(&groups[number + 1..]);
+    groups.iter().enumerate().flat_map(move |(number, group)| others(number).map(move |other| (group, other)))
+}
+
+/// The two groups of an isolated node: the node with the next `with` ones, and all others.
+#[doc(hidden)]
+pub fn isolated(first: NodeId, with: u32, nodes: NodeId) -> [Vec<Name>; 2] {
+    let (one, other): (Vec<_>, Vec<_>) = (1..=nodes).partition(|node| (node + nodes - first) % nodes <= with);
+    [one, other].map(|group| group.into_iter().map(|node| Name(Endpoint::Node(node))).collect())
+}
+
+/// The first duplicate.
+fn twice<T: PartialEq>(all: impl Iterator<Item = T>) -> Option<T> {
+    let mut seen = Vec::new();
+    for one in all {
+        if seen.contains(&one) {
+            return Some(one);
+        }
+        seen.push(one);
+    }
+    None
+}
+
+/// Converts the name of one message.
+impl From<Message> for Mail {
+    fn from(Message(name): Message) -> Self {
+        Self::One(name)
+    }
+}

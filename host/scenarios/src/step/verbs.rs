@@ -1,0 +1,481 @@
+//! Steps in files: tables with a verb and its keys.
+//!
+//! The table [`VERBS`] defines all verbs, and the list in [`keys!`] all keys. Links pack steps by their places in both
+//! (see [`encode`](super::encode)), so new verbs and keys are only added at the end.
+
+mod disk;
+mod request;
+
+use super::act::{Act, Ask, Damage, Later, Mail, Question, Syncs};
+use super::describe::Words;
+use super::encode::{Pack, Reader};
+use super::names::{CrashPoint, Jump, Message, Name, Survive, Sync, Target};
+use super::{Step, When};
+use crate::fact::Fact;
+use crate::mistake::unknown;
+use raftbox_event::units::Span;
+use raftbox_event::{Alteration, Endpoint, MessageName, NodeId};
+use serde::{Deserialize, Serialize};
+
+/// Defines the keys of a step besides `at`, `after` and `do`.
+macro_rules! keys {
+    ($($key:ident: $type:ty,)*) => {
+        /// A step in a file.
+        #[derive(Clone, Debug, Default, Serialize, Deserialize)]
+        #[serde(deny_unknown_fields)]
+        pub(crate) struct Table {
+            #[serde(default, skip_serializing_if = "Option::is_none")]
+            at: Option<Span>,
+            #[serde(default, skip_serializing_if = "Option::is_none")]
+            after: Option<u64>,
+            r#do: String,
+            $(
+                #[serde(default, skip_serializing_if = "Option::is_none")]
+                $key: Option<$type>,
+            )*
+        }
+
+        impl Table {
+            /// The keys of this step, except for its time.
+            fn given(&self) -> Vec<&'static str> {
+                let keys = [$((stringify!($key), self.$key.is_some())),*];
+                keys.into_iter().filter(|(key, given)| *given && !WHEN.contains(key)).map(|(key, _)| key).collect()
+            }
+
+            /// The same keys, with the words for their values.
+            fn words(&self) -> Vec<(&'static str, String)> {
+                let words = [$((stringify!($key), self.$key.as_ref().map(Words::words))),*];
+                let there = words.into_iter().filter_map(|(key, words)| Some((key, words?)));
+                there.filter(|(key, _)| !WHEN.contains(key)).collect()
+            }
+
+            /// Packs the set of keys, and then their values.
+            fn pack_keys(&self, out: &mut Vec<u8>) {
+                let there = [$(self.$key.is_some()),*];
+                let mask = there.iter().rev().fold(0_u64, |mask, there| mask << 1 | u64::from(*there));
+                mask.pack(out);
+                $(if let Some(value) = &self.$key { value.pack(out); })*
+            }
+
+            /// Reads the result of [`pack_keys`](Self::pack_keys).
+            fn unpack_keys(&mut self, from: &mut Reader<'_>) -> Option<()> {
+                let mut mask = u64::unpack(from)?;
+                $(
+                    if mask & 1 == 1 {
+                        self.$key = Some(Pack::unpack(from)?);
+                    }
+                    mask >>= 1;
+                )*
+                (mask == 0).then_some(())
+            }
+        }
+    };
+}
+
+keys! {
+    node: Target,
+    effect: CrashPoint,
+    from: Vec<Name>,
+    to: Vec<Name>,
+    groups: Vec<Vec<Name>>,
+    with: u32,
+    jump: Jump,
+    drift: i32,
+    survive: Survive,
+    message: Message,
+    by: Span,
+    until: Span,
+    offset: u32,
+    xor: u8,
+    sync: Sync,
+    client: Name,
+    ask: String,
+    key: String,
+    value: String,
+    expect: String,
+    amount: i64,
+    nodes: Vec<Target>,
+    voters: Vec<Name>,
+    learners: Vec<Name>,
+    gone: Vec<Name>,
+    mode: String,
+    file: u32,
+    other: Target,
+    then: Span,
+    once: Fact,
+    that: Fact,
+    answer: String,
+}
+
+/// The keys for the time of a step, besides `at` and `after`.
+const WHEN: &[&str] = &["then", "once"];
+
+/// The senders and the receivers.
+type Ends = (Vec<Name>, Vec<Name>);
+
+/// A value of `do`: its name, its required keys, its optional keys, and the act that it stands for.
+struct Verb(&'static str, &'static [&'static str], &'static [&'static str], fn(&Table) -> Result<Act, String>);
+
+/// Every verb. Share links store a verb by its place, so new rows go to the end.
+const VERBS: &[Verb] = &[
+    Verb("crash", &["node"], &["effect"], |it| Ok(Act::Crash(it.node(), it.effect))),
+    Verb("restart", &["node"], &["survive"], |it| Ok(Act::Restart(it.node(), it.survive))),
+    Verb("pause", &["node"], &[], |it| Ok(Act::Pause(it.node()))),
+    Verb("resume", &["node"], &[], |it| Ok(Act::Resume(it.node()))),
+    Verb("cut", &["from", "to"], &[], |it| it.links().map(|(from, to)| Act::Cut(from, to))),
+    Verb("heal", &[], &["from", "to"], |it| it.links().map(|(from, to)| Act::Heal(from, to))),
+    Verb("partition", &["groups"], &[], |it| Ok(Act::Partition(it.groups.clone().unwrap_or_default()))),
+    Verb("isolate", &["node"], &["with"], |it| Ok(Act::Isolate(it.node(), it.with.unwrap_or(0)))),
+    Verb("clock", &["node"], &["jump", "drift"], |it| {
+        Ok(Act::Clock(it.node(), it.jump.unwrap_or_default(), it.drift.unwrap_or(0)))
+    }),
+    Verb("timeout", &["node"], &[], |it| Ok(Act::Timeout(it.node()))),
+    Verb("hold", &[], &["message", "from", "to"], |it| it.mail().map(Act::Hold)),
+    Verb("release", &[], &["from", "to"], |it| it.links().map(|(from, to)| Act::Release(from, to))),
+    Verb("deliver", &["message"], &[], |it| it.message().map(Act::Deliver)),
+    Verb("drop", &["message"], &[], |it| it.message().map(Act::Drop)),
+    Verb("delay", &[], &["message", "from", "to", "by", "until"], Table::delay),
+    Verb("duplicate", &["message"], &["by", "until"], Table::duplicate),
+    Verb("alter", &["message", "offset", "xor"], &[], Table::alter),
+    Verb("stall", &[], &["sync", "node"], |it| it.syncs().map(Act::Stall)),
+    Verb("complete", &[], &["sync", "node"], |it| it.syncs().map(Act::Complete)),
+    Verb("fail", &[], &["sync", "node"], |it| it.syncs().map(Act::Fail)),
+    Verb(
+        "request",
+        &["client", "ask", "key"],
+        &["value", "expect", "amount", "mode", "node", "answer"],
+        Table::request,
+    ),
+    Verb("elect", &["node"], &[], |it| Ok(Act::Elect(it.node()))),
+    Verb("split-vote", &["nodes"], &[], |it| Ok(Act::SplitVote(it.nodes.clone().unwrap_or_default()))),
+    Verb("transfer", &["node"], &["client", "answer"], Table::transfer),
+    Verb("members", &[], &["voters", "learners", "gone", "client", "node", "answer"], Table::members),
+    Verb("compact", &["node"], &["client", "answer"], Table::compact),
+    Verb("rot", &["node"], &["file", "offset", "xor"], |it| it.place().map(|place| it.disk(Damage::Rot(place)))),
+    Verb("wipe", &["node"], &[], |it| Ok(it.disk(Damage::Wipe))),
+    Verb("swap", &["node", "other"], &[], |it| Ok(it.disk(Damage::Swap(it.other.unwrap_or(Target::Leader))))),
+    Verb("lie", &["node"], &[], |it| Ok(it.disk(Damage::Lie(true)))),
+    Verb("honest", &["node"], &[], |it| Ok(it.disk(Damage::Lie(false)))),
+    Verb("fill", &["node"], &[], |it| Ok(it.disk(Damage::Fill(true)))),
+    Verb("free", &["node"], &[], |it| Ok(it.disk(Damage::Fill(false)))),
+    Verb("fail-write", &["node"], &[], |it| Ok(it.disk(Damage::FailWrite))),
+    Verb("misdirect", &["node"], &[], |it| Ok(it.disk(Damage::Misdirect))),
+    Verb("expect", &["that"], &[], |it| Ok(Act::Expect(it.that.clone().ok_or("a fact is expected")?))),
+    Verb("backup", &["node"], &[], |it| Ok(it.disk(Damage::Backup))),
+    Verb("restore", &["node"], &["other"], |it| Ok(it.disk(Damage::Restore(it.other)))),
+    Verb("slow-disk", &["node", "by"], &[], |it| Ok(it.disk(Damage::Slow(it.by.unwrap_or_default())))),
+    Verb("terminate", &["node"], &[], |it| Ok(Act::Terminate(it.node()))),
+];
+
+/// Checks whether a key is missing or unknown.
+fn misfit(what: &str, given: &[&str], must: &[&str], may: &[&str]) -> Result<(), String> {
+    if let Some(missing) = must.iter().find(|key| !given.contains(key)) {
+        return Err(format!("{what} needs {} {missing:?}", article(missing)));
+    }
+    if let Some(extra) = given.iter().find(|key| !must.contains(key) && !may.contains(key)) {
+        return Err(format!("{what} takes no {extra:?}"));
+    }
+    Ok(())
+}
+
+fn article(word: &str) -> &'static str {
+    if word.starts_with(['a', 'e', 'o', 'x']) { "an" } else { "a" }
+}
+
+impl Table {
+    /// Returns the value of exactly one of two keys, or of a key and a pair.
+    fn either<T>(&self, one: &str, other: &str, found: [Option<T>; 2]) -> Result<T, String> {
+        let verb = &self.r#do;
+        match found {
+            [Some(found), None] | [None, Some(found)] => Ok(found),
+            [Some(_), Some(_)] => Err(format!("the step {verb:?} takes {one} or {other}, but not both")),
+            [None, None] => Err(format!("the step {verb:?} needs {one} or {other}")),
+        }
+    }
+
+    fn when(&self) -> Result<When, String> {
+        let found = [
+            self.at.map(When::At),
+            self.after.map(When::After),
+            self.then.map(When::Then),
+            self.once.clone().map(When::Once),
+        ];
+        let mut found = found.into_iter().flatten();
+        match (found.next(), found.next()) {
+            (Some(when), None) => Ok(when),
+            (None, _) => {
+                Err(format!("the step {:?} needs an \"at\", an \"after\", a \"then\" or a \"once\"", self.r#do))
+            }
+            (Some(_), Some(_)) => {
+                Err(format!("the step {:?} takes one of \"at\", \"after\", \"then\" and \"once\"", self.r#do))
+            }
+        }
+    }
+
+    /// The node. A verb that needs one has it.
+    fn node(&self) -> Target {
+        self.node.unwrap_or(Target::Leader)
+    }
+
+    fn message(&self) -> Result<MessageName, String> {
+        Ok(self.message.map(|Message(name)| name).ok_or("a message is named")?)
+    }
+
+    /// `from` and `to`, which need each other.
+    fn both_ends(&self) -> Result<Option<Ends>, String> {
+        match (&self.from, &self.to) {
+            (Some(from), Some(to)) => Ok(Some((from.clone(), to.clone()))),
+            (None, None) => Ok(None),
+            _ => Err(format!("the step {:?} takes both \"from\" and \"to\", or neither", self.r#do)),
+        }
+    }
+
+    /// The same; two empty lists stand for all links.
+    fn links(&self) -> Result<Ends, String> {
+        self.both_ends().map(Option::unwrap_or_default)
+    }
+
+    fn mail(&self) -> Result<Mail, String> {
+        let links = self.both_ends()?.map(|(from, to)| Mail::Links(from, to));
+        self.either("a \"message\"", "both \"from\" and \"to\"", [self.message.map(Mail::from), links])
+    }
+
+    fn syncs(&self) -> Result<Syncs, String> {
+        self.either("a \"sync\"", "a \"node\"", [self.sync.map(Syncs::One), self.node.map(Syncs::Of)])
+    }
+
+    fn later(&self) -> Result<Later, String> {
+        self.either("a \"by\"", "an \"until\"", [self.by.map(Later::By), self.until.map(Later::Until)])
+    }
+
+    fn delay(&self) -> Result<Act, String> {
+        match (self.mail()?, self.later()?) {
+            (Mail::Links(..), Later::Until(_)) => {
+                Err("the step \"delay\" takes no \"until\" with links, only \"by\"".into())
+            }
+            (mail, later) => Ok(Act::Delay(mail, later)),
+        }
+    }
+
+    fn duplicate(&self) -> Result<Act, String> {
+        let now = self.by.is_none() && self.until.is_none();
+        let later = if now { Later::By(Span::default()) } else { self.later()? };
+        Ok(Act::Duplicate(self.message()?, later))
+    }
+
+    fn alter(&self) -> Result<Act, String> {
+        let (offset, xor) = (self.offset.unwrap_or_default(), self.xor.unwrap_or_default());
+        if xor == 0 {
+            return Err("xor is 0, which changes nothing".into());
+        }
+        Ok(Act::Alter(self.message()?, Alteration { offset, xor }))
+    }
+}
+
+impl TryFrom<Table> for Step {
+    type Error = String;
+
+    fn try_from(table: Table) -> Result<Self, String> {
+        let verb = table.r#do.as_str();
+        let Some(Verb(_, must, may, act)) = VERBS.iter().find(|Verb(known, ..)| *known == verb) else {
+            let known: Vec<_> = VERBS.iter().map(|Verb(known, ..)| *known).collect();
+            return Err(unknown("step", verb, &known));
+        };
+        misfit(&format!("the step {verb:?}"), &table.given(), must, may)?;
+        let when = table.when()?;
+        Ok(Self { when, act: act(&table)? })
+    }
+}
+
+impl Step {
+    /// Packs the step for a link. `before` has the last times of the earlier steps, by `at` and by `after`.
+    #[doc(hidden)]
+    pub fn pack(&self, before: &mut [u64; 2], out: &mut Vec<u8>) {
+        Table::from(self.clone()).pack(before, out);
+    }
+
+    /// Reads the result of [`pack`](Self::pack). Returns `None` for unknown bytes, and an error for keys that do not fit the verb.
+    #[doc(hidden)]
+    pub fn unpack(before: &mut [u64; 2], from: &mut Reader<'_>) -> Option<Result<Self, String>> {
+        Table::unpack(before, from).map(Self::try_from)
+    }
+}
+
+impl From<Step> for Table {
+    fn from(Step { when, act }: Step) -> Self {
+        let table = Self::of(act);
+        match when {
+            When::At(at) => Self { at: Some(at), ..table },
+            When::After(events) => Self { after: Some(events), ..table },
+            When::Then(span) => Self { then: Some(span), ..table },
+            When::Once(fact) => Self { once: Some(fact), ..table },
+        }
+    }
+}
+
+impl Table {
+    /// The verb and keys of an act.
+    fn of(act: Act) -> Self {
+        let verb = |verb: &str| Self { r#do: verb.into(), ..Self::default() };
+        let of = |name: &str, node: Target| Self { node: Some(node), ..verb(name) };
+        let links = |name: &str, from, to| Self { from: Some(from), to: Some(to), ..verb(name) };
+        match act {
+            Act::Crash(node, effect) => Self { effect, ..of("crash", node) },
+            Act::Restart(node, survive) => Self { survive, ..of("restart", node) },
+            Act::Pause(node) => of("pause", node),
+            Act::Terminate(node) => of("terminate", node),
+            Act::Resume(node) => of("resume", node),
+            Act::Cut(from, to) => links("cut", from, to),
+            Act::Heal(from, to) if from.is_empty() && to.is_empty() => verb("heal"),
+            Act::Heal(from, to) => links("heal", from, to),
+            Act::Partition(groups) => Self { groups: Some(groups), ..verb("partition") },
+            Act::Isolate(node, with) => Self { with: Some(with), ..of("isolate", node) },
+            Act::Clock(node, jump, drift) => Self { jump: Some(jump), drift: Some(drift), ..of("clock", node) },
+            Act::Timeout(node) => of("timeout", node),
+            Act::Elect(node) => of("elect", node),
+            Act::SplitVote(nodes) => Self { nodes: Some(nodes), ..verb("split-vote") },
+            Act::Disk(node, damage) => Self { node: Some(node), ..Self::of_damage(damage) },
+            Act::Expect(that) => Self { that: Some(that), ..verb("expect") },
+            Act::Release(from, to) if from.is_empty() && to.is_empty() => verb("release"),
+            Act::Release(from, to) => links("release", from, to),
+            Act::Hold(mail) => verb("hold").mailed(mail),
+            Act::Deliver(one) => verb("deliver").mailed(Mail::One(one)),
+            Act::Drop(one) => verb("drop").mailed(Mail::One(one)),
+            Act::Delay(mail, later) => verb("delay").mailed(mail).timed(later),
+            Act::Duplicate(one, later) => verb("duplicate").mailed(Mail::One(one)).timed(later),
+            Act::Alter(one, Alteration { offset, xor }) => {
+                Self { offset: Some(offset), xor: Some(xor), ..verb("alter").mailed(Mail::One(one)) }
+            }
+            Act::Stall(syncs) => verb("stall").synced(syncs),
+            Act::Complete(syncs) => verb("complete").synced(syncs),
+            Act::Fail(syncs) => verb("fail").synced(syncs),
+            Act::Request(client, Ask { what: Question::Members { voters, learners, gone }, answer, .. }, node) => {
+                let names = |nodes: Vec<NodeId>| {
+                    let names: Vec<_> = nodes.into_iter().map(|id| Name(Endpoint::Node(id))).collect();
+                    Some(names).filter(|names| !names.is_empty())
+                };
+                Self {
+                    client: Some(Name(Endpoint::Client(client))),
+                    voters: names(voters),
+                    learners: names(learners),
+                    gone: names(gone),
+                    node,
+                    answer,
+                    ..verb("members")
+                }
+            }
+            Act::Request(client, Ask { what: Question::Transfer(to), answer, .. }, _) => {
+                Self { client: Some(Name(Endpoint::Client(client))), answer, ..of("transfer", Target::Node(to)) }
+            }
+            Act::Request(client, Ask { what: Question::Compact, answer, .. }, node) => {
+                Self { client: Some(Name(Endpoint::Client(client))), node, answer, ..verb("compact") }
+            }
+            Act::Request(client, ask, node) => {
+                Self { client: Some(Name(Endpoint::Client(client))), node, ..verb("request").asking(ask) }
+            }
+        }
+    }
+
+    fn mailed(self, mail: Mail) -> Self {
+        match mail {
+            Mail::One(one) => Self { message: Some(Message(one)), ..self },
+            Mail::Links(from, to) => Self { from: Some(from), to: Some(to), ..self },
+        }
+    }
+
+    fn timed(self, later: Later) -> Self {
+        match later {
+            Later::By(by) => Self { by: Some(by), ..self },
+            Later::Until(until) => Self { until: Some(until), ..self },
+        }
+    }
+
+    fn synced(self, syncs: Syncs) -> Self {
+        match syncs {
+            Syncs::One(sync) => Self { sync: Some(sync), ..self },
+            Syncs::Of(node) => Self { node: Some(node), ..self },
+        }
+    }
+
+    /// A change of members, in a few words.
+    fn membership(&self) -> String {
+        let becomes = |nodes: &Option<Vec<Name>>, what: &str| match nodes.as_deref() {
+            None | Some([]) => None,
+            Some([one]) => Some(format!("make {one} a {what}")),
+            Some(all) => Some(format!("make {} {what}s", raftbox_event::names(all))),
+        };
+        let gone = self.gone.as_deref().map(|gone| format!("remove {}", raftbox_event::names(gone)));
+        let all = [becomes(&self.voters, "voter"), becomes(&self.learners, "learner"), gone];
+        all.into_iter().flatten().collect::<Vec<_>>().join(", ")
+    }
+
+    /// The verb and its object, in a few words.
+    pub(super) fn sentence(&self) -> String {
+        if self.r#do == "members" {
+            return self.membership();
+        }
+        let both_ways = self.from.is_some() && self.from == self.to;
+        self.words().into_iter().fold(self.r#do.clone(), |sentence, (key, words)| match key {
+            "from" if both_ways => sentence + " between " + &raftbox_event::names(words.split(' ')),
+            "to" if both_ways => sentence,
+            "node" | "message" | "sync" | "client" | "ask" | "key" | "groups" | "nodes" | "that" => {
+                sentence + " " + &words
+            }
+            _ => sentence + " " + key + " " + &words,
+        })
+    }
+
+    /// Packs the step after others, whose last times (by `at`, by `after`) are `before`.
+    fn pack(&self, before: &mut [u64; 2], out: &mut Vec<u8>) {
+        let verb = VERBS.iter().position(|Verb(known, ..)| *known == self.r#do).expect("every act has a verb") as u64;
+        let after = usize::from(self.after.is_some());
+        (verb << 1 | after as u64).pack(out);
+        // A step that waits for the previous one has no time. It is packed with the last time.
+        let time = self.after.or(self.at.map(|at| at.0)).unwrap_or(before[after]);
+        // Steps are usually in order, so the difference is a small number.
+        time.wrapping_sub(before[after]).cast_signed().pack(out);
+        before[after] = time;
+        self.pack_keys(out);
+    }
+
+    /// Reads the result of [`pack`](Self::pack).
+    fn unpack(before: &mut [u64; 2], from: &mut Reader<'_>) -> Option<Self> {
+        let kind = u64::unpack(from)?;
+        let (verb, after) = (VERBS.get(usize::try_from(kind >> 1).ok()?)?.0, kind & 1 == 1);
+        let last = &mut before[usize::from(after)];
+        *last = last.wrapping_add(i64::unpack(from)?.cast_unsigned());
+        let mut table = Self { r#do: verb.into(), ..Self::default() };
+        if after {
+            table.after = Some(*last);
+        } else {
+            table.at = Some(Span(*last)).filter(|at| *at <= Span::MAX);
+        }
+        table.unpack_keys(from)?;
+        if table.then.is_some() || table.once.is_some() {
+            table.at = None;
+        }
+        Some(table)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::GUIDE;
+
+    #[test]
+    fn every_step_and_every_key_has_an_example_in_the_guide() {
+        for Verb(verb, must, may, _) in VERBS {
+            let example = |block: &&str| block.contains(&format!("do = {verb:?}\n"));
+            assert!(GUIDE.split("[[step]]").any(|block| example(&block)), "{verb} has no example");
+            for key in must.iter().chain(*may) {
+                // The guide may name a key only next to the key that it can replace.
+                let named = [format!("\n{key} = "), format!("{key} = \""), format!("`{key}`"), format!("\"{key}\"")];
+                assert!(named.iter().any(|named| GUIDE.contains(named)), "{verb} {key}");
+            }
+        }
+        for (ask, ..) in request::ASKS {
+            assert!(GUIDE.contains(&format!("ask = {ask:?}\n")), "{ask} has no example");
+        }
+    }
+}

@@ -1,0 +1,110 @@
+//! The keys for requests of clients.
+
+use super::{Table, misfit};
+use crate::mistake::unknown;
+use crate::step::act::{Act, Ask, Question, READ_MODES};
+use crate::step::names::{Name, Target};
+use raftbox_abi::note::ReadMode;
+use raftbox_event::{ClientId, Endpoint, NodeId};
+
+/// Every `ask`, with its required and its optional keys.
+pub(super) const ASKS: &[(&str, &[&str], &[&str])] = &[
+    ("get", &[], &["mode"]),
+    ("put", &["value"], &[]),
+    ("delete", &[], &[]),
+    ("compare-and-set", &["value"], &["expect"]),
+    ("append", &["value"], &[]),
+    ("increment", &[], &["amount"]),
+];
+
+impl Table {
+    /// The read mode; through the log by default.
+    fn read_mode(&self) -> Result<ReadMode, String> {
+        let Some(word) = &self.mode else { return Ok(ReadMode::Log) };
+        let found = READ_MODES.into_iter().find(|mode| mode.word() == word);
+        found.ok_or_else(|| unknown("read mode", word, &READ_MODES.map(ReadMode::word)))
+    }
+
+    /// The request for a key.
+    fn asked(&self) -> Result<Ask, String> {
+        let ask = self.ask.as_deref().unwrap_or_default();
+        let Some((_, must, may)) = ASKS.iter().find(|(known, ..)| *known == ask) else {
+            let known: Vec<_> = ASKS.iter().map(|(known, ..)| *known).collect();
+            return Err(unknown("request", ask, &known));
+        };
+        let given: Vec<_> =
+            self.given().into_iter().filter(|key| ["value", "expect", "amount", "mode"].contains(key)).collect();
+        misfit(&format!("the request {ask:?}"), &given, must, may)?;
+        let value = self.value.clone().unwrap_or_default();
+        let what = match ask {
+            "get" => Question::Get(self.read_mode()?),
+            "put" => Question::Put(value),
+            "delete" => Question::Delete,
+            "compare-and-set" => Question::CompareAndSet(self.expect.clone(), value),
+            "append" => Question::Append(value),
+            _ => Question::Increment(self.amount.unwrap_or(1)),
+        };
+        Ok(Ask { key: self.key.clone().unwrap_or_default(), what, answer: self.answer.clone() })
+    }
+
+    /// A client reads or changes a key.
+    pub(super) fn request(&self) -> Result<Act, String> {
+        match self.client {
+            Some(Name(Endpoint::Client(client))) => Ok(Act::Request(client, self.asked()?, self.node)),
+            _ => Err("expected a client, for example client = \"C1\"".into()),
+        }
+    }
+
+    /// A client asks for other members.
+    pub(super) fn members(&self) -> Result<Act, String> {
+        let node = |Name(endpoint): &Name| match endpoint {
+            Endpoint::Node(id) => Ok(*id),
+            Endpoint::Client(_) => Err(format!("{endpoint} is not a node")),
+        };
+        let nodes = |names: &Option<Vec<Name>>| names.iter().flatten().map(node).collect::<Result<Vec<NodeId>, _>>();
+        let [voters, learners, gone] = [nodes(&self.voters)?, nodes(&self.learners)?, nodes(&self.gone)?];
+        if voters.is_empty() && learners.is_empty() && gone.is_empty() {
+            return Err("the step \"members\" needs \"voters\", \"learners\" or \"gone\"".into());
+        }
+        self.cluster_request(Question::Members { voters, learners, gone }, self.node)
+    }
+
+    /// A client asks a node for a snapshot.
+    pub(super) fn compact(&self) -> Result<Act, String> {
+        self.cluster_request(Question::Compact, self.node)
+    }
+
+    /// A client asks that another node leads.
+    pub(super) fn transfer(&self) -> Result<Act, String> {
+        match self.node {
+            Some(Target::Node(to)) => self.cluster_request(Question::Transfer(to), None),
+            _ => Err("expected a node, for example node = \"S3\"".into()),
+        }
+    }
+
+    /// A request without a key. C1 sends it by default.
+    fn cluster_request(&self, what: Question, to: Option<Target>) -> Result<Act, String> {
+        let client: ClientId = match self.client {
+            None => 1,
+            Some(Name(Endpoint::Client(client))) => client,
+            Some(Name(Endpoint::Node(_))) => return Err("expected a client, for example client = \"C1\"".into()),
+        };
+        Ok(Act::Request(client, Ask { answer: self.answer.clone(), ..Ask::new("", what) }, to))
+    }
+
+    pub(super) fn asking(self, Ask { key, what, answer }: Ask) -> Self {
+        let ask = |name: &str| Self { ask: Some(name.into()), key: Some(key), answer, ..self };
+        match what {
+            Question::Get(ReadMode::Log) => ask("get"),
+            Question::Get(mode) => Self { mode: Some(mode.word().into()), ..ask("get") },
+            Question::Put(value) => Self { value: Some(value), ..ask("put") },
+            Question::Delete => ask("delete"),
+            Question::CompareAndSet(expect, value) => Self { expect, value: Some(value), ..ask("compare-and-set") },
+            Question::Append(value) => Self { value: Some(value), ..ask("append") },
+            Question::Increment(amount) => Self { amount: Some(amount), ..ask("increment") },
+            Question::Transfer(_) | Question::Compact | Question::Members { .. } => {
+                unreachable!("it has a verb of its own")
+            }
+        }
+    }
+}

@@ -1,0 +1,213 @@
+//! The mix of faults of a seed, where each seed is to have its own (swarm testing: Groce et al., 2012), and the settings of its
+//! nodes.
+//!
+//! A run in which everything happens all the time never gets to what takes a quiet hour. So some kinds are left out, and what
+//! is there is more or less of it, as the seed draws it.
+
+use crate::{Scenario, Setting};
+use raftbox_abi::hash;
+use raftbox_event::draw::{Concern, Draw};
+use raftbox_event::units::Span;
+use raftbox_event::units::{Range, Ratio};
+
+/// How many of the kinds are left out.
+const LEFT_OUT: Ratio = Ratio { times: 1, of: 3 };
+
+/// Where the members may change, neither may anybody be damaged for good nor a majority alone be healed; so mostly they do
+/// not.
+const MEMBERS_STAY: Ratio = Ratio { times: 3, of: 4 };
+
+/// The setting that says how long a log gets before a node takes a snapshot.
+const SNAPSHOT_BYTES: &str = "snapshot_bytes";
+
+/// The random faults that ask a Raft guest for something. Programs do not have them.
+pub const FAULTS_OF_GUESTS: [&str; 4] = ["compact", "members", "replace", "transfer"];
+
+/// The scenario of a seed: as it is, unless each seed is to have its own mix, or its own settings.
+#[must_use]
+pub fn mix(scenario: &Scenario, seed: u64) -> Scenario {
+    let mut mixed = scenario.clone();
+    if scenario.faults.swarm {
+        swarm(&mut mixed, seed);
+    }
+    mixed.faults.leave_out_switched_off();
+    if mixed.has_programs() {
+        FAULTS_OF_GUESTS.into_iter().for_each(|kind| mixed.faults.leave_out(kind));
+        mixed.faults.sites = None;
+    }
+    if mixed.faults.members.is_some() {
+        // Both at once could leave committed entries without a majority that has them.
+        mixed.faults.replace = None;
+    }
+    let sizes = mixed.faults.compact.as_ref().map_or(&[][..], |compact| &compact.at);
+    if !sizes.is_empty() {
+        let place = Draw::new(seed, Concern::Swarm, [0, 1, 0]).below(sizes.len() as u64);
+        let size = sizes[usize::try_from(place).expect("there are few sizes")];
+        mixed.node.insert(SNAPSHOT_BYTES.into(), Setting::Text(size.to_string()));
+    }
+    for (key, values) in std::mem::take(&mut mixed.draw).into_iter().filter(|(_, values)| !values.is_empty()) {
+        // The draw depends on the name alone, so other settings do not change it.
+        let place = Draw::new(seed, Concern::Setting, [hash(key.as_bytes()), 0, 0]).below(values.len() as u64);
+        let value = values.into_iter().nth(usize::try_from(place).expect("there are few values"));
+        mixed.node.entry(key).or_insert(value.expect("the place is below the number of values"));
+    }
+    mixed
+}
+
+/// Leaves out some kinds of faults, and changes how often the others come.
+fn swarm(mixed: &mut Scenario, seed: u64) {
+    let mut kinds = 0;
+    let mut next = || {
+        kinds += 1;
+        Draw::new(seed, Concern::Swarm, [kinds, 0, 0])
+    };
+    let mut gone = Vec::new();
+    for (kind, every) in mixed.faults.every() {
+        // The numbers of the other draws stay the same without bursts.
+        let mut draw = if kind == "burst" { Draw::new(seed, Concern::Burst, [0; 3]) } else { next() };
+        if draw.happens(if matches!(kind, "members" | "replace") { MEMBERS_STAY } else { LEFT_OUT }) {
+            gone.push(kind);
+        }
+        // From twice as often to a third as often.
+        let times = draw.within(Range { low: 3, high: 18 });
+        *every = Span((every.0 * times / 6 / 1_000).max(1) * 1_000);
+    }
+    gone.into_iter().for_each(|kind| mixed.faults.leave_out(kind));
+    let network = &mut mixed.network;
+    for ratio in [
+        &mut network.loss,
+        &mut network.duplicate,
+        &mut network.reorder,
+        &mut network.late,
+        &mut network.corrupt,
+        &mut network.spike,
+    ] {
+        let mut draw = next();
+        let gone = draw.happens(LEFT_OUT);
+        // From a quarter as many to twice as many.
+        let times =
+            ratio.times.saturating_mul(u32::try_from(draw.within(Range { low: 1, high: 8 })).expect("it is small"));
+        let of = ratio.of.saturating_mul(4);
+        *ratio = if gone { Ratio::NEVER } else { Ratio { times: times.min(of), of }.reduced() };
+    }
+    let mut draw = next();
+    match draw.below(4) {
+        0 => mixed.disk.survive = Ratio::NEVER,
+        1 => mixed.disk.survive = Ratio::ALWAYS,
+        _ => {}
+    }
+    if let Some(sites) = &mut mixed.faults.sites
+        && next().happens(LEFT_OUT)
+    {
+        sites.active = Ratio::NEVER;
+    }
+}
+
+/// The mix of a seed, in words; empty where all seeds have the same.
+#[must_use]
+pub fn told(scenario: &Scenario, seed: u64) -> String {
+    let mut mixed = mix(scenario, seed);
+    let mut told = Vec::new();
+    if scenario.faults.swarm {
+        let network = &mixed.network;
+        let ratios = [
+            ("loss", network.loss),
+            ("duplicate", network.duplicate),
+            ("reorder", network.reorder),
+            ("late", network.late),
+            ("corrupt", network.corrupt),
+            ("spike", network.spike),
+            ("survive", mixed.disk.survive),
+        ];
+        told.extend(ratios.iter().filter(|(_, ratio)| ratio.times > 0).map(|(name, ratio)| format!("{name} {ratio}")));
+        told.extend(mixed.faults.every().into_iter().map(|(kind, every)| format!("{kind} every {every}")));
+    }
+    let drawn = mixed.node.iter().filter(|(key, setting)| scenario.node.get(*key) != Some(setting));
+    told.extend(drawn.map(|(key, setting)| format!("{key}={setting}")));
+    told.join(", ")
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn each_seed_has_a_mix_of_its_own_and_all_kinds_come() {
+        let mut scenario = Scenario::built_in("chaos", None).unwrap();
+        scenario.faults.swarm = true;
+        let all = scenario.faults.every().len();
+        let mut seen = std::collections::BTreeMap::new();
+        for seed in 0..200 {
+            let mut mixed = mix(&scenario, seed);
+            mixed.check().unwrap();
+            assert_eq!(mixed, mix(&scenario, seed));
+            mixed.faults.every().iter().for_each(|(kind, _)| *seen.entry(*kind).or_insert(0) += 1);
+        }
+        assert_eq!(seen.len(), all);
+        for kind in ["members", "replace"] {
+            let times = seen.remove(kind);
+            assert!(times.is_some_and(|times| (20..70).contains(&times)), "{kind}: {times:?}");
+        }
+        assert!(seen.values().all(|times| (100..170).contains(times)), "{seen:?}");
+        scenario.faults.swarm = false;
+        scenario.faults.leave_out("members");
+        scenario.faults.leave_out("compact");
+        scenario.draw.clear();
+        assert_eq!(mix(&scenario, 7), scenario);
+        assert_eq!(told(&scenario, 7), "");
+    }
+
+    #[test]
+    fn each_seed_draws_a_snapshot_size_and_members_are_replaced_only_if_nothing_else_changes_them() {
+        let scenario = Scenario::built_in("chaos", None).unwrap();
+        let sizes = &scenario.faults.compact.as_ref().unwrap().at;
+        let mut drawn = std::collections::BTreeSet::new();
+        for seed in 0..100 {
+            let mixed = mix(&scenario, seed);
+            assert!(mixed.faults.members.is_none() || mixed.faults.replace.is_none(), "seed {seed}");
+            if mixed.faults.compact.is_some() {
+                drawn.insert(format!("{:?}", mixed.node[SNAPSHOT_BYTES]));
+            } else {
+                assert_eq!(mixed.node[SNAPSHOT_BYTES], scenario.node[SNAPSHOT_BYTES]);
+            }
+        }
+        assert_eq!(drawn.len(), sizes.len(), "{drawn:?}");
+    }
+
+    #[test]
+    fn each_seed_draws_each_setting_separately_and_a_set_one_stays() {
+        let read = |text: &str| Scenario::read("a", text, None).unwrap();
+        let scenario = read("[draw]\nbatch = [1, 8, 64]\nwindow = [\"10ms\", \"1s\"]\n");
+        let nodes = |scenario: &Scenario| (0..60).map(|seed| mix(scenario, seed).node).collect::<Vec<_>>();
+        let drawn: std::collections::BTreeSet<_> = nodes(&scenario).iter().map(|node| format!("{node:?}")).collect();
+        assert_eq!(drawn.len(), 6, "all pairs");
+        assert_eq!(told(&scenario, 0), {
+            let node = &nodes(&scenario)[0];
+            format!("batch={}, window={}", node["batch"], node["window"])
+        });
+        let alone = read("[draw]\nbatch = [1, 8, 64]\n");
+        let batches =
+            |scenario: &Scenario| nodes(scenario).iter().map(|node| node["batch"].clone()).collect::<Vec<_>>();
+        assert_eq!(batches(&alone), batches(&scenario));
+        let set = read("[node]\nbatch = 5\n[draw]\nbatch = [1, 8, 64]\n");
+        assert!(batches(&set).iter().all(|batch| *batch == Setting::Number(5)));
+        assert_eq!(told(&set, 0), "");
+    }
+
+    #[test]
+    fn a_kind_that_is_switched_off_changes_no_other() {
+        let scenario = Scenario::built_in("chaos", None).unwrap();
+        let mut without = scenario.clone();
+        for kind in ["burst", "crash", "rot"] {
+            without.faults.switch_off(kind).unwrap();
+        }
+        without.check().unwrap();
+        for seed in 0..50 {
+            let mut expected = mix(&scenario, seed);
+            ["burst", "crash", "rot"].into_iter().for_each(|kind| expected.faults.leave_out(kind));
+            assert_eq!(mix(&without, seed), expected);
+        }
+        let wrong = without.faults.switch_off("crahs").unwrap_err();
+        assert_eq!(wrong, "there is no random fault \"crahs\"; did you mean crash?");
+    }
+}

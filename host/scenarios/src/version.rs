@@ -1,0 +1,100 @@
+//! Versions: nodes with different settings or another guest from some boot on, for example during a rolling upgrade.
+
+use super::step::Name;
+use super::{Scenario, Setting};
+use raftbox_event::sorted::SharedSort as _;
+use raftbox_event::{Endpoint, NodeId};
+use serde::{Deserialize, Serialize};
+use std::collections::BTreeMap;
+
+/// Settings of some nodes from a boot on, in addition to those of all nodes.
+///
+/// For a rolling upgrade, steps crash and restart each node, and a version has the settings after the restart.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct Version {
+    /// The nodes.
+    pub nodes: Vec<Name>,
+    /// The first boot with these settings, from 1.
+    #[serde(default = "first")]
+    pub boot: u32,
+    /// The settings, by name.
+    #[serde(default)]
+    pub set: BTreeMap<String, Setting>,
+    /// The name of their guest from that boot on, if it changes: see [builds](super::builds).
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub guest: Option<String>,
+}
+
+impl Version {
+    /// Whether a node has it.
+    pub(super) fn is_of(&self, node: NodeId) -> bool {
+        self.nodes.contains(&Name(Endpoint::Node(node)))
+    }
+}
+
+fn first() -> u32 {
+    1
+}
+
+/// Checks a setting of a node. The error has the wrong key, and the mistake.
+pub(super) fn check_setting(table: &str, key: &str, setting: &Setting) -> Result<(), (String, String)> {
+    let no = |key: String, what: String| Err((key, what));
+    if key.is_empty() || !key.chars().all(|c| c.is_ascii_lowercase() || c.is_ascii_digit() || c == '_') {
+        let what = format!("{key:?} is not a setting name: use only lowercase letters, digits and _");
+        return no(table.to_owned(), what);
+    }
+    if key == "arena" {
+        let what = "arena is not a node setting; set it at the top level of the scenario";
+        return no(format!("{table}.arena"), what.into());
+    }
+    match setting.value() {
+        Ok(_) => Ok(()),
+        Err(what) => no(format!("{table}.{key}"), format!("invalid {key}: {what}")),
+    }
+}
+
+/// Checks the settings that seeds draw. The error has the wrong key, and the mistake.
+pub(super) fn check_draws(draw: &BTreeMap<String, Vec<Setting>>) -> Result<(), (String, String)> {
+    let mut settings = draw.iter().flat_map(|(key, values)| values.iter().map(move |setting| (key, setting)));
+    settings.try_for_each(|(key, setting)| check_setting("draw", key, setting))
+}
+
+impl Scenario {
+    pub(super) fn check_versions(&self) -> Result<(), (String, String)> {
+        for version in &self.version {
+            for name in &version.nodes {
+                if let Name(Endpoint::Client(_)) = name {
+                    return Err(("version".into(), format!("{name} is not a node")));
+                }
+                name.check(self.nodes, self.clients.count).map_err(|what| ("version".to_owned(), what))?;
+            }
+            if version.boot == 0 {
+                return Err(("version".into(), "boot is 0; the first boot is 1".into()));
+            }
+            for (key, setting) in &version.set {
+                check_setting("version", key, setting).map_err(|(_, what)| ("version".to_owned(), what))?;
+            }
+        }
+        Ok(())
+    }
+
+    /// The settings of a node, each set with its first boot, in order.
+    #[must_use]
+    pub fn settings(&self, node: NodeId) -> Vec<(u32, BTreeMap<String, Setting>)> {
+        let own = |version: &&Version| version.is_of(node);
+        let mut boots: Vec<u32> = self.version.iter().filter(own).map(|version| version.boot).chain([1]).collect();
+        boots.shared_sort();
+        boots.dedup();
+        let at = |boot: u32| {
+            let mut settings = self.node.clone();
+            // If several versions apply, the last one in the file wins.
+            for version in self.version.iter().filter(own).filter(|version| version.boot <= boot) {
+                settings.extend(version.set.clone());
+            }
+            settings.insert("arena".into(), Setting::Number(self.arena.0));
+            (boot, settings)
+        };
+        boots.into_iter().map(at).collect()
+    }
+}

@@ -1,0 +1,110 @@
+//! Modules, compiled: wasmtime's settings, and the watchdog.
+
+use crate::engine::Abort;
+use raftbox_gate::Admitted;
+use raftbox_programs::cache::module;
+use std::num::NonZeroUsize;
+use std::path::PathBuf;
+use std::sync::LazyLock;
+use std::time::Duration;
+use wasmtime::{Config, Memory, MemoryType, Module, Store};
+
+/// How modules are compiled and kept.
+#[derive(Clone, Debug, Default)]
+pub struct Options {
+    /// A folder in which compiled modules are kept for the next time. It must be the user's own: what lies there is run.
+    pub cache: Option<PathBuf>,
+    /// How long one turn may take before the run is aborted. It costs speed, and depends on the machine. Guests that are not
+    /// trusted are better [metered](Admitted::metered).
+    pub watchdog: Option<Duration>,
+}
+
+/// Modules, compiled; to be shared between threads.
+#[derive(Clone)]
+pub struct Compiled {
+    pub(super) engine: wasmtime::Engine,
+    pub(super) guests: Vec<(Module, Admitted)>,
+    /// How many ticks of the engine's epoch a turn may take.
+    pub(super) watchdog: Option<u64>,
+}
+
+/// How often the watchdog looks.
+const WATCHDOG_TICK: Duration = Duration::from_millis(50);
+
+/// For how many nodes there must be 4 GiB of addresses each: as many as a campaign on a machine with few threads has.
+const NODES_MIN: usize = 256;
+/// How many nodes each thread of a campaign may have.
+const NODES_PER_THREAD: usize = 16;
+
+/// Whether this machine has addresses for all nodes that run at once, 4 GiB for each. With so many, compiled code need not
+/// compare each address with the end of the memory. Some 64-bit systems have only 39 bits of them, and `ulimit -v` leaves less.
+static HAS_ADDRESSES: LazyLock<bool> = LazyLock::new(|| {
+    let Ok(engine) = wasmtime::Engine::new(&Config::new()) else { return false };
+    let threads = std::thread::available_parallelism().map_or(1, usize::from);
+    let mut store = Store::new(&engine, ());
+    (0..NODES_MIN.max(threads * NODES_PER_THREAD)).all(|_| Memory::new(&mut store, MemoryType::new(1, Some(1))).is_ok())
+});
+
+/// The size of the native stack for guests. A [budget](raftbox_gate::budget) always ends before it. The main thread of a
+/// program on Windows has only 1 MiB.
+const STACK: usize = if cfg!(windows) { 512 << 10 } else { 1 << 20 };
+
+/// The number of functions that are known of a trap. A panic of Rust needs some for itself.
+const FRAMES_MAX: usize = 32;
+
+fn config(options: &Options) -> Config {
+    let mut config = Config::new();
+    config
+        .wasm_relaxed_simd(false)
+        .wasm_simd(false)
+        .wasm_multi_memory(false)
+        .wasm_memory64(false)
+        .wasm_tail_call(false)
+        .cranelift_nan_canonicalization(true)
+        .memory_init_cow(true)
+        .consume_fuel(false)
+        .epoch_interruption(options.watchdog.is_some())
+        .max_wasm_stack(STACK)
+        .wasm_backtrace_max_frames(NonZeroUsize::new(FRAMES_MAX));
+    if !*HAS_ADDRESSES {
+        config
+            .memory_reservation(0)
+            .memory_reservation_for_growth(0)
+            .memory_guard_size(64 << 10)
+            .guard_before_linear_memory(false);
+    }
+    config
+}
+
+impl Compiled {
+    /// Compiles admitted modules, or takes them from the cache.
+    ///
+    /// # Errors
+    /// If wasmtime cannot work on this machine, or cannot compile one of them.
+    pub fn new(guests: Vec<Admitted>, options: &Options) -> Result<Self, Abort> {
+        let abort = |error: wasmtime::Error| Abort(format!("wasmtime: {error:#}"));
+        let engine = wasmtime::Engine::new(&config(options)).map_err(abort)?;
+        let mut compiled = Vec::new();
+        for guest in guests {
+            compiled.push((module(&engine, &guest.bytes, options.cache.as_deref()).map_err(abort)?, guest));
+        }
+        let watchdog = options.watchdog.map(|limit| {
+            watch(&engine);
+            (limit.as_millis() / WATCHDOG_TICK.as_millis()).try_into().unwrap_or(u64::MAX).saturating_add(2)
+        });
+        Ok(Self { engine, guests: compiled, watchdog })
+    }
+}
+
+/// Moves the engine's epoch on, as long as the engine lives.
+#[allow(clippy::disallowed_methods, reason = "the watchdog can only abort a run, never change it")]
+fn watch(engine: &wasmtime::Engine) {
+    let weak = engine.weak();
+    std::thread::spawn(move || {
+        while let Some(engine) = weak.upgrade() {
+            engine.increment_epoch();
+            drop(engine);
+            std::thread::sleep(WATCHDOG_TICK);
+        }
+    });
+}

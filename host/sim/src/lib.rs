@@ -1,0 +1,16 @@
+//! Runs a cluster: schedules its events, applies them, and records them.
+//!
+//! The [`scheduler`] picks the next event, the [`world`] applies it to a node through an [`engine`], and the
+//! [`simulation`] is the loop around both. A guest passes the [`gate`] before an engine runs it.
+
+pub mod engine;
+#[cfg(feature = "wasmtime")]
+mod instances;
+pub mod scheduler;
+pub mod simulation;
+pub mod world;
+
+#[doc(inline)]
+pub use raftbox_event::draw;
+#[doc(inline)]
+pub use raftbox_gate as gate;

@@ -1,0 +1,618 @@
+//! The scheduler: picks the next event of a live run.
+//!
+//! All chance and all policy are here. The scheduler returns the earliest [`Action`], and the world applies it. Then the
+//! scheduler observes the new events ([`Scheduler::observe`]) and schedules their results: a sent message is delivered or lost,
+//! a sync completes, an alarm rings. It never reads the world, and never decodes messages between nodes.
+//!
+//! | file | content |
+//! |---|---|
+//! | [`queue`] | scheduled items, in order |
+//! | `alarms` | the alarm that rings next |
+//! | `pauses` | events that wait for a paused node |
+//! | [`network`] | delay, loss and duplication of messages |
+//! | [`disk`] | writes that survive a crash |
+//! | [`workload`] | requests of clients |
+//! | [`fault_schedule`] | random faults, as steps |
+//! | [`swarm`] | the mix of faults of a seed |
+//! | [`healed_majority`] | nodes that may be damaged for good, and nodes that are healed at the end |
+//! | `heal`, `audit` | the end of a run: faults end, and every key is read |
+//! | [`script`] | steps of a scenario, and the reasons of ignored ones |
+//! | `node_steps`, `message_steps`, `sync_steps`, `disk_steps`, `election_steps` | perform steps |
+//! | `message_overrides`, `sync_overrides` | messages and syncs that a step holds, delays or fails |
+
+mod alarms;
+mod audit;
+pub mod disk;
+mod disk_steps;
+mod election_steps;
+pub mod fault_schedule;
+mod heal;
+pub mod healed_majority;
+mod message_overrides;
+mod message_steps;
+pub mod network;
+mod node_steps;
+mod pauses;
+pub mod queue;
+pub mod script;
+mod sync_overrides;
+mod sync_steps;
+pub mod workload;
+
+use crate::world::injector::{self, Injection};
+use alarms::Alarms;
+use audit::Audit;
+use message_overrides::MessageOverrides;
+use network::Network;
+use queue::{Due, Item, Queue};
+use raftbox_event::clock::Clock;
+use raftbox_event::crash_point::CrashPoint;
+use raftbox_event::draw::{Concern, Draw};
+use raftbox_event::{Cause, Decision, Effect, Endpoint, Event, MessageName, Micros, NodeId, SERVERS_MAX};
+use raftbox_observe::{Observed, unsynced};
+use raftbox_scenario::Sites;
+use raftbox_scenario::expectation::Expectation;
+use raftbox_scenario::fact::{Facts, Quantity};
+use raftbox_scenario::plan::Plan;
+use raftbox_scenario::step::{Survive, Sync, Target};
+pub use raftbox_scenario::swarm;
+use script::{Number, Remark, Script};
+use std::collections::VecDeque;
+use sync_overrides::SyncOverrides;
+use workload::Workload;
+
+/// The names of release 0.1.0.
+pub use self::{Scheduler as Agenda, fault_schedule as faults, healed_majority as core};
+
+/// The next thing to do.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum Action {
+    /// Apply this cause.
+    Apply(Cause),
+    /// Give this fault to the injector.
+    Order(Injection),
+}
+
+/// A node as the scheduler follows it.
+#[derive(Clone, Debug, Default)]
+struct NodeTracker {
+    up: bool,
+    paused: bool,
+    boot: u32,
+    clock: Clock,
+    ppm: i32,
+    /// The alarm: what it is set to on the node's clock, and when it rings.
+    alarm: Option<(u64, Due)>,
+    disk: unsynced::Unsynced,
+    /// How many syncs this boot has asked, and when the last of them is answered.
+    syncs: u64,
+    answers: Micros,
+    /// How much longer than usual each sync takes, because of a step.
+    slow: Micros,
+    /// The items that were due while the node was paused.
+    waiting: Vec<Due>,
+    /// A pending crash within a turn: its step, and the effect that triggers it.
+    armed: Option<(Number, CrashPoint)>,
+    /// For a program: whether it has ended by itself, and whether its disk failed or it got SIGTERM since it started.
+    has_exited: bool,
+    had_fault: bool,
+    /// While its clock nearly stands still for another's election: the drift that it had.
+    waits: Option<i32>,
+}
+
+/// Picks the next event of a live run.
+#[derive(Clone, Debug)]
+pub struct Scheduler {
+    seed: u64,
+    /// The nodes that are healed when the fault window ends.
+    core: Vec<NodeId>,
+    disk: raftbox_scenario::Disk,
+    /// The servers, and then the clients that are programs.
+    nodes: Vec<NodeTracker>,
+    servers: u32,
+    /// In a cluster of programs, the number of clients that still run.
+    programs: Option<u32>,
+    alarms: Alarms,
+    network: Network,
+    workload: Workload,
+    script: Script,
+    /// The step that is being taken.
+    performing: Number,
+    message_overrides: MessageOverrides,
+    sync_overrides: SyncOverrides,
+    queue: Queue,
+    /// Actions at `now`, before all scheduled items.
+    ready: VecDeque<Action>,
+    /// Actions of a step that waited for a number of events. They come first.
+    urgent: VecDeque<Action>,
+    /// Steps at `now`. Each is performed after all actions of the one before.
+    due: VecDeque<Number>,
+    now: Micros,
+    crashed: Option<NodeId>,
+    healed: bool,
+    audited: Audit,
+    /// How long it may take to settle, and until when it may.
+    settle: Micros,
+    ends: Micros,
+    /// Until when the run lasts at least.
+    lasts: Micros,
+    over: bool,
+    /// The longest that a message and a sync usually take.
+    pace: Micros,
+    /// Whether the healed nodes have settled, as far as the checkers know.
+    settled: bool,
+    /// When the auditor last got a value.
+    read: Micros,
+    /// When a node last sent much to another one.
+    sent_much: Micros,
+    /// The end of the run, however slow it is.
+    ends_at_most: Micros,
+    /// Whether it behaves as releases up to 0.1.1 did.
+    as_0_1_1: bool,
+}
+
+impl Scheduler {
+    /// The scheduler of a plan: all nodes boot, clients begin, and steps are laid down.
+    ///
+    /// # Panics
+    /// If there are 2³² steps or more.
+    #[must_use]
+    pub fn new(plan: &Plan) -> Self {
+        let seed = plan.seed;
+        let scenario = &swarm::mix(&plan.scenario, seed);
+        let mut script = Script::new(scenario, plan);
+        let mut queue = Queue::new(seed);
+        let programs = scenario.has_programs().then(|| scenario.client_programs());
+        let clients = (1..=programs.unwrap_or(0)).map(|client| SERVERS_MAX + client);
+        // Steps at the start, such as those that set the clocks, come before the programs.
+        let begins = Micros::from(programs.is_some());
+        (1..=scenario.nodes).chain(clients).for_each(|node| queue.push(begins, Item::Boot(node)));
+        let times = script.times().into_iter().filter(|(at, number, _)| !script.is_deferred(*at, *number));
+        times.for_each(|(at, number, says)| queue.push(at, Item::Step(number, says)));
+        // Without anybody who uses the programs, nothing is left to see after the faults.
+        let is_unused = programs == Some(0);
+        let ends = scenario.duration.0 + if is_unused { 0 } else { scenario.settle.0 };
+        if !is_unused {
+            queue.push(scenario.duration.0, Item::Heal);
+        }
+        queue.push(ends, Item::End);
+        let around = scenario.voters.filter(|_| scenario.clients.simple).unwrap_or(scenario.nodes);
+        let workload = Workload::new(seed, &scenario.clients, scenario.nodes).going_around(around);
+        if programs.is_none() {
+            workload.start(&mut queue);
+        }
+        let links = scenario.network.link.iter().map(|link| link.latency);
+        let latency = links.chain([scenario.network.latency]).map(|spans| spans.high.0).max().unwrap_or(0);
+        let sites = scenario.faults.sites.as_ref().map(|spec| {
+            let Sites { active, fires } = *spec;
+            Action::Order(Injection::Sites(injector::Sites { seed, active, fires }))
+        });
+        let mut scheduler = Self {
+            seed,
+            core: if programs.is_some() { (1..=scenario.nodes).collect() } else { healed_majority::core(plan) },
+            disk: scenario.disk.clone(),
+            nodes: vec![NodeTracker::default(); (scenario.nodes + programs.unwrap_or(0)) as usize],
+            servers: scenario.nodes,
+            programs,
+            alarms: Alarms::new(scenario.nodes + programs.unwrap_or(0)),
+            network: Network::new(seed, &scenario.network, scenario.nodes, scenario.client_count() + 1),
+            workload,
+            script,
+            performing: 0,
+            message_overrides: MessageOverrides::default(),
+            sync_overrides: SyncOverrides::default(),
+            queue,
+            ready: sites.into_iter().collect(),
+            urgent: VecDeque::new(),
+            due: VecDeque::new(),
+            now: 0,
+            crashed: None,
+            healed: false,
+            audited: Audit::Due,
+            settle: scenario.settle.0,
+            ends,
+            lasts: 0,
+            over: false,
+            pace: latency + scenario.disk.slowest(),
+            settled: true,
+            read: 0,
+            sent_much: 0,
+            ends_at_most: scenario.duration.0 + audit::PATIENCE * scenario.settle.0,
+            as_0_1_1: false,
+        };
+        scheduler.schedule_next_step(None);
+        scheduler
+    }
+
+    /// The scheduler as release 0.1.0 had it, so that links to its runs lead to the same ones: a client that was refused by each node
+    /// that it asked gave up its session.
+    #[must_use]
+    pub fn of_0_1_0(plan: &Plan) -> Self {
+        let mut scheduler = Self::of_0_1_1(plan);
+        scheduler.workload.counts_as_0_1_0();
+        scheduler
+    }
+
+    /// The scheduler as release 0.1.1 had it, for its links: messages reached a node in any order after its pause, and a run ended
+    /// `settle` after the fault window, however much the auditor had to read. Facts counted the entries that a leader appends by
+    /// itself.
+    #[must_use]
+    pub fn of_0_1_1(plan: &Plan) -> Self {
+        let mut scheduler = Self { as_0_1_1: true, ..Self::new(plan) };
+        scheduler.script.counts_all_entries();
+        scheduler
+    }
+
+    /// Returns the next action and its time, given the number of events so far; `None` when the run is over.
+    pub fn pop(&mut self, events: u64) -> Option<(Micros, Action)> {
+        loop {
+            if let Some(action) = self.urgent.pop_front() {
+                return Some((self.now, action));
+            }
+            if let Some(number) = self.script.after(events) {
+                // The step's actions come first, so the next waiting step sees their results.
+                let ready = std::mem::take(&mut self.ready);
+                self.perform(number);
+                self.urgent = std::mem::replace(&mut self.ready, ready);
+                continue;
+            }
+            if let Some(action) = self.ready.pop_front() {
+                return Some((self.now, action));
+            }
+            if let Some(number) = self.due.pop_front() {
+                self.perform(number);
+                continue;
+            }
+            if self.over {
+                return None;
+            }
+            let due = self.earliest()?;
+            self.now = due.at;
+            if let Some(cause) = self.cause_of(due) {
+                return Some((self.now, Action::Apply(cause)));
+            }
+        }
+    }
+
+    /// Remarks about steps, for their authors. Those about steps that were never performed come when the run is over.
+    #[must_use]
+    pub fn remarks(&self) -> &[Remark] {
+        self.script.remarks()
+    }
+
+    /// Takes what is due first, from the queue or from the alarms.
+    #[inline]
+    fn earliest(&mut self) -> Option<Due> {
+        match (self.alarms.first(), self.queue.first()) {
+            (Some(alarm), first) if first.is_none_or(|first| alarm < first) => {
+                let due = *alarm;
+                if let Item::Wake(node, ..) = due.item {
+                    self.set_alarm(node, None);
+                }
+                Some(due)
+            }
+            _ => self.queue.pop(),
+        }
+    }
+
+    /// The number of a node in `nodes`, from 1. Clients that are programs follow the servers.
+    fn dense(&self, node: NodeId) -> NodeId {
+        if node > SERVERS_MAX { node - SERVERS_MAX + self.servers } else { node }
+    }
+
+    #[inline]
+    fn node(&mut self, node: NodeId) -> &mut NodeTracker {
+        let place = self.dense(node) as usize - 1;
+        &mut self.nodes[place]
+    }
+
+    /// The node that gets messages to an endpoint. Only a client that is a program is one.
+    fn receiver(&self, to: Endpoint) -> Option<NodeId> {
+        match to {
+            Endpoint::Node(node) => Some(node),
+            Endpoint::Client(_) => self.programs.map(|_| to.program()),
+        }
+    }
+
+    /// Sets the alarm of a node; it rings only while the node takes turns.
+    #[inline]
+    fn set_alarm(&mut self, node: NodeId, alarm: Option<(u64, Due)>) {
+        let tracker = self.node(node);
+        tracker.alarm = alarm;
+        let rings = alarm.filter(|_| tracker.up && !tracker.paused).map(|(_, due)| due);
+        self.alarms.set(self.dense(node), rings);
+    }
+
+    fn count(&self) -> u32 {
+        self.servers
+    }
+
+    /// The cause of an item that is due. Some items make actions ready instead, or no longer apply.
+    #[cfg_attr(not(target_family = "wasm"), inline(always))]
+    fn cause_of(&mut self, due: Due) -> Option<Cause> {
+        match due.item {
+            Item::Boot(node) => self.boot(node, None),
+            Item::Deliver(message, copy, keep) => self.arrive(due, message, copy, keep),
+            Item::Release(message, _) => self.arrive(due, message, 0, false),
+            Item::Lose(message, keep) => {
+                if self.message_overrides.is_idle() {
+                    return Some(Cause::Lose { message, keep });
+                }
+                if self.message_overrides.passes_over(message, due.item) {
+                    return None;
+                }
+                let keep = self.message_overrides.takes(message, due.item, 0, keep).keep;
+                Some(Cause::Lose { message, keep })
+            }
+            Item::Synced(node, boot, sync) => {
+                let current = self.node(node).up && self.node(node).boot == boot;
+                if !current || self.put_off(node, due) {
+                    return None;
+                }
+                if self.sync_overrides.is_idle() {
+                    return Some(Cause::Synced { node, boot, sync, status: 0 });
+                }
+                let sync = Sync { node, boot, n: sync };
+                if self.sync_overrides.was_early(sync) || self.sync_overrides.parks(sync) {
+                    None
+                } else {
+                    self.answer(sync)
+                }
+            }
+            Item::Wake(node, boot, alarm) => Some(Cause::Wake { node, boot, alarm }),
+            Item::Ask(client, operation) => self.workload.ask(client, operation),
+            Item::Retry(client, operation, attempt) => self.workload.retry(client, operation, attempt),
+            Item::Timeout(client, ..) => self.workload.timeout(self.now, client, &mut self.queue),
+            Item::Step(number, _) => {
+                self.due.extend(self.script.together(number));
+                None
+            }
+            Item::Heal => {
+                self.heal();
+                None
+            }
+            Item::End => {
+                if self.is_over() {
+                    self.over = true;
+                    self.close();
+                }
+                None
+            }
+        }
+    }
+
+    /// A message is due at its addressee.
+    #[cfg_attr(not(target_family = "wasm"), inline(always))]
+    fn arrive(&mut self, due: Due, message: MessageName, copy: u32, keep: bool) -> Option<Cause> {
+        let watched = !self.message_overrides.is_idle();
+        if watched && self.message_overrides.passes_over(message, due.item) {
+            return None;
+        }
+        if let Some(node) = self.receiver(message.to)
+            && self.put_off(node, due)
+        {
+            return None;
+        }
+        let up = self.network.is_up(message.from, message.to);
+        let (mut copy, mut keep, mut alterations) = (copy, keep, Vec::new());
+        if watched {
+            let held =
+                matches!(due.item, Item::Deliver(..)) && self.message_overrides.is_held((message.from, message.to));
+            if up && held {
+                let others = self.items(message);
+                self.message_overrides.park(message, &others);
+                return None;
+            }
+            let arrival = self.message_overrides.takes(message, due.item, copy, keep);
+            (copy, keep, alterations) = (arrival.copy, arrival.keep, arrival.alterations);
+        }
+        Some(if up { Cause::Deliver { message, copy, keep, alterations } } else { Cause::Lose { message, keep } })
+    }
+
+    fn apply(&mut self, cause: Cause) {
+        self.ready.push_back(Action::Apply(cause));
+    }
+
+    fn order(&mut self, order: Injection) {
+        self.ready.push_back(Action::Order(order));
+    }
+
+    #[cold]
+    fn boot(&mut self, node: NodeId, survive: Option<Survive>) -> Option<Cause> {
+        let (seed, ratio) = (self.seed, self.disk.of(node).1);
+        let tracker = self.node(node);
+        if tracker.up && !tracker.has_exited {
+            return None;
+        }
+        // A program that starts again on the same machine finds all its files.
+        let survive = if tracker.has_exited { Some(Survive::All) } else { survive };
+        let survivors = match survive {
+            Some(survive) => disk::chosen(&tracker.disk, survive),
+            None => disk::survivors(&tracker.disk, seed, node, tracker.boot, ratio),
+        };
+        Some(Cause::Boot { node, survivors })
+    }
+
+    /// The expectations of steps so far, each with its result.
+    #[must_use]
+    pub fn expectations(&self) -> &[Expectation] {
+        self.script.expectations()
+    }
+
+    /// The quantities for which steps wait.
+    #[must_use]
+    pub fn awaited_quantities(&self) -> Vec<Quantity> {
+        self.script.awaited_quantities()
+    }
+
+    /// The facts of the run, if the scenario or a step asks for one.
+    #[must_use]
+    pub fn facts(&self) -> Option<&Facts> {
+        self.script.facts()
+    }
+
+    /// The time at which the fact of the random faults became true.
+    pub(super) fn faults_began(&self) -> Option<Micros> {
+        self.script.faults_began
+    }
+
+    /// Schedules the results of an event. The caller leaves out the steps whose cause was ignored.
+    #[inline]
+    pub fn observe(&mut self, observed: &Observed<'_>) {
+        let at = observed.at;
+        match *observed.event {
+            Event::Effect(Effect::Note { .. }) | Event::Cause(Cause::Deliver { .. } | Cause::Wake { .. }) => {}
+            Event::Effect(Effect::Sent { message, bytes, .. }) => self.schedule_message(at, message, bytes),
+            Event::Effect(Effect::WakeAt { node, alarm, at: local }) => self.schedule_alarm(at, node, alarm, local),
+            _ => return self.observe_other(observed),
+        }
+        if self.script.facts().is_some() {
+            self.update_facts(observed);
+        }
+    }
+
+    /// Observes the less frequent events: those of disks, clients and faults.
+    fn observe_other(&mut self, observed: &Observed<'_>) {
+        unsynced::follow(&mut self.nodes, |node| &mut node.disk, observed.event);
+        match observed.event {
+            Event::Cause(cause) => self.observe_cause(observed.at, cause),
+            Event::Effect(effect) => self.observe_effect(observed.at, effect),
+        }
+        if self.script.facts().is_some() {
+            self.update_facts(observed);
+        }
+        if let Event::Cause(Cause::Request { client, .. } | Cause::ClientTimeout { client, .. })
+        | Event::Effect(Effect::Received { client, .. }) = observed.event
+        {
+            self.script.settle(*client, self.workload.step_of(*client));
+        }
+    }
+
+    #[inline(never)]
+    fn update_facts(&mut self, observed: &Observed<'_>) {
+        self.script.observe(observed, self.healed, [self.target(Target::Leader), self.target(Target::Crashed)]);
+        if self.script.faults_begin(observed.at) {
+            let times = self.script.times().into_iter().filter(|(at, number, _)| self.script.is_deferred(*at, *number));
+            times.for_each(|(at, number, says)| self.queue.push(observed.at + at, Item::Step(number, says)));
+        }
+    }
+
+    fn schedule_message(&mut self, at: Micros, message: MessageName, bytes: &[u8]) {
+        if bytes.len() >= audit::MUCH && matches!(message.to, Endpoint::Node(_)) {
+            self.sent_much = at;
+        }
+        let bytes = u32::try_from(bytes.len()).expect("a message is at most 1 MiB");
+        if let Some(alteration) = self.network.send(at, message, bytes, &mut self.queue) {
+            self.corrupt(message, alteration);
+        }
+        if !self.message_overrides.is_idle() {
+            self.apply_overrides(message);
+        }
+    }
+
+    /// Schedules the alarm with this number, for the time `local` on the node's clock.
+    fn schedule_alarm(&mut self, at: Micros, node: NodeId, alarm: u64, local: u64) {
+        let NodeTracker { boot, clock, .. } = *self.node(node);
+        let due = clock.rings(at, local).map(|rings| self.queue.due(rings, Item::Wake(node, boot, alarm)));
+        self.set_alarm(node, due.map(|due| (local, due)));
+        self.waited(node);
+    }
+
+    #[inline]
+    fn observe_cause(&mut self, at: Micros, cause: &Cause) {
+        match *cause {
+            Cause::Boot { node, .. } => {
+                let tracker = self.node(node);
+                tracker.boot += 1;
+                (tracker.up, tracker.paused, tracker.syncs, tracker.answers) = (true, false, 0, 0);
+                (tracker.has_exited, tracker.had_fault) = (false, false);
+                self.set_alarm(node, None);
+            }
+            Cause::Crash { node } => self.down(at, node),
+            Cause::Decide { node, decision: Decision::Crash, .. } => {
+                self.node(node).armed = None;
+                self.down(at, node);
+            }
+            Cause::Pause { node } => {
+                self.node(node).paused = true;
+                self.alarms.set(self.dense(node), None);
+            }
+            Cause::Terminate { node } => (self.node(node).had_fault, self.crashed) = (true, Some(node)),
+            Cause::Resume { node } => self.resume(at, node),
+            Cause::Decide { node, decision: Decision::Failed { .. }, .. } => self.node(node).had_fault = true,
+            Cause::Synced { node, status, .. } if status != 0 => self.node(node).had_fault = true,
+            Cause::Clock { node, jump, ppm } => {
+                // The alarms of programs follow a clock that never jumps.
+                let jump = if self.programs.is_some() { 0 } else { jump };
+                let tracker = self.node(node);
+                tracker.clock.set(at, jump, ppm);
+                tracker.ppm = ppm;
+                // The alarm rings at another time now, or never.
+                let (clock, alarm) = (tracker.clock, tracker.alarm);
+                self.set_alarm(node, alarm.and_then(|(alarm, due)| Some((alarm, due.moved(clock.rings(at, alarm)?)))));
+            }
+            Cause::Link { from, to, up } => self.network.set(from, to, up),
+            Cause::Request { client, operation, attempt, .. } => {
+                self.workload.observe_request(at, client, operation, attempt, &mut self.queue);
+            }
+            Cause::ClientTimeout { client, last, .. } => {
+                self.workload.observe_timeout(at, client, last, &mut self.queue);
+                self.audit();
+            }
+            _ => {}
+        }
+    }
+
+    /// A program has ended by itself. When no client is left, the run is over.
+    fn exits(&mut self, at: Micros, node: NodeId) {
+        self.node(node).has_exited = true;
+        if let Some(clients) = self.programs.as_mut().filter(|clients| node > SERVERS_MAX && **clients > 0) {
+            *clients -= 1;
+            if *clients == 0 {
+                self.queue.push(at, Item::End);
+            }
+        }
+    }
+
+    #[inline]
+    fn observe_effect(&mut self, at: Micros, effect: &Effect<'_>) {
+        match *effect {
+            Effect::Received { client, operation, body } => {
+                let before = self.workload.audited();
+                self.workload.observe_reply(at, client, operation, body, &mut self.queue);
+                if self.workload.audited() > before {
+                    self.read = at;
+                }
+                self.audit();
+                if let Audit::Running { again } = self.audited
+                    && self.workload.is_audited()
+                {
+                    self.audit_ends(again);
+                }
+            }
+            Effect::Sync { node, sync, .. } | Effect::SyncFile { node, sync, .. } => {
+                let boot = self.node(node).boot;
+                self.node(node).syncs = sync + 1;
+                let key = [u64::from(node), u64::from(boot), sync];
+                let takes = Draw::new(self.seed, Concern::Sync, key).within(self.disk.of(node).0.range());
+                // A disk answers in order, however long each sync takes.
+                let answers = (at + takes + self.node(node).slow).max(self.node(node).answers + 1);
+                self.node(node).answers = answers;
+                self.queue.push(answers, Item::Synced(node, boot, sync));
+                if let Some(step) = self.sync_overrides.asked(Sync { node, boot, n: sync }) {
+                    self.perform(step);
+                }
+            }
+            Effect::Halted { node, .. } | Effect::Trapped { node } => self.down(at, node),
+            Effect::Exited { node, .. } => self.exits(at, node),
+            // `observe` has handled them.
+            Effect::Sent { .. } | Effect::WakeAt { .. } => {}
+            Effect::Write { .. }
+            | Effect::Truncate { .. }
+            | Effect::Note { .. }
+            | Effect::Moot { .. }
+            | Effect::Printed { .. }
+            | Effect::Connection { .. } => {}
+        }
+    }
+}

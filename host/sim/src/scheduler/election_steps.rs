@@ -1,0 +1,83 @@
+//! Steps that decide an election. They only use clocks and latencies, so a slow network and bad clocks could cause the same.
+//!
+//! The clock of a candidate jumps to its alarm, so the node times out now. The clocks of the other nodes jump to just before their
+//! alarms, and run a thousand times slower until the node sets its alarm again. So these nodes wait, and no longer believe in a
+//! leader that is gone (thesis, 9.6). A leader that is up can still prevent the election with a heartbeat in these few
+//! milliseconds. To be sure, crash it, pause it or cut it off first.
+
+use super::Scheduler;
+use super::node_steps::Done;
+use super::script::no_alarm;
+use raftbox_event::clock::Clock;
+use raftbox_event::{Cause, Endpoint, Micros, NodeId};
+use raftbox_scenario::step::Target;
+
+/// By how much slower a clock runs that is to wait.
+const SLOWER: Micros = 1_000;
+
+impl Scheduler {
+    /// Only this node campaigns.
+    pub(super) fn elect(&mut self, node: NodeId) -> Done {
+        self.campaigns(node)?;
+        // Two rounds of messages and syncs, for pre-votes and votes, and as much again.
+        self.make_wait(&[node], 8 * self.pace);
+        self.time_out(node)
+    }
+
+    /// These nodes campaign at the same instant. Every other node hears one of them first, in turn, and what the others
+    /// send comes so much later that its vote is given by then. So is each candidate's own.
+    pub(super) fn split_vote(&mut self, targets: &[Target]) -> Done {
+        let candidates = self.targets(targets);
+        for (place, node) in candidates.iter().enumerate() {
+            self.campaigns(*node)?;
+            if candidates[..place].contains(node) {
+                return Err(format!("S{node} is named twice"));
+            }
+        }
+        let voters: Vec<NodeId> =
+            (1..=self.count()).filter(|node| self.nodes[*node as usize - 1].up && !candidates.contains(node)).collect();
+        let (votes, majority) = (1 + voters.len().div_ceil(candidates.len()), self.nodes.len() / 2 + 1);
+        if votes >= majority {
+            let first = candidates[0];
+            return Err(format!("S{first} would win with {votes} of {} votes; add a candidate", self.nodes.len()));
+        }
+        let late = 4 * self.pace;
+        for (place, candidate) in candidates.iter().enumerate() {
+            let mine = |(number, _): &(usize, &NodeId)| number % candidates.len() == place;
+            let others = voters.iter().enumerate().filter(|voter| !mine(voter)).map(|(_, voter)| voter);
+            for to in others.chain(candidates.iter().filter(|other| *other != candidate)) {
+                let link = (Endpoint::Node(*candidate), Endpoint::Node(*to));
+                self.message_overrides.slow_link(link, self.now + 4 * late, late);
+            }
+        }
+        self.make_wait(&candidates, 6 * late);
+        candidates.into_iter().try_for_each(|node| self.time_out(node))
+    }
+
+    /// That a node has an alarm to time out by.
+    fn campaigns(&mut self, node: NodeId) -> Done {
+        self.is_up(node)?;
+        if self.node(node).alarm.is_some() { Ok(()) } else { Err(no_alarm(node)) }
+    }
+
+    /// The alarms of all others do not ring during this time, unless they are set again.
+    fn make_wait(&mut self, except: &[NodeId], long: Micros) {
+        for node in (1..=self.count()).filter(|node| !except.contains(node)) {
+            let now = self.now;
+            let tracker = self.node(node);
+            let Some((alarm, _)) = tracker.alarm else { continue };
+            let left = i128::from(long.div_ceil(SLOWER));
+            let ahead = i128::from(alarm) - i128::from(tracker.clock.local(now)) - left;
+            tracker.waits = Some(tracker.waits.unwrap_or(tracker.ppm));
+            let jump = i64::try_from(ahead).unwrap_or(0);
+            self.apply(Cause::Clock { node, jump, ppm: Clock::PPM_MIN });
+        }
+    }
+
+    /// A node that was made to wait sets its alarm, or goes down: its clock runs as it did.
+    pub(super) fn waited(&mut self, node: NodeId) {
+        if let Some(ppm) = self.node(node).waits.take() {
+            self.apply(Cause::Clock { node, jump: 0, ppm });
+        }
+    }
+}

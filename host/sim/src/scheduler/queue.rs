@@ -1,0 +1,241 @@
+//! Scheduled items, in order.
+//!
+//! The order is time, then a keyed hash of the item's name, then the name. So it is stable and favours no node. The queue removes
+//! items only at its front. The scheduler then checks whether the item still applies.
+
+use raftbox_event::draw::{self, Concern};
+use raftbox_event::{ClientId, Endpoint, MessageName, Micros, NodeId};
+use std::cmp::{Ordering, Reverse};
+use std::collections::BinaryHeap;
+
+/// Something that is due.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub enum Item {
+    /// A node is booted for the first time.
+    Boot(NodeId),
+    /// A copy of a message arrives; the flag says whether another copy follows.
+    Deliver(MessageName, u32, bool),
+    /// A message is lost; the flag as above.
+    Lose(MessageName, bool),
+    /// A sync (node, boot, number) is answered.
+    Synced(NodeId, u32, u64),
+    /// An alarm (node, boot, number) rings.
+    Wake(NodeId, u32, u64),
+    /// A client asks its next operation, of that number.
+    Ask(ClientId, u64),
+    /// A client tries an operation again, for that attempt.
+    Retry(ClientId, u64, u64),
+    /// A client stops waiting for an answer to that attempt.
+    Timeout(ClientId, u64, u64),
+    /// A scripted or drawn step, by its number, and by a hash of what it says: that is what orders it among others, so that it
+    /// does not depend on which other steps there are.
+    Step(u32, u64),
+    /// Faults end, and all is healed.
+    Heal,
+    /// The run ends.
+    End,
+    /// A copy of a message arrives because somebody wants it to, by the number of times that they did.
+    Release(MessageName, u32),
+}
+
+/// An endpoint as part of a key.
+pub(super) fn endpoint(endpoint: Endpoint) -> u64 {
+    match endpoint {
+        Endpoint::Node(node) => u64::from(node),
+        Endpoint::Client(client) => u64::from(client) << 32,
+    }
+}
+
+impl Item {
+    /// The message that it is about.
+    #[must_use]
+    pub fn message(&self) -> Option<MessageName> {
+        match *self {
+            Self::Deliver(name, ..) | Self::Lose(name, _) | Self::Release(name, _) => Some(name),
+            _ => None,
+        }
+    }
+
+    /// The item's name as numbers, for the hash that orders ties.
+    fn name(&self) -> [u64; 3] {
+        let message = |tag: u64, MessageName { from, to, n }: MessageName| [tag, endpoint(from) << 8 ^ endpoint(to), n];
+        match *self {
+            Self::Boot(node) => [1, u64::from(node), 0],
+            Self::Deliver(name, copy, _) => message(2 + (u64::from(copy) << 8), name),
+            Self::Lose(name, _) => message(3, name),
+            Self::Synced(node, boot, sync) => [4, u64::from(node) << 32 | u64::from(boot), sync],
+            Self::Wake(node, boot, alarm) => [5, u64::from(node) << 32 | u64::from(boot), alarm],
+            Self::Ask(client, operation) => [6, u64::from(client), operation],
+            Self::Retry(client, operation, attempt) => [7 + (attempt << 8), u64::from(client), operation],
+            Self::Timeout(client, operation, attempt) => [8 + (attempt << 8), u64::from(client), operation],
+            Self::Step(_, says) => [9, says, 0],
+            Self::Heal => [10, 0, 0],
+            Self::End => [11, 0, 0],
+            Self::Release(name, number) => message(12 + (u64::from(number) << 8), name),
+        }
+    }
+}
+
+/// An item with its time and its place among those of the same time.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct Due {
+    /// When.
+    pub at: Micros,
+    seed: u64,
+    /// The item.
+    pub item: Item,
+}
+
+impl Due {
+    /// The same at another time.
+    #[must_use]
+    pub fn moved(self, at: Micros) -> Self {
+        Self { at, ..self }
+    }
+
+    /// Orders two items of the same time. Ties are rare, so their hashes are not stored.
+    #[cold]
+    #[inline(never)]
+    fn break_tie(&self, other: &Self) -> Ordering {
+        let key = |due: &Self| (draw::key(due.seed, Concern::Tie, due.item.name()), due.item);
+        key(self).cmp(&key(other))
+    }
+}
+
+impl Ord for Due {
+    #[inline]
+    fn cmp(&self, other: &Self) -> Ordering {
+        if self.at == other.at { self.break_tie(other) } else { self.at.cmp(&other.at) }
+    }
+}
+
+impl PartialOrd for Due {
+    #[inline]
+    fn partial_cmp(&self, other: &Self) -> Option<Ordering> {
+        Some(self.cmp(other))
+    }
+}
+
+/// The most items in the sorted front of a queue.
+const FRONT_MAX: usize = 48;
+
+/// The scheduled items. Most items are due soon after they are pushed. They pass only a short sorted list, and never the heap with
+/// the faults and timeouts of the whole run.
+#[derive(Clone, Debug)]
+pub struct Queue {
+    seed: u64,
+    /// The earliest items, from the latest to the earliest. All come before those of `rest`.
+    front: Vec<Due>,
+    rest: BinaryHeap<Reverse<Due>>,
+}
+
+impl Queue {
+    /// Nothing is due.
+    #[must_use]
+    pub fn new(seed: u64) -> Self {
+        Self { seed, front: Vec::new(), rest: BinaryHeap::new() }
+    }
+
+    /// An item at its time.
+    #[must_use]
+    pub fn due(&self, at: Micros, item: Item) -> Due {
+        Due { at, seed: self.seed, item }
+    }
+
+    /// Puts an item in its place.
+    #[inline]
+    pub fn push(&mut self, at: Micros, item: Item) {
+        self.insert(&self.due(at, item));
+    }
+
+    /// Puts an item back, for another time.
+    pub fn defer(&mut self, at: Micros, due: Due) {
+        self.insert(&due.moved(at));
+    }
+
+    fn insert(&mut self, due: &Due) {
+        if self.rest.peek().is_some_and(|Reverse(first)| first < due) {
+            return self.rest.push(Reverse(*due));
+        }
+        let mut place = self.front.len();
+        self.front.push(*due);
+        while place > 0 && self.front[place - 1] < *due {
+            self.front[place] = self.front[place - 1];
+            place -= 1;
+        }
+        self.front[place] = *due;
+        if self.front.len() > FRONT_MAX {
+            self.rest.push(Reverse(self.front.remove(0)));
+        }
+    }
+
+    /// The earliest item.
+    #[must_use]
+    #[inline]
+    pub fn first(&self) -> Option<&Due> {
+        self.front.last().or_else(|| self.rest.peek().map(|Reverse(due)| due))
+    }
+
+    /// Takes the earliest item.
+    #[inline]
+    pub fn pop(&mut self) -> Option<Due> {
+        if self.front.len() < FRONT_MAX / 3 && !self.rest.is_empty() {
+            self.refill();
+        }
+        self.front.pop()
+    }
+
+    /// Moves the next item of the heap to the front, so that new items seldom come after the front.
+    #[inline(never)]
+    fn refill(&mut self) {
+        if let Some(Reverse(due)) = self.rest.pop() {
+            self.front.insert(0, due);
+        }
+    }
+
+    /// Everything that is due, in no order.
+    pub fn iter(&self) -> impl Iterator<Item = &Due> {
+        self.front.iter().chain(self.rest.iter().map(|Reverse(due)| due))
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_queue_of_any_length_returns_items_as_a_heap_does() {
+        let (mut queue, mut heap, mut draw) =
+            (Queue::new(3), BinaryHeap::new(), draw::Draw::new(0, Concern::Tie, [0; 3]));
+        for n in 0..20_000 {
+            let grows = n / 500 % 2 == 0;
+            if draw.below(4) < if grows { 3 } else { 1 } {
+                let (at, item) = (draw.below(100), Item::Ask(1, n));
+                queue.push(at, item);
+                heap.push(Reverse(queue.due(at, item)));
+            } else {
+                assert_eq!(queue.first().copied().map(Reverse).as_ref(), heap.peek());
+                assert_eq!(queue.pop().map(Reverse), heap.pop());
+            }
+            assert_eq!(queue.iter().count(), heap.len());
+        }
+    }
+
+    #[test]
+    fn items_come_by_time_and_ties_by_seed() {
+        let order = |seed| {
+            let mut queue = Queue::new(seed);
+            queue.push(7, Item::Heal);
+            (1..=6).for_each(|node| queue.push(5, Item::Boot(node)));
+            let mut order = Vec::new();
+            while let Some(due) = queue.pop() {
+                order.push(due.item);
+            }
+            order
+        };
+        assert_eq!(order(1).last(), Some(&Item::Heal));
+        assert_eq!(order(1), order(1));
+        let firsts: std::collections::BTreeSet<_> = (0..40).map(|seed| order(seed)[0]).collect();
+        assert_eq!(firsts.len(), 6, "no node is always first");
+    }
+}

@@ -1,0 +1,394 @@
+//! The steps of a run, with remarks for their authors: which steps did nothing, and why.
+//!
+//! A step names nodes, messages and syncs. An earlier step or another guest can change the run, so that it lacks them. Then the
+//! step does nothing, and its author gets a remark.
+
+use super::faults;
+use raftbox_event::sorted::SharedSort as _;
+use raftbox_event::units::Span;
+use raftbox_event::{ClientId, Micros, NodeId};
+use raftbox_observe::Observed;
+use raftbox_scenario::Scenario;
+use raftbox_scenario::expectation::Expectation;
+use raftbox_scenario::fact::{Fact, Facts, Quantity};
+use raftbox_scenario::plan::Plan;
+use raftbox_scenario::step::{Step, When};
+use serde::Serialize;
+use std::collections::{BTreeMap, BTreeSet};
+use std::fmt;
+use xxhash_rust::xxh3::xxh3_64;
+
+/// The author of a step.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize)]
+#[serde(rename_all = "lowercase")]
+pub enum Origin {
+    /// The scenario's.
+    Scenario,
+    /// Chance's: a fault that was drawn.
+    Chance,
+    /// A person's.
+    Intervention,
+}
+
+impl Origin {
+    /// The word for a step of this author.
+    #[must_use]
+    pub fn word(self) -> &'static str {
+        match self {
+            Self::Scenario => "step",
+            Self::Chance => "fault",
+            Self::Intervention => "intervention",
+        }
+    }
+}
+
+/// A remark about a step, for its author.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize)]
+pub struct Remark {
+    /// The author.
+    pub origin: Origin,
+    /// The number among the author's steps, from 1.
+    pub number: u32,
+    /// The step itself.
+    pub step: Step,
+    /// The result, or the reason why the step did nothing.
+    pub why: String,
+}
+
+impl Remark {
+    /// Whether the step did nothing.
+    #[must_use]
+    pub fn is_ignored(&self) -> bool {
+        self.why.starts_with(IGNORED)
+    }
+}
+
+impl fmt::Display for Remark {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let Self { origin, number, step, why } = self;
+        write!(f, "{} {number} ({step}): {why}", origin.word())
+    }
+}
+
+/// The reason to ignore a step that completes or fails a sync too early.
+pub(super) const EARLIER_SYNC: &str = "a disk completes syncs in order, and an earlier sync is still pending";
+
+/// The reason to ignore a step that needs an alarm, on a node that has none.
+pub(super) fn no_alarm(node: NodeId) -> String {
+    format!("S{node} has set no alarm")
+}
+
+/// The start of a remark about an ignored step.
+const IGNORED: &str = "ignored: ";
+
+/// The remark about an ignored step.
+pub(super) fn ignored(reason: &str) -> String {
+    format!("{IGNORED}{reason}")
+}
+
+/// The number of a step among all of a run.
+pub(super) type Number = u32;
+
+/// The steps of a run.
+#[derive(Clone, Debug)]
+pub(super) struct Script {
+    steps: Vec<Step>,
+    /// From which number on they are chance's, and then a person's.
+    drawn: Number,
+    interventions: Number,
+    /// Those that wait for a number of events.
+    waiting: BTreeSet<(u64, Number)>,
+    /// Those that wait for a fact, and whose turn it is.
+    hopeful: Vec<Number>,
+    /// The fact for which the random faults wait, and the time at which it became true.
+    once: Option<Fact>,
+    pub(super) faults_began: Option<Micros>,
+    /// Those that were not taken yet.
+    untaken: BTreeSet<Number>,
+    remarks: Vec<Remark>,
+    /// The facts of the run, if any step asks for one.
+    facts: Option<Box<Facts>>,
+    /// The steps with a time, sorted by author and time.
+    timed: Vec<(Origin, Micros, Number)>,
+    /// The answers that steps expect, sorted by the steps that made the requests.
+    awaited: Vec<(Number, ClientId, Fact)>,
+    /// The steps whose requests clients are making.
+    asked: Vec<(ClientId, Number)>,
+    expectations: Vec<Expectation>,
+}
+
+impl Script {
+    /// The steps of a plan, with the faults of its scenario as the seed mixes them.
+    pub(super) fn new(mixed: &Scenario, plan: &Plan) -> Self {
+        let count = |steps: &[Step]| Number::try_from(steps.len()).expect("there are fewer than 2³² steps");
+        let mut steps = plan.scenario.step.clone();
+        let drawn = count(&steps);
+        steps.extend(faults::draw(mixed, plan.seed));
+        let interventions = count(&steps);
+        steps.extend_from_slice(&plan.interventions);
+        let all = count(&steps);
+        let after = |(number, step): (Number, &Step)| match step.when {
+            When::After(events) => Some((events, number)),
+            When::At(_) | When::Then(_) | When::Once(_) => None,
+        };
+        let waiting = (0..).zip(&steps).filter_map(after).collect();
+        let asks = |step: &Step| matches!(step.when, When::Once(_)) || step.act.expects().is_some();
+        let (expect, once) = (plan.scenario.expect.iter(), plan.scenario.faults.once.clone());
+        let facts = || {
+            let facts = Facts::new(mixed.nodes).counting_only_requested(mixed.has_no_own_entries());
+            let asked = steps.iter().flat_map(Step::facts).chain(expect.clone().flat_map(|expect| &expect.facts));
+            Box::new(facts.reading(asked.chain(&once)).with_logs(mixed.has_programs().then(|| mixed.logs())))
+        };
+        let is_asked = plan.scenario.expect.is_some() || once.is_some() || mixed.has_programs();
+        let facts = (is_asked || steps.iter().any(asks)).then(facts);
+        Self {
+            drawn,
+            interventions,
+            waiting,
+            hopeful: Vec::new(),
+            once,
+            faults_began: None,
+            untaken: (0..all).collect(),
+            remarks: Vec::new(),
+            facts,
+            timed: Vec::new(),
+            awaited: Vec::new(),
+            asked: Vec::new(),
+            expectations: Vec::new(),
+            steps,
+        }
+    }
+
+    /// The times at which steps are taken, each with the first of them, and with a hash of what that says: those of one
+    /// author and one time are taken one after the other.
+    pub(super) fn times(&mut self) -> Vec<(Micros, Number, u64)> {
+        let timed = (0..).zip(&self.steps).filter_map(|(number, step)| match step.when {
+            When::At(Span(at)) => Some((self.origin(number), at, number)),
+            _ => None,
+        });
+        self.timed = timed.collect();
+        self.timed.shared_sort();
+        let same =
+            |one: &(Origin, Micros, Number), other: &(Origin, Micros, Number)| (one.0, one.1) == (other.0, other.1);
+        let firsts = self.timed.chunk_by(same).map(|together| (together[0].2, together[0].1));
+        let firsts: BTreeMap<Number, Micros> = firsts.collect();
+        let hash = |number: Number| xxh3_64(self.step(number).to_string().as_bytes());
+        firsts.into_iter().map(|(number, at)| (at, number, hash(number))).collect()
+    }
+
+    /// Whether a step at this time waits for the fact of the random faults. The first state of the clocks does not.
+    pub(super) fn is_deferred(&self, at: Micros, number: Number) -> bool {
+        self.once.is_some() && at > 0 && self.origin(number) == Origin::Chance
+    }
+
+    /// Whether the random faults begin now, because their fact is true for the first time.
+    pub(super) fn faults_begin(&mut self, now: Micros) -> bool {
+        let begin = self.faults_began.is_none() && self.once.as_ref().is_some_and(|fact| fact.ask(self.known()).1);
+        self.faults_began = self.faults_began.or(begin.then_some(now));
+        begin
+    }
+
+    /// The steps that run together with this one, itself first.
+    pub(super) fn together(&self, first: Number) -> Vec<Number> {
+        let When::At(Span(at)) = self.step(first).when else { return vec![first] };
+        let author = self.origin(first);
+        let from = self.timed.partition_point(|(origin, time, _)| (*origin, *time) < (author, at));
+        let together = self.timed[from..].iter().take_while(|(origin, time, _)| (*origin, *time) == (author, at));
+        together.map(|(_, _, number)| *number).collect()
+    }
+
+    /// The first step of the scenario, or the one after this, is the one whose turn it is now, if it waits for that: how long
+    /// it waits yet, and a hash of what it says. If it waits for a fact, that is looked after from now on. Interventions wait
+    /// for no others.
+    pub(super) fn next(&mut self, taken: Option<Number>) -> Option<(Micros, Number, u64)> {
+        let next = taken.map_or(0, |number| number + 1);
+        let author = taken.map_or(Origin::Scenario, |number| self.origin(number));
+        if next >= self.interventions || self.origin(next) != author {
+            return None;
+        }
+        let step = self.step(next);
+        match step.when {
+            When::Then(span) => Some((span.0, next, xxh3_64(step.to_string().as_bytes()))),
+            When::Once(_) => {
+                self.hopeful.push(next);
+                None
+            }
+            When::At(_) | When::After(_) => None,
+        }
+    }
+
+    fn step(&self, number: Number) -> &Step {
+        &self.steps[number as usize]
+    }
+
+    pub(super) fn origin(&self, number: Number) -> Origin {
+        match number {
+            number if number < self.drawn => Origin::Scenario,
+            number if number < self.interventions => Origin::Chance,
+            _ => Origin::Intervention,
+        }
+    }
+
+    /// The next step whose number of events is reached, or whose fact is true.
+    #[inline]
+    pub(super) fn after(&mut self, events: u64) -> Option<Number> {
+        if self.waiting.is_empty() && self.hopeful.is_empty() { None } else { self.take_waiting(events) }
+    }
+
+    #[cold]
+    fn take_waiting(&mut self, events: u64) -> Option<Number> {
+        if let Some((due, number)) = self.waiting.first().copied()
+            && due <= events
+        {
+            self.waiting.pop_first();
+            return Some(number);
+        }
+        let is_so = |number: &Number| match &self.step(*number).when {
+            When::Once(fact) => fact.ask(self.known()).1,
+            _ => false,
+        };
+        let place = self.hopeful.iter().position(is_so)?;
+        Some(self.hopeful.remove(place))
+    }
+
+    /// Takes an event into account, and who steps call `leader` and `crashed` after it, unless the faults' time is over: what healing brings is no part of what is told.
+    pub(super) fn observe(&mut self, observed: &Observed<'_>, healed: bool, [leader, crashed]: [NodeId; 2]) {
+        if let Some(facts) = self.facts.as_mut().filter(|_| !healed) {
+            facts.observe(observed);
+            facts.decide(leader, crashed);
+        }
+    }
+
+    /// Expects this answer to the request that a step makes.
+    pub(super) fn awaits(&mut self, step: Number, client: ClientId, answer: Fact) {
+        let place = self.awaited.partition_point(|(other, ..)| *other < step);
+        self.awaited.insert(place, (step, client, answer));
+    }
+
+    /// Compares the answer to a step's request with the expected one, once the client makes another request or none.
+    pub(super) fn settle(&mut self, client: ClientId, asks: Option<Number>) {
+        let place = self.asked.iter().position(|(other, _)| *other == client);
+        let before = place.map(|place| self.asked[place].1);
+        if before == asks {
+            return;
+        }
+        if let Some(step) = before
+            && let Ok(place) = self.awaited.binary_search_by_key(&step, |(other, ..)| *other)
+        {
+            let (_, _, answer) = self.awaited.remove(place);
+            self.expect(step, &answer);
+        }
+        if let Some(place) = place {
+            self.asked.swap_remove(place);
+        }
+        self.asked.extend(asks.map(|step| (client, step)));
+    }
+
+    /// Ends all requests when the fault window ends: a client without an answer got none.
+    pub(super) fn settle_all(&mut self) {
+        for (step, client, answer) in std::mem::take(&mut self.awaited) {
+            if self.asked.contains(&(client, step)) {
+                self.expect(step, &answer);
+            } else {
+                self.expected(step, &answer, Some("unknown, because the client has not sent the request yet".into()));
+            }
+        }
+    }
+
+    /// Counts all entries in facts, as release 0.1.1 did.
+    pub(super) fn counts_all_entries(&mut self) {
+        self.facts = self.facts.take().map(|facts| Box::new(facts.counting_only_requested(false)));
+    }
+
+    fn known(&self) -> &Facts {
+        self.facts().expect("a step asks for facts")
+    }
+
+    /// Writes down whether a fact is so that a step expects now.
+    pub(super) fn expect(&mut self, number: Number, fact: &Fact) {
+        let (_, is_so) = fact.ask(self.known());
+        let actual = (!is_so).then(|| fact.actual(self.known()));
+        self.expected(number, fact, actual);
+    }
+
+    /// Writes down what is instead of what a step expects, if it is not that.
+    fn expected(&mut self, number: Number, fact: &Fact, is: Option<String>) {
+        let what = format!("{} {} expects {fact}", self.origin(number).word(), self.own(number));
+        self.expectations.push(Expectation { what, is });
+    }
+
+    /// The expectations of steps so far.
+    pub(super) fn expectations(&self) -> &[Expectation] {
+        &self.expectations
+    }
+
+    /// The quantities for which steps wait.
+    pub(super) fn awaited_quantities(&self) -> Vec<Quantity> {
+        let waited = self.steps.iter().filter_map(|step| match &step.when {
+            When::Once(fact) => Some(fact.quantities()),
+            _ => None,
+        });
+        waited.flatten().collect()
+    }
+
+    /// The facts of the run, if a step or the scenario asks for one.
+    pub(super) fn facts(&self) -> Option<&Facts> {
+        self.facts.as_deref()
+    }
+
+    /// A step is taken now.
+    pub(super) fn take(&mut self, number: Number) -> &Step {
+        self.untaken.remove(&number);
+        self.step(number)
+    }
+
+    /// The steps that were never taken; what they expect is not so.
+    pub(super) fn untaken(&mut self) -> impl Iterator<Item = Number> + use<> {
+        let untaken = std::mem::take(&mut self.untaken);
+        if let Some(fact) = self.once.take().filter(|_| self.faults_began.is_none()) {
+            let is = Some(fact.actual(self.known()));
+            self.expectations.push(Expectation { what: format!("random faults begin once {fact}"), is });
+        }
+        for number in &untaken {
+            if let Some(fact) = self.step(*number).act.expects() {
+                self.expected(*number, &fact, Some("unknown, because the step never ran".into()));
+            }
+        }
+        untaken.into_iter()
+    }
+
+    /// Writes down what the author of a step should know. That a drawn fault finds nothing to break is chance too, and
+    /// not told.
+    pub(super) fn remark(&mut self, number: Number, why: impl Into<String>) {
+        let origin = self.origin(number);
+        if origin != Origin::Chance {
+            let step = self.step(number).clone();
+            self.remarks.push(Remark { origin, number: self.own(number), step, why: why.into() });
+        }
+    }
+
+    /// Which of its author's a step is, from 1.
+    fn own(&self, number: Number) -> u32 {
+        let first = match self.origin(number) {
+            Origin::Scenario => 0,
+            Origin::Chance => self.drawn,
+            Origin::Intervention => self.interventions,
+        };
+        number - first + 1
+    }
+
+    /// Why a step was never taken.
+    pub(super) fn waited_for(&self, number: Number) -> String {
+        match &self.step(number).when {
+            When::Once(fact) if self.hopeful.contains(&number) => {
+                format!("the run ended first; at the end, the value was {}", fact.actual(self.known()))
+            }
+            When::Once(_) | When::Then(_) => "the run ended before the previous step ran".into(),
+            When::At(_) | When::After(_) => "the run ended first".into(),
+        }
+    }
+
+    pub(super) fn remarks(&self) -> &[Remark] {
+        &self.remarks
+    }
+}

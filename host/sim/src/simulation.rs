@@ -1,0 +1,387 @@
+//! The loop: the scheduler picks the next cause, the world applies it, and the checkers and the trace get the new events.
+//!
+//! [`Simulation`] is a live run; [`replay`] runs the causes of a recorded one again, without a scheduler. Both hand every
+//! event to the checkers and to the trace.
+
+use crate::engine::{Abort, Engine};
+use crate::scheduler::healed_majority::{core, members_change};
+use crate::scheduler::script::Remark;
+use crate::scheduler::{Action, Scheduler};
+use crate::world::injector::Injector;
+use crate::world::turn::{LogLine, Turn};
+use crate::world::{Image, World};
+use raftbox_abi::Note;
+use raftbox_check::{Checkers, Expected, TRAP, Verdict};
+use raftbox_event::trace::{Keep, Trace};
+use raftbox_event::{Cause, Effect, Event, Micros, one_line};
+use raftbox_observe::Observed;
+use raftbox_scenario::Scenario;
+use raftbox_scenario::expectation::{Expect, Expectation};
+use raftbox_scenario::fact::Facts;
+use raftbox_scenario::plan::{Header, Plan};
+use raftbox_scenario::release::RELEASES;
+use std::rc::Rc;
+
+/// A live run.
+pub struct Simulation<E: Engine<Turn>> {
+    expect: Option<Expect>,
+    world: World<E>,
+    scheduler: Scheduler,
+    record: Record,
+}
+
+/// The record of a run: its trace and its judgement.
+#[derive(Clone)]
+pub struct Record {
+    /// The events.
+    pub trace: Trace,
+    /// The checkers, which have seen all these events.
+    pub checkers: Checkers,
+    /// Lines that guests logged, each with the number of the event before it; in no digest. Of many lines, it has the first
+    /// ones, and the last ones before the first violation. Long lines are cut.
+    pub log: Vec<(u64, LogLine)>,
+    /// Why a guest trapped for the first time.
+    trap: Option<String>,
+}
+
+/// The expectations of a plan for the time after the fault window.
+fn expected(plan: &Plan) -> Expected {
+    let Plan { scenario, interventions, .. } = plan;
+    Expected {
+        healed: scenario.duration.0,
+        within: scenario.settle.0,
+        core: core(plan),
+        agree: scenario.faults.core && !members_change(plan),
+        acted: !interventions.is_empty(),
+        auditor: scenario.clients.count + 1,
+        keys: 3 * u64::from(scenario.clients.keys),
+    }
+}
+
+/// The number of log lines that are always kept, from the first one on.
+const FIRST_LINES: usize = 10_000;
+/// The least number of log lines that are kept before the first violation.
+const LAST_LINES: usize = 1_000;
+/// The most bytes that are kept of a line. So a log has at most 12 MB.
+const LINE_BYTES: usize = 1_000;
+
+impl Record {
+    /// Nothing yet.
+    #[must_use]
+    pub fn new(header: &Header, keep: Keep) -> Self {
+        Self::with_identity(header, &header.bytes(), keep)
+    }
+
+    fn with_identity(header: &Header, identity: &[u8], keep: Keep) -> Self {
+        let checkers = Checkers::new(header.plan.scenario.nodes, header.clients());
+        let Scenario { node, expect, .. } = &header.plan.scenario;
+        let drift = node.get("lease_drift").and_then(|drift| drift.value().ok()?.parse().ok());
+        let violates = expect.as_ref().map(|expect| expect.violates.clone()).unwrap_or_default();
+        let checkers = checkers.expecting(expected(&header.plan)).assuming(drift, violates);
+        let checkers = checkers.naming(header.plan.scenario.builds());
+        let scenario = &header.plan.scenario;
+        let checkers =
+            if scenario.has_programs() { checkers.of_programs(header.plan.program_checks()) } else { checkers };
+        Self { trace: Trace::new(identity, keep), checkers, log: Vec::new(), trap: None }
+    }
+
+    /// Why a guest trapped for the first time, if one did.
+    #[must_use]
+    pub fn trap(&self) -> Option<&str> {
+        self.trap.as_deref()
+    }
+
+    /// Returns what is known of each property. A trap has its reason, which the checkers do not see.
+    #[must_use]
+    pub fn verdicts(&self) -> Vec<(&'static str, Verdict)> {
+        let mut verdicts = self.checkers.verdicts();
+        let trap = verdicts.iter_mut().find(|(property, _)| *property == TRAP);
+        if let (Some((_, Verdict::Violated { what, .. })), Some(reason)) = (trap, &self.trap) {
+            *what += &format!(": {reason}");
+        }
+        verdicts
+    }
+
+    /// Keeps a log line. After the first violation, no line makes room for it.
+    fn keep(&mut self, after: u64, line: &LogLine, is_violated: bool) {
+        if self.log.len() >= FIRST_LINES + 2 * LAST_LINES {
+            if is_violated {
+                return;
+            }
+            self.log.drain(FIRST_LINES..FIRST_LINES + LAST_LINES);
+        }
+        let LogLine { node, level, line } = line;
+        let mut kept = line[..line.floor_char_boundary(LINE_BYTES)].to_owned();
+        if kept.len() < line.len() {
+            kept.push('…');
+        }
+        self.log.push((after, LogLine { node: *node, level: *level, line: kept }));
+    }
+
+    /// Records a step, and shows each of its events to the checkers, the scheduler and `see`.
+    fn take(&mut self, turn: &Turn, at: Micros, cause: Cause, mut scheduler: Option<&mut Scheduler>, see: See<'_>) {
+        let first = self.trace.events();
+        let has_log = !turn.log.is_empty();
+        let is_violated = has_log && self.checkers.first_violation().is_some();
+        let cause = Event::Cause(cause);
+        for number in 0..turn.step.ends().len() {
+            let (effect, decoded);
+            let event = if number == 0 {
+                &cause
+            } else {
+                effect = turn.step.event(number);
+                &effect
+            };
+            let mut observed = Observed { index: first + number as u64, at, event, note: None };
+            if let Event::Effect(Effect::Note { kind, body, .. }) = event {
+                decoded = Note::decode(*kind, body);
+                observed.note = decoded.as_ref();
+            }
+            self.checkers.observe(&observed);
+            if let Some(scheduler) = &mut scheduler {
+                scheduler.observe(&observed);
+            }
+            let lines = if has_log { self.keep_all(&observed, turn.logged_after(number), is_violated) } else { &[] };
+            see(&observed, lines);
+        }
+        self.trace.append(at, &turn.step);
+    }
+
+    /// Keeps the log lines of an event, and returns them.
+    #[cold]
+    fn keep_all<'a>(&mut self, observed: &Observed<'_>, lines: &'a [LogLine], is_violated: bool) -> &'a [LogLine] {
+        if let (Event::Effect(Effect::Trapped { .. }), None, [reason, ..]) = (observed.event, &self.trap, lines) {
+            self.trap = Some(one_line(&reason.line));
+        }
+        lines.iter().for_each(|line| self.keep(observed.index, line, is_violated));
+        lines
+    }
+}
+
+/// Gets each event with the lines that were logged right after it. All callers share one copy of the loop.
+pub(crate) type See<'a> = &'a mut dyn FnMut(&Observed<'_>, &[LogLine]);
+
+/// The name of release 0.1.0.
+pub use self::SavedState as Moment;
+
+/// All of a live run at one moment.
+#[derive(Clone)]
+pub struct SavedState<I> {
+    world: Image<I>,
+    scheduler: Scheduler,
+    record: Record,
+}
+
+type NodeImage<E> = <<E as Engine<Turn>>::Node as crate::engine::Node<Turn>>::Image;
+
+impl<E: Engine<Turn>> Simulation<E> {
+    /// A run of a header's plan, before its first event.
+    ///
+    /// # Errors
+    /// If the engine has no room for its nodes.
+    pub fn new(engine: Rc<E>, header: &Header, keep: Keep) -> Result<Self, Abort> {
+        Self::with_identity(engine, header, &header.bytes(), keep)
+    }
+
+    /// The same, with the identity that was recorded for the run, so that its digest is the recorded one.
+    ///
+    /// # Errors
+    /// If the engine has no room for its nodes.
+    pub fn with_identity(engine: Rc<E>, header: &Header, identity: &[u8], keep: Keep) -> Result<Self, Abort> {
+        // Release 0.1.1 ran the node of 0.1.0 with its scheduler.
+        let has_first_node = header.guests.iter().any(|guest| *guest == RELEASES[0].guest);
+        Ok(Self {
+            // The expectations of a scenario do not apply to a run with interventions.
+            expect: header.plan.scenario.expect.clone().filter(|_| header.plan.interventions.is_empty()),
+            world: World::new(engine, Rc::new(header.setup()), Injector::default())?,
+            scheduler: match header.format_of(identity) {
+                1 => Scheduler::of_0_1_0(&header.plan),
+                2 if has_first_node => Scheduler::of_0_1_0(&header.plan),
+                2 => Scheduler::of_0_1_1(&header.plan),
+                _ => Scheduler::new(&header.plan),
+            },
+            record: Record::with_identity(header, identity, keep),
+        })
+    }
+
+    /// Takes the next step, and shows its events to `see`; `false` when the run is over.
+    ///
+    /// # Errors
+    /// If the engine failed.
+    pub fn step(&mut self, mut see: impl FnMut(&Observed<'_>)) -> Result<bool, Abort> {
+        self.step_with_log(|observed, _| see(observed))
+    }
+
+    /// Does the same, and shows each event with the lines that guests logged right after it.
+    ///
+    /// # Errors
+    /// If the engine failed.
+    pub fn step_with_log(&mut self, mut see: impl FnMut(&Observed<'_>, &[LogLine])) -> Result<bool, Abort> {
+        self.next_step(&mut see)
+    }
+
+    #[inline(never)]
+    pub(crate) fn next_step(&mut self, see: See<'_>) -> Result<bool, Abort> {
+        loop {
+            if self.scheduler.has_audited() {
+                self.scheduler.set_settled(self.record.checkers.have_settled());
+            }
+            match self.scheduler.pop(self.record.trace.events()) {
+                None => {
+                    self.record.checkers.finish();
+                    return Ok(false);
+                }
+                Some((_, Action::Order(order))) => self.world.injector().order(order),
+                Some((at, Action::Apply(cause))) => {
+                    self.world.apply(at, &cause)?;
+                    let scheduler = (!self.world.was_moot()).then_some(&mut self.scheduler);
+                    self.record.take(self.world.last_turn(), at, cause, scheduler, see);
+                    return Ok(true);
+                }
+            }
+        }
+    }
+
+    /// Runs to the end.
+    ///
+    /// # Errors
+    /// If the engine failed.
+    pub fn run(&mut self) -> Result<(), Abort> {
+        while self.step(|_| ())? {}
+        Ok(())
+    }
+
+    /// The record so far.
+    #[must_use]
+    pub fn record(&self) -> &Record {
+        &self.record
+    }
+
+    /// Remarks about steps, for their authors: which steps did nothing, and why.
+    #[must_use]
+    pub fn remarks(&self) -> &[Remark] {
+        self.scheduler.remarks()
+    }
+
+    /// The time at which the fact `once` of the random faults became true, if it has.
+    #[must_use]
+    pub fn faults_began(&self) -> Option<Micros> {
+        self.scheduler.faults_began()
+    }
+
+    /// The facts of the run, if its scenario expects anything or a step asks for one.
+    #[must_use]
+    pub fn facts(&self) -> Option<&Facts> {
+        self.scheduler.facts()
+    }
+
+    /// The expectations of the scenario and its steps, each with its result. They are complete when the run is over.
+    #[must_use]
+    pub fn expectations(&self) -> Vec<Expectation> {
+        let mut all = self.scheduler.expectations().to_vec();
+        if let (Some(expect), Some(facts)) = (&self.expect, self.scheduler.facts()) {
+            all.extend(expect.ask(facts, &self.record.checkers.verdicts()));
+            return expect.set_aside(all, facts, &self.scheduler.awaited_quantities());
+        }
+        all
+    }
+
+    /// The world, to look at.
+    pub fn world(&mut self) -> &mut World<E> {
+        &mut self.world
+    }
+
+    /// All of it, now.
+    pub fn save(&mut self) -> SavedState<NodeImage<E>> {
+        SavedState { world: self.world.save(), scheduler: self.scheduler.clone(), record: self.record.clone() }
+    }
+
+    /// Goes back, or forward, to a moment of this run or of a branch of it.
+    pub fn restore(&mut self, moment: &SavedState<NodeImage<E>>) {
+        self.world.restore(&moment.world);
+        self.scheduler.clone_from(&moment.scheduler);
+        self.record.clone_from(&moment.record);
+    }
+}
+
+/// Runs recorded causes again, in a fresh world, with no scheduler.
+///
+/// # Errors
+/// If the engine failed.
+pub fn replay<E: Engine<Turn>>(
+    engine: Rc<E>,
+    header: &Header,
+    causes: &[(Micros, Cause)],
+    keep: Keep,
+    see: impl FnMut(&Observed<'_>),
+) -> Result<(Record, u64), Abort> {
+    replay_with_identity(engine, (header, &header.bytes()), causes, keep, see)
+}
+
+/// The same, with the identity that was recorded for the run, so that its digest is the recorded one.
+///
+/// # Errors
+/// If the engine failed.
+pub fn replay_with_identity<E: Engine<Turn>>(
+    engine: Rc<E>,
+    run: (&Header, &[u8]),
+    causes: &[(Micros, Cause)],
+    keep: Keep,
+    mut see: impl FnMut(&Observed<'_>),
+) -> Result<(Record, u64), Abort> {
+    replay_with_log(engine, run, causes, keep, |observed, _| see(observed))
+}
+
+/// The same, and shows each event with the lines that guests logged right after it.
+///
+/// # Errors
+/// If the engine failed.
+pub fn replay_with_log<E: Engine<Turn>>(
+    engine: Rc<E>,
+    (header, identity): (&Header, &[u8]),
+    causes: &[(Micros, Cause)],
+    keep: Keep,
+    mut see: impl FnMut(&Observed<'_>, &[LogLine]),
+) -> Result<(Record, u64), Abort> {
+    let mut world = recorded_world(engine, header, causes)?;
+    let mut record = Record::with_identity(header, identity, keep);
+    for (at, cause) in causes {
+        if !matches!(cause, Cause::Decide { .. }) {
+            world.apply(*at, cause)?;
+            record.take(world.last_turn(), *at, cause.clone(), None, &mut see);
+        }
+    }
+    record.checkers.finish();
+    Ok((record, world.turns()))
+}
+
+/// A world before the first of these recorded causes, which will decide in its turns as it is recorded.
+fn recorded_world<E: Engine<Turn>>(
+    engine: Rc<E>,
+    header: &Header,
+    causes: &[(Micros, Cause)],
+) -> Result<World<E>, Abort> {
+    let decisions = causes.iter().filter_map(|(_, cause)| match cause {
+        Cause::Decide { node, boot, call, n, decision } => Some(((*node, *boot, *call, *n), *decision)),
+        _ => None,
+    });
+    World::new(engine, Rc::new(header.setup()), Injector::recorded(decisions))
+}
+
+/// Returns the world after the first `steps` steps of recorded causes.
+///
+/// # Errors
+/// If the engine failed.
+pub fn world_after<E: Engine<Turn>>(
+    engine: Rc<E>,
+    header: &Header,
+    causes: &[(Micros, Cause)],
+    steps: usize,
+) -> Result<World<E>, Abort> {
+    let mut world = recorded_world(engine, header, causes)?;
+    let steps = causes.iter().filter(|(_, cause)| !matches!(cause, Cause::Decide { .. })).take(steps);
+    for (at, cause) in steps {
+        world.apply(*at, cause)?;
+    }
+    Ok(world)
+}

@@ -1,0 +1,206 @@
+//! Messages that are on their way: what the network holds, by name.
+//!
+//! The world keeps a message until the cause that delivers or loses it says that no copy follows. When
+//! that is, the scheduler decides; the world only obeys, so that a replay holds exactly what the run held.
+
+use raftbox_event::sorted::Map;
+use raftbox_event::{Alteration, Endpoint, MessageName};
+use std::collections::VecDeque;
+use std::sync::Arc;
+
+/// The names of release 0.1.0.
+pub use self::{InFlight as Mail, Message as Letter};
+
+/// A message that the network holds.
+#[derive(Clone, Debug)]
+pub struct Message {
+    /// The attempt that it belongs to, packed; 0 between nodes.
+    pub operation: u64,
+    /// Its bytes.
+    pub bytes: Arc<Vec<u8>>,
+}
+
+impl Message {
+    /// Changes bytes of this copy. What lies outside it stays as it is.
+    #[inline]
+    pub fn alter(&mut self, alterations: &[Alteration]) {
+        for Alteration { offset, xor } in alterations {
+            let bytes = Arc::make_mut(&mut self.bytes);
+            if let Some(byte) = usize::try_from(*offset).ok().and_then(|offset| bytes.get_mut(offset)) {
+                *byte ^= xor;
+            }
+        }
+    }
+}
+
+/// The messages of one link, by number.
+#[derive(Clone, Debug, Default)]
+struct Link {
+    /// The number of the first in `messages`.
+    first: u64,
+    messages: VecDeque<Option<Message>>,
+}
+
+/// Every message that is on its way.
+#[derive(Debug, Default)]
+pub struct InFlight {
+    /// The links by who sends and who is sent to, as [`place`] numbers them; both are added when they are first used.
+    links: Vec<Vec<Link>>,
+    /// The links to endpoints without a place. A guest may send to any number, and what it sends there is lost.
+    astray: Map<(Endpoint, Endpoint), Link>,
+    /// The size of all messages.
+    bytes: u64,
+    /// The room of a message that is gone, for the next.
+    spare: Vec<Arc<Vec<u8>>>,
+}
+
+/// Messages are shared with the clone; room is not.
+impl Clone for InFlight {
+    fn clone(&self) -> Self {
+        Self { links: self.links.clone(), astray: self.astray.clone(), bytes: self.bytes, spare: Vec::new() }
+    }
+}
+
+/// The place of an endpoint in a row of links; none for numbers that no scenario gives.
+#[inline]
+fn place(endpoint: Endpoint) -> Option<usize> {
+    const PLACES: u32 = 256;
+    let place = match endpoint {
+        Endpoint::Node(node) => node.checked_mul(2)?,
+        Endpoint::Client(client) => client.checked_mul(2)? | 1,
+    };
+    (place < PLACES).then_some(place as usize)
+}
+
+/// The item at a place of a row that grows as far as it is used.
+fn at<T: Default>(row: &mut Vec<T>, place: usize) -> &mut T {
+    if row.len() <= place {
+        row.resize_with(place + 1, T::default);
+    }
+    &mut row[place]
+}
+
+impl InFlight {
+    #[inline]
+    fn link(&mut self, from: Endpoint, to: Endpoint) -> &mut Link {
+        match (place(from), place(to)) {
+            (Some(from), Some(to)) if self.links.get(from).is_some_and(|row| to < row.len()) => {
+                &mut self.links[from][to]
+            }
+            _ => self.rare_link(from, to),
+        }
+    }
+
+    /// A link that is new, or that leads to an unknown endpoint.
+    #[cold]
+    fn rare_link(&mut self, from: Endpoint, to: Endpoint) -> &mut Link {
+        match (place(from), place(to)) {
+            (Some(from), Some(to)) => at(at(&mut self.links, from), to),
+            _ => self.astray.or_default((from, to)),
+        }
+    }
+
+    /// The size of all messages in bytes.
+    pub(super) fn bytes(&self) -> u64 {
+        self.bytes
+    }
+
+    /// Posts a message, and returns its name.
+    #[inline]
+    pub fn post(&mut self, from: Endpoint, to: Endpoint, operation: u64, bytes: &[u8]) -> MessageName {
+        let mut room = self.spare.pop().unwrap_or_default();
+        let buffer = Arc::make_mut(&mut room);
+        buffer.clear();
+        buffer.extend_from_slice(bytes);
+        self.bytes += bytes.len() as u64;
+        let link = self.link(from, to);
+        let n = link.first + link.messages.len() as u64;
+        link.messages.push_back(Some(Message { operation, bytes: room }));
+        MessageName { from, to, n }
+    }
+
+    /// The message of that name, which the network goes on holding if `keep`.
+    #[inline]
+    pub fn take(&mut self, name: MessageName, keep: bool) -> Option<Message> {
+        let link = self.link(name.from, name.to);
+        let index = usize::try_from(name.n.checked_sub(link.first)?).ok()?;
+        let slot = link.messages.get_mut(index)?;
+        if keep {
+            return slot.clone();
+        }
+        let message = slot.take();
+        while let Some(None) = link.messages.front() {
+            link.messages.pop_front();
+            link.first += 1;
+        }
+        self.bytes -= message.as_ref().map_or(0, |message| message.bytes.len() as u64);
+        message
+    }
+
+    /// Gives back the room of a message that is not needed any more.
+    #[inline]
+    pub fn recycle(&mut self, message: Message) {
+        const SPARE_MAX: usize = 64;
+        if self.spare.len() < SPARE_MAX && Arc::strong_count(&message.bytes) == 1 {
+            self.spare.push(message.bytes);
+        }
+    }
+
+    /// How many messages are on their way.
+    #[must_use]
+    pub fn count(&self) -> usize {
+        let links = self.links.iter().flatten().chain(self.astray.values());
+        links.map(|link| link.messages.iter().flatten().count()).sum()
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    const A: Endpoint = Endpoint::Node(1);
+    const B: Endpoint = Endpoint::Node(2);
+
+    #[test]
+    fn messages_are_numbered_by_link_and_taken_by_name() {
+        let mut in_flight = InFlight::default();
+        let first = in_flight.post(A, B, 0, b"first");
+        let second = in_flight.post(A, B, 7, b"second");
+        assert_eq!((first.n, second.n, in_flight.post(B, A, 0, b"").n), (0, 1, 0));
+        assert_eq!(**in_flight.take(second, false).unwrap().bytes, *b"second");
+        assert!(in_flight.take(second, false).is_none(), "it is gone");
+        assert_eq!(in_flight.count(), 2);
+    }
+
+    #[test]
+    fn a_message_that_is_kept_can_come_again() {
+        let mut in_flight = InFlight::default();
+        let name = in_flight.post(A, B, 0, b"again");
+        for keep in [true, true, false] {
+            assert_eq!(**in_flight.take(name, keep).unwrap().bytes, *b"again");
+        }
+        assert!(in_flight.take(name, true).is_none());
+        assert_eq!(in_flight.post(A, B, 0, b"next").n, 1, "a number is never given twice");
+    }
+
+    #[test]
+    fn a_message_to_a_number_that_nobody_has_is_held_as_any_other() {
+        let mut in_flight = InFlight::default();
+        let nobody = Endpoint::Node(u32::MAX);
+        let first = in_flight.post(A, nobody, 0, b"first");
+        assert_eq!((first.n, in_flight.post(A, nobody, 0, b"second").n, in_flight.count()), (0, 1, 2));
+        assert_eq!(**in_flight.take(first, false).unwrap().bytes, *b"first");
+        assert!(in_flight.take(first, false).is_none() && in_flight.count() == 1);
+    }
+
+    #[test]
+    fn room_is_used_again_unless_a_fork_still_reads_it() {
+        let mut in_flight = InFlight::default();
+        let name = in_flight.post(A, B, 0, b"old");
+        let mut fork = in_flight.clone();
+        let message = in_flight.take(name, false).unwrap();
+        in_flight.recycle(message);
+        in_flight.post(A, B, 0, b"new");
+        assert_eq!(**fork.take(name, false).unwrap().bytes, *b"old");
+    }
+}

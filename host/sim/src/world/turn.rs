@@ -1,0 +1,440 @@
+//! One turn of one node: the [`Host`] that serves its imports and writes down what it does.
+//!
+//! A [`Turn`] owns what all nodes share (the events of this step, the messages in flight, the injector) and, while a node has its turn,
+//! that node's [`NodeContext`]: disk, random stream, counters. It moves into the engine with the call and comes back.
+
+use crate::engine::{Host, PANIC, Stop};
+use crate::world::disk::Disk;
+use crate::world::in_flight::InFlight;
+use crate::world::injector::Injector;
+use raftbox_abi::boundary::{
+    FILE_BYTES_MAX, FILE_MAX, NOTE_BYTES_MAX, TRANSFER_BYTES_MAX, TURN_BYTES_MAX, TURN_EFFECTS_MAX, status,
+};
+use raftbox_event::clock::Clock;
+use raftbox_event::draw::{Concern, Draw};
+use raftbox_event::{Cause, Decision, Effect, Encoder, Endpoint, Micros, NodeId, one_line};
+
+/// The name of release 0.1.0.
+pub use self::NodeContext as Body;
+
+/// The number of events that a node can cause in one simulated second. Busy nodes cause some thousands. A node that answers
+/// each answer reaches any limit.
+pub const EVENTS_MAX: u32 = 1_000_000;
+/// The size of all messages that can be on their way, in bytes.
+const IN_FLIGHT_BYTES_MAX: u64 = 1 << 30;
+/// The size of a node's files with their unsynced writes, in bytes.
+const DISK_BYTES_MAX: u64 = 1 << 30;
+
+/// All of a node but the guest itself.
+#[derive(Clone, Debug)]
+pub struct NodeContext {
+    /// Its number.
+    pub node: NodeId,
+    /// Which boot this is, from 1; 0 before the first.
+    pub boot: u32,
+    /// How many calls this boot had.
+    pub calls: u64,
+    /// Its disk, which outlives a boot.
+    pub disk: Disk,
+    /// The last copy of its disk.
+    pub backup: Option<Disk>,
+    /// Its random numbers in this boot.
+    pub stream: Draw,
+    /// How many alarms this boot has set.
+    pub alarms: u64,
+    /// Whether the last of them is to ring yet.
+    pub alarm_set: bool,
+    /// For a program: the clock that never jumps.
+    pub steady: Clock,
+    /// For a program: whether it has ended by itself in this boot.
+    pub has_exited: bool,
+    /// The simulated second of its last turn, and the number of events that it caused in it.
+    load: (u64, u32),
+}
+
+impl NodeContext {
+    /// A node that was never booted.
+    #[must_use]
+    pub fn new(seed: u64, node: NodeId) -> Self {
+        let stream = Draw::new(seed, Concern::Node, [u64::from(node), 0, 0]);
+        let (disk, backup) = (Disk::default(), None);
+        Self {
+            node,
+            boot: 0,
+            calls: 0,
+            disk,
+            backup,
+            stream,
+            alarms: 0,
+            alarm_set: false,
+            steady: Clock::default(),
+            has_exited: false,
+            load: (0, 0),
+        }
+    }
+
+    /// Counts a turn at the time `at`. A node that caused too many events gets no more turns.
+    ///
+    /// # Errors
+    /// If it caused too many events. The text says so.
+    #[inline]
+    pub(super) fn enter(&mut self, at: Micros) -> Result<(), String> {
+        let second = at / 1_000_000;
+        if self.load.0 != second && self.load.1 <= EVENTS_MAX {
+            self.load = (second, 0);
+        }
+        self.cause()
+    }
+
+    /// Counts an event.
+    #[inline]
+    fn cause(&mut self) -> Result<(), String> {
+        self.load.1 = self.load.1.saturating_add(1);
+        if self.load.1 <= EVENTS_MAX { Ok(()) } else { Err(self.overload()) }
+    }
+
+    #[cold]
+    fn overload(&self) -> String {
+        format!("S{} causes more than {} million events per simulated second", self.node, EVENTS_MAX / 1_000_000)
+    }
+
+    /// The next boot begins: only disk, backup, boot number and load stay.
+    pub fn start(&mut self, seed: u64) {
+        self.boot += 1;
+        self.stream = Draw::new(seed, Concern::Node, [u64::from(self.node), u64::from(self.boot), 0]);
+        (self.calls, self.alarms, self.alarm_set, self.has_exited) = (0, 0, false, false);
+    }
+}
+
+/// A line that a guest logged, or why it trapped; for people alone, and in no digest.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct LogLine {
+    /// Whose.
+    pub node: NodeId,
+    /// 1 (error) to 5 (trace).
+    pub level: u32,
+    /// The text.
+    pub line: String,
+}
+
+/// A node's turn, or the pause between two.
+#[derive(Debug)]
+pub struct Turn {
+    /// The events of this step.
+    pub step: Encoder,
+    /// The messages on their way.
+    pub mail: InFlight,
+    /// The faults within turns.
+    pub decider: Injector,
+    /// The lines that were logged in this step.
+    pub log: Vec<LogLine>,
+    /// The number of events in the step before each of these lines.
+    places: Vec<usize>,
+    /// The node whose turn it is.
+    context: Option<Box<NodeContext>>,
+    /// The time of the turn.
+    pub(super) at: Micros,
+    now: u64,
+    effects: u32,
+    notes: u32,
+    visits: u32,
+    operations: u32,
+    bytes: u64,
+}
+
+impl Turn {
+    /// Between two turns, at the start.
+    #[must_use]
+    pub fn new(injector: Injector) -> Self {
+        Self {
+            step: Encoder::default(),
+            mail: InFlight::default(),
+            decider: injector,
+            log: Vec::new(),
+            places: Vec::new(),
+            context: None,
+            at: 0,
+            now: 0,
+            effects: 0,
+            notes: 0,
+            visits: 0,
+            operations: 0,
+            bytes: 0,
+        }
+    }
+
+    /// The next step begins.
+    #[inline]
+    pub(super) fn clear(&mut self) {
+        self.step.clear();
+        self.log.clear();
+        self.places.clear();
+    }
+
+    /// Returns what was logged right after an event of this step, which begins with event 0.
+    pub(crate) fn logged_after(&self, event: usize) -> &[LogLine] {
+        let [start, end] = [event, event + 1].map(|events| self.places.partition_point(|place| *place <= events));
+        &self.log[start..end]
+    }
+
+    fn add_line(&mut self, node: NodeId, level: u32, line: String) {
+        self.places.push(self.step.ends().len());
+        self.log.push(LogLine { node, level, line });
+    }
+
+    /// Records that a node trapped, and logs the reason: the panic that the guest logged last, or the first line of `text`.
+    /// The second line says where it was.
+    pub(super) fn trap(&mut self, node: NodeId, text: &str) {
+        let panic = self.log.pop_if(|line| line.node == node && line.level == 1 && line.line.starts_with(PANIC));
+        self.places.truncate(self.log.len());
+        self.step.effect(&Effect::Trapped { node });
+        let (reason, place) = text.split_once('\n').unwrap_or((text, ""));
+        self.add_line(node, 1, panic.map_or_else(|| reason.to_owned(), |panic| one_line(&panic.line)));
+        if !place.is_empty() {
+            self.add_line(node, 1, place.to_owned());
+        }
+    }
+
+    /// It is the node's turn now, and its clock reads `now`.
+    #[inline]
+    pub fn begin(&mut self, context: Box<NodeContext>, now: u64) {
+        assert!(self.context.is_none(), "one turn ends before the next begins");
+        self.context = Some(context);
+        self.now = now;
+        (self.effects, self.notes, self.visits, self.operations, self.bytes) = (0, 0, 0, 0, 0);
+    }
+
+    /// Counts the turn, at the time `at`.
+    #[inline]
+    pub(super) fn enter(&mut self, at: Micros) -> Result<(), String> {
+        self.at = at;
+        self.context().enter(at)
+    }
+
+    /// The number of the node's boot.
+    #[cfg(feature = "wasmtime")]
+    pub(crate) fn boot(&self) -> u32 {
+        self.context.as_ref().map_or(0, |context| context.boot)
+    }
+
+    /// The turn is over.
+    ///
+    /// # Panics
+    /// If there was none.
+    #[inline]
+    pub fn end(&mut self) -> Box<NodeContext> {
+        let mut context = self.context.take().expect("a turn was begun");
+        context.calls += 1;
+        context
+    }
+
+    #[inline]
+    pub(super) fn context(&mut self) -> &mut NodeContext {
+        self.context.as_mut().expect("imports are served within a turn only")
+    }
+
+    /// Counts bytes that the guest hands over against the limits.
+    #[cfg_attr(not(target_family = "wasm"), inline(always))]
+    fn accept(&mut self, what: &str, len: usize, most: u32) -> Result<(), Stop> {
+        if len as u64 > u64::from(most) {
+            return Err(forbidden(format_args!("{what} has {len} bytes; at most {most} are allowed")));
+        }
+        self.bytes += len as u64;
+        if self.bytes > TURN_BYTES_MAX {
+            return Err(forbidden(format_args!("a turn handed over more than {TURN_BYTES_MAX} bytes")));
+        }
+        Ok(())
+    }
+
+    /// Writes down an effect; the node may crash right after it.
+    #[cfg_attr(not(target_family = "wasm"), inline(always))]
+    pub(super) fn effect(&mut self, effect: &Effect<'_>) -> Result<(), Stop> {
+        let n = self.effects;
+        self.effects += 1;
+        if self.effects > TURN_EFFECTS_MAX {
+            return Err(forbidden(format_args!("a turn had more than {TURN_EFFECTS_MAX} effects")));
+        }
+        self.context().cause().map_err(Stop::Forbidden)?;
+        self.step.effect(effect);
+        if self.decider.is_idle() { Ok(()) } else { self.crash_after(n, *effect) }
+    }
+
+    /// Crashes the node after its effect with this number, if the injector decides so.
+    #[cold]
+    fn crash_after(&mut self, n: u32, effect: Effect<'_>) -> Result<(), Stop> {
+        let NodeContext { node, boot, calls, .. } = *self.context();
+        if self.decider.crashes((node, boot, calls, n), &effect) {
+            self.step.cause(0, &Cause::Decide { node, boot, call: calls, n, decision: Decision::Crash });
+            return Err(Stop::Down);
+        }
+        Ok(())
+    }
+
+    /// How the next disk operation goes, if not as it should; `begins` is where a write does.
+    #[inline]
+    pub(super) fn operation(&mut self, begins: Option<u64>) -> Option<Decision> {
+        let n = self.operations;
+        self.operations = n.saturating_add(1);
+        let NodeContext { node, boot, calls, .. } = *self.context();
+        let decision = self.decider.operation((node, boot, calls, n), begins)?;
+        self.step.cause(0, &Cause::Decide { node, boot, call: calls, n, decision });
+        Some(decision)
+    }
+
+    #[cfg_attr(not(target_family = "wasm"), inline(always))]
+    fn count_note(&mut self, what: &str, len: usize) -> Result<(), Stop> {
+        self.accept(what, len, NOTE_BYTES_MAX)?;
+        self.notes += 1;
+        if self.notes > TURN_EFFECTS_MAX {
+            return Err(forbidden(format_args!("a turn had more than {TURN_EFFECTS_MAX} notes and log lines")));
+        }
+        self.context().cause().map_err(Stop::Forbidden)
+    }
+
+    pub(super) fn post(&mut self, to: Endpoint, operation: u64, bytes: &[u8]) -> Result<(), Stop> {
+        let from = Endpoint::of_node(self.context().node);
+        if self.mail.bytes() + bytes.len() as u64 > IN_FLIGHT_BYTES_MAX {
+            return Err(forbidden(format_args!("more than {IN_FLIGHT_BYTES_MAX} bytes of messages are on their way")));
+        }
+        let message = self.mail.post(from, to, operation, bytes);
+        self.effect(&Effect::Sent { message, operation, bytes })
+    }
+}
+
+/// Ends a turn that exceeds a limit.
+#[cold]
+fn forbidden(reason: std::fmt::Arguments<'_>) -> Stop {
+    Stop::Forbidden(std::fmt::format(reason))
+}
+
+/// Refuses a file or a place in it that no disk has.
+#[inline]
+fn check_file(file: u32, end: Option<u64>) -> Result<(), Stop> {
+    if file > FILE_MAX {
+        return Err(forbidden(format_args!("there is no file {file}; the highest is {FILE_MAX}")));
+    }
+    match end {
+        Some(end) if end <= FILE_BYTES_MAX => Ok(()),
+        _ => Err(forbidden(format_args!("file {file} would exceed {FILE_BYTES_MAX} bytes"))),
+    }
+}
+
+impl Host for Turn {
+    fn now(&mut self) -> u64 {
+        self.now
+    }
+
+    fn random(&mut self) -> u64 {
+        self.context().stream.number()
+    }
+
+    #[inline]
+    fn send(&mut self, to: u32, datagram: &[u8]) -> Result<(), Stop> {
+        self.accept("a datagram", datagram.len(), TRANSFER_BYTES_MAX)?;
+        self.post(Endpoint::Node(to), 0, datagram)
+    }
+
+    #[inline]
+    fn wake_at(&mut self, at: u64) -> Result<(), Stop> {
+        let context = self.context();
+        let (node, alarm) = (context.node, context.alarms);
+        context.alarms += 1;
+        context.alarm_set = at != u64::MAX;
+        self.effect(&Effect::WakeAt { node, alarm, at })
+    }
+
+    fn disk_len(&mut self, file: u32) -> Result<u64, Stop> {
+        check_file(file, Some(0))?;
+        Ok(self.context().disk.len(file))
+    }
+
+    fn disk_read(&mut self, file: u32, offset: u64, into: &mut [u8]) -> Result<i32, Stop> {
+        self.accept("a disk read", into.len(), TRANSFER_BYTES_MAX)?;
+        check_file(file, Some(0))?;
+        let read = self.context().disk.read(file, offset, into);
+        Ok(i32::try_from(read).expect("a transfer is at most 1 MiB"))
+    }
+
+    fn disk_write(&mut self, file: u32, offset: u64, bytes: &[u8]) -> Result<i32, Stop> {
+        self.accept("a disk write", bytes.len(), TRANSFER_BYTES_MAX)?;
+        check_file(file, offset.checked_add(bytes.len() as u64))?;
+        if self.context().disk.size() + bytes.len() as u64 > DISK_BYTES_MAX {
+            return Err(forbidden(format_args!("the disk would exceed {DISK_BYTES_MAX} bytes")));
+        }
+        let at = match self.operation(Some(offset)) {
+            Some(Decision::Failed { status }) => return Ok(status),
+            // A write is not misdirected past the largest file size.
+            Some(Decision::Misdirected { to }) if check_file(file, to.checked_add(bytes.len() as u64)).is_ok() => to,
+            _ => offset,
+        };
+        let context = self.context();
+        let node = context.node;
+        context.disk.write(file, at, bytes);
+        let len = u32::try_from(bytes.len()).expect("a transfer is at most 1 MiB");
+        self.effect(&Effect::Write { node, file, offset, len, hash: raftbox_abi::hash(bytes) })?;
+        Ok(status::OK)
+    }
+
+    fn disk_truncate(&mut self, file: u32, len: u64) -> Result<i32, Stop> {
+        check_file(file, Some(len))?;
+        if let Some(Decision::Failed { status }) = self.operation(None) {
+            return Ok(status);
+        }
+        let context = self.context();
+        let node = context.node;
+        context.disk.truncate(file, len);
+        self.effect(&Effect::Truncate { node, file, len })?;
+        Ok(status::OK)
+    }
+
+    #[inline]
+    fn disk_sync(&mut self, ticket: u64) -> Result<(), Stop> {
+        let context = self.context();
+        let node = context.node;
+        let sync = context.disk.sync(ticket);
+        self.effect(&Effect::Sync { node, sync, ticket })
+    }
+
+    #[inline]
+    fn reply(&mut self, client: u32, operation: u64, body: &[u8]) -> Result<(), Stop> {
+        self.accept("a reply", body.len(), TRANSFER_BYTES_MAX)?;
+        self.post(Endpoint::Client(client), operation, body)
+    }
+
+    #[inline]
+    fn note(&mut self, kind: u32, body: &[u8]) -> Result<(), Stop> {
+        self.count_note("a note", body.len())?;
+        let node = self.context().node;
+        self.step.effect(&Effect::Note { node, kind, body });
+        Ok(())
+    }
+
+    #[inline]
+    fn chance(&mut self, site: u32) -> bool {
+        let n = self.visits;
+        self.visits = n.saturating_add(1);
+        let NodeContext { node, boot, calls, .. } = *self.context();
+        let happens = self.decider.chance((node, boot, calls, n), site);
+        if happens {
+            let decision = Decision::Chance { site };
+            self.step.cause(0, &Cause::Decide { node, boot, call: calls, n, decision });
+        }
+        happens
+    }
+
+    fn halt(&mut self, code: u32, reason: &[u8]) -> Stop {
+        if let Err(stop) = self.count_note("the reason of a halt", reason.len()) {
+            return stop;
+        }
+        let node = self.context().node;
+        self.step.effect(&Effect::Halted { node, code, reason });
+        Stop::Down
+    }
+
+    fn log(&mut self, level: u32, line: &[u8]) -> Result<(), Stop> {
+        self.count_note("a log line", line.len())?;
+        let node = self.context().node;
+        self.add_line(node, level, String::from_utf8_lossy(line).into_owned());
+        Ok(())
+    }
+}

@@ -1,0 +1,379 @@
+//! A hunt runs many seeds of a scenario, and checks every property in each run.
+//!
+//! A [`Hunt`] runs seeds on several threads. Each seed is a separate run, so its result does not depend on the number
+//! of threads. A hunt starts seeds in order, and finishes each seed that it has started. So a stopped hunt has run a
+//! complete range. [`judge`] runs one seed. [`twice`] runs a seed twice, and compares every event and the memory of the
+//! guests.
+//!
+//! | file | contents |
+//! |---|---|
+//! | [`causes`] | groups failures by their cause |
+//! | [`ledger`] | saves the result of each seed, one per line |
+//! | [`settings`] | checks whether nodes accept their settings |
+//! | [`tally`] | counts the events of a run |
+
+pub mod causes;
+pub mod ledger;
+pub mod settings;
+pub mod tally;
+
+use raftbox_abi::Note;
+use raftbox_event::trace::{self, Digest, Keep};
+use raftbox_event::{Decoder, Effect, Event, Micros};
+use raftbox_explain::event_lines::Text;
+use raftbox_observe::Observed;
+pub use raftbox_scenario::judgement::Broken;
+use raftbox_scenario::judgement::broken;
+use raftbox_scenario::plan::Header;
+use raftbox_sim::engine::{Abort, Engine};
+use raftbox_sim::simulation::Simulation;
+use raftbox_sim::world::turn::Turn;
+use std::ops::Range;
+use std::rc::Rc;
+use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
+use std::sync::mpsc::{self, Receiver};
+use tally::Tally;
+
+/// Returns the number of cores, which is the default number of threads.
+#[must_use]
+pub fn cores() -> usize {
+    std::thread::available_parallelism().map_or(1, Into::into)
+}
+
+/// The result of a seed.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Outcome {
+    /// The seed.
+    pub seed: u64,
+    /// The digest of its run.
+    pub digest: Digest,
+    /// The number of events.
+    pub events: u64,
+    /// The failures. Empty if every property held.
+    pub broken: Vec<Broken>,
+    /// The counts of its events.
+    pub tally: Tally,
+}
+
+impl Outcome {
+    /// Whether every property held.
+    #[must_use]
+    pub fn is_well(&self) -> bool {
+        self.broken.is_empty()
+    }
+}
+
+/// Runs the plan of a header to its end, and checks every property.
+///
+/// # Errors
+/// If the engine failed.
+pub fn judge<E: Engine<Turn>>(engine: Rc<E>, header: &Header) -> Result<Outcome, Abort> {
+    Ok(judge_until(engine, header, &AtomicBool::new(false))?.expect("nobody ends it"))
+}
+
+/// Does the same as [`judge`], but ends the run without a result as soon as `ends` is true.
+///
+/// # Errors
+/// If the engine failed.
+// The command reuses the optimised copy that `campaign` needs: see `instances.rs` in `raftbox-sim`.
+#[inline(never)]
+pub fn judge_until<E: Engine<Turn>>(
+    engine: Rc<E>,
+    header: &Header,
+    ends: &AtomicBool,
+) -> Result<Option<Outcome>, Abort> {
+    judge_and_observe(engine, header, ends, |_| ())
+}
+
+/// Does the same as [`judge_until`], and passes each event to `observe`.
+///
+/// # Errors
+/// If the engine failed.
+pub fn judge_and_observe<E: Engine<Turn>>(
+    engine: Rc<E>,
+    header: &Header,
+    ends: &AtomicBool,
+    mut observe: impl FnMut(&Observed<'_>),
+) -> Result<Option<Outcome>, Abort> {
+    let mut simulation = Simulation::new(engine, header, Keep::Nothing)?;
+    let mut tally = Tally::of(&header.plan);
+    let mut both = |observed: &Observed<'_>| {
+        tally.count(observed);
+        observe(observed);
+    };
+    while simulation.step(&mut both)? {
+        if ends.load(Ordering::Relaxed) {
+            return Ok(None);
+        }
+    }
+    tally.finish(simulation.remarks());
+    let expectations = simulation.expectations();
+    let record = simulation.record();
+    let end = record.trace.events().saturating_sub(1);
+    Ok(Some(Outcome {
+        seed: header.plan.seed,
+        digest: record.trace.digest(),
+        events: record.trace.events(),
+        broken: broken(&header.plan.scenario, Some(&expectations), &record.verdicts(), end),
+        tally,
+    }))
+}
+
+/// The first difference between two runs of a plan.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Difference {
+    /// The first event that differs. If only the memory of a node differs, the last event before the comparison.
+    pub event: u64,
+    /// Its time.
+    pub at: Micros,
+    /// The event in each run, or the hash of the memory that differs.
+    pub what: [String; 2],
+}
+
+/// The number of steps between two comparisons of the memory of guests.
+const LOOK_EVERY: u64 = 4_096;
+
+/// Runs the plan of a header twice in parallel, and compares every event. It also compares the memory of the guests at
+/// intervals and at the end. The runs differ if a guest reads its environment, or keeps state over a restart.
+///
+/// # Errors
+/// If an engine failed.
+pub fn twice<E: Engine<Turn>>(engines: [Rc<E>; 2], header: &Header) -> Result<Option<Difference>, Abort> {
+    twice_until(engines, header, &AtomicBool::new(false))
+}
+
+/// Does the same as [`twice`], but ends the runs as soon as `ends` is true.
+#[inline(never)]
+fn twice_until<E: Engine<Turn>>(
+    engines: [Rc<E>; 2],
+    header: &Header,
+    ends: &AtomicBool,
+) -> Result<Option<Difference>, Abort> {
+    let [one, other] = engines;
+    let mut one = Simulation::new(one, header, Keep::Nothing)?;
+    let mut other = Simulation::new(other, header, Keep::Nothing)?;
+    for step in 0.. {
+        let event = one.record().trace.events();
+        let go_on = [one.step(|_| ())?, other.step(|_| ())?];
+        let at = one.record().trace.at();
+        if one.world().step().bytes() != other.world().step().bytes() || go_on[0] != go_on[1] {
+            return Ok(Some(first(event, &mut one, &mut other)));
+        }
+        if step % LOOK_EVERY == 0 || !go_on[0] {
+            let memories = [one.world().fingerprints(), other.world().fingerprints()];
+            let differs = memories[0].iter().zip(&memories[1]).position(|(one, other)| one != other);
+            if let Some(node) = differs {
+                let what = [0, 1].map(|which: usize| {
+                    let hash = memories[which][node].map_or("nothing".into(), |hash| format!("{hash:016x}"));
+                    format!("the memory of S{} has the hash {hash}", node + 1)
+                });
+                return Ok(Some(Difference { event: event.saturating_sub(1), at, what }));
+            }
+        }
+        if !go_on[0] || ends.load(Ordering::Relaxed) {
+            break;
+        }
+    }
+    Ok(None)
+}
+
+/// The name of the property that fails if two runs of a seed differ.
+pub const DETERMINISM: &str = "determinism";
+
+/// Does the same as [`judge`], and also runs the plan [`twice`].
+///
+/// # Errors
+/// If an engine failed.
+pub fn judge_twice<E: Engine<Turn>>(engines: &[Rc<E>; 2], header: &Header) -> Result<Outcome, Abort> {
+    Ok(judge_twice_until(engines, header, &AtomicBool::new(false))?.expect("nobody ends it"))
+}
+
+/// Does the same as [`judge_twice`], but ends the runs without a result as soon as `ends` is true.
+///
+/// # Errors
+/// If an engine failed.
+pub fn judge_twice_until<E: Engine<Turn>>(
+    engines: &[Rc<E>; 2],
+    header: &Header,
+    ends: &AtomicBool,
+) -> Result<Option<Outcome>, Abort> {
+    let Some(mut outcome) = judge_until(Rc::clone(&engines[0]), header, ends)? else { return Ok(None) };
+    if let Some(Difference { event, what: [one, other], .. }) = twice_until(engines.clone(), header, ends)? {
+        let what = format!("two runs of this seed differ: `{one}` and `{other}`");
+        outcome.broken.insert(0, Broken { property: DETERMINISM.to_owned(), event: Some(event), what });
+    }
+    Ok(Some(outcome).filter(|_| !ends.load(Ordering::Relaxed)))
+}
+
+/// Returns the first difference between the last steps of two runs.
+fn first<E: Engine<Turn>>(event: u64, one: &mut Simulation<E>, other: &mut Simulation<E>) -> Difference {
+    let at = one.record().trace.at();
+    let steps = [one, other].map(|run| run.world().step().bytes().to_vec());
+    let events = |bytes| Decoder::new(bytes, 0).map_while(Result::ok).map(move |(_, event)| (at, event));
+    let [one, other] = [events(&steps[0]), events(&steps[1])];
+    let Some(found) = trace::difference(one, other) else {
+        // One of the runs has ended.
+        let what = ["it continues", "it has ended"].map(String::from);
+        return Difference { event, at, what };
+    };
+    let lines = |tell: &dyn Fn(&Event<'_>) -> String| {
+        [&found.first, &found.second].map(|side| side.as_ref().map_or("nothing more".into(), |(_, event)| tell(event)))
+    };
+    let mut what = lines(&|event| line(at, event));
+    if what[0] == what[1] {
+        // Both events have the same description.
+        what = lines(&|event| format!("{event:?}"));
+    }
+    Difference { event: event + found.event, at, what }
+}
+
+fn line(at: Micros, event: &Event<'_>) -> String {
+    let note = match event {
+        Event::Effect(Effect::Note { kind, body, .. }) => Note::decode(*kind, body),
+        _ => None,
+    };
+    let line = Text::new(|_: &[u8]| None).line(&Observed { index: 0, at, event, note: note.as_ref() });
+    line.to_string().trim().to_owned()
+}
+
+/// The seeds to run, and the way to run them.
+pub struct Hunt<'a> {
+    /// The range of seeds.
+    pub seeds: Range<u64>,
+    /// The number of this shard, from 0. A shard contains every `shards`-th seed.
+    pub shard: u64,
+    /// The number of shards. 1 runs all seeds.
+    pub shards: u64,
+    /// The number of threads.
+    pub jobs: usize,
+    /// The caller sets this to stop the hunt. The hunt then starts no more seeds.
+    pub stop: &'a AtomicBool,
+}
+
+impl Hunt<'_> {
+    /// Returns the number of seeds in this shard.
+    #[must_use]
+    pub fn count(&self) -> u64 {
+        let all = self.seeds.end.saturating_sub(self.seeds.start);
+        all.saturating_sub(self.shard).div_ceil(self.shards)
+    }
+
+    /// Returns the seeds of this shard, in order.
+    pub fn each(&self) -> impl Iterator<Item = u64> + use<> {
+        let (first, shards) = (self.seeds.start + self.shard, self.shards);
+        (0..self.count()).map(move |number| first + number * shards)
+    }
+
+    /// Calls `seed` for each seed on several threads, and passes each result to `see` on this thread. Each thread calls
+    /// `begin` once, to create the state that its seeds share.
+    ///
+    /// # Errors
+    /// The first error. The hunt then starts no more seeds.
+    pub fn run<C, T: Send>(
+        &self,
+        begin: impl Fn() -> Result<C, Abort> + Sync,
+        seed: impl Fn(&mut C, u64) -> Result<T, Abort> + Sync,
+        mut see: impl FnMut(T),
+    ) -> Result<(), Abort> {
+        self.collect(begin, seed, |results| {
+            let mut failed = None;
+            for result in results {
+                match result {
+                    Ok(outcome) => see(outcome),
+                    Err(abort) => {
+                        self.stop.store(true, Ordering::Relaxed);
+                        failed = failed.take().or(Some(abort));
+                    }
+                }
+            }
+            failed.map_or(Ok(()), Err)
+        })
+    }
+
+    /// Calls `seed` for each seed on several threads, and passes all results to `take` on this thread while they arrive.
+    /// Each thread calls `begin` once, to create the state that its seeds share. When `take` returns, the hunt starts no
+    /// more seeds, and waits for those that run.
+    pub fn collect<C, T: Send, R>(
+        &self,
+        begin: impl Fn() -> Result<C, Abort> + Sync,
+        seed: impl Fn(&mut C, u64) -> Result<T, Abort> + Sync,
+        take: impl FnOnce(Receiver<Result<T, Abort>>) -> R,
+    ) -> R {
+        let next = AtomicU64::new(0);
+        let (sender, receiver) = mpsc::channel();
+        std::thread::scope(|scope| {
+            for _ in 0..self.jobs.max(1) {
+                let (sender, next, begin, seed) = (sender.clone(), &next, &begin, &seed);
+                scope.spawn(move || {
+                    let mut common = match begin() {
+                        Ok(common) => common,
+                        Err(abort) => return drop(sender.send(Err(abort))),
+                    };
+                    while !self.stop.load(Ordering::Relaxed) {
+                        let number = next.fetch_add(1, Ordering::Relaxed);
+                        if number >= self.count() {
+                            break;
+                        }
+                        let number = self.seeds.start + self.shard + number * self.shards;
+                        if sender.send(seed(&mut common, number)).is_err() {
+                            break;
+                        }
+                    }
+                });
+            }
+            drop(sender);
+            take(receiver)
+        })
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn seeds(jobs: usize, shard: u64, shards: u64) -> Vec<u64> {
+        let stop = AtomicBool::new(false);
+        let mut seen = Vec::new();
+        let hunt = Hunt { seeds: 10..33, shard, shards, jobs, stop: &stop };
+        hunt.run(|| Ok(()), |(), seed| Ok(seed), |seed| seen.push(seed)).unwrap();
+        assert_eq!(seen.len() as u64, hunt.count());
+        seen.sort_unstable();
+        seen
+    }
+
+    #[test]
+    fn every_seed_is_run_once_however_many_threads_and_shards_there_are() {
+        let all: Vec<u64> = (10..33).collect();
+        assert_eq!(seeds(1, 0, 1), all);
+        assert_eq!(seeds(5, 0, 1), all);
+        let mut parts: Vec<u64> = (0..4).flat_map(|shard| seeds(2, shard, 4)).collect();
+        parts.sort_unstable();
+        assert_eq!(parts, all);
+    }
+
+    #[test]
+    fn a_hunt_that_is_stopped_has_looked_at_a_whole_range() {
+        let stop = AtomicBool::new(false);
+        let mut seen = Vec::new();
+        let hunt = Hunt { seeds: 0..1_000_000, shard: 0, shards: 1, jobs: 4, stop: &stop };
+        hunt.run(
+            || Ok(()),
+            |(), seed| Ok(seed),
+            |seed| {
+                seen.push(seed);
+                stop.store(seen.len() > 100, Ordering::Relaxed);
+            },
+        )
+        .unwrap();
+        seen.sort_unstable();
+        assert!(seen.len() > 100 && seen.iter().copied().eq(0..seen.len() as u64));
+    }
+
+    #[test]
+    fn what_fails_is_told_and_ends_it() {
+        let stop = AtomicBool::new(false);
+        let hunt = Hunt { seeds: 0..1_000_000, shard: 0, shards: 1, jobs: 2, stop: &stop };
+        let fails = |(): &mut (), seed| if seed == 7 { Err(Abort("seven".into())) } else { Ok(seed) };
+        assert_eq!(hunt.run(|| Ok(()), fails, |_| ()), Err(Abort("seven".into())));
+    }
+}

@@ -1,0 +1,276 @@
+//! Counts the events of a run: faults by kind, states of the cluster, and the properties that the guest reports.
+
+use raftbox_abi::client::Reply;
+use raftbox_abi::note::{Body, PropertyKind, Role};
+use raftbox_event::{Cause, Decision, DiskFault, Effect, Event, MessageName, NodeId};
+use raftbox_observe::Observed;
+use raftbox_scenario::plan::Plan;
+use raftbox_sim::scheduler::fault_schedule;
+use raftbox_sim::scheduler::script::{Origin, Remark};
+use std::collections::{BTreeMap, BTreeSet};
+
+/// Counts by name.
+pub type Counts = BTreeMap<String, u64>;
+
+/// The counts of a run, or of several runs.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct Tally {
+    /// The random faults of the plan, by their key in a scenario.
+    pub drawn: Counts,
+    /// The faults that hit messages, nodes, disks and clocks.
+    pub befell: Counts,
+    /// The actions of the cluster.
+    pub reached: Counts,
+    /// The terms with a leader. A leader reports its role again when the members change, so each term counts once.
+    led: BTreeSet<(NodeId, u64)>,
+    /// The lost messages that the network can still deliver late, in buckets by their numbers.
+    late: Vec<Vec<MessageName>>,
+    /// The counts that [`flush`](Self::flush) has not yet added to `befell` and `reached`.
+    faults: Pending,
+    actions: Pending,
+    /// The number of notes. A guest need not write any, but then most properties cannot be judged.
+    pub notes: u64,
+    /// The properties that the guest reports, by kind and name. Each has the number of reports, and of those that were
+    /// true.
+    pub properties: BTreeMap<(String, String), [u64; 2]>,
+    /// The number of runs.
+    pub runs: u64,
+    /// The steps of the scenario that did nothing, by number, from 1: the number of such runs, and the remark of one of them.
+    pub ignored: BTreeMap<u32, (u64, String)>,
+}
+
+/// Adds to a count.
+fn add(counts: &mut Counts, name: &str, by: u64) {
+    match counts.get_mut(name) {
+        Some(count) => *count += by,
+        None => drop(counts.insert(name.to_owned(), by)),
+    }
+}
+
+/// The number of buckets for lost messages. Most stay empty, so a delivery needs no search.
+const BUCKETS: u64 = 256;
+
+/// Counts by the address of their name, which is quicker to compare than its text. A name can occur twice.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+struct Pending(Vec<(&'static str, u64)>);
+
+impl Pending {
+    fn count(&mut self, name: &'static str) {
+        match self.0.iter_mut().find(|(known, _)| std::ptr::eq(*known, name)) {
+            Some((_, count)) => *count += 1,
+            None => self.0.push((name, 1)),
+        }
+    }
+
+    fn flush(&mut self, counts: &mut Counts) {
+        self.0.drain(..).for_each(|(name, count)| add(counts, name, count));
+    }
+}
+
+/// The faults that a hunt reports even if their count is 0, so that the user sees which never occurred.
+const BEFELL: [&str; 17] = [
+    "messages lost",
+    "messages delivered late",
+    "messages duplicated",
+    "messages corrupted",
+    "links cut",
+    "crashes",
+    "crashes during a turn",
+    "restarts with unsynced writes",
+    "pauses",
+    "clock changes",
+    "syncs failed",
+    "writes failed",
+    "disks full",
+    "bytes corrupted",
+    "fault points fired",
+    "halts",
+    "client timeouts",
+];
+
+/// The actions of the cluster that a hunt reports even if their count is 0.
+const REACHED: [&str; 9] = [
+    "leaders",
+    "refusals",
+    "entries dropped",
+    "commits",
+    "snapshots",
+    "snapshots installed",
+    "configurations",
+    "operations acknowledged",
+    "sessions expired",
+];
+
+impl Tally {
+    /// Creates the counts of a plan before its first event.
+    #[must_use]
+    pub fn of(plan: &Plan) -> Self {
+        let zero = |names: &[&str]| names.iter().map(|name| ((*name).to_owned(), 0)).collect();
+        let drawn = fault_schedule::count(plan).into_iter().map(|(kind, count)| (kind.to_owned(), count));
+        Self { drawn: drawn.collect(), befell: zero(&BEFELL), reached: zero(&REACHED), ..Self::default() }
+    }
+
+    /// Counts an event.
+    pub fn observe(&mut self, observed: &Observed<'_>) {
+        self.count(observed);
+        self.flush();
+    }
+
+    fn flush(&mut self) {
+        self.faults.flush(&mut self.befell);
+        self.actions.flush(&mut self.reached);
+    }
+
+    /// Counts an event more quickly. The counts are complete only after [`finish`](Self::finish).
+    #[inline]
+    pub(super) fn count(&mut self, observed: &Observed<'_>) {
+        match observed.event {
+            Event::Cause(cause) => {
+                match *cause {
+                    Cause::Lose { message, keep: true } if !self.bucket(message).contains(&message) => {
+                        self.bucket(message).push(message);
+                    }
+                    Cause::Deliver { message, .. } => {
+                        let bucket = self.bucket(message);
+                        if let Some(place) = bucket.iter().position(|lost| *lost == message) {
+                            bucket.swap_remove(place);
+                            self.faults.count("messages delivered late");
+                        }
+                    }
+                    Cause::Lose { message, keep: false } => self.bucket(message).retain(|lost| *lost != message),
+                    _ => {}
+                }
+                if let Some(name) = Self::name(cause) {
+                    self.faults.count(name);
+                }
+            }
+            Event::Effect(Effect::Note { node, .. }) => {
+                if let Some(note) = observed.note {
+                    self.notes += 1;
+                    self.note(*node, &note.body);
+                }
+            }
+            Event::Effect(Effect::Halted { .. }) => self.faults.count("halts"),
+            Event::Effect(Effect::Trapped { .. }) => self.faults.count("traps"),
+            Event::Effect(Effect::Received { body, .. }) => match Reply::decode(body) {
+                Some(Reply::Ok(_)) => self.actions.count("operations acknowledged"),
+                Some(Reply::SessionExpired) => self.actions.count("sessions expired"),
+                _ => {}
+            },
+            Event::Effect(_) => {}
+        }
+    }
+
+    #[inline]
+    fn bucket(&mut self, message: MessageName) -> &mut Vec<MessageName> {
+        let place = usize::try_from(message.n % BUCKETS).expect("there are few buckets");
+        if self.late.len() <= place {
+            self.late.resize(place + 1, Vec::new());
+        }
+        &mut self.late[place]
+    }
+
+    #[inline]
+    fn name(cause: &Cause) -> Option<&'static str> {
+        Some(match cause {
+            Cause::Lose { .. } => "messages lost",
+            Cause::Deliver { alterations, .. } if !alterations.is_empty() => "messages corrupted",
+            Cause::Deliver { copy: 1.., .. } => "messages duplicated",
+            Cause::Link { up: false, .. } => "links cut",
+            Cause::Crash { .. } => "crashes",
+            Cause::Decide { decision: Decision::Crash, .. } => "crashes during a turn",
+            Cause::Decide { decision: Decision::Chance { .. }, .. } => "fault points fired",
+            Cause::Decide { decision: Decision::Failed { status }, .. }
+                if *status == raftbox_abi::boundary::status::FULL =>
+            {
+                "disks full"
+            }
+            Cause::Decide { decision: Decision::Failed { .. }, .. } => "writes failed",
+            Cause::Decide { decision: Decision::Misdirected { .. }, .. } => "writes misdirected",
+            Cause::Boot { survivors, .. } if !survivors.is_empty() => "restarts with unsynced writes",
+            Cause::Pause { .. } => "pauses",
+            Cause::Clock { .. } => "clock changes",
+            Cause::Synced { status, .. } if *status != 0 => "syncs failed",
+            Cause::Disk { fault, .. } => match fault {
+                DiskFault::Rot { .. } => "bytes corrupted",
+                DiskFault::Wiped => "disks wiped",
+                DiskFault::Swapped { .. } => "disks swapped",
+                DiskFault::Lies { lies: true } => "lying disks",
+                DiskFault::Restored { .. } => "disks restored",
+                DiskFault::Lies { lies: false } | DiskFault::BackedUp => return None,
+            },
+            Cause::ClientTimeout { .. } => "client timeouts",
+            _ => return None,
+        })
+    }
+
+    fn note(&mut self, node: NodeId, body: &Body) {
+        let name = match body {
+            Body::Role { role: Role::Leader, term, .. } if self.led.insert((node, *term)) => "leaders",
+            Body::Truncate { .. } => "entries dropped",
+            Body::Commit { .. } => "commits",
+            Body::Snapshot { .. } => "snapshots",
+            Body::Install { .. } => "snapshots installed",
+            Body::Config { .. } => "configurations",
+            Body::Refused { .. } => "refusals",
+            Body::Property { kind, value, name } => {
+                let counts = self.properties.entry((kind.word().to_owned(), name.clone())).or_default();
+                counts[0] += 1;
+                counts[1] += u64::from(*value);
+                return;
+            }
+            _ => return,
+        };
+        self.actions.count(name);
+    }
+
+    /// Counts a completed run with the remarks about its steps.
+    pub fn finish(&mut self, remarks: &[Remark]) {
+        self.flush();
+        self.late = Vec::new();
+        self.runs += 1;
+        for remark in remarks.iter().filter(|remark| remark.origin == Origin::Scenario && remark.is_ignored()) {
+            self.ignored.entry(remark.number).or_insert_with(|| (1, remark.to_string()));
+        }
+    }
+
+    /// Returns a remark about each step of the scenario that did nothing in any run.
+    #[must_use]
+    pub fn never_happened(&self) -> Vec<&str> {
+        let never = self.ignored.values().filter(|(runs, _)| *runs == self.runs);
+        never.map(|(_, remark)| remark.as_str()).collect()
+    }
+
+    /// Adds the counts of another run.
+    pub fn merge(&mut self, other: &Self) {
+        self.notes += other.notes;
+        for (counts, others) in
+            [(&mut self.drawn, &other.drawn), (&mut self.befell, &other.befell), (&mut self.reached, &other.reached)]
+        {
+            others.iter().for_each(|(name, count)| add(counts, name, *count));
+        }
+        self.runs += other.runs;
+        for (step, (runs, remark)) in &other.ignored {
+            let mine = self.ignored.entry(*step).or_insert_with(|| (0, remark.clone()));
+            mine.0 += runs;
+            // Threads add their runs in any order, and the text must not depend on it.
+            if *remark < mine.1 {
+                mine.1.clone_from(remark);
+            }
+        }
+        for (property, counts) in &other.properties {
+            let mine = self.properties.entry(property.clone()).or_default();
+            (mine[0], mine[1]) = (mine[0] + counts[0], mine[1] + counts[1]);
+        }
+    }
+
+    /// Returns the properties that the guest reports as reachable, and that were never true.
+    #[must_use]
+    pub fn never(&self) -> Vec<(&str, &str)> {
+        let wanted = [PropertyKind::Sometimes, PropertyKind::Reachable].map(PropertyKind::word);
+        let never =
+            |((kind, _), counts): &(&(String, String), &[u64; 2])| wanted.contains(&kind.as_str()) && counts[1] == 0;
+        let names = self.properties.iter().filter(never);
+        names.map(|((kind, name), _)| (kind.as_str(), name.as_str())).collect()
+    }
+}

@@ -1,0 +1,362 @@
+//! Share links: a plan and a position in its run, as a text that fits after the `#` of a web address.
+//!
+//! A [`ShareLink`] is encoded in a compact binary form, and written with the 64 characters that an address does not
+//! escape. It contains the name of a built-in scenario. For any other scenario, it contains the differences from its
+//! profile in TOML, and the steps in the same form as interventions. So 100 interventions fit into less than 2,000
+//! characters. The first byte is the version, and the last bytes are a checksum. So raftbox can distinguish an
+//! incomplete link from one of a newer version.
+//!
+//! Scenarios and profiles change between releases. So a link also contains a hash of its scenario. raftbox looks for
+//! this hash in the scenarios of this version and of all [releases](raftbox_scenario::release). It begins with the release
+//! that had the guest of the link, because the hash does not cover descriptions and expectations. A link does not contain
+//! the guest. It has the first bytes of the guest's hash and of the run's digest, so raftbox can check whether the run
+//! is the same.
+//!
+//! | format | written by | difference |
+//! |---|---|---|
+//! | 1 | 0.1.0 | no hash of the scenario: its names mean the scenarios of 0.1.0; the digest includes the whole header |
+//! | 2 | 0.1.1 | the digest begins with the [identity of format 2](Header::bytes_of_format_2) |
+//! | 3 | since 0.1.2 | |
+
+use base64::Engine as _;
+use base64::engine::general_purpose::URL_SAFE_NO_PAD;
+use raftbox_event::trace::Digest;
+use raftbox_scenario::plan::{Header, Plan};
+use raftbox_scenario::release::{self, RELEASES, Release, strip};
+use raftbox_scenario::step::Step;
+use raftbox_scenario::step::encode::{Pack as _, Reader};
+use raftbox_scenario::{Library, Mistake, Scenario, parted};
+use xxhash_rust::xxh3::xxh3_64;
+
+/// The version of the format that raftbox writes, which is the first byte of a link. It also reads older versions.
+pub const FORMAT: u8 = 3;
+
+/// The maximum number of characters in a link.
+pub const LETTERS_MAX: usize = 256 << 10;
+
+/// The name of this type in release 0.1.0.
+pub use self::ShareLink as Link;
+
+/// A run to share.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct ShareLink {
+    /// The plan of the run.
+    pub plan: Plan,
+    /// The first 4 bytes of the SHA-256 of its guest.
+    pub guest: [u8; 4],
+    /// The first 8 bytes of its digest, if the run reached its end.
+    pub digest: Option<[u8; 8]>,
+    /// The event that the page shows.
+    pub cursor: Option<u64>,
+}
+
+/// A link together with the version of its format.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Written {
+    /// The contents of the link.
+    pub link: ShareLink,
+    /// The version of the format.
+    pub format: u8,
+}
+
+/// The reason why a link is not valid.
+#[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
+pub enum Broken {
+    /// The link is empty.
+    #[error("this link is empty; `raftbox run --share` prints one")]
+    Empty,
+    /// The link is too long.
+    #[error("this link has {0} characters; the maximum is {LETTERS_MAX}")]
+    TooLong(usize),
+    /// The link contains a character that no link has.
+    #[error("this is not a link: character {place} is {letter:?}, which no link contains; copy it again")]
+    Letter {
+        /// The character.
+        letter: char,
+        /// Its place, from 1.
+        place: usize,
+    },
+    /// The link has a newer format.
+    #[error("this link has format {0}, and this raftbox reads formats 1 to {FORMAT}; use a newer raftbox")]
+    Version(u8),
+    /// A part of the link is missing or changed.
+    #[error("this link is damaged or incomplete; copy all of it again")]
+    Damaged,
+    /// The link is complete, but this version cannot read it.
+    #[error("this raftbox cannot read a part of this link: {0}; open the link with the raftbox that made it")]
+    Unknown(String),
+    /// No known release has this version of the scenario.
+    #[error(
+        "this raftbox does not have the version of the scenario that this link uses; try a newer raftbox, or ask for the \
+         run file"
+    )]
+    Unreleased,
+    /// The run needs a module, which a link cannot contain.
+    #[error(
+        "a link cannot hold the module {0} of this run; share a run file or a page instead (`raftbox run` with --out or --html)"
+    )]
+    Module(String),
+    /// The plan is not valid.
+    #[error("this link is not valid at {key}: {what}")]
+    Plan {
+        /// The key with the mistake.
+        key: String,
+        /// The mistake.
+        what: String,
+    },
+}
+
+/// The encodings of a scenario.
+mod kind {
+    pub(super) const BUILT_IN: u64 = 0;
+    pub(super) const DIFFERENCE: u64 = 1;
+    pub(super) const WHOLE: u64 = 2;
+}
+
+impl ShareLink {
+    /// Creates a link to a plan and the guest with this hash, in hex.
+    #[must_use]
+    pub fn new(plan: Plan, guest_sha256: &str) -> Self {
+        Self { plan, guest: guest_of(guest_sha256), digest: None, cursor: None }
+    }
+
+    /// Adds the digest of the run to the link.
+    #[must_use]
+    pub fn with_digest(self, digest: Digest) -> Self {
+        Self { digest: Some(head(digest)), ..self }
+    }
+
+    /// Whether a run with this digest is the shared run. `None` if the link has no digest.
+    #[must_use]
+    pub fn is_of(&self, digest: Digest) -> Option<bool> {
+        self.digest.map(|told| told == head(digest))
+    }
+
+    /// Whether the guest with this hash, in hex, made the shared run.
+    #[must_use]
+    pub fn is_by(&self, guest_sha256: &str) -> bool {
+        self.guest == guest_of(guest_sha256)
+    }
+
+    /// Returns the link as a text.
+    #[must_use]
+    pub fn encode(&self) -> String {
+        Written { link: self.clone(), format: FORMAT }.encode()
+    }
+
+    /// Reads a link, or an address that ends with `#` and a link.
+    ///
+    /// # Errors
+    /// If the link is not valid. The message says what to do.
+    pub fn decode(text: &str) -> Result<Self, Broken> {
+        Written::decode(text).map(|written| written.link)
+    }
+}
+
+impl Written {
+    /// Returns the identity of the shared run, with which its digest starts.
+    #[must_use]
+    pub fn identity(&self, header: &Header) -> Vec<u8> {
+        match self.format {
+            1 => header.bytes_of_format_1(),
+            2 => header.bytes_of_format_2(),
+            _ => header.bytes(),
+        }
+    }
+
+    /// Returns the link as a text.
+    #[must_use]
+    pub fn encode(&self) -> String {
+        let Self { link: ShareLink { plan, guest, digest, cursor }, format } = self;
+        let mut out = vec![*format];
+        plan.seed.pack(&mut out);
+        out.extend_from_slice(guest);
+        out.push(u8::from(digest.is_some()));
+        out.extend(digest.iter().flatten());
+        cursor.map_or(0, |event| event.saturating_add(1)).pack(&mut out);
+        let packed = |library: Library<'_>| pack_scenario(library, &plan.scenario);
+        if *format == 1 {
+            out.extend(RELEASES[0].texts().with(packed));
+        } else {
+            out.extend_from_slice(&hash(&plan.scenario));
+            let then = release::with_guest(*guest).map(|release| release.texts().with(packed));
+            let shortest = then.into_iter().chain([packed(Library::CURRENT)]).min_by_key(Vec::len);
+            out.extend(shortest.into_iter().flatten());
+        }
+        pack_steps(&plan.interventions, &mut out);
+        let check = xxh3_64(&out).to_le_bytes();
+        out.extend_from_slice(&check[..4]);
+        URL_SAFE_NO_PAD.encode(out)
+    }
+
+    /// Reads a link, or an address that ends with `#` and a link.
+    ///
+    /// # Errors
+    /// If the link is not valid. The message says what to do.
+    pub fn decode(text: &str) -> Result<Self, Broken> {
+        Self::decode_with(Library::CURRENT, text)
+    }
+
+    /// The same, if the texts of this version are those of `today`.
+    fn decode_with(today: Library<'_>, text: &str) -> Result<Self, Broken> {
+        let text = text.trim();
+        let text = text.rsplit_once('#').map_or(text, |(_, fragment)| fragment);
+        if text.is_empty() {
+            return Err(Broken::Empty);
+        }
+        if text.len() > LETTERS_MAX {
+            return Err(Broken::TooLong(text.len()));
+        }
+        let strange = |(_, letter): &(usize, char)| !letter.is_ascii_alphanumeric() && !['-', '_'].contains(letter);
+        if let Some((place, letter)) = (1..).zip(text.chars()).find(strange) {
+            return Err(Broken::Letter { letter, place });
+        }
+        let bytes = URL_SAFE_NO_PAD.decode(text).map_err(|_| Broken::Damaged)?;
+        let (body, check) = bytes.split_last_chunk::<4>().ok_or(Broken::Damaged)?;
+        let (format, rest) = body.split_first().ok_or(Broken::Damaged)?;
+        if xxh3_64(body).to_le_bytes()[..4] != *check {
+            return Err(Broken::Damaged);
+        }
+        match format {
+            1..=FORMAT => Ok(Self { link: Self::read(today, *format, &mut Reader(rest))?, format: *format }),
+            newer => Err(Broken::Version(*newer)),
+        }
+    }
+
+    fn read(today: Library<'_>, format: u8, from: &mut Reader<'_>) -> Result<ShareLink, Broken> {
+        let unknown = |what: &str| Broken::Unknown(what.into());
+        let heads = |from: &mut Reader<'_>| {
+            let (seed, guest) = (u64::unpack(from)?, from.take(4)?.try_into().ok()?);
+            let digest = match from.take(1)? {
+                [0] => None,
+                [1] => Some(from.take(8)?.try_into().ok()?),
+                _ => return None,
+            };
+            let cursor = u64::unpack(from)?.checked_sub(1);
+            let hash: Option<[u8; 4]> = if format == 1 { None } else { Some(from.take(4)?.try_into().ok()?) };
+            Some((seed, guest, digest, cursor, hash))
+        };
+        let (seed, guest, digest, cursor, hash) = heads(from).ok_or_else(|| unknown("its head"))?;
+        let scenario = unpack_scenario(from, today, guest, hash)?;
+        let interventions = unpack_steps(from)?;
+        if !from.0.is_empty() {
+            return Err(unknown("the data after its end"));
+        }
+        let plan = |(key, what)| Broken::Plan { key, what };
+        scenario.check().map_err(plan)?;
+        if let Some(module) = scenario.modules().next() {
+            return Err(Broken::Module(module.into()));
+        }
+        scenario.check_steps("interventions", &interventions).map_err(plan)?;
+        Ok(ShareLink { plan: Plan { scenario, seed, interventions }, guest, digest, cursor })
+    }
+}
+
+/// Returns the first bytes of a digest.
+fn head(digest: Digest) -> [u8; 8] {
+    let [head @ .., _, _, _, _, _, _, _, _] = digest.0.to_be_bytes();
+    head
+}
+
+/// Returns the first bytes of a hash in hex. An invalid hash gives zeros.
+fn guest_of(sha256: &str) -> [u8; 4] {
+    let first = sha256.get(..8).and_then(|hex| u32::from_str_radix(hex, 16).ok());
+    first.unwrap_or_default().to_be_bytes()
+}
+
+fn pack_steps(steps: &[Step], out: &mut Vec<u8>) {
+    (steps.len() as u64).pack(out);
+    let mut before = [0; 2];
+    steps.iter().for_each(|step| step.pack(&mut before, out));
+}
+
+fn unpack_steps(from: &mut Reader<'_>) -> Result<Vec<Step>, Broken> {
+    let unknown = |number: u64| Broken::Unknown(format!("its step {number}"));
+    let count = u64::unpack(from).ok_or_else(|| unknown(0))?;
+    let mut before = [0; 2];
+    let mut steps = Vec::new();
+    for number in 1..=count {
+        let step = Step::unpack(&mut before, from).ok_or_else(|| unknown(number))?;
+        let wrong = |what| Broken::Plan { key: format!("step {number}"), what };
+        steps.push(step.map_err(wrong)?);
+    }
+    Ok(steps)
+}
+
+/// Returns the first bytes of a hash of a scenario. The hash includes everything that determines its runs.
+fn hash(scenario: &Scenario) -> [u8; 4] {
+    let plan = Plan { scenario: scenario.clone(), seed: 0, interventions: Vec::new() };
+    let [hash @ .., _, _, _, _] = xxh3_64(&Header::by(plan, Vec::new()).bytes_of_format_2()).to_be_bytes();
+    hash
+}
+
+fn pack_scenario(library: Library<'_>, scenario: &Scenario) -> Vec<u8> {
+    let mut out = Vec::new();
+    let known = library.scenarios.iter().any(|(name, _)| *name == parted(&scenario.name).0);
+    if known && library.built_in(&scenario.name, None).as_ref() == Ok(scenario) {
+        kind::BUILT_IN.pack(&mut out);
+        scenario.name.pack(&mut out);
+    } else if let Some(text) = difference(library, scenario) {
+        kind::DIFFERENCE.pack(&mut out);
+        text.pack(&mut out);
+        pack_steps(&scenario.step, &mut out);
+    } else {
+        kind::WHOLE.pack(&mut out);
+        serde_json::to_string(scenario).expect("every field has a JSON form").pack(&mut out);
+    }
+    out
+}
+
+/// Reads a scenario with the built-in scenarios and profiles for which it has the hash `wanted`: those of the release
+/// with this guest, of `today`, or of any release. Without a hash, it uses those of the first release.
+fn unpack_scenario(
+    from: &mut Reader<'_>,
+    today: Library<'_>,
+    guest: [u8; 4],
+    wanted: Option<[u8; 4]>,
+) -> Result<Scenario, Broken> {
+    let unknown = |what: &str| Broken::Unknown(what.into());
+    let kind = u64::unpack(from).ok_or_else(|| unknown("its scenario"))?;
+    let text = String::unpack(from).ok_or_else(|| unknown("its scenario"))?;
+    let steps = if kind == kind::DIFFERENCE { unpack_steps(from)? } else { Vec::new() };
+    let read = |library: Library<'_>| {
+        let mistake = |mistake: Mistake| Broken::Plan { key: "its scenario".into(), what: mistake.what };
+        match kind {
+            kind::BUILT_IN => library.built_in(&text, None).map_err(mistake),
+            kind::DIFFERENCE => {
+                let scenario = library.read("link", &text, None, None).map_err(mistake)?;
+                Ok(Scenario { step: steps.clone(), ..scenario })
+            }
+            kind::WHOLE => serde_json::from_slice(text.as_bytes())
+                .map_err(|error| Broken::Plan { key: "its scenario".into(), what: error.to_string() }),
+            _ => Err(unknown("its scenario")),
+        }
+    };
+    let released = |release: &Release| release.texts().with(read);
+    let Some(wanted) = wanted else { return released(&RELEASES[0]) };
+    let fits = |scenario: &Result<Scenario, Broken>| scenario.as_ref().is_ok_and(|scenario| hash(scenario) == wanted);
+    if let Some(scenario) = release::with_guest(guest).map(released).filter(fits) {
+        return scenario;
+    }
+    let current = read(today);
+    if fits(&current) {
+        return current;
+    }
+    let found = RELEASES.iter().rev().map(released).find(fits);
+    found.unwrap_or_else(|| Err(current.err().unwrap_or(Broken::Unreleased)))
+}
+
+/// Returns the differences between a scenario and its profile as TOML, without the steps. Returns `None` if the
+/// scenario lacks a value that its profile has, because TOML cannot express this.
+fn difference(library: Library<'_>, scenario: &Scenario) -> Option<String> {
+    let alone = Scenario { step: Vec::new(), ..scenario.clone() };
+    let base = library.read("profile", "", None, Some(&scenario.profile)).ok()?;
+    let mut table = toml::Table::try_from(&alone).ok()?;
+    strip(&mut table, &toml::Table::try_from(&base).ok()?);
+    table.insert("profile".into(), scenario.profile.clone().into());
+    let text = toml::to_string(&table).ok()?;
+    (library.read("link", &text, None, None).as_ref() == Ok(&alone)).then_some(text)
+}
+
+#[cfg(test)]
+mod tests;

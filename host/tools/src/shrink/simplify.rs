@@ -1,0 +1,100 @@
+//! Simplifies a scenario, except its steps and times. Each change gives one value its default from a calm scenario.
+
+use raftbox_event::units::Ratio;
+use raftbox_event::units::{Size, Span};
+use raftbox_scenario::{Clients, Clocks, Disk, Faults, Network, Scenario};
+
+/// A change of a scenario. The search repeats it as long as it changes the scenario and the violation stays.
+pub(super) type Change = Box<dyn Fn(&mut Scenario)>;
+
+/// Returns all changes for a scenario, with the largest ones first.
+pub(super) fn changes(scenario: &Scenario) -> Vec<Change> {
+    let mut changes = network();
+    changes.extend(settings(scenario));
+    changes.extend(cluster());
+    changes.extend(clients());
+    changes
+}
+
+fn network() -> Vec<Change> {
+    let good = Network::default;
+    vec![
+        Box::new(move |scenario| scenario.network = Network { latency: scenario.network.latency, ..good() }),
+        Box::new(move |scenario| scenario.network.latency = good().latency),
+        Box::new(|scenario| scenario.network.link.clear()),
+        Box::new(|scenario| scenario.network.loss = Ratio::NEVER),
+        Box::new(|scenario| scenario.network.duplicate = Ratio::NEVER),
+        Box::new(|scenario| scenario.network.reorder = Ratio::NEVER),
+        Box::new(|scenario| scenario.network.late = Ratio::NEVER),
+        Box::new(|scenario| scenario.network.corrupt = Ratio::NEVER),
+        Box::new(|scenario| scenario.network.spike = Ratio::NEVER),
+        Box::new(|scenario| (scenario.network.bandwidth, scenario.network.queue) = (Size(0), Size(0))),
+        // Delays without a use get their default, too.
+        Box::new(move |scenario| {
+            let network = &mut scenario.network;
+            if network.reorder == Ratio::NEVER {
+                network.reorder_delay = good().reorder_delay;
+            }
+            if network.late == Ratio::NEVER {
+                network.late_delay = good().late_delay;
+            }
+            if network.spike == Ratio::NEVER {
+                network.spike_delay = good().spike_delay;
+            }
+        }),
+    ]
+}
+
+/// Returns changes that remove the settings of nodes, also those that seeds draw, all of them or one by one.
+fn settings(scenario: &Scenario) -> Vec<Change> {
+    let one = |name: &String| -> Change {
+        let name = name.clone();
+        Box::new(move |scenario| {
+            scenario.node.remove(&name);
+            scenario.draw.remove(&name);
+        })
+    };
+    let mut changes: Vec<Change> = vec![Box::new(|scenario| {
+        scenario.node.clear();
+        scenario.draw.clear();
+    })];
+    changes.extend(scenario.node.keys().chain(scenario.draw.keys()).map(one));
+    changes
+}
+
+fn cluster() -> Vec<Change> {
+    vec![
+        Box::new(|scenario| scenario.disk.survive = Ratio::NEVER),
+        Box::new(|scenario| scenario.disk.sync = Disk::default().sync),
+        Box::new(|scenario| scenario.disk.node.clear()),
+        Box::new(|scenario| scenario.clock = Clocks::default()),
+        Box::new(|scenario| scenario.faults = Faults::default()),
+        Box::new(|scenario| scenario.faults.sites = None),
+        Box::new(|scenario| scenario.faults.core = false),
+        Box::new(|scenario| scenario.faults.budget = None),
+        Box::new(|scenario| (scenario.faults.from, scenario.faults.until) = (Span(0), Span(0))),
+        Box::new(|scenario| scenario.version.clear()),
+        Box::new(|scenario| scenario.voters = None),
+        Box::new(|scenario| scenario.nodes = (scenario.nodes - 1).max(1)),
+        Box::new(|scenario| scenario.arena = Scenario::default().arena),
+    ]
+}
+
+fn clients() -> Vec<Change> {
+    vec![
+        Box::new(|scenario| {
+            let Clients { count, operations, keys, .. } = scenario.clients;
+            scenario.clients = Clients { count, operations, keys, ..Clients::default() };
+        }),
+        Box::new(|scenario| scenario.clients.count = (scenario.clients.count / 2).max(1)),
+        Box::new(|scenario| scenario.clients.count = (scenario.clients.count - 1).max(1)),
+        Box::new(|scenario| scenario.clients.keys = 1),
+        Box::new(|scenario| {
+            scenario.clients.operations = match scenario.clients.operations {
+                0 => 64,
+                operations => (operations / 2).max(1),
+            }
+        }),
+        Box::new(|scenario| scenario.clients.operations = scenario.clients.operations.saturating_sub(1).max(1)),
+    ]
+}

@@ -1,0 +1,100 @@
+//! Writes a shrunk run as a scenario file.
+
+use super::Shrunk;
+use raftbox_event::Endpoint;
+use raftbox_explain::event_lines::{names, printable};
+use raftbox_scenario::plan::Plan;
+use raftbox_scenario::{Scenario, seed};
+use raftbox_sim::scheduler::healed_majority::{Fate, core, fate};
+use toml::{Table, Value};
+
+/// The first keys of a file, in this order.
+const FIRST: [&str; 7] = ["name", "about", "seed", "nodes", "voters", "for", "settle"];
+
+/// Returns a scenario file that reproduces the violation. It has the seed, all differences from a calm scenario, and
+/// the steps. A comment at the top describes the violation.
+///
+/// # Panics
+/// Never: every field has a TOML form.
+#[must_use]
+pub fn told(shrunk: &Shrunk, title: &str) -> String {
+    let Plan { scenario, seed, .. } = &shrunk.plan;
+    let own = Scenario { profile: "calm".into(), about: title.to_owned(), ..scenario.clone().with_units() };
+    let calm = Scenario { name: String::new(), ..Scenario::default() };
+    let mut whole = table(&Scenario { step: Vec::new(), ..own });
+    subtract(&mut whole, &table(&calm));
+    if scenario.has_programs() {
+        // Programs have their own clients.
+        whole.remove("clients");
+    }
+    seed::put(*seed, &mut whole);
+    let place = |key: &String| FIRST.iter().position(|first| first == key).unwrap_or(FIRST.len());
+    let mut entries: Vec<(String, Value)> = whole.into_iter().collect();
+    // In TOML, the top-level keys come before all tables.
+    entries.sort_by_key(|(key, value)| (is_table(value), place(key)));
+    let mut text = comment(&format!("It violates {}: {}", shrunk.property, shrunk.what)) + "\n";
+    for (key, value) in entries {
+        if is_table(&value) {
+            text.push('\n');
+        }
+        if key == "faults" && scenario.faults.core {
+            text += &healed(&shrunk.plan);
+        }
+        text += &toml::to_string(&Table::from_iter([(key, value)])).expect("a value has a TOML form");
+    }
+    for step in &scenario.step {
+        text += &format!("\n[[step]]\n{}", toml::to_string(step).expect("a step has a TOML form"));
+    }
+    text
+}
+
+/// Returns a text as a comment, on one line and without control characters.
+fn comment(text: &str) -> String {
+    format!("# {}\n", printable(&text.replace('\n', " ")))
+}
+
+/// Returns comments about the nodes that raftbox heals at the end, and the fate of the other nodes. The seed selects
+/// both, so the keys of the file do not show them.
+fn healed(plan: &Plan) -> String {
+    let core = core(plan);
+    let mut text = comment(&format!(
+        "When the fault window ends, raftbox heals only {}; \"core\" and the seed select these nodes.",
+        names(core.iter().map(|node| Endpoint::Node(*node)))
+    ));
+    for node in (1..=plan.scenario.nodes).filter(|node| !core.contains(node)) {
+        let becomes = match fate(plan.seed, node) {
+            Fate::Left => "stays as it is",
+            Fate::Down => "crashes",
+            Fate::Paused => "pauses",
+            Fate::Deaf => "receives nothing from them",
+            Fate::Mute => "can send them nothing",
+            Fate::Isolated => "can neither send to them nor receive from them",
+        };
+        text += &comment(&format!("S{node} {becomes}."));
+    }
+    text
+}
+
+fn table(scenario: &Scenario) -> Table {
+    Table::try_from(scenario).expect("every field has a TOML form")
+}
+
+/// Whether TOML writes a value as one or more tables.
+fn is_table(value: &Value) -> bool {
+    match value {
+        Value::Table(_) => true,
+        Value::Array(items) => items.iter().any(Value::is_table),
+        _ => false,
+    }
+}
+
+/// Removes the values from a table that another table has, too.
+fn subtract(table: &mut Table, other: &Table) {
+    table.retain(|key, value| match (value, other.get(key)) {
+        (Value::Table(inner), Some(Value::Table(theirs))) => {
+            subtract(inner, theirs);
+            !inner.is_empty()
+        }
+        (value, theirs) => Some(&*value) != theirs,
+    });
+}

@@ -1,0 +1,91 @@
+//! Simplifies the times of a scenario: an earlier end, earlier steps, and round times.
+
+use raftbox_event::units::Span;
+use raftbox_scenario::Scenario;
+use raftbox_scenario::plan::Plan;
+use raftbox_scenario::step::{Step, When};
+use raftbox_sim::engine::{Abort, Engine};
+use raftbox_sim::world::turn::Turn;
+
+use super::Shrinker;
+
+const MILLISECOND: u64 = 1_000;
+const SECOND: u64 = 1_000_000;
+
+/// Returns the time of a step, if it has one.
+fn time(step: &mut Step) -> Option<&mut Span> {
+    match &mut step.when {
+        When::At(at) => Some(at),
+        When::After(_) | When::Then(_) | When::Once(_) => None,
+    }
+}
+
+/// Returns the times of all steps, or `None` if there are no steps, or a step waits for something else than a time.
+fn times(scenario: &Scenario) -> Option<Vec<u64>> {
+    let times: Option<Vec<u64>> = scenario.step.iter().cloned().map(|mut step| Some(time(&mut step)?.0)).collect();
+    times.filter(|times| !times.is_empty())
+}
+
+/// Sorts steps by their time. If a step waits for the step before it, the order is correct already.
+pub(super) fn in_time(scenario: &mut Scenario) {
+    if scenario.step.iter().any(|step| matches!(step.when, When::Then(_) | When::Once(_))) {
+        return;
+    }
+    scenario.step.sort_by_key(|step| match step.when {
+        When::At(at) => at.0,
+        _ => 0,
+    });
+}
+
+/// Moves all steps and the end of the scenario to an earlier time, so that the first step is at `first`.
+fn earlier(scenario: &mut Scenario, first: u64) {
+    let Some(by) = times(scenario).and_then(|times| times.into_iter().min()?.checked_sub(first)) else { return };
+    scenario.step.iter_mut().filter_map(time).for_each(|at| at.0 -= by);
+    scenario.duration.0 = scenario.duration.0.saturating_sub(by).max(MILLISECOND);
+}
+
+/// Rounds the time of a step down to a multiple of `unit`, but not to 0.
+fn round(step: &mut Step, unit: u64) {
+    if let Some(at) = time(step).filter(|at| at.0 >= unit) {
+        at.0 -= at.0 % unit;
+    }
+}
+
+impl<E: Engine<Turn>> Shrinker<'_, E> {
+    /// Shortens the scenario as long as the violation stays.
+    pub(super) fn shorten(&mut self, best: &mut Plan) -> Result<(), Abort> {
+        self.try_out(best, in_time)?;
+        for first in [SECOND / 10, SECOND / 2, SECOND, 2 * SECOND, 5 * SECOND] {
+            if self.try_out(best, |scenario| earlier(scenario, first))? {
+                break;
+            }
+        }
+        // The time after the last step is the least important.
+        let last = times(&best.scenario).and_then(|times| times.into_iter().max()).unwrap_or(0);
+        for slack in [MILLISECOND, SECOND / 10, SECOND, 5 * SECOND] {
+            let ends = Span((last + slack).next_multiple_of(slack));
+            if self.try_out(best, |scenario| scenario.duration = scenario.duration.min(ends))? {
+                break;
+            }
+        }
+        Ok(())
+    }
+
+    /// Rounds the times of all steps together, or of each step on its own.
+    pub(super) fn round(&mut self, best: &mut Plan) -> Result<(), Abort> {
+        let units = [SECOND, SECOND / 10, SECOND / 100, MILLISECOND];
+        for unit in units {
+            if self.try_out(best, |scenario| scenario.step.iter_mut().for_each(|step| round(step, unit)))? {
+                return Ok(());
+            }
+        }
+        for number in 0..best.scenario.step.len() {
+            for unit in units {
+                if self.try_out(best, |scenario| round(&mut scenario.step[number], unit))? {
+                    break;
+                }
+            }
+        }
+        Ok(())
+    }
+}
