@@ -123,7 +123,7 @@ fn every_path_in_the_architecture_exists() {
         .step_by(2)
         .filter(|code| code.contains('/') && !code.contains([' ', '<', '*', '{', ':']));
     // Paths may leave out the folder that their table is about.
-    let exists = |path: &str| ["", "host/src", "web"].iter().any(|top| root().join(top).join(path).exists());
+    let exists = |path: &str| ["", "host", "web"].iter().any(|top| root().join(top).join(path).exists());
     let gone: Vec<_> = paths.filter(|path| !exists(path)).collect();
     assert!(gone.is_empty(), "ARCHITECTURE.md names {gone:?}");
 }

@@ -7,6 +7,9 @@ fn root() -> PathBuf {
     Path::new(env!("CARGO_MANIFEST_DIR")).parent().expect("the tests lie in the workspace").to_owned()
 }
 
+/// Folders that do not count as sources of the host: the crates that users get, and tests that start the command.
+const APART: [&str; 3] = ["host/servers", "host/template", "host/tests"];
+
 /// Every Rust file of the project below a folder, with its path from the root and its text.
 fn sources(folder: &str) -> Vec<(String, String)> {
     let mut found = Vec::new();
@@ -15,7 +18,8 @@ fn sources(folder: &str) -> Vec<(String, String)> {
         for entry in fs::read_dir(&folder).unwrap_or_else(|error| panic!("{}: {error}", folder.display())) {
             let path = entry.unwrap().path();
             let name = path.file_name().unwrap().to_string_lossy().into_owned();
-            if path.is_dir() && !name.starts_with('.') && name != "target" {
+            let is_apart = APART.iter().any(|apart| path.ends_with(apart));
+            if path.is_dir() && !name.starts_with('.') && name != "target" && !is_apart {
                 folders.push(path);
             } else if path.extension().is_some_and(|extension| extension == "rs") {
                 let relative = path.strip_prefix(root()).unwrap().to_string_lossy().replace('\\', "/");
@@ -52,9 +56,9 @@ fn absent(folder: &str, words: &[&str], allowed: &[&str], rule: &str) {
 }
 
 #[test]
-#[should_panic(expected = "host/src/sim/draw.rs:")]
+#[should_panic(expected = "host/event/src/draw.rs:")]
 fn a_rule_that_is_broken_is_told_with_its_place() {
-    absent("host/src", &["Pcg64Mcg"], &[], "this one is broken on purpose");
+    absent("host", &["Pcg64Mcg"], &[], "this one is broken on purpose");
 }
 
 #[test]
@@ -73,7 +77,7 @@ fn the_raft_core_knows_no_boundary_no_bytes_and_no_clock() {
 #[test]
 fn only_the_boundary_is_foreign() {
     absent("node-guest/src", &["extern ", "unsafe"], &[], "only the abi crate has `extern`");
-    absent("host/src", &["unsafe "], &["host/src/sim/engine/wasmtime"], "only the engine loads foreign code");
+    absent("host", &["unsafe "], &["host/sim/src/engine/wasmtime"], "only the engine loads foreign code");
     absent(
         "programs",
         &["unsafe "],
@@ -91,8 +95,8 @@ fn only_the_boundary_is_foreign() {
 #[test]
 fn an_engine_is_named_in_its_own_file_alone() {
     let words = ["use wasmtime", "wasmtime::Store", "wasmtime::Module", "wasmtime::Engine"];
-    absent("host/src", &words, &["host/src/sim/engine/wasmtime"], "only engine/wasmtime.rs names wasmtime");
-    absent("host/src", &["js_sys", "wasm_bindgen"], &[], "the browser is none of the host's business");
+    absent("host", &words, &["host/sim/src/engine/wasmtime"], "only engine/wasmtime.rs names wasmtime");
+    absent("host", &["js_sys", "wasm_bindgen"], &[], "the browser is none of the host's business");
 }
 
 #[test]
@@ -135,11 +139,11 @@ fn the_page_stands_on_the_host_and_nothing_stands_on_the_page() {
 #[test]
 fn nothing_that_makes_a_run_reads_the_machine() {
     let words = ["std::time", "Instant", "SystemTime", "std::env", "thread_rng", "HashMap", "HashSet", "f32", "f64"];
-    let command = ["host/src/cli", "host/src/main.rs", "host/src/sim/engine/wasmtime", "host/src/tools/campaign.rs"];
-    absent("host/src", &words[..7], &command, "time, chance and order are the plan's");
+    let command = ["host/src/cli", "host/src/main.rs", "host/sim/src/engine/wasmtime", "host/tools/src/campaign.rs"];
+    absent("host", &words[..7], &command, "time, chance and order are the plan's");
     // The gate names floats, to rewrite them. Programs with floats test this.
-    let gate = ["host/src/sim/gate", "host/src/sim/engine/wasmtime/tests.rs", "host/src/cli"];
-    absent("host/src", &words[7..], &gate, "a float differs between engines");
+    let gate = ["host/gate", "host/sim/src/engine/wasmtime/tests.rs", "host/src/cli"];
+    absent("host", &words[7..], &gate, "a float differs between engines");
     absent("node-guest/src", &words, &[], "time, chance and order are the host's");
     // Places on a screen are floats, and a browser's timers take a duration; neither reaches a run.
     absent("web/src", &words[1..7], &[], "time, chance and order are the plan's");
@@ -152,36 +156,15 @@ fn nothing_that_makes_a_run_reads_the_machine() {
 #[test]
 fn the_world_and_the_scheduler_never_decode_raft() {
     let words = ["Note::", "note::Body", "raftbox_abi::Note"];
-    for folder in ["host/src/sim/world", "host/src/sim/scheduler", "host/src/sim/engine"] {
+    for folder in ["host/sim/src/world", "host/sim/src/scheduler", "host/sim/src/engine"] {
         absent(folder, &words, &[], "notes are for checkers, text and view");
     }
 }
 
-/// The folders of the host in the order of the data flow. A folder uses only those before it.
-const LAYERS: [&str; 8] = ["event", "observe", "check", "scenario", "sim", "explain", "tools", "cli"];
-
-/// The first use of a later folder in a file of the host, as `crate::FOLDER`.
-fn later_folder(path: &str, text: &str) -> Option<String> {
-    let folder = path.strip_prefix("host/src/")?.split(['/', '.']).next()?;
-    let place = LAYERS.iter().position(|layer| *layer == folder)?;
-    let is_later = |layer: &&&str| {
-        let other = LAYERS.iter().position(|other| other == *layer);
-        other > Some(place) || (folder == "explain" && **layer == "sim")
-    };
-    let later: Vec<String> = LAYERS.iter().filter(is_later).map(|layer| format!("crate::{layer}")).collect();
-    let text = code(text);
-    later.into_iter().find(|word| text.contains(word.as_str()))
-}
-
 #[test]
-fn data_flows_one_way_through_the_folders_of_the_host() {
-    assert_eq!(later_folder("host/src/check.rs", "use crate::sim::world;").as_deref(), Some("crate::sim"));
-    assert_eq!(later_folder("host/src/explain/view.rs", "use crate::sim::world;").as_deref(), Some("crate::sim"));
-    assert_eq!(later_folder("host/src/tools/hunt.rs", "use crate::sim::world;"), None);
-    // This file keeps the path that `event_lines` had in a release.
-    let files = sources("host/src").into_iter().filter(|(path, _)| path != "host/src/event/text.rs");
-    let wrong: Vec<_> = files.filter_map(|(path, text)| Some((later_folder(&path, &text)?, path))).collect();
-    assert!(wrong.is_empty(), "these use a later folder: {wrong:#?}");
+fn runs_are_explained_from_their_events_alone() {
+    // The compiler keeps the direction of all other layers.
+    assert!(!fs::read_to_string(root().join("host/explain/Cargo.toml")).unwrap().contains("raftbox-sim"));
 }
 
 #[test]
@@ -195,19 +178,20 @@ fn the_host_names_its_modules_by_their_folders() {
 
 #[test]
 fn the_host_links_the_guests_vocabulary_and_not_its_behaviour() {
-    absent("host/src", &["raftbox_node"], &[], "the guest is bytes");
+    absent("host", &["raftbox_node"], &[], "the guest is bytes");
 }
 
 #[test]
 fn chance_is_drawn_in_few_places() {
     let drawers = [
-        "host/src/sim/draw.rs",
-        "host/src/sim/scheduler",
-        "host/src/sim/world/turn.rs",
-        "host/src/sim/world/injector.rs",
+        "host/event/src/draw.rs",
+        "host/scenarios/src/swarm.rs",
+        "host/sim/src/scheduler",
+        "host/sim/src/world/turn.rs",
+        "host/sim/src/world/injector.rs",
     ];
     absent(
-        "host/src",
+        "host",
         &["Draw::new", "rand_pcg"],
         &drawers,
         "only the scheduler, the injector and the nodes' streams draw",
@@ -216,7 +200,7 @@ fn chance_is_drawn_in_few_places() {
 
 #[test]
 fn no_test_is_ignored_and_nothing_is_left_undone() {
-    for folder in ["host", "node-guest", "programs", "tests", "benches", "web"] {
+    for folder in APART.into_iter().chain(["host", "node-guest", "programs", "tests", "benches", "web"]) {
         let words = ["#[ignore", "todo!(", "unimplemented!(", "dbg!("];
         absent(folder, &words, &["tests/tidy.rs"], "what is there works");
         for (path, text) in sources(folder) {
@@ -254,7 +238,7 @@ fn longest_function(text: &str) -> Option<(String, usize)> {
 fn files_and_functions_stay_small() {
     let mut places = Vec::new();
     for folder in [
-        "host/src",
+        "host",
         "node-guest/src",
         "node-guest/abi/src",
         "web/src",
@@ -266,7 +250,7 @@ fn files_and_functions_stay_small() {
     ] {
         for (path, text) in sources(folder) {
             // A table of one line for each kind of event or note is long, and no harder to read for it.
-            let table = ["host/src/event/codec.rs", "node-guest/abi/src/note.rs"].contains(&path.as_str());
+            let table = ["host/event/src/codec.rs", "node-guest/abi/src/note.rs"].contains(&path.as_str());
             let lines = code(&text).lines().count();
             if lines > FILE_LINES_MAX && !table {
                 places.push(format!("{path}: {lines} lines"));
@@ -284,7 +268,7 @@ fn files_and_functions_stay_small() {
 
 #[test]
 fn every_source_file_says_what_it_is() {
-    for folder in ["host/src", "node-guest", "programs", "tests", "benches", "web"] {
+    for folder in ["host", "node-guest", "programs", "tests", "benches", "web"] {
         for (path, text) in sources(folder) {
             assert!(text.starts_with("//!"), "{path} begins with no `//!`");
         }

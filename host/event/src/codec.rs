@@ -243,10 +243,13 @@ impl Encoder {
     /// Writes a tag and numbers.
     #[cfg_attr(not(target_family = "wasm"), inline(always))]
     fn row(&mut self, tag: u8, fill: impl FnOnce(&mut Row<'_>)) {
-        self.more(|row| {
-            row.byte(tag);
-            fill(row);
-        });
+        self.more(
+            #[cfg_attr(not(target_family = "wasm"), inline(always))]
+            |row| {
+                row.byte(tag);
+                fill(row);
+            },
+        );
     }
 
     /// Writes numbers, in room that is made for all of them at once: to ask for each byte would be slow.

@@ -231,7 +231,7 @@ impl<E: Engine<Turn>> Simulation<E> {
                     self.record.checkers.finish();
                     return Ok(false);
                 }
-                Some((_, Action::Order(order))) => self.world.injector().order(order),
+                Some((_, Action::Order(injection))) => self.world.injector().order(injection),
                 Some((at, Action::Apply(cause))) => {
                     self.world.apply(at, &cause)?;
                     let scheduler = (!self.world.was_moot()).then_some(&mut self.scheduler);

@@ -488,7 +488,7 @@ impl<E: Engine<Turn>> World<E> {
                 (guest, slot.state, slot.clock, context)
             })
             .collect();
-        let turn = self.turn.as_deref().expect("the turn is over");
+        let turn = self.last_turn();
         Image { slots, in_flight: turn.mail.clone(), injector: turn.decider.clone(), at: self.at, turns: self.turns }
     }
 
@@ -528,7 +528,7 @@ impl<E: Engine<Turn>> World<E> {
             theirs.context.clone_from(&ours.context);
         }
         (fork.at, fork.turns) = (self.at, self.turns);
-        let turn = self.turn.as_deref().expect("the turn is over");
+        let turn = self.last_turn();
         let theirs = fork.turn();
         theirs.mail.clone_from(&turn.mail);
         theirs.decider.clone_from(&turn.decider);

@@ -31,6 +31,7 @@ const ERRORS_SHOWN: usize = 5;
 /// Prints a run while it runs, and collects the data for the report.
 pub(super) struct Watch<'a> {
     show: &'a Show,
+    lists_events: bool,
     environment: &'a Environment,
     out: &'a mut dyn Write,
     timeline: Timeline,
@@ -61,6 +62,7 @@ impl<'a> Watch<'a> {
     pub(super) fn new(header: &Header, show: &'a Show, environment: &'a Environment, out: &'a mut dyn Write) -> Self {
         Self {
             show,
+            lists_events: show.lists_events(),
             environment,
             out,
             timeline: Timeline::new(&header.plan.scenario),
@@ -138,17 +140,22 @@ impl<'a> Watch<'a> {
                 }
             }
             // Entries after the first violation wait, because later checks can add violations before them.
-            if simulation.record().checkers.first_violation().is_none() {
-                self.print_told();
-            } else if violation.is_none() {
-                violation = Some(Place::of_violation(&mut simulation, self.steps));
+            let wants_place = self.has_own_guest && violation.is_none();
+            if wants_place || !self.told.is_empty() {
+                if simulation.record().checkers.first_violation().is_none() {
+                    self.print_told();
+                } else if wants_place {
+                    violation = Some(Place::of_violation(&mut simulation, self.steps));
+                }
             }
-            self.check()?;
+            if let Some(error) = self.failed.take() {
+                return Err(error.into());
+            }
         }
         let turns = simulation.world().turns();
         self.remarks = Some(simulation.remarks().to_vec());
         self.expectations = Some(simulation.expectations());
-        let violation = violation.flatten().filter(|_| self.has_own_guest && !self.show.quiet);
+        let violation = violation.flatten().filter(|_| !self.show.quiet);
         let place = if self.asked.nodes.is_empty() { violation.as_ref() } else { Some(&self.asked) };
         if let Some(place) = place {
             self.states = place.in_plan(engine, (header, identity))?;
@@ -183,7 +190,9 @@ impl<'a> Watch<'a> {
     ) {
         self.timeline.observe(observed);
         self.notes.observe(observed);
-        lines.iter().for_each(|line| self.timeline.log(line.node, line.level, &line.line));
+        if !lines.is_empty() {
+            lines.iter().for_each(|line| self.timeline.log(line.node, line.level, &line.line));
+        }
         self.steps +=
             usize::from(matches!(observed.event, Event::Cause(cause) if !matches!(cause, Cause::Decide { .. })));
         if self.show.filter.is_in_range(observed) {
@@ -192,11 +201,14 @@ impl<'a> Watch<'a> {
         if let (Event::Effect(Effect::Halted { reason, .. }), None) = (observed.event, &self.halted) {
             self.halted = Some(String::from_utf8_lossy(reason).into_owned());
         }
-        let told = self.timeline.take();
-        if !self.show.lists_events() {
-            self.told.extend(
-                told.into_iter().filter(|_| self.show.format == Format::Text).map(|entry| (observed.index, entry)),
-            );
+        // This code is not optimised, and most events have no entry.
+        if self.timeline.has_entries() {
+            let told = self.timeline.take();
+            if !self.lists_events && self.show.format == Format::Text {
+                self.told.extend(told.into_iter().map(|entry| (observed.index, entry)));
+            }
+        }
+        if !self.lists_events {
             return;
         }
         // `text` describes a message when a node sends it, so it must see every event.
@@ -230,7 +242,7 @@ impl<'a> Watch<'a> {
     }
 
     fn print(&mut self, entry: &Entry) {
-        if !self.is_text() || self.show.lists_events() {
+        if !self.is_text() || self.lists_events {
             return;
         }
         let Entry { at, mark, tone, text, .. } = entry;

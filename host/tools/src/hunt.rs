@@ -75,7 +75,6 @@ pub fn judge<E: Engine<Turn>>(engine: Rc<E>, header: &Header) -> Result<Outcome,
 ///
 /// # Errors
 /// If the engine failed.
-// The command reuses the optimised copy that `campaign` needs: see `instances.rs` in `raftbox-sim`.
 #[inline(never)]
 pub fn judge_until<E: Engine<Turn>>(
     engine: Rc<E>,
@@ -97,11 +96,10 @@ pub fn judge_and_observe<E: Engine<Turn>>(
 ) -> Result<Option<Outcome>, Abort> {
     let mut simulation = Simulation::new(engine, header, Keep::Nothing)?;
     let mut tally = Tally::of(&header.plan);
-    let mut both = |observed: &Observed<'_>| {
+    while simulation.step_with_log(|observed, _| {
         tally.count(observed);
         observe(observed);
-    };
-    while simulation.step(&mut both)? {
+    })? {
         if ends.load(Ordering::Relaxed) {
             return Ok(None);
         }
@@ -325,6 +323,18 @@ impl Hunt<'_> {
             take(receiver)
         })
     }
+}
+
+/// Compiles the loops of a hunt here, where the optimiser is on. `instances.rs` in `raftbox-sim` explains it.
+#[cfg(feature = "wasmtime")]
+mod instances {
+    use super::{Abort, AtomicBool, Header, Outcome, Rc, Turn, judge_twice_until};
+    use raftbox_sim::engine::wasmtime::Wasmtime;
+
+    type Judge = fn(&[Rc<Wasmtime<Turn>>; 2], &Header, &AtomicBool) -> Result<Option<Outcome>, Abort>;
+
+    #[used]
+    static JUDGE: Judge = judge_twice_until;
 }
 
 #[cfg(test)]

@@ -1,7 +1,7 @@
 //! Builds the command with a profile: a first build counts what runs often, and the compiler optimises the second one for that.
 //!
-//! Only the crate `raftbox` is built twice. So cargo calls this program in place of the compiler, and it adds the flags for this
-//! crate. The crates of others stay as they are.
+//! Only the crates of the host are built twice. So cargo calls this program in place of the compiler, and it adds the flags for
+//! these crates. The crates of others stay as they are.
 
 use crate::release::cargo;
 use anyhow::{Context as _, Result, ensure};
@@ -12,8 +12,19 @@ use std::process::{Command, ExitStatus};
 
 /// The variable with the flag to add.
 const FLAG: &str = "RAFTBOX_PROFILE_FLAG";
-/// The package that is built with a profile, and its crate.
-const PACKAGE: &str = "raftbox";
+/// The name of the command.
+const COMMAND: &str = "raftbox";
+/// The packages that are built with a profile.
+const PACKAGES: [&str; 8] = [
+    "raftbox-event",
+    "raftbox-observe",
+    "raftbox-check",
+    "raftbox-scenario",
+    "raftbox-sim",
+    "raftbox-explain",
+    "raftbox-tools",
+    "raftbox",
+];
 /// The runs that are counted: random faults, steady work, and large snapshots on slow links.
 const RUNS: [&[&str]; 4] = [
     &["hunt", "chaos", "--seeds", "0..6", "--jobs", "1"],
@@ -27,7 +38,7 @@ const RUNS: [&[&str]; 4] = [
 pub fn compiles(args: &[OsString]) -> Option<std::io::Result<ExitStatus>> {
     let flag = std::env::var_os(FLAG)?;
     let (rustc, args) = args.split_first()?;
-    let is_meant = args.windows(2).any(|pair| pair[0] == "--crate-name" && pair[1] == PACKAGE);
+    let is_meant = std::env::var("CARGO_PKG_NAME").is_ok_and(|package| PACKAGES.contains(&package.as_str()));
     Some(Command::new(rustc).args(args).args(is_meant.then_some(flag)).status())
 }
 
@@ -42,19 +53,23 @@ fn merger() -> Option<PathBuf> {
     tool.is_file().then_some(tool)
 }
 
-/// The package as it is optimised here. The profile `release` has less of that, for a quick first build.
-const OPTIMISED: [&str; 4] = [
-    "--config",
-    "profile.release.package.raftbox.opt-level=3",
-    "--config",
-    "profile.release.package.raftbox.codegen-units=1",
-];
+/// Runs cargo with all optimisations for these packages. The profile `release` has fewer, for a quick first build.
+fn optimised(args: &[&str], target: &Path, variables: &[(&str, OsString)]) -> Result<()> {
+    let settings = |package| {
+        ["opt-level=3", "codegen-units=1"]
+            .map(|setting| format!("--config=profile.release.package.{package}.{setting}"))
+    };
+    let settings = PACKAGES.map(settings);
+    let settings = settings.iter().flatten().map(String::as_str);
+    cargo(&args.iter().copied().chain(settings).collect::<Vec<_>>(), target, variables)
+}
 
-/// Builds the command. Cargo takes the package for unchanged if only the flag differs, so it is cleaned first.
+/// Builds the command. Cargo takes a package for unchanged if only the flag differs, so the packages are cleaned first.
 fn build(args: &[&str], target: &Path, flag: OsString) -> Result<()> {
-    cargo(&["clean", "--release", "--package", PACKAGE], target, &[])?;
+    let packages = PACKAGES.into_iter().flat_map(|package| ["--package", package]);
+    cargo(&["clean", "--release"].into_iter().chain(packages).collect::<Vec<_>>(), target, &[])?;
     let wrapper = std::env::current_exe()?.into_os_string();
-    cargo(&[args, &OPTIMISED].concat(), target, &[("RUSTC_WORKSPACE_WRAPPER", wrapper), (FLAG, flag)])
+    optimised(args, target, &[("RUSTC_WORKSPACE_WRAPPER", wrapper), (FLAG, flag)])
 }
 
 /// Builds the command for a release, with a profile if rustup has `llvm-tools`.
@@ -64,7 +79,7 @@ fn build(args: &[&str], target: &Path, flag: OsString) -> Result<()> {
 pub fn command(args: &[&str], target: &Path) -> Result<()> {
     let Some(merger) = merger() else {
         println!("Run `rustup component add llvm-tools` for a faster command. This one is built without a profile.");
-        return cargo(&[args, &OPTIMISED].concat(), target, &[]);
+        return optimised(args, target, &[]);
     };
     let counts = target.join("profile");
     if counts.exists() {
@@ -76,7 +91,7 @@ pub fn command(args: &[&str], target: &Path) -> Result<()> {
         flag
     };
     build(args, target, flag("-Cprofile-generate=", &counts))?;
-    let counted = target.join("release").join(PACKAGE).with_extension(std::env::consts::EXE_EXTENSION);
+    let counted = target.join("release").join(COMMAND).with_extension(std::env::consts::EXE_EXTENSION);
     for run in RUNS {
         let status = Command::new(&counted).args(run).output().context("the counting command does not start")?.status;
         ensure!(status.success(), "`raftbox {}` fails ({status})", run.join(" "));

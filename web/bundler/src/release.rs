@@ -132,7 +132,9 @@ pub fn dist() -> Result<()> {
 
 /// Writes the archive with the command, and returns its path.
 fn command(workspace: &Path, target: &Path) -> Result<PathBuf> {
-    profile::command(&["build", "--locked", "--release", "--package", "raftbox", "--features", "full"], target)?;
+    // With the features of the whole workspace, cargo reuses the dependencies that `cargo run --release` has built.
+    let args = ["build", "--locked", "--release", "--workspace", "--bin", "raftbox", "--features", "raftbox/full"];
+    profile::command(&args, target)?;
     let name = format!("raftbox-{VERSION}-{}-{}", std::env::consts::OS, std::env::consts::ARCH);
     let file = target.join("dist").join(format!("{name}.tar.gz"));
     fs::create_dir_all(file.parent().unwrap_or(workspace))?;

@@ -55,7 +55,7 @@ impl Leases {
         }
     }
 
-    /// Takes a change of the model into account. `term` is the term of the node, and `local` the time on its clock.
+    /// Takes a change of the model into account. `state` returns the term of the node, and the time on its clock.
     #[inline]
     pub(super) fn observe(
         &mut self,

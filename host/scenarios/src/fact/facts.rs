@@ -162,9 +162,13 @@ impl Facts {
     }
 
     /// Processes the next event.
+    // Inline functions are compiled in the simulator, which is optimised, unlike this crate.
+    #[inline]
     pub fn observe(&mut self, observed: &Observed<'_>) {
         self.at = observed.at;
-        self.translate(observed);
+        if self.logs.is_some() {
+            self.translate(observed);
+        }
         self.notes.observe(observed);
         match observed.event {
             Event::Cause(Cause::Request { client, operation, body, .. }) => self.asks(*client, *operation, body),
@@ -208,6 +212,7 @@ impl Facts {
         self.printed.iter().any(|(of, programs)| of == text && programs.contains(&program))
     }
 
+    #[inline]
     fn asks(&mut self, client: ClientId, operation: u64, body: &[u8]) {
         let registers = Request::decode(body).is_none_or(|request| request.operation == Operation::Register);
         if !registers {
@@ -217,6 +222,7 @@ impl Facts {
         }
     }
 
+    #[inline]
     fn answered(&mut self, client: ClientId, operation: u64, answer: impl FnOnce() -> Option<String>) {
         if let Some((_, asked)) = self.asked.iter_mut().find(|(id, _)| *id == client)
             && asked.operation == operation
@@ -227,6 +233,7 @@ impl Facts {
         }
     }
 
+    #[inline]
     fn note(&mut self, node: NodeId, body: &Body) {
         let count = |node: NodeId| (node as usize).wrapping_sub(1);
         match *body {
@@ -280,6 +287,7 @@ impl Facts {
 
     /// Sets the nodes that steps call `leader` and `crashed`.
     #[doc(hidden)]
+    #[inline]
     pub fn decide(&mut self, leader: NodeId, crashed: NodeId) {
         self.decided = [leader, crashed];
     }

@@ -22,6 +22,7 @@ pub(super) struct Membership {
 
 impl Membership {
     /// Processes a note of a node whose commit index was `commit` before.
+    #[inline]
     pub(super) fn note(&mut self, node: NodeId, commit: u64, body: &Body) {
         let commit = match body {
             Body::Config { index, voters, outgoing, learners } => {

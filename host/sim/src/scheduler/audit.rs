@@ -51,7 +51,7 @@ impl Scheduler {
             self.audit();
         } else {
             self.audited = Audit::Done;
-            self.lasts = self.lasts.max(self.now + LINGER[usize::from(self.core.len() < self.nodes.len())]);
+            self.lasts = self.lasts.max(self.now + LINGER[usize::from(self.nodes_to_heal.len() < self.nodes.len())]);
             self.end_at(self.lasts);
         }
     }

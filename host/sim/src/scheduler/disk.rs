@@ -166,7 +166,7 @@ mod tests {
             let mut disk = Unsynced::default();
             disk.observe(&write(1024));
             disk.observe(&write(2048));
-            super::chosen(&disk, survive)
+            chosen(&disk, survive)
         };
         let first = Survivor { operation: 0, sector: 0, count: 2 };
         assert_eq!(chosen(Survive::None), []);

@@ -55,17 +55,17 @@ impl Scheduler {
             }
             Damage::Lie(lies) => DiskFault::Lies { lies },
             Damage::Fill(full) => {
-                self.order(Injection::Full(node, full));
+                self.inject(Injection::Full(node, full));
                 return Ok(());
             }
             Damage::FailWrite => {
-                self.order(Injection::FailWrite(node));
+                self.inject(Injection::FailWrite(node));
                 return Ok(());
             }
             Damage::Misdirect => {
                 let mut draw = self.draws_damage(node);
                 let by = (1 + draw.below(8)) * SECTOR;
-                self.order(Injection::Misdirect(node, by));
+                self.inject(Injection::Misdirect(node, by));
                 return Ok(());
             }
         };

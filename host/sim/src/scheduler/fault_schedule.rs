@@ -117,7 +117,7 @@ fn schedule(scenario: &Scenario, seed: u64) -> Schedule<'_> {
     schedule.disks();
     schedule.clock_faults();
     schedule.beyond();
-    schedule.asks();
+    schedule.requests();
     schedule
 }
 

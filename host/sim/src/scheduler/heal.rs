@@ -13,7 +13,7 @@ impl Scheduler {
     pub(super) fn heal(&mut self) {
         self.healed = true;
         self.script.settle_all();
-        let core = std::mem::take(&mut self.core);
+        let core = std::mem::take(&mut self.nodes_to_heal);
         let heals = |end: Endpoint| match end {
             Endpoint::Node(node) => core.contains(&node),
             Endpoint::Client(_) => true,
@@ -22,7 +22,7 @@ impl Scheduler {
         self.network.calm(both);
         self.workload.stop();
         let (seed, never) = (self.seed, Ratio::NEVER);
-        self.order(Injection::Sites(Sites { seed, active: never, fires: never }));
+        self.inject(Injection::Sites(Sites { seed, active: never, fires: never }));
         self.heal_links(both);
         for node in 1..=self.count() {
             self.disarm(node);
@@ -30,14 +30,14 @@ impl Scheduler {
             if core.contains(&node) { self.mend(node) } else { self.leave(node, &core) }
         }
         self.release_all();
-        self.core = core;
+        self.nodes_to_heal = core;
         self.end_at(self.now + self.settle.div_ceil(2));
         self.audit();
     }
 
     /// A node has a whole disk, as far as a disk can be mended, a true clock, and takes turns.
     fn mend(&mut self, node: NodeId) {
-        self.order(Injection::Mend(node));
+        self.inject(Injection::Mend(node));
         for step in self.sync_overrides.forgive(node) {
             self.script.remark(step, ignored("the fault window ended before the next sync"));
         }

@@ -64,10 +64,10 @@ pub fn members_change(plan: &Plan) -> bool {
 /// nobody knows beforehand what a majority is, so all are.
 #[must_use]
 pub fn core(plan: &Plan) -> Vec<NodeId> {
-    let (scenario, seed) = (&mix(&plan.scenario, plan.seed), &plan.seed);
-    if !scenario.faults.core || members_change(plan) {
-        return (1..=scenario.nodes).collect();
+    if !plan.scenario.faults.core || members_change(plan) {
+        return (1..=plan.scenario.nodes).collect();
     }
+    let (scenario, seed) = (&mix(&plan.scenario, plan.seed), &plan.seed);
     let mut nodes = shuffled(scenario, *seed);
     nodes.reverse();
     let majority = nodes.len() / 2 + 1;

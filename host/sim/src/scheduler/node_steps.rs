@@ -141,7 +141,7 @@ impl Scheduler {
             Some(moment) => {
                 self.disarmed(node);
                 self.node(node).armed = Some((self.performing, moment));
-                self.order(Injection::Crash(node, moment));
+                self.inject(Injection::Crash(node, moment));
             }
             None => self.apply(Cause::Crash { node }),
         }
@@ -151,7 +151,7 @@ impl Scheduler {
     /// A crash that was to come within a turn, and did not come in time, does not come any more.
     pub(super) fn disarm(&mut self, node: NodeId) {
         self.disarmed(node);
-        self.order(Injection::NoCrash(node));
+        self.inject(Injection::NoCrash(node));
     }
 
     fn disarmed(&mut self, node: NodeId) {

@@ -8,7 +8,7 @@ use raftbox_event::{Endpoint, Micros, NodeId};
 impl Scheduler {
     /// Keeps an event of a paused node for later. Returns `false` if the node is not paused.
     #[inline]
-    pub(super) fn put_off(&mut self, node: NodeId, due: Due) -> bool {
+    pub(super) fn defer_if_paused(&mut self, node: NodeId, due: Due) -> bool {
         let place = (self.dense(node) as usize).wrapping_sub(1);
         match self.nodes.get_mut(place).filter(|node| node.paused) {
             Some(tracker) => {

@@ -148,7 +148,7 @@ impl Scheduler {
     pub(super) fn answer(&mut self, sync: Sync) -> Option<Cause> {
         let Sync { node, boot, n } = sync;
         let due = self.queue.due(self.now, Item::Synced(node, boot, n));
-        if self.put_off(node, due) {
+        if self.defer_if_paused(node, due) {
             return None;
         }
         let status = if self.sync_overrides.fails(sync) { status::IO } else { status::OK };

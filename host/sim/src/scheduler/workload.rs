@@ -310,7 +310,7 @@ impl Workload {
         }
         let key = draw.below(u64::from(self.spec.keys));
         let kind = weighted(&mut draw, &self.spec.mix);
-        let name = format!("{}{key}", ['a', 'c', 'r'][kind.min(2)]);
+        let name = format!("{}{key}", FAMILIES[kind.min(2)]);
         let token = || format!("{id}.{number};").into_bytes();
         match kind {
             0 => then(Operation::Append(name.as_bytes(), &token())),

@@ -296,15 +296,15 @@ impl Disk {
 
     /// Asks that all of that become durable; returns the number of the sync in this boot, from 0.
     pub fn sync(&mut self, ticket: u64) -> u64 {
-        self.ask(ticket, None)
+        self.start_sync(ticket, None)
     }
 
     /// Asks that one file become durable, with all names; returns the number of the sync in this boot, which is its ticket too.
     pub fn sync_file(&mut self, file: u32) -> u64 {
-        self.ask(self.syncs_asked, Some(file))
+        self.start_sync(self.syncs_asked, Some(file))
     }
 
-    fn ask(&mut self, ticket: u64, file: Option<u32>) -> u64 {
+    fn start_sync(&mut self, ticket: u64, file: Option<u32>) -> u64 {
         let number = self.syncs_asked;
         self.syncs_asked += 1;
         let covers = self.settled + self.operations.len() as u64;

@@ -47,7 +47,7 @@ pub struct InFlight {
     /// The links by who sends and who is sent to, as [`place`] numbers them; both are added when they are first used.
     links: Vec<Vec<Link>>,
     /// The links to endpoints without a place. A guest may send to any number, and what it sends there is lost.
-    astray: Map<(Endpoint, Endpoint), Link>,
+    unrouted: Map<(Endpoint, Endpoint), Link>,
     /// The size of all messages.
     bytes: u64,
     /// The room of a message that is gone, for the next.
@@ -57,7 +57,7 @@ pub struct InFlight {
 /// Messages are shared with the clone; room is not.
 impl Clone for InFlight {
     fn clone(&self) -> Self {
-        Self { links: self.links.clone(), astray: self.astray.clone(), bytes: self.bytes, spare: Vec::new() }
+        Self { links: self.links.clone(), unrouted: self.unrouted.clone(), bytes: self.bytes, spare: Vec::new() }
     }
 }
 
@@ -96,7 +96,7 @@ impl InFlight {
     fn rare_link(&mut self, from: Endpoint, to: Endpoint) -> &mut Link {
         match (place(from), place(to)) {
             (Some(from), Some(to)) => at(at(&mut self.links, from), to),
-            _ => self.astray.or_default((from, to)),
+            _ => self.unrouted.or_default((from, to)),
         }
     }
 
@@ -149,7 +149,7 @@ impl InFlight {
     /// How many messages are on their way.
     #[must_use]
     pub fn count(&self) -> usize {
-        let links = self.links.iter().flatten().chain(self.astray.values());
+        let links = self.links.iter().flatten().chain(self.unrouted.values());
         links.map(|link| link.messages.iter().flatten().count()).sum()
     }
 }

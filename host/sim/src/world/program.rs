@@ -60,7 +60,7 @@ impl Simulator for Turn {
 
     fn send(&mut self, to: u32, datagram: &[u8]) -> Result<(), Stop> {
         let has_client = to.max(self.node()) > SERVERS_MAX;
-        self.post(Endpoint::of_node(to), if has_client { DATAGRAM } else { 0 }, datagram).map_err(stop)
+        self.send_message(Endpoint::of_node(to), if has_client { DATAGRAM } else { 0 }, datagram).map_err(stop)
     }
 
     fn connection(&mut self, peer: u32, port: u16, change: Connection) -> Result<(), Stop> {

@@ -291,7 +291,7 @@ impl Turn {
         self.context().cause().map_err(Stop::Forbidden)
     }
 
-    pub(super) fn post(&mut self, to: Endpoint, operation: u64, bytes: &[u8]) -> Result<(), Stop> {
+    pub(super) fn send_message(&mut self, to: Endpoint, operation: u64, bytes: &[u8]) -> Result<(), Stop> {
         let from = Endpoint::of_node(self.context().node);
         if self.mail.bytes() + bytes.len() as u64 > IN_FLIGHT_BYTES_MAX {
             return Err(forbidden(format_args!("more than {IN_FLIGHT_BYTES_MAX} bytes of messages are on their way")));
@@ -331,7 +331,7 @@ impl Host for Turn {
     #[inline]
     fn send(&mut self, to: u32, datagram: &[u8]) -> Result<(), Stop> {
         self.accept("a datagram", datagram.len(), TRANSFER_BYTES_MAX)?;
-        self.post(Endpoint::Node(to), 0, datagram)
+        self.send_message(Endpoint::Node(to), 0, datagram)
     }
 
     #[inline]
@@ -398,7 +398,7 @@ impl Host for Turn {
     #[inline]
     fn reply(&mut self, client: u32, operation: u64, body: &[u8]) -> Result<(), Stop> {
         self.accept("a reply", body.len(), TRANSFER_BYTES_MAX)?;
-        self.post(Endpoint::Client(client), operation, body)
+        self.send_message(Endpoint::Client(client), operation, body)
     }
 
     #[inline]

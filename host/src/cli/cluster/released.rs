@@ -16,7 +16,7 @@ use crate::event::trace::Digest;
 use crate::event::units::seconds;
 use crate::scenario::release::gzip;
 use raftbox_programs::released::{Cluster, Event, Kind, Latencies, Member, Report, Step};
-use raftbox_programs::{Disk, Ending, Outcome as Run, Program, Recording, Schedule, Settings};
+use raftbox_programs::{Disk, Ending, Outcome as Run, Recording, Schedule, Settings};
 use serde::Deserialize;
 use serde_json::json;
 use std::fmt::Write as _;
@@ -108,8 +108,7 @@ impl Saved {
         };
         let mut programs = Vec::new();
         for size in &head.modules {
-            let program = Program::new(next(*size)?, environment.cache.as_deref());
-            programs.push(program.map_err(|failure| wrong(failure.to_string()))?);
+            programs.push(crate::cli::programs::compile(&file.to_string_lossy(), next(*size)?, environment)?);
         }
         for (path, size) in &head.files {
             head.machine.files.insert(path.clone(), next(*size)?.to_vec());

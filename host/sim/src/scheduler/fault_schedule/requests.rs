@@ -12,7 +12,7 @@ use raftbox_scenario::step::{Act, Ask, Damage, Question, Step, Target, When};
 use std::collections::BTreeSet;
 
 impl Schedule<'_> {
-    pub(super) fn asks(&mut self) {
+    pub(super) fn requests(&mut self) {
         let faults = &self.scenario.faults;
         if let Some(transfer) = &faults.transfer {
             self.recur(Kind::Transfer, transfer.every, |schedule, at, draw| {
