@@ -78,7 +78,7 @@ export const asks = (node) => isUp(node) && /candidate/.test(node.role);
 export function role(node) {
   if (!isUp(node)) return "";
   const [votes, need] = node.votes;
-  // Nobody knows the votes of a program.
+  // Some programs do not print their votes.
   if (asks(node) && need) return `${votes} of ${need} ${node.role === "candidate" ? "votes" : "would vote"}`;
   return node.member === "voter" ? node.role : node.member;
 }

@@ -5,8 +5,8 @@
 use super::picture::{Client, Member, Node, Picture};
 use super::{EventRef, Recording, Seen, View};
 use raftbox_abi::note::Role;
-use raftbox_event::{Cause, Effect, Endpoint, Event, NodeId, SERVERS_MAX, printable};
-use raftbox_observe::logs::{Logs, Meaning, Reported};
+use raftbox_event::{Cause, Effect, Endpoint, Event, Micros, NodeId, SERVERS_MAX, printable};
+use raftbox_observe::logs::{Logs, Meaning, Reported, Server};
 use raftbox_observe::nodes::State;
 use raftbox_scenario::Scenario;
 
@@ -42,8 +42,16 @@ impl Program {
 /// A start of a client, or its end with the exit code.
 type Life = (NodeId, EventRef, Option<u32>);
 
-/// A server gets a role in a term, or has none yet.
-type NewRole = (NodeId, EventRef, Option<(Role, u64)>);
+/// The state of a Raft server after a line of its log, or after a start.
+#[derive(Clone, Copy, Debug)]
+struct Report {
+    event: u64,
+    server: Server,
+    /// The time at which it got its role in this term.
+    since: Micros,
+    /// Whether the line was about its commit index.
+    is_commit: bool,
+}
 
 /// The programs of a run: output, connections and state.
 #[derive(Clone, Debug, Default)]
@@ -51,22 +59,63 @@ pub struct Programs {
     printed: Vec<(NodeId, EventRef)>,
     clients: Vec<Life>,
     logs: Logs,
-    /// The roles and terms of Raft servers, as their logs tell them. A start has none.
-    roles: Vec<NewRole>,
+    /// The reports of each server, from S1 on.
+    reports: Vec<Vec<Report>>,
+    /// Whether any server prints its votes.
+    has_votes: bool,
 }
 
 impl Programs {
     /// Before the first event of a cluster of programs.
     pub(super) fn of(scenario: &Scenario) -> Self {
-        Self { logs: scenario.logs(), ..Self::default() }
+        Self { logs: scenario.logs(), reports: vec![Vec::new(); scenario.nodes as usize], ..Self::default() }
     }
 
-    /// The last change of a server's role up to an event: when it was, the role and the term.
+    /// The last report of a server up to an event.
+    fn report(&self, node: NodeId, event: u64) -> Option<&Report> {
+        let reports = self.reports.get((node as usize).checked_sub(1)?)?;
+        reports[..reports.partition_point(|report| report.event <= event)].last()
+    }
+
+    /// The votes of a candidate at an event, and the number that it needs. Both are 0 if the logs have no votes.
+    fn votes(&self, candidate: NodeId, term: u64, event: u64) -> (usize, usize) {
+        if !self.has_votes {
+            return (0, 0);
+        }
+        // A machine may run something else, such as an application.
+        let is_member =
+            |(_, reports): &(NodeId, &Vec<Report>)| reports.iter().any(|report| report.server.role.is_some());
+        let members = (1..).zip(&self.reports).filter(is_member).map(|(node, _)| node);
+        let has_voted = |node: &NodeId| {
+            let is_for_it = |report: &Report| (report.server.term, report.server.vote) == (term, Some(candidate));
+            *node == candidate || self.report(*node, event).is_some_and(is_for_it)
+        };
+        let needed = members.clone().count() / 2 + 1;
+        (members.filter(has_voted).count().min(needed), needed)
+    }
+
+    /// The state of a server at an event, as far as its log reports it: names and values.
     #[must_use]
-    pub fn role(&self, node: NodeId, event: u64) -> Option<(EventRef, Role, u64)> {
-        let passed = self.roles.partition_point(|(_, moment, _)| moment.event <= event);
-        let (_, moment, role) = self.roles[..passed].iter().rfind(|(other, ..)| *other == node)?;
-        role.map(|(role, term)| (*moment, role, term))
+    pub fn fields(&self, node: NodeId, event: u64) -> Vec<(&'static str, String)> {
+        let Some(Report { server, .. }) = self.report(node, event) else { return Vec::new() };
+        let number = |number: u64| (number > 0).then(|| number.to_string());
+        let name = |node: Option<NodeId>| node.map(|node| format!("S{node}"));
+        let fields = [
+            ("role", server.role.map(|role| role.word().to_owned())),
+            ("term", number(server.term)),
+            ("vote", name(server.vote)),
+            ("leader", name(server.leader)),
+            ("last printed commit", number(server.commit)),
+        ];
+        fields.into_iter().filter_map(|(field, value)| Some((field, value?))).collect()
+    }
+
+    fn add_report(&mut self, node: NodeId, moment: EventRef, server: Server, is_commit: bool) {
+        let Some(reports) = self.reports.get_mut((node as usize).wrapping_sub(1)) else { return };
+        let same_role =
+            reports.last().filter(|last| (last.server.role, last.server.term) == (server.role, server.term));
+        let since = same_role.map_or(moment.at, |last| last.since);
+        reports.push(Report { event: moment.event, server, since, is_commit });
     }
 
     /// The lines that programs print: the node, and the event with the line. They are in order.
@@ -85,10 +134,9 @@ impl Programs {
     /// Takes the next event into account.
     pub(super) fn observe(&mut self, seen: &Seen<'_>) {
         let moment = seen.moment();
-        if let Some(Reported { node, meaning, server, is_new: true, .. }) = self.logs.observe(seen.observed.event)
-            && meaning != Meaning::Commit
-        {
-            self.roles.push((node, moment, server.role.map(|role| (role, server.term))));
+        if let Some(Reported { node, meaning, server, is_new: true, .. }) = self.logs.observe(seen.observed.event) {
+            self.has_votes |= meaning == Meaning::Vote;
+            self.add_report(node, moment, server, meaning == Meaning::Commit);
         }
         match *seen.observed.event {
             Event::Effect(Effect::Printed { node, .. }) => self.printed.push((node, moment)),
@@ -96,7 +144,7 @@ impl Programs {
                 self.clients.push((node, moment, Some(code)));
             }
             Event::Cause(Cause::Boot { node, .. }) if node > SERVERS_MAX => self.clients.push((node, moment, None)),
-            Event::Cause(Cause::Boot { node, .. }) => self.roles.push((node, moment, None)),
+            Event::Cause(Cause::Boot { node, .. }) => self.add_report(node, moment, Server::default(), false),
             _ => {}
         }
     }
@@ -132,15 +180,13 @@ fn server(node: &mut Node, programs: &Programs, recording: &Recording, view: &Vi
     let Some((shown, program)) = view.node(node.id).and_then(|node| Some((node, node.program?))) else { return };
     (node.member, node.term) = (Member::Voter, 1);
     node.timer = None;
+    let mut news = None;
     if node.state == State::Up {
         node.status = "running".into();
         if let Some(code) = program.exited {
             (node.state, node.status) = (State::Halted, Program::end(code));
-        } else if let Some((moment, role, term)) = view.after.and_then(|now| programs.role(node.id, now.event)) {
-            (node.role, node.votes, node.changed.role) = (Some(role), (0, 0), (moment.at, true));
-            if term > 0 {
-                (node.term, node.status) = (term, format!("term {term}"));
-            }
+        } else if let Some(now) = view.after {
+            news = raft_server(node, programs, now.event);
         }
     }
     let unsynced = match shown.unsynced.operations() {
@@ -156,5 +202,22 @@ fn server(node: &mut Node, programs: &Programs, recording: &Recording, view: &Vi
             None => line,
         }
     });
-    node.more = [unsynced.or(starts), said].into_iter().flatten().collect();
+    node.more = [unsynced.or(news).or(starts), said].into_iter().flatten().collect();
+}
+
+/// Shows the state that a Raft server has printed. Returns its latest commit or its vote, in words.
+fn raft_server(node: &mut Node, programs: &Programs, event: u64) -> Option<String> {
+    let Report { server: Server { role, term, vote, commit, .. }, since, is_commit, .. } =
+        *programs.report(node.id, event)?;
+    if role.is_some() {
+        let votes = if role == Some(Role::Candidate) { programs.votes(node.id, term, event) } else { (0, 0) };
+        (node.role, node.votes, node.changed.role) = (role, votes, (since, true));
+        if term > 0 {
+            (node.term, node.status) = (term, format!("term {term}"));
+        }
+    }
+    if is_commit {
+        return Some(format!("committed {commit}"));
+    }
+    vote.filter(|vote| *vote != node.id).map(|vote| format!("voted for S{vote}"))
 }

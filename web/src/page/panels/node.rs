@@ -24,11 +24,15 @@ fn fields(id: NodeId, events: u64) -> Vec<Field> {
             row.map(|row| if row.before.is_empty() { "nothing".to_owned() } else { row.before.clone() })
         };
         let fields = now.node(id).map(node_fields).unwrap_or_default();
-        fields
+        let mut fields: Vec<Field> = fields
             .into_iter()
             .map(|(field, value)| (was(&field), field, value))
             .map(|(was, field, value)| (field, value, was))
-            .collect()
+            .collect();
+        if let (Some(programs), Some(event)) = (&session.recording().tables().programs, events.checked_sub(1)) {
+            fields.extend(programs.fields(id, event).into_iter().map(|(field, value)| (field.to_owned(), value, None)));
+        }
+        fields
     });
     fields.unwrap_or_default()
 }
