@@ -9,6 +9,8 @@ use command::command;
 use raftbox::check::programs::Failure;
 use raftbox::event::trace::{Keep, causes};
 use raftbox::event::{Effect, Event};
+use raftbox::explain::view::Recording;
+use raftbox::explain::view::picture::Picture;
 use raftbox::scenario::Scenario;
 use raftbox::scenario::plan::{Header, Plan};
 use raftbox::sim::engine::programs::{Kind, Programs};
@@ -38,15 +40,20 @@ fn program(body: &str) -> Kind {
     Kind { program, settings: Settings::new("program".into()) }
 }
 
-/// Runs a cluster with a seed, and replays it. The last program is the client, if the scenario has one.
-fn run(kinds: &[Kind], toml: &str, seed: u64) -> Seen {
+/// Runs a cluster with a seed. The last program is the client, if the scenario has one.
+fn simulate(kinds: &[Kind], toml: &str, seed: u64) -> (Header, Simulation<Programs>) {
     let toml = format!("for = \"10s\"\nsettle = \"10s\"\n{toml}\n[program]\nwasm = \"program\"\n");
     let scenario = Scenario::read("cluster.toml", &toml, None).unwrap();
     let header = Header::by(Plan { scenario, seed, interventions: Vec::new() }, vec![String::new(); kinds.len()]);
-    let engine = Rc::new(Programs::new(kinds.to_vec()));
-    let mut simulation = Simulation::new(Rc::clone(&engine), &header, Keep::All).unwrap();
+    let mut simulation = Simulation::new(Rc::new(Programs::new(kinds.to_vec())), &header, Keep::All).unwrap();
     simulation.run().unwrap();
-    let record = simulation.record();
+    (header, simulation)
+}
+
+/// Does the same, and replays the run.
+fn run(kinds: &[Kind], toml: &str, seed: u64) -> Seen {
+    let (header, simulation) = simulate(kinds, toml, seed);
+    let (engine, record) = (Rc::new(Programs::new(kinds.to_vec())), simulation.record());
     let (again, _) = replay(engine, &header, &causes(record.trace.iter()), Keep::Nothing, |_| ()).unwrap();
     assert_eq!(again.trace.digest(), record.trace.digest());
     let printed = |event: Event<'_>| match event {
@@ -213,6 +220,59 @@ fn steps_and_random_faults_follow_the_leader_in_the_logs() {
     assert_eq!(output("boss", "without = ['crash']", faults).matches("boss").count(), 1);
     assert!(output("boss", "", &waiting).starts_with("0 boss 1 2"));
     assert_eq!(output("hello", "", &waiting), "0 hello");
+}
+
+/// Records servers that each print one line: S1 after a second, S2 after two, and so on.
+fn recording(lines: &[&str]) -> Recording {
+    let kinds: Vec<Kind> = (1..).zip(lines).map(|(seconds, line)| prints(seconds, line)).collect();
+    let rules = "log = { candidate = 'ask {term}', vote = 'for {node} in {term}', commit = 'safe {index}' }";
+    let other = |node| format!("[[program.other]]\nwasm = '{node}'\nnodes = ['S{node}']\n{rules}\n");
+    let others: String = (2..=lines.len()).map(other).collect();
+    let (header, simulation) = simulate(&kinds, &format!("nodes = {}\n{others}", lines.len()), 1);
+    let bytes: Vec<u8> = simulation.record().trace.segments().flatten().copied().collect();
+    let mut recording = Recording::new(&header.plan.scenario);
+    recording.extend(&bytes, |_| None).unwrap();
+    recording
+}
+
+fn picture(recording: &Recording, milliseconds: u64) -> Picture {
+    Picture::new(recording, &recording.view(recording.event_at(milliseconds * 1_000).unwrap()), 0)
+}
+
+#[test]
+fn the_picture_has_the_votes_and_commits_in_the_logs() {
+    let run = recording(&["ask 4", "for s1 in 3", "for s1 in 4", "safe 41", "hello"]);
+    let votes = [1_500, 2_500, 3_500].map(|at| picture(&run, at).nodes[0].votes);
+    assert_eq!(votes, [(1, 2), (1, 2), (2, 2)], "S2 voted in another term, and S4 and S5 have no role");
+    let news: Vec<String> = picture(&run, 6_000).nodes.into_iter().map(|node| node.more[0].clone()).collect();
+    assert_eq!(news, ["ask 4", "voted for S1", "voted for S1", "committed 41", "hello"]);
+    let fields = run.tables().programs.as_ref().unwrap().fields(3, u64::MAX);
+    assert_eq!(fields, [("role", "follower".into()), ("term", "4".into()), ("vote", "S1".into())]);
+
+    let without_votes = recording(&["ask 4", "hello"]);
+    assert_eq!(picture(&without_votes, 6_000).nodes[0].votes, (0, 0));
+}
+
+#[test]
+fn a_small_run_has_a_link_and_a_large_one_is_refused() {
+    let folder = tempfile::tempdir().unwrap();
+    let server = r#"(data (i32.const 100) "ready\n") (func (export "_start")
+        (loop (call $print (i32.const 100) (i32.const 6)) (call $sleep (i64.const 1000000)) (br 0)))"#;
+    fs::write(folder.path().join("server.wasm"), wat::parse_str(format!("(module {HEAD} {server})")).unwrap()).unwrap();
+    let share = |time: &str, format: &str| {
+        let file = folder.path().join("cluster.toml");
+        fs::write(&file, format!("nodes = 3\nfor = '{time}'\n[program]\nwasm = 'server.wasm'")).unwrap();
+        command(&["run", file.to_str().unwrap(), "--quiet", "--share", "--format", format])
+    };
+    let (json, code) = share("10ms", "json");
+    let last: serde_json::Value = serde_json::from_str(json.lines().last().unwrap()).unwrap();
+    let link = last["link"].as_str().unwrap();
+    assert!(code == 0 && link.starts_with("run=events:"), "{json}");
+    assert!(share("10ms", "text").0.ends_with(&format!("link        {link}\n")));
+    let (refusal, code) = command(&["run", "--link", link]);
+    assert!(code == 2 && refusal.contains("open sandbox.html#LINK"), "{refusal}");
+    let (refusal, code) = share("30s", "text");
+    assert!(code == 2 && refusal.contains("the maximum is 262144; use a shorter run"), "{refusal}");
 }
 
 #[test]

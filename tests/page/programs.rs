@@ -106,3 +106,25 @@ fn a_document_shows_a_recorded_run_without_a_server() {
         page.open("");
     });
 }
+
+#[test]
+fn a_link_shows_a_small_run_of_programs() {
+    with_page(given, |page| {
+        let folder = tempfile::tempdir().unwrap();
+        fs::write(folder.path().join("server.wasm"), server()).unwrap();
+        let cluster = folder.path().join("cluster.toml");
+        fs::write(&cluster, "nodes = 2\nfor = \"2s\"\n[program]\nwasm = \"server.wasm\"\n").unwrap();
+        let (args, mut out) = (["raftbox", "cluster", cluster.to_str().unwrap(), "--share"], Vec::new());
+        assert_eq!(main_with(args, &environment(), &mut out, &mut io::stderr()), 0);
+        let out = String::from_utf8(out).unwrap();
+        let link = out[out.find("run=events:").unwrap()..].trim();
+        page.open(link);
+        let script = "await over(); return [$('#story').textContent, $('#digest').textContent, location.hash]";
+        let shown = page.js(script, &json!(null));
+        let [story, digest, address] = [0, 1, 2].map(|place| shown[place].as_str().unwrap());
+        assert!(story.contains("Two servers start."), "{story}");
+        assert!(digest.len() >= 8 && out.contains(digest), "{digest} is not in {out}");
+        assert!(address.contains(link), "a reload keeps the run: {address}");
+        page.open("");
+    });
+}

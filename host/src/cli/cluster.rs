@@ -36,6 +36,7 @@ use crate::sim::scheduler::swarm::FAULTS_OF_GUESTS;
 use crate::sim::simulation::{Record, Simulation};
 use crate::tools::hunt::tally::Tally;
 use crate::tools::run_file::RunFile;
+use crate::tools::share_link;
 use crate::tools::shrink::{Failure, shrink_until, told};
 use clap::ValueHint;
 use raftbox_programs::{Disk, Ending, Outcome as Run};
@@ -85,6 +86,9 @@ pub(super) struct Args {
     /// Write a web page with the first failing run to this file, to watch it in a browser; with a single seed, write it in any case
     #[arg(long, value_name = "HTML", value_hint = ValueHint::FilePath, help_heading = "Files to write")]
     pub(super) html: Option<PathBuf>,
+    /// Print a link with the events of the first failing run, or of a single seed, if the run is small
+    #[arg(long, help_heading = "Output")]
+    pub(super) share: bool,
     /// Print every event of a single run with its number, one per line, instead of the timeline
     #[arg(long, conflicts_with = "quiet", help_heading = "Output")]
     pub(super) events: bool,
@@ -167,13 +171,29 @@ impl Prepared<'_> {
         Ok((record, turns, verdicts, tests, expectations))
     }
 
+    /// Runs a seed again, and keeps its events.
+    fn record(&self, seed: u64, disk: &Disk) -> Result<RunFile, CliError> {
+        let header = self.header(seed);
+        let mut simulation = Simulation::new(Rc::new(self.servers.engine(disk)), &header, Keep::All)?;
+        simulation.run()?;
+        Ok(RunFile::of(header, &simulation.record().trace))
+    }
+
+    /// Runs a seed again, and prints a link with its events.
+    fn share(&self, seed: u64, format: Format, out: &mut dyn Write) -> Result<(), CliError> {
+        let link = share_link::recorded(&self.record(seed, &Disk::default())?).map_err(|too_long| {
+            wrong(format!("--share: {too_long}; use a shorter run, or share a page or a run file (--html or --out)"))
+        })?;
+        match format {
+            Format::Json => Ok(writeln!(out, "{}", json!({ "seed": seed, "link": link }))?),
+            Format::Text => Ok(writeln!(out, "{FAINT}link        {FAINT:#}{link}")?),
+        }
+    }
+
     /// Runs a seed again, and writes the wanted files: the run with everything that it needs, and the page with the run.
     fn save(&self, seed: u64, wanted: &Wanted<'_>, out: &mut dyn Write) -> Result<(), CliError> {
         let disk = Disk::recorder();
-        let header = self.header(seed);
-        let mut simulation = Simulation::new(Rc::new(self.servers.engine(&disk)), &header, Keep::All)?;
-        simulation.run()?;
-        let run = RunFile::of(header, &simulation.record().trace);
+        let run = self.record(seed, &disk)?;
         if let Some((file, page)) = &wanted.html {
             let document = html::document_of(page, &run.head.header, [("given.run".to_owned(), run.write())])?;
             files::write_new("--html", file, document.as_bytes())?;
@@ -358,7 +378,12 @@ pub(super) fn run(
         (_, Some(seed)) => prepared.save(seed, &wanted, notes),
         (files, None) => files.iter().try_for_each(|file| Ok(writeln!(notes, "{}", unwritten(file))?)),
     };
-    files::all_written([tested.written, junit, shrunk, saved])?;
+    let shared = match tested.first.or(options.single()) {
+        _ if !args.share => Ok(()),
+        Some(seed) => prepared.share(seed, format, out),
+        None => Ok(writeln!(notes, "no seed failed, so there is no link")?),
+    };
+    files::all_written([tested.written, junit, shrunk, saved, shared])?;
     Ok(tested.code)
 }
 

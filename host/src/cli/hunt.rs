@@ -95,6 +95,7 @@ impl Args {
             shrink: None,
             out: self.out.clone(),
             html: self.html.clone(),
+            share: false,
             events: false,
             quiet: self.quiet,
             filter: Filter::default(),

@@ -9,7 +9,7 @@ use crate::scenario::plan::{Header, Plan};
 use crate::scenario::release::{self, Release};
 use crate::scenario::{OwnFile, Scenario, Setting, node_settings};
 use crate::tools::conformance;
-use crate::tools::share_link::{ShareLink, Written};
+use crate::tools::share_link::{RECORDED, ShareLink, Written};
 use serde_json::{Value, json};
 use std::io::Write;
 use std::path::{Path, PathBuf};
@@ -25,6 +25,12 @@ impl Source {
     /// Returns the plan for the arguments.
     pub(super) fn of(args: &Run) -> Result<Self, CliError> {
         if let Some(text) = &args.link {
+            if text.contains(RECORDED) {
+                return Err(wrong(
+                    "--link: this link has the events of programs, but not the programs; \
+                     run `raftbox serve`, and open sandbox.html#LINK at its address",
+                ));
+            }
             let written = Written::decode(text).map_err(|broken| wrong(format!("--link: {broken}")))?;
             return Ok(Self { plan: written.link.plan.clone(), link: Some(written) });
         }

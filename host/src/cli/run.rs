@@ -97,12 +97,8 @@ pub(super) fn run(args: &Run, environment: &Environment, out: &mut dyn Write) ->
 /// Returns the arguments of `raftbox cluster` for the same run.
 pub(super) fn of_programs(args: &Run) -> Result<cluster::Args, CliError> {
     let flags = plan::flags(&args.what);
-    let others = [
-        (args.share, "--share"),
-        (args.history.is_some(), "--history"),
-        (args.causes_only, "--causes-only"),
-        (args.plan_only, "--plan-only"),
-    ];
+    let others =
+        [(args.history.is_some(), "--history"), (args.causes_only, "--causes-only"), (args.plan_only, "--plan-only")];
     let others = others.into_iter().filter_map(|(is_given, flag)| is_given.then_some(flag));
     cluster::refuse(&args.scenario, flags.split_whitespace().take(1).chain(others))?;
     let Show { events, quiet, format, filter } = &args.show;
@@ -112,6 +108,7 @@ pub(super) fn of_programs(args: &Run) -> Result<cluster::Args, CliError> {
         shrink: None,
         out: args.out.clone(),
         html: args.html.clone(),
+        share: args.share,
         events: *events,
         quiet: *quiet,
         filter: filter.clone(),

@@ -18,6 +18,7 @@
 //! | 2 | 0.1.1 | the digest begins with the [identity of format 2](Header::bytes_of_format_2) |
 //! | 3 | since 0.1.2 | |
 
+use crate::run_file::RunFile;
 use base64::Engine as _;
 use base64::engine::general_purpose::URL_SAFE_NO_PAD;
 use raftbox_event::trace::Digest;
@@ -33,6 +34,18 @@ pub const FORMAT: u8 = 3;
 
 /// The maximum number of characters in a link.
 pub const LETTERS_MAX: usize = 256 << 10;
+
+/// The start of a link with the events of a run. `browser.js` in the page reads it.
+pub const RECORDED: &str = "run=events:";
+
+/// Returns a link with all events of a run. A browser cannot run programs, so their runs are shared in this way.
+///
+/// # Errors
+/// If the link would be longer than [`LETTERS_MAX`].
+pub fn recorded(run: &RunFile) -> Result<String, Broken> {
+    let link = format!("{RECORDED}{}", URL_SAFE_NO_PAD.encode(release::gzip::pack(&run.write())));
+    if link.len() > LETTERS_MAX { Err(Broken::TooLong(link.len())) } else { Ok(link) }
+}
 
 /// The name of this type in release 0.1.0.
 pub use self::ShareLink as Link;

@@ -3,8 +3,19 @@
 // Where the whole page is one document, what finds its files.
 const whole = globalThis.raftbox;
 
+// The run file in a link of `raftbox cluster --share`.
+async function recorded(text, done) {
+  try {
+    const packed = Uint8Array.from(atob(text.replaceAll("-", "+").replaceAll("_", "/")), (letter) => letter.charCodeAt(0));
+    done(await through(packed, new DecompressionStream("gzip")), "");
+  } catch {
+    done(undefined, "This link is damaged or incomplete. Copy all of it again.");
+  }
+}
+
 // Gives `done` the bytes of a file that lies where the page does, or what went wrong.
 export async function load(path, done) {
+  if (path.startsWith("events:")) return recorded(path.slice("events:".length), done);
   try {
     if (whole) return done(await whole.file(path), "");
     const answer = await fetch(new URL(path, document.baseURI));

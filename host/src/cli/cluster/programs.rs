@@ -146,9 +146,6 @@ pub(in crate::cli) fn describes(name: &str) -> bool {
 pub(in crate::cli) fn refuse<'a>(file: &str, given: impl IntoIterator<Item = &'a str>) -> Result<(), CliError> {
     match given.into_iter().next() {
         None => Ok(()),
-        Some("--share") => {
-            Err(wrong("--share: a link cannot hold programs; share a run file or a page (--out or --html)"))
-        }
         Some(flag) => Err(wrong(format!("{flag} is for Raft guests, and {file} describes a cluster of programs"))),
     }
 }
