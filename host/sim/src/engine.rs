@@ -1,10 +1,10 @@
 //! The engine runs guests. wasmtime, the native build and the browser implement its traits.
 //!
-//! An [`Engine`] makes [`Node`]s; a node takes [`Call`]s, one turn each; during a turn the guest's imports are served by
-//! a [`Host`]. The host is handed in by value and comes back with the call, so that no engine needs a borrow across its
-//! boundary. All of it is synchronous. How a module gets into an engine is the engine's own affair.
+//! An [`Engine`] creates [`Node`]s. A node handles one [`Call`] in each turn, and a [`Host`] serves the guest's imports during the
+//! turn. The call takes the host by value and returns it, so no engine needs a borrow across its boundary. All calls are synchronous.
+//! Each engine has its own way to load modules.
 //!
-//! [`Host`], the boundary's list [`raftbox_abi::boundary::IMPORTS`] and the guest's [`raftbox_abi::Imports`] are one list.
+//! [`Host`], [`raftbox_abi::boundary::IMPORTS`] and the guest's [`raftbox_abi::Imports`] list the same imports.
 
 #[cfg(feature = "native")]
 pub mod native;
@@ -16,7 +16,7 @@ pub mod wasmtime;
 /// Serves the imports of a guest during a turn. See [`raftbox_abi::Imports`] for what each means.
 ///
 /// # Errors
-/// Each method may end the turn by a [`Stop`]; the engine then returns without going on in the guest.
+/// Each method may end the turn with a [`Stop`]. The engine then returns and runs no more guest code.
 #[allow(missing_docs, reason = "the meaning of each is in `raftbox_abi::Imports`")]
 pub trait Host: 'static {
     fn now(&mut self) -> u64;
@@ -40,7 +40,7 @@ pub trait Host: 'static {
 pub enum Stop {
     /// The node is down: it crashed after an effect, or stopped itself.
     Down,
-    /// The guest asked for what no guest may have; the text says what. It counts as a trap.
+    /// The guest made a forbidden request, which the text describes. This counts as a trap.
     Forbidden(String),
 }
 
@@ -71,7 +71,7 @@ pub enum Ended {
     Returned,
     /// The host ended it, by [`Stop::Down`].
     Down,
-    /// The guest trapped; the text, which differs between engines, says how. A second line says where, if that is known.
+    /// The guest trapped. The text gives the reason, and differs between engines. A second line gives the location, if known.
     Trapped(String),
 }
 
@@ -85,10 +85,10 @@ impl Ended {
     }
 }
 
-/// How a panic begins that a guest logs before it traps.
+/// The prefix of the panic message that a guest logs before it traps.
 pub const PANIC: &str = "panicked at ";
 
-/// The functions that every Rust guest has around its own ones when it panics.
+/// Runtime functions that surround the guest's own in the backtrace of every Rust panic.
 const SHELL: [&str; 5] = ["std::", "__rustc::", "core::panicking::panic_fmt", "core::ops::", "raftbox_abi::wasm::"];
 
 /// The most functions that a trap names.
@@ -108,8 +108,8 @@ fn calls<'a>(functions: impl IntoIterator<Item = &'a str>) -> String {
     }
 }
 
-/// The engine itself failed (out of memory, a native stack overflow, a turn that never ends): the run is aborted, and
-/// says nothing about the guest.
+/// The engine itself failed: out of memory, a native stack overflow, or a turn that never ends. The run is aborted, and says nothing
+/// about the guest.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 #[error("the run was aborted: {0}")]
 pub struct Abort(pub String);
@@ -119,7 +119,7 @@ pub trait Engine<H: Host> {
     /// The nodes it makes.
     type Node: Node<H>;
 
-    /// A node of the engine's `guest`-th module, from 0, before its boot.
+    /// Creates an unbooted node from the engine's module with the index `guest`, from 0.
     ///
     /// # Errors
     /// If the engine has no room for it.
@@ -135,13 +135,13 @@ pub trait Node<H: Host>: Sized {
     /// [restored](Self::restore) before its next.
     fn call(&mut self, host: Box<H>, call: Call<'_>) -> (Box<H>, Result<Ended, Abort>);
 
-    /// Makes it as it was before its boot.
+    /// Resets the node to its state before boot.
     fn reset(&mut self);
 
-    /// Its state now.
+    /// Saves the node's state.
     fn save(&mut self) -> Self::Image;
 
-    /// Puts it into that state.
+    /// Restores a saved state.
     fn restore(&mut self, image: &Self::Image);
 
     /// A hash of all of its state, if it has one that can be hashed.
@@ -149,7 +149,7 @@ pub trait Node<H: Host>: Sized {
         None
     }
 
-    /// Puts it into the state of another node of the same guest.
+    /// Copies the state of another node of the same guest into this node.
     fn copy(&mut self, other: &mut Self) {
         self.restore(&other.save());
     }

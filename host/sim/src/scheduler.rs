@@ -1,8 +1,8 @@
 //! The scheduler: picks the next event of a live run.
 //!
-//! All chance and all policy are here. The scheduler returns the earliest [`Action`], and the world applies it. Then the
-//! scheduler observes the new events ([`Scheduler::observe`]) and schedules their results: a sent message is delivered or lost,
-//! a sync completes, an alarm rings. It never reads the world, and never decodes messages between nodes.
+//! All random choices and all policy are here. The scheduler returns the earliest [`Action`], and the world applies it. Then the
+//! scheduler observes the new events ([`Scheduler::observe`]) and schedules their results: a sent message is delivered or lost, a
+//! sync completes, an alarm rings. It never reads the world, and never decodes messages between nodes.
 //!
 //! | file | content |
 //! |---|---|
@@ -15,7 +15,7 @@
 //! | [`workload`] | requests of clients |
 //! | [`fault_schedule`] | random faults, as steps |
 //! | [`swarm`] | the mix of faults of a seed |
-//! | [`healed_majority`] | nodes that may be damaged for good, and nodes that are healed at the end |
+//! | [`healed_majority`] | nodes that may be damaged permanently, and nodes that are healed at the end |
 //! | `heal`, `audit` | the end of a run: faults end, and every key is read |
 //! | [`script`] | steps of a scenario, and the reasons of ignored ones |
 //! | `node_steps`, `message_steps`, `sync_steps`, `disk_steps`, `election_steps` | perform steps |
@@ -74,7 +74,7 @@ pub enum Action {
     Order(Injection),
 }
 
-/// A node as the scheduler follows it.
+/// The scheduler's view of a node.
 #[derive(Clone, Debug, Default)]
 struct NodeTracker {
     up: bool,
@@ -85,7 +85,7 @@ struct NodeTracker {
     /// The alarm: what it is set to on the node's clock, and when it rings.
     alarm: Option<(u64, Due)>,
     disk: unsynced::Unsynced,
-    /// How many syncs this boot has asked, and when the last of them is answered.
+    /// The number of syncs started in this boot, and the time at which the last one completes.
     syncs: u64,
     answers: Micros,
     /// How much longer than usual each sync takes, because of a step.
@@ -97,7 +97,7 @@ struct NodeTracker {
     /// For a program: whether it has ended by itself, and whether its disk failed or it got SIGTERM since it started.
     has_exited: bool,
     had_fault: bool,
-    /// While its clock nearly stands still for another's election: the drift that it had.
+    /// The original drift of the node's clock, while the clock is slowed for another node's election.
     waits: Option<i32>,
 }
 
@@ -117,7 +117,7 @@ pub struct Scheduler {
     network: Network,
     workload: Workload,
     script: Script,
-    /// The step that is being taken.
+    /// The step that is being performed.
     performing: Number,
     message_overrides: MessageOverrides,
     sync_overrides: SyncOverrides,
@@ -132,10 +132,10 @@ pub struct Scheduler {
     crashed: Option<NodeId>,
     healed: bool,
     audited: Audit,
-    /// How long it may take to settle, and until when it may.
+    /// The time that the cluster has to settle, and the deadline for it.
     settle: Micros,
     ends: Micros,
-    /// Until when the run lasts at least.
+    /// The earliest end of the run.
     lasts: Micros,
     over: bool,
     /// The longest that a message and a sync usually take.
@@ -144,16 +144,16 @@ pub struct Scheduler {
     settled: bool,
     /// When the auditor last got a value.
     read: Micros,
-    /// When a node last sent much to another one.
-    sent_much: Micros,
-    /// The end of the run, however slow it is.
+    /// When a large message was last sent to a node.
+    last_large_send: Micros,
+    /// The latest end of the run, however slow the cluster is.
     ends_at_most: Micros,
     /// Whether it behaves as releases up to 0.1.1 did.
     as_0_1_1: bool,
 }
 
 impl Scheduler {
-    /// The scheduler of a plan: all nodes boot, clients begin, and steps are laid down.
+    /// Creates the scheduler of a plan, and schedules the boots of all nodes, the first client requests and the steps.
     ///
     /// # Panics
     /// If there are 2³² steps or more.
@@ -169,8 +169,8 @@ impl Scheduler {
         let begins = Micros::from(programs.is_some());
         (1..=scenario.nodes).chain(clients).for_each(|node| queue.push(begins, Item::Boot(node)));
         let times = script.times().into_iter().filter(|(at, number, _)| !script.is_deferred(*at, *number));
-        times.for_each(|(at, number, says)| queue.push(at, Item::Step(number, says)));
-        // Without anybody who uses the programs, nothing is left to see after the faults.
+        times.for_each(|(at, number, hash)| queue.push(at, Item::Step(number, hash)));
+        // Without client programs, there is nothing to observe after the fault window.
         let is_unused = programs == Some(0);
         let ends = scenario.duration.0 + if is_unused { 0 } else { scenario.settle.0 };
         if !is_unused {
@@ -178,7 +178,7 @@ impl Scheduler {
         }
         queue.push(ends, Item::End);
         let around = scenario.voters.filter(|_| scenario.clients.simple).unwrap_or(scenario.nodes);
-        let workload = Workload::new(seed, &scenario.clients, scenario.nodes).going_around(around);
+        let workload = Workload::new(seed, &scenario.clients, scenario.nodes).rotating_over(around);
         if programs.is_none() {
             workload.start(&mut queue);
         }
@@ -221,16 +221,16 @@ impl Scheduler {
             pace: latency + scenario.disk.slowest(),
             settled: true,
             read: 0,
-            sent_much: 0,
-            ends_at_most: scenario.duration.0 + audit::PATIENCE * scenario.settle.0,
+            last_large_send: 0,
+            ends_at_most: scenario.duration.0 + audit::SETTLE_FACTOR_MAX * scenario.settle.0,
             as_0_1_1: false,
         };
         scheduler.schedule_next_step(None);
         scheduler
     }
 
-    /// The scheduler as release 0.1.0 had it, so that links to its runs lead to the same ones: a client that was refused by each node
-    /// that it asked gave up its session.
+    /// The scheduler of release 0.1.0, so that its links reproduce the same runs. In that release, a client gave up its session when
+    /// every node that it asked refused the request.
     #[must_use]
     pub fn of_0_1_0(plan: &Plan) -> Self {
         let mut scheduler = Self::of_0_1_1(plan);
@@ -238,9 +238,9 @@ impl Scheduler {
         scheduler
     }
 
-    /// The scheduler as release 0.1.1 had it, for its links: messages reached a node in any order after its pause, and a run ended
-    /// `settle` after the fault window, however much the auditor had to read. Facts counted the entries that a leader appends by
-    /// itself.
+    /// The scheduler of release 0.1.1, for its links. In that release, messages reached a node in any order after a pause. A run
+    /// ended `settle` after the fault window, even if the auditor had more to read. Facts counted the entries that a leader appends
+    /// by itself.
     #[must_use]
     pub fn of_0_1_1(plan: &Plan) -> Self {
         let mut scheduler = Self { as_0_1_1: true, ..Self::new(plan) };
@@ -285,7 +285,7 @@ impl Scheduler {
         self.script.remarks()
     }
 
-    /// Takes what is due first, from the queue or from the alarms.
+    /// Removes the earliest item from the queue or the alarms.
     #[inline]
     fn earliest(&mut self) -> Option<Due> {
         match (self.alarms.first(), self.queue.first()) {
@@ -343,7 +343,7 @@ impl Scheduler {
                 if self.message_overrides.is_idle() {
                     return Some(Cause::Lose { message, keep });
                 }
-                if self.message_overrides.passes_over(message, due.item) {
+                if self.message_overrides.skip_if_stale(message, due.item) {
                     return None;
                 }
                 let keep = self.message_overrides.takes(message, due.item, 0, keep).keep;
@@ -386,11 +386,11 @@ impl Scheduler {
         }
     }
 
-    /// A message is due at its addressee.
+    /// Handles a message that is due at its receiver.
     #[cfg_attr(not(target_family = "wasm"), inline(always))]
     fn arrive(&mut self, due: Due, message: MessageName, copy: u32, keep: bool) -> Option<Cause> {
         let watched = !self.message_overrides.is_idle();
-        if watched && self.message_overrides.passes_over(message, due.item) {
+        if watched && self.message_overrides.skip_if_stale(message, due.item) {
             return None;
         }
         if let Some(node) = self.receiver(message.to)

@@ -37,8 +37,8 @@ pub struct Record {
     pub trace: Trace,
     /// The checkers, which have seen all these events.
     pub checkers: Checkers,
-    /// Lines that guests logged, each with the number of the event before it; in no digest. Of many lines, it has the first
-    /// ones, and the last ones before the first violation. Long lines are cut.
+    /// Lines that guests logged, each with the number of the event before it. They are not part of any digest. A long log keeps its
+    /// first lines, and the last lines before the first violation. Long lines are truncated.
     pub log: Vec<(u64, LogLine)>,
     /// Why a guest trapped for the first time.
     trap: Option<String>,
@@ -66,7 +66,7 @@ const LAST_LINES: usize = 1_000;
 const LINE_BYTES: usize = 1_000;
 
 impl Record {
-    /// Nothing yet.
+    /// Creates an empty record.
     #[must_use]
     pub fn new(header: &Header, keep: Keep) -> Self {
         Self::with_identity(header, &header.bytes(), keep)
@@ -91,7 +91,7 @@ impl Record {
         self.trap.as_deref()
     }
 
-    /// Returns what is known of each property. A trap has its reason, which the checkers do not see.
+    /// Returns the verdict on each property. The verdict on a trap includes its reason, which the checkers do not see.
     #[must_use]
     pub fn verdicts(&self) -> Vec<(&'static str, Verdict)> {
         let mut verdicts = self.checkers.verdicts();
@@ -102,7 +102,7 @@ impl Record {
         verdicts
     }
 
-    /// Keeps a log line. After the first violation, no line makes room for it.
+    /// Adds a log line. After the first violation, a full log drops new lines instead of old ones.
     fn keep(&mut self, after: u64, line: &LogLine, is_violated: bool) {
         if self.log.len() >= FIRST_LINES + 2 * LAST_LINES {
             if is_violated {
@@ -164,7 +164,7 @@ pub(crate) type See<'a> = &'a mut dyn FnMut(&Observed<'_>, &[LogLine]);
 /// The name of release 0.1.0.
 pub use self::SavedState as Moment;
 
-/// All of a live run at one moment.
+/// A snapshot of a live run.
 #[derive(Clone)]
 pub struct SavedState<I> {
     world: Image<I>,
@@ -183,7 +183,7 @@ impl<E: Engine<Turn>> Simulation<E> {
         Self::with_identity(engine, header, &header.bytes(), keep)
     }
 
-    /// The same, with the identity that was recorded for the run, so that its digest is the recorded one.
+    /// Like [`new`](Self::new), but with the run's recorded identity, so that the digest matches the recorded one.
     ///
     /// # Errors
     /// If the engine has no room for its nodes.
@@ -212,7 +212,7 @@ impl<E: Engine<Turn>> Simulation<E> {
         self.step_with_log(|observed, _| see(observed))
     }
 
-    /// Does the same, and shows each event with the lines that guests logged right after it.
+    /// Like [`step`](Self::step), but also passes the lines that guests logged right after each event.
     ///
     /// # Errors
     /// If the engine failed.
@@ -286,17 +286,17 @@ impl<E: Engine<Turn>> Simulation<E> {
         all
     }
 
-    /// The world, to look at.
+    /// The world, for inspection.
     pub fn world(&mut self) -> &mut World<E> {
         &mut self.world
     }
 
-    /// All of it, now.
+    /// Saves the whole state of the run.
     pub fn save(&mut self) -> SavedState<NodeImage<E>> {
         SavedState { world: self.world.save(), scheduler: self.scheduler.clone(), record: self.record.clone() }
     }
 
-    /// Goes back, or forward, to a moment of this run or of a branch of it.
+    /// Restores an earlier or later state of this run, or of one of its branches.
     pub fn restore(&mut self, moment: &SavedState<NodeImage<E>>) {
         self.world.restore(&moment.world);
         self.scheduler.clone_from(&moment.scheduler);
@@ -318,7 +318,7 @@ pub fn replay<E: Engine<Turn>>(
     replay_with_identity(engine, (header, &header.bytes()), causes, keep, see)
 }
 
-/// The same, with the identity that was recorded for the run, so that its digest is the recorded one.
+/// Like [`replay`], but with the run's recorded identity, so that the digest matches the recorded one.
 ///
 /// # Errors
 /// If the engine failed.
@@ -332,7 +332,7 @@ pub fn replay_with_identity<E: Engine<Turn>>(
     replay_with_log(engine, run, causes, keep, |observed, _| see(observed))
 }
 
-/// The same, and shows each event with the lines that guests logged right after it.
+/// Like [`replay_with_identity`], but also passes the lines that guests logged right after each event.
 ///
 /// # Errors
 /// If the engine failed.
@@ -355,7 +355,7 @@ pub fn replay_with_log<E: Engine<Turn>>(
     Ok((record, world.turns()))
 }
 
-/// A world before the first of these recorded causes, which will decide in its turns as it is recorded.
+/// Creates a world in its initial state, whose injector repeats the decisions among these recorded causes.
 fn recorded_world<E: Engine<Turn>>(
     engine: Rc<E>,
     header: &Header,

@@ -10,7 +10,7 @@
 //! | [`disk`] | files, unsynced operations, the state after a crash |
 //! | [`in_flight`] | messages that were sent and not yet delivered |
 //! | [`injector`] | faults within a turn |
-//! | `program` | serves programs of people during their turns |
+//! | `program` | serves users' programs during their turns |
 
 pub mod disk;
 pub mod in_flight;
@@ -43,14 +43,14 @@ pub enum State {
     Down,
     /// It takes turns.
     Up,
-    /// It is up and takes none.
+    /// It is up, but takes no turns.
     Paused,
 }
 
-/// One node with all that belongs to it.
+/// One node: its guest, state, clock and context.
 struct Slot<N> {
     guest: N,
-    /// Which of the engine's guests that is.
+    /// The index of `guest` among the engine's guests.
     runs: usize,
     /// The other guests that it runs in some of its boots.
     others: Vec<(usize, N)>,
@@ -70,8 +70,7 @@ impl<N> Slot<N> {
     }
 }
 
-/// All of a world at one moment, between two causes. Guests' memory, disks and messages are shared with the world that it
-/// was taken of as long as neither changes them.
+/// A snapshot of a world, between two causes. It shares guest memory, disks and messages with the original world until either changes them.
 #[derive(Clone)]
 pub struct Image<I> {
     slots: Vec<(Option<I>, State, Clock, NodeContext)>,
@@ -128,10 +127,10 @@ impl<E: Engine<Turn>> World<E> {
         })
     }
 
-    /// Applies a cause at a time not before the last one's, and returns it with its effects, encoded.
+    /// Applies a cause, and returns it with its effects, encoded. `at` must not be before the time of the previous cause.
     ///
     /// # Errors
-    /// If the engine failed; the world is then of no more use.
+    /// If the engine failed. The world is then unusable.
     ///
     /// # Panics
     /// If time runs backward.
@@ -195,7 +194,7 @@ impl<E: Engine<Turn>> World<E> {
         self.turns
     }
 
-    /// The messages that are on their way.
+    /// The messages in flight.
     ///
     /// # Panics
     /// If the engine failed in the last step.
@@ -372,13 +371,13 @@ impl<E: Engine<Turn>> World<E> {
         Ok(())
     }
 
-    /// The place of a node that is up, paused or not.
+    /// The index of a node that is up, paused or not.
     fn up(&self, node: NodeId) -> Result<usize, Moot> {
         let index = self.index(node).ok_or(Moot::NoSuchEndpoint)?;
         if self.slots[index].state == State::Down { Err(Moot::NodeDown) } else { Ok(index) }
     }
 
-    /// The place of a node that takes turns, and in that boot.
+    /// The index of a node that is up, not paused, and in this boot.
     #[inline]
     fn awake(&mut self, node: NodeId, boot: u32) -> Result<usize, Moot> {
         let index = self.up(node)?;
@@ -476,7 +475,7 @@ impl<E: Engine<Turn>> World<E> {
         Ok(())
     }
 
-    /// All of it, now.
+    /// Saves the whole state of the world.
     pub fn save(&mut self) -> Image<NodeImage<E>> {
         let slots = self
             .slots
@@ -492,7 +491,7 @@ impl<E: Engine<Turn>> World<E> {
         Image { slots, in_flight: turn.mail.clone(), injector: turn.decider.clone(), at: self.at, turns: self.turns }
     }
 
-    /// Puts everything into the state of an image, which a world of the same setup gave.
+    /// Restores an image that was saved from a world with the same setup.
     ///
     /// # Panics
     /// If the image has another number of nodes.
@@ -513,7 +512,7 @@ impl<E: Engine<Turn>> World<E> {
         turn.decider.clone_from(&image.injector);
     }
 
-    /// Another world in the same state, which goes its own way from here.
+    /// Creates an independent copy of this world.
     ///
     /// # Errors
     /// If the engine has no room for its nodes.

@@ -1,7 +1,7 @@
-//! A guest as native code: no wasm, the same turns. For benches, which measure what wasm costs, and for debuggers.
+//! Runs a guest as native code, with the same turns as in wasm. Debuggers use this, and benchmarks that measure the cost of wasm.
 //!
-//! A turn that the host ends unwinds to here by a panic that prints nothing; a guest's own panic is a trap. It is logged with
-//! the same words as in WebAssembly.
+//! When the host ends a turn, a silent panic unwinds to this module. A guest's own panic is a trap, and is logged with the same text
+//! as in WebAssembly.
 
 use super::{Abort, Call, Ended, Engine, Host, Node, Stop};
 use raftbox_abi::{Boot, Guest, Imports};
@@ -16,8 +16,8 @@ thread_local! {
     static PANIC: RefCell<Option<String>> = const { RefCell::new(None) };
 }
 
-/// From now on, panics are kept for the log. They are also printed as before, with a backtrace if somebody wants one.
-fn keep_panics() {
+/// Installs a hook that saves panic messages for the log. Panics are still printed, with a backtrace if backtraces are enabled.
+fn capture_panics() {
     static ONCE: Once = Once::new();
     ONCE.call_once(|| {
         let before = take_hook();
@@ -49,18 +49,18 @@ impl<G: Guest + Clone, H: Host> Engine<H> for Native<G> {
     type Node = NativeNode<G>;
 
     fn node(&self, _: usize) -> Result<Self::Node, Abort> {
-        keep_panics();
+        capture_panics();
         Ok(NativeNode(None))
     }
 }
 
-/// A guest, unless it was not booted.
+/// A guest, or `None` before its boot.
 pub struct NativeNode<G>(Option<G>);
 
 /// The host as the guest sees it.
 struct Served<'a, H>(&'a mut H);
 
-/// Leaves the guest, up to [`NativeNode::call`].
+/// Unwinds out of the guest, to [`NativeNode::call`].
 fn leave(stop: Stop) -> ! {
     resume_unwind(Box::new(stop))
 }

@@ -1,4 +1,4 @@
-//! Programs of people as an [`Engine`]: WASI commands, such as servers in Go.
+//! An [`Engine`] for users' programs: WASI commands, such as servers in Go.
 //!
 //! A program that waits has a native stack, so its state cannot be copied. A branch of such a run begins at the start.
 
@@ -25,7 +25,7 @@ pub struct Kind {
     pub settings: Settings,
 }
 
-/// One thread's engine of programs: that of the servers, and that of the clients.
+/// One thread's engine for the server and client programs.
 pub struct Programs(Rc<Vec<Kind>>);
 
 impl Programs {
@@ -92,7 +92,7 @@ pub struct ProgramNode {
 }
 
 impl ProgramNode {
-    /// Returns everything that the program finds when its machine boots.
+    /// Returns the environment in which the program starts when its machine boots.
     fn launch(&self, argument: &[u8]) -> Option<Launch> {
         let Boot { node, voters, settings: lines, .. } = Boot::decode(argument)?;
         let Kind { program, settings } = self.kinds.get(self.kind)?;
@@ -145,7 +145,7 @@ impl Node<Turn> for ProgramNode {
         };
         match host {
             Some(host) => (host, ended),
-            // After a failure of the engine nobody uses the turn any more.
+            // The turn is never used after the engine has failed.
             None => (Box::new(Turn::new(Injector::default())), ended.and(Err(Abort("a program kept its turn".into())))),
         }
     }

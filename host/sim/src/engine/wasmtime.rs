@@ -1,8 +1,8 @@
 //! wasmtime as an [`Engine`].
 //!
-//! [`Compiled`] holds the compiled modules and may be shared between threads; a [`Wasmtime`] is one thread's engine over
-//! them, with a pool of instances. A node that is dropped gives its instance back, and the next is that instance, put into
-//! its first state in place: its memory is resident already, so that forks cost a copy and no page faults.
+//! [`Compiled`] holds the compiled modules, and threads may share it. A [`Wasmtime`] is one thread's engine for these modules, with a
+//! pool of instances. A dropped node returns its instance to the pool, and the next node reuses it, reset in place. The memory is
+//! already resident, so a fork costs a copy and no page faults.
 //!
 //! Nothing here may depend on the machine: features that differ between processors are off, and the
 //! [gate](raftbox_gate) has refused or rewritten everything else that could differ. Guests of users count their loops and
@@ -69,7 +69,7 @@ fn import<H: Host, R>(
     serve(host, memory).map_err(|stop| state.end_turn(Some(stop)))
 }
 
-/// The guest's bytes from `at` on, `len` of them.
+/// The `len` bytes of guest memory that start at `at`.
 #[inline]
 fn slice(memory: &[u8], at: u32, len: u32) -> Result<&[u8], Stop> {
     let (start, end) = (at as usize, at as usize + len as usize);
@@ -132,7 +132,7 @@ struct Guest<H: 'static> {
     idle: RefCell<Vec<Instance<H>>>,
     /// The state of an instance before its boot. The first instance sets it.
     first: RefCell<Option<Image>>,
-    /// Room for images, from those that are gone: fresh room costs more in page faults than the copy itself.
+    /// Buffers of dropped images, for reuse. The page faults of a new buffer cost more than the copy itself.
     room: Room,
 }
 
@@ -147,7 +147,7 @@ impl<H: Host> Wasmtime<H> {
     /// An engine over compiled modules.
     ///
     /// # Errors
-    /// If a module does not fit the boundary, which the gate excludes.
+    /// If a module does not match the boundary. The gate rejects such modules.
     #[inline(never)]
     pub fn new(compiled: &Compiled) -> Result<Self, Abort> {
         let abort = |error: wasmtime::Error| Abort(format!("wasmtime: {error:#}"));
@@ -193,7 +193,7 @@ struct Instance<H: 'static> {
     memory: Memory,
     globals: Vec<Global>,
     buffer: TypedFunc<u32, u32>,
-    /// Whether the guest's buffer stays where it is until more is asked for.
+    /// Whether the guest's buffer keeps its address until the host requests a larger one.
     buffer_stays: bool,
     /// Where the buffer is, and its size, if that is known.
     room: Option<(usize, u32)>,
@@ -206,7 +206,7 @@ struct Instance<H: 'static> {
     describe: Option<TypedFunc<u32, u64>>,
     watchdog: Option<u64>,
     counters: Option<Counters>,
-    /// Whether nothing was called since it was made.
+    /// Whether the instance has had no call since it was created.
     fresh: bool,
 }
 
@@ -274,7 +274,7 @@ impl<H: Host> Instance<H> {
         Ok(len)
     }
 
-    /// Asks the guest for a buffer, and returns its place.
+    /// Asks the guest for a buffer, and returns its address.
     #[cold]
     fn ask_for_room(&mut self, len: u32) -> wasmtime::Result<usize> {
         self.fill(budget::LOOPS_MAX);
@@ -283,7 +283,7 @@ impl<H: Host> Instance<H> {
         Ok(at)
     }
 
-    /// From now on the guest may take as long as a turn may.
+    /// Marks the instance as used, and restarts the watchdog's time limit.
     fn begin(&mut self) {
         self.fresh = false;
         if let Some(ticks) = self.watchdog {
@@ -317,7 +317,7 @@ impl<H: Host> Instance<H> {
         }
     }
 
-    /// The text at a packed place in the guest's memory.
+    /// Reads a text from the guest's memory. `place` packs its address and length.
     fn text(&self, place: u64) -> Option<String> {
         let at = usize::try_from(place >> 32).ok()?;
         let len = usize::try_from(place & u64::from(u32::MAX)).ok()?;
@@ -356,10 +356,10 @@ fn ended(error: &wasmtime::Error, stop: Option<Stop>, exceeded: Option<String>) 
     }
 }
 
-/// The room of images that are gone, for the next ones.
+/// The buffers of dropped images, for reuse.
 type Room = Rc<RefCell<Vec<Vec<u8>>>>;
 
-/// How much of it is kept.
+/// The most buffers that are kept.
 const ROOM_MAX: usize = 64;
 
 /// The state of an instance; shared, not copied, when it is cloned.
@@ -407,14 +407,13 @@ impl<H: Host> WasmtimeNode<H> {
 const PAGE: usize = 4096;
 const ZEROS: [u8; PAGE] = [0; PAGE];
 
-/// How long memory is without the zeros at its end, in whole pages of 4 KiB.
+/// The length of the memory without its trailing zeros, rounded up to whole pages of 4 KiB.
 fn extent(memory: &[u8]) -> usize {
     memory.as_chunks().0.iter().rposition(|page: &[u8; PAGE]| page != &ZEROS).map_or(0, |page| (page + 1) * PAGE)
 }
 
-/// Puts `bytes`, whole pages, at the front of memory and zeros behind. Pages that are right already are only read: of one
-/// image and the next most are, and an arena is mostly memory that was never touched, and that the machine need not find
-/// room for.
+/// Copies `bytes` (whole pages) to the start of memory, and zeroes the rest. Pages that already match are only read. Most pages match
+/// between consecutive images. Also, most of an arena is never touched, so the operating system need not allocate it.
 fn overwrite(memory: &mut [u8], bytes: &[u8]) {
     let (head, tail) = memory.split_at_mut(bytes.len());
     for (page, wanted) in head.chunks_mut(PAGE).zip(bytes.chunks(PAGE)) {

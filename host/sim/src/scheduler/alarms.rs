@@ -1,7 +1,7 @@
 //! The alarms of the nodes: which of them rings first.
 //!
-//! A follower sets its alarm anew with every message of its leader, so alarms would fill the [queue](super::queue) with
-//! what never rings. There is one for each node, in a row; the first is known until one of them changes that matters.
+//! A follower resets its alarm on every message from its leader, so the [queue](super::queue) would fill with alarms that never ring.
+//! Instead, an array holds one alarm for each node. The earliest is cached until that alarm changes.
 
 use super::queue::Due;
 use raftbox_event::NodeId;
@@ -9,28 +9,28 @@ use raftbox_event::NodeId;
 /// The alarm of each node that can ring: the node is up, and not paused.
 #[derive(Clone, Debug)]
 pub(super) struct Alarms {
-    /// From S1 on.
+    /// Indexed by node, starting with S1.
     due: Vec<Option<Due>>,
     first: First,
 }
 
 #[derive(Clone, Copy, Debug)]
 enum First {
-    /// It has to be looked for.
+    /// The earliest alarm must be searched for.
     Unknown,
-    /// There is none.
+    /// No alarm is set.
     None,
-    /// The one at this place.
+    /// The index of the earliest alarm.
     At(usize),
 }
 
 impl Alarms {
-    /// None is set.
+    /// Starts with no alarm set.
     pub(super) fn new(nodes: u32) -> Self {
         Self { due: vec![None; nodes as usize], first: First::None }
     }
 
-    /// Sets the alarm of a node, or takes it away. Nodes are numbered without gaps here.
+    /// Sets or clears the alarm of a node. Nodes are numbered without gaps here.
     #[inline]
     pub(super) fn set(&mut self, node: NodeId, due: Option<Due>) {
         let place = node as usize - 1;
@@ -64,7 +64,7 @@ mod tests {
     use raftbox_event::draw::{Concern, Draw};
 
     #[test]
-    fn the_first_is_always_the_least_of_those_that_are_set() {
+    fn first_returns_the_earliest_alarm() {
         const NODES: u32 = 4;
         let queue = Queue::new(1);
         let mut alarms = Alarms::new(NODES);
@@ -72,7 +72,7 @@ mod tests {
         for n in 0..1000 {
             let mut draw = Draw::new(n, Concern::Tie, [0; 3]);
             let node = u32::try_from(1 + draw.below(u64::from(NODES))).unwrap();
-            // Few times, so that some alarms are due at the same.
+            // Use few distinct times, so that some alarms tie.
             let due = (draw.below(4) > 0).then(|| queue.due(draw.below(8), Item::Wake(node, 1, n)));
             alarms.set(node, due);
             plain[node as usize - 1] = due;

@@ -1,38 +1,37 @@
-//! The end of a run: when all is healed and every client has its answers, the auditor reads every key; a little later it is
-//! over.
+//! The end of a run. After healing, once every client has its replies, the auditor reads every key. The run ends shortly after that.
 //!
-//! The cluster has the time `settle` to recover. The time for the reads grows with their number, and with the speed of links and
-//! disks: the run goes on while the auditor gets its answers. If a client waits for an answer until half of `settle` has
-//! passed, the auditor begins without it. And the run goes on, within `settle`, until the healed nodes agree; longer only while
-//! they send each other much, such as a snapshot over a slow link.
+//! The cluster has the time `settle` to recover. The time for the reads depends on their number, and on the speed of links and disks.
+//! So the run continues while the auditor gets replies. If a client still waits after half of `settle`, the auditor starts anyway.
+//! The run also continues, within `settle`, until the healed nodes agree. It continues longer only while nodes send large messages,
+//! such as a snapshot over a slow link.
 
 use super::Scheduler;
 use super::queue::Item;
 use raftbox_event::Micros;
 
-/// How long a run goes on after the last read, so that followers learn what was committed; and where they have to, since only
-/// a majority was healed.
+/// How long a run continues after the last read, so that followers learn which entries are committed. The second value applies if
+/// only a majority was healed, where followers are required to catch up.
 const LINGER: [Micros; 2] = [500_000, 2_000_000];
 
 /// A message between nodes with this many bytes carries more than a heartbeat.
-pub(super) const MUCH: usize = 4 << 10;
+pub(super) const LARGE_MESSAGE_BYTES: usize = 4 << 10;
 
-/// The time limit for all this, as a multiple of `settle`.
-pub(super) const PATIENCE: Micros = 20;
+/// The time limit for recovery and audit together, as a multiple of `settle`.
+pub(super) const SETTLE_FACTOR_MAX: Micros = 20;
 
-/// How far the reading of every key has come.
+/// The progress of the audit.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Audit {
-    /// It begins as soon as all is healed and every client has its answers.
+    /// The audit starts after healing, once every client has its replies.
     Due,
-    /// It goes on; and again after it, if somebody has acted meanwhile.
+    /// The audit is running. `again` means that an intervention happened meanwhile, so the audit must be repeated.
     Running { again: bool },
-    /// It is over.
+    /// The audit has finished.
     Done,
 }
 
 impl Scheduler {
-    /// Lets the auditor begin, once all is healed and every client has its answers, or has waited long enough for them.
+    /// Starts the audit after healing, once every client has its replies or has waited long enough.
     pub(super) fn audit(&mut self) {
         if self.programs.is_some() {
             return;
@@ -62,12 +61,12 @@ impl Scheduler {
         self.audited == Audit::Done && !self.as_0_1_1
     }
 
-    /// Tells whether the healed nodes have settled. The scheduler cannot see that, as it does not read their notes.
+    /// Sets whether the healed nodes have settled. The scheduler cannot see that, because it does not read their notes.
     pub fn set_settled(&mut self, settled: bool) {
         self.settled = settled;
     }
 
-    /// Whether the run is over. If it is not, but could be soon, this is asked again.
+    /// Whether the run is over. If not, schedules another check.
     pub(super) fn is_over(&mut self) -> bool {
         if self.programs.is_some() {
             return true;
@@ -78,12 +77,12 @@ impl Scheduler {
         }
         self.audit();
         if self.now >= self.ends {
-            let progress = if is_read { self.sent_much } else { self.read };
-            let patience = progress + self.settle / 4;
-            if self.as_0_1_1 || patience <= self.now || self.now >= self.ends_at_most {
+            let progress = if is_read { self.last_large_send } else { self.read };
+            let extended = progress + self.settle / 4;
+            if self.as_0_1_1 || extended <= self.now || self.now >= self.ends_at_most {
                 return true;
             }
-            self.ends = patience;
+            self.ends = extended;
         }
         if is_read {
             self.end_at((self.now + LINGER[0]).min(self.ends));

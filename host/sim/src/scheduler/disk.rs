@@ -20,10 +20,10 @@ pub(super) fn chosen(disk: &unsynced::Unsynced, survive: Survive) -> Vec<Survivo
     (0..).zip(counts).filter(|(_, count)| *count > 0).map(survivor).collect()
 }
 
-/// Draws the survivors of the crash that ended a node's boot of that number.
+/// Draws the survivors of the crash that ended the node's boot number `boot`.
 ///
-/// Half of the time they are a first part of all sectors, as a disk that writes in order leaves it; else each sector
-/// survives by itdisk.
+/// Half of the time the survivors are a prefix of all sectors, as on a disk that writes in order. Otherwise each sector survives
+/// independently.
 pub(super) fn survivors(
     disk: &unsynced::Unsynced,
     seed: u64,
@@ -67,7 +67,7 @@ impl Unsynced {
         self.disk.observe(effect);
     }
 
-    /// The oldest sync was answered; with success, unless it `failed`.
+    /// Completes the oldest sync: successfully, unless it `failed`.
     pub fn synced(&mut self, failed: bool) {
         self.disk.answer(!failed);
     }
@@ -113,7 +113,7 @@ mod tests {
     }
 
     #[test]
-    fn what_a_sync_covered_is_not_in_doubt() {
+    fn synced_writes_are_not_in_doubt() {
         let mut disk = Unsynced::default();
         disk.observe(&write(600));
         disk.observe(&Effect::Sync { node: 1, sync: 0, ticket: 0 });
@@ -124,7 +124,7 @@ mod tests {
     }
 
     #[test]
-    fn what_was_durable_before_something_durable_was_written_can_be_proven() {
+    fn bytes_are_provable_if_durable_before_a_later_durable_write() {
         let at = |offset, len| Effect::Write { node: 1, file: 3, offset, len, hash: 0 };
         let mut disk = Unsynced::default();
         let sync = Effect::Sync { node: 1, sync: 0, ticket: 0 };
@@ -147,7 +147,7 @@ mod tests {
     }
 
     #[test]
-    fn the_disk_of_earlier_releases_does_what_it_did() {
+    fn the_api_of_earlier_releases_is_unchanged() {
         let sync = Effect::Sync { node: 1, sync: 0, ticket: 0 };
         let mut disk = super::Unsynced::default();
         [write(1024), sync, write(512), sync].iter().for_each(|effect| disk.observe(effect));
@@ -161,7 +161,7 @@ mod tests {
     }
 
     #[test]
-    fn what_survives_can_be_said() {
+    fn a_step_can_choose_the_survivors() {
         let chosen = |survive| {
             let mut disk = Unsynced::default();
             disk.observe(&write(1024));

@@ -1,4 +1,4 @@
-//! Acts on disks: they rot, are wiped, exchanged, copied, restored, slow or full, lie, fail, and write elsewhere.
+//! Performs steps about disks: corrupt, wipe, swap, back up, restore, slow down, fill, lie about syncs, fail or misdirect a write.
 //!
 //! Random corruption only hits bytes whose loss the node can detect: a later record says that they were durable. No
 //! node can tell a damaged last record from a write that a crash tore. A step can still ask for that.
@@ -82,7 +82,7 @@ impl Scheduler {
         if self.node(node).up { Err(format!("S{node} is up, and uses its disk")) } else { Ok(()) }
     }
 
-    /// A byte that the node can tell to be damaged: something that was written later says that it was durable by then.
+    /// Picks a byte whose corruption the node can detect: a later write shows that the byte was already durable.
     fn rot(&mut self, node: NodeId) -> Result<DiskFault, String> {
         let mut draw = self.draws_damage(node);
         let mut places = self.node(node).disk.provable();

@@ -12,24 +12,25 @@ use raftbox_event::clock::Clock;
 use raftbox_event::{Cause, Endpoint, Micros, NodeId};
 use raftbox_scenario::step::Target;
 
-/// By how much slower a clock runs that is to wait.
+/// The factor by which the clock of a waiting node is slowed.
 const SLOWER: Micros = 1_000;
 
 impl Scheduler {
     /// Only this node campaigns.
     pub(super) fn elect(&mut self, node: NodeId) -> Done {
-        self.campaigns(node)?;
-        // Two rounds of messages and syncs, for pre-votes and votes, and as much again.
+        self.can_campaign(node)?;
+        // Two rounds of messages and syncs, for pre-votes and votes, doubled as a margin.
         self.make_wait(&[node], 8 * self.pace);
         self.time_out(node)
     }
 
-    /// These nodes campaign at the same instant. Every other node hears one of them first, in turn, and what the others
-    /// send comes so much later that its vote is given by then. So is each candidate's own.
+    /// Makes these nodes campaign at the same instant. The other nodes are assigned to the candidates round-robin, and each hears its
+    /// own candidate first. Messages of the other candidates arrive only after the node has voted. Each candidate also votes for
+    /// itself first.
     pub(super) fn split_vote(&mut self, targets: &[Target]) -> Done {
         let candidates = self.targets(targets);
         for (place, node) in candidates.iter().enumerate() {
-            self.campaigns(*node)?;
+            self.can_campaign(*node)?;
             if candidates[..place].contains(node) {
                 return Err(format!("S{node} is named twice"));
             }
@@ -54,13 +55,13 @@ impl Scheduler {
         candidates.into_iter().try_for_each(|node| self.time_out(node))
     }
 
-    /// That a node has an alarm to time out by.
-    fn campaigns(&mut self, node: NodeId) -> Done {
+    /// Checks that a node is up and has an alarm, so that it can time out.
+    fn can_campaign(&mut self, node: NodeId) -> Done {
         self.is_up(node)?;
         if self.node(node).alarm.is_some() { Ok(()) } else { Err(no_alarm(node)) }
     }
 
-    /// The alarms of all others do not ring during this time, unless they are set again.
+    /// Keeps the alarms of all other nodes from ringing for the time `long`, unless they are set again.
     fn make_wait(&mut self, except: &[NodeId], long: Micros) {
         for node in (1..=self.count()).filter(|node| !except.contains(node)) {
             let now = self.now;
@@ -74,8 +75,8 @@ impl Scheduler {
         }
     }
 
-    /// A node that was made to wait sets its alarm, or goes down: its clock runs as it did.
-    pub(super) fn waited(&mut self, node: NodeId) {
+    /// Restores the clock rate of a waiting node, when the node sets its alarm or goes down.
+    pub(super) fn restore_clock(&mut self, node: NodeId) {
         if let Some(ppm) = self.node(node).waits.take() {
             self.apply(Cause::Clock { node, jump: 0, ppm });
         }

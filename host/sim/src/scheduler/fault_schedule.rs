@@ -1,4 +1,4 @@
-//! Faults at random, as steps: drawn from the seed before the run, so that each can be told, kept or taken away alone.
+//! Random faults, as steps. They are drawn from the seed before the run, so each can be printed, kept or removed separately.
 
 mod bursts;
 mod requests;
@@ -47,7 +47,7 @@ enum Kind {
 }
 
 impl Kind {
-    /// The key that it has in a scenario.
+    /// The key of this kind in a scenario.
     fn word(self) -> &'static str {
         match self {
             Self::Crash => "crash",
@@ -81,7 +81,7 @@ impl Kind {
     }
 }
 
-/// In a crash within a turn, the node gets at most so far: most turns have few effects.
+/// A random crash within a turn follows an effect whose number is below this limit. Most turns have few effects.
 const EFFECTS_MAX: u64 = 4;
 
 /// The longest time between a boot and a repeated crash.
@@ -116,12 +116,12 @@ fn schedule(scenario: &Scenario, seed: u64) -> Schedule<'_> {
     schedule.slow_links();
     schedule.disks();
     schedule.clock_faults();
-    schedule.beyond();
+    schedule.fatal_disk_faults();
     schedule.requests();
     schedule
 }
 
-/// A drift up to that many parts per million, forward or back.
+/// Draws a drift of at most `most` parts per million, fast or slow.
 fn drift(draw: &mut Draw, most: u32) -> i32 {
     let drawn = draw.below(2 * u64::from(most) + 1);
     i32::try_from(i64::try_from(drawn).expect("drift is small") - i64::from(most)).expect("drift is small")
@@ -130,7 +130,7 @@ fn drift(draw: &mut Draw, most: u32) -> i32 {
 struct Schedule<'a> {
     scenario: &'a Scenario,
     seed: u64,
-    /// The nodes that may be damaged for good.
+    /// The nodes that may be damaged permanently.
     damaged: Vec<NodeId>,
     bursts: Vec<Burst>,
     steps: Vec<Step>,
@@ -163,7 +163,7 @@ impl Schedule<'_> {
         }
     }
 
-    /// Draws one after the other, with gaps around the mean, until the faults' time is over; then those in bursts.
+    /// Draws faults about `every` apart until the fault window ends. Then draws the faults of this kind in bursts.
     fn recur(&mut self, kind: Kind, every: Span, mut fault: impl FnMut(&mut Self, Micros, &mut Draw)) {
         let mut at = self.scenario.faults.from.0;
         for n in 0.. {
@@ -179,7 +179,7 @@ impl Schedule<'_> {
         }
     }
 
-    /// Adds the steps of a fault, unless the program of its node is without this kind.
+    /// Adds the steps of a fault, unless the program of its node is exempt from this kind.
     fn add(&mut self, kind: Kind, fault: &mut dyn FnMut(&mut Self)) {
         let before = self.steps.len();
         fault(self);
@@ -318,7 +318,7 @@ impl Schedule<'_> {
         }
     }
 
-    /// Links that are cut in one direction, and heal.
+    /// Draws faults that cut links in one direction and heal them later.
     fn cuts(
         &mut self,
         kind: Kind,
@@ -354,7 +354,7 @@ impl Schedule<'_> {
             self.recur(kind, fault.every, |schedule, at, draw| {
                 let (node, lasts) = (schedule.node(draw), draw.within(fault.lasts.range()));
                 schedule.step(at, damage.map_or(Act::Fail(Syncs::Of(node)), |damage| Act::Disk(node, damage)));
-                // It stops itself when it finds out.
+                // The node halts when it notices the failure.
                 schedule.ends(at + lasts, [Act::Disk(node, Damage::Fill(false)), Act::Restart(node, None)]);
             });
         }
@@ -378,7 +378,7 @@ impl Schedule<'_> {
     }
 
     /// Draws the faults of disks that no Raft node promises to survive.
-    fn beyond(&mut self) {
+    fn fatal_disk_faults(&mut self) {
         if self.damaged.is_empty() {
             return;
         }
@@ -452,7 +452,7 @@ impl Schedule<'_> {
         [from, to].map(|node| Name(Endpoint::Node(node)))
     }
 
-    /// One of the nodes that may be damaged for good.
+    /// One of the nodes that may be damaged permanently.
     fn victim(&self, draw: &mut Draw) -> Option<Target> {
         let place = draw.below(self.damaged.len() as u64);
         self.damaged.get(usize::try_from(place).expect("there are few nodes")).copied().map(Target::Node)
@@ -464,7 +464,7 @@ impl Schedule<'_> {
         (vec![name(node)], (1..=self.scenario.nodes).filter(|other| *other != node).map(name).collect())
     }
 
-    /// All nodes in two groups or more, none of them empty; in one, if there is one node.
+    /// Splits all nodes into two or more non-empty groups. A cluster of one node gives one group.
     fn split(&self, draw: &mut Draw, most: u32) -> Vec<Vec<Name>> {
         let nodes = self.scenario.nodes;
         let all = (1_u64 << nodes) - 1;

@@ -1,4 +1,4 @@
-//! The faults' time is over: all is healed, or a majority is, so that what the cluster still owes can be asked of it.
+//! Ends the fault window. All nodes, or a majority, are healed, so that the cluster can be required to make progress.
 
 use super::healed_majority::{Fate, fate};
 use super::script::ignored;
@@ -9,7 +9,7 @@ use raftbox_event::{Cause, DiskFault, Endpoint, NodeId};
 use raftbox_scenario::step::Name;
 
 impl Scheduler {
-    /// Ends all faults, but for those of the nodes that are not to be healed.
+    /// Ends all faults, except those of the nodes that stay unhealed.
     pub(super) fn heal(&mut self) {
         self.healed = true;
         self.script.settle_all();
@@ -27,7 +27,7 @@ impl Scheduler {
         for node in 1..=self.count() {
             self.disarm(node);
             (self.node(node).waits, self.node(node).slow) = (None, 0);
-            if core.contains(&node) { self.mend(node) } else { self.leave(node, &core) }
+            if core.contains(&node) { self.heal_node(node) } else { self.leave_unhealed(node, &core) }
         }
         self.release_all();
         self.nodes_to_heal = core;
@@ -35,10 +35,10 @@ impl Scheduler {
         self.audit();
     }
 
-    /// A node has a whole disk, as far as a disk can be mended, a true clock, and takes turns.
-    fn mend(&mut self, node: NodeId) {
+    /// Heals a node: ends its disk faults and its clock drift, and resumes or restarts it. Lost data stays lost.
+    fn heal_node(&mut self, node: NodeId) {
         self.inject(Injection::Mend(node));
-        for step in self.sync_overrides.forgive(node) {
+        for step in self.sync_overrides.cancel_failures(node) {
             self.script.remark(step, ignored("the fault window ended before the next sync"));
         }
         let (paused, ppm, lies) = (self.node(node).paused, self.node(node).ppm, self.node(node).disk.lies);
@@ -51,14 +51,14 @@ impl Scheduler {
         if paused {
             self.apply(Cause::Resume { node });
         }
-        // A program that has ended by itself stays so, unless its disk or SIGTERM was the reason.
+        // A program that exited by itself is not restarted, unless a disk fault or SIGTERM was the reason.
         let stays = self.node(node).has_exited && !self.node(node).had_fault;
         let boot = if stays { None } else { self.boot(node, None) };
         self.ready.extend(boot.map(Action::Apply));
     }
 
-    /// A node is not healed, and may fare worse.
-    fn leave(&mut self, node: NodeId, core: &[NodeId]) {
+    /// Leaves a node unhealed, and may also crash it, pause it or cut its links.
+    fn leave_unhealed(&mut self, node: NodeId, core: &[NodeId]) {
         let (up, paused) = (self.node(node).up, self.node(node).paused);
         let name = |node| Name(Endpoint::Node(node));
         let (me, core) = ([name(node)], core.iter().copied().map(name).collect::<Vec<_>>());

@@ -1,11 +1,11 @@
-//! Chooses the nodes that may lose data for good, and the nodes that stay broken when the fault window ends.
+//! Chooses the nodes that may lose data permanently, and the nodes that stay broken when the fault window ends.
 //!
 //! Data that a damaged disk has lost does not come back. So a majority of the disks is never damaged. When the fault window ends,
 //! either all nodes are healed, or (`core`) only a majority. The faults of the other nodes stay, or get worse. The healed majority
 //! must still elect a leader and serve clients.
 //!
-//! Faults are drawn before the run. If random faults change the members, nobody knows the later majority at that time.
-//! So these runs damage no disk for good, and at the end all nodes are healed.
+//! Faults are drawn before the run. If random faults change the members, the later majority is unknown at that time. So these runs
+//! damage no disk permanently, and at the end all nodes are healed.
 
 use super::swarm::mix;
 use raftbox_event::NodeId;
@@ -15,7 +15,7 @@ use raftbox_scenario::Scenario;
 use raftbox_scenario::plan::Plan;
 use raftbox_scenario::step::{Act, Question, Step};
 
-/// The voters of a scenario, in an order that is drawn.
+/// The voters of a scenario, in random order.
 fn shuffled(scenario: &Scenario, seed: u64) -> Vec<NodeId> {
     let voters = scenario.voters.unwrap_or(scenario.nodes);
     let key = |node: NodeId| Draw::new(seed, Concern::Core, [u64::from(node), 0, 0]).number();
@@ -24,20 +24,20 @@ fn shuffled(scenario: &Scenario, seed: u64) -> Vec<NodeId> {
     nodes
 }
 
-/// Whether chance changes the members.
+/// Whether random faults change the members.
 fn chance_changes_members(scenario: &Scenario) -> bool {
     scenario.faults.members.is_some() || scenario.faults.replace.is_some()
 }
 
-/// The only member that is ever replaced, if there are others. A second empty disk could break the majority that removed the
-/// first.
+/// The only member that is ever replaced; `None` with fewer than three voters. A second empty disk could break the majority that
+/// removed the first member.
 pub(super) fn replaced(scenario: &Scenario, seed: u64) -> Option<NodeId> {
     let nodes = shuffled(scenario, seed);
     nodes.first().copied().filter(|_| nodes.len() >= 3)
 }
 
-/// The nodes that may be damaged for good: none where chance changes the members, as nobody knows beforehand what a majority
-/// is.
+/// The nodes that may be damaged permanently. There are none if random faults change the members, because the majority is then
+/// unknown in advance.
 #[must_use]
 pub fn damaged(scenario: &Scenario, seed: u64) -> Vec<NodeId> {
     if chance_changes_members(scenario) {
@@ -49,7 +49,7 @@ pub fn damaged(scenario: &Scenario, seed: u64) -> Vec<NodeId> {
     nodes.into_iter().take(count).collect()
 }
 
-/// Whether anybody asks for other members.
+/// Whether a random fault, a step or an intervention requests a membership change.
 #[must_use]
 pub fn members_change(plan: &Plan) -> bool {
     let changes = |step: &Step| match &step.act {
@@ -60,8 +60,8 @@ pub fn members_change(plan: &Plan) -> bool {
         || plan.scenario.step.iter().chain(&plan.interventions).any(changes)
 }
 
-/// The nodes that are healed when the faults' time is over: all, unless only a majority is to be. Where the members change,
-/// nobody knows beforehand what a majority is, so all are.
+/// The nodes that are healed when the fault window ends: all, or only a majority if the scenario sets `core`. If the members change,
+/// the majority is unknown in advance, so all nodes are healed.
 #[must_use]
 pub fn core(plan: &Plan) -> Vec<NodeId> {
     if !plan.scenario.faults.core || members_change(plan) {
@@ -81,17 +81,17 @@ pub fn core(plan: &Plan) -> Vec<NodeId> {
 /// The state of a node that is not healed.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Fate {
-    /// As it is.
+    /// The node keeps its current faults.
     Left,
     /// It is down.
     Down,
     /// It takes no turns.
     Paused,
-    /// It hears nobody.
+    /// It receives no messages from healed nodes.
     Deaf,
-    /// Nobody hears it.
+    /// Its messages do not reach healed nodes.
     Mute,
-    /// Neither.
+    /// It is both deaf and mute.
     Isolated,
 }
 
@@ -123,7 +123,7 @@ mod tests {
     }
 
     #[test]
-    fn where_the_members_change_nobody_is_damaged_and_all_are_healed() {
+    fn with_membership_changes_no_node_is_damaged_and_all_are_healed() {
         let scenario = Scenario::built_in("chaos", None).unwrap();
         let changing = |seed: &u64| chance_changes_members(&mix(&scenario, *seed));
         let seeds: Vec<u64> = (0..100).filter(changing).collect();

@@ -18,15 +18,15 @@ pub(super) type Link = (Endpoint, Endpoint);
 pub(super) struct Overridden {
     /// How many of its items are in the queue, or wait for a paused node.
     queued: u32,
-    /// How many of those that the network put there count.
+    /// The number of items from the network that are still valid.
     originals: u32,
-    /// Which of the releases that were put there count.
+    /// The queued releases that are still valid.
     releases: Set<u32>,
-    /// How many releases there ever were.
+    /// The total number of releases so far.
     released: u32,
     /// The step that holds it.
     held: Option<Number>,
-    /// Whether all is over, and only items that do not count are left.
+    /// Whether the message was finally delivered or lost, so that only stale items remain.
     gone: bool,
     /// How many copies have arrived.
     copies: u32,
@@ -42,19 +42,19 @@ impl Overridden {
         (queued > 0).then(|| Self { queued, originals: queued, copies, ..Self::default() })
     }
 
-    /// Nothing that was decided before counts any more.
+    /// Cancels all earlier decisions.
     pub(super) fn void(&mut self) {
         (self.originals, self.held) = (0, None);
         self.releases.clear();
     }
 
-    /// It waits until it is released.
+    /// Holds the message until it is released.
     pub(super) fn hold(&mut self, step: Number) {
         self.void();
         self.held = Some(step);
     }
 
-    /// It is to arrive once more; the item for the queue.
+    /// Adds one more delivery, and returns its item for the queue.
     pub(super) fn release(&mut self, name: MessageName) -> Item {
         let number = self.released;
         self.released += 1;
@@ -67,7 +67,7 @@ impl Overridden {
         self.alterations.push(alteration);
     }
 
-    /// Whether an item of its in the queue means anything yet.
+    /// Whether a queued item of this message is still valid.
     pub(super) fn counts(&self, item: Item) -> bool {
         match item {
             Item::Release(_, number) => self.releases.contains(&number),
@@ -93,7 +93,7 @@ pub(super) struct MessageOverrides {
     messages: Map<MessageName, Overridden>,
     /// Steps about messages that are not sent yet.
     ahead: Map<MessageName, Vec<Number>>,
-    /// Links on which all waits: since which step, and what waits, in order.
+    /// Held links, each with the step that holds it and the waiting messages, in order.
     held: Map<Link, (Number, Vec<MessageName>)>,
     /// Links that are slower: until when, and by how much.
     slow: Map<Link, (Micros, Micros)>,
@@ -117,8 +117,8 @@ impl MessageOverrides {
         message.ok_or_else(|| "the message has already arrived, or was lost".into())
     }
 
-    /// An item of a message is due, and may not count any more; then it is passed over.
-    pub(super) fn passes_over(&mut self, name: MessageName, item: Item) -> bool {
+    /// Discards a due item of a message if the item is stale. Returns whether it was.
+    pub(super) fn skip_if_stale(&mut self, name: MessageName, item: Item) -> bool {
         let Some(message) = self.messages.get_mut(&name) else { return false };
         let counts = message.counts(item);
         if !counts {
@@ -128,7 +128,7 @@ impl MessageOverrides {
         !counts
     }
 
-    /// An item that counts is taken; what it has become. `copy` and `keep` are what the network said.
+    /// Consumes a valid item, and returns the resulting arrival. `copy` and `keep` are the network's original values.
     pub(super) fn takes(&mut self, name: MessageName, item: Item, copy: u32, keep: bool) -> Arrival {
         let Some(message) = self.messages.get_mut(&name) else {
             return Arrival { copy, keep, alterations: Vec::new() };
@@ -146,7 +146,7 @@ impl MessageOverrides {
         arrival
     }
 
-    /// A message is lost now, whatever else was decided.
+    /// Drops a message now, regardless of earlier decisions.
     pub(super) fn lose(&mut self, name: MessageName) {
         if let Some(message) = self.messages.get_mut(&name) {
             message.void();
@@ -161,7 +161,7 @@ impl MessageOverrides {
         }
     }
 
-    /// A step is about a message that is not sent yet.
+    /// Saves a step about a message that is not sent yet.
     pub(super) fn put_ahead(&mut self, name: MessageName, step: Number) {
         self.ahead.or_default(name).push(step);
     }
@@ -171,7 +171,7 @@ impl MessageOverrides {
         self.ahead.remove(&name).unwrap_or_default()
     }
 
-    /// All that arrives on a link waits from now on.
+    /// Holds all messages that arrive on a link from now on. Returns `false` if the link was already held.
     pub(super) fn hold_link(&mut self, link: Link, step: Number) -> bool {
         let new = !self.held.contains_key(&link);
         if new {
@@ -184,7 +184,7 @@ impl MessageOverrides {
         self.held.contains_key(&link)
     }
 
-    /// A message that arrives on a link on which all waits does so too. Its item is taken, and these others are there.
+    /// Holds a message that arrives on a held link. Its due item is consumed; `others` are its remaining items.
     pub(super) fn park(&mut self, name: MessageName, others: &[Due]) {
         let Some((step, waiting)) = self.held.get_mut(&(name.from, name.to)) else { return };
         let step = *step;
@@ -198,13 +198,13 @@ impl MessageOverrides {
         }
     }
 
-    /// Every link on which all waits, and every link that is slower.
+    /// All held or slowed links.
     pub(super) fn links(&self) -> Vec<Link> {
         let links: BTreeSet<Link> = self.held.keys().chain(self.slow.keys()).copied().collect();
         links.into_iter().collect()
     }
 
-    /// A link carries as before; what waited there, in order.
+    /// Ends the hold and the delay of a link, and returns the messages that waited there, in order.
     pub(super) fn free_link(&mut self, link: Link) -> Option<Vec<MessageName>> {
         let slow = self.slow.remove(&link).is_some();
         let held = self.held.remove(&link);
@@ -215,17 +215,17 @@ impl MessageOverrides {
         waiting.or_else(|| slow.then(Vec::new))
     }
 
-    /// The messages that wait by themselves, each with the step that holds it.
+    /// The held messages, each with the step that holds it.
     pub(super) fn held(&self) -> Vec<(MessageName, Number)> {
         self.messages.iter().filter_map(|(name, message)| Some((*name, message.held?))).collect()
     }
 
-    /// The steps that hold something, or a link.
+    /// The steps that hold a message or a link.
     pub(super) fn holders(&self) -> BTreeSet<Number> {
         self.held().into_iter().map(|(_, step)| step).chain(self.held.values().map(|(step, _)| *step)).collect()
     }
 
-    /// Delays all messages that are sent on a link until then.
+    /// Delays all messages that are sent on a link before `until`.
     pub(super) fn slow_link(&mut self, link: Link, until: Micros, by: Micros) {
         self.slow.insert(link, (until, by));
     }

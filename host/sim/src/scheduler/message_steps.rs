@@ -11,7 +11,7 @@ use raftbox_event::sorted::SharedSort as _;
 use raftbox_event::{Alteration, Cause, Endpoint, MessageName, Micros};
 use raftbox_scenario::step::{Later, Mail, Name};
 
-/// Every pair of one of these and one of those.
+/// Every link from an endpoint in `from` to a different one in `to`.
 fn pairs(from: &[Name], to: &[Name]) -> Vec<Link> {
     let pair = |from: &Name| to.iter().map(|to| (from.0, to.0)).collect::<Vec<_>>();
     from.iter().flat_map(pair).filter(|(from, to)| from != to).collect()
@@ -23,14 +23,14 @@ impl Scheduler {
         self.queue.iter().chain(self.nodes.iter().flat_map(|node| &node.waiting))
     }
 
-    /// The items of a message that are to come.
+    /// The pending items of a message, in order.
     pub(super) fn items(&self, name: MessageName) -> Vec<Due> {
         let mut items: Vec<Due> = self.pending().filter(|due| due.item.message() == Some(name)).copied().collect();
         items.shared_sort();
         items
     }
 
-    /// Whether a message was sent. One that was not is dealt with when it is.
+    /// Whether a message was sent. If not, the current step is saved and performed when the message is sent.
     fn is_sent(&mut self, name: MessageName) -> bool {
         let sent = name.n < self.network.sent(name.from, name.to);
         if !sent {
@@ -75,8 +75,8 @@ impl Scheduler {
         if found { Ok(()) } else { Err("no message or link is held there".into()) }
     }
 
-    /// When the faults' time is over, what is held arrives: one after the other, as ties have no order, and after nodes
-    /// that are down have booted.
+    /// Releases all held messages and syncs when the fault window ends. The messages arrive after crashed nodes have booted. Each
+    /// gets its own time, because ties have no fixed order.
     pub(super) fn release_all(&mut self) {
         for step in self.message_overrides.holders().into_iter().chain(self.sync_overrides.holders()) {
             self.script.remark(step, "in effect until the fault window ended");
@@ -91,12 +91,12 @@ impl Scheduler {
             self.arrive_at(name, self.now + place);
         }
         for node in self.sync_overrides.nodes() {
-            self.sync_overrides.let_node_go(node);
+            self.sync_overrides.unstall_node(node);
             self.drain(node);
         }
     }
 
-    /// A message arrives at that time, and at no other.
+    /// Schedules a message for the time `at`, and cancels its other deliveries.
     fn arrive_at(&mut self, name: MessageName, at: Micros) {
         let items = self.items(name);
         if let Ok(message) = self.message_overrides.message(name, &items) {
@@ -115,7 +115,7 @@ impl Scheduler {
         }
     }
 
-    /// An item is due now.
+    /// Handles an item immediately.
     fn take_now(&mut self, item: Item) {
         let due = self.queue.due(self.now, item);
         let cause = self.cause_of(due);
@@ -199,7 +199,7 @@ impl Scheduler {
         Ok(())
     }
 
-    /// A message that was just sent is changed on its way.
+    /// Alters a message that was just sent.
     pub(super) fn corrupt(&mut self, name: MessageName, alteration: Alteration) {
         let items = self.items(name);
         if let Ok(message) = self.message_overrides.message(name, &items) {
@@ -211,7 +211,7 @@ impl Scheduler {
     pub(super) fn apply_overrides(&mut self, name: MessageName) {
         if let Some(by) = self.message_overrides.slows((name.from, name.to), self.now) {
             let items = self.items(name);
-            // A message that chance loses stays lost.
+            // A message that the network drops at random stays lost.
             let arrives = items.iter().filter(|due| matches!(due.item, Item::Deliver(..))).map(|due| due.at).min();
             if let Some(at) = arrives {
                 self.arrive_at(name, at + by);

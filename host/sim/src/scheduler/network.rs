@@ -13,13 +13,13 @@ use raftbox_event::{Alteration, ClientId, Endpoint, MessageName, Micros, NodeId}
 struct Link {
     up: bool,
     latency: Range,
-    /// When the last message of those that keep their order arrives.
+    /// The arrival time of the last message that keeps its order.
     last: Micros,
     /// How many messages were ever sent.
     sent: u64,
-    /// Until when it is busy with what was sent, if it has a bound.
+    /// The time until which the link is busy with earlier messages, if its bandwidth is limited.
     busy: Micros,
-    /// Whether nothing happens to messages at random any more.
+    /// Whether random faults on this link have ended.
     calm: bool,
 }
 
@@ -75,7 +75,7 @@ impl Network {
         self.link(from, to).is_some_and(|link| link.up)
     }
 
-    /// How many messages were ever sent there.
+    /// The total number of messages sent on a link.
     pub fn sent(&mut self, from: Endpoint, to: Endpoint) -> u64 {
         self.link(from, to).map_or(0, |link| link.sent)
     }
@@ -87,7 +87,7 @@ impl Network {
         }
     }
 
-    /// Messages that are sent on a link from now on arrive after this time, unless they are to overtake others.
+    /// Makes later messages on a link arrive after `at`, unless they are reordered.
     pub fn delivers_until(&mut self, from: Endpoint, to: Endpoint, at: Micros) {
         if let Some(link) = self.link(from, to) {
             link.last = link.last.max(at);
@@ -107,7 +107,7 @@ impl Network {
         (1..=self.nodes).map(Endpoint::Node).chain((1..=self.clients).map(Endpoint::Client))
     }
 
-    /// From now on nothing happens at random to messages on the links for which `calm` is so.
+    /// Ends random message faults on the links for which `calm` returns `true`.
     pub fn calm(&mut self, calm: impl Fn(Endpoint, Endpoint) -> bool) {
         let ends: Vec<_> = self.endpoints().collect();
         let pairs = ends.iter().flat_map(|from| ends.iter().map(move |to| (*from, *to)));
@@ -149,7 +149,7 @@ impl Network {
                 arrives += waits + takes;
             }
         }
-        // The client protocol has no checksum, so nothing of it is changed at random.
+        // The client protocol has no checksum, so its messages are never corrupted at random.
         let checked = matches!((message.from, message.to), (Endpoint::Node(_), Endpoint::Node(_)));
         let altered = (more.happens(policy.corrupt) && random && checked && bytes > 0).then(|| Alteration {
             offset: u32::try_from(more.below(u64::from(bytes))).expect("it is below a number of 32 bits"),
@@ -158,7 +158,7 @@ impl Network {
         if overtaken {
             arrives += draw.within(policy.reorder_delay.range());
         } else {
-            // Later than the one before, not just as late: ties have no order.
+            // Strictly later than the previous message, because ties have no fixed order.
             arrives = arrives.max(link.last + 1);
             link.last = arrives;
         }
@@ -188,7 +188,7 @@ mod tests {
     const A: Endpoint = Endpoint::Node(1);
     const B: Endpoint = Endpoint::Node(2);
 
-    /// Sends a thousand messages from A to B, one a millisecond, and tells what becomes of them, in order of time.
+    /// Sends 1,000 messages from A to B, one each millisecond. Returns their deliveries and losses, in order of time.
     fn thousand(policy: &raftbox_scenario::Network, cut: bool) -> Vec<(Micros, Item)> {
         let mut network = Network::new(1, policy, 2, 0);
         network.set(A, B, !cut);
@@ -229,7 +229,7 @@ mod tests {
     }
 
     #[test]
-    fn messages_are_doubled_and_the_last_copy_is_said_to_be_the_last() {
+    fn messages_are_duplicated_and_the_last_copy_is_marked() {
         let items = thousand(&raftbox_scenario::Network { duplicate: Ratio::ALWAYS, ..policy() }, false);
         assert_eq!(arrivals(&items).len(), 2000);
         let mut over = std::collections::BTreeSet::new();
@@ -265,7 +265,7 @@ mod tests {
         };
         let narrow = raftbox_scenario::Network { bandwidth: Size(50_000), ..policy() };
         assert!(last(&policy()) < 1_010_000 && last(&spikes) > 1_200_000);
-        // A hundred bytes take two milliseconds, and one is sent each.
+        // A message of 100 bytes takes 2 ms, and one is sent each millisecond.
         assert!((1_990_000..2_020_000).contains(&last(&narrow)), "{}", last(&narrow));
         let short = raftbox_scenario::Network { queue: Size(1_000), ..narrow };
         let count = arrivals(&thousand(&short, false)).len();
@@ -284,7 +284,7 @@ mod tests {
     }
 
     #[test]
-    fn a_cut_link_loses_what_is_sent_in_that_direction_alone() {
+    fn a_cut_link_drops_messages_in_one_direction_only() {
         assert!(arrivals(&thousand(&policy(), true)).is_empty());
         let mut network = Network::new(1, &policy(), 2, 1);
         network.set(A, B, false);
@@ -293,7 +293,7 @@ mod tests {
     }
 
     #[test]
-    fn a_message_to_nobody_is_lost() {
+    fn a_message_to_an_unknown_node_is_lost() {
         let mut network = Network::new(1, &policy(), 2, 0);
         let mut queue = Queue::new(1);
         network.send(0, MessageName { from: A, to: Endpoint::Node(7), n: 0 }, 100, &mut queue);

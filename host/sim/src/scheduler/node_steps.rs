@@ -15,11 +15,11 @@ use raftbox_scenario::step::{Act, Ask, Name, Survive, Target, isolated, separate
 /// Whether a step did something, or the reason why not.
 pub(super) type Done = Result<(), String>;
 
-/// How long a run goes on after what a person does when all faults are over.
+/// How long a run continues after an intervention that follows the fault window.
 const AFTERMATH: Micros = 2_000_000;
 
 impl Scheduler {
-    /// Takes a step.
+    /// Performs a step.
     pub(super) fn perform(&mut self, number: Number) {
         let act = self.script.take(number).act.clone();
         self.schedule_next_step(Some(number));
@@ -38,14 +38,14 @@ impl Scheduler {
         self.audit();
     }
 
-    /// The step after this one has its turn, if it waited for that; the first, if there was none.
+    /// Schedules the step after `taken`, if it waits for its predecessor. With `None`, does so for the first step.
     pub(super) fn schedule_next_step(&mut self, taken: Option<Number>) {
-        if let Some((wait, number, says)) = self.script.next(taken) {
-            self.queue.push(self.now + wait, Item::Step(number, says));
+        if let Some((wait, number, hash)) = self.script.next(taken) {
+            self.queue.push(self.now + wait, Item::Step(number, hash));
         }
     }
 
-    /// Somebody acts when all was healed: the run lasts longer, and the auditor has to read again.
+    /// Extends the run for an intervention after healing. The auditor must then read again.
     fn extend_run(&mut self) {
         self.lasts = self.lasts.max(self.now + AFTERMATH);
         self.ends = self.ends.max(self.now + self.settle);
@@ -122,12 +122,12 @@ impl Scheduler {
         }
     }
 
-    /// Each of these as a node.
+    /// Resolves each target to a node.
     pub(super) fn targets(&self, targets: &[Target]) -> Vec<NodeId> {
         targets.iter().map(|target| self.target(*target)).collect()
     }
 
-    /// That a node is up, or else why nothing can be done to it.
+    /// Checks that a node is up. The error is the reason to ignore the step.
     pub(super) fn is_up(&mut self, node: NodeId) -> Done {
         if self.node(node).up { Ok(()) } else { Err(format!("S{node} is down")) }
     }
@@ -139,7 +139,7 @@ impl Scheduler {
         }
         match moment {
             Some(moment) => {
-                self.disarmed(node);
+                self.report_missed_crash(node);
                 self.node(node).armed = Some((self.performing, moment));
                 self.inject(Injection::Crash(node, moment));
             }
@@ -148,13 +148,13 @@ impl Scheduler {
         Ok(())
     }
 
-    /// A crash that was to come within a turn, and did not come in time, does not come any more.
+    /// Cancels a pending crash within a turn.
     pub(super) fn disarm(&mut self, node: NodeId) {
-        self.disarmed(node);
+        self.report_missed_crash(node);
         self.inject(Injection::NoCrash(node));
     }
 
-    fn disarmed(&mut self, node: NodeId) {
+    fn report_missed_crash(&mut self, node: NodeId) {
         if let Some((step, moment)) = self.node(node).armed.take() {
             self.script.remark(step, ignored(&format!("no turn of S{node} reached {}", moment.in_words())));
         }
@@ -193,7 +193,7 @@ impl Scheduler {
         Ok(())
     }
 
-    /// Sets links of that direction; whether any was otherwise.
+    /// Cuts or heals the links from `from` to `to`. Returns whether any link changed.
     pub(super) fn links(&mut self, from: &[Name], to: &[Name], up: bool) -> bool {
         let mut changed = false;
         for from in from {
@@ -207,7 +207,7 @@ impl Scheduler {
         changed
     }
 
-    /// Heals the links that are cut and `heals` says so of; whether there was any.
+    /// Heals the cut links for which `heals` returns `true`. Returns whether there were any.
     pub(super) fn heal_links(&mut self, heals: impl Fn(Endpoint, Endpoint) -> bool) -> bool {
         let mut cuts = self.network.cuts();
         cuts.retain(|(from, to)| heals(*from, *to));
@@ -231,7 +231,7 @@ impl Scheduler {
         changes(self.separate(&groups), "these nodes are already separated")
     }
 
-    /// A node's clock jumps to its alarm.
+    /// Advances a node's clock to its alarm.
     pub(super) fn time_out(&mut self, node: NodeId) -> Done {
         let now = self.now;
         let tracker = self.node(node);
@@ -251,13 +251,13 @@ impl Scheduler {
         self.ready.extend(cause.map(Action::Apply));
     }
 
-    /// The run is over: tells what was never done, or never undone.
+    /// At the end of the run, adds remarks for steps that never took effect or are still in effect.
     pub(super) fn close(&mut self) {
         for step in self.script.untaken() {
             let why = self.script.waited_for(step);
             self.script.remark(step, ignored(&why));
         }
-        (1..=self.count()).for_each(|node| self.disarmed(node));
+        (1..=self.count()).for_each(|node| self.report_missed_crash(node));
         for step in self.message_overrides.ahead() {
             self.script.remark(step, ignored("no such message was sent"));
         }

@@ -26,7 +26,7 @@ impl Scheduler {
         if std::mem::take(&mut self.node(node).paused) {
             self.resume(at, node);
         }
-        self.waited(node);
+        self.restore_clock(node);
         self.sync_overrides.down(node);
     }
 
@@ -36,8 +36,8 @@ impl Scheduler {
         tracker.paused = false;
         let (alarm, waiting) = (tracker.alarm, std::mem::take(&mut tracker.waiting));
         self.set_alarm(node, alarm.map(|(alarm, due)| (alarm, due.moved(due.at.max(at)))));
-        // Events at the same time are delivered in any order. But a disk answers in order, and so do messages of one sender arrive: each
-        // gets a time of its own.
+        // Events at the same time are delivered in any order. But syncs complete in order, and messages of one sender arrive in
+        // order. So each of them gets its own time.
         let mut lines: Map<Option<Endpoint>, Micros> = Map::default();
         for due in waiting {
             let line = match due.item {

@@ -15,26 +15,26 @@ pub enum Item {
     Boot(NodeId),
     /// A copy of a message arrives; the flag says whether another copy follows.
     Deliver(MessageName, u32, bool),
-    /// A message is lost; the flag as above.
+    /// A message is lost; the flag says whether another copy follows.
     Lose(MessageName, bool),
     /// A sync (node, boot, number) is answered.
     Synced(NodeId, u32, u64),
     /// An alarm (node, boot, number) rings.
     Wake(NodeId, u32, u64),
-    /// A client asks its next operation, of that number.
+    /// A client starts its operation with this number.
     Ask(ClientId, u64),
-    /// A client tries an operation again, for that attempt.
+    /// A client retries an operation (client, operation, attempt).
     Retry(ClientId, u64, u64),
-    /// A client stops waiting for an answer to that attempt.
+    /// A client's attempt times out (client, operation, attempt).
     Timeout(ClientId, u64, u64),
-    /// A scripted or drawn step, by its number, and by a hash of what it says: that is what orders it among others, so that it
-    /// does not depend on which other steps there are.
+    /// A scripted or random step: its number, and a hash of its text. The hash breaks ties, so the order does not depend on which
+    /// other steps exist.
     Step(u32, u64),
     /// Faults end, and all is healed.
     Heal,
     /// The run ends.
     End,
-    /// A copy of a message arrives because somebody wants it to, by the number of times that they did.
+    /// A copy of a message arrives because of a step. The number counts the releases of this message.
     Release(MessageName, u32),
 }
 
@@ -68,7 +68,7 @@ impl Item {
             Self::Ask(client, operation) => [6, u64::from(client), operation],
             Self::Retry(client, operation, attempt) => [7 + (attempt << 8), u64::from(client), operation],
             Self::Timeout(client, operation, attempt) => [8 + (attempt << 8), u64::from(client), operation],
-            Self::Step(_, says) => [9, says, 0],
+            Self::Step(_, hash) => [9, hash, 0],
             Self::Heal => [10, 0, 0],
             Self::End => [11, 0, 0],
             Self::Release(name, number) => message(12 + (u64::from(number) << 8), name),
@@ -87,7 +87,7 @@ pub struct Due {
 }
 
 impl Due {
-    /// The same at another time.
+    /// The same item at another time.
     #[must_use]
     pub fn moved(self, at: Micros) -> Self {
         Self { at, ..self }
@@ -130,7 +130,7 @@ pub struct Queue {
 }
 
 impl Queue {
-    /// Nothing is due.
+    /// Creates an empty queue.
     #[must_use]
     pub fn new(seed: u64) -> Self {
         Self { seed, front: Vec::new(), rest: BinaryHeap::new() }
@@ -142,7 +142,7 @@ impl Queue {
         Due { at, seed: self.seed, item }
     }
 
-    /// Puts an item in its place.
+    /// Schedules an item.
     #[inline]
     pub fn push(&mut self, at: Micros, item: Item) {
         self.insert(&self.due(at, item));
@@ -193,7 +193,7 @@ impl Queue {
         }
     }
 
-    /// Everything that is due, in no order.
+    /// All scheduled items, in no order.
     pub fn iter(&self) -> impl Iterator<Item = &Due> {
         self.front.iter().chain(self.rest.iter().map(|Reverse(due)| due))
     }

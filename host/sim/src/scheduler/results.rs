@@ -46,13 +46,13 @@ impl Scheduler {
         self.script.observe(observed, self.healed, [self.target(Target::Leader), self.target(Target::Crashed)]);
         if self.script.faults_begin(observed.at) {
             let times = self.script.times().into_iter().filter(|(at, number, _)| self.script.is_deferred(*at, *number));
-            times.for_each(|(at, number, says)| self.queue.push(observed.at + at, Item::Step(number, says)));
+            times.for_each(|(at, number, hash)| self.queue.push(observed.at + at, Item::Step(number, hash)));
         }
     }
 
     fn schedule_message(&mut self, at: Micros, message: MessageName, bytes: &[u8]) {
-        if bytes.len() >= audit::MUCH && matches!(message.to, Endpoint::Node(_)) {
-            self.sent_much = at;
+        if bytes.len() >= audit::LARGE_MESSAGE_BYTES && matches!(message.to, Endpoint::Node(_)) {
+            self.last_large_send = at;
         }
         let bytes = u32::try_from(bytes.len()).expect("a message is at most 1 MiB");
         if let Some(alteration) = self.network.send(at, message, bytes, &mut self.queue) {
@@ -68,7 +68,7 @@ impl Scheduler {
         let NodeTracker { boot, clock, .. } = *self.node(node);
         let due = clock.rings(at, local).map(|rings| self.queue.due(rings, Item::Wake(node, boot, alarm)));
         self.set_alarm(node, due.map(|due| (local, due)));
-        self.waited(node);
+        self.restore_clock(node);
     }
 
     #[inline]
@@ -116,7 +116,7 @@ impl Scheduler {
         }
     }
 
-    /// A program has ended by itself. When no client is left, the run is over.
+    /// Handles a program that exited by itself. The run ends when no client is left.
     fn exits(&mut self, at: Micros, node: NodeId) {
         self.node(node).has_exited = true;
         if let Some(clients) = self.programs.as_mut().filter(|clients| node > SERVERS_MAX && **clients > 0) {

@@ -22,11 +22,11 @@ use xxhash_rust::xxh3::xxh3_64;
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize)]
 #[serde(rename_all = "lowercase")]
 pub enum Origin {
-    /// The scenario's.
+    /// A step of the scenario.
     Scenario,
-    /// Chance's: a fault that was drawn.
+    /// A random fault.
     Chance,
-    /// A person's.
+    /// An intervention by a person.
     Intervention,
 }
 
@@ -86,24 +86,24 @@ pub(super) fn ignored(reason: &str) -> String {
     format!("{IGNORED}{reason}")
 }
 
-/// The number of a step among all of a run.
+/// The index of a step among all steps of a run.
 pub(super) type Number = u32;
 
 /// The steps of a run.
 #[derive(Clone, Debug)]
 pub(super) struct Script {
     steps: Vec<Step>,
-    /// From which number on they are chance's, and then a person's.
+    /// The numbers of the first random fault and of the first intervention.
     drawn: Number,
     interventions: Number,
-    /// Those that wait for a number of events.
+    /// The steps that wait for a number of events.
     waiting: BTreeSet<(u64, Number)>,
-    /// Those that wait for a fact, and whose turn it is.
-    hopeful: Vec<Number>,
+    /// The steps that are next in their sequence and wait for a fact.
+    awaiting_fact: Vec<Number>,
     /// The fact for which the random faults wait, and the time at which it became true.
     once: Option<Fact>,
     pub(super) faults_began: Option<Micros>,
-    /// Those that were not taken yet.
+    /// The steps that were not performed yet.
     untaken: BTreeSet<Number>,
     remarks: Vec<Remark>,
     /// The facts of the run, if any step asks for one.
@@ -112,7 +112,7 @@ pub(super) struct Script {
     timed: Vec<(Origin, Micros, Number)>,
     /// The answers that steps expect, sorted by the steps that made the requests.
     awaited: Vec<(Number, ClientId, Fact)>,
-    /// The steps whose requests clients are making.
+    /// The steps whose requests are outstanding, each with its client.
     asked: Vec<(ClientId, Number)>,
     expectations: Vec<Expectation>,
 }
@@ -145,7 +145,7 @@ impl Script {
             drawn,
             interventions,
             waiting,
-            hopeful: Vec::new(),
+            awaiting_fact: Vec::new(),
             once,
             faults_began: None,
             untaken: (0..all).collect(),
@@ -159,8 +159,8 @@ impl Script {
         }
     }
 
-    /// The times at which steps are taken, each with the first of them, and with a hash of what that says: those of one
-    /// author and one time are taken one after the other.
+    /// The times at which steps run, each with its first step and a hash of that step's text. Steps with the same author and time run
+    /// one after the other.
     pub(super) fn times(&mut self) -> Vec<(Micros, Number, u64)> {
         let timed = (0..).zip(&self.steps).filter_map(|(number, step)| match step.when {
             When::At(Span(at)) => Some((self.origin(number), at, number)),
@@ -197,9 +197,9 @@ impl Script {
         together.map(|(_, _, number)| *number).collect()
     }
 
-    /// The first step of the scenario, or the one after this, is the one whose turn it is now, if it waits for that: how long
-    /// it waits yet, and a hash of what it says. If it waits for a fact, that is looked after from now on. Interventions wait
-    /// for no others.
+    /// Looks at the step after `taken`, or at the scenario's first step for `None`. If that step waits for its predecessor, returns
+    /// its delay, its number and a hash of its text. If it waits for a fact, starts to watch the fact. Interventions never wait for
+    /// other steps.
     pub(super) fn next(&mut self, taken: Option<Number>) -> Option<(Micros, Number, u64)> {
         let next = taken.map_or(0, |number| number + 1);
         let author = taken.map_or(Origin::Scenario, |number| self.origin(number));
@@ -210,7 +210,7 @@ impl Script {
         match step.when {
             When::Then(span) => Some((span.0, next, xxh3_64(step.to_string().as_bytes()))),
             When::Once(_) => {
-                self.hopeful.push(next);
+                self.awaiting_fact.push(next);
                 None
             }
             When::At(_) | When::After(_) => None,
@@ -232,7 +232,7 @@ impl Script {
     /// The next step whose number of events is reached, or whose fact is true.
     #[inline]
     pub(super) fn after(&mut self, events: u64) -> Option<Number> {
-        if self.waiting.is_empty() && self.hopeful.is_empty() { None } else { self.take_waiting(events) }
+        if self.waiting.is_empty() && self.awaiting_fact.is_empty() { None } else { self.take_waiting(events) }
     }
 
     #[cold]
@@ -243,15 +243,16 @@ impl Script {
             self.waiting.pop_first();
             return Some(number);
         }
-        let is_so = |number: &Number| match &self.step(*number).when {
+        let holds = |number: &Number| match &self.step(*number).when {
             When::Once(fact) => fact.ask(self.known()).1,
             _ => false,
         };
-        let place = self.hopeful.iter().position(is_so)?;
-        Some(self.hopeful.remove(place))
+        let place = self.awaiting_fact.iter().position(holds)?;
+        Some(self.awaiting_fact.remove(place))
     }
 
-    /// Takes an event into account, and who steps call `leader` and `crashed` after it, unless the faults' time is over: what healing brings is no part of what is told.
+    /// Updates the facts with an event, and with the nodes that steps call `leader` and `crashed` after it. Does nothing after the
+    /// fault window, so healing does not change the facts.
     pub(super) fn observe(&mut self, observed: &Observed<'_>, healed: bool, [leader, crashed]: [NodeId; 2]) {
         if let Some(facts) = self.facts.as_mut().filter(|_| !healed) {
             facts.observe(observed);
@@ -284,7 +285,7 @@ impl Script {
         self.asked.extend(asks.map(|step| (client, step)));
     }
 
-    /// Ends all requests when the fault window ends: a client without an answer got none.
+    /// Checks all expected answers when the fault window ends. An outstanding request counts as unanswered.
     pub(super) fn settle_all(&mut self) {
         for (step, client, answer) in std::mem::take(&mut self.awaited) {
             if self.asked.contains(&(client, step)) {
@@ -304,14 +305,14 @@ impl Script {
         self.facts().expect("a step asks for facts")
     }
 
-    /// Writes down whether a fact is so that a step expects now.
+    /// Records whether a fact that a step expects is true now.
     pub(super) fn expect(&mut self, number: Number, fact: &Fact) {
-        let (_, is_so) = fact.ask(self.known());
-        let actual = (!is_so).then(|| fact.actual(self.known()));
+        let (_, holds) = fact.ask(self.known());
+        let actual = (!holds).then(|| fact.actual(self.known()));
         self.expected(number, fact, actual);
     }
 
-    /// Writes down what is instead of what a step expects, if it is not that.
+    /// Records the result of an expectation. `is` has the actual value if the expectation failed.
     fn expected(&mut self, number: Number, fact: &Fact, is: Option<String>) {
         let what = format!("{} {} expects {fact}", self.origin(number).word(), self.own(number));
         self.expectations.push(Expectation { what, is });
@@ -336,13 +337,13 @@ impl Script {
         self.facts.as_deref()
     }
 
-    /// A step is taken now.
+    /// Marks a step as performed, and returns it.
     pub(super) fn take(&mut self, number: Number) -> &Step {
         self.untaken.remove(&number);
         self.step(number)
     }
 
-    /// The steps that were never taken; what they expect is not so.
+    /// Returns the steps that were never performed, and records their expectations as failed.
     pub(super) fn untaken(&mut self) -> impl Iterator<Item = Number> + use<> {
         let untaken = std::mem::take(&mut self.untaken);
         if let Some(fact) = self.once.take().filter(|_| self.faults_began.is_none()) {
@@ -357,8 +358,7 @@ impl Script {
         untaken.into_iter()
     }
 
-    /// Writes down what the author of a step should know. That a drawn fault finds nothing to break is chance too, and
-    /// not told.
+    /// Records a remark for the author of a step. Random faults get no remarks, because it is normal that some have nothing to break.
     pub(super) fn remark(&mut self, number: Number, why: impl Into<String>) {
         let origin = self.origin(number);
         if origin != Origin::Chance {
@@ -367,7 +367,7 @@ impl Script {
         }
     }
 
-    /// Which of its author's a step is, from 1.
+    /// The number of a step among its author's steps, from 1.
     fn own(&self, number: Number) -> u32 {
         let first = match self.origin(number) {
             Origin::Scenario => 0,
@@ -377,10 +377,10 @@ impl Script {
         number - first + 1
     }
 
-    /// Why a step was never taken.
+    /// The reason why a step was never performed.
     pub(super) fn waited_for(&self, number: Number) -> String {
         match &self.step(number).when {
-            When::Once(fact) if self.hopeful.contains(&number) => {
+            When::Once(fact) if self.awaiting_fact.contains(&number) => {
                 format!("the run ended first; at the end, the value was {}", fact.actual(self.known()))
             }
             When::Once(_) | When::Then(_) => "the run ended before the previous step ran".into(),

@@ -8,21 +8,21 @@ use raftbox_event::sorted::{Map, Set};
 use raftbox_scenario::step::Sync;
 use std::collections::{BTreeSet, VecDeque};
 
-/// A step about one sync.
+/// A step's override of one sync.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-struct Wish {
+struct Override {
     step: Number,
-    /// Whether there was such a sync.
-    met: bool,
+    /// Whether the node has started this sync.
+    started: bool,
 }
 
-/// The syncs of all nodes that are answered otherwise.
+/// The overrides of all nodes' syncs.
 #[derive(Clone, Debug, Default)]
 pub(super) struct SyncOverrides {
-    /// Those that are not answered, whether they are asked yet or not.
-    stalled: Map<Sync, Wish>,
-    /// Those that fail.
-    failing: Map<Sync, Wish>,
+    /// The syncs that stall, including those that have not started yet.
+    stalled: Map<Sync, Override>,
+    /// The syncs that fail.
+    failing: Map<Sync, Override>,
     /// Nodes whose syncs all stall.
     nodes: Map<NodeId, Number>,
     /// Nodes whose next answer is a failure.
@@ -31,7 +31,7 @@ pub(super) struct SyncOverrides {
     parked: Map<NodeId, VecDeque<Sync>>,
     /// The syncs that were answered before they were due.
     early: Set<Sync>,
-    /// Steps about syncs that are not asked yet, and are to be answered at once.
+    /// Steps that complete a sync as soon as it starts.
     ahead: Map<Sync, Number>,
 }
 
@@ -48,43 +48,43 @@ impl SyncOverrides {
             && self.ahead.is_empty()
     }
 
-    pub(super) fn stall(&mut self, sync: Sync, step: Number, met: bool) {
-        self.stalled.insert(sync, Wish { step, met });
+    pub(super) fn stall(&mut self, sync: Sync, step: Number, started: bool) {
+        self.stalled.insert(sync, Override { step, started });
     }
 
     pub(super) fn stall_node(&mut self, node: NodeId, step: Number) -> bool {
         self.nodes.insert(node, step).is_none()
     }
 
-    /// The sync fails; it does not stall any more.
-    pub(super) fn fail(&mut self, sync: Sync, step: Number, met: bool) {
+    /// Makes a sync fail, and ends its stall.
+    pub(super) fn fail(&mut self, sync: Sync, step: Number, started: bool) {
         self.stalled.remove(&sync);
-        self.failing.insert(sync, Wish { step, met });
+        self.failing.insert(sync, Override { step, started });
     }
 
     pub(super) fn fail_next(&mut self, node: NodeId, step: Number) {
         self.next_fails.insert(node, step);
     }
 
-    /// Cancels the failures of a node's syncs, and returns the steps that wanted them.
-    pub(super) fn forgive(&mut self, node: NodeId) -> Vec<Number> {
-        let named = self.failing.extract_if(|sync, _| sync.node == node).map(|(_, wish)| wish.step);
+    /// Cancels the failures of a node's syncs, and returns the steps that requested them.
+    pub(super) fn cancel_failures(&mut self, node: NodeId) -> Vec<Number> {
+        let named = self.failing.extract_if(|sync, _| sync.node == node).map(|(_, entry)| entry.step);
         named.chain(self.next_fails.remove(&node)).collect()
     }
 
     /// Ends the stall of a sync. Returns whether it stalled.
-    pub(super) fn let_go(&mut self, sync: Sync) -> bool {
+    pub(super) fn unstall(&mut self, sync: Sync) -> bool {
         self.stalled.remove(&sync).is_some()
     }
 
     /// Ends the stall of a node's syncs. Returns whether any stalled.
-    pub(super) fn let_node_go(&mut self, node: NodeId) -> bool {
+    pub(super) fn unstall_node(&mut self, node: NodeId) -> bool {
         let named = self.stalled.len();
-        self.stalled.retain(|sync, wish| sync.node != node || !wish.met);
+        self.stalled.retain(|sync, entry| sync.node != node || !entry.started);
         self.nodes.remove(&node).is_some() || self.stalled.len() != named
     }
 
-    /// It is answered before it is due.
+    /// Records that a sync was answered before it was due.
     pub(super) fn answer_early(&mut self, sync: Sync) {
         self.early.insert(sync);
     }
@@ -93,11 +93,11 @@ impl SyncOverrides {
         self.ahead.insert(sync, step);
     }
 
-    /// A sync is asked now; the step that wants it answered at once.
+    /// Records that a sync has started. Returns the step that completes it at once, if there is one.
     pub(super) fn asked(&mut self, sync: Sync) -> Option<Number> {
-        for wishes in [&mut self.stalled, &mut self.failing] {
-            if let Some(wish) = wishes.get_mut(&sync) {
-                wish.met = true;
+        for overrides in [&mut self.stalled, &mut self.failing] {
+            if let Some(entry) = overrides.get_mut(&sync) {
+                entry.started = true;
             }
         }
         self.ahead.remove(&sync)
@@ -113,7 +113,7 @@ impl SyncOverrides {
         self.early.remove(&sync)
     }
 
-    /// Whether a sync that is due is not answered; then it is parked.
+    /// Parks a due sync if it stalls or is behind a parked one. Returns whether it was parked.
     pub(super) fn parks(&mut self, sync: Sync) -> bool {
         let behind = self.parked.contains_key(&sync.node);
         let stalls = behind || self.nodes.contains_key(&sync.node) || self.stalled.contains_key(&sync);
@@ -160,31 +160,31 @@ impl SyncOverrides {
         self.failing.remove(&sync).is_some() || self.next_fails.remove(&sync.node).is_some()
     }
 
-    /// A node is down: what it asked is answered to nobody.
+    /// Forgets the started syncs of a node that went down.
     pub(super) fn down(&mut self, node: NodeId) {
         self.parked.remove(&node);
         self.early.retain(|sync| sync.node != node);
-        for wishes in [&mut self.stalled, &mut self.failing] {
-            wishes.retain(|sync, wish| sync.node != node || !wish.met);
+        for overrides in [&mut self.stalled, &mut self.failing] {
+            overrides.retain(|sync, entry| sync.node != node || !entry.started);
         }
     }
 
     /// The steps that stall something now.
     pub(super) fn holders(&self) -> BTreeSet<Number> {
-        let named = self.stalled.values().filter(|wish| wish.met).map(|wish| wish.step);
+        let named = self.stalled.values().filter(|entry| entry.started).map(|entry| entry.step);
         named.chain(self.nodes.values().copied()).collect()
     }
 
-    /// The nodes whose syncs stall, or that have one that does.
+    /// The nodes that have a stalled disk, or a stalled or parked sync.
     pub(super) fn nodes(&self) -> BTreeSet<NodeId> {
         let named = self.stalled.keys().map(|sync| sync.node);
         self.nodes.keys().copied().chain(named).chain(self.parked.keys().copied()).collect()
     }
 
-    /// The steps about syncs that were never asked, or answers that never came.
+    /// The steps about syncs that never started, or about answers that never came.
     pub(super) fn unmet(&self) -> BTreeSet<Number> {
-        let named = self.stalled.values().chain(self.failing.values()).filter(|wish| !wish.met);
+        let named = self.stalled.values().chain(self.failing.values()).filter(|entry| !entry.started);
         let next = self.next_fails.values().chain(self.ahead.values()).copied();
-        named.map(|wish| wish.step).chain(next).collect()
+        named.map(|entry| entry.step).chain(next).collect()
     }
 }

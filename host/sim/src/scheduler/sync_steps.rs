@@ -1,7 +1,7 @@
-//! Acts on syncs: not answered, answered at once, answered with a failure.
+//! Performs steps about syncs: stall, complete at once, or fail.
 //!
-//! A sync is named, perhaps before it is asked; what is to become of it is kept in [`sync_overrides`](super::sync_overrides). A disk answers
-//! in order, so what is asked for against the order is refused.
+//! A step names a sync, which need not have started yet. [`sync_overrides`](super::sync_overrides) stores the step's decision. A disk
+//! completes syncs in order, so a step that would break this order is rejected.
 
 use super::node_steps::Done;
 use super::queue::{Due, Item};
@@ -13,7 +13,7 @@ use raftbox_scenario::step::{Sync, Syncs, Target};
 
 /// The state of a sync.
 #[derive(Clone, Copy, PartialEq, Eq)]
-enum Standing {
+enum SyncState {
     /// No node has started it yet.
     Ahead,
     /// It runs.
@@ -23,8 +23,8 @@ enum Standing {
 }
 
 impl Scheduler {
-    /// The state of a sync, or the reason why it can't be changed any more.
-    fn standing(&mut self, sync: Sync) -> Result<Standing, String> {
+    /// The state of a sync, or the reason why it cannot be changed any more.
+    fn sync_state(&mut self, sync: Sync) -> Result<SyncState, String> {
         let Sync { node, boot, n } = sync;
         let tracker = self.node(node);
         let (up, now, asked) = (tracker.up, tracker.boot, tracker.syncs);
@@ -32,14 +32,14 @@ impl Scheduler {
             return Err(format!("boot {boot} of S{node} has ended"));
         }
         if boot > now || n >= asked {
-            return Ok(Standing::Ahead);
+            return Ok(SyncState::Ahead);
         }
         if self.sync_overrides.is_parked(sync) {
-            return Ok(Standing::Parked);
+            return Ok(SyncState::Parked);
         }
         let waits = self.pending().any(|due| due.item == Item::Synced(node, boot, n));
         if waits && !self.sync_overrides.is_early(sync) {
-            Ok(Standing::Asked)
+            Ok(SyncState::Asked)
         } else {
             Err("the sync has already completed".into())
         }
@@ -49,8 +49,8 @@ impl Scheduler {
         let step = self.performing;
         match syncs {
             Syncs::One(sync) => {
-                let standing = self.standing(sync)?;
-                self.sync_overrides.stall(sync, step, standing != Standing::Ahead);
+                let state = self.sync_state(sync)?;
+                self.sync_overrides.stall(sync, step, state != SyncState::Ahead);
             }
             Syncs::Of(target) => {
                 let node = self.one(target);
@@ -64,11 +64,11 @@ impl Scheduler {
 
     pub(super) fn complete(&mut self, syncs: Syncs) -> Done {
         match syncs {
-            Syncs::One(sync) => match self.standing(sync)? {
-                Standing::Ahead => self.sync_overrides.put_ahead(sync, self.performing),
-                Standing::Parked => self.answer_parked(sync)?,
-                Standing::Asked => {
-                    self.sync_overrides.let_go(sync);
+            Syncs::One(sync) => match self.sync_state(sync)? {
+                SyncState::Ahead => self.sync_overrides.put_ahead(sync, self.performing),
+                SyncState::Parked => self.answer_parked(sync)?,
+                SyncState::Asked => {
+                    self.sync_overrides.unstall(sync);
                     let earlier = |due: &Due| match due.item {
                         Item::Synced(node, boot, n) => (node, boot) == (sync.node, sync.boot) && n < sync.n,
                         _ => false,
@@ -85,7 +85,7 @@ impl Scheduler {
             },
             Syncs::Of(target) => {
                 let node = self.one(target);
-                let stalled = self.sync_overrides.let_node_go(node);
+                let stalled = self.sync_overrides.unstall_node(node);
                 if !stalled && self.sync_overrides.oldest(node).is_none() {
                     return Err(format!("no sync of S{node} stalls"));
                 }
@@ -99,9 +99,9 @@ impl Scheduler {
         let step = self.performing;
         match syncs {
             Syncs::One(sync) => {
-                let standing = self.standing(sync)?;
-                self.sync_overrides.fail(sync, step, standing != Standing::Ahead);
-                if standing == Standing::Parked {
+                let state = self.sync_state(sync)?;
+                self.sync_overrides.fail(sync, step, state != SyncState::Ahead);
+                if state == SyncState::Parked {
                     self.answer_parked(sync)?;
                 }
             }
@@ -124,7 +124,7 @@ impl Scheduler {
         self.targets(&[target])[0]
     }
 
-    /// Answers a sync that is due, and what waited behind it.
+    /// Answers a parked sync, and then the syncs that waited behind it.
     fn answer_parked(&mut self, sync: Sync) -> Done {
         if self.sync_overrides.oldest(sync.node) != Some(sync) {
             return Err(EARLIER_SYNC.into());
@@ -136,7 +136,7 @@ impl Scheduler {
         Ok(())
     }
 
-    /// Answers what does not stall any more, in order.
+    /// Answers the parked syncs that no longer stall, in order.
     pub(super) fn drain(&mut self, node: NodeId) {
         while let Some(sync) = self.sync_overrides.next(node) {
             let cause = self.answer(sync);
@@ -144,7 +144,7 @@ impl Scheduler {
         }
     }
 
-    /// The answer to a sync, unless its node is paused; then it waits.
+    /// The answer to a sync. If the node is paused, defers the sync and returns `None`.
     pub(super) fn answer(&mut self, sync: Sync) -> Option<Cause> {
         let Sync { node, boot, n } = sync;
         let due = self.queue.due(self.now, Item::Synced(node, boot, n));

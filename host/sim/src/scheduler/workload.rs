@@ -1,13 +1,13 @@
-//! The clients: what each asks, of whom, and what it makes of the answers.
+//! The clients: their operations, the nodes that they ask, and how they handle replies.
 //!
-//! A client is one process with one session and at most one operation outstanding (thesis, 6.3). It tries an operation
-//! again, at another node, when no answer comes in time; it returns at the first success of any attempt. If it gives up,
-//! or the session is gone, the outcome is *unknown*, and it goes on as a new process with a new session. Only if every
-//! attempt was definitely refused has an operation *failed*.
+//! A client is one process with one session and at most one outstanding operation (thesis, 6.3). If no reply comes in time, it
+//! retries at another node. The operation returns at the first success of any attempt. If the client gives up or its session expires,
+//! the outcome is *unknown*. The client then continues as a new process with a new session. An operation has *failed* only if every
+//! attempt was definitely refused.
 //!
-//! Keys come in families, so that what was acknowledged can be told from what is there at the end: `a…` keys are only
-//! appended to, `c…` keys only incremented, `r…` keys get everything else. The last client is the *auditor*: when all is
-//! healed it reads every key through the log.
+//! Keys come in families, so that the final values show which operations took effect. `a…` keys are only appended to, `c…` keys are
+//! only incremented, and `r…` keys get all other operations. The last client is the *auditor*: after healing, it reads every key
+//! through the log.
 //!
 //! This file speaks the client protocol of the boundary, as any client would; it knows nothing of Raft.
 //!
@@ -34,17 +34,17 @@ struct Asked {
     /// The attempt that was sent last.
     attempt: u64,
     to: NodeId,
-    /// How many attempts were sent, and which of them were definitely refused. An answer may come twice.
+    /// The number of attempts sent, and the attempts that were definitely refused. A reply may arrive twice.
     sent: usize,
     refused: Set<u64>,
-    /// How many refusals came, with those that came twice.
+    /// The number of refusals received, including duplicates.
     refusals: u64,
     /// Whether the last attempt still awaits its answer or its timeout.
     waiting: bool,
-    /// Until when it does.
+    /// The time at which the last attempt times out.
     deadline: Micros,
     of: Of,
-    /// The step that wanted it, if one did.
+    /// The step that requested the operation, if any.
     step: Option<u32>,
 }
 
@@ -56,41 +56,41 @@ struct Client {
     session: Option<u64>,
     sequence: u64,
     asked: Option<Asked>,
-    /// Whether a timeout of its is due, be it for an attempt that is over.
+    /// Whether a timeout of this client is queued, even one for an attempt that has ended.
     timed: bool,
-    /// Whom it asks next.
+    /// The node that the client asks next.
     to: NodeId,
-    /// Whom it turned to last because nobody named another. It goes round by this and not by whom it asked last, or two nodes
-    /// of which one names the other, who knows nobody, would keep it for ever.
+    /// The node that the client last chose without a redirect. The rotation continues from here, not from the node asked last.
+    /// Otherwise the client could loop between two nodes: one redirects to the other, which knows no leader.
     round: NodeId,
     /// The last known value of each register, for a compare-and-set that may succeed.
     seen: Vec<Option<Vec<u8>>>,
     /// For the auditor: how many keys it has read.
     audited: u32,
-    /// The operations of steps, in order. The client asks them beside its own.
-    wanted: VecDeque<Wanted>,
-    /// How many of those it has asked: they do not count among those that it makes up.
+    /// The operations that steps requested, in order. The client sends them in addition to its random ones.
+    wanted: VecDeque<StepRequest>,
+    /// The number of operations sent for steps. They do not count as random operations.
     extra: u64,
 }
 
-/// An operation that somebody wants a client to ask.
+/// An operation that a step makes a client send.
 #[derive(Clone, Debug)]
-struct Wanted {
+struct StepRequest {
     step: u32,
     ask: Ask,
     to: Option<NodeId>,
 }
 
 impl Client {
-    /// The number of its operation among those that it makes up, which is what they are drawn by.
+    /// The number of the current operation among the client's random ones. It is the key of the operation's draws.
     fn drawn(&self) -> u64 {
         self.operation - self.extra
     }
 }
 
 impl Client {
-    /// Turns to the next node in the round that it has not just asked.
-    fn turn_elsewhere(&mut self, nodes: NodeId) {
+    /// Moves to the next node in the rotation, and skips the node that was just asked.
+    fn try_next_node(&mut self, nodes: NodeId) {
         let just = self.asked.as_ref().map(|asked| asked.to);
         let next = |node: NodeId| node % nodes + 1;
         let round = next(self.round);
@@ -105,7 +105,7 @@ pub struct Workload {
     seed: u64,
     spec: Clients,
     nodes: u32,
-    /// The nodes that clients ask in turn, from S1 on, if nobody names another.
+    /// The number of nodes, from S1 on, that clients try in turn when they get no redirect.
     around: u32,
     clients: Vec<Client>,
     stopped: bool,
@@ -116,7 +116,7 @@ pub struct Workload {
 /// The families of keys, in the order in which the auditor reads them.
 const FAMILIES: [char; 3] = ['a', 'c', 'r'];
 
-/// How long a client waits before it tries again where nobody knew a leader.
+/// How long a client waits before it retries, if the node knew no leader.
 const BACK_OFF: raftbox_event::draw::Range = raftbox_event::draw::Range { low: 20_000, high: 80_000 };
 
 impl Workload {
@@ -143,16 +143,16 @@ impl Workload {
 
     /// Makes clients try only the first `nodes` nodes in turn. They ask another node only if a node names it.
     #[must_use]
-    pub(super) fn going_around(self, nodes: NodeId) -> Self {
+    pub(super) fn rotating_over(self, nodes: NodeId) -> Self {
         Self { around: nodes, ..self }
     }
 
-    /// Counts refusals as release 0.1.0 did: by answers, and against the attempt that would have been next.
+    /// Counts refusals as release 0.1.0 did: it counted replies, and compared their number with that of the next attempt.
     pub fn counts_as_0_1_0(&mut self) {
         self.as_0_1_0 = true;
     }
 
-    /// The clients begin, one by one.
+    /// Schedules the first operation of each client except the auditor.
     pub fn start(&self, queue: &mut Queue) {
         for client in &self.clients[..self.clients.len() - 1] {
             let at = Draw::new(self.seed, Concern::Operation, [u64::from(client.id), u64::MAX, 0]);
@@ -166,7 +166,7 @@ impl Workload {
         self.leader
     }
 
-    /// No client asks anything new from now on.
+    /// Stops the random operations of all clients.
     pub fn stop(&mut self) {
         self.stopped = true;
     }
@@ -178,28 +178,28 @@ impl Workload {
         self.clients[..self.clients.len() - 1].iter().all(idle)
     }
 
-    /// A step wants a client to ask this, of that node first or of whom it likes, after all that it was to ask before.
+    /// Queues a step's request behind the client's earlier ones. The client tries `to` first, or chooses a node if that is `None`.
     pub fn want(&mut self, id: ClientId, step: u32, ask: Ask, to: Option<NodeId>) {
         let client = self.client_mut(id);
         // A client that must ask a certain node also opens its session there.
         if client.session.is_none() {
             client.to = to.unwrap_or(client.to);
         }
-        client.wanted.push_back(Wanted { step, ask, to });
+        client.wanted.push_back(StepRequest { step, ask, to });
     }
 
-    /// A client that has nothing outstanding asks what is wanted, without waiting for its time.
+    /// Starts a client's next operation immediately, unless one is outstanding.
     pub fn ask_now(&mut self, id: ClientId) -> Option<Cause> {
         self.ask(id, self.client(id).operation)
     }
 
-    /// The step that wanted what a client asks now, if one did.
+    /// The step that requested a client's outstanding operation, if any.
     #[must_use]
     pub fn step_of(&self, id: ClientId) -> Option<u32> {
         self.clients.get(id as usize - 1)?.asked.as_ref()?.step
     }
 
-    /// The steps that wanted what was never asked.
+    /// The steps whose requests were never sent.
     #[must_use]
     pub fn unasked(&self) -> Vec<u32> {
         self.clients.iter().flat_map(|client| client.wanted.iter().map(|wanted| wanted.step)).collect()
@@ -235,7 +235,7 @@ impl Workload {
         &mut self.clients[id as usize - 1]
     }
 
-    /// It is time for a client's operation of that number.
+    /// Starts a client's operation with this number, unless it no longer applies.
     pub fn ask(&mut self, id: ClientId, operation: u64) -> Option<Cause> {
         let audits = id == self.auditor();
         let client = self.client(id);
@@ -255,7 +255,7 @@ impl Workload {
                 };
                 let client = self.client_mut(id);
                 client.sequence = sequence;
-                if let Some(Wanted { ask, to, step }) = client.wanted.pop_front() {
+                if let Some(StepRequest { ask, to, step }) = client.wanted.pop_front() {
                     client.extra += 1;
                     (wanted, by) = (to, Some(step));
                     encode(&ask, put);
@@ -293,7 +293,7 @@ impl Workload {
         self.send(id)
     }
 
-    /// Makes up a client's operation of that number, and hands it on.
+    /// Generates a client's operation with this number, and passes it to `then`.
     fn compose(&self, id: ClientId, number: u64, then: impl FnOnce(Operation<'_>)) {
         let client = self.client(id);
         if id == self.auditor() {
@@ -304,7 +304,7 @@ impl Workload {
         if self.spec.simple {
             let key = [b"x", b"y", b"z"][weighted(&mut draw, &[1, 1, 1])];
             let digit = draw.below(10).to_string();
-            // Of the kinds of operations, only reads are told from writes.
+            // Here the mix of operations only decides between a read and a write.
             let is_read = weighted(&mut draw, &self.spec.mix) == 2;
             return then(if is_read { read(self.mode(&mut draw), key) } else { Operation::Put(key, digit.as_bytes()) });
         }
@@ -333,7 +333,7 @@ impl Workload {
         }
     }
 
-    /// How a read is made, by the weights.
+    /// Draws the mode of a read, by the weights.
     fn mode(&self, draw: &mut Draw) -> ReadMode {
         let weights = self.spec.reads;
         if weights[1..] == [0; 3] {
@@ -342,7 +342,7 @@ impl Workload {
         READ_MODES[weighted(draw, &weights)]
     }
 
-    /// Sends the attempt that is next.
+    /// Sends the next attempt.
     fn send(&mut self, id: ClientId) -> Option<Cause> {
         let client = self.client_mut(id);
         let operation = client.operation;
@@ -353,7 +353,7 @@ impl Workload {
         Some(Cause::Request { client: id, operation, attempt, to, body })
     }
 
-    /// It is time to try an operation again, unless it was answered meanwhile.
+    /// Retries an operation, unless it was answered meanwhile.
     pub fn retry(&mut self, id: ClientId, operation: u64, attempt: u64) -> Option<Cause> {
         let client = self.client(id);
         let due = client.operation == operation
@@ -361,9 +361,9 @@ impl Workload {
         if due { self.send(id) } else { None }
     }
 
-    /// A timeout is due. If it is that of the attempt that awaits its answer, it is a cause, and says whether it is the last;
-    /// if it is that of an earlier one, the current one's takes its place. So there is one a client, and not one for each
-    /// of the many attempts that are answered in time.
+    /// Handles a due timeout. If the current attempt has timed out, returns a cause that says whether the attempt was the last. If
+    /// the timeout belongs to an earlier attempt, schedules the current attempt's timeout instead. So the queue holds one timeout for
+    /// each client, not one for each attempt.
     pub fn timeout(&mut self, at: Micros, id: ClientId, queue: &mut Queue) -> Option<Cause> {
         let attempts = u64::from(self.spec.attempts);
         let client = self.client_mut(id);
@@ -391,18 +391,18 @@ impl Workload {
         }
     }
 
-    /// A client stopped waiting.
+    /// Handles an attempt that timed out: the client retries or gives up.
     pub fn observe_timeout(&mut self, at: Micros, id: ClientId, last: bool, queue: &mut Queue) {
         let nodes = self.around;
         let client = self.client_mut(id);
         if client.asked.is_none() {
             return;
         }
-        client.turn_elsewhere(nodes);
+        client.try_next_node(nodes);
         if last { self.give_up(at, id, queue) } else { self.again(at, id, queue) }
     }
 
-    /// Tries again, at whom the client turns to next; a snapshot is wanted of one node and no other.
+    /// Schedules a retry at the client's next node. A snapshot request stays with its original node.
     fn again(&mut self, at: Micros, id: ClientId, queue: &mut Queue) {
         let attempts = u64::from(self.spec.attempts);
         let client = self.client_mut(id);
@@ -426,7 +426,7 @@ impl Workload {
             if as_0_1_0 { asked.refusals > asked.attempt } else { asked.refused.len() == asked.sent }
         });
         if !failed {
-            // Whether it takes effect is open, so nothing more may be asked in its session.
+            // The operation may still take effect, so the session cannot be used again.
             (client.session, client.sequence) = (None, 0);
         }
         self.next(at, id, queue);
@@ -444,7 +444,7 @@ impl Workload {
         queue.push(at + pause, Item::Ask(id, client.operation));
     }
 
-    /// An answer came.
+    /// Handles a reply.
     pub fn observe_reply(&mut self, at: Micros, id: ClientId, packed: u64, body: &[u8], queue: &mut Queue) {
         let Attempt { operation, attempt } = Attempt::unpack(packed);
         let Some(client) = self.clients.get_mut(id as usize - 1) else { return };
@@ -457,7 +457,7 @@ impl Workload {
                 }
                 self.succeed(at, id, outcome, queue);
             }
-            // Only an answer to the last attempt says where to go; an older one only that it came to nothing.
+            // Only a reply to the latest attempt redirects the client. An older reply only shows that its attempt had no effect.
             Some(Reply::Redirect(hint)) => {
                 asked.refused.insert(attempt);
                 asked.refusals += 1;
@@ -506,7 +506,7 @@ impl Workload {
         self.next(at, id, queue);
     }
 
-    /// Turns to the named node at once, or, where nobody was named, to the next after a while.
+    /// Retries at the named node at once. Without a usable hint, retries at the next node after a back-off.
     fn redirect(&mut self, at: Micros, id: ClientId, hint: NodeId, queue: &mut Queue) {
         let (nodes, around, seed) = (self.nodes, self.around, self.seed);
         let client = self.client_mut(id);
@@ -515,7 +515,7 @@ impl Workload {
         if known {
             client.to = hint;
         } else {
-            client.turn_elsewhere(around);
+            client.try_next_node(around);
         }
         let key = [u64::from(id), client.operation, 2 + attempt];
         let pause = if known { 0 } else { Draw::new(seed, Concern::Operation, key).within(BACK_OFF) };

@@ -1,13 +1,13 @@
 //! The disk of a node. Writes are durable only after a sync; of the others, a crash leaves some sectors.
 //!
-//! A [`Disk`] holds what is on the platter, and the queue of operations that are not durable yet. A sync covers the
-//! operations that were issued before it; when it is answered with success they move to the platter; when it fails they
-//! never do. At a crash the rest is in doubt, and the next boot says which sectors of it survived.
+//! A [`Disk`] holds the durable data, and a queue of operations that are not durable yet. A sync covers the operations that were
+//! issued before it. If the sync succeeds, they become durable; if it fails, they never do. After a crash the remaining operations
+//! are in doubt, and the next boot says which of their sectors survived.
 //!
-//! A node reads the platter with its own unsynced operations on top (*current*). Few nodes read their latest writes, so the disk
-//! builds this view at the first such read. It keeps the view up to date until all is durable.
+//! A node reads the durable data with its own unsynced operations on top (*current*). Few nodes read their latest writes, so the disk
+//! builds this view at the first such read. It keeps the view up to date until all operations are durable.
 //!
-//! Files are rows of blocks behind `Arc`, so that a fork of the world shares them until one side writes.
+//! Files are lists of blocks behind `Arc`, so that a fork of the world shares them until one side writes.
 
 use raftbox_abi::boundary::SECTOR;
 pub use raftbox_event::sectors_of;
@@ -18,14 +18,14 @@ use std::sync::Arc;
 
 const BLOCK: usize = 4096;
 
-/// The bytes of a file, in blocks that forks share; beyond its length all is zero.
+/// The bytes of a file, in blocks that forks share. Bytes beyond its length are zero.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 struct File {
     len: u64,
     blocks: Vec<Arc<[u8; BLOCK]>>,
 }
 
-/// Where in the row of blocks a byte is.
+/// The index of a byte's block, and the byte's offset in that block.
 fn place(offset: u64) -> (usize, usize) {
     let offset = usize::try_from(offset).expect("a file stays below 1 GiB");
     (offset / BLOCK, offset % BLOCK)
@@ -38,7 +38,7 @@ impl File {
         let mut rest = bytes;
         while !rest.is_empty() {
             if self.blocks.len() <= block {
-                // A gap takes no room.
+                // A gap needs no memory of its own.
                 self.blocks.resize(block + 1, Arc::new([0; BLOCK]));
             }
             let (now, later) = rest.split_at(rest.len().min(BLOCK - start));
@@ -92,7 +92,7 @@ impl Files {
         &mut self.0[place]
     }
 
-    /// Does an operation; `bytes` are those of a write.
+    /// Applies an operation; `bytes` is the data of a write.
     fn apply(&mut self, Operation { file, offset, truncates, .. }: Operation, bytes: &[u8]) {
         let file = self.get_mut(file);
         if truncates { file.truncate(offset) } else { file.write(offset, bytes) }
@@ -136,8 +136,8 @@ impl Waiting {
         self.start + self.bytes.len() as u64
     }
 
-    /// Forgets the bytes before the first operation in doubt. They are given back in one go: when nothing waits, or when half of
-    /// the room is of no use.
+    /// Frees the bytes before the first unsynced operation, in batches: when no operation is left, or when more than half of the
+    /// buffer is obsolete.
     fn trim(&mut self, first: Option<&Operation>) {
         let free = first.map_or(self.bytes.len(), |first| self.place(first.start));
         if first.is_none() || free > self.bytes.len() / 2 {
@@ -152,9 +152,9 @@ impl Waiting {
 struct PendingSync {
     number: u64,
     ticket: u64,
-    /// How many operations had ever been issued when it was asked.
+    /// The total number of operations that were issued before this sync.
     covers: u64,
-    /// The only file that it covers, beside the names; `None` for all files.
+    /// The only file that it covers, in addition to the file of names; `None` for all files.
     file: Option<u32>,
 }
 
@@ -170,7 +170,7 @@ pub struct Disk {
     durable: Files,
     /// The content as the node reads it, if it was built and differs from `durable`.
     current: Option<Files>,
-    /// Whether a sync failed in this boot: then the node reads what will never be durable.
+    /// Whether a sync failed in this boot. The node then reads data that will never be durable.
     failed: bool,
     operations: VecDeque<Operation>,
     /// The bytes of the writes among `operations`.
@@ -179,7 +179,7 @@ pub struct Disk {
     settled: u64,
     syncs: VecDeque<PendingSync>,
     syncs_asked: u64,
-    /// Whether it says of syncs that they are done, and keeps nothing.
+    /// Whether the disk reports syncs as successful without making anything durable.
     lies: bool,
     /// The number of operations whose sync failed in this boot.
     lost: u64,
@@ -199,7 +199,7 @@ impl Disk {
         self.fate
     }
 
-    /// Changes a byte of what is durable; whether there was one.
+    /// Corrupts a durable byte. Returns whether the byte exists.
     pub fn rot(&mut self, file: u32, offset: u64, xor: u8) -> bool {
         let mut byte = [0];
         if self.durable.get(file).map_or(0, |file| file.read(offset, &mut byte)) == 0 {
@@ -217,23 +217,23 @@ impl Disk {
         true
     }
 
-    /// All that is on it is gone.
+    /// Erases the disk.
     pub fn wipe(&mut self) {
         *self = Self { lies: self.lies, ..Self::default() };
     }
 
-    /// A copy of what is durable.
+    /// A copy of the durable data.
     #[must_use]
     pub fn copy(&self) -> Self {
         Self { durable: self.durable.clone(), ..Self::default() }
     }
 
-    /// All that is on it is replaced by a copy.
+    /// Replaces the whole content with a copy.
     pub fn replace(&mut self, copy: Self) {
         *self = Self { lies: self.lies, ..copy };
     }
 
-    /// From now on it says of syncs that they are done, and keeps nothing; or it does so no more.
+    /// Sets whether the disk reports syncs as successful without making anything durable.
     pub fn set_lies(&mut self, lies: bool) {
         self.lies = lies;
     }
@@ -294,12 +294,12 @@ impl Disk {
         self.waiting.bytes.extend_from_slice(bytes);
     }
 
-    /// Asks that all of that become durable; returns the number of the sync in this boot, from 0.
+    /// Starts a sync of all earlier operations. Returns the number of the sync in this boot, from 0.
     pub fn sync(&mut self, ticket: u64) -> u64 {
         self.start_sync(ticket, None)
     }
 
-    /// Asks that one file become durable, with all names; returns the number of the sync in this boot, which is its ticket too.
+    /// Starts a sync of one file and of all file names. Returns the number of the sync in this boot, which is also its ticket.
     pub fn sync_file(&mut self, file: u32) -> u64 {
         self.start_sync(self.syncs_asked, Some(file))
     }
@@ -312,7 +312,7 @@ impl Disk {
         number
     }
 
-    /// Answers the sync with that number, which must be the next in order; returns its ticket, or `None` if it is not.
+    /// Completes the sync with this number, and returns its ticket. Returns `None` if that sync is not the next in order.
     pub fn synced(&mut self, number: u64, ok: bool) -> Option<u64> {
         let sync = *self.syncs.front().filter(|sync| sync.number == number)?;
         self.syncs.pop_front();
@@ -336,7 +336,7 @@ impl Disk {
         Some(sync.ticket)
     }
 
-    /// Takes the oldest operation off the queue, and brings it to the platter if `ok`.
+    /// Removes the oldest operation from the queue, and makes it durable if `ok`.
     fn settle(&mut self, ok: bool) {
         let operation = self.operations.pop_front().expect("a sync covers only operations that were issued");
         self.settled += 1;
@@ -348,7 +348,7 @@ impl Disk {
         self.waiting.trim(self.operations.front());
     }
 
-    /// The same for the operations on one file. The others stay in doubt, in their order.
+    /// Like `settle`, for all operations that a sync of one file covers. The others stay in doubt, in their order.
     fn settle_file(&mut self, sync: PendingSync, ok: bool) {
         let issued = usize::try_from(sync.covers - self.settled).expect("they are in memory");
         for (place, operation) in std::mem::take(&mut self.operations).into_iter().enumerate() {
@@ -366,8 +366,8 @@ impl Disk {
         self.waiting.trim(self.operations.front());
     }
 
-    /// After a crash: the surviving sectors of the unsynced operations, in order of issue, go to the platter; the rest is
-    /// gone; and what is on the platter is what the node will read.
+    /// Recovers from a crash. The surviving sectors of the unsynced operations become durable, in order of issue, and the rest is
+    /// lost. The node then reads only the durable data.
     pub fn recover(&mut self, survivors: &[Survivor]) {
         let mut operation = 0;
         let mut fate = Fate { lost: std::mem::take(&mut self.lost), ..Fate::default() };
@@ -443,7 +443,7 @@ mod tests {
     }
 
     #[test]
-    fn what_rots_is_another_byte_for_whoever_reads_it_and_nothing_where_there_is_none() {
+    fn rot_changes_only_durable_bytes_and_reads_see_it() {
         let mut disk = Disk::default();
         disk.write(0, 0, b"abc");
         assert!(!disk.rot(0, 1, 1), "it is not durable yet");
@@ -458,7 +458,7 @@ mod tests {
     }
 
     #[test]
-    fn a_copy_has_what_was_durable_and_replaces_everything() {
+    fn a_copy_has_the_durable_data_and_replaces_the_whole_disk() {
         let mut disk = Disk::default();
         disk.write(0, 0, b"old");
         disk.sync(1);
@@ -485,7 +485,7 @@ mod tests {
     }
 
     #[test]
-    fn a_node_reads_all_that_it_wrote_whenever_it_reads_and_whatever_became_of_its_syncs() {
+    fn a_node_reads_its_own_writes_even_if_syncs_fail() {
         use raftbox_event::draw::{Concern, Draw};
         for seed in 0..200 {
             let (mut disk, mut plain) = (Disk::default(), Vec::new());
@@ -550,7 +550,7 @@ mod tests {
     }
 
     #[test]
-    fn what_a_failed_sync_covered_never_becomes_durable() {
+    fn writes_of_a_failed_sync_never_become_durable() {
         let mut disk = Disk::default();
         disk.write(0, 0, b"a");
         disk.sync(1);
@@ -605,7 +605,7 @@ mod tests {
     }
 
     #[test]
-    fn what_was_cut_off_and_grows_again_reads_as_zero() {
+    fn truncated_bytes_read_as_zero_when_the_file_grows() {
         let mut disk = Disk::default();
         disk.write(0, 0, &[1; 5000]);
         disk.truncate(0, 4100);
@@ -614,7 +614,7 @@ mod tests {
     }
 
     #[test]
-    fn a_fork_keeps_what_the_other_overwrites() {
+    fn a_fork_does_not_see_later_writes() {
         let mut disk = Disk::default();
         disk.write(0, 0, &[1; 5000]);
         let mut fork = disk.clone();

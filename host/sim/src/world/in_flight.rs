@@ -1,7 +1,7 @@
-//! Messages that are on their way: what the network holds, by name.
+//! The messages in flight, by name.
 //!
-//! The world keeps a message until the cause that delivers or loses it says that no copy follows. When
-//! that is, the scheduler decides; the world only obeys, so that a replay holds exactly what the run held.
+//! The world keeps a message until a cause delivers or loses it and says that no copy follows. Only the scheduler decides when that
+//! happens, so a replay holds exactly the same messages as the run.
 
 use raftbox_event::sorted::Map;
 use raftbox_event::{Alteration, Endpoint, MessageName};
@@ -21,7 +21,7 @@ pub struct Message {
 }
 
 impl Message {
-    /// Changes bytes of this copy. What lies outside it stays as it is.
+    /// Changes bytes of this copy. Offsets beyond its end are ignored.
     #[inline]
     pub fn alter(&mut self, alterations: &[Alteration]) {
         for Alteration { offset, xor } in alterations {
@@ -41,27 +41,27 @@ struct Link {
     messages: VecDeque<Option<Message>>,
 }
 
-/// Every message that is on its way.
+/// All messages in flight.
 #[derive(Debug, Default)]
 pub struct InFlight {
-    /// The links by who sends and who is sent to, as [`place`] numbers them; both are added when they are first used.
+    /// The links, indexed by the [`place`] of the sender and then of the receiver. Both levels grow on first use.
     links: Vec<Vec<Link>>,
-    /// The links to endpoints without a place. A guest may send to any number, and what it sends there is lost.
+    /// The links to endpoints without a place. A guest may send to any number, and such messages are lost.
     unrouted: Map<(Endpoint, Endpoint), Link>,
     /// The size of all messages.
     bytes: u64,
-    /// The room of a message that is gone, for the next.
+    /// Buffers of removed messages, for reuse.
     spare: Vec<Arc<Vec<u8>>>,
 }
 
-/// Messages are shared with the clone; room is not.
+/// A clone shares the messages, but not the spare buffers.
 impl Clone for InFlight {
     fn clone(&self) -> Self {
         Self { links: self.links.clone(), unrouted: self.unrouted.clone(), bytes: self.bytes, spare: Vec::new() }
     }
 }
 
-/// The place of an endpoint in a row of links; none for numbers that no scenario gives.
+/// The index of an endpoint in the table of links; `None` for numbers that no scenario uses.
 #[inline]
 fn place(endpoint: Endpoint) -> Option<usize> {
     const PLACES: u32 = 256;
@@ -72,7 +72,7 @@ fn place(endpoint: Endpoint) -> Option<usize> {
     (place < PLACES).then_some(place as usize)
 }
 
-/// The item at a place of a row that grows as far as it is used.
+/// Returns the item at `place`, and grows the vector if necessary.
 fn at<T: Default>(row: &mut Vec<T>, place: usize) -> &mut T {
     if row.len() <= place {
         row.resize_with(place + 1, T::default);
@@ -105,7 +105,7 @@ impl InFlight {
         self.bytes
     }
 
-    /// Posts a message, and returns its name.
+    /// Adds a message, and returns its name.
     #[inline]
     pub fn post(&mut self, from: Endpoint, to: Endpoint, operation: u64, bytes: &[u8]) -> MessageName {
         let mut room = self.spare.pop().unwrap_or_default();
@@ -119,7 +119,7 @@ impl InFlight {
         MessageName { from, to, n }
     }
 
-    /// The message of that name, which the network goes on holding if `keep`.
+    /// Returns the message with this name, and removes it unless `keep` is set.
     #[inline]
     pub fn take(&mut self, name: MessageName, keep: bool) -> Option<Message> {
         let link = self.link(name.from, name.to);
@@ -137,7 +137,7 @@ impl InFlight {
         message
     }
 
-    /// Gives back the room of a message that is not needed any more.
+    /// Keeps the buffer of a used message for reuse.
     #[inline]
     pub fn recycle(&mut self, message: Message) {
         const SPARE_MAX: usize = 64;
@@ -146,7 +146,7 @@ impl InFlight {
         }
     }
 
-    /// How many messages are on their way.
+    /// The number of messages in flight.
     #[must_use]
     pub fn count(&self) -> usize {
         let links = self.links.iter().flatten().chain(self.unrouted.values());
@@ -184,7 +184,7 @@ mod tests {
     }
 
     #[test]
-    fn a_message_to_a_number_that_nobody_has_is_held_as_any_other() {
+    fn a_message_to_an_unknown_node_is_stored_like_any_other() {
         let mut in_flight = InFlight::default();
         let nobody = Endpoint::Node(u32::MAX);
         let first = in_flight.post(A, nobody, 0, b"first");
@@ -194,7 +194,7 @@ mod tests {
     }
 
     #[test]
-    fn room_is_used_again_unless_a_fork_still_reads_it() {
+    fn a_buffer_is_reused_unless_a_fork_still_reads_it() {
         let mut in_flight = InFlight::default();
         let name = in_flight.post(A, B, 0, b"old");
         let mut fork = in_flight.clone();

@@ -20,7 +20,7 @@ pub type Site = (NodeId, u32, u64, u32);
 /// A fault that the scheduler orders for later turns.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Injection {
-    /// The first turn of the node that gets to this effect crashes right after it.
+    /// The node crashes right after this effect, in the first turn that reaches it.
     Crash(NodeId, CrashPoint),
     /// Cancels the crash.
     NoCrash(NodeId),
@@ -30,7 +30,7 @@ pub enum Injection {
     FailWrite(NodeId),
     /// The node's next write lands this number of bytes later in its file.
     Misdirect(NodeId, u64),
-    /// Every disk operation of the node fails, since its disk is full; or none does any more.
+    /// Sets whether the node's disk is full. Every write and truncate of a full disk fails.
     Full(NodeId, bool),
     /// Fault sites of guests fire.
     Sites(Sites),
@@ -39,11 +39,11 @@ pub enum Injection {
 /// Which fault sites of guests fire, and how often.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Sites {
-    /// Where their draws come from.
+    /// The seed of their draws.
     pub seed: u64,
-    /// How many of the sites are active in a run.
+    /// The share of sites that are active in a run.
     pub active: Ratio,
-    /// How many of the visits to an active site fire.
+    /// The share of visits to an active site that fire.
     pub fires: Ratio,
 }
 
@@ -53,7 +53,7 @@ impl Sites {
     }
 }
 
-/// The kind of thing that a place counts.
+/// The kind of occurrence that the last number of a [`Site`] counts.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 enum Kind {
     Effect,
@@ -61,7 +61,7 @@ enum Kind {
     Operation,
 }
 
-/// Decides.
+/// Decides which faults happen within turns.
 #[derive(Clone, Debug, Default)]
 pub struct Injector {
     crashes: Map<NodeId, CrashPoint>,
@@ -75,7 +75,7 @@ pub struct Injector {
 }
 
 impl Injector {
-    /// One that decides as a recorded run did.
+    /// Creates an injector that repeats the decisions of a recorded run.
     #[must_use]
     pub fn recorded(decisions: impl IntoIterator<Item = (Site, Decision)>) -> Self {
         let kind = |decision| match decision {
@@ -87,7 +87,7 @@ impl Injector {
         Self { recorded: recorded.collect(), ..Self::default() }
     }
 
-    /// Takes an order.
+    /// Accepts an injection for later turns.
     pub fn order(&mut self, order: Injection) {
         match order {
             Injection::Crash(node, point) => drop(self.crashes.insert(node, point)),
@@ -108,7 +108,7 @@ impl Injector {
         }
     }
 
-    /// Whether nothing is to be decided at effects, which makes most turns quick.
+    /// Whether effects need no decision. This is the fast path of most turns.
     #[must_use]
     #[inline]
     pub fn is_idle(&self) -> bool {
@@ -141,8 +141,7 @@ impl Injector {
         Draw::new(sites.seed, Concern::Site, key).happens(sites.fires) && sites.is_active(name)
     }
 
-    /// How a disk operation goes, if not as it should; `begins` is where a write would, and `None` for what
-    /// is no write.
+    /// Decides the fault of a disk operation, if any. `begins` is the offset of a write, and `None` for other operations.
     #[inline]
     pub fn operation(&mut self, site: Site, begins: Option<u64>) -> Option<Decision> {
         if let Some(decision) = self.recorded.get(&(Kind::Operation, site)) {
@@ -168,7 +167,7 @@ mod tests {
     const ALARM: Effect<'_> = Effect::WakeAt { node: 2, alarm: 0, at: 0 };
 
     #[test]
-    fn an_armed_crash_bites_once_and_only_in_a_turn_that_gets_so_far() {
+    fn an_armed_crash_fires_once_and_only_at_its_effect() {
         let mut injector = Injector::default();
         injector.order(Injection::Crash(2, CrashPoint::Nth(1)));
         assert!(!injector.crashes((1, 1, 0, 1), &ALARM), "another node");
@@ -179,7 +178,7 @@ mod tests {
     }
 
     #[test]
-    fn a_moment_is_named_by_its_effect() {
+    fn a_crash_point_matches_its_effect() {
         let sent = |to| {
             let message = MessageName { from: Endpoint::Node(1), to, n: 0 };
             Effect::Sent { message, operation: 0, bytes: b"" }
@@ -206,7 +205,7 @@ mod tests {
     }
 
     #[test]
-    fn a_recorded_decision_is_taken_again_at_its_place_and_kinds_do_not_get_in_each_other_s_way() {
+    fn recorded_decisions_replay_by_site_and_kind() {
         let failed = Decision::Failed { status: -1 };
         let site = (1, 2, 0, 0);
         let mut injector =

@@ -21,7 +21,7 @@ impl Turn {
         self.context().node
     }
 
-    /// How a disk operation goes: the place of a write, or its failure.
+    /// Returns the offset at which a write lands, or the failure of the disk operation.
     fn place(&mut self, begins: Option<u64>) -> Result<u64, Written> {
         match self.operation(begins) {
             Some(Decision::Failed { status: status::FULL }) => Err(Written::Full),

@@ -1,7 +1,7 @@
-//! One turn of one node: the [`Host`] that serves its imports and writes down what it does.
+//! One turn of one node: the [`Host`] that serves the node's imports and records its effects.
 //!
-//! A [`Turn`] owns what all nodes share (the events of this step, the messages in flight, the injector) and, while a node has its turn,
-//! that node's [`NodeContext`]: disk, random stream, counters. It moves into the engine with the call and comes back.
+//! A [`Turn`] owns the state that all nodes share: the events of this step, the messages in flight, and the injector. During a node's
+//! turn it also owns that node's [`NodeContext`]: disk, random stream, counters. Each call moves the `Turn` into the engine and back.
 
 use crate::engine::{Host, PANIC, Stop};
 use crate::world::disk::Disk;
@@ -17,15 +17,15 @@ use raftbox_event::{Cause, Decision, Effect, Encoder, Endpoint, Micros, NodeId, 
 /// The name of release 0.1.0.
 pub use self::NodeContext as Body;
 
-/// The number of events that a node can cause in one simulated second. Busy nodes cause some thousands. A node that answers
-/// each answer reaches any limit.
+/// The number of events that a node can cause in one simulated second. Busy nodes cause a few thousand. A node that replies to every
+/// reply reaches any limit.
 pub const EVENTS_MAX: u32 = 1_000_000;
-/// The size of all messages that can be on their way, in bytes.
+/// The limit for the total size of messages in flight, in bytes.
 const IN_FLIGHT_BYTES_MAX: u64 = 1 << 30;
-/// The size of a node's files with their unsynced writes, in bytes.
+/// The limit for the size of a node's files with their unsynced writes, in bytes.
 const DISK_BYTES_MAX: u64 = 1 << 30;
 
-/// All of a node but the guest itself.
+/// The state of a node outside its guest.
 #[derive(Clone, Debug)]
 pub struct NodeContext {
     /// Its number.
@@ -42,7 +42,7 @@ pub struct NodeContext {
     pub stream: Draw,
     /// How many alarms this boot has set.
     pub alarms: u64,
-    /// Whether the last of them is to ring yet.
+    /// Whether the last alarm is still pending.
     pub alarm_set: bool,
     /// For a program: the clock that never jumps.
     pub steady: Clock,
@@ -98,7 +98,7 @@ impl NodeContext {
         format!("S{} causes more than {} million events per simulated second", self.node, EVENTS_MAX / 1_000_000)
     }
 
-    /// The next boot begins: only disk, backup, boot number and load stay.
+    /// Starts the next boot. Resets the random stream, the call counter, the alarms and `has_exited`.
     pub fn start(&mut self, seed: u64) {
         self.boot += 1;
         self.stream = Draw::new(seed, Concern::Node, [u64::from(self.node), u64::from(self.boot), 0]);
@@ -106,10 +106,10 @@ impl NodeContext {
     }
 }
 
-/// A line that a guest logged, or why it trapped; for people alone, and in no digest.
+/// A line that a guest logged, or the reason of its trap. It is only for people, and is not part of any digest.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct LogLine {
-    /// Whose.
+    /// The node that logged the line.
     pub node: NodeId,
     /// 1 (error) to 5 (trace).
     pub level: u32,
@@ -122,7 +122,7 @@ pub struct LogLine {
 pub struct Turn {
     /// The events of this step.
     pub step: Encoder,
-    /// The messages on their way.
+    /// The messages in flight.
     pub mail: InFlight,
     /// The faults within turns.
     pub decider: Injector,
@@ -143,7 +143,7 @@ pub struct Turn {
 }
 
 impl Turn {
-    /// Between two turns, at the start.
+    /// Creates the state before the first turn.
     #[must_use]
     pub fn new(injector: Injector) -> Self {
         Self {
@@ -163,7 +163,7 @@ impl Turn {
         }
     }
 
-    /// The next step begins.
+    /// Clears the events and log lines for the next step.
     #[inline]
     pub(super) fn clear(&mut self) {
         self.step.clear();
@@ -171,7 +171,7 @@ impl Turn {
         self.places.clear();
     }
 
-    /// Returns what was logged right after an event of this step, which begins with event 0.
+    /// Returns the lines that were logged right after an event of this step. The step's first event is 0.
     pub(crate) fn logged_after(&self, event: usize) -> &[LogLine] {
         let [start, end] = [event, event + 1].map(|events| self.places.partition_point(|place| *place <= events));
         &self.log[start..end]
@@ -195,7 +195,7 @@ impl Turn {
         }
     }
 
-    /// It is the node's turn now, and its clock reads `now`.
+    /// Begins a node's turn. `now` is the time on the node's clock.
     #[inline]
     pub fn begin(&mut self, context: Box<NodeContext>, now: u64) {
         assert!(self.context.is_none(), "one turn ends before the next begins");
@@ -217,10 +217,10 @@ impl Turn {
         self.context.as_ref().map_or(0, |context| context.boot)
     }
 
-    /// The turn is over.
+    /// Ends the turn, and returns the node's context.
     ///
     /// # Panics
-    /// If there was none.
+    /// If no turn has begun.
     #[inline]
     pub fn end(&mut self) -> Box<NodeContext> {
         let mut context = self.context.take().expect("a turn was begun");
@@ -246,7 +246,7 @@ impl Turn {
         Ok(())
     }
 
-    /// Writes down an effect; the node may crash right after it.
+    /// Records an effect; the node may crash right after it.
     #[cfg_attr(not(target_family = "wasm"), inline(always))]
     pub(super) fn effect(&mut self, effect: &Effect<'_>) -> Result<(), Stop> {
         let n = self.effects;
@@ -270,7 +270,7 @@ impl Turn {
         Ok(())
     }
 
-    /// How the next disk operation goes, if not as it should; `begins` is where a write does.
+    /// Decides and records the fault of the next disk operation, if any. `begins` is the offset of a write.
     #[inline]
     pub(super) fn operation(&mut self, begins: Option<u64>) -> Option<Decision> {
         let n = self.operations;
@@ -307,7 +307,7 @@ fn forbidden(reason: std::fmt::Arguments<'_>) -> Stop {
     Stop::Forbidden(std::fmt::format(reason))
 }
 
-/// Refuses a file or a place in it that no disk has.
+/// Rejects a file number or an end offset above the limits.
 #[inline]
 fn check_file(file: u32, end: Option<u64>) -> Result<(), Stop> {
     if file > FILE_MAX {

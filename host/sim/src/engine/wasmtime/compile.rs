@@ -1,4 +1,4 @@
-//! Modules, compiled: wasmtime's settings, and the watchdog.
+//! Compiles modules. Has wasmtime's settings and the watchdog.
 
 use crate::engine::Abort;
 use raftbox_gate::Admitted;
@@ -12,14 +12,14 @@ use wasmtime::{Config, Memory, MemoryType, Module, Store};
 /// How modules are compiled and kept.
 #[derive(Clone, Debug, Default)]
 pub struct Options {
-    /// A folder in which compiled modules are kept for the next time. It must be the user's own: what lies there is run.
+    /// A folder that caches compiled modules. It must belong to the user, because its files are executed.
     pub cache: Option<PathBuf>,
     /// How long one turn may take before the run is aborted. It costs speed, and depends on the machine. Guests that are not
     /// trusted are better [metered](Admitted::metered).
     pub watchdog: Option<Duration>,
 }
 
-/// Modules, compiled; to be shared between threads.
+/// Compiled modules, which threads can share.
 #[derive(Clone)]
 pub struct Compiled {
     pub(super) engine: wasmtime::Engine,
@@ -28,16 +28,16 @@ pub struct Compiled {
     pub(super) watchdog: Option<u64>,
 }
 
-/// How often the watchdog looks.
+/// The interval between the watchdog's checks.
 const WATCHDOG_TICK: Duration = Duration::from_millis(50);
 
-/// For how many nodes there must be 4 GiB of addresses each: as many as a campaign on a machine with few threads has.
+/// The least number of nodes that need 4 GiB of address space each. It covers a campaign on a machine with few threads.
 const NODES_MIN: usize = 256;
 /// How many nodes each thread of a campaign may have.
 const NODES_PER_THREAD: usize = 16;
 
-/// Whether this machine has addresses for all nodes that run at once, 4 GiB for each. With so many, compiled code need not
-/// compare each address with the end of the memory. Some 64-bit systems have only 39 bits of them, and `ulimit -v` leaves less.
+/// Whether this machine has 4 GiB of address space for each node that runs at once. If so, compiled code needs no bounds checks. Some
+/// 64-bit systems have only 39 address bits, and `ulimit -v` reduces the space.
 static HAS_ADDRESSES: LazyLock<bool> = LazyLock::new(|| {
     let Ok(engine) = wasmtime::Engine::new(&Config::new()) else { return false };
     let threads = std::thread::available_parallelism().map_or(1, usize::from);
@@ -45,11 +45,11 @@ static HAS_ADDRESSES: LazyLock<bool> = LazyLock::new(|| {
     (0..NODES_MIN.max(threads * NODES_PER_THREAD)).all(|_| Memory::new(&mut store, MemoryType::new(1, Some(1))).is_ok())
 });
 
-/// The size of the native stack for guests. A [budget](raftbox_gate::budget) always ends before it. The main thread of a
-/// program on Windows has only 1 MiB.
+/// The size of the native stack for guests. A [budget](raftbox_gate::budget) always runs out before the stack does. The main thread
+/// of a program on Windows has only 1 MiB.
 const STACK: usize = if cfg!(windows) { 512 << 10 } else { 1 << 20 };
 
-/// The number of functions that are known of a trap. A panic of Rust needs some for itself.
+/// The most frames in the backtrace of a trap. A Rust panic uses some of them itself.
 const FRAMES_MAX: usize = 32;
 
 fn config(options: &Options) -> Config {
@@ -96,7 +96,7 @@ impl Compiled {
     }
 }
 
-/// Moves the engine's epoch on, as long as the engine lives.
+/// Advances the engine's epoch until the engine is dropped.
 #[allow(clippy::disallowed_methods, reason = "the watchdog can only abort a run, never change it")]
 fn watch(engine: &wasmtime::Engine) {
     let weak = engine.weak();

@@ -1,4 +1,4 @@
-//! Modules behave after admission as they did before. Both run here with the same random program.
+//! Checks that admission does not change a module's behaviour. Each random program runs before and after admission.
 //!
 //! A program has 32-bit and 64-bit integers and floats of both sizes, loops, calls, calls through a table, loads and stores, a
 //! memory that grows, globals that are not exported, and operators that can trap.
@@ -50,8 +50,8 @@ impl Program {
         format!("({kind}.const {value})")
     }
 
-    /// An address that is in the memory from the start, with room behind it. Beyond its size, a memory that can grow has bytes
-    /// after admission, and none before.
+    /// An address within the initial memory, with space after it. Beyond its current size, a growable memory is accessible only after
+    /// admission.
     fn address(&mut self, depth: usize) -> String {
         format!("(i32.and {} (i32.const 0x7ff8))", self.value("i32", depth))
     }

@@ -24,10 +24,10 @@ pub(super) struct Burst {
     kinds: [Option<&'static str>; 3],
 }
 
-/// How many bursts have a third fault.
+/// The share of bursts that have a third fault.
 const HALF: Ratio = Ratio { times: 1, of: 2 };
 
-/// The kinds that only hit nodes that may be damaged for good.
+/// The kinds that only hit nodes that may be damaged permanently.
 const LASTING: [&str; 5] = ["rot", "misdirect", "lie", "wipe", "swap"];
 
 impl Schedule<'_> {
@@ -43,10 +43,10 @@ impl Schedule<'_> {
         let mut number = 0;
         self.recur(Kind::Burst, burst.every, |schedule, at, draw| {
             let count = 2 + usize::from(draw.happens(HALF));
-            // From the whole time to a 64th of it: an election timeout, or a sync.
+            // Between all of `within` and 1/64 of it: about an election timeout, or about a sync.
             let within = burst.within.0 >> (2 * draw.below(4));
             let mut order = kinds.clone();
-            // Each kind has its own place in the order, so a kind more or less changes no other.
+            // Each kind draws its own sort key, so adding or removing a kind does not reorder the others.
             let seed = schedule.seed;
             order.shared_sort_by_key(|kind| {
                 Draw::new(seed, Concern::Burst, [1 + number, hash(kind.as_bytes()), 0]).number()

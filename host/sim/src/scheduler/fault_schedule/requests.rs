@@ -1,4 +1,4 @@
-//! Requests that clients make of the cluster itself, at random: another leader, other members, snapshots.
+//! Random administrative requests of clients: leadership transfers, membership changes and snapshots.
 
 use super::{Kind, Schedule};
 use crate::scheduler::healed_majority::replaced;
@@ -46,8 +46,8 @@ impl Schedule<'_> {
         self.replace();
     }
 
-    /// One member is removed, crashes, gets an empty disk and comes back, again and again. The steps wait for each other: a
-    /// disk may only be replaced once the removal is committed, or committed entries lose a copy.
+    /// Repeatedly removes one member, crashes it, wipes its disk and adds it again. Each step waits for the one before. The disk may
+    /// only be wiped once the removal is committed, or committed entries lose a copy.
     fn replace(&mut self) {
         let Some(replace) = &self.scenario.faults.replace else { return };
         let Some(node) = replaced(self.scenario, self.seed) else { return };
@@ -68,19 +68,19 @@ impl Schedule<'_> {
                 joins = is("learner");
             }
             then(joins, ask(schedule.scenario, draw, members(&[node], &[], &[]), None));
-            // The new disk has little yet.
+            // The new disk holds little data so far.
             then(is("voter"), ask(schedule.scenario, draw, Question::Compact, Some(target)));
         });
     }
 }
 
-/// A client, drawn, asks this; of this node, or of any.
+/// A random client sends this request to `node`, or to any node if that is `None`.
 fn ask(scenario: &Scenario, draw: &mut Draw, what: Question, node: Option<Target>) -> Act {
     let client = 1 + ClientId::try_from(draw.below(u64::from(scenario.clients.count))).expect("there are few clients");
     Act::Request(client, Ask::new("", what), node)
 }
 
-/// Other members: these vote, these learn, and these go.
+/// A membership change that makes voters, makes learners, and removes the nodes in `gone`.
 fn members(voters: &[NodeId], learners: &[NodeId], gone: &[NodeId]) -> Question {
     Question::Members { voters: voters.to_vec(), learners: learners.to_vec(), gone: gone.to_vec() }
 }

@@ -7,14 +7,14 @@ use raftbox_event::NodeId;
 use raftbox_event::draw::Draw;
 use raftbox_scenario::step::{Ask, Question};
 
-/// Of whom an operation is asked.
+/// The node to which an operation is sent.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Of {
-    /// The leader, whom the client looks for; a success tells who that is.
+    /// The leader, which the client must find. A success identifies the leader.
     Leader,
-    /// Any node: an answer tells nothing about who leads.
-    Anybody,
-    /// One node and no other, as what it does is the node's own.
+    /// Any node. A reply does not identify the leader.
+    Any,
+    /// One specific node, because the operation acts on that node only.
     One,
 }
 
@@ -22,7 +22,7 @@ impl Of {
     pub(super) fn operation(operation: &Operation<'_>) -> Self {
         match operation {
             Operation::Compact => Self::One,
-            Operation::Read(ReadMode::Index | ReadMode::Local, _) => Self::Anybody,
+            Operation::Read(ReadMode::Index | ReadMode::Local, _) => Self::Any,
             _ => Self::Leader,
         }
     }
@@ -60,7 +60,7 @@ pub(super) fn read(mode: ReadMode, key: &[u8]) -> Operation<'_> {
     if mode == ReadMode::Log { Operation::Get(key) } else { Operation::Read(mode, key) }
 }
 
-/// One of the places, by their weights.
+/// Draws an index, with these weights.
 pub(super) fn weighted(draw: &mut Draw, weights: &[u32]) -> usize {
     let mut left = draw.below(weights.iter().map(|weight| u64::from(*weight)).sum());
     let place = weights.iter().position(|weight| match left.checked_sub(u64::from(*weight)) {

@@ -4,7 +4,7 @@ use super::*;
 use raftbox_abi::client::Reason;
 use std::collections::BTreeSet;
 
-/// One client (and the auditor) of three nodes, and its registration answered.
+/// A workload for three nodes, with one registered client and the auditor.
 fn registered() -> (Workload, Queue) {
     let mut workload = Workload::new(1, &Clients { count: 1, attempts: 3, ..Clients::default() }, 3);
     let mut queue = Queue::new(1);
@@ -19,7 +19,7 @@ fn answer(workload: &mut Workload, queue: &mut Queue, operation: u64, attempt: u
     workload.observe_reply(100, 1, Attempt { operation, attempt }.pack(), &body, queue);
 }
 
-/// The session that the client's outstanding operation is asked in.
+/// The session of a request.
 fn session(cause: Option<Cause>) -> u64 {
     let Some(Cause::Request { body, .. }) = cause else { panic!("{cause:?} is no request") };
     Request::decode(&body).unwrap().session
@@ -34,7 +34,7 @@ fn a_client_registers_and_then_asks_in_its_session() {
 }
 
 #[test]
-fn it_follows_a_redirect_and_takes_the_first_success_of_any_attempt() {
+fn a_client_follows_a_redirect_and_accepts_the_first_success() {
     let (mut workload, mut queue) = registered();
     workload.ask(1, 1);
     answer(&mut workload, &mut queue, 1, 0, Reply::Redirect(3));
@@ -45,12 +45,12 @@ fn it_follows_a_redirect_and_takes_the_first_success_of_any_attempt() {
 }
 
 #[test]
-fn two_nodes_that_know_no_better_do_not_keep_it() {
+fn a_client_escapes_a_redirect_loop() {
     let (mut workload, mut queue) = registered();
     workload.ask(1, 1);
     let mut asked = Vec::new();
     for attempt in 0..2 {
-        // S1 names S2, which knows nobody.
+        // S1 redirects to S2, which knows no leader.
         answer(&mut workload, &mut queue, 1, attempt, Reply::Redirect(if attempt == 0 { 2 } else { 0 }));
         let Some(Cause::Request { to, .. }) = workload.retry(1, 1, attempt + 1) else { panic!() };
         asked.push(to);
@@ -72,7 +72,7 @@ fn an_unknown_outcome_ends_the_session() {
 }
 
 #[test]
-fn a_definite_failure_does_not() {
+fn a_definite_failure_keeps_the_session() {
     let (mut workload, mut queue) = registered();
     workload.ask(1, 1);
     answer(&mut workload, &mut queue, 1, 0, Reply::Refused(Reason::LogFull));
