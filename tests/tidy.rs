@@ -131,7 +131,9 @@ fn the_page_stands_on_the_host_and_nothing_stands_on_the_page() {
         let host = manifest.lines().find(|line| line.starts_with("raftbox = ")).unwrap();
         assert!(host.contains("default-features = false"), "{package} takes more of the host than it needs");
     }
-    for below in ["host", "node-guest", "node-guest/abi", "node-guest/bytes"] {
+    let layers = ["event", "observe", "check", "scenarios", "gate", "sim", "explain", "tools"]
+        .map(|layer| format!("host/{layer}"));
+    for below in layers.iter().map(String::as_str).chain(["host", "node-guest", "node-guest/abi", "node-guest/bytes"]) {
         assert!(!manifest(&format!("{below}/Cargo.toml")).contains("raftbox-web"), "{below} points to the page");
     }
 }
@@ -168,7 +170,7 @@ fn runs_are_explained_from_their_events_alone() {
 }
 
 #[test]
-fn the_host_names_its_modules_by_their_folders() {
+fn the_command_uses_no_paths_of_earlier_releases() {
     let old = ["agenda", "cuts", "draw", "engine", "expectation", "fact", "gate", "history", "hunt", "lesson", "link"];
     let old = old.into_iter().chain(["nodes", "plan", "runfile", "shrink", "simulation", "timeline", "trace", "units"]);
     let old: Vec<String> = old.chain(["view", "world"]).map(|name| format!("crate::{name}")).collect();

@@ -4,7 +4,7 @@
 //! their only input: the nodes' [notes](raftbox_abi::note), requests and answers of clients, boots and crashes. So the
 //! checkers work for any guest that writes these notes, and for recorded runs as well as live ones.
 //!
-//! The model (`check/model.rs`) builds logs, roles and durable states from the notes, and passes each change to the
+//! The model (`model.rs`) builds logs, roles and durable states from the notes, and passes each change to the
 //! checkers as a transition. It stores all logs in one tree, in which a number stands for a log prefix. So the cost of a note
 //! does not depend on the length of the logs. Each checker has its own file: a struct with `observe` and `verdict`. A
 //! property keeps its first violation.

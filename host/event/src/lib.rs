@@ -1,4 +1,4 @@
-//! The events of a run.
+//! The events of a run, with their times, units and random numbers.
 //!
 //! A [`Cause`] is an input: the network delivers a message, a node crashes, an alarm rings. An [`Effect`] is the response of a
 //! node, or of the world. A run is causes, each followed by its effects; feeding only the

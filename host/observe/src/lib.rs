@@ -1,4 +1,4 @@
-//! The state of nodes, links and disks, as events tell it.
+//! The state of nodes, links and disks, derived from events.
 //!
 //! Everything here is a fold over events: it never asks the world. So it works for a run under way and for a recorded one.
 

@@ -1,4 +1,4 @@
-//! Scenarios: descriptions of runs, as TOML files.
+//! The inputs of a run: scenarios as TOML files, plans, and the mix of faults of a seed. Also facts, lessons and earlier releases.
 //!
 //! A [`Scenario`] describes a cluster, a network, disks, clients, random faults and scripted [steps](step::Step).
 //! Values that a file leaves out come from its profile ([`calm`, `lossy` or `chaos`](PROFILES)), which has the same
@@ -7,7 +7,7 @@
 //! A run's header, and so its digest, includes the resolved scenario, with all defaults filled in.
 //!
 //! Share links and run files of earlier releases must keep their digests. So a new key needs `skip_serializing_if` for
-//! its default value. Otherwise the [identity](plan/identity.rs) of old scenarios would change.
+//! its default value. Otherwise the identity (`plan/identity.rs`) of old scenarios would change.
 
 pub mod builds;
 mod declaration;

@@ -1,4 +1,4 @@
-//! Tools for whole runs. They find failures, shrink them, and save, share and branch runs.
+//! Tools for whole runs. They test a node under many seeds and scenarios, shrink failures, and save, share and branch runs.
 
 pub mod branch;
 #[cfg(feature = "wasmtime")]
