@@ -52,8 +52,13 @@ impl SyncOverrides {
         self.stalled.insert(sync, Override { step, started });
     }
 
+    /// Stalls all syncs of a node from now on. Returns `false` if they already stall.
     pub(super) fn stall_node(&mut self, node: NodeId, step: Number) -> bool {
-        self.nodes.insert(node, step).is_none()
+        let is_new = !self.nodes.contains_key(&node);
+        if is_new {
+            self.nodes.insert(node, step);
+        }
+        is_new
     }
 
     /// Makes a sync fail, and ends its stall.
@@ -186,5 +191,17 @@ impl SyncOverrides {
         let named = self.stalled.values().chain(self.failing.values()).filter(|entry| !entry.started);
         let next = self.next_fails.values().chain(self.ahead.values()).copied();
         named.map(|entry| entry.step).chain(next).collect()
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_second_stall_of_a_disk_leaves_the_first_step_in_effect() {
+        let mut overrides = SyncOverrides::default();
+        assert_eq!([overrides.stall_node(2, 5), overrides.stall_node(2, 6)], [true, false]);
+        assert_eq!(overrides.holders(), BTreeSet::from([5]));
     }
 }
