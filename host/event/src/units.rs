@@ -7,7 +7,6 @@ use crate::Micros;
 use serde::de::{Error, SeqAccess, Visitor};
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
 use std::fmt;
-use std::marker::PhantomData;
 use std::str::FromStr;
 
 /// The mistake in a value, as the rest of a sentence that begins with "it".
@@ -321,37 +320,43 @@ pub fn from_text<'de, D: Deserializer<'de>, T: FromStr<Err = Wrong>>(
     from: D,
     expected: &'static str,
 ) -> Result<T, D::Error> {
-    from.deserialize_any(Text(expected, PhantomData))
+    let mut value = None;
+    from.deserialize_any(Text(expected, &mut |text| text.parse().map(|read| value = Some(read))))?;
+    Ok(value.expect("the visitor succeeds only after it has read a value"))
 }
 
-/// The reader of a value from a text, with a description of the text.
-struct Text<T>(&'static str, PhantomData<T>);
+/// Passes a text to a function that reads it. One visitor for all types keeps the page small.
+struct Text<'a>(&'static str, &'a mut dyn FnMut(&str) -> Result<(), Wrong>);
 
-/// Reads a number like the same text. The error shows it without quotation marks, as it is in the file.
-fn from_number<T: FromStr<Err = Wrong>, E: Error>(number: &impl ToString) -> Result<T, E> {
-    let number = number.to_string();
-    number
-        .parse()
-        .map_err(|wrong: Wrong| E::custom(format!("it {}", wrong.replacen(&format!("{number:?}"), &number, 1))))
+/// The error about a number. It shows the number without quotation marks, as it is in the file.
+fn of_number<E: Error>(number: &str, wrong: &str) -> E {
+    E::custom(format!("it {}", wrong.replacen(&format!("{number:?}"), number, 1)))
 }
 
-impl<T: FromStr<Err = Wrong>> Visitor<'_> for Text<T> {
-    type Value = T;
+/// Reads a number like the same text.
+fn from_number<E: Error>(number: &str) -> Result<Span, E> {
+    number.parse().map_err(|wrong: Wrong| of_number(number, &wrong))
+}
+
+impl Visitor<'_> for Text<'_> {
+    type Value = ();
 
     fn expecting(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.write_str(self.0)
     }
 
-    fn visit_str<E: Error>(self, text: &str) -> Result<T, E> {
-        text.parse().map_err(|wrong| E::custom(format!("it {wrong}")))
+    fn visit_str<E: Error>(self, text: &str) -> Result<(), E> {
+        (self.1)(text).map_err(|wrong| E::custom(format!("it {wrong}")))
     }
 
-    fn visit_u64<E: Error>(self, number: u64) -> Result<T, E> {
-        from_number(&number)
+    fn visit_u64<E: Error>(self, number: u64) -> Result<(), E> {
+        let number = number.to_string();
+        (self.1)(&number).map_err(|wrong| of_number(&number, &wrong))
     }
 
-    fn visit_i64<E: Error>(self, number: i64) -> Result<T, E> {
-        from_number(&number)
+    fn visit_i64<E: Error>(self, number: i64) -> Result<(), E> {
+        let number = number.to_string();
+        (self.1)(&number).map_err(|wrong| of_number(&number, &wrong))
     }
 }
 
@@ -386,14 +391,14 @@ impl<'de> Deserialize<'de> for Spans {
             }
 
             fn visit_u64<E: Error>(self, number: u64) -> Result<Spans, E> {
-                let span =
-                    from_number(&number).map_err(|wrong: E| E::custom(or_range(wrong.to_string().trim_end())))?;
+                let span = from_number(&number.to_string())
+                    .map_err(|wrong: E| E::custom(or_range(wrong.to_string().trim_end())))?;
                 Ok(Spans { low: span, high: span })
             }
 
             fn visit_i64<E: Error>(self, number: i64) -> Result<Spans, E> {
-                let span =
-                    from_number(&number).map_err(|wrong: E| E::custom(or_range(wrong.to_string().trim_end())))?;
+                let span = from_number(&number.to_string())
+                    .map_err(|wrong: E| E::custom(or_range(wrong.to_string().trim_end())))?;
                 Ok(Spans { low: span, high: span })
             }
 

@@ -38,7 +38,8 @@ const RUNS: [&[&str]; 4] = [
 pub fn compiles(args: &[OsString]) -> Option<std::io::Result<ExitStatus>> {
     let flag = std::env::var_os(FLAG)?;
     let (rustc, args) = args.split_first()?;
-    let is_meant = std::env::var("CARGO_PKG_NAME").is_ok_and(|package| PACKAGES.contains(&package.as_str()));
+    let is_meant =
+        std::env::var_os("CARGO_PKG_NAME").is_some_and(|name| PACKAGES.iter().any(|package| name == *package));
     Some(Command::new(rustc).args(args).args(is_meant.then_some(flag)).status())
 }
 

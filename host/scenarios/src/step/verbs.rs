@@ -14,7 +14,7 @@ use super::{Step, When};
 use crate::fact::Fact;
 use crate::mistake::unknown;
 use raftbox_event::units::Span;
-use raftbox_event::{Alteration, Endpoint, MessageName, NodeId};
+use raftbox_event::{Alteration, Endpoint, MessageName};
 use serde::{Deserialize, Serialize};
 
 /// Defines the keys of a step besides `at`, `after` and `do`.
@@ -303,97 +303,107 @@ impl Step {
 
 impl From<Step> for Table {
     fn from(Step { when, act }: Step) -> Self {
-        let table = Self::of(act);
+        let mut table = Self { r#do: verb_of(&act).into(), ..Self::default() };
+        table.set_keys(act);
         match when {
-            When::At(at) => Self { at: Some(at), ..table },
-            When::After(events) => Self { after: Some(events), ..table },
-            When::Then(span) => Self { then: Some(span), ..table },
-            When::Once(fact) => Self { once: Some(fact), ..table },
+            When::At(at) => table.at = Some(at),
+            When::After(events) => table.after = Some(events),
+            When::Then(span) => table.then = Some(span),
+            When::Once(fact) => table.once = Some(fact),
         }
+        table
+    }
+}
+
+/// The row of [`VERBS`] for an act.
+fn verb_of(act: &Act) -> &'static str {
+    match act {
+        Act::Crash(..) => "crash",
+        Act::Restart(..) => "restart",
+        Act::Pause(_) => "pause",
+        Act::Terminate(_) => "terminate",
+        Act::Resume(_) => "resume",
+        Act::Cut(..) => "cut",
+        Act::Heal(..) => "heal",
+        Act::Partition(_) => "partition",
+        Act::Isolate(..) => "isolate",
+        Act::Clock(..) => "clock",
+        Act::Timeout(_) => "timeout",
+        Act::Elect(_) => "elect",
+        Act::SplitVote(_) => "split-vote",
+        Act::Disk(_, damage) => disk::verb_of(*damage),
+        Act::Expect(_) => "expect",
+        Act::Release(..) => "release",
+        Act::Hold(_) => "hold",
+        Act::Deliver(_) => "deliver",
+        Act::Drop(_) => "drop",
+        Act::Delay(..) => "delay",
+        Act::Duplicate(..) => "duplicate",
+        Act::Alter(..) => "alter",
+        Act::Stall(_) => "stall",
+        Act::Complete(_) => "complete",
+        Act::Fail(_) => "fail",
+        Act::Request(_, Ask { what: Question::Members { .. }, .. }, _) => "members",
+        Act::Request(_, Ask { what: Question::Transfer(_), .. }, _) => "transfer",
+        Act::Request(_, Ask { what: Question::Compact, .. }, _) => "compact",
+        Act::Request(..) => "request",
     }
 }
 
 impl Table {
-    /// The verb and keys of an act.
-    fn of(act: Act) -> Self {
-        let verb = |verb: &str| Self { r#do: verb.into(), ..Self::default() };
-        let of = |name: &str, node: Target| Self { node: Some(node), ..verb(name) };
-        let links = |name: &str, from, to| Self { from: Some(from), to: Some(to), ..verb(name) };
+    /// Sets the keys of an act.
+    fn set_keys(&mut self, act: Act) {
         match act {
-            Act::Crash(node, effect) => Self { effect, ..of("crash", node) },
-            Act::Restart(node, survive) => Self { survive, ..of("restart", node) },
-            Act::Pause(node) => of("pause", node),
-            Act::Terminate(node) => of("terminate", node),
-            Act::Resume(node) => of("resume", node),
-            Act::Cut(from, to) => links("cut", from, to),
-            Act::Heal(from, to) if from.is_empty() && to.is_empty() => verb("heal"),
-            Act::Heal(from, to) => links("heal", from, to),
-            Act::Partition(groups) => Self { groups: Some(groups), ..verb("partition") },
-            Act::Isolate(node, with) => Self { with: Some(with), ..of("isolate", node) },
-            Act::Clock(node, jump, drift) => Self { jump: Some(jump), drift: Some(drift), ..of("clock", node) },
-            Act::Timeout(node) => of("timeout", node),
-            Act::Elect(node) => of("elect", node),
-            Act::SplitVote(nodes) => Self { nodes: Some(nodes), ..verb("split-vote") },
-            Act::Disk(node, damage) => Self { node: Some(node), ..Self::of_damage(damage) },
-            Act::Expect(that) => Self { that: Some(that), ..verb("expect") },
-            Act::Release(from, to) if from.is_empty() && to.is_empty() => verb("release"),
-            Act::Release(from, to) => links("release", from, to),
-            Act::Hold(mail) => verb("hold").mailed(mail),
-            Act::Deliver(one) => verb("deliver").mailed(Mail::One(one)),
-            Act::Drop(one) => verb("drop").mailed(Mail::One(one)),
-            Act::Delay(mail, later) => verb("delay").mailed(mail).timed(later),
-            Act::Duplicate(one, later) => verb("duplicate").mailed(Mail::One(one)).timed(later),
+            Act::Crash(node, effect) => (self.node, self.effect) = (Some(node), effect),
+            Act::Restart(node, survive) => (self.node, self.survive) = (Some(node), survive),
+            Act::Pause(node) | Act::Terminate(node) | Act::Resume(node) | Act::Timeout(node) | Act::Elect(node) => {
+                self.node = Some(node);
+            }
+            Act::Heal(from, to) | Act::Release(from, to) if from.is_empty() && to.is_empty() => {}
+            Act::Cut(from, to) | Act::Heal(from, to) | Act::Release(from, to) => {
+                self.set_messages(Mail::Links(from, to));
+            }
+            Act::Partition(groups) => self.groups = Some(groups),
+            Act::Isolate(node, with) => (self.node, self.with) = (Some(node), Some(with)),
+            Act::Clock(node, jump, drift) => (self.node, self.jump, self.drift) = (Some(node), Some(jump), Some(drift)),
+            Act::SplitVote(nodes) => self.nodes = Some(nodes),
+            Act::Disk(node, damage) => self.set_damage(node, damage),
+            Act::Expect(that) => self.that = Some(that),
+            Act::Hold(messages) => self.set_messages(messages),
+            Act::Deliver(one) | Act::Drop(one) => self.message = Some(Message(one)),
+            Act::Delay(messages, later) => {
+                self.set_messages(messages);
+                self.set_later(later);
+            }
+            Act::Duplicate(one, later) => {
+                self.message = Some(Message(one));
+                self.set_later(later);
+            }
             Act::Alter(one, Alteration { offset, xor }) => {
-                Self { offset: Some(offset), xor: Some(xor), ..verb("alter").mailed(Mail::One(one)) }
+                (self.message, self.offset, self.xor) = (Some(Message(one)), Some(offset), Some(xor));
             }
-            Act::Stall(syncs) => verb("stall").synced(syncs),
-            Act::Complete(syncs) => verb("complete").synced(syncs),
-            Act::Fail(syncs) => verb("fail").synced(syncs),
-            Act::Request(client, Ask { what: Question::Members { voters, learners, gone }, answer, .. }, node) => {
-                let names = |nodes: Vec<NodeId>| {
-                    let names: Vec<_> = nodes.into_iter().map(|id| Name(Endpoint::Node(id))).collect();
-                    Some(names).filter(|names| !names.is_empty())
-                };
-                Self {
-                    client: Some(Name(Endpoint::Client(client))),
-                    voters: names(voters),
-                    learners: names(learners),
-                    gone: names(gone),
-                    node,
-                    answer,
-                    ..verb("members")
-                }
-            }
-            Act::Request(client, Ask { what: Question::Transfer(to), answer, .. }, _) => {
-                Self { client: Some(Name(Endpoint::Client(client))), answer, ..of("transfer", Target::Node(to)) }
-            }
-            Act::Request(client, Ask { what: Question::Compact, answer, .. }, node) => {
-                Self { client: Some(Name(Endpoint::Client(client))), node, answer, ..verb("compact") }
-            }
+            Act::Stall(syncs) | Act::Complete(syncs) | Act::Fail(syncs) => match syncs {
+                Syncs::One(sync) => self.sync = Some(sync),
+                Syncs::Of(node) => self.node = Some(node),
+            },
             Act::Request(client, ask, node) => {
-                Self { client: Some(Name(Endpoint::Client(client))), node, ..verb("request").asking(ask) }
+                (self.client, self.node) = (Some(Name(Endpoint::Client(client))), node);
+                self.set_request(ask);
             }
         }
     }
 
-    fn mailed(self, mail: Mail) -> Self {
-        match mail {
-            Mail::One(one) => Self { message: Some(Message(one)), ..self },
-            Mail::Links(from, to) => Self { from: Some(from), to: Some(to), ..self },
+    fn set_messages(&mut self, messages: Mail) {
+        match messages {
+            Mail::One(one) => self.message = Some(Message(one)),
+            Mail::Links(from, to) => (self.from, self.to) = (Some(from), Some(to)),
         }
     }
 
-    fn timed(self, later: Later) -> Self {
+    fn set_later(&mut self, later: Later) {
         match later {
-            Later::By(by) => Self { by: Some(by), ..self },
-            Later::Until(until) => Self { until: Some(until), ..self },
-        }
-    }
-
-    fn synced(self, syncs: Syncs) -> Self {
-        match syncs {
-            Syncs::One(sync) => Self { sync: Some(sync), ..self },
-            Syncs::Of(node) => Self { node: Some(node), ..self },
+            Later::By(by) => self.by = Some(by),
+            Later::Until(until) => self.until = Some(until),
         }
     }
 

@@ -1,7 +1,26 @@
 //! The verbs for disk faults.
 
 use super::Table;
+use crate::step::Target;
 use crate::step::act::{Act, Damage, Place};
+
+/// The verb of a disk fault.
+pub(super) fn verb_of(damage: Damage) -> &'static str {
+    match damage {
+        Damage::Rot(_) => "rot",
+        Damage::Wipe => "wipe",
+        Damage::Swap(_) => "swap",
+        Damage::Lie(true) => "lie",
+        Damage::Lie(false) => "honest",
+        Damage::Fill(true) => "fill",
+        Damage::Fill(false) => "free",
+        Damage::FailWrite => "fail-write",
+        Damage::Misdirect => "misdirect",
+        Damage::Backup => "backup",
+        Damage::Restore(_) => "restore",
+        Damage::Slow(_) => "slow-disk",
+    }
+}
 
 impl Table {
     /// The step that damages the disk of its node.
@@ -9,23 +28,23 @@ impl Table {
         Act::Disk(self.node(), damage)
     }
 
-    /// The verb and keys of a disk fault.
-    pub(super) fn of_damage(damage: Damage) -> Self {
-        let verb = |verb: &str| Self { r#do: verb.into(), ..Self::default() };
+    /// Sets the keys of a disk fault.
+    pub(super) fn set_damage(&mut self, node: Target, damage: Damage) {
+        self.node = Some(node);
         match damage {
-            Damage::Rot(None) => verb("rot"),
             Damage::Rot(Some(Place { file, offset, xor })) => {
-                Self { file: Some(file), offset: Some(offset), xor: Some(xor), ..verb("rot") }
+                (self.file, self.offset, self.xor) = (Some(file), Some(offset), Some(xor));
             }
-            Damage::Wipe => verb("wipe"),
-            Damage::Swap(with) => Self { other: Some(with), ..verb("swap") },
-            Damage::Lie(lies) => verb(if lies { "lie" } else { "honest" }),
-            Damage::Fill(full) => verb(if full { "fill" } else { "free" }),
-            Damage::FailWrite => verb("fail-write"),
-            Damage::Misdirect => verb("misdirect"),
-            Damage::Backup => verb("backup"),
-            Damage::Restore(other) => Self { other, ..verb("restore") },
-            Damage::Slow(by) => Self { by: Some(by), ..verb("slow-disk") },
+            Damage::Swap(with) => self.other = Some(with),
+            Damage::Restore(other) => self.other = other,
+            Damage::Slow(by) => self.by = Some(by),
+            Damage::Rot(None)
+            | Damage::Wipe
+            | Damage::Lie(_)
+            | Damage::Fill(_)
+            | Damage::FailWrite
+            | Damage::Misdirect
+            | Damage::Backup => {}
         }
     }
 

@@ -92,19 +92,38 @@ impl Table {
         Ok(Act::Request(client, Ask { answer: self.answer.clone(), ..Ask::new("", what) }, to))
     }
 
-    pub(super) fn asking(self, Ask { key, what, answer }: Ask) -> Self {
-        let ask = |name: &str| Self { ask: Some(name.into()), key: Some(key), answer, ..self };
-        match what {
-            Question::Get(ReadMode::Log) => ask("get"),
-            Question::Get(mode) => Self { mode: Some(mode.word().into()), ..ask("get") },
-            Question::Put(value) => Self { value: Some(value), ..ask("put") },
-            Question::Delete => ask("delete"),
-            Question::CompareAndSet(expect, value) => Self { expect, value: Some(value), ..ask("compare-and-set") },
-            Question::Append(value) => Self { value: Some(value), ..ask("append") },
-            Question::Increment(amount) => Self { amount: Some(amount), ..ask("increment") },
-            Question::Transfer(_) | Question::Compact | Question::Members { .. } => {
-                unreachable!("it has a verb of its own")
+    /// Sets the keys of a request.
+    pub(super) fn set_request(&mut self, Ask { key, what, answer }: Ask) {
+        let names = |nodes: Vec<NodeId>| {
+            (!nodes.is_empty()).then(|| nodes.into_iter().map(|id| Name(Endpoint::Node(id))).collect())
+        };
+        self.answer = answer;
+        let (ask, value) = match what {
+            Question::Members { voters, learners, gone } => {
+                (self.voters, self.learners, self.gone) = (names(voters), names(learners), names(gone));
+                return;
             }
-        }
+            Question::Transfer(to) => {
+                self.node = Some(Target::Node(to));
+                return;
+            }
+            Question::Compact => return,
+            Question::Get(mode) => {
+                self.mode = (mode != ReadMode::Log).then(|| mode.word().into());
+                ("get", None)
+            }
+            Question::Put(value) => ("put", Some(value)),
+            Question::Delete => ("delete", None),
+            Question::CompareAndSet(expect, value) => {
+                self.expect = expect;
+                ("compare-and-set", Some(value))
+            }
+            Question::Append(value) => ("append", Some(value)),
+            Question::Increment(amount) => {
+                self.amount = Some(amount);
+                ("increment", None)
+            }
+        };
+        (self.ask, self.key, self.value) = (Some(ask.into()), Some(key), value);
     }
 }
