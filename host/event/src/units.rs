@@ -58,8 +58,8 @@ impl Kind {
         if !digits(whole) || !digits(fraction) {
             return self.examples.into();
         }
-        let meant = unit.to_lowercase();
-        let known = |name: &&str| name.to_lowercase() == meant;
+        let meant = unit.to_ascii_lowercase();
+        let known = |name: &&str| name.to_ascii_lowercase() == meant;
         let unit = self.units.iter().map(|(name, _)| *name).find(known);
         let unit = unit.or_else(|| self.spellings.iter().find(|(other, _)| *other == meant).map(|(_, unit)| *unit));
         match unit {

@@ -35,6 +35,7 @@
 
 use super::fact::Fact;
 use super::mistake::unknown;
+use raftbox_event::sorted::SharedSort as _;
 use raftbox_event::units::Ratio;
 use raftbox_event::units::{Size, Span, Spans};
 use serde::{Deserialize, Serialize};
@@ -290,7 +291,7 @@ impl Faults {
         }
         if self.has(kind) && !self.without.iter().any(|off| off == kind) {
             self.without.push(kind.to_owned());
-            self.without.sort();
+            self.without.shared_sort();
         }
         Ok(())
     }

@@ -95,7 +95,7 @@ fn unknown_key(message: &str) -> Option<String> {
 /// The known names that are most similar to this one, if somebody could have meant them. Case, spaces and hyphens do not
 /// count.
 fn similar<'a>(name: &str, known: impl IntoIterator<Item = &'a str>) -> Vec<&'a str> {
-    let plain = |name: &str| name.to_lowercase().replace([' ', '-'], "_");
+    let plain = |name: &str| name.to_ascii_lowercase().replace([' ', '-'], "_");
     let name = plain(name);
     // In a short name, a single wrong letter already gives another word.
     let most = (name.chars().count() / 3).min(2);

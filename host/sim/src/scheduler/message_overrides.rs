@@ -6,6 +6,7 @@
 
 use super::queue::{Due, Item};
 use super::script::Number;
+use raftbox_event::sorted::SharedSort as _;
 use raftbox_event::sorted::{Map, Set};
 use raftbox_event::{Alteration, Endpoint, MessageName, Micros};
 use std::collections::BTreeSet;
@@ -200,8 +201,10 @@ impl MessageOverrides {
 
     /// All held or slowed links.
     pub(super) fn links(&self) -> Vec<Link> {
-        let links: BTreeSet<Link> = self.held.keys().chain(self.slow.keys()).copied().collect();
-        links.into_iter().collect()
+        let mut links: Vec<Link> = self.held.keys().chain(self.slow.keys()).copied().collect();
+        links.shared_sort();
+        links.dedup();
+        links
     }
 
     /// Ends the hold and the delay of a link, and returns the messages that waited there, in order.

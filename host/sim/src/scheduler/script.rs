@@ -14,7 +14,7 @@ use raftbox_scenario::fact::{Fact, Facts, Quantity};
 use raftbox_scenario::plan::Plan;
 use raftbox_scenario::step::{Step, When};
 use serde::Serialize;
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 use std::fmt;
 use xxhash_rust::xxh3::xxh3_64;
 
@@ -171,7 +171,8 @@ impl Script {
         let same =
             |one: &(Origin, Micros, Number), other: &(Origin, Micros, Number)| (one.0, one.1) == (other.0, other.1);
         let firsts = self.timed.chunk_by(same).map(|together| (together[0].2, together[0].1));
-        let firsts: BTreeMap<Number, Micros> = firsts.collect();
+        let mut firsts: Vec<(Number, Micros)> = firsts.collect();
+        firsts.shared_sort();
         let hash = |number: Number| xxh3_64(self.step(number).to_string().as_bytes());
         firsts.into_iter().map(|(number, at)| (at, number, hash(number))).collect()
     }

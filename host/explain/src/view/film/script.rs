@@ -239,7 +239,7 @@ pub(super) fn count(number: usize) -> String {
 #[must_use]
 pub fn upper(text: &str) -> String {
     let mut letters = text.chars();
-    letters.next().map_or_else(String::new, |first| first.to_uppercase().chain(letters).collect())
+    letters.next().map_or_else(String::new, |first| format!("{}{}", first.to_ascii_uppercase(), letters.as_str()))
 }
 
 impl Writer<'_> {
