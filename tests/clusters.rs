@@ -225,7 +225,8 @@ fn steps_and_random_faults_follow_the_leader_in_the_logs() {
 /// Records servers that each print one line: S1 after a second, S2 after two, and so on.
 fn recording(lines: &[&str]) -> Recording {
     let kinds: Vec<Kind> = (1..).zip(lines).map(|(seconds, line)| prints(seconds, line)).collect();
-    let rules = "log = { candidate = 'ask {term}', vote = 'for {node} in {term}', commit = 'safe {index}' }";
+    let rules =
+        "log = { leader = 'lead', candidate = 'ask {term}', vote = 'for {node} in {term}', commit = 'safe {index}' }";
     let other = |node| format!("[[program.other]]\nwasm = '{node}'\nnodes = ['S{node}']\n{rules}\n");
     let others: String = (2..=lines.len()).map(other).collect();
     let (header, simulation) = simulate(&kinds, &format!("nodes = {}\n{others}", lines.len()), 1);
@@ -244,8 +245,8 @@ fn the_picture_has_the_votes_and_commits_in_the_logs() {
     let run = recording(&["ask 4", "for s1 in 3", "for s1 in 4", "safe 41", "hello"]);
     let votes = [1_500, 2_500, 3_500].map(|at| picture(&run, at).nodes[0].votes);
     assert_eq!(votes, [(1, 2), (1, 2), (2, 2)], "S2 voted in another term, and S4 and S5 have no role");
-    let news: Vec<String> = picture(&run, 6_000).nodes.into_iter().map(|node| node.more[0].clone()).collect();
-    assert_eq!(news, ["ask 4", "voted for S1", "voted for S1", "committed 41", "hello"]);
+    let news: Vec<String> = picture(&run, 6_000).nodes.into_iter().map(|node| node.more.join(", ")).collect();
+    assert_eq!(news, ["", "voted for S1", "voted for S1", "committed 41, safe 41", "hello"]);
     let fields = run.tables().programs.as_ref().unwrap().fields(3, u64::MAX);
     assert_eq!(fields, [("role", "follower".into()), ("term", "4".into()), ("vote", "S1".into())]);
 

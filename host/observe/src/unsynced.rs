@@ -346,6 +346,9 @@ impl Unsynced {
         let in_doubt = match self.operations.len() {
             0 if self.failed.0 == 0 => "all its writes are on disk".into(),
             0 => String::new(),
+            _ if self.operations.iter().all(|operation| operation.truncates) => {
+                "a new size of a file is not on disk yet".into()
+            }
             1 => format!("its last write ({bytes} bytes) is not on disk yet"),
             count => format!("its last {count} writes ({bytes} bytes) are not on disk yet"),
         };
@@ -416,6 +419,15 @@ impl Fate {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn a_truncate_is_not_called_a_write_of_no_bytes() {
+        let mut unsynced = Unsynced::default();
+        unsynced.observe(&Effect::Truncate { node: 1, file: 2, len: 4096 });
+        assert_eq!(unsynced.words(), "a new size of a file is not on disk yet");
+        unsynced.observe(&Effect::Write { node: 1, file: 2, offset: 0, len: 7, hash: 0 });
+        assert_eq!(unsynced.words(), "its last 2 writes (7 bytes) are not on disk yet");
+    }
 
     #[test]
     fn unsynced_writes_are_counted_as_saved_torn_or_lost() {

@@ -77,15 +77,18 @@ impl Programs {
         reports[..reports.partition_point(|report| report.event <= event)].last()
     }
 
+    /// Whether a server ever reports a role. A machine may run something else, such as an application.
+    fn is_member(&self, node: NodeId) -> bool {
+        let reports = self.reports.get((node as usize).wrapping_sub(1));
+        reports.is_some_and(|reports| reports.iter().any(|report| report.server.role.is_some()))
+    }
+
     /// The votes of a candidate at an event, and the number that it needs. Both are 0 if the logs have no votes.
     fn votes(&self, candidate: NodeId, term: u64, event: u64) -> (usize, usize) {
         if !self.has_votes {
             return (0, 0);
         }
-        // A machine may run something else, such as an application.
-        let is_member =
-            |(_, reports): &(NodeId, &Vec<Report>)| reports.iter().any(|report| report.server.role.is_some());
-        let members = (1..).zip(&self.reports).filter(is_member).map(|(node, _)| node);
+        let members = (1..).take(self.reports.len()).filter(|node| self.is_member(*node));
         let has_voted = |node: &NodeId| {
             let is_for_it = |report: &Report| (report.server.term, report.server.vote) == (term, Some(candidate));
             *node == candidate || self.report(*node, event).is_some_and(is_for_it)
@@ -195,19 +198,20 @@ fn server(node: &mut Node, programs: &Programs, recording: &Recording, view: &Vi
         writes => Some(format!("{writes} writes not synced")),
     };
     let starts = (shown.noted.boots > 1).then(|| format!("started {} times", shown.noted.boots));
-    let said = program.printed.map(|event| {
+    // The start of a line in the log of a Raft server is rarely more than its time and level.
+    let said = program.printed.filter(|_| !programs.is_member(node.id)).map(|event| {
         let line = line(recording, event);
         match line.char_indices().nth(LINE) {
             Some((end, _)) => format!("{}…", &line[..end]),
             None => line,
         }
     });
-    node.more = [unsynced.or(news).or(starts), said].into_iter().flatten().collect();
+    node.more = [news.or(unsynced).or(starts), said].into_iter().flatten().collect();
 }
 
-/// Shows the state that a Raft server has printed. Returns its latest commit or its vote, in words.
+/// Shows the state that a Raft server has printed. Returns its latest commit, or its vote during an election, in words.
 fn raft_server(node: &mut Node, programs: &Programs, event: u64) -> Option<String> {
-    let Report { server: Server { role, term, vote, commit, .. }, since, is_commit, .. } =
+    let Report { server: Server { role, term, vote, leader, commit }, since, is_commit, .. } =
         *programs.report(node.id, event)?;
     if role.is_some() {
         let votes = if role == Some(Role::Candidate) { programs.votes(node.id, term, event) } else { (0, 0) };
@@ -219,5 +223,5 @@ fn raft_server(node: &mut Node, programs: &Programs, event: u64) -> Option<Strin
     if is_commit {
         return Some(format!("committed {commit}"));
     }
-    vote.filter(|vote| *vote != node.id).map(|vote| format!("voted for S{vote}"))
+    vote.filter(|vote| *vote != node.id && leader.is_none()).map(|vote| format!("voted for S{vote}"))
 }
