@@ -32,6 +32,7 @@
 //! | [`diff`] | the differences between two states |
 //!
 //! ```
+//! # mod raftbox { pub use {raftbox_event as event, raftbox_explain as explain, raftbox_scenario as scenario}; }
 //! use raftbox::event::{Cause, Encoder};
 //! use raftbox::scenario::Scenario;
 //! use raftbox::event::trace::{Keep, Trace};

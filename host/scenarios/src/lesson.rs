@@ -6,6 +6,7 @@
 //! is a goal with a broken node and a limited number of moves.
 //!
 //! ```
+//! # mod raftbox { pub use raftbox_scenario as scenario; }
 //! use raftbox::scenario::lesson::{LESSONS, Lesson};
 //!
 //! let (name, _) = LESSONS[0];

@@ -1,6 +1,7 @@
 //! Campaigns run many seeds of a scenario in `cargo test`. Each failure is reported with a command that reproduces it.
 //!
 //! ```no_run
+//! # mod raftbox { pub use raftbox_tools as tools; }
 //! use raftbox::tools::campaign::Campaign;
 //! # fn guest() -> Vec<u8> { Vec::new() }
 //!

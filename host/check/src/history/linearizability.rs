@@ -78,6 +78,7 @@ pub enum Initial {
 /// The verdict on a history.
 ///
 /// ```
+/// # mod raftbox { pub use raftbox_check as check; }
 /// use raftbox::check::history::{Answer, Call, History, Operation};
 /// use raftbox::check::history::linearizability::{Options, Verdict, check};
 ///
@@ -147,6 +148,7 @@ pub fn check(history: &History, options: Options) -> Report {
 /// Checks a history like [`check`], but each key has the value `initial` at first.
 ///
 /// ```
+/// # mod raftbox { pub use raftbox_check as check; }
 /// use raftbox::check::history::{Answer, Call, History, Operation};
 /// use raftbox::check::history::linearizability::{Initial, Options, Verdict, check_from};
 ///
