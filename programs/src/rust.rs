@@ -139,10 +139,13 @@ impl Cargo {
             )));
         }
         let targets = Path::new(ask("rustc", &["--print=sysroot"], Vec::new())?.trim()).join("lib/rustlib");
+        // rustup fails if two processes add a target at the same time. Some systems cannot lock a folder.
+        let lock = File::open(&targets).inspect(|folder| drop(folder.lock()));
         for target in [TARGET, C_TARGET].into_iter().filter(|target| !targets.join(target).exists()) {
             let missing = |error| Failure(format!("Rust lacks the target {target}, and rustup cannot add it: {error}"));
             ask("rustup", &["target", "add", target], Vec::new()).map_err(missing)?;
         }
+        drop(lock);
         // Cargo does not notice another wrapper, and confuses packages of one name in different workspaces.
         let key = format!(
             "{} {workspace:?} {targets:?} {version} {LIBC:?} {:?}",
