@@ -62,3 +62,20 @@ fn clients_stand_on_the_stage_and_hide_neither_nodes_nor_their_logs() {
         assert_eq!(page.js(script, &json!(null)), json!([]));
     });
 }
+
+#[test]
+fn no_panel_takes_the_room_of_the_cluster_on_a_phone() {
+    with_page(given, |page| {
+        resize(page, 390);
+        page.open("");
+        let script = "
+            const heights = [];
+            for (const tab of ['Story', 'Messages', 'Clients', 'Node']) {
+                $(`#tab-${tab}`).click();
+                await turn();
+                heights.push($('.scene').clientHeight);
+            }
+            return heights.map((height) => height > 300);";
+        assert_eq!(page.js(script, &json!(null)), json!([true, true, true, true]));
+    });
+}
