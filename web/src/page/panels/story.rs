@@ -40,9 +40,9 @@ pub(super) fn Story() -> impl IntoView {
     let list = NodeRef::<leptos::html::Ol>::new();
     Effect::new(move |_| {
         let _ = (passed.get(), story.read());
-        // It is marked before it is looked for.
+        // The line is marked before the next frame. By then the reader may have chosen another panel.
         request_animation_frame(move || {
-            if let Some(Ok(Some(now))) = list.get_untracked().map(|list| list.query_selector(".now")) {
+            if let Some(Ok(Some(now))) = list.try_get_untracked().flatten().map(|list| list.query_selector(".now")) {
                 crate::page::browser::reveal(&now);
             }
         });
