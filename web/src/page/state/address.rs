@@ -1,9 +1,9 @@
 //! The address names what is shown: the run, all that was done to it, and where in it. So a reload, the way back and a copied
 //! address lead to the same place.
 //!
-//! What stands behind the `#` is a list of `name=value`: `scenario` and `seed`, or `run`, a run file beside the page or in the address, or `link`,
-//! which holds a whole plan; `guest`, a guest beside the page that runs it; and `at`, the seconds of the run. `lesson` shows a lesson or a
-//! challenge beside it, `embed` leaves out what surrounds the cluster, and `crash` crashes the leader. A link may stand there by itself.
+//! A list of `name=value` follows the `#`. The run is named by `scenario` and `seed`, by `run` (a run file beside the page or in the
+//! address), or by `link` (a whole plan). `guest` names a guest beside the page, and `at` the time in seconds. `lesson` shows a lesson or
+//! a challenge, `embed` shows only the cluster, and `crash` crashes the leader. A link can also follow the `#` without a name.
 
 use super::session::{self, Brought, Opened, Session};
 use super::{FIRST, Goal, Page, branches, library};
