@@ -270,6 +270,10 @@ fn a_small_run_has_a_link_and_a_large_one_is_refused() {
     let link = last["link"].as_str().unwrap();
     assert!(code == 0 && link.starts_with("run=events:"), "{json}");
     assert!(share("10ms", "text").0.ends_with(&format!("link        {link}\n")));
+    let [file, saved] = ["cluster.toml", "saved.run"].map(|name| folder.path().join(name).display().to_string());
+    let (both, _) = command(&["cluster", &file, "--quiet", "--share", "--out", &saved]);
+    assert!(both.contains("saved seed 0") && both.ends_with(&format!("link        {link}\n")), "{both}");
+    assert_eq!(command(&["replay", &saved]).1, 0);
     let (refusal, code) = command(&["run", "--link", link]);
     assert!(code == 2 && refusal.contains("open sandbox.html#LINK"), "{refusal}");
     let (refusal, code) = share("30s", "text");

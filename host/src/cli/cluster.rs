@@ -111,9 +111,12 @@ struct Prepared<'a> {
 }
 
 impl Prepared<'_> {
+    fn plan(&self, seed: u64) -> Plan {
+        Plan { scenario: self.scenario.clone(), seed, interventions: Vec::new() }
+    }
+
     fn header(&self, seed: u64) -> Header {
-        let plan = Plan { scenario: self.scenario.clone(), seed, interventions: Vec::new() };
-        Header::by(plan, self.servers.sha256())
+        Header::by(self.plan(seed), self.servers.sha256())
     }
 
     /// Runs a seed. The output is that of a single run, or the digest.
@@ -171,36 +174,16 @@ impl Prepared<'_> {
         Ok((record, turns, verdicts, tests, expectations))
     }
 
-    /// Runs a seed again, and keeps its events.
-    fn record(&self, seed: u64, disk: &Disk) -> Result<RunFile, CliError> {
-        let header = self.header(seed);
-        let mut simulation = Simulation::new(Rc::new(self.servers.engine(disk)), &header, Keep::All)?;
-        simulation.run()?;
-        Ok(RunFile::of(header, &simulation.record().trace))
-    }
-
-    /// Runs a seed again, and prints a link with its events.
-    fn share(&self, seed: u64, format: Format, out: &mut dyn Write) -> Result<(), CliError> {
-        let link = share_link::recorded(&self.record(seed, &Disk::default())?).map_err(|too_long| {
-            wrong(format!("--share: {too_long}; use a shorter run, or share a page or a run file (--html or --out)"))
-        })?;
-        match format {
-            Format::Json => Ok(writeln!(out, "{}", json!({ "seed": seed, "link": link }))?),
-            Format::Text => Ok(writeln!(out, "{FAINT}link        {FAINT:#}{link}")?),
-        }
-    }
-
-    /// Runs a seed again, and writes the wanted files: the run with everything that it needs, and the page with the run.
-    fn save(&self, seed: u64, wanted: &Wanted<'_>, out: &mut dyn Write) -> Result<(), CliError> {
-        let disk = Disk::recorder();
-        let run = self.record(seed, &disk)?;
+    /// Writes the wanted files of a run: the page, and the run file with the programs and what they read from `disk`.
+    fn save(&self, run: &RunFile, disk: &Disk, wanted: &Wanted<'_>, out: &mut dyn Write) -> Result<(), CliError> {
+        let seed = run.head.header.plan.seed;
         if let Some((file, page)) = &wanted.html {
             let document = html::document_of(page, &run.head.header, [("given.run".to_owned(), run.write())])?;
             files::write_new("--html", file, document.as_bytes())?;
             writeln!(out, "saved seed {seed} as a page: {}", file.display())?;
         }
         if let Some(file) = wanted.run {
-            let size = files::write_run(file, &run.with_guests(self.servers.packed(&disk)?))?;
+            let size = files::write_run(file, &run.clone().with_guests(self.servers.packed(disk)?))?;
             writeln!(out, "saved seed {seed}, {} KiB: raftbox replay {}", size >> 10, quoted(&file.to_string_lossy()))?;
         }
         Ok(())
@@ -231,6 +214,17 @@ impl Prepared<'_> {
             quoted(&file.to_string_lossy())
         )?;
         Ok(())
+    }
+}
+
+/// Prints a link with the events of a run.
+fn share(run: &RunFile, format: Format, out: &mut dyn Write) -> Result<(), CliError> {
+    let link = share_link::recorded(run).map_err(|too_long| {
+        wrong(format!("--share: {too_long}; use a shorter run, or share a page or a run file (--html or --out)"))
+    })?;
+    match format {
+        Format::Json => Ok(writeln!(out, "{}", json!({ "seed": run.head.header.plan.seed, "link": link }))?),
+        Format::Text => Ok(writeln!(out, "{FAINT}link        {FAINT:#}{link}")?),
     }
 }
 
@@ -373,14 +367,16 @@ pub(super) fn run(
         (Some(file), None) => Ok(writeln!(notes, "{}", unwritten(&file.to_string_lossy()))?),
         (None, _) => Ok(()),
     };
-    let saved = match (&wanted.files()[..], tested.first.or(options.single())) {
-        ([], _) => Ok(()),
-        (_, Some(seed)) => prepared.save(seed, &wanted, notes),
-        (files, None) => files.iter().try_for_each(|file| Ok(writeln!(notes, "{}", unwritten(file))?)),
+    let seed = tested.first.or(options.single()).filter(|_| args.share || !wanted.files().is_empty());
+    let disk = Disk::recorder();
+    let recorded = seed.map(|seed| prepared.servers.record(prepared.plan(seed), &disk)).transpose()?;
+    let saved = match &recorded {
+        Some(run) => prepared.save(run, &disk, &wanted, notes),
+        None => wanted.files().iter().try_for_each(|file| Ok(writeln!(notes, "{}", unwritten(file))?)),
     };
-    let shared = match tested.first.or(options.single()) {
+    let shared = match &recorded {
         _ if !args.share => Ok(()),
-        Some(seed) => prepared.share(seed, format, out),
+        Some(run) => share(run, format, out),
         None => Ok(writeln!(notes, "no seed failed, so there is no link")?),
     };
     files::all_written([tested.written, junit, shrunk, saved, shared])?;

@@ -4,15 +4,12 @@
 
 use super::programs::{self, Servers};
 use crate::cli::{CliError, Environment};
-use crate::event::trace::Keep;
 use crate::scenario::Scenario;
 use crate::scenario::plan::{Header, Plan};
-use crate::sim::simulation::Simulation;
 use crate::tools::run_file::{PackedGuest, RunFile};
 use raftbox_programs::Disk;
 use std::io::Write;
 use std::path::Path;
-use std::rc::Rc;
 use std::sync::{Mutex, PoisonError};
 
 /// The number of runs to keep. So the reader sees an earlier branch at once.
@@ -55,15 +52,13 @@ impl Live {
 
     /// Runs the cluster, and returns the run file.
     fn make(&self, plan: Plan) -> Result<Vec<u8>, CliError> {
-        let header = Header::by(plan, self.servers.sha256());
         let disk = self.recorded.as_ref().map_or_else(Disk::recorder, |(disk, _)| disk.clone());
-        let mut simulation = Simulation::new(Rc::new(self.servers.engine(&disk)), &header, Keep::All)?;
-        simulation.run()?;
+        let run = self.servers.record(plan, &disk)?;
         let guests = match &self.recorded {
             Some((_, guests)) => guests.clone(),
             None => self.servers.packed(&disk)?,
         };
-        Ok(RunFile::of(header, &simulation.record().trace).with_guests(guests).write())
+        Ok(run.with_guests(guests).write())
     }
 
     /// Returns the run file of a seed with these steps of the reader. It does not run the same plan twice.

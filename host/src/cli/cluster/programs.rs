@@ -4,15 +4,18 @@ use super::{Built, source};
 use crate::cli::programs::compile;
 use crate::cli::{CliError, Environment, files, wrong};
 use crate::event::SERVERS_MAX;
+use crate::event::trace::Keep;
 use crate::scenario::Scenario;
-use crate::scenario::plan::sha256;
+use crate::scenario::plan::{Header, Plan, sha256};
 use crate::sim::engine::programs::{Kind, Programs};
+use crate::sim::simulation::Simulation;
 use crate::tools::run_file::{PackedGuest, RunFile};
 use raftbox_programs::interrupt::Choice;
 use raftbox_programs::{Disk, Recording, Settings};
 use serde::{Deserialize, Serialize};
 use std::io::Write;
 use std::path::{Path, PathBuf};
+use std::rc::Rc;
 use std::sync::OnceLock;
 
 /// The programs of a cluster, in the order of [`Scenario::programs`].
@@ -70,6 +73,14 @@ impl Servers {
             Kind { program: kind.program.clone(), settings }
         };
         Programs::new(self.kinds.iter().map(kind).collect())
+    }
+
+    /// Runs a plan, and returns its events as a run file without the programs.
+    pub(super) fn record(&self, plan: Plan, disk: &Disk) -> Result<RunFile, CliError> {
+        let header = Header::by(plan, self.sha256());
+        let mut simulation = Simulation::new(Rc::new(self.engine(disk)), &header, Keep::All)?;
+        simulation.run()?;
+        Ok(RunFile::of(header, &simulation.record().trace))
     }
 
     /// Returns the SHA-256 of each module.
