@@ -296,6 +296,11 @@ impl Show {
     fn lists_events(&self) -> bool {
         self.events || self.filter.is_given()
     }
+
+    /// Whether the command prints more text than the result.
+    fn has_text(&self) -> bool {
+        self.format == Format::Text && !self.quiet
+    }
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]

@@ -6,6 +6,7 @@
 //! | [`event_lines`] | one line for each event |
 //! | [`timeline`] | the story: one sentence for each important event |
 //! | [`view`] | the state after any event, its sentence, its reason, and the film |
+//! | `summary` | the facts for the report of a run |
 //! | `signs` | the mark, the word and the tone of an event |
 //! | `phrases` | the words for operations, replies, roles, clocks and members |
 //! | `refusals` | why a node denies a vote, or rejects an append or a request |
@@ -15,5 +16,7 @@ pub mod event_lines;
 mod phrases;
 mod refusals;
 mod signs;
+#[doc(hidden)]
+pub mod summary;
 pub mod timeline;
 pub mod view;

@@ -199,12 +199,6 @@ impl Timeline {
         self.story.tell(mark, tone, text);
     }
 
-    /// Whether there are new sentences to [`take`](Self::take).
-    #[must_use]
-    pub fn has_entries(&self) -> bool {
-        !self.story.entries.is_empty()
-    }
-
     /// Returns and removes the sentences since the last call.
     pub fn take(&mut self) -> Vec<Entry> {
         std::mem::take(&mut self.story.entries)

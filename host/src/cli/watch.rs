@@ -7,11 +7,11 @@ use super::report::Report;
 use super::state::{Place, State as NodeState};
 use super::{CliError, Environment, Format, Show, refuses_settings};
 use crate::check::Verdict;
-use crate::check::needs::NoteKinds;
 use crate::event::trace::Keep;
-use crate::event::{Cause, Effect, Event, Micros, one_line};
+use crate::event::{Cause, Micros, one_line};
 use crate::explain::event_lines::{Line, Text, printable};
-use crate::explain::timeline::{Entry, Timeline, seconds, with_violations};
+use crate::explain::summary::Summary;
+use crate::explain::timeline::{Entry, seconds, with_violations};
 use crate::observe::Observed;
 use crate::observe::nodes::State;
 use crate::scenario::expectation::Expectation;
@@ -28,25 +28,24 @@ use std::time::Instant;
 /// The maximum number of guest errors to print.
 const ERRORS_SHOWN: usize = 5;
 
+/// The form in which the command prints events.
+enum Listing {
+    Text,
+    Json(List),
+}
+
 /// Prints a run while it runs, and collects the data for the report.
 pub(super) struct Watch<'a> {
     show: &'a Show,
-    lists_events: bool,
     environment: &'a Environment,
     out: &'a mut dyn Write,
-    timeline: Timeline,
+    summary: Summary,
     started: Instant,
-    /// The timeline entries that are not printed yet, each with the number of its event.
-    told: Vec<(u64, Entry)>,
-    /// The list of events, if the output is JSON.
-    list: Option<List>,
-    halted: Option<String>,
-    notes: NoteKinds,
+    /// `None` unless the user asked for events instead of the timeline.
+    listing: Option<Listing>,
     /// The remarks about steps. `None` in a replay, which performs no steps.
     remarks: Option<Vec<Remark>>,
     expectations: Option<Vec<Expectation>>,
-    /// The number of steps so far.
-    steps: usize,
     /// The nodes in the event filter, and the last event in its range.
     asked: Place,
     /// Whether the user runs a guest of their own, and may want to know more about its failures.
@@ -60,20 +59,20 @@ pub(super) struct Watch<'a> {
 impl<'a> Watch<'a> {
     #[allow(clippy::disallowed_methods, reason = "the command prints the speed of a run")]
     pub(super) fn new(header: &Header, show: &'a Show, environment: &'a Environment, out: &'a mut dyn Write) -> Self {
+        let listing = show.lists_events().then(|| match show.format {
+            Format::Text => Listing::Text,
+            Format::Json => Listing::Json(List::default()),
+        });
+        let prints_timeline = show.has_text() && listing.is_none();
         Self {
             show,
-            lists_events: show.lists_events(),
             environment,
             out,
-            timeline: Timeline::new(&header.plan.scenario),
+            summary: Summary::new(&header.plan.scenario, prints_timeline),
             started: Instant::now(),
-            told: Vec::new(),
-            list: (show.format == Format::Json && show.lists_events()).then(List::default),
-            halted: None,
-            notes: NoteKinds::default(),
+            listing,
             remarks: None,
             expectations: None,
-            steps: 0,
             asked: Place { nodes: show.filter.nodes(), steps: 0, event: 0, at: 0 },
             has_own_guest: false,
             states: Vec::new(),
@@ -87,13 +86,9 @@ impl<'a> Watch<'a> {
         self
     }
 
-    fn is_text(&self) -> bool {
-        self.show.format == Format::Text && !self.show.quiet
-    }
-
     /// Prints a title with the scenario, the seed and the nodes.
     pub(super) fn title(&mut self, header: &Header) -> Result<(), CliError> {
-        if !self.is_text() {
+        if !self.show.has_text() {
             return Ok(());
         }
         let Plan { scenario, seed, interventions } = &header.plan;
@@ -135,22 +130,20 @@ impl<'a> Watch<'a> {
                 Ok(true) => {}
                 Ok(false) => break,
                 Err(abort) => {
-                    self.print_told();
+                    self.print_entries();
                     return Err(abort.into());
                 }
             }
             // Entries after the first violation wait, because later checks can add violations before them.
             let wants_place = self.has_own_guest && violation.is_none();
-            if wants_place || !self.told.is_empty() {
+            if wants_place || !self.summary.entries.is_empty() {
                 if simulation.record().checkers.first_violation().is_none() {
-                    self.print_told();
+                    self.print_entries();
                 } else if wants_place {
-                    violation = Some(Place::of_violation(&mut simulation, self.steps));
+                    violation = Some(Place::of_violation(&mut simulation, self.summary.steps));
                 }
             }
-            if let Some(error) = self.failed.take() {
-                return Err(error.into());
-            }
+            self.check()?;
         }
         let turns = simulation.world().turns();
         self.remarks = Some(simulation.remarks().to_vec());
@@ -188,28 +181,15 @@ impl<'a> Watch<'a> {
         lines: &[LogLine],
         text: &mut Text<D>,
     ) {
-        self.timeline.observe(observed);
-        self.notes.observe(observed);
-        if !lines.is_empty() {
-            lines.iter().for_each(|line| self.timeline.log(line.node, line.level, &line.line));
+        self.summary.observe(observed);
+        for LogLine { node, level, line } in lines {
+            self.summary.log(*node, *level, line);
         }
-        self.steps +=
-            usize::from(matches!(observed.event, Event::Cause(cause) if !matches!(cause, Cause::Decide { .. })));
-        if self.show.filter.is_in_range(observed) {
-            (self.asked.steps, self.asked.event, self.asked.at) = (self.steps, observed.index, observed.at);
-        }
-        if let (Event::Effect(Effect::Halted { reason, .. }), None) = (observed.event, &self.halted) {
-            self.halted = Some(String::from_utf8_lossy(reason).into_owned());
-        }
-        // This code is not optimised, and most events have no entry.
-        if self.timeline.has_entries() {
-            let told = self.timeline.take();
-            if !self.lists_events && self.show.format == Format::Text {
-                self.told.extend(told.into_iter().map(|entry| (observed.index, entry)));
-            }
-        }
-        if !self.lists_events {
+        if self.listing.is_none() {
             return;
+        }
+        if self.show.filter.is_in_range(observed) {
+            (self.asked.steps, self.asked.event, self.asked.at) = (self.summary.steps, observed.index, observed.at);
         }
         // `text` describes a message when a node sends it, so it must see every event.
         let line = text.line(observed);
@@ -226,23 +206,23 @@ impl<'a> Watch<'a> {
     /// Writes an event, or a log line after it.
     fn list(&mut self, event: u64, line: &Line) {
         if self.failed.is_none() {
-            let written = match &mut self.list {
-                Some(list) => list.add(event, line, self.out),
-                None => events::print(event, line, self.environment, self.out),
+            let written = match &mut self.listing {
+                Some(Listing::Json(list)) => list.add(event, line, self.out),
+                _ => events::print(event, line, self.environment, self.out),
             };
             self.failed = written.err();
         }
     }
 
     /// Prints the waiting timeline entries.
-    fn print_told(&mut self) {
-        for (_, entry) in std::mem::take(&mut self.told) {
+    fn print_entries(&mut self) {
+        for (_, entry) in std::mem::take(&mut self.summary.entries) {
             self.print(&entry);
         }
     }
 
     fn print(&mut self, entry: &Entry) {
-        if !self.is_text() || self.lists_events {
+        if !self.show.has_text() || self.listing.is_some() {
             return;
         }
         let Entry { at, mark, tone, text, .. } = entry;
@@ -262,15 +242,13 @@ impl<'a> Watch<'a> {
         let wall_us = u64::try_from(self.started.elapsed().as_micros()).unwrap_or(u64::MAX);
         let verdicts = record.verdicts();
         let last = (record.trace.events().saturating_sub(1), record.trace.at());
-        self.timeline.finish();
-        let told = self.timeline.take().into_iter().map(|entry| (last.0, entry));
-        self.told.extend(told);
-        let told = std::mem::take(&mut self.told);
-        for entry in with_violations(told, &record.checkers, &verdicts, last) {
+        self.summary.finish();
+        let entries = std::mem::take(&mut self.summary.entries);
+        for entry in with_violations(entries, &record.checkers, &verdicts, last) {
             self.print(&entry);
         }
-        let hidden = self.timeline.hidden_lines();
-        if hidden > 0 && self.has_own_guest && self.is_text() && !self.show.lists_events() {
+        let hidden = self.summary.timeline.hidden_lines();
+        if hidden > 0 && self.has_own_guest && self.show.has_text() && self.listing.is_none() {
             let lines = if hidden == 1 { "log line" } else { "log lines" };
             writeln!(
                 self.out,
@@ -281,12 +259,10 @@ impl<'a> Watch<'a> {
         }
         self.check()?;
         Ok(Seen {
-            timeline: self.timeline,
+            summary: self.summary,
             wall_us,
             verdicts,
-            list: self.list,
-            halted: self.halted,
-            notes: self.notes,
+            listing: self.listing,
             remarks: self.remarks,
             expectations: self.expectations,
             has_own_guest: self.has_own_guest,
@@ -297,13 +273,10 @@ impl<'a> Watch<'a> {
 
 /// The collected data of a run.
 pub(super) struct Seen {
-    timeline: Timeline,
+    summary: Summary,
     wall_us: u64,
     verdicts: Vec<(&'static str, Verdict)>,
-    list: Option<List>,
-    /// The reason of the first node that halted.
-    halted: Option<String>,
-    notes: NoteKinds,
+    listing: Option<Listing>,
     remarks: Option<Vec<Remark>>,
     expectations: Option<Vec<Expectation>>,
     has_own_guest: bool,
@@ -315,8 +288,8 @@ impl Seen {
     pub(super) fn refuses_settings(&self) -> Result<(), CliError> {
         let refuses =
             |node: &crate::observe::nodes::Node| node.state == State::Halted && node.durable == 0 && node.term == 0;
-        match &self.halted {
-            Some(reason) if self.timeline.nodes().iter().all(|(_, node)| refuses(node)) => {
+        match &self.summary.halted {
+            Some(reason) if self.summary.timeline.nodes().iter().all(|(_, node)| refuses(node)) => {
                 Err(refuses_settings(reason))
             }
             _ => Ok(()),
@@ -325,9 +298,9 @@ impl Seen {
 
     /// Writes the report as one JSON object. The events come first, if the user requested them.
     pub(super) fn write_json(&self, report: &serde_json::Value, out: &mut dyn Write) -> Result<(), CliError> {
-        match &self.list {
-            Some(list) => list.end(report, out)?,
-            None => writeln!(out, "{report:#}")?,
+        match &self.listing {
+            Some(Listing::Json(list)) => list.end(report, out)?,
+            _ => writeln!(out, "{report:#}")?,
         }
         Ok(())
     }
@@ -345,11 +318,11 @@ impl Seen {
             sim_us: record.trace.at(),
             wall_us: self.wall_us,
             verdicts: &self.verdicts,
-            nodes: self.timeline.nodes(),
-            tally: self.timeline.tally(),
+            nodes: self.summary.timeline.nodes(),
+            tally: self.summary.timeline.tally(),
             remarks: self.remarks.as_deref(),
             expectations: self.expectations.as_deref(),
-            notes: self.notes,
+            notes: self.summary.notes,
             has_own_guest: self.has_own_guest,
             states: &self.states,
             errors: errors

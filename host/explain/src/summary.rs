@@ -1,0 +1,77 @@
+//! Collects the facts for the report of a run, event by event.
+
+use crate::timeline::{Entry, Timeline};
+use raftbox_check::needs::NoteKinds;
+use raftbox_event::{Cause, Effect, Event, NodeId};
+use raftbox_observe::Observed;
+use raftbox_scenario::Scenario;
+
+/// The facts about a run up to its current event.
+#[derive(Clone, Debug)]
+pub struct Summary {
+    /// The story, with the state of the nodes and the outcomes of operations.
+    pub timeline: Timeline,
+    /// The sentences that the caller has not taken yet, each with the number of the event that completed it.
+    pub entries: Vec<(u64, Entry)>,
+    /// The kinds of notes that the nodes wrote.
+    pub notes: NoteKinds,
+    /// The reason of the first node that halted.
+    pub halted: Option<String>,
+    /// The number of steps of the simulation.
+    pub steps: usize,
+    /// The number of the current event.
+    event: u64,
+    keeps_entries: bool,
+}
+
+impl Summary {
+    /// The summary of a run before its first event. Without `keeps_entries`, it drops the sentences of the story.
+    #[must_use]
+    pub fn new(scenario: &Scenario, keeps_entries: bool) -> Self {
+        Self {
+            timeline: Timeline::new(scenario),
+            entries: Vec::new(),
+            notes: NoteKinds::default(),
+            halted: None,
+            steps: 0,
+            event: 0,
+            keeps_entries,
+        }
+    }
+
+    /// Processes the next event.
+    pub fn observe(&mut self, observed: &Observed<'_>) {
+        self.event = observed.index;
+        self.timeline.observe(observed);
+        self.notes.observe(observed);
+        match observed.event {
+            Event::Cause(Cause::Decide { .. }) => {}
+            Event::Cause(_) => self.steps += 1,
+            Event::Effect(Effect::Halted { reason, .. }) if self.halted.is_none() => {
+                self.halted = Some(String::from_utf8_lossy(reason).into_owned());
+            }
+            Event::Effect(_) => {}
+        }
+        self.take_entries();
+    }
+
+    /// Processes a line that a node logged right after the current event.
+    pub fn log(&mut self, node: NodeId, level: u32, line: &str) {
+        self.timeline.log(node, level, line);
+        self.take_entries();
+    }
+
+    /// Adds the last sentences at the end of the run.
+    pub fn finish(&mut self) {
+        self.timeline.finish();
+        self.take_entries();
+    }
+
+    fn take_entries(&mut self) {
+        for entry in self.timeline.take() {
+            if self.keeps_entries {
+                self.entries.push((self.event, entry));
+            }
+        }
+    }
+}
