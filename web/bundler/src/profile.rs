@@ -15,11 +15,12 @@ const FLAG: &str = "RAFTBOX_PROFILE_FLAG";
 /// The name of the command.
 const COMMAND: &str = "raftbox";
 /// The packages that are built with a profile.
-const PACKAGES: [&str; 8] = [
+const PACKAGES: [&str; 9] = [
     "raftbox-event",
     "raftbox-observe",
     "raftbox-check",
     "raftbox-scenario",
+    "raftbox-gate",
     "raftbox-sim",
     "raftbox-explain",
     "raftbox-tools",
