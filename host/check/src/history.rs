@@ -173,6 +173,18 @@ pub fn by_key(operations: &[Operation]) -> Vec<(&[u8], Vec<usize>)> {
 mod tests {
     use super::*;
 
+    /// Operations of one register, one after the other.
+    pub(super) fn register(calls: &[(Call, Answer)]) -> History {
+        let operation = |(number, (call, answer)): (u64, &(Call, Answer))| Operation {
+            process: 0,
+            key: b"x".to_vec(),
+            call: call.clone(),
+            asked: 2 * number,
+            answered: Some((2 * number + 1, answer.clone())),
+        };
+        History { operations: (0..).zip(calls).map(operation).collect(), empty_is_absent: false }
+    }
+
     #[test]
     fn an_operation_is_one_line_and_long_values_are_cut() {
         let operation = Operation {

@@ -328,14 +328,16 @@ pub fn from_text<'de, D: Deserializer<'de>, T: FromStr<Err = Wrong>>(
 /// Passes a text to a function that reads it. One visitor for all types keeps the page small.
 struct Text<'a>(&'static str, &'a mut dyn FnMut(&str) -> Result<(), Wrong>);
 
-/// The error about a number. It shows the number without quotation marks, as it is in the file.
-fn of_number<E: Error>(number: &str, wrong: &str) -> E {
-    E::custom(format!("it {}", wrong.replacen(&format!("{number:?}"), number, 1)))
+impl Text<'_> {
+    /// Reads a number like the same text.
+    fn visit_number<E: Error>(self, number: &str) -> Result<(), E> {
+        (self.1)(number).map_err(|wrong| E::custom(of_number(number, &wrong)))
+    }
 }
 
-/// Reads a number like the same text.
-fn from_number<E: Error>(number: &str) -> Result<Span, E> {
-    number.parse().map_err(|wrong: Wrong| of_number(number, &wrong))
+/// The error about a number. It shows the number without quotation marks, as it is in the file.
+fn of_number(number: &str, wrong: &str) -> String {
+    format!("it {}", wrong.replacen(&format!("{number:?}"), number, 1))
 }
 
 impl Visitor<'_> for Text<'_> {
@@ -350,13 +352,11 @@ impl Visitor<'_> for Text<'_> {
     }
 
     fn visit_u64<E: Error>(self, number: u64) -> Result<(), E> {
-        let number = number.to_string();
-        (self.1)(&number).map_err(|wrong| of_number(&number, &wrong))
+        self.visit_number(&number.to_string())
     }
 
     fn visit_i64<E: Error>(self, number: i64) -> Result<(), E> {
-        let number = number.to_string();
-        (self.1)(&number).map_err(|wrong| of_number(&number, &wrong))
+        self.visit_number(&number.to_string())
     }
 }
 
@@ -377,6 +377,11 @@ impl<'de> Deserialize<'de> for Spans {
             let other = if wrong.contains("expected") { ", or a range such as [\"1ms\", \"5ms\"]" } else { "" };
             format!("{wrong}{other}")
         }
+        /// Reads a number like the same text.
+        fn from_number<E: Error>(number: &str) -> Result<Spans, E> {
+            let span = number.parse().map_err(|wrong: Wrong| E::custom(or_range(&of_number(number, &wrong))))?;
+            Ok(Spans { low: span, high: span })
+        }
         struct Either;
         impl<'de> Visitor<'de> for Either {
             type Value = Spans;
@@ -391,15 +396,11 @@ impl<'de> Deserialize<'de> for Spans {
             }
 
             fn visit_u64<E: Error>(self, number: u64) -> Result<Spans, E> {
-                let span = from_number(&number.to_string())
-                    .map_err(|wrong: E| E::custom(or_range(wrong.to_string().trim_end())))?;
-                Ok(Spans { low: span, high: span })
+                from_number(&number.to_string())
             }
 
             fn visit_i64<E: Error>(self, number: i64) -> Result<Spans, E> {
-                let span = from_number(&number.to_string())
-                    .map_err(|wrong: E| E::custom(or_range(wrong.to_string().trim_end())))?;
-                Ok(Spans { low: span, high: span })
+                from_number(&number.to_string())
             }
 
             fn visit_seq<A: SeqAccess<'de>>(self, mut list: A) -> Result<Spans, A::Error> {

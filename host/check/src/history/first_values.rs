@@ -58,6 +58,7 @@ fn first_value<'a>(history: &'a History, places: &[usize]) -> Option<&'a [u8]> {
 mod tests {
     use super::*;
     use crate::history::by_key;
+    use crate::history::tests::register;
 
     #[test]
     fn only_a_value_that_nobody_could_have_written_was_there_at_first() {
@@ -66,15 +67,7 @@ mod tests {
         let swap = |old: &str, new: &str| (Call::CompareAndSet(Some(old.into()), new.into()), Answer::Swapped(true));
         let append = |value: &str| (Call::Append(value.into()), Answer::Done);
         let first = |calls: &[(Call, Answer)]| {
-            let operation = |(number, (call, answer)): (u64, &(Call, Answer))| Operation {
-                process: 0,
-                key: b"x".to_vec(),
-                call: call.clone(),
-                asked: 2 * number,
-                answered: Some((2 * number + 1, answer.clone())),
-            };
-            let operations = (0..).zip(calls).map(operation).collect();
-            let history = History { operations, empty_is_absent: true };
+            let history = History { empty_is_absent: true, ..register(calls) };
             first_values(&history, &by_key(&history.operations))
                 .first()
                 .map(|(_, value)| String::from_utf8_lossy(value).into_owned())

@@ -71,16 +71,20 @@ impl Programs {
         Self { logs: scenario.logs(), reports: vec![Vec::new(); scenario.nodes as usize], ..Self::default() }
     }
 
+    /// The reports of a node. A client has none.
+    fn reports(&self, node: NodeId) -> &[Report] {
+        self.reports.get(place(node)).map_or(&[], Vec::as_slice)
+    }
+
     /// The last report of a server up to an event.
     fn report(&self, node: NodeId, event: u64) -> Option<&Report> {
-        let reports = self.reports.get((node as usize).checked_sub(1)?)?;
+        let reports = self.reports(node);
         reports[..reports.partition_point(|report| report.event <= event)].last()
     }
 
     /// Whether a server ever reports a role. A machine may run something else, such as an application.
     fn is_member(&self, node: NodeId) -> bool {
-        let reports = self.reports.get((node as usize).wrapping_sub(1));
-        reports.is_some_and(|reports| reports.iter().any(|report| report.server.role.is_some()))
+        self.reports(node).iter().any(|report| report.server.role.is_some())
     }
 
     /// The votes of a candidate at an event, and the number that it needs. Both are 0 if the logs have no votes.
@@ -114,7 +118,7 @@ impl Programs {
     }
 
     fn add_report(&mut self, node: NodeId, moment: EventRef, server: Server, is_commit: bool) {
-        let Some(reports) = self.reports.get_mut((node as usize).wrapping_sub(1)) else { return };
+        let Some(reports) = self.reports.get_mut(place(node)) else { return };
         let same_role =
             reports.last().filter(|last| (last.server.role, last.server.term) == (server.role, server.term));
         let since = same_role.map_or(moment.at, |last| last.since);
@@ -151,6 +155,11 @@ impl Programs {
             _ => {}
         }
     }
+}
+
+/// The place of a server in a list that starts with S1.
+fn place(node: NodeId) -> usize {
+    (node as usize).wrapping_sub(1)
 }
 
 /// A line that a program prints in an event.

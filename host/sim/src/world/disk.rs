@@ -339,28 +339,28 @@ impl Disk {
     /// Removes the oldest operation from the queue, and makes it durable if `ok`.
     fn settle(&mut self, ok: bool) {
         let operation = self.operations.pop_front().expect("a sync covers only operations that were issued");
+        self.finish(operation, ok);
+        self.waiting.trim(self.operations.front());
+    }
+
+    /// Makes an operation that has left the queue durable if `ok`, and counts it as lost if not.
+    fn finish(&mut self, operation: Operation, ok: bool) {
         self.settled += 1;
         if ok {
             self.durable.apply(operation, self.waiting.of(operation));
         } else {
             self.lost += 1;
         }
-        self.waiting.trim(self.operations.front());
     }
 
     /// Like `settle`, for all operations that a sync of one file covers. The others stay in doubt, in their order.
     fn settle_file(&mut self, sync: PendingSync, ok: bool) {
         let issued = usize::try_from(sync.covers - self.settled).expect("they are in memory");
         for (place, operation) in std::mem::take(&mut self.operations).into_iter().enumerate() {
-            if place >= issued || !sync.covers(operation) {
-                self.operations.push_back(operation);
-                continue;
-            }
-            self.settled += 1;
-            if ok {
-                self.durable.apply(operation, self.waiting.of(operation));
+            if place < issued && sync.covers(operation) {
+                self.finish(operation, ok);
             } else {
-                self.lost += 1;
+                self.operations.push_back(operation);
             }
         }
         self.waiting.trim(self.operations.front());

@@ -2,20 +2,9 @@
 
 use super::tests::{calls, first_impossible, histories, in_pieces, is_linearizable_from, seeded};
 use super::*;
+use crate::history::tests::register;
 use crate::history::{Call, Operation};
 use proptest::prelude::*;
-
-/// Operations of one register, one after the other.
-fn register(calls: &[(Call, Answer)]) -> History {
-    let operation = |(number, (call, answer)): (u64, &(Call, Answer))| Operation {
-        process: 0,
-        key: b"x".to_vec(),
-        call: call.clone(),
-        asked: 2 * number,
-        answered: Some((2 * number + 1, answer.clone())),
-    };
-    History { operations: (0..).zip(calls).map(operation).collect(), empty_is_absent: false }
-}
 
 fn read(value: &str) -> (Call, Answer) {
     (Call::Get, Answer::Value(Some(value.into())))
