@@ -16,16 +16,17 @@
 //! | [`fault_schedule`] | random faults, as steps |
 //! | [`swarm`] | the mix of faults of a seed |
 //! | [`healed_majority`] | nodes that may be damaged permanently, and nodes that are healed at the end |
-//! | `heal`, `audit` | the end of a run: faults end, and every key is read |
+//! | `heal` | the end of the fault window |
+//! | `ending` | the audit, which reads every key, and the end of the run |
 //! | [`script`] | steps of a scenario, and the reasons of ignored ones |
 //! | `node_steps`, `message_steps`, `sync_steps`, `disk_steps`, `election_steps` | perform steps |
 //! | `message_overrides`, `sync_overrides` | messages and syncs that a step holds, delays or fails |
 
 mod alarms;
-mod audit;
 pub mod disk;
 mod disk_steps;
 mod election_steps;
+mod ending;
 pub mod fault_schedule;
 mod heal;
 pub mod healed_majority;
@@ -43,7 +44,7 @@ pub mod workload;
 
 use crate::world::injector::{self, Injection};
 use alarms::Alarms;
-use audit::Audit;
+use ending::Ending;
 use message_overrides::MessageOverrides;
 use network::Network;
 use queue::{Due, Item, Queue};
@@ -131,23 +132,10 @@ pub struct Scheduler {
     now: Micros,
     crashed: Option<NodeId>,
     healed: bool,
-    audited: Audit,
-    /// The time that the cluster has to settle, and the deadline for it.
-    settle: Micros,
-    ends: Micros,
-    /// The earliest end of the run.
-    lasts: Micros,
+    ending: Ending,
     over: bool,
     /// The longest that a message and a sync usually take.
     pace: Micros,
-    /// Whether the healed nodes have settled, as far as the checkers know.
-    settled: bool,
-    /// When the auditor last got a value.
-    read: Micros,
-    /// When a large message was last sent to a node.
-    last_large_send: Micros,
-    /// The latest end of the run, however slow the cluster is.
-    ends_at_most: Micros,
     /// Whether it behaves as releases up to 0.1.1 did.
     as_0_1_1: bool,
 }
@@ -188,13 +176,13 @@ impl Scheduler {
             let Sites { active, fires } = *spec;
             Action::Order(Injection::Sites(injector::Sites { seed, active, fires }))
         });
+        let nodes_to_heal =
+            if programs.is_some() { (1..=scenario.nodes).collect() } else { healed_majority::core(plan) };
+        let ending =
+            Ending::new(scenario.duration.0, scenario.settle.0, nodes_to_heal.len() == scenario.nodes as usize);
         let mut scheduler = Self {
             seed,
-            nodes_to_heal: if programs.is_some() {
-                (1..=scenario.nodes).collect()
-            } else {
-                healed_majority::core(plan)
-            },
+            nodes_to_heal,
             disk: scenario.disk.clone(),
             nodes: vec![NodeTracker::default(); (scenario.nodes + programs.unwrap_or(0)) as usize],
             servers: scenario.nodes,
@@ -213,16 +201,9 @@ impl Scheduler {
             now: 0,
             crashed: None,
             healed: false,
-            audited: Audit::Due,
-            settle: scenario.settle.0,
-            ends,
-            lasts: 0,
+            ending,
             over: false,
             pace: latency + scenario.disk.slowest(),
-            settled: true,
-            read: 0,
-            last_large_send: 0,
-            ends_at_most: scenario.duration.0 + audit::SETTLE_FACTOR_MAX * scenario.settle.0,
             as_0_1_1: false,
         };
         scheduler.schedule_next_step(None);
@@ -244,6 +225,7 @@ impl Scheduler {
     #[must_use]
     pub fn of_0_1_1(plan: &Plan) -> Self {
         let mut scheduler = Self { as_0_1_1: true, ..Self::new(plan) };
+        scheduler.ending.as_0_1_1();
         scheduler.script.counts_all_entries();
         scheduler
     }

@@ -31,7 +31,7 @@ impl Scheduler {
         }
         self.release_all();
         self.nodes_to_heal = core;
-        self.end_at(self.now + self.settle.div_ceil(2));
+        self.end_at(self.ending.halfway(self.now));
         self.audit();
     }
 

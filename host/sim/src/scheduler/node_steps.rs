@@ -3,20 +3,16 @@
 //! A step becomes causes, which are applied before anything else, or it changes a later event. If there is nothing to act on, its
 //! author gets a remark. Steps about messages, syncs, disks and elections have files of their own.
 
-use super::audit::Audit;
 use super::queue::Item;
 use super::script::{Number, Origin, ignored, no_alarm};
 use super::{Action, Scheduler};
 use crate::world::injector::Injection;
 use raftbox_event::crash_point::CrashPoint;
-use raftbox_event::{Cause, Endpoint, Micros, NodeId};
+use raftbox_event::{Cause, Endpoint, NodeId};
 use raftbox_scenario::step::{Act, Ask, Name, Survive, Target, isolated, separated};
 
 /// Whether a step did something, or the reason why not.
 pub(super) type Done = Result<(), String>;
-
-/// How long a run continues after an intervention that follows the fault window.
-const AFTERMATH: Micros = 2_000_000;
 
 impl Scheduler {
     /// Performs a step.
@@ -43,19 +39,6 @@ impl Scheduler {
         if let Some((wait, number, hash)) = self.script.next(taken) {
             self.queue.push(self.now + wait, Item::Step(number, hash));
         }
-    }
-
-    /// Extends the run for an intervention after healing. The auditor must then read again.
-    fn extend_run(&mut self) {
-        self.lasts = self.lasts.max(self.now + AFTERMATH);
-        self.ends = self.ends.max(self.now + self.settle);
-        self.end_at(self.lasts);
-        self.end_at(self.now + self.settle.div_ceil(2));
-        self.end_at(self.ends);
-        self.audited = match self.audited {
-            Audit::Running { .. } => Audit::Running { again: true },
-            Audit::Due | Audit::Done => Audit::Due,
-        };
     }
 
     fn act(&mut self, act: &Act) -> Done {

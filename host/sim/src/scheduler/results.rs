@@ -1,10 +1,9 @@
 //! Schedules the results of events: a sent message is delivered or lost, a sync completes, an alarm rings.
 
-use super::audit::{self, Audit};
 use super::queue::Item;
 use super::{NodeTracker, Scheduler};
 use raftbox_event::draw::{Concern, Draw};
-use raftbox_event::{Cause, Decision, Effect, Endpoint, Event, MessageName, Micros, NodeId, SERVERS_MAX};
+use raftbox_event::{Cause, Decision, Effect, Event, MessageName, Micros, NodeId, SERVERS_MAX};
 use raftbox_observe::{Observed, unsynced};
 use raftbox_scenario::step::{Sync, Target};
 
@@ -51,9 +50,7 @@ impl Scheduler {
     }
 
     fn schedule_message(&mut self, at: Micros, message: MessageName, bytes: &[u8]) {
-        if bytes.len() >= audit::LARGE_MESSAGE_BYTES && matches!(message.to, Endpoint::Node(_)) {
-            self.last_large_send = at;
-        }
+        self.ending.observe_send(at, message.to, bytes.len());
         let bytes = u32::try_from(bytes.len()).expect("a message is at most 1 MiB");
         if let Some(alteration) = self.network.send(at, message, bytes, &mut self.queue) {
             self.corrupt(message, alteration);
@@ -134,14 +131,10 @@ impl Scheduler {
                 let before = self.workload.audited();
                 self.workload.observe_reply(at, client, operation, body, &mut self.queue);
                 if self.workload.audited() > before {
-                    self.read = at;
+                    self.ending.observe_read(at);
                 }
                 self.audit();
-                if let Audit::Running { again } = self.audited
-                    && self.workload.is_audited()
-                {
-                    self.audit_ends(again);
-                }
+                self.end_audit();
             }
             Effect::Sync { node, sync, .. } | Effect::SyncFile { node, sync, .. } => {
                 let boot = self.node(node).boot;
