@@ -1,0 +1,41 @@
+//! Prepares texts for people to read: foreign lines, and lists of names.
+
+use std::borrow::Cow;
+use std::fmt;
+
+/// Makes a foreign text safe to print. It escapes control characters, so they cannot move the cursor.
+#[must_use]
+pub fn printable(text: &str) -> Cow<'_, str> {
+    let hides = |c: char| c.is_control() || matches!(c, '\u{202a}'..='\u{202e}' | '\u{2066}'..='\u{2069}');
+    if !text.contains(hides) {
+        return text.into();
+    }
+    text.chars()
+        .map(|c| if hides(c) { c.escape_default().to_string() } else { c.to_string() })
+        .collect::<String>()
+        .into()
+}
+
+/// A foreign text of several lines as one line that is safe to print.
+#[must_use]
+pub fn one_line(text: &str) -> String {
+    let mut whole = String::new();
+    for line in text.lines().map(str::trim).filter(|line| !line.is_empty()) {
+        if !whole.is_empty() {
+            whole += if whole.ends_with(':') { " " } else { "; " };
+        }
+        whole += &printable(line);
+    }
+    whole
+}
+
+/// Names as a list: `S1, S2 and S4`.
+#[must_use]
+pub fn names(nodes: impl IntoIterator<Item = impl fmt::Display>) -> String {
+    let mut names: Vec<String> = nodes.into_iter().map(|node| node.to_string()).collect();
+    match (names.pop(), names.is_empty()) {
+        (None, _) => "nobody".into(),
+        (Some(only), true) => only,
+        (Some(last), false) => format!("{} and {last}", names.join(", ")),
+    }
+}
