@@ -85,7 +85,8 @@ fn an_interrupted_hunt_is_no_success_and_its_files_are_complete() {
         let (text, code) = raftbox(&args, &[("seeds 0 to 999999", sent)]);
         assert_eq!(code, expected, "{text}");
         let ran = fs::read_to_string(&ledger).unwrap().lines().count();
-        let reason = format!("interrupted after {ran} of 1,000,000 seeds");
+        let grouped = if ran < 1_000 { ran.to_string() } else { format!("{},{:03}", ran / 1_000, ran % 1_000) };
+        let reason = format!("interrupted after {grouped} of 1,000,000 seeds");
         assert!(text.contains(&reason) && !text.contains('✓'), "{ran}: {text}");
         let junit = fs::read_to_string(&junit).unwrap();
         assert!(junit.contains("<error") && junit.contains(&reason) && junit.ends_with("</testsuites>\n"), "{junit}");
