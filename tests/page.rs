@@ -103,6 +103,17 @@ impl Page<'_> {
         }
     }
 
+    /// Shares the run in some way, and waits until the button has answered. Its answer stays only for a moment.
+    fn shares(&self, act: impl FnOnce()) {
+        let watch = "
+            window.hasShared = false;
+            const look = () => { window.hasShared ||= $('#share').textContent !== 'Share'; };
+            new MutationObserver(look).observe($('#share'), { subtree: true, childList: true, characterData: true });";
+        self.js(watch, &json!(null));
+        act();
+        self.js("await until('told whether it was copied', () => window.hasShared)", &json!(null));
+    }
+
     fn tap(&self, what: &str) {
         let (x, y) = self.middle(what);
         let touch = |kind: &str, points: Value| {
@@ -187,8 +198,7 @@ fn a_link_leads_to_the_same_branch_and_event() {
         page.key("z", 0);
         let paused = page.other_digest(&crashed);
         let clock = page.text("#clock");
-        page.key("s", 0);
-        page.js("await until('shared it', () => $('#share').textContent !== 'Share')", &json!(null));
+        page.shares(|| page.key("s", 0));
         let address = page.js("return location.hash.slice(1)", &json!(null));
         let address = address.as_str().unwrap();
         assert!(address.len() < 2000, "{address}");

@@ -132,8 +132,7 @@ fn a_run_as_one_document_is_the_same_run_without_a_server() {
         page.open_document(&file, &digest);
         confirm_at(page, &Truth::new(recorded(&header)), &[0.2, 3.1]);
         // A link to it can be made, which takes the module that is loaded when it is needed.
-        page.click("#share");
-        page.js("await until('told whether it was copied', () => $('#share').textContent !== 'Share')", &json!(null));
+        page.shares(|| page.click("#share"));
         assert!(page.js("return location.hash", &json!(null)).as_str().unwrap().starts_with("#link="));
         page.open("");
     });
@@ -156,8 +155,10 @@ fn a_document_of_a_run_by_a_guest_of_ones_own_holds_that_guest() {
         page.wait_for_event(first(&record));
         // Whoever loads the page anew finds the same run, which the address now names.
         page.js("await until('named the run', () => location.hash.startsWith('#link='))", &json!(null));
-        page.browser.run("setTimeout(() => location.reload())", &json!(null)).unwrap();
-        page.js("await until('is loaded anew', () => !location.hash.includes('run='))", &json!(null));
+        let address = page.browser.run("return location.href", &json!(null)).unwrap();
+        assert!(!address.as_str().unwrap().contains("run="), "{address}");
+        page.browser.open("about:blank").unwrap();
+        page.browser.open(address.as_str().unwrap()).unwrap();
         page.shows(&digest);
         page.open("");
     });

@@ -234,11 +234,11 @@ fn opening() -> (BTreeSet<Vec<String>>, BTreeSet<String>) {
     (shown.iter().map(states).collect(), said)
 }
 
-/// What is read in the first picture, each frame for some seconds or until the engine has a run: the state and the role of each node, what
+/// What is read in the first picture, each frame for some seconds: the state and the role of each node, what
 /// is said, and what people are told who do not see it.
 const FIRST: &str = "
     const frames = [];
-    for (const start = performance.now(); performance.now() - start < 3000;) {
+    for (const start = performance.now(); performance.now() - start < (frames.length ? 3000 : 20000);) {
         await new Promise(requestAnimationFrame);
         const canvas = $('.live canvas, #first canvas');
         if (!canvas) break;
@@ -252,22 +252,26 @@ const FIRST: &str = "
 fn the_first_picture_tells_of_the_run_that_it_shows() {
     let (states, said) = opening();
     with_page(given, |page| {
-        for motion in ["no-preference", "reduce"] {
+        // The engine is held back, so the first picture stays.
+        page.browser.devtools("Fetch.enable", &json!({ "patterns": [{ "urlPattern": "*raftbox_bg.wasm" }] })).unwrap();
+        let seen = ["no-preference", "reduce"].map(|motion| {
             prefer(page, "prefers-reduced-motion", motion);
-            for address in ["sandbox.html"] {
-                page.browser.open("about:blank").unwrap();
-                page.browser.open(&format!("{}{address}", page.address)).unwrap();
-                let frames = page.js(FIRST, &json!(null));
-                let frames = frames.as_array().unwrap();
-                assert!(!frames.is_empty() || address == "sandbox.html", "nothing was drawn");
-                for frame in frames {
-                    let shown: Vec<String> = serde_json::from_value(frame["states"].clone()).unwrap();
-                    assert!(states.contains(&shown), "{address}, {motion}: {frame:#}");
-                    assert!(said.contains(frame["said"].as_str().unwrap()), "{address}, {motion}: {frame:#}");
-                    assert!(frame["label"].as_str().unwrap().contains("S5: leader, term 1"), "{frame:#}");
-                }
+            page.browser.open("about:blank").unwrap();
+            page.browser.open(&format!("{}sandbox.html", page.address)).unwrap();
+            (motion, page.js(FIRST, &json!(null)))
+        });
+        page.browser.open("about:blank").unwrap();
+        page.browser.devtools("Fetch.disable", &json!({})).unwrap();
+        for (motion, frames) in seen {
+            assert_ne!(frames, json!([]), "{motion}: nothing was drawn");
+            for frame in frames.as_array().unwrap() {
+                let shown: Vec<String> = serde_json::from_value(frame["states"].clone()).unwrap();
+                assert!(states.contains(&shown), "{motion}: {frame:#}");
+                assert!(said.contains(frame["said"].as_str().unwrap()), "{motion}: {frame:#}");
+                assert!(frame["label"].as_str().unwrap().contains("S5: leader, term 1"), "{frame:#}");
             }
         }
+        page.open("");
     });
 }
 

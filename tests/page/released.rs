@@ -55,11 +55,7 @@ fn links_of_each_release_lead_to_their_runs_and_the_current_node_runs_the_same_p
             page.click("Show the recorded run");
             page.wait_for("#digest", &recorded);
             // Who shares it shares the recorded run.
-            page.click("#share");
-            page.js(
-                "await until('told whether it was copied', () => $('#share').textContent !== 'Share')",
-                &json!(null),
-            );
+            page.shares(|| page.click("#share"));
             let address = page.js("return location.hash.slice(1)", &json!(null));
             page.open(address.as_str().unwrap());
             assert_eq!(page.text("#digest"), recorded);

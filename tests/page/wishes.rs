@@ -11,7 +11,7 @@ fn wished(page: &Page<'_>, feature: &str, value: &str, body: &str) -> Value {
     page.js(body, &json!(null))
 }
 
-/// Plays for a while, slowly, and tells how many pictures were drawn, and after how many events.
+/// Plays slowly for a second of a clock with 60 frames, and tells how many pictures were drawn, and after how many events.
 const PICTURES: &str = "
     await over();
     key('ArrowRight', { shiftKey: true });
@@ -19,9 +19,12 @@ const PICTURES: &str = "
     $('#speed').dispatchEvent(new Event('change', { bubbles: true }));
     await turn();
     const [pictures, events] = [new Set(), new Set()];
+    const frames = [];
+    requestAnimationFrame = (frame) => frames.push(frame);
     $('#play').click();
-    for (let frame = 0; frame < 60; frame++) {
-        await new Promise(requestAnimationFrame);
+    await turn();
+    for (let count = 0; count < 60; count++) {
+        for (const frame of frames.splice(0)) frame(count * 1000 / 60);
         await turn();
         pictures.add($('#cluster canvas').toDataURL());
         events.add($('#clock').title);

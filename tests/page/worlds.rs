@@ -42,7 +42,7 @@ fn a_computer_joins_the_sandbox() {
             $('#open-more').click();
             await turn();
             found('Add S6').click();
-            await until('added it', () => Number($('#scrub').max) > 0 && $('#title').textContent.includes('S6'));
+            await until('added it', () => Number($('#scrub').max) > 9000 && $('#title').textContent.includes('S6'));
             await go(2.5);
             return [before, label()];";
         let told = sandbox(page, body);
