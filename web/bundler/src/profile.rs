@@ -1,7 +1,7 @@
 //! Builds the command with a profile: a first build counts what runs often, and the compiler optimises the second one for that.
 //!
-//! Only the crates of the host are built twice. So cargo calls this program in place of the compiler, and it adds the flags for
-//! these crates. The crates of others stay as they are.
+//! Only the crates of the host get the profile. So cargo calls this program in place of the compiler, and it adds the flags for
+//! these crates. The crates of others are built once.
 
 use crate::release::cargo;
 use anyhow::{Context as _, Result, ensure};
@@ -26,6 +26,8 @@ const PACKAGES: [&str; 9] = [
     "raftbox-tools",
     "raftbox",
 ];
+/// The setting that optimises across all crates, so that the calls between wasmtime and the host are inlined. It takes minutes.
+const WHOLE_PROGRAM: &str = "--config=profile.release.lto=\"fat\"";
 /// The runs that are counted: random faults, steady work, and large snapshots on slow links.
 const RUNS: [&[&str]; 4] = [
     &["hunt", "chaos", "--seeds", "0..6", "--jobs", "1"],
@@ -83,6 +85,8 @@ pub fn command(args: &[&str], target: &Path) -> Result<()> {
         println!("Run `rustup component add llvm-tools` for a faster command. This one is built without a profile.");
         return optimised(args, target, &[]);
     };
+    // The setting is part of the names of functions, so both builds need it.
+    let args = &[args, &[WHOLE_PROGRAM]].concat();
     let counts = target.join("profile");
     if counts.exists() {
         fs::remove_dir_all(&counts)?;
