@@ -58,7 +58,7 @@ func init() {
 
 // raftboxReach runs before a goroutine uses a lock, a channel or the like.
 func raftboxReach(action string, object, site uintptr) {
-	if raftboxPassed++; raftboxPassed < raftboxSlice && !raftboxAsks {
+	if raftboxPassed++; raftboxPassed < raftboxSlice && (!raftboxAsks || raftboxIgnored[site%uintptr(len(raftboxIgnored))] == site) {
 		return
 	}
 	gp, ignored := getg(), &raftboxIgnored[site%uintptr(len(raftboxIgnored))]
