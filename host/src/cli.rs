@@ -297,6 +297,11 @@ impl Show {
         self.events || self.filter.is_given()
     }
 
+    /// Whether the command prints the timeline.
+    fn has_timeline(&self) -> bool {
+        self.has_text() && !self.lists_events()
+    }
+
     /// Whether the command prints more text than the result.
     fn has_text(&self) -> bool {
         self.format == Format::Text && !self.quiet

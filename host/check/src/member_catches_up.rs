@@ -8,7 +8,7 @@
 use super::calm::Calm;
 use super::model::Model;
 use super::verdict::{Finding, Verdict};
-use raftbox_event::{Endpoint, MessageName, Micros, NodeId};
+use raftbox_event::{Endpoint, MessageName, Micros, NodeId, place_of};
 use raftbox_observe::Observed;
 
 /// The longest time without a new commit at a member that is behind.
@@ -43,7 +43,7 @@ impl MemberCatchesUp {
     #[inline]
     pub(super) fn sent(&mut self, message: MessageName, bytes: &[u8]) {
         if let (Endpoint::Node(_), Endpoint::Node(to)) = (message.from, message.to)
-            && let Some(sent) = self.sent.get_mut((to as usize).wrapping_sub(1))
+            && let Some(sent) = self.sent.get_mut(place_of(to))
         {
             *sent += bytes.len() as u64;
         }

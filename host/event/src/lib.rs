@@ -46,6 +46,14 @@ pub type ClientId = u32;
 /// The highest number of a server. In a cluster of programs, the clients are nodes too, with the next numbers: C1 is node 10.
 pub const SERVERS_MAX: NodeId = 9;
 
+/// Returns the place of a node in a list that starts with S1. No list has the place of node 0.
+#[doc(hidden)]
+#[inline]
+#[must_use]
+pub const fn place_of(node: NodeId) -> usize {
+    (node as usize).wrapping_sub(1)
+}
+
 /// The file with all names on the disk of a program. Each sync of another file covers it too.
 pub const NAMES_FILE: u32 = 0;
 

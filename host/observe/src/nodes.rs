@@ -5,7 +5,7 @@
 
 use crate::Observed;
 use raftbox_abi::note::{Body, EntryKind, Role};
-use raftbox_event::{Cause, Decision, DiskFault, Effect, Event, NodeId};
+use raftbox_event::{Cause, Decision, DiskFault, Effect, Event, NodeId, place_of};
 
 /// The terms of the entries of a log, stored as runs, because a log has few terms and many entries.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -267,10 +267,9 @@ impl Node {
 /// element of `nodes`, which begin with S1.
 pub fn follow_disks<T>(nodes: &mut [T], noted: impl Fn(&mut T) -> &mut Node, event: &Event<'_>) {
     let Event::Cause(Cause::Disk { node, fault }) = event else { return };
-    let place = |node: NodeId| (node as usize).wrapping_sub(1);
     match *fault {
         DiskFault::Swapped { with } => {
-            let Ok([one, other]) = nodes.get_disjoint_mut([place(*node), place(with)]) else { return };
+            let Ok([one, other]) = nodes.get_disjoint_mut([place_of(*node), place_of(with)]) else { return };
             let (one, other) = (noted(one), noted(other));
             if !one.state.is_up() && !other.state.is_up() {
                 std::mem::swap(&mut one.hard, &mut other.hard);
@@ -279,13 +278,13 @@ pub fn follow_disks<T>(nodes: &mut [T], noted: impl Fn(&mut T) -> &mut Node, eve
             }
         }
         DiskFault::BackedUp => {
-            if let Some(node) = nodes.get_mut(place(*node)).map(noted) {
+            if let Some(node) = nodes.get_mut(place_of(*node)).map(noted) {
                 node.backup = Some(Box::new(node.saved()));
             }
         }
         DiskFault::Restored { from } => {
-            let backup = nodes.get_mut(place(from)).and_then(|from| noted(from).backup.clone());
-            if let (Some(backup), Some(node)) = (backup, nodes.get_mut(place(*node))) {
+            let backup = nodes.get_mut(place_of(from)).and_then(|from| noted(from).backup.clone());
+            if let (Some(backup), Some(node)) = (backup, nodes.get_mut(place_of(*node))) {
                 noted(node).load(*backup);
             }
         }

@@ -5,7 +5,7 @@
 //! real content of the disks, and `tests/disks.rs` compares the two.
 
 use raftbox_event::sorted::Map;
-use raftbox_event::{Cause, Decision, DiskFault, Effect, Event, NAMES_FILE, NodeId, Survivor, sectors_of};
+use raftbox_event::{Cause, Decision, DiskFault, Effect, Event, NAMES_FILE, Survivor, place_of, sectors_of};
 use std::collections::VecDeque;
 
 /// A write or a truncate that is in doubt.
@@ -95,12 +95,12 @@ pub fn follow<T>(nodes: &mut [T], disk: impl Fn(&mut T) -> &mut Unsynced, event:
         | Event::Effect(Effect::Sent { .. } | Effect::WakeAt { .. } | Effect::Note { .. } | Effect::Received { .. }) => {
         }
         Event::Effect(effect @ (Effect::Write { node, .. } | Effect::Sync { node, .. })) => {
-            if let Some(node) = nodes.get_mut(place(*node)) {
+            if let Some(node) = nodes.get_mut(place_of(*node)) {
                 disk(node).observe(effect);
             }
         }
         Event::Cause(Cause::Synced { node, boot, sync, status }) => {
-            if let Some(disk) = nodes.get_mut(place(*node)).map(disk).filter(|disk| disk.awaits(*boot, *sync)) {
+            if let Some(disk) = nodes.get_mut(place_of(*node)).map(disk).filter(|disk| disk.awaits(*boot, *sync)) {
                 disk.answer(*status == 0);
             }
         }
@@ -108,22 +108,18 @@ pub fn follow<T>(nodes: &mut [T], disk: impl Fn(&mut T) -> &mut Unsynced, event:
     }
 }
 
-fn place(node: NodeId) -> usize {
-    (node as usize).wrapping_sub(1)
-}
-
 #[cold]
 fn follow_disks<T>(nodes: &mut [T], disk: impl Fn(&mut T) -> &mut Unsynced, event: &Event<'_>) {
     if let Event::Cause(Cause::Disk { node, fault: DiskFault::Swapped { with } }) = event {
-        if let Ok([one, other]) = nodes.get_disjoint_mut([place(*node), place(*with)]) {
+        if let Ok([one, other]) = nodes.get_disjoint_mut([place_of(*node), place_of(*with)]) {
             disk(one).swap(disk(other));
         }
     } else if let Event::Cause(Cause::Disk { node, fault: DiskFault::Restored { from } }) = event {
-        let backup = nodes.get_mut(place(*from)).and_then(|from| disk(from).run.backup.clone());
-        if let (Some(backup), Some(node)) = (backup, nodes.get_mut(place(*node))) {
+        let backup = nodes.get_mut(place_of(*from)).and_then(|from| disk(from).run.backup.clone());
+        if let (Some(backup), Some(node)) = (backup, nodes.get_mut(place_of(*node))) {
             disk(node).restore(backup);
         }
-    } else if let Some(node) = event.node().and_then(|node| nodes.get_mut(place(node))) {
+    } else if let Some(node) = event.node().and_then(|node| nodes.get_mut(place_of(node))) {
         disk(node).event(event);
     }
 }

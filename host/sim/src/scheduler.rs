@@ -136,8 +136,8 @@ pub struct Scheduler {
     over: bool,
     /// The longest that a message and a sync usually take.
     pace: Micros,
-    /// Whether it behaves as releases up to 0.1.1 did.
-    as_0_1_1: bool,
+    /// Whether the messages that waited for a paused node keep their order. Up to release 0.1.1 they did not.
+    keeps_order: bool,
 }
 
 impl Scheduler {
@@ -158,13 +158,16 @@ impl Scheduler {
         (1..=scenario.nodes).chain(clients).for_each(|node| queue.push(begins, Item::Boot(node)));
         let times = script.times().into_iter().filter(|(at, number, _)| !script.is_deferred(*at, *number));
         times.for_each(|(at, number, hash)| queue.push(at, Item::Step(number, hash)));
+        let nodes_to_heal =
+            if programs.is_some() { (1..=scenario.nodes).collect() } else { healed_majority::core(plan) };
+        let ending =
+            Ending::new(scenario.duration.0, scenario.settle.0, nodes_to_heal.len() == scenario.nodes as usize);
         // Without client programs, there is nothing to observe after the fault window.
         let is_unused = programs == Some(0);
-        let ends = scenario.duration.0 + if is_unused { 0 } else { scenario.settle.0 };
         if !is_unused {
             queue.push(scenario.duration.0, Item::Heal);
         }
-        queue.push(ends, Item::End);
+        queue.push(if is_unused { scenario.duration.0 } else { ending.deadline() }, Item::End);
         let around = scenario.voters.filter(|_| scenario.clients.simple).unwrap_or(scenario.nodes);
         let workload = Workload::new(seed, &scenario.clients, scenario.nodes).rotating_over(around);
         if programs.is_none() {
@@ -176,10 +179,6 @@ impl Scheduler {
             let Sites { active, fires } = *spec;
             Action::Order(Injection::Sites(injector::Sites { seed, active, fires }))
         });
-        let nodes_to_heal =
-            if programs.is_some() { (1..=scenario.nodes).collect() } else { healed_majority::core(plan) };
-        let ending =
-            Ending::new(scenario.duration.0, scenario.settle.0, nodes_to_heal.len() == scenario.nodes as usize);
         let mut scheduler = Self {
             seed,
             nodes_to_heal,
@@ -204,7 +203,7 @@ impl Scheduler {
             ending,
             over: false,
             pace: latency + scenario.disk.slowest(),
-            as_0_1_1: false,
+            keeps_order: true,
         };
         scheduler.schedule_next_step(None);
         scheduler
@@ -224,7 +223,7 @@ impl Scheduler {
     /// by itself.
     #[must_use]
     pub fn of_0_1_1(plan: &Plan) -> Self {
-        let mut scheduler = Self { as_0_1_1: true, ..Self::new(plan) };
+        let mut scheduler = Self { keeps_order: false, ..Self::new(plan) };
         scheduler.ending.as_0_1_1();
         scheduler.script.counts_all_entries();
         scheduler

@@ -63,12 +63,11 @@ impl<'a> Watch<'a> {
             Format::Text => Listing::Text,
             Format::Json => Listing::Json(List::default()),
         });
-        let prints_timeline = show.has_text() && listing.is_none();
         Self {
             show,
             environment,
             out,
-            summary: Summary::new(&header.plan.scenario, prints_timeline),
+            summary: Summary::new(&header.plan.scenario, show.has_timeline()),
             started: Instant::now(),
             listing,
             remarks: None,
@@ -222,7 +221,7 @@ impl<'a> Watch<'a> {
     }
 
     fn print(&mut self, entry: &Entry) {
-        if !self.show.has_text() || self.listing.is_some() {
+        if !self.show.has_timeline() {
             return;
         }
         let Entry { at, mark, tone, text, .. } = entry;
@@ -248,7 +247,7 @@ impl<'a> Watch<'a> {
             self.print(&entry);
         }
         let hidden = self.summary.timeline.hidden_lines();
-        if hidden > 0 && self.has_own_guest && self.show.has_text() && self.listing.is_none() {
+        if hidden > 0 && self.has_own_guest && self.show.has_timeline() {
             let lines = if hidden == 1 { "log line" } else { "log lines" };
             writeln!(
                 self.out,

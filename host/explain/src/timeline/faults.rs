@@ -8,7 +8,7 @@ use crate::signs::Tone;
 use raftbox_abi::boundary::status;
 use raftbox_abi::note::Body;
 use raftbox_event::sorted::Map;
-use raftbox_event::{Cause, Decision, DiskFault, Effect, Endpoint, Event, Micros, NodeId};
+use raftbox_event::{Cause, Decision, DiskFault, Effect, Endpoint, Event, Micros, NodeId, place_of};
 use raftbox_observe::Observed;
 use raftbox_observe::builds::Builds;
 use raftbox_observe::links::{Cuts, Link};
@@ -92,7 +92,7 @@ impl Faults {
     }
 
     fn disk(&self, node: NodeId) -> Option<&Unsynced> {
-        self.disks.get((node as usize).wrapping_sub(1))
+        self.disks.get(place_of(node))
     }
 
     /// The build that a node runs, to follow its name, if the nodes run different ones.

@@ -5,7 +5,7 @@
 use super::picture::{Client, Member, Node, Picture};
 use super::{EventRef, Recording, Seen, View};
 use raftbox_abi::note::Role;
-use raftbox_event::{Cause, Effect, Endpoint, Event, Micros, NodeId, SERVERS_MAX, printable};
+use raftbox_event::{Cause, Effect, Endpoint, Event, Micros, NodeId, SERVERS_MAX, place_of, printable};
 use raftbox_observe::logs::{Logs, Meaning, Reported, Server};
 use raftbox_observe::nodes::State;
 use raftbox_scenario::Scenario;
@@ -73,7 +73,7 @@ impl Programs {
 
     /// The reports of a node. A client has none.
     fn reports(&self, node: NodeId) -> &[Report] {
-        self.reports.get(place(node)).map_or(&[], Vec::as_slice)
+        self.reports.get(place_of(node)).map_or(&[], Vec::as_slice)
     }
 
     /// The last report of a server up to an event.
@@ -118,7 +118,7 @@ impl Programs {
     }
 
     fn add_report(&mut self, node: NodeId, moment: EventRef, server: Server, is_commit: bool) {
-        let Some(reports) = self.reports.get_mut(place(node)) else { return };
+        let Some(reports) = self.reports.get_mut(place_of(node)) else { return };
         let same_role =
             reports.last().filter(|last| (last.server.role, last.server.term) == (server.role, server.term));
         let since = same_role.map_or(moment.at, |last| last.since);
@@ -155,11 +155,6 @@ impl Programs {
             _ => {}
         }
     }
-}
-
-/// The place of a server in a list that starts with S1.
-fn place(node: NodeId) -> usize {
-    (node as usize).wrapping_sub(1)
 }
 
 /// A line that a program prints in an event.

@@ -9,7 +9,7 @@ use raftbox_abi::note::{Body, EntryKind, Note, Refusal, Role, kind};
 use raftbox_check::needs::NoteKinds;
 use raftbox_event::sorted::Map;
 use raftbox_event::units::Span;
-use raftbox_event::{Cause, ClientId, Effect, Endpoint, Event, Micros, NodeId};
+use raftbox_event::{Cause, ClientId, Effect, Endpoint, Event, Micros, NodeId, place_of};
 use raftbox_observe::Observed;
 use raftbox_observe::logs::{Logs, Meaning, Reported};
 use raftbox_observe::nodes::{Node, Nodes, State};
@@ -235,7 +235,6 @@ impl Facts {
 
     #[inline]
     fn note(&mut self, node: NodeId, body: &Body) {
-        let count = |node: NodeId| (node as usize).wrapping_sub(1);
         match *body {
             Body::Role { role: Role::Leader, term, .. } => {
                 if self.winner(term).is_none() {
@@ -260,7 +259,7 @@ impl Facts {
                     _ if peer == 0 => (node, |counts| &mut counts.requests_refused),
                     _ => return,
                 };
-                if let Some(counts) = self.counts.get_mut(count(whose)) {
+                if let Some(counts) = self.counts.get_mut(place_of(whose)) {
                     *what(counts) += 1;
                 }
             }
@@ -272,12 +271,12 @@ impl Facts {
                 let dropped = self.nodes.get(node).map_or(0, |node| {
                     self.count(node, node.log.last()).saturating_sub(self.count(node, from.saturating_sub(1)))
                 });
-                if let Some(counts) = self.counts.get_mut(count(node)) {
+                if let Some(counts) = self.counts.get_mut(place_of(node)) {
                     counts.dropped += dropped;
                 }
             }
             Body::Install { .. } => {
-                if let Some(counts) = self.counts.get_mut(count(node)) {
+                if let Some(counts) = self.counts.get_mut(place_of(node)) {
                     counts.installed += 1;
                 }
             }
@@ -338,7 +337,7 @@ impl Facts {
     }
 
     fn of_node(&self, what: OfNode, id: NodeId) -> Value {
-        let (Some(node), Some(counts)) = (self.nodes.get(id), self.counts.get((id as usize).wrapping_sub(1))) else {
+        let (Some(node), Some(counts)) = (self.nodes.get(id), self.counts.get(place_of(id))) else {
             return Value::Text("no such node".into());
         };
         Value::Number(match what {

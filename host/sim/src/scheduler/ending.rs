@@ -74,6 +74,11 @@ impl Ending {
         }
     }
 
+    /// The time at which a run ends that makes no more progress.
+    pub(super) fn deadline(&self) -> Micros {
+        self.deadline
+    }
+
     /// Makes the run end as in releases up to 0.1.1.
     pub(super) fn as_0_1_1(&mut self) {
         self.is_rigid = true;

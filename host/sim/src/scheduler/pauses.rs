@@ -3,13 +3,13 @@
 use super::Scheduler;
 use super::queue::{Due, Item};
 use raftbox_event::sorted::Map;
-use raftbox_event::{Endpoint, Micros, NodeId};
+use raftbox_event::{Endpoint, Micros, NodeId, place_of};
 
 impl Scheduler {
     /// Keeps an event of a paused node for later. Returns `false` if the node is not paused.
     #[inline]
     pub(super) fn defer_if_paused(&mut self, node: NodeId, due: Due) -> bool {
-        let place = (self.dense(node) as usize).wrapping_sub(1);
+        let place = place_of(self.dense(node));
         match self.nodes.get_mut(place).filter(|node| node.paused) {
             Some(tracker) => {
                 tracker.waiting.push(due);
@@ -42,7 +42,7 @@ impl Scheduler {
         for due in waiting {
             let line = match due.item {
                 Item::Synced(..) => Some(None),
-                item => item.message().filter(|_| !self.as_0_1_1).map(|message| Some(message.from)),
+                item => item.message().filter(|_| self.keeps_order).map(|message| Some(message.from)),
             };
             let later = line.map_or(0, |line| {
                 let next = lines.or_default(line);
