@@ -429,7 +429,7 @@ fn go_programs_speak_tcp_and_their_history_is_checked() {
     let [good, bad, small] = [&good, &bad, &small].map(|path| path.to_str().unwrap());
     let (said, code) = command(&["cluster", good, "--seeds", "0..4", "--twice"]);
     assert_eq!(code, 0, "{said}");
-    // A third of the seeds fail. The folder and the environment decide which, because programs see both.
+    // A third of the seeds fail. The version of Go decides which.
     let (said, code) = command(&["cluster", bad, "--seeds", "0..64", "--fail-fast", "--shrink", small]);
     assert!(code == 1 && said.contains("linearizability: "), "{said}");
     let (said, code) = command(&["cluster", small]);

@@ -227,7 +227,7 @@ impl Toolchain {
         flags: &Flags,
         overlay_file: &Path,
     ) -> Result<Vec<u8>, Failure> {
-        let overlay_file = &self.complete(package, flags, overlay_file)?;
+        let overlay_file = &self.complete(package, flags, overlay_file, verb[0] == "test")?;
         // Go does not link a program again if the file is up to date, so each build has a file of its own.
         let (folder, overlay) = (package.folder.display(), overlay_file.display());
         let key = format!("{folder}\0{}\0{overlay}\0{}", flags.build.join("\0"), verb[0]);

@@ -7,6 +7,7 @@
 //! |---|---|
 //! | `program` | compiles a program, and runs it |
 //! | [`cache`] | keeps compiled modules |
+//! | [`surroundings`] | what a program sees of the user's machine: variables and the path of its sources |
 //! | `process` | the state of a running program: random numbers, files, output |
 //! | `clock` | the virtual clock |
 //! | `calls` | the functions of WASI preview 1 |
@@ -50,6 +51,7 @@ pub mod rust;
 mod schedule;
 mod simulated;
 pub mod simulator;
+pub mod surroundings;
 mod tcp;
 mod udp;
 mod work;
@@ -60,7 +62,6 @@ pub use schedule::{Order, Schedule};
 
 use errno::Answer;
 use files::{Device, Files};
-use memchr::memmem;
 use serde::{Deserialize, Serialize};
 use std::fmt;
 use std::path::PathBuf;
@@ -118,11 +119,6 @@ fn yes() -> bool {
     true
 }
 
-/// The variables that describe the user's session, and not the input of a program. Runs must not depend on them.
-const SESSION: [&str; 15] = [
-    "COLUMNS", "DISPLAY", "GODEBUG", "HOME", "HOSTNAME", "LANG", "LINES", "LOGNAME", "PATH", "PWD", "SHELL", "TERM",
-    "TMPDIR", "USER", "ZONEINFO",
-];
 /// The users of the machine. The program runs as the last one.
 const USERS: &str = "root:x:0:0:root:/root:/bin/sh\nuser:x:1000:1000:user:/home/user:/bin/sh\n";
 /// The groups of the machine.
@@ -166,19 +162,6 @@ impl Settings {
             interrupt: interrupt::Plan::default(),
             hashes: false,
             ends: None,
-        }
-    }
-
-    /// Passes on the variables of an environment that the program can ask for: their names stand in its module. So the
-    /// rest of the user's environment does not change a run.
-    pub fn pass_on(&mut self, environment: &[(String, String)], module: &[u8]) {
-        let mut wanted: Vec<&(String, String)> =
-            environment.iter().filter(|(name, _)| name.len() > 1 && !SESSION.contains(&name.as_str())).collect();
-        wanted.retain(|(name, _)| memmem::find(module, name.as_bytes()).is_some());
-        wanted.sort();
-        for (name, value) in wanted {
-            self.environment.retain(|(set, _)| set != name);
-            self.environment.push((name.clone(), value.clone()));
         }
     }
 

@@ -17,7 +17,8 @@ pub mod wrapper;
 
 pub use limits::Limits;
 
-use crate::{Failure, Settings, cache};
+use crate::cache::{self, files_below};
+use crate::{Failure, Settings};
 use memchr::memmem;
 use serde_json::Value;
 use std::fs::{self, File};
@@ -31,6 +32,8 @@ const C_TARGET: &str = "wasm32-wasip1";
 const OLDEST: u32 = 95;
 /// The file with the arguments of rustc that link a program.
 const LINK_FILE: &str = "link";
+/// The file with the argument of rustc that hides where the sources of the standard library are, if they are installed.
+const PATHS_FILE: &str = "paths";
 /// The sources of the missing part of the C library.
 const LIBC: [(&str, &str); 4] = [
     ("libc.rs", include_str!("../guest/libc.rs")),
@@ -61,18 +64,6 @@ fn keep(file: &Path, text: &str) -> Result<(), Failure> {
     }
     let written = file.parent().map_or(Ok(()), fs::create_dir_all).and_then(|()| fs::write(file, text));
     written.map_err(|error| Failure(format!("{}: cannot write this file: {error}", file.display())))
-}
-
-/// Returns all files below a folder, sorted.
-fn files_below(folder: &Path) -> Vec<PathBuf> {
-    let entries = fs::read_dir(folder).into_iter().flatten().flatten();
-    let below = |entry: fs::DirEntry| match entry.file_type() {
-        Ok(kind) if kind.is_dir() => files_below(&entry.path()),
-        _ => vec![entry.path()],
-    };
-    let mut files: Vec<PathBuf> = entries.flat_map(below).collect();
-    files.sort();
-    files
 }
 
 /// A program that cargo has built.
@@ -131,11 +122,11 @@ impl Cargo {
         let locate = ["locate-project", "--workspace", "--message-format=plain"];
         let manifest = ask("cargo", &locate, selected(&flags, &["--manifest-path="]))?;
         let workspace = Path::new(manifest.trim()).parent().unwrap_or(folder).to_owned();
-        let version = ask("rustc", &["--version"], Vec::new())?;
+        let version = ask("rustc", &["--version", "--verbose"], Vec::new())?;
         if version.split('.').nth(1).and_then(|minor| minor.parse::<u32>().ok()).is_some_and(|minor| minor < OLDEST) {
             return Err(Failure(format!(
                 "raftbox needs Rust 1.{OLDEST} or later, and this package uses {}",
-                version.trim()
+                version.lines().next().unwrap_or_default()
             )));
         }
         let targets = Path::new(ask("rustc", &["--print=sysroot"], Vec::new())?.trim()).join("lib/rustlib");
@@ -155,19 +146,22 @@ impl Cargo {
         let cache = std::path::absolute(cache).map_err(|error| Failure(format!("{}: {error}", cache.display())))?;
         let build = cache.join(format!("rust-{:016x}", xxhash_rust::xxh3::xxh3_64(key.as_bytes())));
         let cargo = Self { folder: folder.into(), flags, workspace, build, wrapper, _held: cache::hold(&cache) };
-        cargo.prepare_link(&targets)?;
+        let commit = version.lines().find_map(|line| line.strip_prefix("commit-hash: ")).unwrap_or_default();
+        cargo.prepare_link(&targets, commit)?;
         cache::mark_used(&cargo.build);
         Ok(cargo)
     }
 
-    /// Compiles the missing part of the C library, and writes the arguments that link it.
-    fn prepare_link(&self, targets: &Path) -> Result<(), Failure> {
+    /// Compiles the missing part of the C library, and writes the arguments that link it. `commit` is that of rustc.
+    fn prepare_link(&self, targets: &Path, commit: &str) -> Result<(), Failure> {
         // Several processes can begin at once.
         let lock = fs::create_dir_all(&self.build).and_then(|()| File::create(self.build.join("lock")));
         drop(lock.as_ref().map(File::lock));
         if self.build.join(LINK_FILE).exists() {
             return Ok(());
         }
+        let (paths, library) = (self.build.join(PATHS_FILE), targets.join("src/rust"));
+        keep(&paths, &format!("--remap-path-prefix={}=/rustc/{commit}\n", library.display()))?;
         LIBC.iter().try_for_each(|(name, text)| keep(&self.build.join(name), text))?;
         let is_std =
             |file: &PathBuf| file.file_name().is_some_and(|name| name.to_string_lossy().starts_with("libstd-"));
@@ -187,6 +181,7 @@ impl Cargo {
         ]);
         run(rustc
             .args(["-Copt-level=2", "-Ccodegen-units=1"])
+            .arg(format!("@{}", paths.display()))
             .arg(format!("--remap-path-prefix={}=raftbox", self.build.display())))?;
         let functions = LIBC
             .iter()

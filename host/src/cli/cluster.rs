@@ -36,7 +36,7 @@ use crate::sim::scheduler::swarm::FAULTS_OF_GUESTS;
 use crate::sim::simulation::{Record, Simulation};
 use crate::tools::hunt::tally::Tally;
 use crate::tools::run_file::RunFile;
-use crate::tools::share_link;
+use crate::tools::share_link::{self, Broken};
 use crate::tools::shrink::{Failure, shrink_until, told};
 use clap::ValueHint;
 use raftbox_programs::{Disk, Ending, Outcome as Run};
@@ -175,7 +175,7 @@ impl Prepared<'_> {
     }
 
     /// Writes the wanted files of a run: the page, and the run file with the programs and what they read from `disk`.
-    fn save(&self, run: &RunFile, disk: &Disk, wanted: &Wanted<'_>, out: &mut dyn Write) -> Result<(), CliError> {
+    fn save(&self, run: RunFile, disk: &Disk, wanted: &Wanted<'_>, out: &mut dyn Write) -> Result<(), CliError> {
         let seed = run.head.header.plan.seed;
         if let Some((file, page)) = &wanted.html {
             let document = html::document_of(page, &run.head.header, [("given.run".to_owned(), run.write())])?;
@@ -183,7 +183,7 @@ impl Prepared<'_> {
             writeln!(out, "saved seed {seed} as a page: {}", file.display())?;
         }
         if let Some(file) = wanted.run {
-            let size = files::write_run(file, &run.clone().with_guests(self.servers.packed(disk)?))?;
+            let size = files::write_run(file, &run.with_guests(self.servers.packed(disk)?))?;
             writeln!(out, "saved seed {seed}, {} KiB: raftbox replay {}", size >> 10, quoted(&file.to_string_lossy()))?;
         }
         Ok(())
@@ -217,13 +217,13 @@ impl Prepared<'_> {
     }
 }
 
-/// Prints a link with the events of a run.
-fn share(run: &RunFile, format: Format, out: &mut dyn Write) -> Result<(), CliError> {
-    let link = share_link::recorded(run).map_err(|too_long| {
+/// Prints the link to the run of a seed.
+fn share(seed: u64, link: Result<String, Broken>, format: Format, out: &mut dyn Write) -> Result<(), CliError> {
+    let link = link.map_err(|too_long| {
         wrong(format!("--share: {too_long}; use a shorter run, or share a page or a run file (--html or --out)"))
     })?;
     match format {
-        Format::Json => Ok(writeln!(out, "{}", json!({ "seed": run.head.header.plan.seed, "link": link }))?),
+        Format::Json => Ok(writeln!(out, "{}", json!({ "seed": seed, "link": link }))?),
         Format::Text => Ok(writeln!(out, "{FAINT}link        {FAINT:#}{link}")?),
     }
 }
@@ -361,6 +361,10 @@ pub(super) fn run(
     for remark in prepared.tally.lock().expect("no thread fails with it").never_happened() {
         writeln!(notes, "warning: in every seed, {remark}")?;
     }
+    if tested.first.is_some() && !prepared.servers.inherited.is_empty() {
+        let names = Vec::from_iter(prepared.servers.inherited.iter().map(String::as_str)).join(", ");
+        writeln!(notes, "note: the programs got {names} from your shell; other values can give other runs")?;
+    }
     let unwritten = |file: &str| format!("no seed failed, so {file} was not written");
     let shrunk = match (&args.shrink, tested.first) {
         (Some(file), Some(seed)) => prepared.shrink(seed, file, &args.file, notes),
@@ -368,16 +372,17 @@ pub(super) fn run(
         (None, _) => Ok(()),
     };
     let seed = tested.first.or(options.single()).filter(|_| args.share || !wanted.files().is_empty());
-    let disk = Disk::recorder();
+    let disk = if wanted.run.is_some() { Disk::recorder() } else { Disk::default() };
     let recorded = seed.map(|seed| prepared.servers.record(prepared.plan(seed), &disk)).transpose()?;
-    let saved = match &recorded {
+    let link = recorded.as_ref().filter(|_| args.share).map(share_link::recorded);
+    let saved = match recorded {
         Some(run) => prepared.save(run, &disk, &wanted, notes),
         None => wanted.files().iter().try_for_each(|file| Ok(writeln!(notes, "{}", unwritten(file))?)),
     };
-    let shared = match &recorded {
-        _ if !args.share => Ok(()),
-        Some(run) => share(run, format, out),
-        None => Ok(writeln!(notes, "no seed failed, so there is no link")?),
+    let shared = match seed.zip(link) {
+        Some((seed, link)) => share(seed, link, format, out),
+        None if args.share => Ok(writeln!(notes, "no seed failed, so there is no link")?),
+        None => Ok(()),
     };
     files::all_written([tested.written, junit, shrunk, saved, shared])?;
     Ok(tested.code)

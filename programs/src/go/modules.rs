@@ -1,7 +1,7 @@
 //! Modules that lack a file for WebAssembly, although the rest of them works there.
 //!
 //! Go accepts no changed copies inside its cache of modules. So such a module is copied, with one more file, and the compiler sees a `go.mod`
-//! of the user that names the copy.
+//! of the user that names the copy. Go writes that name into the program, so a server with `-trimpath` sees the copy beside its `go.mod`.
 
 use super::{Package, Toolchain, WASI, flags::Flags, overlay, printed};
 use crate::{Failure, cache};
@@ -103,7 +103,13 @@ fn copy(from: &Path, to: &Path) -> std::io::Result<()> {
 
 impl Toolchain {
     /// Adds what the modules of a package lack to an overlay. Returns the new one.
-    pub(super) fn complete(&self, package: &Package, flags: &Flags, overlay: &Path) -> Result<PathBuf, Failure> {
+    pub(super) fn complete(
+        &self,
+        package: &Package,
+        flags: &Flags,
+        overlay: &Path,
+        is_test: bool,
+    ) -> Result<PathBuf, Failure> {
         const FORMAT: &str =
             "{{.ImportPath}}\t{{.Dir}}\t{{with .Module}}{{.Path}}\t{{.Version}}\t{{.Dir}}{{else}}\t\t{{end}}";
         let names = fs::read_to_string(package.module.join("go.mod")).unwrap_or_default();
@@ -113,13 +119,19 @@ impl Toolchain {
         let build = flags.build.iter().filter(|flag| !flag.starts_with("-vet=")).cloned().collect();
         let list = ["list", "-e", "-deps", "-test", "-f", FORMAT].map(str::to_owned).to_vec();
         let lines = printed(&[list, build, vec![package.path.clone()]].concat(), self.place(flags), WASI)?;
-        let (mut files, mut edits) = (Vec::new(), Vec::new());
+        let (mut files, mut edits, mut overlay) = (Vec::new(), Vec::new(), overlay.to_owned());
         for Used { path, version, folder } in used(&lines) {
             let missing =
                 LACKING.iter().find(|(module, ..)| *module == path).and_then(|(.., missing)| missing(&folder));
             let Some((file, text)) = missing else { continue };
             if folder.starts_with(&self.modules) {
-                let copy = self.completed(&path, &folder, file, &text)?;
+                let mut copy = self.completed(&path, &folder, file, &text)?;
+                // `go test` runs `go vet` in the folder of each package, so that must exist.
+                if !is_test && flags.build.iter().any(|flag| flag == "-trimpath") {
+                    let (name, beside) = (format!(".raftbox/{path}"), self.work.as_deref().and_then(Path::parent));
+                    overlay = overlay::show(&overlay, &copy, &beside.unwrap_or(&package.module).join(&name))?;
+                    copy = format!("./{name}").into();
+                }
                 edits.push(format!("-replace={path}@{version}={}", copy.display()));
             } else {
                 files.push((folder.join(file).to_string_lossy().into_owned(), text));
@@ -128,7 +140,7 @@ impl Toolchain {
         if !edits.is_empty() {
             files.push(self.edited(package, flags, edits)?);
         }
-        if files.is_empty() { Ok(overlay.to_owned()) } else { overlay::extend(overlay, &files) }
+        if files.is_empty() { Ok(overlay) } else { overlay::extend(&overlay, &files) }
     }
 
     /// Returns a copy of a module that has one more file.

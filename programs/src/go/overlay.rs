@@ -12,6 +12,7 @@
 
 use super::{linux, points};
 use crate::Failure;
+use crate::cache::files_below;
 use serde_json::{Map, Value, json};
 use std::collections::BTreeMap;
 use std::fs;
@@ -241,6 +242,16 @@ pub(super) fn extend(overlay: &Path, files: &[(String, String)]) -> Result<PathB
         replace.insert(name.clone(), copy.into());
     }
     list(folder, &replace)
+}
+
+/// Adds the files of a folder to an overlay, at another place. Returns the new list.
+pub(super) fn show(overlay: &Path, folder: &Path, place: &Path) -> Result<PathBuf, Failure> {
+    let mut replace = replaced(overlay)?;
+    for file in files_below(folder) {
+        let shown = place.join(file.strip_prefix(folder).unwrap_or(&file));
+        replace.insert(shown.to_string_lossy().into_owned(), file.to_string_lossy().into());
+    }
+    list(overlay.parent().unwrap_or(Path::new(".")), &replace)
 }
 
 /// Reads the files that an overlay of the user replaces.

@@ -78,7 +78,7 @@ impl Limits {
         let mut limits = Self::default();
         limits.dependencies(uses, &std::fs::read_to_string(workspace.join("Cargo.lock")).unwrap_or_default());
         let folders = folders.iter().flat_map(|folder| ["src", "tests"].map(|part| folder.join(part)));
-        for file in folders.flat_map(|folder| super::files_below(&folder)) {
+        for file in folders.flat_map(|folder| crate::cache::files_below(&folder)) {
             if file.extension().is_some_and(|end| end == "rs") {
                 let text = std::fs::read_to_string(&file).unwrap_or_default();
                 limits.source(file.strip_prefix(workspace).unwrap_or(&file), &text);

@@ -119,7 +119,7 @@ pub(crate) fn raftbox_run<R>(is_entered: bool, work: impl FnOnce() -> R) -> R {
 impl Patch {
     /// Writes a changed copy of a package.
     pub(super) fn copy(&self, from: &Path, to: &Path, version: &str) -> Result<(), Failure> {
-        let files = super::files_below(from);
+        let files = crate::cache::files_below(from);
         let mut texts = std::collections::BTreeMap::new();
         for file in &files {
             if let (Ok(name), Ok(text)) = (file.strip_prefix(from), fs::read_to_string(file)) {

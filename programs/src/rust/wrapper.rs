@@ -2,8 +2,9 @@
 
 use super::limits::TLS;
 use super::patches::PATCHES;
-use super::{LINK_FILE, TARGET, files_below, keep, run};
+use super::{LINK_FILE, PATHS_FILE, TARGET, keep, run};
 use crate::Failure;
+use crate::cache::files_below;
 use std::fs::{self, File};
 use std::io::Write as _;
 use std::path::Path;
@@ -51,8 +52,7 @@ pub fn compile(mut args: Vec<String>, variable: &dyn Fn(&str) -> String) -> Resu
                 rustc.arg("--cap-lints=allow");
                 args = without(args, "--cap-lints", |_| true);
             }
-            // The program must be the same wherever cargo keeps its packages.
-            rustc.arg(format!("--remap-path-prefix={}={full_name}", sources.display()));
+            rustc.args(remapped(folder, &sources, &full_name));
             match package.as_str() {
                 "getrandom" => drop(rustc.arg("--cfg=getrandom_backend=\"custom\"")),
                 "reqwest" => args = without(args, "--cfg", |feature| feature.contains("tls")),
@@ -70,6 +70,15 @@ pub fn compile(mut args: Vec<String>, variable: &dyn Fn(&str) -> String) -> Resu
     }
     let status = rustc.args(args).status().map_err(|error| Failure(format!("cannot run rustc: {error}")))?;
     Ok(status.code().unwrap_or(1))
+}
+
+/// Returns the flags that make a program the same on any machine: wherever Rust, the build and the sources of a package are.
+fn remapped(folder: &Path, sources: &Path, name: &str) -> Vec<String> {
+    let mut paths = [(folder, "raftbox"), (sources, name)];
+    // One can be inside the other, and the last flag that fits wins.
+    paths.sort_by_key(|(path, _)| path.as_os_str().len());
+    let own = paths.map(|(path, name)| format!("--remap-path-prefix={}={name}", path.display()));
+    [format!("@{}", folder.join(PATHS_FILE).display())].into_iter().chain(own).collect()
 }
 
 /// Makes a new file older than the build. Otherwise cargo takes it for changed, and compiles its crate again the next time.

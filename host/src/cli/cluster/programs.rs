@@ -13,6 +13,7 @@ use crate::tools::run_file::{PackedGuest, RunFile};
 use raftbox_programs::interrupt::Choice;
 use raftbox_programs::{Disk, Recording, Settings};
 use serde::{Deserialize, Serialize};
+use std::collections::BTreeSet;
 use std::io::Write;
 use std::path::{Path, PathBuf};
 use std::rc::Rc;
@@ -26,6 +27,8 @@ pub(in crate::cli) struct Servers {
     packed: OnceLock<Vec<PackedGuest>>,
     /// Whether the client is a Go test.
     pub(super) is_tested: bool,
+    /// The names of the variables that the programs get from the user's shell.
+    pub(super) inherited: BTreeSet<String>,
 }
 
 /// The environment of the programs on the machine that recorded a run. It follows the modules in the run file.
@@ -56,14 +59,16 @@ impl Servers {
                 "interrupt is {value:?}; a cluster takes none, priorities, sites, pairs, or a rate such as 1/5"
             )));
         }
-        let (mut kinds, mut modules) = (Vec::new(), Vec::new());
+        let (mut kinds, mut modules, mut inherited) = (Vec::new(), Vec::new(), BTreeSet::new());
         for (_, program) in scenario.programs() {
-            let Built { program, settings, module } = source::build(program, environment, is_text, out)?;
+            let Built { program, settings, module, inherited: names } =
+                source::build(program, environment, is_text, out)?;
             kinds.push(Kind { program, settings });
             modules.push(module);
+            inherited.extend(names);
         }
         let is_tested = scenario.programs().any(|(_, program)| program.go_test.is_some());
-        Ok(Self { kinds, modules, packed: OnceLock::new(), is_tested })
+        Ok(Self { kinds, modules, packed: OnceLock::new(), is_tested, inherited })
     }
 
     /// Returns an engine for one run. It reads the files of the machine from `disk`.
@@ -135,7 +140,8 @@ impl Servers {
             let program = compile(&name.to_string_lossy(), module, environment)?;
             kinds.push(Kind { program, settings });
         }
-        Ok((Self { kinds, modules: unpacked, packed: OnceLock::new(), is_tested }, Disk::replay(machine)))
+        let servers = Self { kinds, modules: unpacked, packed: OnceLock::new(), is_tested, inherited: BTreeSet::new() };
+        Ok((servers, Disk::replay(machine)))
     }
 
     /// Returns an engine for a recorded run.

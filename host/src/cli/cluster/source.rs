@@ -7,6 +7,7 @@ use crate::scenario;
 use raftbox_programs::client::{Config, Protocol};
 use raftbox_programs::go::flags::Flags;
 use raftbox_programs::go::{Package, Toolchain};
+use raftbox_programs::surroundings::describes_machine;
 use raftbox_programs::{Program, Settings};
 use std::io::Write;
 use std::path::Path;
@@ -16,7 +17,12 @@ pub(super) struct Built {
     pub(super) program: Program,
     pub(super) settings: Settings,
     pub(super) module: Vec<u8>,
+    /// The names of the variables that it gets from the user's shell.
+    pub(super) inherited: Vec<String>,
 }
+
+/// The flags with which Go builds the same program in any folder. Those of the user follow, and can undo them.
+const PORTABLE: [&str; 2] = ["-trimpath", "-buildvcs=false"];
 
 /// Builds or reads a program.
 pub(super) fn build(
@@ -26,24 +32,33 @@ pub(super) fn build(
     out: &mut dyn Write,
 ) -> Result<Built, CliError> {
     let Some((kind, path)) = source.sources().next() else { return client(source) };
+    // A test finds its folder and its variables as in `go test`.
+    let is_test = kind == "go_test";
+    let mut shell = variables();
+    shell.retain(|(name, _)| is_test || (kind != "wasm" && !describes_machine(name)));
     let (module, mut settings) = if kind == "rust" {
-        rust(path, &source.flags, environment, is_text, out)?
+        rust(path, &source.flags, &shell, environment, is_text, out)?
     } else if kind == "wasm" {
         let module = files::read(path, "WASI command; `cargo build --target wasm32-wasip1` makes one")?;
-        let mut settings = Settings::new(path.to_string_lossy().into_owned());
-        settings.mounts = vec![("/".into(), path.parent().unwrap_or(Path::new(".")).to_owned())];
+        let mut settings = Settings::new(path.file_name().unwrap_or_default().to_string_lossy().into_owned());
+        let folder = path.parent().filter(|folder| *folder != Path::new("")).unwrap_or(Path::new("."));
+        settings.mounts = vec![("/".into(), folder.to_owned())];
         (module, settings)
     } else {
         let _shown = compiling(&path.to_string_lossy(), environment);
-        go(path, &source.flags, kind == "go_test", environment, is_text, out)?
+        go(path, &source.flags, is_test, &shell, environment, is_text, out)?
     };
     settings.args.extend(source.args.iter().cloned());
     settings.environment.retain(|(name, _)| !source.env.contains_key(name));
+    let inherited = settings.passed_on(&shell).map(str::to_owned).collect();
     settings.environment.extend(source.env.clone());
+    if matches!(kind, "go" | "rust") {
+        settings.move_sources(&module);
+    }
     settings.ends = Some(interrupts::ends_seeds());
     settings.mounts.extend(source.files.iter().map(|(path, source)| (path.clone(), source.into())));
     let program = compile(&path.to_string_lossy(), &module, environment)?;
-    Ok(Built { program, settings, module })
+    Ok(Built { program, settings, module, inherited })
 }
 
 /// Returns the built-in client.
@@ -65,12 +80,13 @@ fn client(source: &scenario::Program) -> Result<Built, CliError> {
     };
     let module = config.encode();
     let program = Program::new(&module, None).map_err(|failure| wrong(failure.0))?;
-    Ok(Built { program, settings: Settings::new("client".into()), module })
+    Ok(Built { program, settings: Settings::new("client".into()), module, inherited: Vec::new() })
 }
 
 fn rust(
     path: &Path,
     flags: &[String],
+    shell: &[(String, String)],
     environment: &Environment,
     is_text: bool,
     out: &mut dyn Write,
@@ -92,7 +108,7 @@ fn rust(
             format!("choose one of the programs {}, for example flags = [\"--bin\", \"{first}\"]", names.join(", "))
         }
         [_] => {
-            let settings = cargo.settings(&programs[0], &variables());
+            let settings = cargo.settings(&programs[0], shell);
             return Ok((programs.remove(0).module, settings));
         }
     };
@@ -103,12 +119,14 @@ fn go(
     path: &Path,
     words: &[String],
     is_test: bool,
+    shell: &[(String, String)],
     environment: &Environment,
     is_text: bool,
     out: &mut dyn Write,
 ) -> Result<(Vec<u8>, Settings), CliError> {
     let failed = |failure: raftbox_programs::Failure| wrong(failure.to_string());
-    let mut flags = Flags::split(words).map_err(wrong)?;
+    let portable = PORTABLE.iter().filter(|_| !is_test).map(|flag| (*flag).to_owned());
+    let mut flags = Flags::split(&portable.chain(words.iter().cloned()).collect::<Vec<_>>()).map_err(wrong)?;
     if !is_test && std::mem::take(&mut flags.test) != Flags::split(&[]).map_err(wrong)?.test {
         return Err(wrong(format!(
             "{}: `flags` takes the flags of `go build`; those of the program belong in `args`",
@@ -120,6 +138,6 @@ fn go(
     let package: Package = go.packages(&flags).map_err(failed)?.remove(0);
     let build = if is_test { Toolchain::build } else { Toolchain::build_program };
     let module = build(&go, &package, &flags).map_err(failed)?;
-    let settings = go.settings(&package, &module, &flags, &variables());
+    let settings = go.settings(&package, &module, &flags, shell);
     Ok((module, settings))
 }
