@@ -7,7 +7,7 @@
 //! |---|---|
 //! | `program` | compiles a program, and runs it |
 //! | [`cache`] | keeps compiled modules |
-//! | [`surroundings`] | what a program sees of the user's machine: variables and the path of its sources |
+//! | [`surroundings`] | the shell variables of a program, and the path of its sources |
 //! | `process` | the state of a running program: random numbers, files, output |
 //! | `clock` | the virtual clock |
 //! | `calls` | the functions of WASI preview 1 |

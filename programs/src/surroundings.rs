@@ -1,6 +1,6 @@
-//! What a program sees of the user's machine: variables of the shell, and the path of its sources.
+//! Gives a program its shell variables and the path of its sources.
 //!
-//! Both lie in the memory of the program, so they can change a run even if it never uses them.
+//! Both are in the memory of the program, so they can change a run even if it never uses them.
 
 use crate::Settings;
 use memchr::memmem;

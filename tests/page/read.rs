@@ -234,8 +234,8 @@ fn opening() -> (BTreeSet<Vec<String>>, BTreeSet<String>) {
     (shown.iter().map(states).collect(), said)
 }
 
-/// What is read in the first picture, each frame for some seconds: the state and the role of each node, what
-/// is said, and what people are told who do not see it.
+/// Reads each frame of the first picture for some seconds: the state and role of each node, the caption, and the label for screen
+/// readers.
 const FIRST: &str = "
     const frames = [];
     for (const start = performance.now(); performance.now() - start < (frames.length ? 3000 : 20000);) {
