@@ -56,7 +56,7 @@ pub(crate) fn has(args: &[&str], wanted: &str) {
 fn every_flag_is_taken() {
     for line in KEPT.iter().flat_map(|release| release.flags.lines()) {
         let args: Vec<&str> = line.split(' ').collect();
-        if let Some(flags) = line.strip_prefix("go test ") {
+        if let Some(flags) = line.strip_prefix("go test ").or(line.strip_prefix("cargo test ")) {
             // Flags that raftbox does not know go to Go, so the help tells which are known.
             let (help, err, code) = raftbox(&[args.as_slice(), &["--help"]].concat());
             let is_known = |flag: &str| help.contains(&format!("  {flag}"));

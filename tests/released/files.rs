@@ -103,7 +103,7 @@ fn runs_of_clusters_replay_to_their_digests_without_go() {
         assert_eq!((&report["same"], &report["ok"], code), (&true.into(), &true.into(), 0), "{path}");
         assert!(["program", "seed", "failures"].iter().all(|key| !report[key].is_null()), "{report}");
     }
-    assert_eq!(runs.len(), 1);
+    assert_eq!(runs.len(), 3);
 }
 
 /// The links of a release, each with the digest of its run.
@@ -166,7 +166,7 @@ fn a_link_to_a_broken_node_runs_that_node() {
 #[test]
 fn the_current_node_runs_an_old_plan_and_is_compared() {
     for release in KEPT {
-        let path = release.file("leases-plan.run").display().to_string();
+        let path = release.file(&release.files("-plan.run")[0]).display().to_string();
         let (out, err, code) = raftbox(&["replay", &path, "--quiet", "--current"]);
         assert!(out.contains("(run with the current node)"), "{out}{err}");
         assert_eq!(code, 0, "{out}{err}");

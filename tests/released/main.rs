@@ -50,6 +50,7 @@ macro_rules! releases {
 releases! {
     "0.1.0" 1
     "0.1.1" 2
+    "0.1.2" 3
 }
 
 impl Release {

@@ -50,6 +50,7 @@ macro_rules! releases {
 releases! {
     "0.1.0" "45de79635803c95c0104543f6f1b177428767820acb6569a7faf7bee7ad60705"
     "0.1.1" "0c84e486041e947200a1bc4901c876f4ce3b2c8e9ff07804b98fad13fa53a02e"
+    "0.1.2" "e75215d3ee0fc6c97a00c153d6f6c65262a15b2c919bf048dbfbce605e4d15e3"
 }
 
 /// The texts of a release, by name.
