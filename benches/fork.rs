@@ -10,7 +10,7 @@ use raftbox_benches::load;
 
 fn fork(criterion: &mut Criterion) {
     const MIB: Size = Size(1 << 20);
-    let engine = raftbox_tests::wasmtime_with(MIB);
+    let engine = raftbox_test_support::wasmtime_with(MIB);
     let header = load(Span(10_000_000), MIB);
     let mut simulation = Simulation::new(engine, &header, Keep::All).expect("the engine works");
     while simulation.record().trace.at() < 300_000 {

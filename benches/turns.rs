@@ -30,8 +30,8 @@ fn run<E: Engine<Turn>>(engine: Rc<E>, keep: Keep) -> (u64, u64, u64) {
 }
 
 fn turns(criterion: &mut Criterion) {
-    let wasmtime = raftbox_tests::wasmtime_with(Size(ARENA));
-    let native = raftbox_tests::native();
+    let wasmtime = raftbox_test_support::wasmtime_with(Size(ARENA));
+    let native = raftbox_test_support::native();
     let (turns, events, acknowledged) = run(Rc::clone(&wasmtime), Keep::Nothing);
     println!("one run: {turns} turns, {events} events, {acknowledged} acknowledged operations");
     let mut group = criterion.benchmark_group("turns");

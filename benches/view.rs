@@ -13,7 +13,7 @@ use raftbox::sim::simulation::Simulation;
 use std::hint::black_box;
 
 fn trace(header: &Header) -> Trace {
-    let mut simulation = Simulation::new(raftbox_tests::native(), header, Keep::All).expect("the engine works");
+    let mut simulation = Simulation::new(raftbox_test_support::native(), header, Keep::All).expect("the engine works");
     simulation.run().expect("the engine works");
     simulation.record().trace.clone()
 }
@@ -79,8 +79,8 @@ fn of(criterion: &mut Criterion, name: &str, header: &Header) {
 }
 
 fn view(criterion: &mut Criterion) {
-    of(criterion, "the tour", &raftbox_tests::header("tour", 1, |_| ()));
-    of(criterion, "chaos", &raftbox_tests::header("chaos", 1, |scenario| scenario.duration = Span(120_000_000)));
+    of(criterion, "the tour", &raftbox_test_support::header("tour", 1, |_| ()));
+    of(criterion, "chaos", &raftbox_test_support::header("chaos", 1, |scenario| scenario.duration = Span(120_000_000)));
 }
 
 criterion_group!(benches, view);

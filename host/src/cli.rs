@@ -38,6 +38,7 @@
 //! | `paint` | colours and line lengths |
 //! | `error` | the reasons why a command fails, and their exit codes |
 //! | [`serve`] | `serve`: serves the page on this machine only |
+//! | `page_data` | writes the scenarios, lessons and guests that the page loads |
 //! | `site` | finds the page and the broken nodes, which are packed into the command or built in a checkout |
 //!
 //! Only this module reads wall time. The command prints it, and no run depends on it.
@@ -62,6 +63,8 @@ mod interrupts;
 mod junit;
 mod lesson;
 mod new;
+#[doc(hidden)]
+pub mod page_data;
 mod paint;
 mod plan;
 mod programs;

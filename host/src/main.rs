@@ -28,7 +28,7 @@ fn handle_signals() {
     drop(ctrlc::set_handler(|| handle(Signal::Interrupt)));
 }
 
-/// A release build aborts at a panic. This ends it with the usual exit code of a panic instead.
+/// Ends the process at a panic of any thread, with the usual exit code. The build of `cargo dist` would abort otherwise.
 fn handle_panics() {
     let print = std::panic::take_hook();
     std::panic::set_hook(Box::new(move |panic| {

@@ -4,14 +4,12 @@ use super::KEPT;
 use raftbox::cli::{Surroundings, main_with};
 use raftbox::link::Written;
 use raftbox::scenario::Scenario;
-use serde_json::Value;
+use raftbox_test_support::json::fields;
 use std::fs;
 use std::io::{self, Write};
-use std::path::Path;
 
 fn run(args: &[&str], out: &mut dyn Write) -> (String, u8) {
-    let cache = Path::new(env!("CARGO_TARGET_TMPDIR")).join("cache");
-    let surroundings = Surroundings { cache: Some(cache), ..Surroundings::default() };
+    let surroundings = Surroundings { cache: raftbox_test_support::cache(), ..Surroundings::default() };
     let mut err = anstream::StripStream::new(Vec::new());
     let code = main_with(["raftbox"].iter().chain(args), &surroundings, out, &mut err);
     (String::from_utf8(err.into_inner()).unwrap(), code)
@@ -26,23 +24,8 @@ pub(crate) fn raftbox(args: &[&str]) -> (String, String, u8) {
 
 /// The names of all values in the JSON that the command prints, as paths. A line can have an object of its own.
 pub(crate) fn keys(args: &[&str]) -> Vec<String> {
-    fn gather(value: &Value, path: &str, found: &mut Vec<String>) {
-        if let Value::Array(values) = value {
-            values.iter().for_each(|value| gather(value, path, found));
-        }
-        let Value::Object(values) = value else { return };
-        for (key, value) in values {
-            let path = if path.is_empty() { key.clone() } else { format!("{path}.{key}") };
-            gather(value, &path, found);
-            found.push(path);
-        }
-    }
     let (out, err, _) = raftbox(args);
-    let mut found = Vec::new();
-    for value in serde_json::Deserializer::from_str(&out).into_iter() {
-        gather(&value.unwrap_or_else(|error| panic!("{error}: {out}{err}")), "", &mut found);
-    }
-    found
+    fields(&out).unwrap_or_else(|error| panic!("{error}: {out}{err}")).into_iter().map(|(path, _)| path).collect()
 }
 
 /// Checks whether the JSON that the command prints has all values with these names.
@@ -57,7 +40,7 @@ fn every_flag_is_taken() {
     for line in KEPT.iter().flat_map(|release| release.flags.lines()) {
         let args: Vec<&str> = line.split(' ').collect();
         if let Some(flags) = line.strip_prefix("go test ").or(line.strip_prefix("cargo test ")) {
-            // Flags that raftbox does not know go to Go, so the help tells which are known.
+            // Flags that raftbox does not know go to Go or cargo, so the help tells which are known.
             let (help, err, code) = raftbox(&[args.as_slice(), &["--help"]].concat());
             let is_known = |flag: &str| help.contains(&format!("  {flag}"));
             assert!(flags.split(' ').filter(|word| word.starts_with("--")).all(is_known), "{line}: {help}{err}");
@@ -135,12 +118,13 @@ fn every_key_and_step_of_a_scenario_is_read() {
 #[test]
 fn links_with_every_step_have_the_same_steps() {
     // Links store verbs and keys by their places in lists.
-    let release = &KEPT[1];
-    let links = fs::read_to_string(release.file("guide-links.txt")).unwrap();
-    let examples = examples(release.guide);
-    assert_eq!(links.lines().count(), examples.len());
-    for (link, example) in links.lines().zip(examples) {
-        assert_eq!(Written::decode(link).unwrap().link.plan.scenario.step, example.step, "{link}");
+    for release in &KEPT[1..] {
+        let links = fs::read_to_string(release.file("guide-links.txt")).unwrap();
+        let examples = examples(release.guide);
+        assert_eq!(links.lines().count(), examples.len());
+        for (link, example) in links.lines().zip(examples) {
+            assert_eq!(Written::decode(link).unwrap().link.plan.scenario.step, example.step, "{link}");
+        }
     }
 }
 

@@ -44,7 +44,8 @@ fn run_files_of_each_kind_replay_to_their_digests() {
 /// An engine that runs a guest on every node.
 fn engine(guest: &[u8], arena: u64) -> Rc<Wasmtime<Turn>> {
     let admitted = raftbox::gate::admit(guest, Some(arena)).unwrap();
-    Rc::new(Wasmtime::new(&Compiled::new(vec![admitted], &Options::default()).unwrap()).unwrap())
+    let options = Options { cache: raftbox_test_support::cache(), ..Options::default() };
+    Rc::new(Wasmtime::new(&Compiled::new(vec![admitted], &options).unwrap()).unwrap())
 }
 
 /// For each release a scenario whose run differs with the scheduler of a later one.
@@ -90,20 +91,13 @@ fn a_run_of_an_own_guest_is_made_again_without_its_events() {
     }
 }
 
+/// Go programs take much longer to compile, so `tests/system/released.rs` replays their runs.
 #[test]
-fn runs_of_clusters_replay_to_their_digests_without_go() {
-    let runs =
-        KEPT.iter().flat_map(|release| release.files("-cluster.run").into_iter().map(|name| release.file(&name)));
-    let runs: Vec<String> = runs.map(|path| path.display().to_string()).collect();
-    for path in &runs {
-        let (out, err, code) = raftbox(&["replay", path, "--format", "json"]);
-        let report: serde_json::Value =
-            serde_json::from_str(&out).unwrap_or_else(|error| panic!("{error}: {out}{err}"));
-        assert_eq!(report["digest"], report["recorded_digest"], "{path}");
-        assert_eq!((&report["same"], &report["ok"], code), (&true.into(), &true.into(), 0), "{path}");
-        assert!(["program", "seed", "failures"].iter().all(|key| !report[key].is_null()), "{report}");
-    }
-    assert_eq!(runs.len(), 3);
+fn the_run_of_a_rust_server_replays_to_its_digest() {
+    let (out, err, code) =
+        raftbox(&["replay", &KEPT[2].file("rust-cluster.run").display().to_string(), "--format", "json"]);
+    assert_eq!((err.as_str(), code), ("", 0), "{out}");
+    raftbox_test_support::json::assert_replayed(&out);
 }
 
 /// The links of a release, each with the digest of its run.
@@ -131,8 +125,16 @@ fn links_lead_to_their_runs() {
 
 #[test]
 fn built_in_scenarios_of_0_1_1_run_as_they_did() {
+    built_in_scenarios_run_as_they_did(&KEPT[1]);
+}
+
+#[test]
+fn built_in_scenarios_of_0_1_2_run_as_they_did() {
+    built_in_scenarios_run_as_they_did(&KEPT[2]);
+}
+
+fn built_in_scenarios_run_as_they_did(release: &Release) {
     // They have most steps and faults. One engine runs them all, which is faster than a command for each.
-    let release = &KEPT[1];
     let (_, node) = raftbox::release::guest(release.kept().guest).unwrap();
     let engine = engine(&node, Scenario::default().arena.0);
     let all = links(release, "scenarios.txt");
@@ -181,7 +183,7 @@ fn the_current_node_runs_an_old_plan_and_is_compared() {
 
 #[test]
 fn a_ledger_tells_which_seeds_broke_also_when_the_scenario_changed() {
-    for (release, seeds, broke) in [(&KEPT[0], 10, vec![0, 7]), (&KEPT[1], 6, vec![0])] {
+    for (release, seeds, broke) in [(&KEPT[0], 10, vec![0, 7]), (&KEPT[1], 6, vec![0]), (&KEPT[2], 6, vec![0])] {
         let text = fs::read_to_string(release.file("hunt.ledger")).unwrap();
         let mut scenario = Scenario::built_in("chaos", None).unwrap();
         (scenario.expect, _) = (None, scenario.node.insert("check_quorum".into(), Setting::Switch(false)));

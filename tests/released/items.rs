@@ -298,3 +298,57 @@ mod since_0_1_1 {
     };
     use raftbox_abi::note::{EntryKind as _, PropertyKind as _, ReadMode as _, Role as _, kind as _};
 }
+
+/// The paths that release 0.1.2 added.
+mod since_0_1_2 {
+    use raftbox::check::assumptions::{ASSUMPTIONS as _, Assumption as _};
+    use raftbox::check::needs::{NEEDS as _, Need as _, NoteKinds as _};
+    use raftbox::check::programs::{
+        ELECTION_SAFETY as _, Failure as _, HISTORY as _, Judged as _, LIVENESS as _, PROGRAMS as _, Programs as _,
+        is_entry as _,
+    };
+    use raftbox::check::{TRAP as _, assumptions as _, needs as _, programs as _};
+    use raftbox::cli::{Signal as _, signal as _, wrap_rustc as _};
+    use raftbox::event::datagram::describe as _;
+    use raftbox::event::draw::{Concern as _, Draw as _, Range as _, Ratio as _, key as _};
+    use raftbox::event::{
+        Connection as _, DATAGRAM as _, NAMES_FILE as _, SERVERS_MAX as _, datagram as _, draw as _, one_line as _,
+        printable as _,
+    };
+    use raftbox::explain::account as _;
+    use raftbox::explain::account::{Account as _, Printed as _};
+    use raftbox::explain::event_lines::{level as _, log_line as _};
+    use raftbox::explain::view::film::subject as _;
+    use raftbox::explain::view::film::subject::{Evidence as _, Subject as _};
+    use raftbox::explain::view::program as _;
+    use raftbox::explain::view::program::{Program as _, Programs as _, line as _};
+    use raftbox::observe::builds::{BUILT_IN as _, Builds as _};
+    use raftbox::observe::logs::{KEYS as _, Logs as _, Meaning as _, Reported as _, Server as _};
+    use raftbox::observe::nodes::{Saved as _, follow_disks as _};
+    use raftbox::observe::unsynced::{Fate as _, follow as _};
+    use raftbox::observe::{builds as _, logs as _};
+    use raftbox::scenario::builds::is_module as _;
+    use raftbox::scenario::setup::{Boots as _, Setup as _};
+    use raftbox::scenario::swarm::{FAULTS_OF_GUESTS as _, mix as _, told as _};
+    use raftbox::scenario::{Declaration as _, NodeDisk as _, Program as _, builds as _, setup as _, swarm as _};
+    use raftbox::sim::engine::programs::{Kind as _, ProgramNode as _, Programs as _, address as _};
+    use raftbox::sim::engine::{PANIC as _, programs as _};
+    use raftbox::sim::gate::budget::{
+        LOOPS as _, LOOPS_MAX as _, STACK as _, STACK_MAX as _, TEXT_LOOPS_MAX as _, exceeded as _,
+    };
+    use raftbox::sim::gate::{BROWSER_MODULE_BYTES_MAX as _, budget as _, declaration as _, fits_browser as _};
+    use raftbox::sim::simulation::{replay_with_log as _, world_after as _};
+    use raftbox::sim::world::turn::EVENTS_MAX as _;
+    use raftbox::tools::conformance as _;
+    use raftbox::tools::conformance::{
+        Case as _, GROUPS as _, REPORTS as _, Verdict as _, cases as _, scenario as _, text_of as _,
+    };
+    use raftbox::tools::hunt::causes::{Cause as _, Causes as _};
+    use raftbox::tools::hunt::{causes as _, judge_and_observe as _, judge_twice_until as _, judge_until as _};
+    use raftbox::tools::share_link::{RECORDED as _, recorded as _};
+    use raftbox::tools::shrink::{shrink_until as _, shrunk_header as _};
+    use raftbox_abi::boundary::{BUFFER_STAYS as _, DECLARATION as _};
+    use raftbox_abi::note::note as _;
+    use raftbox_abi::store as _;
+    use raftbox_abi::store::Store as _;
+}

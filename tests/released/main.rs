@@ -4,18 +4,22 @@
 //! | file | promise |
 //! |---|---|
 //! | `items` | each public item of the libraries has its path |
-//! | `members` | each public function has its arguments, each struct its fields, and each enum its variants |
+//! | `members` | each public function has its arguments, and each struct its public fields |
+//! | `closed` | a full `match` of each enum compiles, and so does a literal of each struct |
 //! | `program` | a program as README, rustdoc and docs/guests.md show it |
 //! | `files` | run files, links and ledgers |
 //! | `command` | flags, exit codes, scenario keys, and the fields of JSON and JUnit |
+//! | `reports` | the JSON that a release printed, and its ledgers of programs |
 //!
 //! Each release has a folder here with what it wrote, and its [`Release`] below. Promises are only ever added.
 
+mod closed;
 mod command;
 mod files;
 mod items;
 mod members;
 mod program;
+mod reports;
 
 use raftbox::scenario::release::{self, RELEASES};
 use std::fs;

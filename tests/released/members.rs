@@ -1,5 +1,5 @@
-//! The functions, fields and variants of release 0.1.1: their names, and how many arguments each function takes. The main
-//! functions have their types too. Functions with type parameters are in [`program`](super::program).
+//! The functions of each release: their names, and how many arguments each takes. The main functions have their types too.
+//! Functions with type parameters are in [`program`](super::program), and variants and most fields in [`closed`](super::closed).
 //!
 //! The lists come from the JSON that rustdoc writes for a release.
 
@@ -28,22 +28,12 @@ macro_rules! functions {
     )*};
 }
 
-/// Names public fields of structs.
+/// Names the public fields of structs that also have private ones.
 macro_rules! fields {
-    ($($($owner:ident)::+ { $($field:ident),* })*) => {$(
+    ($($($owner:ident)::+ { $($field:tt),* })*) => {$(
         const _: () = {
             use $($owner)::+ as Owner;
             let _ = |Owner { $($field: _,)* .. }| ();
-        };
-    )*};
-}
-
-/// Names variants of enums.
-macro_rules! variants {
-    ($($($owner:ident)::+ { $($variant:ident)|* })*) => {$(
-        const _: () = {
-            use $($owner)::+ as Owner;
-            let _ = |value| matches!(value, $(Owner::$variant { .. })|*);
         };
     )*};
 }
@@ -258,262 +248,107 @@ functions! {
     raftbox_abi::note::Role { word(_) }
 }
 
-fields! {
-    raftbox::check::Contradiction { culprit, instead, conflict, seen }
-    raftbox::check::Expected { healed, within, core, agree, acted, auditor, keys }
-    raftbox::check::Violation { event, at, what }
-    raftbox::check::history::History { operations, empty_is_absent }
-    raftbox::check::history::Operation { process, key, call, asked, answered }
-    raftbox::check::history::edn::Mistake { line, what }
-    raftbox::check::history::edn::Recorded { history }
-    raftbox::check::history::linearizability::Counterexample { culprit, conflict, seen, instead }
-    raftbox::check::history::linearizability::Options { by_key, memory }
-    raftbox::check::history::linearizability::Report { verdict, parts, configurations, bytes }
-    raftbox::cli::Environment { width, cache, checkout, progress }
-    raftbox::event::Alteration { offset, xor }
-    raftbox::event::MessageName { from, to, n }
-    raftbox::event::Survivor { operation, sector, count }
-    raftbox::event::codec::Malformed { offset, what }
-    raftbox::event::text::Line { at, who, mark, what, detail, tone }
-    raftbox::event::trace::Difference { event, first, second }
-    raftbox::event::units::Range { low, high }
-    raftbox::event::units::Ratio { times, of }
-    raftbox::event::units::Spans { low, high }
-    raftbox::explain::timeline::Entry { event, at, mark, tone, text }
-    raftbox::explain::timeline::Tally { acknowledged, failed, unknown }
-    raftbox::explain::view::EventRef { event, at }
-    raftbox::explain::view::Seen { observed, moot }
-    raftbox::explain::view::band::Band { fault, from, until }
-    raftbox::explain::view::causality::Cone { past, future }
-    raftbox::explain::view::client::Answer { moment, words, good }
-    raftbox::explain::view::client::Attempt { number, to, asked, answers, timeout }
-    raftbox::explain::view::client::Operation { client, number, words, asked, attempts, reads, ended }
-    raftbox::explain::view::client::Read { moment, node, mode, index }
-    raftbox::explain::view::diagram::Diagram { lanes, marks, lines, bands, operations, left_out }
-    raftbox::explain::view::diagram::Line { message, sent, ends, what }
-    raftbox::explain::view::diagram::Mark { lane, moment, mark, what, tone, weighty }
-    raftbox::explain::view::diagram::Window { from, to, most, clients }
-    raftbox::explain::view::diff::Row { of, field, before, after }
-    raftbox::explain::view::entry::Cell { index, term, durable, committed, applied, differs }
-    raftbox::explain::view::entry::Commit { index, node, moment }
-    raftbox::explain::view::entry::Entry { kind, hash, first, differs }
-    raftbox::explain::view::entry::Request { client, number, asked, body }
-    raftbox::explain::view::film::Caption { from, told }
-    raftbox::explain::view::film::Film { pace, script, captions }
-    raftbox::explain::view::film::beat::Beat { moment, node, what }
-    raftbox::explain::view::film::pace::Claim { from, until, lasts }
-    raftbox::explain::view::film::script::Script { told, claims, calm }
-    raftbox::explain::view::film::script::Told { moment, text, more, because, mark, weight, kind }
-    raftbox::explain::view::frame::View { after, cuts, mail, commit }
-    raftbox::explain::view::marker::Tick { moment, text }
-    raftbox::explain::view::message::Fate { moment, what, keep }
-    raftbox::explain::view::message::Message { name, operation, bytes, words, grants, sent, fates }
-    raftbox::explain::view::node::Alarm { number, set, at, rings }
-    raftbox::explain::view::node::Changed { role, log, commit }
-    raftbox::explain::view::node::Members { index, voters, outgoing, learners }
-    raftbox::explain::view::node::Node { noted, clock, alarm, unsynced, syncs, members, lease, machine, changed }
-    raftbox::explain::view::node::PendingSync { number, asked }
-    raftbox::explain::view::picture::Client { id, node, moved, waits, words }
-    raftbox::explain::view::picture::Entry { index, term, text, copies }
-    raftbox::explain::view::picture::Flight {
-        name, from, to, shape, text, grants, term, flies, sent, ends, lost, again, more, overtaken, words
+// Since 0.1.2.
+functions! {
+    raftbox::check::programs { is_entry(_) }
+    raftbox::cli { signal(_) wrap_rustc() }
+    raftbox::event { one_line(_) printable(_) }
+    raftbox::event::datagram { describe(_) }
+    raftbox::event::draw { key(_,_,_) }
+    raftbox::explain::event_lines { level(_) log_line(_,_,_) seconds(_) }
+    raftbox::explain::view::program { line(_,_) }
+    raftbox::scenario::builds { is_module(_) }
+    raftbox::scenario::swarm { mix(_,_) told(_,_) }
+    raftbox::sim::engine::programs { address(_) }
+    raftbox::sim::gate { declaration(_) fits_browser(_) }
+    raftbox::sim::gate::budget { exceeded(_) }
+    raftbox::tools::conformance { cases(_) scenario(_,_) text_of(_) }
+    raftbox::tools::share_link { recorded(_) }
+    raftbox::tools::shrink { shrunk_header(_,_) }
+    raftbox::check::Checkers { of_programs(_,_) programs(_) assuming(_,_,_) naming(_,_) have_settled(_) asking_all(_) }
+    raftbox::check::history::edn::Recorded { line(_,_) failed(_) }
+    raftbox::check::needs::NoteKinds { observe(_,_) has(_,_) lacks(_,_) lacking(_) }
+    raftbox::check::programs::Programs {
+        new(_,_,_) observe(_,_) finish(_) failures(_) entries(_) verdicts(_) elections(_) liveness(_) end(_) judged(_)
     }
-    raftbox::explain::view::picture::Node {
-        id, state, role, member, term, votes, timer, log, changed, note, vote, last, durable, commit, applied, ppm
+    raftbox::cli::Signal { code(_) }
+    raftbox::event::Connection { words(_,_,_) }
+    raftbox::event::Decoder { new(_,_) at(_) place(_) next_is_cause(_) next_is_moot(_) }
+    raftbox::event::Encoder { bytes(_) effects(_) ends(_) event(_,_) clear(_) cause(_,_,_) effect(_,_) }
+    raftbox::event::Endpoint { parse(_) of_node(_) program(_) }
+    raftbox::event::draw::Draw { new(_,_,_) number(_) below(_,_) within(_,_) happens(_,_) }
+    raftbox::event::draw::Range { exactly(_) }
+    raftbox::event::draw::Ratio { is_never(_) reduced(_) }
+    raftbox::explain::account::Account { write(_) read(_) }
+    raftbox::explain::event_lines::Line { logged(_,_,_,_) }
+    raftbox::explain::timeline::Timeline { log(_,_,_,_) hidden_lines(_) }
+    raftbox::explain::view::Recording {
+        new(_) finish(_) judge(_,_) add_account(_,_) events(_) at(_) tables(_) story(_) bytes(_) iter(_,_) event(_,_)
+        event_at(_,_) events_at(_,_) start(_) last(_) view(_,_) before(_,_) seek(_,_,_) sentence(_,_) sentences(_,_,_)
+        why(_,_) why_committed(_,_,_) cone(_,_) diagram(_,_) parts_from(_,_)
     }
-    raftbox::explain::view::picture::Picture { events, at, first, nodes, clients, sides, cuts, flights }
-    raftbox::explain::view::replication::Progress { mode, leader, term, follower, matched, next }
-    raftbox::explain::view::sentence::Scene { tables, before, seen }
-    raftbox::explain::view::tables::Tables {
-        messages, operations, entries, bands, ticks, arrivals, replications, marks, beats
+    raftbox::explain::view::Tables { moot(_,_) refusal(_,_,_,_) }
+    raftbox::explain::view::View {
+        new(_) at(_) node(_,_) nodes(_) shown(_) leader(_) voters(_,_) newest_members(_) newest_voters(_) is_up(_,_)
+        is_paused(_,_) cells(_,_,_,_) observe(_,_,_)
     }
-    raftbox::explain::view::why::Why { headline, rows, rule }
-    raftbox::explain::view::why::rule::Rule { text, section }
-    raftbox::observe::Observed { index, at, event, note }
-    raftbox::observe::nodes::Node { state, role, term, leader, hard, log, durable, commit, applied, boots, crashes }
-    raftbox::observe::unsynced::Unsynced { lies }
-    raftbox::scenario::Clients { count, think, timeout, attempts, operations, keys, value, mix, reads }
-    raftbox::scenario::ClockFaults { every, jump, drift }
-    raftbox::scenario::Clocks { ahead, drift }
-    raftbox::scenario::Crashes { every, lasts, within_turn, again }
-    raftbox::scenario::Disk { sync, survive }
-    raftbox::scenario::Faults {
-        from, until, swarm, core, budget, crash, pause, partition, one_way, clock, deaf, mute, flap, jam, clog,
-        swizzle, slow, stall, sync_fails, write_fails, full, rot, misdirect, lie, wipe, swap, sites, transfer,
-        members, replace, compact
+    raftbox::explain::view::entry::Entries { request_of(_,_,_) }
+    raftbox::explain::view::film::Film { said(_,_,_,_,_) }
+    raftbox::explain::view::film::subject::Evidence { of(_,_) fate(_,_,_) promised_in(_,_) }
+    raftbox::explain::view::film::subject::Subject { copies(_,_,_) }
+    raftbox::explain::view::program::Program { end(_) }
+    raftbox::explain::view::program::Programs { fields(_,_,_) printed(_) clients(_,_) }
+    raftbox::observe::builds::Builds { new(_) beside(_,_,_) clauses(_) }
+    raftbox::observe::logs::Logs { new(_,_) has_leader_rule(_) has_leader(_) observe(_,_) }
+    raftbox::observe::nodes::Log { requested(_,_) nth_requested(_,_) }
+    raftbox::observe::unsynced::Fate { words(_) }
+    raftbox::observe::unsynced::Unsynced {
+        has_backup(_) is_backed_up(_) boot(_) awaits(_,_,_) provable(_) failing(_) fate(_,_) loses_confirmed(_,_)
     }
-    raftbox::scenario::Flaps { every, lasts, period }
-    raftbox::scenario::LinkLatency { from, to, latency }
-    raftbox::scenario::Mistake { file, place, what }
-    raftbox::scenario::Network {
-        latency, link, loss, duplicate, reorder, reorder_delay, late, late_delay, corrupt, spike, spike_delay,
-        bandwidth, queue
-    }
-    raftbox::scenario::Partitions { every, lasts, groups }
-    raftbox::scenario::Rare { every }
-    raftbox::scenario::Recurring { every, lasts }
+    raftbox::scenario::Declaration { read(_) }
+    raftbox::scenario::Disk { of(_,_) }
+    raftbox::scenario::Faults { has(_,_) switch_off(_,_) }
+    raftbox::scenario::Program { sources(_) }
     raftbox::scenario::Scenario {
-        name, about, profile, nodes, voters, duration, settle, arena, node, guest, version, network, disk, clock,
-        clients, faults, step, expect, variant
+        modules(_) guests_of(_,_) builds(_) fit_guest(_,_) has_programs(_) client_programs(_) programs(_)
+        programs_of(_,_) logs(_) locate_programs(_,_) place_programs(_,_) set_schedule(_,_,_)
     }
-    raftbox::scenario::Sites { active, fires }
-    raftbox::scenario::Slows { every, lasts, by }
-    raftbox::scenario::Variant { name, whole, about }
-    raftbox::scenario::Version { nodes, boot, set, guest }
-    raftbox::scenario::expectation::Expect { violates, facts }
-    raftbox::scenario::expectation::Expectation { what, is }
-    raftbox::scenario::judgement::Broken { property, event, what }
-    raftbox::scenario::lesson::Goal { what, variant, violates, fact, by }
-    raftbox::scenario::lesson::Lesson { title, topic, about, why, watch, learnt, read, step, question, goal }
-    raftbox::scenario::lesson::Question { ask, variant, options, told }
-    raftbox::scenario::lesson::Shown { title, text, variant, from, until, asks }
-    raftbox::scenario::lesson::challenge::Challenge { title, bug, moves, hint, rule, section, goal }
-    raftbox::scenario::plan::Header { abi, guests, plan }
-    raftbox::scenario::plan::Plan { scenario, seed, interventions }
-    raftbox::scenario::release::Release { version, guest }
-    raftbox::scenario::release::Texts { scenarios, profiles, guests }
-    raftbox::scenario::step::Ask { key, what, answer }
-    raftbox::scenario::step::Place { file, offset, xor }
-    raftbox::scenario::step::Step { when, act }
-    raftbox::scenario::step::Sync { node, boot, n }
-    raftbox::sim::engine::wasmtime::Options { cache, watchdog }
-    raftbox::sim::gate::Admitted {
-        bytes, memory_bytes, globals, has_inspect, has_describe, has_initialize, imports, functions, code_bytes
-    }
-    raftbox::sim::gate::Finding { place, what, remedy }
-    raftbox::sim::gate::Global { name, kind }
-    raftbox::sim::gate::Refusal { findings, total }
-    raftbox::sim::gate::portable::Admitted { sha256, globals, has_inspect, has_describe, bytes }
-    raftbox::sim::scheduler::queue::Due { at, item }
-    raftbox::sim::scheduler::script::Remark { origin, number, step, why }
-    raftbox::sim::simulation::Record { trace, checkers, log }
-    raftbox::sim::world::Setup { seed, nodes, clients }
-    raftbox::sim::world::in_flight::Message { operation, bytes }
-    raftbox::sim::world::injector::Sites { seed, active, fires }
-    raftbox::sim::world::turn::LogLine { node, level, line }
-    raftbox::sim::world::turn::NodeContext { node, boot, calls, disk, stream, alarms, alarm_set }
-    raftbox::sim::world::turn::Turn { step, mail, decider, log }
-    raftbox::tools::branch::Branch { name, parent, interventions, seen }
-    raftbox::tools::branch::Fork { branch, event }
-    raftbox::tools::campaign::Report { seeds, broken, tally }
-    raftbox::tools::hunt::Difference { event, at, what }
-    raftbox::tools::hunt::Hunt { seeds, shard, shards, jobs, stop }
-    raftbox::tools::hunt::Outcome { seed, digest, events, broken, tally }
-    raftbox::tools::hunt::ledger::Before { held, broke }
-    raftbox::tools::hunt::ledger::Entry { run, seed, digest, broken }
-    raftbox::tools::hunt::tally::Tally { drawn, befell, reached, properties }
-    raftbox::tools::run_file::Head { raftbox_run, header, body, digest, events, bytes, checkpoints }
-    raftbox::tools::run_file::PackedGuest { sha256, gzip }
-    raftbox::tools::run_file::RunFile { head }
-    raftbox::tools::share_link::ShareLink { plan, guest, digest, cursor }
-    raftbox::tools::share_link::Written { link, format }
-    raftbox::tools::shrink::Shrunk { plan, property, what, before, runs }
-    raftbox_abi::boot::Boot { version, node, voters, learners, settings }
-    raftbox_abi::boundary::Function { name, parameters, result }
-    raftbox_abi::client::Attempt { operation, attempt }
-    raftbox_abi::client::Request { session, sequence, operation }
-    raftbox_abi::note::Note { group, body }
+    raftbox::scenario::expectation::Expectation { is_applicable(_) }
+    raftbox::scenario::fact::Fact { actual(_,_) }
+    raftbox::scenario::fact::Facts { counting_only_requested(_,_) }
+    raftbox::scenario::plan::Header { format_of(_,_) bytes_of_format_2(_) }
+    raftbox::scenario::plan::Plan { program_checks(_) }
+    raftbox::scenario::release::Release { guests_of(_,_) }
+    raftbox::sim::engine::programs::Programs { new(_) }
+    raftbox::sim::gate::Admitted { metered(_) }
+    raftbox::sim::scheduler::Scheduler { has_audited(_) set_settled(_,_) of_0_1_1(_) awaited_quantities(_) }
+    raftbox::sim::scheduler::network::Network { delivers_until(_,_,_,_) }
+    raftbox::sim::scheduler::script::Remark { is_ignored(_) }
+    raftbox::sim::scheduler::workload::Workload { audited(_) }
+    raftbox::sim::simulation::Record { trap(_) verdicts(_) }
+    raftbox::sim::world::disk::Disk { unsynced(_) fate(_) copy(_) replace(_,_) provide(_,_,_) sync_file(_,_) }
+    raftbox::tools::hunt::causes::Causes { add(_,_,_) sorted(_) }
+    raftbox::tools::hunt::tally::Tally { finish(_,_) never_happened(_) }
+    raftbox_abi::Boot { encode(_) decode(_) settings(_) setting(_,_) }
+    raftbox_abi::Note { encode(_,_) decode(_,_) }
+    raftbox_abi::client::Reply { to_bytes(_) }
+    raftbox_abi::store::Store { apply(_,_,_) read(_,_) }
 }
 
-variants! {
-    raftbox::check::Verdict { Pass | Violated | Unobserved | Unknown }
-    raftbox::check::history::Answer { Done | Value | Swapped | Length | Number }
-    raftbox::check::history::Call { Get | Put | Delete | CompareAndSet | Append | Increment }
-    raftbox::check::history::linearizability::Initial { Absent | Unknown | Value }
-    raftbox::check::history::linearizability::Verdict { Linearizable | Not | Unknown }
-    raftbox::event::Cause {
-        Boot | Crash | Pause | Resume | Deliver | Lose | Wake | Synced | Request | ClientTimeout | Clock | Disk | Link
-        | Decide
+fields! {
+    raftbox::check::history::edn::Recorded { history }
+    raftbox::check::needs::Need { note, properties }
+    raftbox::explain::view::Tables {
+        messages, operations, entries, bands, ticks, arrivals, replications, marks, beats, programs, has_bugs
     }
-    raftbox::event::Decision { Crash | Chance | Failed | Misdirected }
-    raftbox::event::DiskFault { Rot | Wiped | Swapped | Lies }
-    raftbox::event::Effect { Sent | Received | WakeAt | Write | Truncate | Sync | Note | Halted | Trapped | Moot }
-    raftbox::event::Endpoint { Node | Client }
-    raftbox::event::Event { Cause | Effect }
-    raftbox::event::Moot {
-        NodeDown | NodeUp | NodePaused | NodeRunning | BootOver | AlarmReplaced | NoSuchSync | NoSuchMessage |
-        NoSuchEndpoint | TooLarge | NothingThere
+    raftbox::explain::view::View { after, cuts, mail, commit }
+    raftbox::observe::unsynced::Unsynced { lies }
+    raftbox::sim::scheduler::queue::Due { at, item }
+    raftbox::sim::simulation::Record { trace, checkers, log }
+    raftbox::sim::world::turn::NodeContext {
+        node, boot, calls, disk, backup, stream, alarms, alarm_set, steady, has_exited
     }
-    raftbox::event::crash_point::CrashPoint { Nth | Send | Reply | Write | Truncate | Sync | Alarm }
-    raftbox::event::trace::Keep { All | Causes | Nothing }
-    raftbox::explain::event_lines::Tone { Plain | Faint | Good | Bad | Term }
-    raftbox::explain::view::band::Fault { Down | Paused | Clock | Lies | Split | Cut | Stalled | Late }
-    raftbox::explain::view::client::Outcome { Done | Failed | Unknown }
-    raftbox::explain::view::diff::Subject { Node | Network }
-    raftbox::explain::view::film::Speed { Detail | Fixed }
-    raftbox::explain::view::film::beat::Reason { Newer | Alone | Disk | Removed }
-    raftbox::explain::view::film::beat::What { Asks | Leads | Denies | StepsDown | Drops | Installs | Members }
-    raftbox::explain::view::film::script::Weight { Calm | Once | May | Must | Now }
-    raftbox::explain::view::marker::Kind { Election | Commit | Fault | Repair | Violation | Client }
-    raftbox::explain::view::message::Shape {
-        PreVote | PreVoteReply | Vote | VoteReply | Heartbeat | Append | AppendReply | Snapshot | TimeoutNow | Request
-        | Reply | Other
-    }
-    raftbox::explain::view::message::What { Arrives | Lost | Ignored }
-    raftbox::explain::view::node::Vote { None | Durable | Pending }
-    raftbox::explain::view::picture::Loss { Cut | Down | Lost }
-    raftbox::explain::view::picture::Member { Voter | Learner | Spare }
-    raftbox::explain::view::replication::Mode { Probing | Replicating | Snapshot }
-    raftbox::observe::nodes::State { Down | Up | Paused | Halted | Trapped }
-    raftbox::scenario::Setting { Switch | Number | Text }
-    raftbox::scenario::fact::OfNode {
-        Term | Role | Leader | Log | Commit | Applied | VotesRefused | AppendsRefused | RequestsRefused | Dropped |
-        Installed | Membership
-    }
-    raftbox::scenario::fact::Quantity { Winner | Elections | Node | Entry | Answer | Leaderless }
-    raftbox::scenario::fact::Value { Number | Time | Node | Text }
-    raftbox::scenario::step::Act {
-        Crash | Restart | Pause | Resume | Cut | Heal | Partition | Isolate | Clock | Timeout | Hold | Release |
-        Deliver | Drop | Delay | Duplicate | Alter | Stall | Complete | Fail | Request | Elect | SplitVote | Disk |
-        Expect
-    }
-    raftbox::scenario::step::Damage { Rot | Wipe | Swap | Lie | Fill | FailWrite | Misdirect }
-    raftbox::scenario::step::Later { By | Until }
-    raftbox::scenario::step::Mail { One | Links }
-    raftbox::scenario::step::Question {
-        Get | Put | Delete | CompareAndSet | Append | Increment | Transfer | Compact | Members
-    }
-    raftbox::scenario::step::Survive { None | All | Torn | Last }
-    raftbox::scenario::step::Syncs { One | Of }
-    raftbox::scenario::step::Target { Node | Leader | Crashed }
-    raftbox::scenario::step::When { At | After | Then | Once }
-    raftbox::sim::draw::Concern {
-        Message | Sync | Survive | Operation | Fault | Tie | Node | Clock | Site | Swarm | Core
-    }
-    raftbox::sim::engine::Call { Boot | Deliver | Wake | Request | Synced }
-    raftbox::sim::engine::Ended { Returned | Down | Trapped }
-    raftbox::sim::engine::Stop { Down | Forbidden }
-    raftbox::sim::scheduler::Action { Apply | Order }
-    raftbox::sim::scheduler::healed_majority::Fate { Left | Down | Paused | Deaf | Mute | Isolated }
-    raftbox::sim::scheduler::queue::Item {
-        Boot | Deliver | Lose | Synced | Wake | Ask | Retry | Timeout | Step | Heal | End | Release
-    }
-    raftbox::sim::scheduler::script::Origin { Scenario | Chance | Intervention }
-    raftbox::sim::world::State { Down | Up | Paused }
-    raftbox::sim::world::injector::Injection { Crash | NoCrash | Mend | FailWrite | Misdirect | Full | Sites }
-    raftbox::tools::branch::Wrong { NoSuchBranch | Act | Name | Stored }
-    raftbox::tools::run_file::Body { Events | Causes | Plan }
-    raftbox::tools::run_file::Broken { Foreign | Version | Plan | Length | Guest | Event | Count | Effect | Altered }
-    raftbox::tools::share_link::Broken { Empty | TooLong | Letter | Version | Damaged | Unknown | Unreleased | Plan }
-    raftbox::tools::shrink::Failure { Nothing | Aborted }
-    raftbox_abi::boundary::Type { I32 | I64 }
-    raftbox_abi::client::Operation {
-        Register | Get | Read | Put | Delete | CompareAndSet | Append | Increment | Members | Transfer | Compact
-    }
-    raftbox_abi::client::Outcome { Done | Session | Value | Swapped | Length | Number | Undefined }
-    raftbox_abi::client::Reason { LogFull | Malformed | Stale | NoVoter | Members }
-    raftbox_abi::client::Reply { Ok | Redirect | Refused | SessionExpired }
-    raftbox_abi::note::Body {
-        Recovered | Role | HardState | Append | Truncate | Durable | Commit | Apply | Config | Snapshot | Install |
-        Read | Lease | Refused | Property
-    }
-    raftbox_abi::note::EntryKind { Noop | Command | Config }
-    raftbox_abi::note::PropertyKind { Always | Sometimes | Reachable | Unreachable }
-    raftbox_abi::note::ReadMode { Log | Index | Lease | Local }
-    raftbox_abi::note::Refusal {
-        VoteStaleTerm | VoteTaken | VoteOlderLog | VoteLeaderAlive | VotePromised | AppendStaleTerm | AppendGap |
-        AppendMismatch | NotLeader | LogFull | Uncommitted | ChangeUnderWay | NothingCommitted | LearnerBehind |
-        NoVoters | NotSimple | Joint | NotJoint | LeadQuorumSilent | Transferring | NoVoter | LeadDiskStalled
-    }
-    raftbox_abi::note::Role { Follower | PreCandidate | Candidate | Leader | Learner }
+    raftbox::sim::world::turn::Turn { step, mail, decider, log }
+    raftbox::tools::hunt::tally::Tally { drawn, befell, reached, notes, properties, runs, ignored }
+    raftbox::tools::run_file::RunFile { head }
 }

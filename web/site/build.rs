@@ -17,7 +17,7 @@ fn main() {
         fs::copy(&packed, &archive).expect("OUT_DIR can be written");
         return;
     }
-    let checkout = here.ancestors().nth(2).filter(|checkout| checkout.join("web/bundler/Cargo.toml").is_file());
+    let checkout = here.ancestors().nth(2).filter(|checkout| checkout.join("web/build/Cargo.toml").is_file());
     let Some(checkout) = checkout else {
         return fail("this package has no page in it: packages are made with `cargo dist`");
     };
@@ -25,7 +25,7 @@ fn main() {
         "host",
         "node-guest",
         "tests/mutants",
-        "web/bundler",
+        "web/build",
         "web/engine",
         "web/explain",
         "web/gate",
@@ -35,7 +35,7 @@ fn main() {
         println!("cargo::rerun-if-changed={}", checkout.join(watched).display());
     }
     let target = raftbox_guest_build::target_dir(&out);
-    // The bundler is built without optimisation. Where the outer build is too, it has that folder for itself.
+    // `raftbox-pack` is built in the profile `dev`. Where the outer build is too, it has that folder for itself.
     let is_free = env::var_os("PROFILE").is_some_and(|profile| profile == "release");
     let target = if is_free { target.to_owned() } else { target.join("site") };
     if let Err(message) = build(checkout, &target, &archive) {
@@ -47,7 +47,7 @@ fn build(checkout: &Path, target: &Path, archive: &Path) -> Result<(), String> {
     let cargo = env::var_os("CARGO").unwrap_or_else(|| "cargo".into());
     let mut pack = raftbox_guest_build::nested::nested_cargo(&cargo);
     pack.current_dir(checkout).env("CARGO_TARGET_DIR", target);
-    pack.args(["run", "--quiet", "--package", "raftbox-web-bundler", "--", "pack"]).arg(archive);
+    pack.args(["run", "--locked", "--quiet", "--package", "raftbox-web-build", "--"]).arg(archive);
     match pack.status() {
         Ok(status) if status.success() => Ok(()),
         Ok(status) => Err(format!("the page does not build ({status}); the errors are above")),

@@ -167,7 +167,7 @@ checkers! {
 
 impl Properties {
     /// Passes a transition to the checkers that need it, which are few for the most frequent transitions. Returns whether a property of theirs
-    /// is violated so far. `tests/check.rs` compares the verdicts with those of [`observe_all`](Self::observe_all).
+    /// is violated so far. `tests/sim/check.rs` compares the verdicts with those of [`observe_all`](Self::observe_all).
     #[inline]
     fn observe(&mut self, seen: &Seen, model: &Model) -> bool {
         macro_rules! ask {
@@ -310,7 +310,7 @@ impl Checkers {
         self.programs_mut().into_iter().for_each(Programs::finish);
     }
 
-    /// Passes each event and each transition to all checkers. The verdicts are the same: `tests/check.rs` compares them.
+    /// Passes each event and each transition to all checkers. The verdicts are the same: `tests/sim/check.rs` compares them.
     #[must_use]
     pub fn asking_all(mut self) -> Self {
         self.asks_all = true;
@@ -318,7 +318,7 @@ impl Checkers {
     }
 
     /// Processes the next event. The most frequent kinds of events concern few checkers. A checker that needs one of them must be
-    /// called here too, besides `observe_all`: `tests/hunt.rs` compares both ways.
+    /// called here too, besides `observe_all`: `tests/sim/hunt.rs` compares both ways.
     #[inline]
     pub fn observe(&mut self, observed: &Observed<'_>) {
         if let Some(programs) = self.programs_mut() {

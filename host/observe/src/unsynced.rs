@@ -2,7 +2,7 @@
 //!
 //! A write or a truncate is in doubt until the disk confirms a later sync. If that sync fails, the write is lost. The scheduler,
 //! the story, the page and the checkers all use this fold. It sees only events: the world has the
-//! real content of the disks, and `tests/disks.rs` compares the two.
+//! real content of the disks, and `tests/sim/disks.rs` compares the two.
 
 use raftbox_event::sorted::Map;
 use raftbox_event::{Cause, Decision, DiskFault, Effect, Event, NAMES_FILE, Survivor, place_of, sectors_of};

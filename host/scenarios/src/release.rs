@@ -118,8 +118,15 @@ impl Release {
     #[cfg(feature = "archive")]
     #[must_use]
     pub fn guest(&self, name: Option<&str>) -> Option<Vec<u8>> {
-        let guests = archive::unpack(packed_guests(self.version)).expect("the guests of a release are whole");
-        guests.into_iter().find(|(known, _)| known == name.unwrap_or(NODE)).map(|(_, bytes)| bytes)
+        self.guests().into_iter().find(|(known, _)| known == name.unwrap_or(NODE)).map(|(_, bytes)| bytes)
+    }
+
+    /// All of its guests, each with its name.
+    #[cfg(feature = "archive")]
+    #[doc(hidden)]
+    #[must_use]
+    pub fn guests(&self) -> Vec<(String, Vec<u8>)> {
+        archive::unpack(packed_guests(self.version)).expect("the guests of a release are whole")
     }
 }
 

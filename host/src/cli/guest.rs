@@ -220,7 +220,7 @@ pub(super) fn declaration(file: &Path) -> Result<Declaration, CliError> {
 }
 
 /// Returns the built-in guest without a check, which saves time at each start. A test does the check.
-fn built_in(arena: u64) -> gate::Admitted {
+pub(super) fn built_in(arena: u64) -> gate::Admitted {
     let bytes = gate::resize(BYTES, arena);
     gate::Admitted {
         bytes,

@@ -69,11 +69,15 @@ pub(super) fn checkout(folder: &Path) -> Option<PathBuf> {
 #[cfg(feature = "full")]
 mod packed {
     use super::{CliError, Environment, wrong};
-    use crate::scenario::release::{archive, gzip};
+    use crate::cli::page_data;
+    use crate::scenario::release::archive;
+    use anyhow::Context as _;
+    use flate2::Compression;
+    use flate2::read::GzEncoder;
     use raftbox_programs::cache;
-    use std::fs::File;
+    use std::fs::{self, File};
+    use std::io::Read as _;
     use std::path::{Path, PathBuf};
-    use std::{fs, io};
 
     /// Returns the folder with the contents of the archive, which stays until the file beside it is dropped. The first
     /// call unpacks it.
@@ -89,29 +93,41 @@ mod packed {
         if !folder.exists() {
             let unpacked = unpack(site, &cache, &folder);
             unpacked.map_err(|error| {
-                wrong(format!("cannot unpack the page and the broken nodes into {}: {error}", cache.display()))
+                wrong(format!("cannot unpack the page and the broken nodes into {}: {error:#}", cache.display()))
             })?;
         }
         cache::mark_used(&folder);
         Ok(Some((folder, held)))
     }
 
-    /// Unpacks the archive into a temporary folder and renames it, so no process ever sees an incomplete page.
-    fn unpack(site: &[u8], cache: &Path, folder: &Path) -> io::Result<()> {
+    /// Compresses quickly, since the user waits for it.
+    fn gzip(bytes: &[u8]) -> Vec<u8> {
+        let mut packed = Vec::new();
+        GzEncoder::new(bytes, Compression::fast()).read_to_end(&mut packed).expect("memory takes everything");
+        packed
+    }
+
+    /// Unpacks the archive into a temporary folder, adds the page's data, and renames the folder. So no process ever sees an
+    /// incomplete page.
+    fn unpack(site: &[u8], cache: &Path, folder: &Path) -> anyhow::Result<()> {
         fs::create_dir_all(cache)?;
         let aside = cache.join(format!(".site.{}", std::process::id()));
-        for (path, bytes) in archive::unpack(site).ok_or_else(|| io::Error::other("the archive is damaged"))? {
+        for (path, bytes) in archive::unpack(site).context("the archive is damaged")? {
             let file = aside.join(path);
             fs::create_dir_all(file.parent().unwrap_or(&aside))?;
-            let is_compressed = file.extension().is_some_and(|extension| extension == "gz");
-            fs::write(file, if is_compressed { gzip::pack(&bytes) } else { bytes })?;
+            fs::write(file, bytes)?;
         }
+        let broken = |name: &&str| {
+            let file = |ending| aside.join(format!("guests/{name}.{ending}"));
+            Ok(((*name).to_owned(), (fs::read_to_string(file("txt"))?, fs::read(file("wasm"))?)))
+        };
+        page_data::write(&aside, |names| names.iter().map(broken).collect(), gzip)?;
         let renamed = fs::rename(&aside, folder);
         if renamed.is_err() {
             fs::remove_dir_all(&aside)?;
         }
         // Another process may have unpacked it first.
-        if folder.exists() { Ok(()) } else { renamed }
+        if folder.exists() { Ok(()) } else { Ok(renamed?) }
     }
 }
 

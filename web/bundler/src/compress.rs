@@ -2,10 +2,10 @@
 //!
 //! To compress as far as that goes takes a minute, so copies are kept in the target folder by the hash of what they hold.
 
-use crate::{File, Result, target};
-use brotli::enc::BrotliEncoderParams;
+use crate::{File, Result};
 use raftbox::scenario::plan::sha256;
 use raftbox::scenario::release::gzip;
+use raftbox_web_build::{archive, target};
 use std::fs;
 use std::path::Path;
 
@@ -43,11 +43,7 @@ fn copies(file: &Path, content: &[u8]) -> Result<usize> {
         // Made aside and renamed, as several builds may do the same at once.
         let aside = kept.with_extension(std::process::id().to_string());
         fs::create_dir_all(&aside)?;
-        let params =
-            BrotliEncoderParams { quality: 11, lgwin: 22, size_hint: content.len(), ..BrotliEncoderParams::default() };
-        let mut packed = Vec::new();
-        brotli::BrotliCompress(&mut &*content, &mut packed, &params)?;
-        fs::write(aside.join("br"), &packed)?;
+        fs::write(aside.join("br"), archive::brotli(content, 11, 22)?)?;
         fs::write(aside.join("gz"), gzip::pack(content))?;
         if fs::rename(&aside, &kept).is_err() {
             fs::remove_dir_all(&aside)?;

@@ -3,13 +3,12 @@
 //! | command | result |
 //! |---|---|
 //! | `cargo web` | the page, in `web/dist` |
-//! | `cargo web pack FILE` | the page and all broken nodes as one archive, for a command that is installed |
 //! | `cargo web keep VERSION` | the scenarios and guests of this version, in `host/scenarios/releases/VERSION`: for each release |
 //! | `cargo dist` | the command with all of it, in an archive, and the packages of all crates |
+//! | `cargo dist --quick` | the same without further optimisation, to test the installation |
 
 use raftbox_web_bundler::{Result, build, check_budget, dist, profile, release, table};
 use std::io::Write as _;
-use std::path::Path;
 use std::process::ExitCode;
 
 fn run(args: &[String]) -> Result<()> {
@@ -20,10 +19,10 @@ fn run(args: &[String]) -> Result<()> {
             write!(std::io::stdout().lock(), "{}", table(&files))?;
             check_budget(&files)
         }
-        ["pack", file] => release::pack(Path::new(file)),
         ["keep", version] => release::keep(version),
-        ["dist"] => release::dist(),
-        _ => Err(raftbox_web_bundler::Error::msg("give nothing, pack FILE, keep VERSION, or dist")),
+        ["dist"] => release::dist(false),
+        ["dist", "--quick"] => release::dist(true),
+        _ => Err(raftbox_web_bundler::Error::msg("expected no argument, `keep VERSION`, `dist` or `dist --quick`")),
     }
 }
 

@@ -26,8 +26,8 @@ const PACKAGES: [&str; 9] = [
     "raftbox-tools",
     "raftbox",
 ];
-/// The setting that optimises across all crates, so that the calls between wasmtime and the host are inlined. It takes minutes.
-const WHOLE_PROGRAM: &str = "--config=profile.release.lto=\"fat\"";
+/// The settings that optimise across all crates, so that the calls between wasmtime and the host are inlined. It takes minutes.
+const WHOLE_PROGRAM: [&str; 2] = ["--config=profile.release.lto=\"fat\"", "--config=profile.release.panic=\"abort\""];
 /// The runs that are counted: random faults, steady work, and large snapshots on slow links.
 const RUNS: [&[&str]; 4] = [
     &["hunt", "chaos", "--seeds", "0..6", "--jobs", "1"],
@@ -85,8 +85,8 @@ pub fn command(args: &[&str], target: &Path) -> Result<()> {
         println!("Run `rustup component add llvm-tools` for a faster command. This one is built without a profile.");
         return optimised(args, target, &[]);
     };
-    // The setting is part of the names of functions, so both builds need it.
-    let args = &[args, &[WHOLE_PROGRAM]].concat();
+    // The settings are part of the names of functions, so both builds need them.
+    let args = &[args, &WHOLE_PROGRAM].concat();
     let counts = target.join("profile");
     if counts.exists() {
         fs::remove_dir_all(&counts)?;

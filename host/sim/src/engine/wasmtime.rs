@@ -13,6 +13,8 @@ mod compile;
 mod counters;
 #[cfg(test)]
 mod tests;
+#[cfg(test)]
+mod watchdog_tests;
 
 pub use compile::{Compiled, Options};
 

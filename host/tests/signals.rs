@@ -1,0 +1,105 @@
+//! Signals end a hunt, and its results stay. A signal is for a whole process, so these tests start the real command.
+
+#![cfg(all(feature = "cli", unix))]
+
+use std::fs;
+use std::io::{BufRead as _, BufReader, PipeReader, Read as _, pipe};
+use std::process::{Child, Command};
+
+/// A running `raftbox hunt`.
+struct Hunt {
+    process: Child,
+    /// Its output and its errors.
+    output: BufReader<PipeReader>,
+    /// The part of the output that the test has read.
+    text: String,
+}
+
+impl Hunt {
+    fn start(args: &[&str]) -> Self {
+        let (reader, writer) = pipe().unwrap();
+        let mut command = Command::new(env!("CARGO_BIN_EXE_raftbox"));
+        command.arg("hunt").args(args).env("XDG_CACHE_HOME", env!("CARGO_TARGET_TMPDIR"));
+        let process = command.stdout(writer.try_clone().unwrap()).stderr(writer).spawn().unwrap();
+        Self { process, output: BufReader::new(reader), text: String::new() }
+    }
+
+    /// Reads until the output has this text. Returns `false` if the output ends before.
+    fn prints(&mut self, text: &str) -> bool {
+        while !self.text.contains(text) {
+            if self.output.read_line(&mut self.text).unwrap() == 0 {
+                return false;
+            }
+        }
+        true
+    }
+
+    /// Sends a signal as soon as the output has this text.
+    fn signal_after(&mut self, text: &str, signal: &str) {
+        assert!(self.prints(text), "no {text:?} in {}", self.text);
+        let kill = format!("kill -{signal} {}", self.process.id());
+        assert!(Command::new("sh").args(["-c", &kill]).status().unwrap().success());
+    }
+
+    /// Waits for the end, and returns the output and the exit code.
+    fn end(mut self) -> (String, i32) {
+        self.output.read_to_string(&mut self.text).unwrap();
+        let status = self.process.wait().unwrap();
+        (self.text.clone(), status.code().unwrap_or_else(|| panic!("{status}: {}", self.text)))
+    }
+}
+
+impl Drop for Hunt {
+    fn drop(&mut self) {
+        // A test that fails must not leave a million seeds running.
+        drop(self.process.kill());
+    }
+}
+
+#[test]
+fn an_interrupted_hunt_is_no_success_and_its_files_are_complete() {
+    for (signal, expected) in [("INT", 130), ("TERM", 143)] {
+        let folder = tempfile::tempdir().unwrap();
+        let [ledger, junit] = ["a.jsonl", "a.xml"].map(|name| folder.path().join(name).display().to_string());
+        let args = ["calm", "--for", "1s", "--seeds", "0..1000000", "--ledger", &ledger, "--junit", &junit];
+        let mut hunt = Hunt::start(&args);
+        assert!(hunt.prints("seeds 0 to 999999"), "{}", hunt.text);
+        let seeds_run = || fs::read_to_string(&ledger).unwrap_or_default().lines().count();
+        while seeds_run() == 0 && hunt.process.try_wait().unwrap().is_none() {
+            std::thread::yield_now();
+        }
+        hunt.signal_after("", signal);
+        let (text, code) = hunt.end();
+        assert_eq!(code, expected, "{text}");
+        let reason = format!("interrupted after {} of 1000000 seeds", seeds_run());
+        let has_reason = |text: &str| text.replace(',', "").contains(&reason);
+        assert!(has_reason(&text) && text.contains(" of 1,000,000 seeds") && !text.contains('✓'), "{reason}: {text}");
+        let junit = fs::read_to_string(&junit).unwrap();
+        assert!(junit.contains("<error") && has_reason(&junit) && junit.ends_with("</testsuites>\n"), "{junit}");
+    }
+}
+
+#[test]
+fn the_second_interrupt_ends_long_seeds_and_still_prints_the_result() {
+    // The first interrupt can arrive before any seed has started. Then the command has nothing to wait for, and starts again.
+    let waiting = (0..100).find_map(|_| {
+        let mut hunt = Hunt::start(&["calm", "--for", "24h", "--seeds", "0..4"]);
+        hunt.signal_after("seeds 0 to 3", "INT");
+        hunt.prints("waiting for the running seeds").then_some(hunt)
+    });
+    let mut hunt = waiting.expect("the first interrupt waits for the running seeds");
+    hunt.signal_after("", "INT");
+    let (text, code) = hunt.end();
+    assert!(code == 130 && text.contains("interrupted after 0 of 4 seeds"), "{code}: {text}");
+}
+
+#[test]
+fn a_failure_counts_more_than_an_interrupt() {
+    let folder = tempfile::tempdir().unwrap();
+    let scenario = folder.path().join("unmet.toml");
+    fs::write(&scenario, "for = '1s'\nexpect.facts = ['elections = 9']").unwrap();
+    let mut hunt = Hunt::start(&[scenario.to_str().unwrap(), "--seeds", "0..1000000"]);
+    hunt.signal_after("✗ seed 0", "INT");
+    let (text, code) = hunt.end();
+    assert!(code == 1 && text.contains("failed; interrupted after "), "{code}: {text}");
+}

@@ -1,0 +1,162 @@
+//! Clusters whose nodes run different builds: an old one and a new one, at the same time or one after the other.
+
+use raftbox::event::trace::{Keep, difference};
+use raftbox::event::units::Span;
+use raftbox::scenario::Scenario;
+use raftbox::scenario::plan::{Header, Plan, sha256};
+use raftbox::sim::simulation::Simulation;
+use raftbox::tools::campaign::Campaign;
+use raftbox::tools::share_link::{Broken, ShareLink};
+use raftbox_guest_bytes::BYTES;
+use raftbox_test_support::command::command;
+use raftbox_test_support::hostile::edited;
+use raftbox_test_support::wasmtime_by;
+use std::fs;
+use tempfile::TempDir;
+
+/// The built-in node with another hash: a custom section at its end has a name and no content.
+fn rebuilt() -> Vec<u8> {
+    [BYTES, &[0, 4, 3], b"old"].concat()
+}
+
+/// A build that traps if it finds a file of the other one.
+fn cannot_read_the_disk() -> Vec<u8> {
+    let import = r#"(import "raftbox" "disk_len" (func $len (param i32) (result i64)))"#;
+    edited(&[(";; import", import), ("(; boot ;)", "i32.const 0 call $len i64.const 0 i64.ne (if (then unreachable))")])
+}
+
+/// A folder with a new and an old build.
+fn builds(old: &[u8]) -> TempDir {
+    let folder = tempfile::tempdir().unwrap();
+    fs::write(folder.path().join("new.wasm"), BYTES).unwrap();
+    fs::write(folder.path().join("old.wasm"), old).unwrap();
+    folder
+}
+
+fn path(folder: &TempDir, name: &str) -> String {
+    folder.path().join(name).to_string_lossy().into_owned()
+}
+
+#[test]
+fn each_node_restarts_with_the_new_build_and_then_with_the_old_one() {
+    let folder = builds(&rebuilt());
+    let [new, old, run] = ["new.wasm", "old.wasm", "a.run"].map(|name| path(&folder, name));
+    let args = ["run", "rolling-upgrade", "--guest", &new, "--old", &old];
+    let (text, code) = command(&[&args[..], &["--out", &run]].concat());
+    assert_eq!(code, 0, "{text}");
+    assert!(text.contains("all nodes run old.wasm, new.wasm from boot 2 on, old.wasm from boot 3 on"), "{text}");
+    for node in 1..=5 {
+        let place = |build: &str| text.find(&format!("S{node} ({build}) restarts with"));
+        assert!(place("new.wasm").is_some() && place("new.wasm") < place("old.wasm"), "S{node}: {text}");
+    }
+    assert!(text.contains(&format!("--guest {new} --old {old}")), "{text}");
+    // The run file has both modules.
+    fs::remove_file(&old).unwrap();
+    let (text, code) = command(&["replay", &run, "--quiet"]);
+    assert!(code == 0 && text.contains("✓ as recorded"), "{text}");
+    let newer = path(&folder, "newer.wasm");
+    fs::write(&newer, rebuilt()).unwrap();
+    let (text, code) = command(&["replay", &run, "--quiet", "--current", "--guest", &newer]);
+    assert!(code == 0 && text.contains("every event is the same"), "{text}");
+    let (text, code) = command(&args);
+    assert!(code == 2 && text.contains("old.wasm: there is no such file"), "{text}");
+}
+
+#[test]
+fn every_second_node_runs_the_old_build() {
+    let folder = builds(&rebuilt());
+    let old = path(&folder, "old.wasm");
+    let args = ["run", "calm", "--for", "1s", "--old", &old];
+    let (text, code) = command(&args);
+    assert!(code == 0 && text.contains("S1, S3 and S5 run the built-in node; S2 and S4 run old.wasm"), "{text}");
+    let (text, code) = command(&[&args[..], &["--share"]].concat());
+    assert!(code == 2 && text.contains("a link cannot hold the module") && text.contains("--out or --html"), "{text}");
+    let args = ["hunt", "rolling-upgrade:chaos", "--seeds", "0..2", "--twice", "--old", &old];
+    let (text, code) = command(&args);
+    assert!(code == 0 && text.contains("no violations"), "{text}");
+}
+
+/// S2 runs the old build from its second boot on, with a path that is relative to the file.
+const BACK: &str = r#"
+    nodes = 3
+    for = "2s"
+    [[version]]
+    nodes = ["S2"]
+    boot = 2
+    guest = "./old.wasm"
+    [[step]]
+    at = "1s"
+    do = "crash"
+    node = "S2"
+    [[step]]
+    then = "100ms"
+    do = "restart"
+    node = "S2"
+"#;
+
+#[test]
+fn a_build_that_cannot_read_the_disk_of_the_other_is_named() {
+    let folder = builds(&cannot_read_the_disk());
+    let file = path(&folder, "back.toml");
+    fs::write(&file, BACK).unwrap();
+    let (text, code) = command(&["run", &file]);
+    assert!(code == 1 && text.contains("S2 (old.wasm) traps"), "{text}");
+    assert!(text.contains("S2 (old.wasm) trapped in boot 2"), "{text}");
+    let (text, _) = command(&["hunt", &file, "--seeds", "0..1", "--shrink", "--quiet"]);
+    let shrunk = text.split_once("# It violates guest-trap").expect(&text).1.split_once('\n').unwrap().1;
+
+    assert!(shrunk.contains("old.wasm\""), "{text}");
+    fs::write(&file, shrunk).unwrap();
+    let (text, code) = command(&["run", &file]);
+    assert!(code == 1 && text.contains("(old.wasm) trapped in boot"), "{text}");
+    // The same build on an empty disk does nothing wrong.
+    fs::write(&file, BACK.replace("boot = 2", "boot = 1").replace("do = \"restart\"", "do = \"wipe\"")).unwrap();
+    let (text, _) = command(&["run", &file]);
+    assert!(!text.contains("traps"), "{text}");
+}
+
+/// A run of two builds whose nodes change them.
+fn upgrade() -> Header {
+    let mut scenario = Scenario::built_in("rolling-upgrade", None).unwrap();
+    scenario.duration = Span(3_000_000);
+    scenario.version.iter_mut().filter(|version| version.boot == 2).for_each(|new| new.guest = Some("./new".into()));
+    assert_eq!(scenario.guests(), [None, Some("./new")]);
+    let plan = Plan { scenario, seed: 1, interventions: Vec::new() };
+    Header::by(plan, vec![sha256(&rebuilt()), sha256(BYTES)])
+}
+
+#[test]
+fn a_saved_moment_has_the_builds_of_that_time() {
+    let header = upgrade();
+    let engine = wasmtime_by(&[&rebuilt(), BYTES], header.plan.scenario.arena).unwrap();
+    let mut simulation = Simulation::new(engine, &header, Keep::All).unwrap();
+    let mut moments = Vec::new();
+    while simulation.step(|_| ()).unwrap() {
+        if simulation.record().trace.at() / 400_000 >= moments.len() as u64 {
+            moments.push(simulation.save());
+        }
+    }
+    let whole = simulation.record().trace.clone();
+    assert!(moments.len() > 6);
+    for moment in moments.iter().rev() {
+        simulation.restore(moment);
+        simulation.run().unwrap();
+        assert_eq!(difference(whole.iter(), simulation.record().trace.iter()), None);
+    }
+}
+
+#[test]
+fn a_campaign_has_two_builds() {
+    let campaign = Campaign::wasm(BYTES).old(&cannot_read_the_disk()).scenario("rolling-upgrade").seeds(0..1);
+    let message = campaign.message(&campaign.run().unwrap()).unwrap();
+    assert!(message.contains("(old.wasm) trapped in boot 3"), "{message}");
+    Campaign::wasm(BYTES).old(&rebuilt()).scenario("calm").run_for("2s").seeds(0..1).check();
+}
+
+#[test]
+fn a_link_to_a_run_of_modules_is_refused() {
+    let link = ShareLink::new(upgrade().plan, "").encode();
+    assert_eq!(ShareLink::decode(&link), Err(Broken::Module("./new".into())));
+    let usual = Plan { scenario: Scenario::built_in("rolling-upgrade", None).unwrap(), seed: 1, interventions: vec![] };
+    assert_eq!(ShareLink::decode(&ShareLink::new(usual.clone(), "").encode()).unwrap().plan, usual);
+}

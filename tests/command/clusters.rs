@@ -1,0 +1,408 @@
+//! Clusters of programs: machines that crash, with small WASI commands.
+
+use raftbox::check::programs::Failure;
+use raftbox::event::trace::{Keep, causes};
+use raftbox::event::{Effect, Event};
+use raftbox::explain::view::Recording;
+use raftbox::explain::view::picture::Picture;
+use raftbox::scenario::Scenario;
+use raftbox::scenario::plan::{Header, Plan};
+use raftbox::sim::engine::programs::{Kind, Programs};
+use raftbox::sim::simulation::{Simulation, replay};
+use raftbox_programs::{Program, Settings};
+use raftbox_test_support::command::command;
+use raftbox_test_support::wasi::{HEAD, with_file};
+use std::fs;
+use std::path::Path;
+use std::rc::Rc;
+
+/// Waits for an hour.
+const WAIT: &str = "(call $sleep (i64.const 3600000000000))";
+const SYNC: &str = "(if (call $sync (local.get $fd)) (then (call $exit (i32.const 9))))";
+
+/// What is seen of a run.
+#[derive(Debug, PartialEq)]
+struct Seen {
+    output: String,
+    failures: Vec<(String, String)>,
+    seconds: u64,
+}
+
+/// A program from the text of its functions.
+fn program(body: &str) -> Kind {
+    let program = Program::new(&wat::parse_str(format!("(module {HEAD} {body})")).unwrap(), None).unwrap();
+    Kind { program, settings: Settings::new("program".into()) }
+}
+
+/// Runs a cluster with a seed. The last program is the client, if the scenario has one.
+fn simulate(kinds: &[Kind], toml: &str, seed: u64) -> (Header, Simulation<Programs>) {
+    let toml = format!("for = \"10s\"\nsettle = \"10s\"\n{toml}\n[program]\nwasm = \"program\"\n");
+    let scenario = Scenario::read("cluster.toml", &toml, None).unwrap();
+    let header = Header::by(Plan { scenario, seed, interventions: Vec::new() }, vec![String::new(); kinds.len()]);
+    let mut simulation = Simulation::new(Rc::new(Programs::new(kinds.to_vec())), &header, Keep::All).unwrap();
+    simulation.run().unwrap();
+    (header, simulation)
+}
+
+/// Does the same, and replays the run.
+fn run(kinds: &[Kind], toml: &str, seed: u64) -> Seen {
+    let (header, simulation) = simulate(kinds, toml, seed);
+    let (engine, record) = (Rc::new(Programs::new(kinds.to_vec())), simulation.record());
+    let (again, _) = replay(engine, &header, &causes(record.trace.iter()), Keep::Nothing, |_| ()).unwrap();
+    assert_eq!(again.trace.digest(), record.trace.digest());
+    let printed = |event: Event<'_>| match event {
+        Event::Effect(Effect::Printed { line, .. }) => Some(String::from_utf8(line.to_vec()).unwrap()),
+        _ => None,
+    };
+    let output: Vec<String> = record.trace.iter().filter_map(|(_, event)| printed(event)).collect();
+    let failed = |Failure { program, what, .. }: &Failure| (program.to_string(), what.clone());
+    Seen {
+        output: output.join(" "),
+        failures: record.checkers.programs().unwrap().failures().iter().map(failed).collect(),
+        seconds: record.trace.at() / 1_000_000,
+    }
+}
+
+/// Steps that happen to S1, each with its second.
+fn steps(steps: &[(u32, &str)]) -> String {
+    let step = |(at, act): &(u32, &str)| format!("[[step]]\nat = \"{at}s\"\nnode = \"S1\"\n{act}\n");
+    steps.iter().map(step).collect()
+}
+
+/// A program that prints how often it was started, as far as its file knows, and then waits.
+fn counts_starts(before: &str, sync: &str) -> Kind {
+    counts_from(b'0', before, sync)
+}
+
+/// The same, with a letter for no earlier start.
+fn counts_from(none: u8, before: &str, sync: &str) -> Kind {
+    let then = format!(
+        r#"(i32.store (i32.const 0) (i32.const 500))
+        (i32.store (i32.const 4) (i32.const 64))
+        (drop (call $read (local.get $fd) (i32.const 0) (i32.const 1) (i32.const 8)))
+        (i32.store8 (i32.const 600) (i32.add (i32.const {none}) (i32.load (i32.const 8))))
+        (i32.store8 (i32.const 601) (i32.const 10))
+        (call $print (i32.const 600) (i32.const 2))
+        {before}
+        (i32.store (i32.const 0) (i32.const 600))
+        (i32.store (i32.const 4) (i32.const 1))
+        (drop (call $write (local.get $fd) (i32.const 0) (i32.const 1) (i32.const 8)))
+        {sync} {WAIT}"#
+    );
+    program(&with_file("tmp/starts", 1, &then))
+}
+
+const CRASH: &str = "do = \"crash\"";
+const RESTART: &str = "do = \"restart\"";
+
+#[test]
+fn a_crash_loses_what_was_not_synced() {
+    let toml = format!("nodes = 1\n{}", steps(&[(1, CRASH), (2, RESTART), (3, CRASH), (4, RESTART)]));
+    let [synced, unsynced] = [SYNC, ""].map(|sync| [counts_starts("", sync)]);
+    let lost = (0..20).filter(|seed| {
+        assert_eq!(run(&synced, &toml, *seed).output, "0 1 2");
+        run(&unsynced, &toml, *seed).output != "0 1 2"
+    });
+    assert!((10..20).contains(&lost.count()), "some crashes keep what the disk had written");
+}
+
+#[test]
+fn some_nodes_run_another_program_and_an_upgraded_one_finds_its_files() {
+    let kinds = [counts_starts("", SYNC), counts_from(b'a', "", SYNC), counts_from(b'A', "", SYNC)];
+    let other = |of: &str| format!("[[program.other]]\nwasm = \"other\"\n{of}\n");
+    let toml = |first: &str, second: &str| {
+        let crashes = steps(&[(1, CRASH), (2, RESTART), (3, CRASH), (4, RESTART)]);
+        format!("nodes = 3\n{crashes}{}{}", other(first), other(second))
+    };
+    let printed = |first, second| {
+        let output = run(&kinds, &toml(first, second), 1).output;
+        let mut starts: Vec<&str> = output.split(' ').collect();
+        starts.sort_unstable();
+        starts.join(" ")
+    };
+    assert_eq!(printed("nodes = [\"S3\"]", "nodes = [\"S1\"]\nboot = 2"), "0 0 B C a");
+    assert_eq!(printed("nodes = [\"S1\", \"S2\"]", "nodes = [\"S1\"]\nboot = 3"), "0 C a a b");
+    for (wrong, what) in [
+        ("", "needs `nodes`"),
+        ("nodes = [\"S4\"]", "there is no server S4; the servers are S1 to S3"),
+        ("nodes = [\"C1\"]", "there is no server C1"),
+        ("nodes = [\"S1\"]\nboot = 0", "the first boot is 1"),
+        ("nodes = [\"S1\"]\ngo = \"./server\"", "needs one of"),
+    ] {
+        let text = format!("nodes = 3\n[program]\nwasm = \"program\"\n{}", other(wrong));
+        let mistake = Scenario::read("cluster.toml", &text, None).unwrap_err().to_string();
+        assert!(mistake.starts_with("cluster.toml:") && mistake.contains(what), "{wrong}: {mistake}");
+    }
+}
+
+#[test]
+fn a_machine_can_crash_in_the_middle_of_its_work() {
+    // It writes two seconds after its start.
+    let kind = [counts_starts("(call $sleep (i64.const 2000000000))", SYNC)];
+    let crashes = |at: u32, effect: &str| {
+        let (crash, restart) = (format!("{CRASH}{effect}"), format!("{RESTART}\nsurvive = \"none\""));
+        format!("nodes = 1\n{}", steps(&[(at, &crash), (4, &restart)]))
+    };
+    assert_eq!(run(&kind, &crashes(1, "\neffect = \"sync\""), 1).output, "0 0", "it crashes before the disk answers");
+    assert_eq!(run(&kind, &crashes(3, ""), 1).output, "0 1");
+    let failing = format!("nodes = 1\n{}", steps(&[(0, "do = \"fail\""), (5, RESTART)]));
+    let failed = run(&kind, &failing, 1);
+    assert_eq!(failed.failures, [], "a program may end when its disk fails");
+}
+
+#[test]
+fn a_program_that_crashes_while_it_asks_for_a_sync_does_nothing_more() {
+    // Go programs ask in this way, and wait for the answer later.
+    let import = "(import \"raftbox\" \"sync\" (func $begin (param i32) (result i32)))";
+    let then = format!(
+        "(call $sleep (i64.const 2000000000)) (drop (call $begin (local.get $fd)))
+        (i32.store8 (i32.const 600) (i32.const 33)) (i32.store8 (i32.const 601) (i32.const 10))
+        (call $print (i32.const 600) (i32.const 2)) {WAIT}"
+    );
+    let text = format!("(module {import} {HEAD} {})", with_file("tmp/file", 1, &then));
+    let program = Program::new(&wat::parse_str(text).unwrap(), None).unwrap();
+    let kind = [Kind { program, settings: Settings::new("program".into()) }];
+    let crash = steps(&[(1, &format!("{CRASH}\neffect = \"sync\""))]);
+    assert_eq!(run(&kind, "nodes = 2\n", 1).output, "! !");
+    assert_eq!(run(&kind, &format!("nodes = 2\n{crash}"), 1).output, "!", "S2 alone goes on");
+}
+
+#[test]
+fn a_step_waits_for_output() {
+    let kind = [counts_starts("", SYNC)];
+    let toml = |text: &str| {
+        let restart = steps(&[(4, RESTART)]);
+        format!("nodes = 1\n[[step]]\nonce = \"S1 has printed {text}\"\nnode = \"S1\"\n{CRASH}\n{restart}")
+    };
+    assert_eq!(run(&kind, &toml("0"), 1).output.split(' ').count(), 2);
+    assert_eq!(run(&kind, &toml("ready"), 1).output, "0", "it never prints that, so it never crashes");
+}
+
+#[test]
+fn sigterm_ends_a_program_without_a_failure_and_keeps_its_writes() {
+    let again = "[[step]]\nonce = \"role of S1 = down\"\ndo = \"restart\"\nnode = \"S1\"";
+    let toml = format!("nodes = 1\n{}{again}", steps(&[(1, "do = \"terminate\"")]));
+    for seed in 0..10 {
+        let seen = run(&[counts_starts("", "")], &toml, seed);
+        assert_eq!((seen.output.as_str(), seen.failures), ("0 1", vec![]));
+    }
+    assert!(Scenario::read("guests.toml", &toml, None).unwrap_err().to_string().contains("only programs get signals"));
+}
+
+/// A program that prints a line some seconds after each start.
+fn prints(seconds: u64, line: &str) -> Kind {
+    let print = format!(
+        "(call $sleep (i64.const {seconds}000000000)) (call $print (i32.const 500) (i32.const {}))",
+        line.len() + 1
+    );
+    program(&format!(r#"(data (i32.const 500) "{line}\0a") (func (export "_start") {print} {WAIT})"#))
+}
+
+#[test]
+fn steps_and_random_faults_follow_the_leader_in_the_logs() {
+    let output = |line: &str, keys: &str, rest: &str| {
+        let toml =
+            format!("nodes = 2\n{rest}\n[[program.other]]\nwasm = 'b'\nnodes = ['S2']\nlog.leader = 'boss'\n{keys}");
+        run(&[counts_starts("", SYNC), prints(3, line)], &toml, 1).output
+    };
+    let crash =
+        "step = [{ at = '4s', do = 'crash', node = 'leader' }, { then = '1s', do = 'restart', node = 'crashed' }]";
+    assert_eq!([output("boss", "", crash), output("hello", "", crash)], ["0 boss boss", "0 hello"]);
+    let faults = "faults.crash = { every = '200ms', lasts = ['0s', '1ms'] }";
+    let waiting = format!("{faults}\nfaults.once = 'a leader is known'");
+    assert!(!output("boss", "", faults).contains("boss"), "it never lives for three seconds");
+    assert_eq!(output("boss", "without = ['crash']", faults).matches("boss").count(), 1);
+    assert!(output("boss", "", &waiting).starts_with("0 boss 1 2"));
+    assert_eq!(output("hello", "", &waiting), "0 hello");
+}
+
+/// Records servers that each print one line: S1 after a second, S2 after two, and so on.
+fn recording(lines: &[&str]) -> Recording {
+    let kinds: Vec<Kind> = (1..).zip(lines).map(|(seconds, line)| prints(seconds, line)).collect();
+    let rules =
+        "log = { leader = 'lead', candidate = 'ask {term}', vote = 'for {node} in {term}', commit = 'safe {index}' }";
+    let other = |node| format!("[[program.other]]\nwasm = '{node}'\nnodes = ['S{node}']\n{rules}\n");
+    let others: String = (2..=lines.len()).map(other).collect();
+    let (header, simulation) = simulate(&kinds, &format!("nodes = {}\n{others}", lines.len()), 1);
+    let bytes: Vec<u8> = simulation.record().trace.segments().flatten().copied().collect();
+    let mut recording = Recording::new(&header.plan.scenario);
+    recording.extend(&bytes, |_| None).unwrap();
+    recording
+}
+
+fn picture(recording: &Recording, milliseconds: u64) -> Picture {
+    Picture::new(recording, &recording.view(recording.event_at(milliseconds * 1_000).unwrap()), 0)
+}
+
+#[test]
+fn the_picture_has_the_votes_and_commits_in_the_logs() {
+    let run = recording(&["ask 4", "for s1 in 3", "for s1 in 4", "safe 41", "hello"]);
+    let votes = [1_500, 2_500, 3_500].map(|at| picture(&run, at).nodes[0].votes);
+    assert_eq!(votes, [(1, 2), (1, 2), (2, 2)], "S2 voted in another term, and S4 and S5 have no role");
+    let news: Vec<String> = picture(&run, 6_000).nodes.into_iter().map(|node| node.more.join(", ")).collect();
+    assert_eq!(news, ["", "voted for S1", "voted for S1", "committed 41, safe 41", "hello"]);
+    let fields = run.tables().programs.as_ref().unwrap().fields(3, u64::MAX);
+    assert_eq!(fields, [("role", "follower".into()), ("term", "4".into()), ("vote", "S1".into())]);
+
+    let without_votes = recording(&["ask 4", "hello"]);
+    assert_eq!(picture(&without_votes, 6_000).nodes[0].votes, (0, 0));
+}
+
+#[test]
+fn a_small_run_has_a_link_and_a_large_one_is_refused() {
+    let folder = tempfile::tempdir().unwrap();
+    let server = r#"(data (i32.const 100) "ready\n") (func (export "_start")
+        (loop (call $print (i32.const 100) (i32.const 6)) (call $sleep (i64.const 1000000)) (br 0)))"#;
+    fs::write(folder.path().join("server.wasm"), wat::parse_str(format!("(module {HEAD} {server})")).unwrap()).unwrap();
+    let share = |time: &str, format: &str| {
+        let file = folder.path().join("cluster.toml");
+        fs::write(&file, format!("nodes = 3\nfor = '{time}'\n[program]\nwasm = 'server.wasm'")).unwrap();
+        command(&["run", file.to_str().unwrap(), "--quiet", "--share", "--format", format])
+    };
+    let (json, code) = share("10ms", "json");
+    let last: serde_json::Value = serde_json::from_str(json.lines().last().unwrap()).unwrap();
+    let link = last["link"].as_str().unwrap();
+    assert!(code == 0 && link.starts_with("run=events:"), "{json}");
+    assert!(share("10ms", "text").0.ends_with(&format!("link        {link}\n")));
+    let [file, saved] = ["cluster.toml", "saved.run"].map(|name| folder.path().join(name).display().to_string());
+    let (both, _) = command(&["cluster", &file, "--quiet", "--share", "--out", &saved]);
+    assert!(both.contains("saved seed 0") && both.ends_with(&format!("link        {link}\n")), "{both}");
+    assert_eq!(command(&["replay", &saved]).1, 0);
+    let (refusal, code) = command(&["run", "--link", link]);
+    assert!(code == 2 && refusal.contains("open sandbox.html#LINK"), "{refusal}");
+    let (refusal, code) = share("30s", "text");
+    assert!(code == 2 && refusal.contains("the maximum is 262144; use a shorter run"), "{refusal}");
+}
+
+#[test]
+fn clients_can_run_different_programs() {
+    let toml = "nodes = 1\n[client]\nwasm = 'a'\ncount = 3\n[[client.other]]\nwasm = 'b'\nnodes = ['C2']";
+    assert_eq!(run(&[prints(1, "server"), prints(2, "a"), prints(3, "b")], toml, 1).output, "server a a b");
+}
+
+#[test]
+fn a_mistake_in_the_table_of_a_program_is_named() {
+    for (keys, what) in [
+        ("count = 2", "only [client] has `count`"),
+        ("log.leeder = 'x'", "leader"),
+        ("log.leader = 'I lead {trem}'", "placeholder"),
+        ("log.commit = 'x'", "commit needs {index}"),
+        ("without = ['partition']", "machine fault"),
+        ("files = { a = 'b' }", "expected an absolute one"),
+        ("[client]\nprotocol = 'ectd'", "etcd"),
+        ("[client]\nprotocol = 'etcd'\nread = '{key}'", "only a client for http or redis"),
+        ("[client]\nprotocol = 'http'\nread = '/{key}'", "expected a method and a path"),
+        ("[client]\nprotocol = 'redis'\ncas = 'CAS {key} {value}'", "cas lacks {old}"),
+        ("[client]\nprotocol = 'redis'\nport = 70000", "expected 1 to 65535"),
+        ("[client]\nprotocol = 'redis'\nservers = ['S4']", "there is no server S4"),
+    ] {
+        let mistake = Scenario::read("c.toml", &format!("nodes = 3\n[program]\nwasm = 'a'\n{keys}"), None)
+            .unwrap_err()
+            .to_string();
+        assert!(mistake.contains(what), "{keys}: {mistake}");
+    }
+}
+
+#[test]
+fn run_and_hunt_take_clusters_and_check_their_expectations() {
+    let folder = tempfile::tempdir().unwrap();
+    let path = |name: &str| folder.path().join(name).to_str().unwrap().to_owned();
+    let body = format!(
+        r#"(data (i32.const 500) "ready\0a") (func (export "_start") (call $print (i32.const 500) (i32.const 6)) {WAIT})"#
+    );
+    fs::write(path("a.wasm"), wat::parse_str(format!("(module {HEAD} {body})")).unwrap()).unwrap();
+    let write = |name: &str, fact: &str| {
+        let text = format!("nodes = 1\nfor = \"1s\"\n[program]\nwasm = \"a.wasm\"\n[expect]\nfacts = [\"{fact}\"]\n");
+        fs::write(path(name), text).unwrap();
+        path(name)
+    };
+    let (met, unmet) = (write("met.toml", "S1 has printed ready"), write("unmet.toml", "lines printed by S1 = 2"));
+    assert_eq!(command(&["run", &met]), command(&["cluster", &met]));
+    assert_eq!(command(&["run", &met]).1, 0);
+    for arguments in [["run", &unmet, "--seed", "3"], ["hunt", &unmet, "--seeds", "0..3"]] {
+        let (said, code) = command(&arguments);
+        assert!(code == 1 && said.contains("lines printed by S1 = 2 (actual: 1)"), "{said}");
+    }
+    let idle = path("idle.toml");
+    fs::write(&idle, "step = [{ at = '1s', do = 'crash', node = 'leader' }]\n[program]\nwasm = 'a.wasm'").unwrap();
+    let (said, _) = command(&["cluster", &idle, "--seeds", "0..3"]);
+    assert!(said.contains("warning: in every seed, step 1") && said.contains("no server has logged"), "{said}");
+    let (said, code) = command(&["run", &met, "--nodes", "3"]);
+    assert!(code == 2 && said.contains("--nodes is for Raft guests"), "{said}");
+    let (said, code) = command(&["run", "calm", "--set", "x=1"]);
+    assert!(code == 2 && !said.contains("programs"), "{said}");
+}
+
+#[test]
+fn a_client_ends_the_run_and_its_exit_code_is_the_verdict() {
+    let waits = program(&format!(r#"(func (export "_start") {WAIT})"#));
+    let exits = |code: u32| {
+        let body = format!("(call $sleep (i64.const 2000000000)) (call $exit (i32.const {code}))");
+        program(&format!(r#"(func (export "_start") {body})"#))
+    };
+    let toml = |more: &str| format!("nodes = 1\n{more}\n[client]\nwasm = \"client\"");
+    let failures = |seen: &Seen| seen.failures.iter().map(|(name, what)| format!("{name} {what}")).collect::<Vec<_>>();
+    let well = run(&[waits.clone(), exits(0)], &toml(""), 1);
+    assert_eq!((well.failures.len(), well.seconds), (0, 2));
+    let failed = run(&[waits.clone(), exits(3)], &toml(""), 1);
+    assert_eq!(failures(&failed), ["C1 ends with exit code 3"]);
+    let late = run(&[waits.clone(), waits], &toml(""), 1);
+    assert_eq!(failures(&late), ["C1 has not ended in time"]);
+}
+
+#[test]
+fn a_saved_run_needs_neither_its_programs_nor_their_files() {
+    let folder = tempfile::tempdir().unwrap();
+    let path = |name: &str| folder.path().join(name).to_str().unwrap().to_owned();
+    // Each node prints its file, and fails if its first random byte is odd.
+    let body = with_file(
+        "note",
+        0,
+        "(i32.store (i32.const 0) (i32.const 500))
+        (i32.store (i32.const 4) (i32.const 6))
+        (drop (call $read (local.get $fd) (i32.const 0) (i32.const 1) (i32.const 8)))
+        (call $print (i32.const 500) (i32.const 6))
+        (drop (call $random (i32.const 16) (i32.const 1)))
+        (call $exit (i32.and (i32.load8_u (i32.const 16)) (i32.const 1)))",
+    );
+    fs::write(path("a.wasm"), wat::parse_str(format!("(module {HEAD} {body})")).unwrap()).unwrap();
+    fs::write(path("note"), "hello\n").unwrap();
+    fs::write(path("a.toml"), "nodes = 1\nfor = \"1s\"\n[program]\nwasm = \"a.wasm\"\n").unwrap();
+    let [toml, small, failed, well, foreign] = ["a.toml", "small.toml", "failed.run", "well.run", "note"].map(path);
+
+    let well_seed =
+        (0..20).find(|seed: &u32| command(&["cluster", &toml, "--seed", &seed.to_string()]).1 == 0).unwrap();
+    let one = format!("{well_seed}..{}", well_seed + 1);
+    let (said, _) = command(&["cluster", &toml, "--seeds", &one, "--shrink", &small]);
+    assert!(said.contains(&format!("no seed failed, so {small} was not written")), "{said}");
+    let (said, _) = command(&["cluster", &toml, "--out", &well, "--format", "json"]);
+    assert!(said.lines().all(|line| line.starts_with('{')), "{said}");
+    let (said, code) = command(&["cluster", &toml, "--seeds", "0..20", "--out", &failed]);
+    assert!(code == 1 && said.contains(&format!("raftbox replay {failed}")), "{said}");
+    let (passed, _) = command(&["cluster", &toml, "--seeds", &one, "--out", &well]);
+    let (said, code) = command(&["cluster", &toml, "--out", &foreign]);
+    assert!(code == 2 && said.contains("this file exists, and is not a run file"), "{said}");
+
+    for name in ["a.wasm", "note", "a.toml"] {
+        fs::remove_file(path(name)).unwrap();
+    }
+    let (said, code) = command(&["replay", &well]);
+    let (timeline, _) = passed.split_once("saved ").unwrap();
+    let repeated = said.strip_suffix("  ✓ as recorded\n").unwrap_or("another run");
+    assert!(code == 0 && repeated.contains("hello") && timeline.starts_with(repeated), "{said}");
+    let (said, code) = command(&["replay", &failed, "--format", "json"]);
+    let said: serde_json::Value = serde_json::from_str(&said).unwrap();
+    assert_eq!((code, &said["same"], &said["ok"]), (1, &true.into(), &false.into()));
+    assert_eq!(said["failures"][0]["message"], "ends with exit code 1");
+
+    let released = Path::new(env!("CARGO_MANIFEST_DIR")).join("released/0.1.1/register-cluster.run");
+    let (said, code) = command(&["serve", released.to_str().unwrap()]);
+    assert!(code == 2 && said.contains("only `raftbox replay` opens it"), "{said}");
+    let whole = fs::read(&well).unwrap();
+    fs::write(&well, &whole[..whole.len() / 2]).unwrap();
+    let (said, code) = command(&["replay", &well]);
+    assert!(code == 2 && said.contains("incomplete"), "{said}");
+    fs::write(&well, [b"{\"raftbox_cluster\":9}\n", &whole[22..]].concat()).unwrap();
+    let (said, code) = command(&["replay", &well]);
+    assert!(code == 2 && said.contains("format 9"), "{said}");
+}

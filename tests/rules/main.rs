@@ -1,0 +1,5 @@
+//! Tests that read the sources and the manual, and hold them to the rules of ARCHITECTURE.md.
+
+mod boundary;
+mod docs;
+mod tidy;

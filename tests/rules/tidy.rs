@@ -1,0 +1,293 @@
+//! The house rules, held by a test. Each is an absence, so that the code can be trusted without being read.
+
+use raftbox_mutants::here as root;
+use std::fs;
+
+/// Folders that do not count as sources of the host: the crates that users get, and tests that start the command.
+const APART: [&str; 3] = ["host/servers", "host/template", "host/tests"];
+
+/// Every Rust file of the project below a folder, with its path from the root and its text.
+fn sources(folder: &str) -> Vec<(String, String)> {
+    let mut found = Vec::new();
+    let mut folders = vec![root().join(folder)];
+    while let Some(folder) = folders.pop() {
+        for entry in fs::read_dir(&folder).unwrap_or_else(|error| panic!("{}: {error}", folder.display())) {
+            let path = entry.unwrap().path();
+            let name = path.file_name().unwrap().to_string_lossy().into_owned();
+            let is_apart = APART.iter().any(|apart| path.ends_with(apart));
+            if path.is_dir() && !name.starts_with('.') && !["target", "node_modules"].contains(&&*name) && !is_apart {
+                folders.push(path);
+            } else if path.extension().is_some_and(|extension| extension == "rs") {
+                let relative = path.strip_prefix(root()).unwrap().to_string_lossy().replace('\\', "/");
+                found.push((relative, fs::read_to_string(&path).unwrap()));
+            }
+        }
+    }
+    assert!(!found.is_empty(), "{folder} holds no sources");
+    found.sort();
+    found
+}
+
+/// The lines of a file that are not in a module of tests, with their numbers, and without comments.
+fn code(text: &str) -> Vec<(usize, &str)> {
+    let (mut found, mut before, mut in_tests) = (Vec::new(), "", false);
+    for (number, line) in (1..).zip(text.lines()) {
+        // `mod tests;` only names another file, and code can follow it.
+        in_tests |= before == "#[cfg(test)]" && line.starts_with("mod ") && line.ends_with('{');
+        if !in_tests {
+            found.push((number, line.split("//").next().unwrap_or_default()));
+        }
+        in_tests &= line != "}";
+        before = line;
+    }
+    found
+}
+
+#[test]
+fn code_around_tests_is_read() {
+    let text =
+        "#[cfg(test)]\nmod other;\nfn a() {} // b\n#[cfg(test)]\nmod tests {\n    fn c() {\n    }\n}\nfn d() {}\n";
+    let expected = [(1, "#[cfg(test)]"), (2, "mod other;"), (3, "fn a() {} "), (4, "#[cfg(test)]"), (9, "fn d() {}")];
+    assert_eq!(code(text), expected);
+}
+
+/// Fails with every place below `folder`, but for the `allowed` files, whose code holds one of the words.
+fn absent(folder: &str, words: &[&str], allowed: &[&str], rule: &str) {
+    let mut places = Vec::new();
+    for (path, text) in sources(folder) {
+        if allowed.iter().any(|allowed| path.starts_with(allowed)) {
+            continue;
+        }
+        for (number, line) in code(&text) {
+            if let Some(word) = words.iter().find(|word| line.contains(**word)) {
+                places.push(format!("{path}:{number}: {word}"));
+            }
+        }
+    }
+    assert!(places.is_empty(), "{rule}:\n{}", places.join("\n"));
+}
+
+#[test]
+#[should_panic(expected = "host/event/src/draw.rs:")]
+fn a_rule_that_is_broken_is_told_with_its_place() {
+    absent("host", &["Pcg64Mcg"], &[], "this one is broken on purpose");
+}
+
+#[test]
+fn a_long_function_is_found() {
+    let text = "impl A {\n    pub fn short() {\n    }\n    fn long() {\n        1;\n        2;\n    }\n}\n";
+    assert_eq!(longest_function(&text.lines().collect::<Vec<_>>()), Some(("fn long() {".to_owned(), 3)));
+}
+
+#[test]
+fn the_raft_core_knows_no_boundary_no_bytes_and_no_clock() {
+    let words =
+        ["raftbox_abi", "to_le_bytes", "from_le_bytes", "Imports", "std::time", "Instant", "SystemTime", "rand"];
+    absent("node-guest/src/raft", &words, &[], "the core of Raft is pure");
+}
+
+#[test]
+fn only_the_boundary_is_foreign() {
+    absent("node-guest/src", &["extern ", "unsafe"], &[], "only the abi crate has `extern`");
+    absent("host", &["unsafe "], &["host/sim/src/engine/wasmtime"], "only the engine loads foreign code");
+    absent(
+        "programs",
+        &["unsafe "],
+        &["programs/src/cache.rs", "programs/guest"],
+        "only the cache loads compiled code",
+    );
+    absent(
+        "web",
+        &["unsafe ", "extern \"C\" fn"],
+        &["web/engine/src/engine.rs"],
+        "only the engine is linked to guests",
+    );
+}
+
+#[test]
+fn an_engine_is_named_in_its_own_file_alone() {
+    let words = ["use wasmtime", "wasmtime::Store", "wasmtime::Module", "wasmtime::Engine"];
+    absent("host", &words, &["host/sim/src/engine/wasmtime"], "only engine/wasmtime.rs names wasmtime");
+    absent("host", &["js_sys", "wasm_bindgen"], &[], "the browser is none of the host's business");
+}
+
+#[test]
+fn the_browser_is_named_in_the_web_engine_alone() {
+    let words = ["js_sys", "WebAssembly.", "JsValue", "no_mangle"];
+    absent("web", &words, &["web/engine/src/engine.rs"], "only web/engine/src/engine.rs names the browser's engine");
+    for entry in fs::read_dir(root().join("web/static")).unwrap() {
+        let path = entry.unwrap().path();
+        let text = fs::read_to_string(&path).unwrap_or_default();
+        assert!(!text.contains("WebAssembly."), "{} names the browser's engine", path.display());
+    }
+}
+
+#[test]
+fn the_page_stands_on_the_host_and_nothing_stands_on_the_page() {
+    let manifest = |path: &str| fs::read_to_string(root().join(path)).unwrap();
+    let own = |text: &str| -> Vec<String> {
+        let names = text.lines().filter(|line| line.starts_with("raftbox"));
+        names.filter_map(|line| Some(line.split(['.', ' ', '=']).next()?.to_owned())).collect()
+    };
+    let engine = ["raftbox", "raftbox-guest-bytes", "raftbox-web-engine", "raftbox-abi"];
+    assert_eq!(own(&manifest("web/Cargo.toml")), engine);
+    assert_eq!(own(&manifest("web/engine/Cargo.toml")), ["raftbox", "raftbox-guest-bytes", "raftbox-abi"]);
+    assert_eq!(own(&manifest("web/explain/Cargo.toml")), ["raftbox", "raftbox-abi", "raftbox-web-engine"]);
+    assert_eq!(own(&manifest("web/gate/Cargo.toml")), ["raftbox"]);
+    // An installation runs this crate, and must not compile the library for it again.
+    assert_eq!(
+        own(&manifest("web/build/Cargo.toml")),
+        ["raftbox-guest-build", "raftbox-guest-bytes", "raftbox-mutants"]
+    );
+    for package in ["web", "web/engine", "web/explain", "web/gate"] {
+        let manifest = manifest(&format!("{package}/Cargo.toml"));
+        let host = manifest.lines().find(|line| line.starts_with("raftbox = ")).unwrap();
+        assert!(host.contains("default-features = false"), "{package} takes more of the host than it needs");
+    }
+    let layers = ["event", "observe", "check", "scenarios", "gate", "sim", "explain", "tools"]
+        .map(|layer| format!("host/{layer}"));
+    for below in layers.iter().map(String::as_str).chain(["host", "node-guest", "node-guest/abi", "node-guest/bytes"]) {
+        assert!(!manifest(&format!("{below}/Cargo.toml")).contains("raftbox-web"), "{below} points to the page");
+    }
+}
+
+#[test]
+fn nothing_that_makes_a_run_reads_the_machine() {
+    let words = ["std::time", "Instant", "SystemTime", "std::env", "thread_rng", "HashMap", "HashSet", "f32", "f64"];
+    let command = ["host/src/cli", "host/src/main.rs", "host/sim/src/engine/wasmtime", "host/tools/src/campaign.rs"];
+    absent("host", &words[..7], &command, "time, chance and order are the plan's");
+    // The gate names floats, to rewrite them. Programs with floats test this.
+    let gate = ["host/gate", "host/sim/src/engine/wasmtime/tests.rs", "host/src/cli"];
+    absent("host", &words[7..], &gate, "a float differs between engines");
+    absent("node-guest/src", &words, &[], "time, chance and order are the host's");
+    // Places on a screen are floats, and a browser's timers take a duration; neither reaches a run.
+    absent("web/src", &words[1..7], &[], "time, chance and order are the plan's");
+    // The times of its files show which parts of the cache are old.
+    let cache = ["programs/src/cache.rs"];
+    absent("programs/src", &words, &cache, "a program depends on its settings and its seed");
+    absent("web/src", &["std::time", "f32", "f64"], &["web/src/page"], "time is virtual, and a float differs");
+}
+
+#[test]
+fn the_world_and_the_scheduler_never_decode_raft() {
+    let words = ["Note::", "note::Body", "raftbox_abi::Note"];
+    for folder in ["host/sim/src/world", "host/sim/src/scheduler", "host/sim/src/engine"] {
+        absent(folder, &words, &[], "notes are for checkers, text and view");
+    }
+}
+
+#[test]
+fn runs_are_explained_from_their_events_alone() {
+    // The compiler keeps the direction of all other layers.
+    assert!(!fs::read_to_string(root().join("host/explain/Cargo.toml")).unwrap().contains("raftbox-sim"));
+}
+
+#[test]
+fn the_command_uses_no_paths_of_earlier_releases() {
+    let old = ["agenda", "cuts", "draw", "engine", "expectation", "fact", "gate", "history", "hunt", "lesson", "link"];
+    let old = old.into_iter().chain(["nodes", "plan", "runfile", "shrink", "simulation", "timeline", "trace", "units"]);
+    let old: Vec<String> = old.chain(["view", "world"]).map(|name| format!("crate::{name}")).collect();
+    let old: Vec<&str> = old.iter().map(String::as_str).collect();
+    absent("host/src", &old, &[], "the old paths in lib.rs are for programs that use the library");
+}
+
+#[test]
+fn the_host_links_the_guests_vocabulary_and_not_its_behaviour() {
+    absent("host", &["raftbox_node"], &[], "the guest is bytes");
+}
+
+#[test]
+fn chance_is_drawn_in_few_places() {
+    let drawers = [
+        "host/event/src/draw.rs",
+        "host/scenarios/src/swarm.rs",
+        "host/sim/src/scheduler",
+        "host/sim/src/world/turn.rs",
+        "host/sim/src/world/injector.rs",
+    ];
+    absent(
+        "host",
+        &["Draw::new", "rand_pcg"],
+        &drawers,
+        "only the scheduler, the injector and the nodes' streams draw",
+    );
+}
+
+#[test]
+fn no_test_is_ignored_and_nothing_is_left_undone() {
+    for folder in APART.into_iter().chain(["host", "node-guest", "programs", "tests", "benches", "web"]) {
+        absent(folder, &["todo!(", "unimplemented!(", "dbg!("], &["tests/rules/tidy.rs"], "what is there works");
+        for (path, text) in sources(folder).into_iter().filter(|(path, _)| path != "tests/rules/tidy.rs") {
+            assert!(path.starts_with("tests/system/data/") || !text.contains("#[ignore"), "{path} ignores a test");
+            let says_skipped = text.to_lowercase().contains("println!(\"skipped");
+            assert!(!says_skipped, "{path}: a test that cannot run must fail, and name what is missing");
+        }
+    }
+}
+
+/// The most lines of a file: a file is one concept.
+const FILE_LINES_MAX: usize = 620;
+/// The most lines of a function's body.
+const FUNCTION_LINES_MAX: usize = 72;
+
+/// The longest function of a text: its first line, and how many lines it has.
+fn longest_function(lines: &[&str]) -> Option<(String, usize)> {
+    let mut longest: Option<(String, usize)> = None;
+    for (start, line) in lines.iter().enumerate() {
+        let indent = line.len() - line.trim_start().len();
+        let head = line.trim_start().trim_start_matches("pub(super) ").trim_start_matches("pub(crate) ");
+        let head = head.trim_start_matches("pub ").trim_start_matches("const ");
+        if !head.starts_with("fn ") || line.trim_end().ends_with(';') || line.trim_end().ends_with('}') {
+            continue;
+        }
+        let close = format!("{}}}", " ".repeat(indent));
+        let end = lines[start..].iter().position(|line| *line == close).unwrap_or(0);
+        if longest.as_ref().is_none_or(|(_, lines)| *lines < end) {
+            longest = Some((line.trim().to_owned(), end));
+        }
+    }
+    longest
+}
+
+#[test]
+fn files_and_functions_stay_small() {
+    let mut places = Vec::new();
+    for folder in [
+        "host",
+        "node-guest/src",
+        "node-guest/abi/src",
+        "web/src",
+        "web/build/src",
+        "web/bundler/src",
+        "web/engine/src",
+        "web/explain/src",
+        "web/gate/src",
+        "programs/src",
+    ] {
+        for (path, text) in sources(folder) {
+            // A table of one line for each kind of event or note is long, and no harder to read for it.
+            let table = ["host/event/src/codec.rs", "node-guest/abi/src/note.rs"].contains(&path.as_str());
+            let code: Vec<&str> = code(&text).into_iter().map(|(_, line)| line).collect();
+            let lines = code.len();
+            if lines > FILE_LINES_MAX && !table {
+                places.push(format!("{path}: {lines} lines"));
+            }
+            if let Some((function, lines)) = longest_function(&code)
+                && lines > FUNCTION_LINES_MAX
+                && !table
+            {
+                places.push(format!("{path}: {function}: {lines} lines"));
+            }
+        }
+    }
+    assert!(places.is_empty(), "split these:\n{}", places.join("\n"));
+}
+
+#[test]
+fn every_source_file_says_what_it_is() {
+    for folder in ["host", "node-guest", "programs", "tests", "benches", "web"] {
+        for (path, text) in sources(folder) {
+            assert!(text.starts_with("//!"), "{path} begins with no `//!`");
+        }
+    }
+}

@@ -1,0 +1,324 @@
+//! What the story says of unsynced writes is true: the real disks of the world lost, tore and saved the same ones.
+
+use raftbox::check::Verdict;
+use raftbox::event::trace::Keep;
+use raftbox::event::units::{Span, Spans};
+use raftbox::event::{Cause, Event, NodeId};
+use raftbox::explain::timeline::Timeline;
+use raftbox::explain::view::Recording;
+use raftbox::observe::unsynced::{Fate, Unsynced, follow};
+use raftbox::scenario::plan::Header;
+use raftbox::scenario::step::{Act, Damage, Step, Target, When};
+use raftbox::scenario::{Recurring, Scenario};
+use raftbox::sim::simulation::Simulation;
+use raftbox_test_support::{header, native, on_all_cores, recorded};
+
+/// Chaos with every fault of disks, also those that Raft does not survive.
+fn broken_disks(seed: u64) -> Header {
+    header("chaos", seed, |scenario| {
+        scenario.duration = Span(12_000_000);
+        scenario.settle = Span(2_000_000);
+        let faults = &mut scenario.faults;
+        (faults.from, faults.until, faults.swarm) = (Span(500_000), Span(11_000_000), false);
+        (faults.members, faults.replace, faults.budget) = (None, None, Some(5));
+        let every = |every| Some(Recurring { every: Span(every), lasts: Spans::micros(100_000, 900_000) });
+        (faults.swap, faults.lie, faults.wipe) = (every(1_500_000), every(2_000_000), every(5_000_000));
+        (faults.sync_fails, faults.write_fails) = (every(1_000_000), every(4_000_000));
+        scenario.step = (1..=scenario.nodes).flat_map(old_backup).collect();
+    })
+}
+
+/// A node gets an old copy of its own disk, or that of another node.
+fn old_backup(node: NodeId) -> [Step; 4] {
+    let (time, target) = (u64::from(node) * 700_000, Target::Node(node));
+    let from = Some(Target::Node(1 + node % 2 * 4)).filter(|_| node > 2);
+    let step = |at, act| Step { when: When::At(Span(at)), act };
+    [
+        step(time, Act::Disk(target, Damage::Backup)),
+        step(time + 5_000_000, Act::Crash(target, None)),
+        step(time + 5_100_000, Act::Disk(target, Damage::Restore(from))),
+        step(time + 5_100_000, Act::Restart(target, None)),
+    ]
+}
+
+/// What the world's disks and the fold say of each boot, and whether the disks were exchanged and syncs failed before.
+#[derive(Default)]
+struct Seen {
+    boots: u32,
+    swaps: u32,
+    restores: u32,
+    failed: u32,
+    all: Fate,
+}
+
+/// Runs a plan. After each step, the fold has the same writes in doubt as the real disks, and after each boot the same fate.
+fn compare(header: &Header) -> Seen {
+    let mut simulation = Simulation::new(native(), header, Keep::All).unwrap();
+    let mut disks = vec![Unsynced::default(); header.plan.scenario.nodes as usize];
+    let mut timeline = Timeline::new(&header.plan.scenario);
+    let (mut seen, mut over) = (Seen::default(), false);
+    while !over {
+        let mut boots: Option<(NodeId, Fate)> = None;
+        over = !simulation
+            .step(|observed| {
+                if let Event::Cause(cause) = observed.event {
+                    match cause {
+                        Cause::Boot { node, survivors } => {
+                            boots = Some((*node, disks[*node as usize - 1].fate(survivors)));
+                        }
+                        Cause::Disk { fault: raftbox::event::DiskFault::Swapped { .. }, .. } => seen.swaps += 1,
+                        Cause::Disk { fault: raftbox::event::DiskFault::Restored { .. }, .. } => seen.restores += 1,
+                        Cause::Synced { status, .. } if *status != 0 => seen.failed += 1,
+                        _ => {}
+                    }
+                }
+                follow(&mut disks, |disk| disk, observed.event);
+                timeline.observe(observed);
+            })
+            .unwrap();
+        let (seed, event) = (header.plan.seed, simulation.record().trace.events());
+        for (node, disk) in (1..).zip(&disks) {
+            let real = simulation.world().disk(node).unwrap().unsynced();
+            assert_eq!((disk.operations(), disk.bytes()), real, "seed {seed}, event {event}: S{node}");
+        }
+        let Some((node, fate)) = boots else { continue };
+        let real = simulation.world().disk(node).unwrap().fate();
+        assert_eq!(fate, real, "seed {seed}, event {event}: S{node}");
+        // The story tells of a boot once the node has reported what it found.
+        if let Some(entry) =
+            timeline.take().iter().rfind(|entry| entry.text.starts_with(&format!("S{node} restarts with")))
+        {
+            let (text, words) = (&entry.text, real.words());
+            assert!(words.as_ref().is_none_or(|words| text.contains(words)), "seed {seed}, event {event}: {text}");
+            assert!(words.is_some() || !text.contains("unsynced"), "seed {seed}, event {event}: {text}");
+        }
+        seen.boots += 1;
+        seen.all = Fate {
+            saved: seen.all.saved + real.saved,
+            torn: seen.all.torn + real.torn,
+            lost: seen.all.lost + real.lost,
+        };
+    }
+    // The page shows the same bytes in doubt.
+    let mut recording = Recording::new(&header.plan.scenario);
+    recording.follow(&simulation.record().trace, |_| None);
+    let view = recording.view(recording.events() - 1);
+    assert!(view.nodes().zip(&disks).all(|((_, node), disk)| node.unsynced == *disk), "seed {}", header.plan.seed);
+    seen
+}
+
+#[test]
+fn the_story_loses_what_the_disks_lose() {
+    let all = on_all_cores(0..24, |seed| compare(&broken_disks(seed)));
+    let sum = |count: fn(&Seen) -> u64| all.iter().map(count).sum::<u64>();
+    let counts = [
+        sum(|seen| seen.boots.into()),
+        sum(|seen| seen.swaps.into()),
+        sum(|seen| seen.restores.into()),
+        sum(|seen| seen.failed.into()),
+        sum(|seen| seen.all.saved),
+        sum(|seen| seen.all.torn),
+        sum(|seen| seen.all.lost),
+    ];
+    assert!(counts.iter().all(|count| *count > 10), "{counts:?}");
+}
+
+/// The sentences of the story of a scenario without random faults, and those of the page about each restart.
+fn sentences(steps: &str) -> (Vec<String>, Vec<String>) {
+    let text = format!("profile = \"scripted\"\nnodes = 3\nfor = \"3s\"\n[disk]\nsurvive = \"0\"\n{steps}");
+    let scenario = Scenario::read("disks.toml", &text, None).unwrap_or_else(|mistake| panic!("{mistake}"));
+    let header = header("calm", 1, |other| *other = scenario);
+    let recording = recorded(&header);
+    let page = (0..recording.events()).filter_map(|event| recording.sentence(event)).map(|sentence| sentence.text);
+    let story = recording.story().iter().map(|entry| entry.text.clone()).collect();
+    (story, page.filter(|text| text.contains(" restarts (")).collect())
+}
+
+/// S1 leads, and crashes with an entry that is not on its disk.
+const CRASH: &str = r#"
+    [[step]]
+    at = "100ms"
+    do = "timeout"
+    node = "S1"
+    [[step]]
+    once = "winner of term 1 = S1"
+    do = "stall"
+    node = "S1"
+    [[step]]
+    then = "0s"
+    do = "request"
+    client = "C1"
+    ask = "put"
+    key = "x"
+    value = "1"
+    node = "S1"
+    [[step]]
+    then = "100ms"
+    do = "crash"
+    node = "S1"
+    [[step]]
+    then = "0s"
+    do = "crash"
+    node = "S2"
+"#;
+
+#[test]
+fn after_a_swap_each_node_finds_the_writes_of_the_other() {
+    let swap = r#"
+        [[step]]
+        then = "100ms"
+        do = "swap"
+        node = "S1"
+        other = "S2"
+        [[step]]
+        then = "0s"
+        do = "restart"
+        node = "S1"
+        [[step]]
+        then = "10ms"
+        do = "restart"
+        node = "S2"
+    "#;
+    let (_, restarts) = sentences(&[CRASH, swap].concat());
+    assert_eq!(restarts[..2], ["S1 restarts (2nd boot)", "S2 restarts (2nd boot); 2 unsynced writes: 2 lost"]);
+}
+
+#[test]
+fn a_failed_sync_loses_its_writes_in_the_story() {
+    let fail = r#"
+        [[step]]
+        at = "100ms"
+        do = "fail"
+        node = "S1"
+        [[step]]
+        at = "100ms"
+        do = "timeout"
+        node = "S1"
+        [[step]]
+        at = "500ms"
+        do = "restart"
+        node = "S1"
+    "#;
+    let (story, _) = sentences(fail);
+    let failed = story.iter().find(|text| text.contains("fails, with status"));
+    assert!(failed.is_some_and(|text| text.ends_with("lost")), "{story:#?}");
+    let restarts =
+        |text: &&String| text.starts_with("S1 restarts") && text.contains("unsynced") && text.contains("lost");
+    assert!(story.iter().any(|text| restarts(&text)), "{story:#?}");
+}
+
+/// S1 leads, S3 is cut off, and S2 has a backup from before the entry that S1 and S2 commit. Then S1 is lost.
+const LOST_COMMIT: &str = r#"
+    profile = "scripted"
+    nodes = 3
+    for = "8s"
+    settle = "2s"
+    [[step]]
+    at = "100ms"
+    do = "timeout"
+    node = "S1"
+    [[step]]
+    once = "winner of term 1 = S1"
+    do = "partition"
+    groups = [["S1", "S2", "C1"], ["S3"]]
+    [[step]]
+    then = "100ms"
+    do = "backup"
+    node = "S2"
+    [[step]]
+    then = "0s"
+    do = "request"
+    client = "C1"
+    ask = "put"
+    key = "x"
+    value = "1"
+    node = "S1"
+    answer = "done"
+    [[step]]
+    once = "answer to C1 = done"
+    do = "crash"
+    node = "S1"
+    [[step]]
+    then = "0s"
+    do = "crash"
+    node = "S2"
+    [[step]]
+    then = "100ms"
+    do = "restore"
+    node = "S2"
+    [[step]]
+    then = "0s"
+    do = "restart"
+    node = "S2"
+    [[step]]
+    then = "0s"
+    do = "heal"
+    [[step]]
+    then = "3s"
+    do = "timeout"
+    node = "S3"
+"#;
+
+/// The verdicts of a scenario without random faults, with the remarks about its steps.
+fn outcome(text: &str) -> (Vec<String>, Vec<String>) {
+    let scenario = Scenario::read("disks.toml", text, None).unwrap_or_else(|mistake| panic!("{mistake}"));
+    let mut simulation =
+        Simulation::new(native(), &header("calm", 1, |other| *other = scenario), Keep::Nothing).unwrap();
+    simulation.run().unwrap();
+    let verdicts = simulation.record().checkers.verdicts().into_iter();
+    let violated = verdicts.filter_map(|(name, verdict)| match verdict {
+        Verdict::Violated { what, .. } => Some(format!("{name}: {what}")),
+        _ => None,
+    });
+    (violated.collect(), simulation.remarks().iter().map(ToString::to_string).collect())
+}
+
+#[test]
+fn an_old_backup_loses_committed_entries_and_is_named() {
+    let (violated, remarks) = outcome(LOST_COMMIT);
+    assert_eq!(remarks, [""; 0]);
+    let named = "Raft does not promise this here: S2's disk was restored from an older backup";
+    let lost = violated.iter().find(|what| what.starts_with("leader-completeness"));
+    assert!(lost.is_some_and(|what| what.contains(named)), "{violated:#?}");
+    // Without the restore, S2 keeps the entry.
+    let kept = LOST_COMMIT.replace("do = \"restore\"", "do = \"backup\"");
+    assert_eq!(outcome(&kept).0, [""; 0]);
+    let none = LOST_COMMIT.replace("do = \"backup\"", "do = \"resume\"");
+    let (_, remarks) = outcome(&none);
+    assert!(remarks.iter().any(|remark| remark.ends_with("ignored: there is no backup of S2")), "{remarks:#?}");
+}
+
+/// How long the syncs of a node took, from the first second on, in milliseconds: the shortest and the longest time.
+fn syncs(text: &str, node: NodeId) -> [u64; 2] {
+    let scenario = Scenario::read("disks.toml", text, None).unwrap_or_else(|mistake| panic!("{mistake}"));
+    let mut simulation =
+        Simulation::new(native(), &header("calm", 1, |other| *other = scenario), Keep::Nothing).unwrap();
+    let (mut asked, mut took) = (std::collections::BTreeMap::new(), Vec::new());
+    while simulation
+        .step(|observed| match observed.event {
+            Event::Effect(raftbox::event::Effect::Sync { node: of, sync, .. }) if *of == node => {
+                asked.insert(*sync, observed.at);
+            }
+            Event::Cause(Cause::Synced { node: of, sync, .. })
+                if *of == node && (1_000_000..2_000_000).contains(&observed.at) =>
+            {
+                took.extend(asked.get(sync).map(|since| (observed.at - since) / 1_000));
+            }
+            _ => {}
+        })
+        .unwrap()
+    {}
+    [took.iter().min(), took.iter().max()].map(|time| *time.expect("there are syncs"))
+}
+
+#[test]
+fn one_disk_is_slow() {
+    let cluster = "nodes = 3\nfor = \"2s\"\n[disk]\nsync = \"1ms\"\n";
+    assert_eq!(syncs(cluster, 2)[0], 1);
+    let own = format!("{cluster}[[disk.node]]\nnode = \"S2\"\nsync = \"20ms\"\n");
+    assert!(syncs(&own, 2)[0] >= 20 && syncs(&own, 1)[1] < 5);
+    let step =
+        |by: &str| format!("{cluster}[[step]]\nat = \"500ms\"\ndo = \"slow-disk\"\nnode = \"S2\"\nby = {by:?}\n");
+    assert!(syncs(&step("30ms"), 2)[0] >= 31 && syncs(&step("30ms"), 1)[1] < 5);
+    assert!(outcome(&step("0s")).1[0].ends_with("ignored: the disk of S2 is not slow"));
+}

@@ -1,0 +1,131 @@
+//! The page that explains Raft: each chapter shows what its text says, with real nodes.
+
+use raftbox::event::units::Size;
+use raftbox::sim::draw::{Concern, Draw};
+use raftbox::sim::engine::wasmtime::Wasmtime;
+use raftbox::sim::world::turn::Turn;
+use raftbox_test_support::wasmtime_by;
+use raftbox_web_explain::cluster::ARENA;
+use raftbox_web_explain::scene::{BROKEN, Chapter};
+use raftbox_web_explain::tale::Tale;
+use std::path::Path;
+use std::rc::Rc;
+
+/// A frame of the screen.
+const FRAME: u64 = 16_667;
+
+type Engine = Rc<Wasmtime<Turn>>;
+
+/// The correct node, and the broken ones of the last chapters.
+fn nodes() -> Engine {
+    let checkout = Path::new(env!("CARGO_MANIFEST_DIR")).parent().unwrap();
+    let all = raftbox_mutants::all(checkout).unwrap();
+    let broken = raftbox_mutants::build(checkout, &all, Some(&BROKEN)).unwrap();
+    let guests = [raftbox_guest_bytes::BYTES, &broken[BROKEN[0]], &broken[BROKEN[1]]];
+    wasmtime_by(&guests, Size(ARENA)).unwrap()
+}
+
+/// Plays a chapter until its answer is shown, and presses the buttons as soon as the question can be asked. Returns the answer, the
+/// sentences, and the seconds that it took.
+fn play(nodes: &Engine, chapter: Chapter, acts: &[&str]) -> (Option<&'static str>, Vec<String>, u64) {
+    let mut tale = Tale::new(Rc::clone(nodes), chapter, "banana", true).unwrap();
+    let mut acts = acts.iter();
+    let mut said: Vec<String> = Vec::new();
+    for frame in 0..60 * 60 {
+        let (fact, meaning) = tale.sentence();
+        let sentence = format!("{fact} {meaning}").trim().to_owned();
+        if said.last() != Some(&sentence) {
+            said.push(sentence);
+        }
+        if tale.answer().is_some() {
+            return (tale.answer(), said, frame / 60);
+        }
+        // Nobody presses a button at once. In some chapters, time stands still for the question.
+        let stops = matches!(chapter, Chapter::Majority | Chapter::OldLog | Chapter::Bug);
+        let is_asked = if stops { tale.is_held } else { frame % 60 == 59 };
+        if is_asked
+            && tale.is_ready()
+            && let Some(act) = acts.next()
+        {
+            tale.act(act).unwrap();
+        }
+        tale.frame(FRAME).unwrap();
+    }
+    (None, said, 60)
+}
+
+#[test]
+fn each_chapter_shows_its_answer() {
+    let nodes = nodes();
+    let chapters: [(Chapter, &[&str], &str, &str); 14] = [
+        (Chapter::OneComputer, &[], "yes", "On one computer."),
+        (Chapter::Copy, &["crash:1"], "yes", "Still on S2. One crash can’t take it away."),
+        (Chapter::Leader, &["ask"], "yes", "On 3 of 5: now it can’t get lost."),
+        (Chapter::Silence, &["crash-leader"], "yes", "S1 is down, but its disk keeps the copy."),
+        (Chapter::Votes, &["campaign:4"], "yes", "S1 is down, but its disk keeps the copy."),
+        (Chapter::Majority, &["crash-leader"], "forgot", "leads now and never had it."),
+        (Chapter::Majority, &["go", "crash-leader"], "kept", "Each new leader will have it."),
+        (Chapter::Majority, &["go", "go"], "kept", "On 3 of 5: now it can’t get lost."),
+        (Chapter::Split, &["cut:3,4"], "two", "On both sides of the cut."),
+        (Chapter::Split, &["cut:1,2"], "one", "Only S4’s side can still save new words."),
+        (Chapter::OldLog, &["vote:yes"], "yes", "Safe on the left, gone on the right."),
+        (Chapter::OldLog, &["vote:no"], "no", "You were told “done” on both sides."),
+        (Chapter::Repair, &["start:1"], "yes", "S1 will get it later."),
+        (Chapter::Bug, &["crash:1"], "yes", "Gone on the right."),
+    ];
+    for (chapter, acts, answer, says) in chapters {
+        let (shown, said, seconds) = play(&nodes, chapter, acts);
+        println!("{chapter:?} {acts:?}: {shown:?} after {seconds} s\n  {}", said.join("\n  "));
+        assert_eq!(shown, Some(answer), "{chapter:?} {acts:?}");
+        assert!(said.iter().any(|sentence| sentence.contains(says)), "{chapter:?} {acts:?} never says {says:?}");
+    }
+}
+
+/// Whatever somebody does, the correct nodes never lose a write after "done", and the sentence counts the copies that are there.
+#[test]
+fn no_act_loses_a_confirmed_write() {
+    let nodes = nodes();
+    let chapters = [Chapter::Leader, Chapter::Majority, Chapter::Split, Chapter::Repair];
+    for (seed, chapter) in (0..40).zip(chapters.into_iter().cycle()) {
+        let mut tale = Tale::new(Rc::clone(&nodes), chapter, "banana", true).unwrap();
+        let mut draw = Draw::new(seed, Concern::Clock, [0; 3]);
+        for frame in 0..1_500 {
+            if frame % 60 == 30 {
+                let node = 1 + draw.below(5);
+                let act = match draw.below(10) {
+                    0..=1 => format!("crash:{node}"),
+                    2..=4 => format!("start:{node}"),
+                    5 => format!("cut:{node},{}", node % 5 + 1),
+                    6..=7 => "mend".to_owned(),
+                    8 => "crash-leader".to_owned(),
+                    _ => "go".to_owned(),
+                };
+                tale.act(&act).unwrap();
+                tale.act("ask").unwrap();
+            }
+            tale.frame(FRAME * 2).unwrap();
+            let (cluster, (fact, _)) = (&tale.clusters[0], tale.sentence());
+            assert!(!cluster.is_lost(), "seed {seed}, frame {frame}: {fact}");
+            let counted = fact.strip_prefix("On ").and_then(|rest| rest.split_once(" of 5")).map(|(count, _)| count);
+            if let Some(counted) = counted {
+                assert_eq!(counted, cluster.copies().to_string(), "seed {seed}, frame {frame}: {fact}");
+            }
+        }
+    }
+}
+
+#[test]
+fn a_lost_write_is_replaced_on_the_nodes_that_run() {
+    let mut tale = Tale::new(nodes(), Chapter::OldLog, "banana", true).unwrap();
+    while !tale.is_held {
+        tale.frame(FRAME).unwrap();
+    }
+    tale.act("vote:yes").unwrap();
+    for _ in 0..15 * 60 {
+        tale.frame(FRAME).unwrap();
+    }
+    let broken = tale.second().unwrap();
+    let copies: Vec<bool> = broken.nodes.iter().map(|node| broken.has_word(node)).collect();
+    assert_eq!(copies, [true, false, false, false, false], "S1 is down and keeps its copy");
+    assert!(broken.nodes[1..].iter().all(|node| node.is_up), "a node that gave up runs again");
+}

@@ -1,0 +1,30 @@
+//! Tests of the library: the Raft core, clusters, checkers, replay, views and lessons. They are one program, so that all cores
+//! stay busy.
+
+mod acts;
+mod campaign;
+mod campaign_api;
+mod check;
+mod crashes;
+mod disk;
+mod disks;
+mod engine;
+mod explain;
+mod film;
+mod fork;
+mod histories;
+mod hunt;
+mod lessons;
+mod mutants;
+mod promises;
+mod raft;
+mod raft_random;
+mod raft_words;
+mod replay;
+mod reports;
+mod scenarios;
+mod script;
+mod shrink;
+mod situations;
+mod view;
+mod view_random;

@@ -1,0 +1,138 @@
+//! What the boundary promises, to guests that take it at its word: a node that keeps many syncs under way, counts on their order
+//! and on what they cover, sets its alarm again and again, and is paused and crashed meanwhile.
+
+use raftbox::event::trace::Keep;
+use raftbox::event::{Cause, Event};
+use raftbox::scenario::Scenario;
+use raftbox::sim::engine::native::Native;
+use raftbox_abi::{Boot, Guest, Imports};
+use raftbox_test_support::{header, run};
+use std::collections::VecDeque;
+use std::rc::Rc;
+
+/// How long one record is.
+const RECORD: u64 = 8;
+
+/// Writes a number each millisecond, syncs it at once, and sees to all that the host has promised.
+#[derive(Clone)]
+struct Trusting {
+    /// The next number.
+    next: u64,
+    /// The syncs under way, in order.
+    asked: VecDeque<u64>,
+    /// When the alarm rings.
+    alarm: u64,
+}
+
+fn read<I: Imports>(imports: &mut I, file: u32, place: u64) -> Option<u64> {
+    let mut bytes = [0; 8];
+    let read = imports.disk_read(file, place * RECORD, &mut bytes).expect("the disk is sound");
+    (u64::from(read) == RECORD).then(|| u64::from_le_bytes(bytes))
+}
+
+fn write<I: Imports>(imports: &mut I, file: u32, place: u64, number: u64) {
+    imports.disk_write(file, place * RECORD, &number.to_le_bytes()).expect("the disk is sound");
+}
+
+impl Trusting {
+    fn set<I: Imports>(&mut self, imports: &mut I, after: u64) {
+        self.alarm = imports.now() + after;
+        imports.wake_at(self.alarm);
+    }
+}
+
+impl Guest for Trusting {
+    fn boot<I: Imports>(imports: &mut I, _: &Boot<'_>) -> Self {
+        // File 1 tells how many numbers were durable, and was written after that was known.
+        let known = read(imports, 1, 0).unwrap_or(0);
+        for place in 0..known {
+            assert_eq!(read(imports, 0, place), Some(place), "what was synced survives");
+        }
+        let mut node = Self { next: known, asked: VecDeque::new(), alarm: 0 };
+        node.set(imports, 1_000);
+        node
+    }
+
+    fn deliver<I: Imports>(&mut self, _: &mut I, from: u32, datagram: &[u8]) {
+        assert_eq!(datagram, from.to_le_bytes(), "a datagram comes from whom the host says");
+    }
+
+    fn wake<I: Imports>(&mut self, imports: &mut I) {
+        assert!(imports.now() >= self.alarm, "an alarm that was set anew rang at its old time");
+        assert_eq!(imports.now(), imports.now(), "a turn takes no time");
+        write(imports, 0, self.next, self.next);
+        imports.disk_sync(self.next);
+        self.asked.push_back(self.next);
+        self.next += 1;
+        self.set(imports, 50);
+        self.set(imports, 1_000);
+    }
+
+    fn request<I: Imports>(&mut self, _: &mut I, _: u32, _: u64, _: &[u8]) {}
+
+    fn synced<I: Imports>(&mut self, imports: &mut I, ticket: u64, status: i32) {
+        assert_eq!((self.asked.pop_front(), status), (Some(ticket), 0), "syncs are answered in order, each once");
+        write(imports, 1, 0, ticket + 1);
+    }
+}
+
+/// How many syncs were asked and answered in a run with so long syncs.
+fn syncs(seed: u64, sync: &str) -> [usize; 2] {
+    let text = format!(
+        r#"
+name = "trusting"
+about = ""
+profile = "calm"
+nodes = 3
+for = "2s"
+settle = "1s"
+[clients]
+think = "24h"
+[disk]
+sync = {sync}
+[[step]]
+at = "300ms"
+do = "pause"
+node = "S1"
+[[step]]
+at = "400ms"
+do = "resume"
+node = "S1"
+[[step]]
+at = "700ms"
+do = "crash"
+node = "S2"
+[[step]]
+at = "750ms"
+do = "restart"
+node = "S2"
+[[step]]
+at = "900ms"
+do = "clock"
+node = "S3"
+jump = "5ms"
+"#
+    );
+    let mine = Scenario::read("trusting.toml", &text, None).unwrap();
+    let header = header("calm", seed, |scenario| *scenario = mine);
+    let (record, _) = run(Rc::new(Native::<Trusting>::new()), &header, Keep::All).unwrap();
+    let trap = record.log.iter().map(|(_, line)| &line.line).next();
+    let verdicts = record.checkers.verdicts();
+    let trapped = verdicts.iter().find(|(name, _)| *name == "guest-trap").map(|(_, verdict)| verdict.is_violated());
+    assert_eq!(trapped, Some(false), "seed {seed}: {trap:?}");
+    let count = |is: fn(&Event<'_>) -> bool| record.trace.iter().filter(|(_, event)| is(event)).count();
+    [
+        count(|event| matches!(event, Event::Effect(raftbox::event::Effect::Sync { .. }))),
+        count(|event| matches!(event, Event::Cause(Cause::Synced { .. }))),
+    ]
+}
+
+#[test]
+fn each_promise_of_the_boundary_is_kept_to_a_guest_that_uses_it_to_the_limit() {
+    for seed in 0..20 {
+        for sync in [r#"["1ms", "50ms"]"#, r#""10ms""#, r#""0s""#] {
+            let [asked, answered] = syncs(seed, sync);
+            assert!(asked > 5_000 && answered + 200 > asked, "seed {seed}: {answered} of {asked} syncs are answered");
+        }
+    }
+}

@@ -1,0 +1,40 @@
+//! Parts of small WASI commands, as WebAssembly text.
+
+/// The imports of all programs, and two functions: one prints some bytes of the memory, the other sleeps.
+pub const HEAD: &str = r#"
+(import "wasi_snapshot_preview1" "clock_time_get" (func $clock (param i32 i64 i32) (result i32)))
+(import "wasi_snapshot_preview1" "fd_read" (func $read (param i32 i32 i32 i32) (result i32)))
+(import "wasi_snapshot_preview1" "fd_sync" (func $sync (param i32) (result i32)))
+(import "wasi_snapshot_preview1" "fd_write" (func $write (param i32 i32 i32 i32) (result i32)))
+(import "wasi_snapshot_preview1" "path_open"
+  (func $open (param i32 i32 i32 i32 i32 i64 i64 i32 i32) (result i32)))
+(import "wasi_snapshot_preview1" "poll_oneoff" (func $poll (param i32 i32 i32 i32) (result i32)))
+(import "wasi_snapshot_preview1" "proc_exit" (func $exit (param i32)))
+(import "wasi_snapshot_preview1" "random_get" (func $random (param i32 i32) (result i32)))
+(import "wasi_snapshot_preview1" "sock_recv" (func $recv (param i32 i32 i32 i32 i32 i32) (result i32)))
+(import "raftbox" "reorder" (func $reorder (param i32) (result i32)))
+(memory (export "memory") 1)
+(func $print (param $at i32) (param $len i32)
+  (i32.store (i32.const 0) (local.get $at))
+  (i32.store (i32.const 4) (local.get $len))
+  (drop (call $write (i32.const 1) (i32.const 0) (i32.const 1) (i32.const 8))))
+(func $sleep (param $time i64)
+  (i64.store (i32.const 1048) (local.get $time))
+  (drop (call $poll (i32.const 1024) (i32.const 2048) (i32.const 1) (i32.const 8))))
+"#;
+
+/// Opens `path` with the flags of `how`, runs `then` with the descriptor in `$fd`, and prints the error code if it fails.
+#[must_use]
+pub fn with_file(path: &str, how: u32, then: &str) -> String {
+    format!(
+        r#"(data (i32.const 100) "{path}")
+        (data (i32.const 200) "new")
+        (func (export "_start") (local $fd i32) (local $errno i32)
+            (local.set $errno (call $open (i32.const 3) (i32.const 1) (i32.const 100) (i32.const {}) (i32.const {how})
+                (i64.const 0x1fffffff) (i64.const 0) (i32.const 0) (i32.const 16)))
+            (if (local.get $errno) (then (call $exit (local.get $errno))))
+            (local.set $fd (i32.load (i32.const 16)))
+            {then})"#,
+        path.len()
+    )
+}

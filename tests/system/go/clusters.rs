@@ -1,0 +1,27 @@
+//! Clusters of Go programs that speak TCP.
+
+use crate::tools::{needs_go, output, raftbox};
+use raftbox_test_support::in_checkout;
+use std::fs;
+
+#[test]
+fn go_programs_speak_tcp_and_their_history_is_checked() {
+    needs_go();
+    // Shrinking takes dozens of runs, so optimised machine code pays here.
+    let command = |args: &[&str]| output(raftbox(args).env("RAFTBOX_COMPILER", "optimizing"));
+    let register = in_checkout("tests/programs/register");
+    let text = fs::read_to_string(register.join("cluster.toml")).unwrap();
+    let folder = tempfile::tempdir().unwrap();
+    let [good, bad, small] = ["good.toml", "bad.toml", "small.toml"].map(|name| folder.path().join(name));
+    let text = text.replace("\"./", &format!("\"{}/", register.to_str().unwrap().replace('\\', "/")));
+    fs::write(&good, &text).unwrap();
+    fs::write(&bad, text.replace("/client\"", "/client\"\nargs = [\"-careful=false\"]")).unwrap();
+    let [good, bad, small] = [&good, &bad, &small].map(|path| path.to_str().unwrap());
+    let (said, code) = command(&["cluster", good, "--seeds", "0..4", "--twice"]);
+    assert_eq!(code, 0, "{said}");
+    // A third of the seeds fail. The version of Go decides which.
+    let (said, code) = command(&["cluster", bad, "--seeds", "0..64", "--fail-fast", "--shrink", small]);
+    assert!(code == 1 && said.contains("linearizability: "), "{said}");
+    let (said, code) = command(&["cluster", small]);
+    assert!(code == 1 && said.contains("C1 connects to S1:7000") && said.contains("✗ linearizability "), "{said}");
+}

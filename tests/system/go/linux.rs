@@ -1,0 +1,162 @@
+//! Go programs see the same machine in raftbox as on Linux. One program prints all that it can see, in plain Go and in raftbox.
+//! The differences that remain stand in a table of docs/go.md.
+
+#![cfg(target_os = "linux")]
+
+use crate::tools::{command, needs_go};
+use raftbox_programs::go::Toolchain;
+use raftbox_programs::go::flags::Flags;
+use raftbox_programs::{Compiler, Ending, Outcome, Program, Schedule, Settings};
+use raftbox_test_support::{cache, in_checkout};
+use std::collections::BTreeSet;
+use std::fs::{self, Permissions};
+use std::os::unix::fs::{MetadataExt, PermissionsExt};
+use std::os::unix::process::{CommandExt, ExitStatusExt};
+use std::path::PathBuf;
+use std::process::{Command, Stdio};
+
+/// The user of the plain program. Nothing is forbidden to root.
+const USER: u32 = 1000;
+
+/// The program on both systems.
+struct Both {
+    plain: PathBuf,
+    program: Program,
+    settings: Settings,
+    _folder: tempfile::TempDir,
+}
+
+impl Both {
+    /// Compiles the program.
+    fn new() -> Self {
+        let source = in_checkout("tests/programs/linux");
+        let folder = tempfile::tempdir().unwrap();
+        fs::set_permissions(folder.path(), Permissions::from_mode(0o755)).unwrap();
+        let plain = folder.path().join("linux");
+        // With cgo a program in a deadlock waits for ever.
+        let mut build = Command::new("go");
+        build.args(["build", "-o"]).arg(&plain).arg(".").current_dir(&source).env("CGO_ENABLED", "0");
+        assert!(build.status().unwrap().success());
+        let cache = cache().unwrap();
+        let flags = Flags { folder: Some(source), packages: vec![".".into()], ..Flags::default() };
+        let go = Toolchain::find(&cache.join("go"), &flags).unwrap();
+        assert_eq!(go.missing, [""; 0]);
+        let package = go.packages(&flags).unwrap().remove(0);
+        let module = go.build_program(&package, &flags).unwrap();
+        let settings = go.settings(&package, &module, &flags, &[]);
+        let program = Program::with_compiler(&module, Some(&cache), Compiler::Baseline).unwrap();
+        Self { plain, program, settings, _folder: folder }
+    }
+
+    /// Runs the program on this machine. Returns its exit code as a shell shows it, its output and its errors.
+    fn on_linux(&self, args: &[&str]) -> (i32, String, String) {
+        let mut command = Command::new(&self.plain);
+        command.args(args).current_dir("/tmp").stdin(Stdio::null()).env_clear();
+        command.envs([("HOME", "/home/user"), ("PATH", "/usr/bin:/bin"), ("PWD", "/tmp"), ("USER", "user")]);
+        if fs::metadata("/proc/self").unwrap().uid() == 0 {
+            command.uid(USER).gid(USER);
+        }
+        let output = command.output().unwrap();
+        let code = output.status.code().or_else(|| output.status.signal().map(|signal| 128 + signal));
+        let [out, err] = [output.stdout, output.stderr].map(|text| String::from_utf8(text).unwrap());
+        (code.unwrap(), out, err)
+    }
+
+    fn in_raftbox(&self, args: &[&str]) -> Outcome {
+        let mut settings = self.settings.clone();
+        settings.args.extend(args.iter().map(|arg| (*arg).to_owned()));
+        self.program.run(&settings, 0, Schedule::USUAL).unwrap()
+    }
+}
+
+/// Returns the rows of the table of differences in the manual.
+fn known() -> BTreeSet<String> {
+    let manual = fs::read_to_string(in_checkout("docs/go.md")).unwrap();
+    let table =
+        manual.split("| a program prints | on Linux | in raftbox |\n").nth(1).expect("the manual has the table");
+    table.lines().skip(1).take_while(|line| line.starts_with('|')).map(str::to_owned).collect()
+}
+
+#[test]
+fn a_program_sees_linux() {
+    needs_go();
+    let both = Both::new();
+    let (code, linux, errors) = both.on_linux(&[]);
+    assert_eq!((code, errors.as_str()), (0, ""));
+    let outcome = both.in_raftbox(&[]);
+    let raftbox = String::from_utf8(outcome.output).unwrap();
+    assert_eq!(outcome.ending, Ending::Exit(0), "{raftbox}");
+    assert_eq!(linux.lines().count(), raftbox.lines().count(), "{raftbox}");
+    let different = linux.lines().zip(raftbox.lines()).filter(|(linux, raftbox)| linux != raftbox);
+    let row = |(linux, raftbox): (&str, &str)| {
+        let [linux, raftbox] = [linux, raftbox].map(|line| line.splitn(3, ": ").collect::<Vec<_>>());
+        assert_eq!(linux[..2], raftbox[..2], "the same lines have the same order");
+        format!("| {}: {} | {} | {} |", linux[0], linux[1], linux[2], raftbox[2])
+    };
+    let found: BTreeSet<String> = different.map(row).collect();
+    let known = known();
+    let list = |rows: Vec<&String>| rows.into_iter().map(|row| format!("{row}\n")).collect::<String>();
+    let (new, mended) = (list(found.difference(&known).collect()), list(known.difference(&found).collect()));
+    assert!(
+        new.is_empty() && mended.is_empty(),
+        "new differences:\n{new}differences in docs/go.md that are gone:\n{mended}"
+    );
+
+    for way in ["five", "large", "panic", "terminate", "kill", "deadlock", "pipe"] {
+        let (code, out, err) = both.on_linux(&["exit", way]);
+        let outcome = both.in_raftbox(&["exit", way]);
+        let text = String::from_utf8(outcome.output).unwrap();
+        assert_eq!(outcome.ending, Ending::Exit(u32::try_from(code).unwrap()), "{way}: {text}");
+        assert_eq!(text.lines().next(), (out + &err).lines().next(), "{way}");
+    }
+    in_a_cluster(&both);
+}
+
+/// In a cluster the host has the UDP, and sends SIGTERM.
+fn in_a_cluster(both: &Both) {
+    let (source, folder) = (in_checkout("tests/programs/linux"), tempfile::tempdir().unwrap());
+    fs::write(folder.path().join("1.txt"), "bye").unwrap();
+    let run = |client: &str, more: &str| {
+        let file = folder.path().join("cluster.toml");
+        let server = format!("go = {source:?}\nargs = ['echo']\nfiles = {{ '/etc/farewell' = '{{node}}.txt' }}");
+        fs::write(
+            &file,
+            format!("nodes = 1\n{more}\n[program]\n{server}\n[client]\ngo = {source:?}\nargs = ['{client}']"),
+        )
+        .unwrap();
+        let (said, code) = command(&["cluster", file.to_str().unwrap()]);
+        assert_eq!(code, 0, "{said}");
+        said
+    };
+    let said = run("datagrams", "");
+    let printed: String = said.split_inclusive('\n').filter_map(|line| Some(line.split_once(" C1: ")?.1)).collect();
+    assert_eq!(printed, both.on_linux(&["datagrams"]).1);
+    let said = run("ping", "step = [{ at = '3s', do = 'terminate', node = 'S1' }]");
+    assert!(said.contains("lost false reordered false") && said.contains("S1: bye terminated"), "{said}");
+    let said = run("ping", "network = { loss = '1/10', reorder = '1/10', reorder_delay = ['50ms', '90ms'] }");
+    assert!(said.contains("lost true reordered true"), "{said}");
+}
+
+#[test]
+fn tests_for_linux_run_if_they_compile() {
+    needs_go();
+    let app = in_checkout("tests/programs/systems/app");
+    let (text, code) = command(&["go", "test", "-C", app.to_str().unwrap(), "-vet=off", "-bench=.", "-v", "./..."]);
+    assert_eq!(code, 1, "{text}");
+    let lines = [
+        "warning: time is virtual here",
+        "warning: example.com/app/left: the tests in left_linux_test.go do not run: they do not compile for wasip1: ",
+        "undefined: syscall.EpollCreate1",
+        "\nexit status 5\nFAIL\texample.com/app/left\t",
+        "\nok  \texample.com/app/only\t",
+        "--- PASS: TestReadsAnotherModule",
+        "runs_linux_test.go:6: this is unix",
+        "\nFAIL\nFAIL\texample.com/app/runs\t",
+    ];
+    for line in lines {
+        assert!(text.contains(line), "{line:?} is missing:\n{text}");
+    }
+    let (text, code) =
+        command(&["go", "test", "-C", app.to_str().unwrap(), "-bench=.", "-run=Another", "./runs", "-v"]);
+    assert!(code == 0 && text.contains("runs_test.go:19: runs 1\n"), "{text}");
+}

@@ -1,0 +1,67 @@
+//! Go tests run under a seed, and interruptions find their bugs.
+
+use crate::tools::{command, needs_go};
+use raftbox_programs::go::Toolchain;
+use raftbox_programs::go::flags::Flags;
+use raftbox_programs::{Compiler, Ending, Program, Schedule, Settings};
+use raftbox_test_support::{cache, in_checkout};
+use std::path::Path;
+
+#[test]
+fn go_tests_run_under_a_seed() {
+    needs_go();
+    let cache = cache().unwrap();
+    let bugs = in_checkout("tests/programs/bugs");
+    let args = [format!("-C={}", bugs.display()), "-run=TestLostUpdate".into(), ".".into()];
+    let flags = Flags::split(&args).unwrap();
+    let go = Toolchain::find(&cache.join("go"), &flags).unwrap();
+    assert_eq!(go.missing, [""; 0]);
+    let package = go.packages(&flags).unwrap().remove(0);
+    assert!(package.has_tests && package.path == "example.com/bugs");
+    let module = go.build(&package, &flags).unwrap();
+    let settings = Settings { hashes: true, ..go.settings(&package, &module, &flags, &[]) };
+    let program = Program::new(&module, Some(&cache)).unwrap();
+    let run = |seed| program.run(&settings, seed, Schedule::of(seed)).unwrap();
+    assert_eq!(run(0).ending, Ending::Exit(0));
+    let failed = (1..100).find(|seed| run(*seed).ending != Ending::Exit(0)).unwrap();
+    let (one, other) = (run(failed), run(failed));
+    assert!(one == other && String::from_utf8_lossy(&one.output).contains("--- FAIL: TestLostUpdate"));
+    let baseline = Program::with_compiler(&module, Some(&cache), Compiler::Baseline).unwrap();
+    for seed in 0..50 {
+        assert_eq!(baseline.run(&settings, seed, Schedule::of(seed)).unwrap(), run(seed), "seed {seed}");
+    }
+}
+
+#[test]
+fn interruptions_find_reported_bugs_and_explain_them() {
+    needs_go();
+    let folder = format!("-C={}", in_checkout("tests/programs/reported").display());
+    let test = |flags: &[&str]| command(&[&["go", "test", &folder], flags].concat());
+    let (said, code) = test(&["-run=Fixed", "--seeds=0..200", "--twice"]);
+    assert!(code == 0 && !said.contains("warning"), "{said}");
+    let (list, _) = test(&["-list=Bug", "-v", "--schedule=2"]);
+    let (said, _) = test(&["-run=Bug", "--seeds=0..200", "--format=json"]);
+    let bugs: Vec<&str> = list.lines().filter(|line| line.starts_with("TestBug")).collect();
+    assert_eq!(bugs.len(), 13, "{list}");
+    // The rarest bug fails one seed of 100. The folder and the environment decide which.
+    for bug in bugs.iter().filter(|bug| !said.contains(*bug)) {
+        let (said, code) = test(&[&format!("-run={bug}$"), "--seeds=0..5000", "--fail-fast"]);
+        assert!(code == 1 && said.contains(&format!("{bug}:")), "{said}");
+    }
+
+    let lock_order = |flags: &[&str]| test(&[&["-run=BugLockOrder"], flags].concat());
+    assert_eq!(lock_order(&["--seeds=0..100", "--interrupt=none"]).1, 0);
+    let svg = Path::new(env!("CARGO_TARGET_TMPDIR")).join("lanes.svg");
+    let (said, _) = lock_order(&["--seeds=0..100", "--format=json", "--svg", svg.to_str().unwrap()]);
+    let last: serde_json::Value = serde_json::from_str(said.lines().last().unwrap()).unwrap();
+    let held = last["shrunk"]["steps"].as_array().unwrap().iter().rfind(|step| step["kind"] == "interrupted").unwrap();
+    assert!(held["action"] == "Mutex.Lock" && held["place"].as_str().unwrap().starts_with("locks_test.go:"), "{last}");
+    assert!(std::fs::read_to_string(svg).unwrap().contains("interrupted before Mutex.Lock"));
+    let again: Vec<&str> = last["command"].as_str().unwrap().split(' ').skip(4).take(6).collect();
+    assert_eq!((again[2], lock_order(&again).1), ("--interrupt", 1));
+    let (said, code) = lock_order(&again[..2]);
+    assert!(
+        code == 0 && said.contains("add --schedule 2"),
+        "a seed of an earlier release has no interruptions: {said}"
+    );
+}

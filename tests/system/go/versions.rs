@@ -1,0 +1,35 @@
+//! Go tests run with the oldest and the newest version of Go that the manual names. Go downloads both toolchains.
+
+use crate::tools::{needs_go, output, raftbox};
+use raftbox_test_support::in_checkout;
+use std::fs;
+use std::process::Command;
+
+/// Runs a test with a bug under many seeds, with this version of Go.
+fn finds_a_bug_with(version: &str) {
+    needs_go();
+    let manual = fs::read_to_string(in_checkout("docs/go.md")).unwrap();
+    assert!(manual.contains(version), "docs/go.md does not name Go {version}");
+    let toolchain = format!("go{version}");
+    let (said, _) = output(Command::new("go").arg("version").env("GOTOOLCHAIN", &toolchain));
+    assert!(said.contains(&format!("go version {toolchain} ")), "this test needs {toolchain}: {said}");
+    let test = |flags: &[&str]| {
+        let mut command = raftbox(&[&["go", "test", "-run=TestLostUpdate$"], flags].concat());
+        output(command.current_dir(in_checkout("tests/programs/bugs")).env("GOTOOLCHAIN", &toolchain))
+    };
+    let (said, code) = test(&[]);
+    // raftbox warns about each patch of Go's library that does not fit.
+    assert!(code == 0 && said.contains("ok ") && !said.contains("warning"), "{said}");
+    let (said, code) = test(&["--seeds=0..200", "--twice"]);
+    assert!(code == 1 && said.contains("TestLostUpdate: ") && said.contains("They have one cause"), "{said}");
+}
+
+#[test]
+fn the_oldest_go_finds_a_bug() {
+    finds_a_bug_with("1.25.14");
+}
+
+#[test]
+fn the_newest_go_finds_a_bug() {
+    finds_a_bug_with("1.27.5");
+}

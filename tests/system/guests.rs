@@ -1,0 +1,48 @@
+//! Real implementations of Raft as guests: TiKV's in Rust, and etcd's in Go.
+
+use crate::tools::{command, needs_go, output};
+use raftbox_test_support::in_checkout;
+use std::path::{Path, PathBuf};
+use std::process::Command;
+
+/// The folder of a guest, and the module to build.
+fn paths(name: &str) -> (PathBuf, PathBuf) {
+    (in_checkout("tests/guests").join(name), Path::new(env!("CARGO_TARGET_TMPDIR")).join("guests"))
+}
+
+/// Runs a compiler, which must succeed.
+fn compile(compiler: &mut Command) {
+    let (said, code) = output(compiler);
+    assert_eq!(code, 0, "{compiler:?}: {said}");
+}
+
+/// Runs a guest in some cases that every correct node passes.
+fn passes(guest: &Path, arena: &str) {
+    let guest = guest.to_str().unwrap();
+    let all = ["--only", "calm", "--only", "chaos", "--only", "follower-read", "--seeds", "1..2"];
+    let (text, code) = command(&[&["conformance", guest, "--arena", arena], &all[..]].concat());
+    assert!(code == 0 && text.contains("calm, chaos") && !text.contains("not applicable,"), "{text}");
+}
+
+#[test]
+fn the_raft_of_tikv_holds() {
+    let (source, target) = paths("raft-rs");
+    // This does nothing if the target is there. Without rustup, the build says what is missing.
+    drop(Command::new("rustup").args(["target", "add", "wasm32-wasip1"]).output());
+    let mut cargo = Command::new(env!("CARGO"));
+    cargo.current_dir(source).args(["build", "--release", "--locked", "--target", "wasm32-wasip1", "--target-dir"]);
+    compile(cargo.arg(&target));
+    passes(&target.join("wasm32-wasip1/release/raft_rs_guest.wasm"), "4MiB");
+}
+
+#[test]
+fn the_raft_of_etcd_holds() {
+    needs_go();
+    let (source, target) = paths("etcd-raft");
+    let module = target.join("etcd-raft.wasm");
+    let mut go = Command::new("go");
+    go.current_dir(source).envs([("GOOS", "wasip1"), ("GOARCH", "wasm")]);
+    go.args(["build", "-buildmode=c-shared", "-ldflags=-s -w", "-o"]).arg(&module).arg(".");
+    compile(&mut go);
+    passes(&module, "64MiB");
+}

@@ -1,0 +1,14 @@
+//! Tests that need more than Rust, or minutes of compilers: Go, tokio, a browser, real servers, and all broken nodes.
+//!
+//! `cargo test-system` runs them. A test that lacks a tool fails and names it.
+
+mod data;
+mod go;
+mod guests;
+mod mutants;
+mod page;
+mod portable;
+mod released;
+mod servers;
+mod tokio;
+mod tools;

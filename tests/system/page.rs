@@ -1,0 +1,477 @@
+//! The page as people use it, in a real browser: what it shows, and what comes of keys, clicks and taps.
+//!
+//! Times are told (`-- --nocapture`), and decide nothing.
+
+#![cfg(unix)]
+
+mod browser;
+mod by_hand;
+mod embedded;
+mod engine;
+mod every_act;
+mod explained;
+mod eyes;
+mod found;
+mod guests;
+mod lessons;
+mod programs;
+mod read;
+mod released;
+mod stage;
+mod taught;
+mod wishes;
+mod worlds;
+
+use eyes::{axe, prefer, with_axe};
+use raftbox::event::trace::{Digest, Keep, Trace};
+use raftbox::scenario::plan::{Header, Plan};
+use raftbox::scenario::step::{Act, Step, When};
+use raftbox::tools::run_file::RunFile;
+use raftbox::tools::share_link::ShareLink;
+use raftbox_test_support::{header, run};
+use serde_json::{Value, json};
+use stage::{Page, given, short, with_page};
+use std::fs;
+
+/// A run with steps, each after so many events.
+fn with_steps(header: Header, steps: &[(u64, Act)]) -> Header {
+    let step = |(events, act): &(u64, Act)| Step { when: When::After(*events), act: act.clone() };
+    let interventions = steps.iter().map(step).collect();
+    Header { plan: Plan { interventions, ..header.plan }, ..header }
+}
+
+/// The digest of a plan as wasmtime has it.
+fn digest(header: &Header) -> String {
+    let (record, _) = run(raftbox_test_support::wasmtime(), header, Keep::Nothing).unwrap();
+    record.trace.digest().to_string()
+}
+
+impl Page<'_> {
+    /// Presses a key and lets it go; `code` is its number where it types no letter.
+    fn key(&self, key: &str, code: u32) {
+        let typed = if code == 0 { key } else { "" };
+        for kind in [if code == 0 { "keyDown" } else { "rawKeyDown" }, "keyUp"] {
+            let params = json!({ "type": kind, "key": key, "text": typed, "windowsVirtualKeyCode": code });
+            self.browser.devtools("Input.dispatchKeyEvent", &params).unwrap();
+        }
+    }
+
+    /// The middle of an element on the screen: the one of a CSS selector, the button with a text, or the field of a label.
+    fn middle(&self, what: &str) -> (Value, Value) {
+        let script = "
+            found(args).scrollIntoView({ block: 'center' });
+            await turn();
+            const { x, y, width, height } = found(args).getBoundingClientRect();
+            return [x + width / 2, y + height / 2];";
+        let at = self.js(script, &json!(what));
+        (at[0].clone(), at[1].clone())
+    }
+
+    fn click(&self, what: &str) {
+        let (x, y) = self.middle(what);
+        for kind in ["mousePressed", "mouseReleased"] {
+            let params = json!({ "type": kind, "x": x, "y": y, "button": "left", "clickCount": 1 });
+            self.browser.devtools("Input.dispatchMouseEvent", &params).unwrap();
+        }
+    }
+
+    /// Shares the run in some way, and waits until the button has answered. Its answer stays only for a moment.
+    fn shares(&self, act: impl FnOnce()) {
+        let watch = "
+            window.hasShared = false;
+            const look = () => { window.hasShared ||= $('#share').textContent !== 'Share'; };
+            new MutationObserver(look).observe($('#share'), { subtree: true, childList: true, characterData: true });";
+        self.js(watch, &json!(null));
+        act();
+        self.js("await until('told whether it was copied', () => window.hasShared)", &json!(null));
+    }
+
+    fn tap(&self, what: &str) {
+        let (x, y) = self.middle(what);
+        let touch = |kind: &str, points: Value| {
+            self.browser.devtools("Input.dispatchTouchEvent", &json!({ "type": kind, "touchPoints": points })).unwrap();
+        };
+        touch("touchStart", json!([{ "x": x, "y": y }]));
+        touch("touchEnd", json!([]));
+    }
+
+    /// Goes to the first event from a time on, in seconds.
+    fn go(&self, seconds: f64) {
+        self.js("await over(); await go(args)", &json!(seconds));
+    }
+
+    /// Goes to the next election, by the keyboard.
+    fn next_election(&self) {
+        self.js("await over(); key('ArrowRight', { shiftKey: true }); await turn()", &json!(null));
+    }
+
+    /// Goes to the next fault, by the keyboard.
+    fn next_fault(&self) {
+        self.js("await over(); key('ArrowRight', { altKey: true }); await turn()", &json!(null));
+    }
+
+    /// How many events have happened in what is shown.
+    fn events(&self) -> u64 {
+        let told = self.js("await over(); return happened()", &json!(null));
+        told.as_u64().unwrap()
+    }
+
+    /// Waits until this event is shown.
+    fn wait_for_event(&self, event: u64) {
+        self.js("await until(`showed event ${args}`, () => happened() === args + 1)", &json!(event));
+    }
+
+    /// Sets a field as a hand does: the value, and then the event.
+    fn set(&self, field: &str, value: &str, event: &str) {
+        let script = "found(args[0]).value = args[1];
+            found(args[0]).dispatchEvent(new Event(args[2], { bubbles: true }))";
+        self.js(script, &json!([field, value, event]));
+    }
+
+    /// Waits until an element's text has some words in it.
+    fn wait_for(&self, what: &str, words: &str) {
+        let script = "await until(`says ${args[1]}`, () => $(args[0])?.textContent.includes(args[1]))";
+        self.js(script, &json!([what, words]));
+    }
+
+    /// Waits until the digest is another, and returns it.
+    fn other_digest(&self, old: &str) -> String {
+        let script = "await until('has another run', () => $('#digest').textContent !== args)";
+        self.js(script, &json!(old));
+        self.text("#digest")
+    }
+}
+
+#[test]
+fn the_digest_is_that_of_the_command() {
+    with_page(|page| {
+        let first = page.text("#digest");
+        assert_eq!(first, digest(&header("tour", 1, |_| ())));
+        page.set("#seed", "7", "change");
+        let second = page.other_digest(&first);
+        assert_eq!(second, digest(&header("tour", 7, |_| ())));
+        page.set("#scenario", "calm", "change");
+        assert_eq!(page.other_digest(&second), digest(&header("calm", 7, |_| ())));
+        page.open("run=given.run");
+        assert_eq!(page.text("#digest"), digest(&short()));
+    });
+}
+
+#[test]
+fn a_link_leads_to_the_same_branch_and_event() {
+    with_page(|page| {
+        let old = page.text("#digest");
+        page.next_election();
+        page.key("1", 0);
+        page.key("c", 0);
+        let crashed = page.other_digest(&old);
+        page.next_fault();
+        page.key("2", 0);
+        page.key("z", 0);
+        let paused = page.other_digest(&crashed);
+        let clock = page.text("#clock");
+        page.shares(|| page.key("s", 0));
+        let address = page.js("return location.hash.slice(1)", &json!(null));
+        let address = address.as_str().unwrap();
+        assert!(address.len() < 2000, "{address}");
+        page.open(address);
+        assert_eq!(page.text("#digest"), paused);
+        assert_eq!(page.text("#clock"), clock);
+        assert_eq!(page.text("#problem"), "");
+        // Whoever opens it reads what was changed.
+        let changes = page.js("return [...$('#changes').children].map((one) => one.textContent)", &json!(null));
+        let changes: Vec<&str> = changes.as_array().unwrap().iter().map(|change| change.as_str().unwrap()).collect();
+        assert!(
+            changes.len() == 2 && changes[0].starts_with("crash S1 at ") && changes[1].starts_with("pause S2 at "),
+            "{changes:?}"
+        );
+        let link = address.split('&').find_map(|part| part.strip_prefix("link=")).unwrap();
+        let plan = ShareLink::decode(link).unwrap().plan;
+        assert_eq!(plan.interventions.len(), 2);
+        assert_eq!(digest(&Header { plan, ..short() }), paused);
+    });
+}
+
+/// Plays the run to its end by a clock of so many frames a second; how far it is after half a second of that clock, how many
+/// frames there were, and what is shown then.
+fn played(page: &Page<'_>, hertz: u32) -> Value {
+    let script = "
+        await over();
+        let frames = [], now = 0, count = 0, half;
+        requestAnimationFrame = (frame) => frames.push(frame);
+        $('#speed').value = 1000;
+        $('#speed').dispatchEvent(new Event('change'));
+        // Whoever is quick with the key gets one clock, and not two.
+        for (let times = 0; times < 3; times++) {
+            $('#play').click();
+            await turn();
+        }
+        while (frames.length) {
+            for (const frame of frames.splice(0)) frame(now);
+            await turn();
+            if (count === args / 2) half = Number($('#scrub').value);
+            count++;
+            now += 1000 / args;
+        }
+        return { half, count, clock: $('#clock').textContent, digest: $('#digest').textContent };";
+    page.open("run=given.run");
+    page.js(script, &json!(hertz))
+}
+
+#[test]
+fn a_quicker_screen_does_not_play_quicker() {
+    with_page(|page| {
+        let (slow, quick) = (played(page, 30), played(page, 120));
+        println!("at 30 Hz {slow}\nat 120 Hz {quick}");
+        for what in ["clock", "digest"] {
+            assert_eq!(slow[what], quick[what]);
+        }
+        assert_eq!(slow["digest"], json!(digest(&short())));
+        let number = |of: &Value, what: &str| of[what].as_u64().unwrap();
+        // The timeline goes by milliseconds.
+        assert!(number(&slow, "half").abs_diff(500) <= 1 && number(&quick, "half").abs_diff(500) <= 1);
+        assert!(number(&quick, "count") > 3 * number(&slow, "count"));
+    });
+}
+
+#[test]
+fn steps_back_lead_to_what_was_there() {
+    with_page(|page| {
+        let script = "
+            await over();
+            $('#tab-Node').click();
+            key('ArrowRight', { shiftKey: true });
+            await turn();
+            const nodes = () => [...document.querySelectorAll('[data-node]')].map((node) => node.ariaLabel);
+            const seen = () => [$('#event').textContent, $('#fields').textContent, nodes()];
+            const times = [], there = [seen()];
+            const press = async (name) => {
+                const start = performance.now();
+                key(name);
+                await turn();
+                times.push(performance.now() - start);
+            };
+            const p95 = () => times.sort((a, b) => a - b)[Math.floor(times.length * 0.95)];
+            for (let step = 0; step < 200; step++) {
+                await press('ArrowRight');
+                there.push(seen());
+            }
+            for (let step = 199; step >= 0; step--) {
+                await press('ArrowLeft');
+                if (JSON.stringify(seen()) !== JSON.stringify(there[step])) throw new Error(`${there[step]} is now ${seen()}`);
+            }
+            const different = new Set(there.map((seen) => seen[0])).size;
+            const steps = p95();
+            times.length = 0;
+            const end = Number($('#scrub').max);
+            for (let place = 1; place <= 100; place++) {
+                const start = performance.now();
+                await scrub((end / 100 * (place * 37 % 100)).toFixed());
+                times.push(performance.now() - start);
+            }
+            return { different, steps, seeks: p95(), events: Number($('#clock').title.split(' ').pop()) };";
+        let tour = page.text("#digest");
+        page.set("#scenario", "chaos", "change");
+        page.other_digest(&tour);
+        let told = page.js(script, &json!(null));
+        println!("95 of 100 steps, and seeks, take at the most so many milliseconds: {told}");
+        assert!(told["different"].as_u64() > Some(50), "{told}");
+        assert!(told["events"].as_u64() > Some(10_000), "{told}");
+    });
+}
+
+/// Keeps the timers and frames that a page waits for in the set `pending`.
+const PENDING: &str = "
+    globalThis.pending = new Set();
+    globalThis.nextFrame = requestAnimationFrame.bind(window);
+    const kinds = [['setTimeout', 'clearTimeout'], ['setInterval', 'clearInterval'], ['requestAnimationFrame', 'cancelAnimationFrame']];
+    for (const [start, stop] of kinds) {
+        const [begin, end] = [window[start], window[stop]];
+        window[start] = (callback, ...rest) => {
+            const id = begin((...given) => {
+                if (start !== 'setInterval') pending.delete(start + id);
+                callback(...given);
+            }, ...rest);
+            pending.add(start + id);
+            return id;
+        };
+        window[stop] = (id) => { pending.delete(start + id); end(id); };
+    }";
+
+#[test]
+fn nothing_moves_while_it_is_paused() {
+    with_page(|page| {
+        let added = page.browser.devtools("Page.addScriptToEvaluateOnNewDocument", &json!({ "source": PENDING }));
+        page.open("");
+        page.browser.devtools("Page.removeScriptToEvaluateOnNewDocument", &added.unwrap()).unwrap();
+        // A page that waits for no timer and no frame has no later change to make.
+        let script = "
+            await over();
+            key('ArrowRight', { shiftKey: true });
+            await turn();
+            await until('came to rest', () => pending.size === 0);
+            let changes = 0, asked = 0;
+            const observer = new MutationObserver((list) => changes += list.length);
+            observer.observe(document, { subtree: true, childList: true, attributes: true, characterData: true });
+            for (let frame = 0; frame < 30; frame++) {
+                await new Promise(nextFrame);
+                asked += pending.size;
+            }
+            const still = changes + asked;
+            key('ArrowRight');
+            await turn();
+            const moves = changes > 0;
+            $('#play').click();
+            await until('asked for a frame', () => [...pending].some((one) => one.startsWith('requestAnimationFrame')));
+            return [still, moves];";
+        assert_eq!(page.js(script, &json!(null)), json!([0, true]));
+    });
+}
+
+#[test]
+fn what_cannot_be_opened_is_told_and_changes_nothing() {
+    with_page(|page| {
+        let folder = tempfile::tempdir().unwrap();
+        page.next_election();
+        let shown = || (page.text("#digest"), page.text("#event"));
+        let before = shown();
+        let told = |words: &str| {
+            page.wait_for("#problem", words);
+            assert_eq!(shown(), before, "{words}");
+            page.click("#problem button");
+            assert_eq!(page.text("#problem"), "");
+        };
+        let broken = ShareLink::new(short().plan, &short().guests[0]).encode();
+        let broken = &broken[..broken.len() / 2];
+        for fragment in ["nonsense", broken] {
+            page.js("location.hash = args", &json!(fragment));
+            told("The link in the address leads nowhere: ");
+        }
+        page.js("location.hash = 'run=missing.run'", &json!(null));
+        told("missing.run");
+        let console = page.browser.console().unwrap();
+        assert!(
+            console.iter().all(|line| line.contains("/missing.run - ")),
+            "what the browser says of it, {console:?}"
+        );
+        let whole = given();
+        let mut other = short();
+        other.guests = vec!["0123".repeat(16)];
+        let other = RunFile::of(other.clone(), &Trace::new(&other.bytes(), Keep::Nothing)).write();
+        let files = [
+            ("short.run", &whole[..whole.len() / 2], "run file"),
+            ("picture.run", b"\x89PNG\r\n\x1a\n and so on", "run file"),
+            ("other.run", &other, "made with another guest"),
+        ];
+        for (name, bytes, words) in files {
+            fs::write(folder.path().join(name), bytes).unwrap();
+            page.browser.pick_file("#open", &folder.path().join(name)).unwrap();
+            told(words);
+        }
+        page.set("#seed", "seven", "change");
+        told("The seed is \"seven\"");
+        fs::write(folder.path().join("whole.run"), &whole).unwrap();
+        page.browser.pick_file("#open", &folder.path().join("whole.run")).unwrap();
+        assert_eq!(page.other_digest(&before.0), digest(&short()));
+    });
+}
+
+#[test]
+fn a_link_whose_digest_is_another_says_so() {
+    with_page(|page| {
+        let link = ShareLink::new(short().plan, &short().guests[0]).with_digest(Digest(7)).encode();
+        page.open(&link);
+        assert_eq!(page.text("#digest"), digest(&short()));
+        page.wait_for("#problem", "the digests differ");
+    });
+}
+
+#[test]
+fn the_keyboard_reaches_everything_and_everything_has_a_name() {
+    with_page(|page| {
+        page.text("#digest");
+        // What opens is reached too.
+        page.click("#menu");
+        let script = "
+            const controls = 'a[href], button, select, input, summary, [tabindex=\"0\"]';
+            const all = [...document.querySelectorAll(controls)]
+                .filter((one) => one.checkVisibility() && one.tabIndex >= 0 && !one.disabled);
+            const name = (one) => one.getAttribute('aria-label') || one.textContent.trim() || one.title
+                || one.labels?.[0]?.textContent.trim() || document.getElementById(one.getAttribute('aria-labelledby'))?.textContent;
+            globalThis.left = new Set(all);
+            const nameless = all.filter((one) => !name(one)).map((one) => one.outerHTML);
+            document.activeElement?.blur();
+            return { count: all.length, nameless };";
+        let told = page.js(script, &json!(null));
+        assert_eq!(told["nameless"], json!([]));
+        let count = told["count"].as_u64().unwrap();
+        assert!(count > 30, "{count}");
+        let script = "
+            const one = document.activeElement;
+            left.delete(one);
+            const seen = [one, one.closest('.file'), one.querySelector?.('.target'), one.closest('.track')?.querySelector('.head')].some((shown) => {
+                if (!shown) return false;
+                const style = getComputedStyle(shown);
+                return style.outlineStyle !== 'none' && parseFloat(style.outlineWidth) > 0 && style.opacity !== '0'
+                    || shown.tagName === 'circle' && style.stroke !== 'none';
+            });
+            return one === document.body || seen ? null : one.outerHTML;";
+        for _ in 0..=count {
+            page.key("Tab", 9);
+            assert_eq!(page.js(script, &json!(null)), json!(null), "the focus is not seen");
+        }
+        let left = page.js("return [...left].map((one) => one.outerHTML)", &json!(null));
+        assert_eq!(left, json!([]), "the keyboard does not get there");
+    });
+}
+
+#[test]
+fn arrows_on_the_slider_step_and_space_on_a_node_opens_its_menu() {
+    with_page(|page| {
+        page.text("#digest");
+        let before = page.events();
+        page.js("$('#scrub').focus()", &json!(null));
+        page.key("ArrowRight", 39);
+        page.key("ArrowRight", 39);
+        assert_eq!(page.events(), before + 2);
+        page.js("$('[data-node=\"2\"]').focus()", &json!(null));
+        page.key(" ", 0);
+        page.js("await until('opened it', () => $('#node-menu')?.ariaLabel === 'S2')", &json!(null));
+        assert_eq!(page.js("return $('#play').getAttribute('aria-label')", &json!(null)), json!("Play"));
+    });
+}
+
+#[test]
+fn axe_finds_nothing_serious() {
+    let axe = axe();
+    with_page(|page| {
+        page.next_election();
+        let first = page.text("#digest");
+        page.key("1", 0);
+        page.key("c", 0);
+        page.other_digest(&first);
+        page.key("v", 0);
+        page.wait_for("#parting", "They diverge");
+        let script = "
+            await over();
+            const noticed = [];
+            const look = async (what) => noticed.push(...(await serious()).map((one) => [args, what, ...one]));
+            for (const tab of document.querySelectorAll('[role=tab]')) {
+                tab.click();
+                await turn();
+                await look(tab.textContent);
+            }
+            for (const open of ['[data-node=\"2\"]', '#open-more', '#menu']) {
+                $(open).click();
+                await turn();
+                await look(open);
+            }
+            $('#menu').click();
+            return noticed;";
+        for scheme in ["light", "dark"] {
+            prefer(page, "prefers-color-scheme", scheme);
+            let found = with_axe(page, &axe, script, &json!(scheme));
+            assert_eq!(found, json!([]), "{found:#}");
+        }
+    });
+}

@@ -1,0 +1,70 @@
+//! The first page: a reader follows one word through the chapters.
+
+use super::stage::{Page, with_page};
+use serde_json::{Value, json};
+
+/// Opens the first page, with something behind the `#` of its address.
+fn open(page: &Page<'_>, fragment: &str) {
+    page.browser.open("about:blank").unwrap();
+    page.browser.open(&format!("{}index.html{fragment}", page.address)).unwrap();
+}
+
+/// Helpers for scripts: press a button as soon as it is offered, and wait for words below the picture.
+const READER: &str = "
+    const shown = (text) => [...document.querySelectorAll('main button')].find((one) => one.textContent.startsWith(text) && one.checkVisibility({ visibilityProperty: true }));
+    const press = async (text) => { await until(`offered ${text}`, () => shown(text)); shown(text).click(); };
+    const hears = (words) => until(`said ${words}`, () => $('#say').textContent.includes(words));
+    const chapter = async (name) => { $(`#chapters [href='#${name}']`).click(); await until(`began ${name}`, () => location.hash === `#${name}`); };
+";
+
+fn read(page: &Page<'_>, script: &str) -> Value {
+    page.js(&[READER, script].concat(), &json!(null))
+}
+
+#[test]
+fn a_reader_follows_a_word_through_the_chapters() {
+    with_page(|page| {
+        open(page, "");
+        let script = "
+            $('#word').value = '<b>ok</b>';
+            $('#word').dispatchEvent(new Event('input'));
+            $('#form').requestSubmit();
+            await hears('On one computer.');
+            const word = $('.answer .word').textContent;
+            await chapter('leader');
+            await press('Send it');
+            await hears('On 5 of 5.');
+            await chapter('majority');
+            await press('Crash the leader');
+            await hears('leads now and never had it');
+            await chapter('old-log');
+            await press('Yes');
+            await hears('Safe on the left, gone on the right.');
+            const answer = () => [...document.querySelectorAll('#old-log .answer p')].find((one) => getComputedStyle(one).visibility === 'visible');
+            await until('answered', answer);
+            return [word, answer().textContent.split('.')[0], $('#names').textContent.includes('like you')];";
+        assert_eq!(
+            read(page, script),
+            json!(["<b>ok</b>", "Your yes made S4 the leader, and everybody copies the leader", true])
+        );
+    });
+}
+
+#[test]
+fn each_chapter_has_an_address_and_links_of_earlier_releases_lead_to_the_sandbox() {
+    with_page(|page| {
+        open(page, "#split");
+        let script = "
+            await press('Cut it here');
+            await hears('On both sides of the cut.');
+            key('ArrowRight');
+            await until('went on', () => location.hash === '#old-log');
+            return location.pathname.split('/').pop();";
+        assert_eq!(read(page, script), json!("index.html"));
+        open(page, "#scenario=tour&seed=1");
+        let moved = "await until('left', () => location.pathname.endsWith('/sandbox.html')); return location.hash";
+        // As soon as the sandbox plays, it adds its time to the address.
+        let address = page.js(moved, &json!(null));
+        assert_eq!(address.as_str().unwrap().split("&at=").next(), Some("#scenario=tour&seed=1"));
+    });
+}

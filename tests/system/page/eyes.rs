@@ -1,0 +1,76 @@
+//! How somebody looks at the page: with what they prefer, on a screen of some width, or by axe-core.
+
+use super::stage::{Page, with_page};
+use serde_json::{Value, json};
+
+/// Returns the script of axe-core, which finds what keeps people out of a page.
+pub(super) fn axe() -> String {
+    let script = std::fs::read_to_string(raftbox_test_support::in_checkout("web/node_modules/axe-core/axe.min.js"));
+    script.expect("this test needs axe-core; run `npm ci --prefix web`")
+}
+
+/// What scripts have at hand for whom axe-core was given.
+const SERIOUS: &str = "
+    const serious = async () => (await axe.run()).violations.filter(({ impact }) => ['serious', 'critical'].includes(impact))
+        .map(({ id, nodes }) => [id, nodes.map((node) => node.html)]);
+";
+
+/// Runs a script in the page as it is, in which `serious()` tells what axe-core finds there that is serious.
+pub(super) fn with_axe(page: &Page<'_>, axe: &str, body: &str, args: &Value) -> Value {
+    // Not as a script of the page's own, which its policy would refuse.
+    page.browser.devtools("Runtime.evaluate", &json!({ "expression": axe })).unwrap();
+    page.js(&[SERIOUS, body].concat(), args)
+}
+
+/// Has somebody prefer something, as in `prefers-color-scheme`.
+pub(super) fn prefer(page: &Page<'_>, feature: &str, value: &str) {
+    let features = json!({ "features": [{ "name": feature, "value": value }] });
+    page.browser.devtools("Emulation.setEmulatedMedia", &features).unwrap();
+}
+
+/// Gives somebody a screen of that width.
+pub(super) fn resize(page: &Page<'_>, width: u32) {
+    let size = json!({ "width": width, "height": 800, "deviceScaleFactor": 1, "mobile": width < 500 });
+    page.browser.devtools("Emulation.setDeviceMetricsOverride", &size).unwrap();
+}
+
+#[test]
+fn clients_stand_on_the_stage_and_hide_neither_nodes_nor_their_logs() {
+    with_page(|page| {
+        let script = "
+            const { Layout } = await import('./layout.js');
+            const hidden = [];
+            for (const [width, height] of [[909, 470], [390, 475], [1480, 760]]) {
+                for (let count = 1; count <= 9; count++) {
+                    const stage = new Layout(width, height, count);
+                    const log = stage.roomy ? 77 : 40;
+                    for (let node = 1; node <= count; node++) for (const place of [0, 1, 2]) {
+                        const [x, y] = stage.beside(node, place);
+                        const isOut = !Number.isFinite(x + y) || x < 18 || x > width - 18 || y < 12 || y > height - 14;
+                        const isOn = stage.nodes.some(([a, b]) => Math.hypot(a - x, b - y) < stage.radius + 17);
+                        const isOver = stage.labels.some(([a, b]) => Math.abs(a - x) < log + 14 && y > b - 22 && y < b + 34);
+                        if (isOut || isOn || isOver) hidden.push(`${width} wide, ${count} nodes: client ${place} of S${node}`);
+                    }
+                }
+            }
+            return hidden;";
+        assert_eq!(page.js(script, &json!(null)), json!([]));
+    });
+}
+
+#[test]
+fn no_panel_takes_the_room_of_the_cluster_on_a_phone() {
+    with_page(|page| {
+        resize(page, 390);
+        page.open("");
+        let script = "
+            const heights = [];
+            for (const tab of ['Story', 'Messages', 'Clients', 'Node']) {
+                $(`#tab-${tab}`).click();
+                await turn();
+                heights.push($('.scene').clientHeight);
+            }
+            return heights.map((height) => height > 300);";
+        assert_eq!(page.js(script, &json!(null)), json!([true, true, true, true]));
+    });
+}

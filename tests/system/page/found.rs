@@ -1,0 +1,216 @@
+//! What was found: a run opens at its first violation, what contradicts an answer is marked, and the whole is one document.
+
+use super::guests::{pick, usurper};
+use super::read::{Truth, confirm_at};
+use super::stage::{Page, with_page};
+use raftbox::check::Contradiction;
+use raftbox::cli::{Environment, main_with};
+use raftbox::event::trace::Keep;
+use raftbox::event::units::{Span, Spans};
+use raftbox::scenario::plan::Header;
+use raftbox::scenario::{Recurring, Scenario};
+use raftbox::sim::simulation::Record;
+use raftbox::tools::run_file::RunFile;
+use raftbox_test_support::{cache, in_checkout};
+use raftbox_test_support::{header, recorded, run, wasmtime, wasmtime_of};
+use serde_json::json;
+use std::fs;
+use std::path::Path;
+
+/// A run in which disks lie, until what clients are answered makes no sense.
+fn senseless() -> (Header, Record, Contradiction) {
+    let lying = |seed| {
+        header("chaos", seed, |scenario| {
+            scenario.duration = Span(15_000_000);
+            scenario.faults.until = Span(15_000_000);
+            scenario.faults.from = Span(1_000_000);
+            scenario.faults.swarm = false;
+            scenario.faults.members = None;
+            scenario.faults.replace = None;
+            scenario.faults.budget = Some(5);
+            let lasts = Spans::micros(500_000, 3_000_000);
+            scenario.faults.lie = Some(Recurring { every: Span(1_000_000), lasts });
+        })
+    };
+    let found = (0..200).find_map(|seed| {
+        let (record, _) = run(wasmtime(), &lying(seed), Keep::All).unwrap();
+        let contradiction = record.checkers.contradiction()?;
+        (!contradiction.conflict.is_empty()).then(|| (lying(seed), record, contradiction))
+    });
+    found.expect("of two hundred seeds one loses what it acknowledged")
+}
+
+/// The event of the first violation of a run.
+fn first(record: &Record) -> u64 {
+    let verdicts = record.checkers.verdicts().into_iter();
+    let events = verdicts.filter_map(|(_, verdict)| match verdict {
+        raftbox::check::Verdict::Violated { event, .. } => Some(event),
+        _ => None,
+    });
+    events.min().expect("something is violated")
+}
+
+#[test]
+fn a_run_opens_at_its_first_violation_and_contradictions_are_marked_in_the_lanes() {
+    with_page(|page| {
+        let folder = tempfile::tempdir().unwrap();
+        let (header, record, found) = senseless();
+        pick(page, &folder, "#open", "senseless.run", &RunFile::of(header, &record.trace).write());
+        page.wait_for("#digest", &record.trace.digest().to_string());
+        page.wait_for_event(first(&record));
+        // The settings of this run are not those of `chaos`.
+        page.wait_for("#title", "for = 15s");
+        page.click("#tab-Clients");
+        page.wait_for("#impossible", "no order of the operations explains this answer");
+        let listed = page.js("return document.querySelectorAll('#impossible li').length", &json!(null));
+        assert_eq!(listed, json!(found.conflict.len().min(8)));
+        page.click("#impossible p button");
+        page.wait_for_event(found.culprit);
+        let title = page.js("return $('.span.culprit').title", &json!(null));
+        assert!(title.as_str().unwrap().contains("no order of the operations explains"), "{title}");
+        page.click("#impossible li button");
+        page.wait_for_event(found.conflict[0]);
+        let title = page.js("return $('.span.conflict').title", &json!(null));
+        assert!(title.as_str().unwrap().contains("it contradicts"), "{title}");
+    });
+}
+
+#[test]
+fn a_run_that_violates_nothing_opens_at_its_start_and_marks_nothing() {
+    with_page(|page| {
+        page.open("run=given.run");
+        page.wait_for("#clock", "0.000 s");
+        page.click("#tab-Clients");
+        page.text("#digest");
+        assert_eq!(
+            page.js("return document.querySelectorAll('#impossible, .span.culprit').length", &json!(null)),
+            json!(0)
+        );
+    });
+}
+
+/// Has the command write a run as a document, and returns its digest.
+fn document(file: &Path, args: &[&str]) -> String {
+    let args = [&["raftbox", "run", "-q", "--html", file.to_str().unwrap()], args].concat();
+    let environment = Environment { cache: cache(), checkout: Some(in_checkout("")), ..Environment::default() };
+    let (mut out, mut err) = (Vec::new(), Vec::new());
+    let code = main_with(args, &environment, &mut out, &mut err);
+    assert!(code < 2, "{}", String::from_utf8_lossy(&err));
+    let out = String::from_utf8(out).unwrap();
+    let line = out.lines().find(|line| line.contains("digest ")).unwrap_or_else(|| panic!("{out}"));
+    line[line.len() - 32..].to_owned()
+}
+
+impl Page<'_> {
+    /// Opens a document, and waits until it shows a run of that digest.
+    fn open_document(&self, file: &Path, digest: &str) {
+        self.browser.open("about:blank").unwrap();
+        self.browser.open(&format!("file://{}", file.display())).unwrap();
+        self.shows(digest);
+        let from = self.js("return performance.getEntriesByType('resource').map((entry) => entry.name)", &json!(null));
+        let from: Vec<_> = from.as_array().unwrap().iter().map(|name| name.as_str().unwrap().to_owned()).collect();
+        assert!(from.iter().all(|name| name.starts_with("blob:")), "{from:?}");
+    }
+
+    /// Waits until a run of that digest is shown, and nothing is wrong.
+    fn shows(&self, digest: &str) {
+        self.js("await until('showed a run', () => $('#digest') || $('#problem')?.textContent)", &json!(null));
+        assert_eq!(self.js("return $('#problem').textContent", &json!(null)), json!(""));
+        self.wait_for("#digest", digest);
+    }
+}
+
+#[test]
+fn a_run_as_one_document_is_the_same_run_without_a_server() {
+    with_page(|page| {
+        let folder = tempfile::tempdir().unwrap();
+        let file = folder.path().join("tour.html");
+        let digest = document(&file, &["tour", "--seed", "3"]);
+        let header = header("tour", 3, |_| ());
+        assert_eq!(digest, run(wasmtime(), &header, Keep::Nothing).unwrap().0.trace.digest().to_string());
+        page.open_document(&file, &digest);
+        confirm_at(page, &Truth::new(recorded(&header)), &[0.2, 3.1]);
+        // A link to it can be made, which takes the module that is loaded when it is needed.
+        page.shares(|| page.click("#share"));
+        assert!(page.js("return location.hash", &json!(null)).as_str().unwrap().starts_with("#link="));
+        page.open("");
+    });
+}
+
+#[test]
+fn a_document_of_a_run_by_a_guest_of_ones_own_holds_that_guest() {
+    with_page(|page| {
+        let folder = tempfile::tempdir().unwrap();
+        let (file, module) = (folder.path().join("brought.html"), folder.path().join("usurper.wasm"));
+        let guest = usurper();
+        fs::write(&module, &guest).unwrap();
+        let digest = document(&file, &["tour", "--seed", "3", "--guest", module.to_str().unwrap()]);
+        let header = Header { guests: vec![raftbox::scenario::plan::sha256(&guest)], ..header("tour", 3, |_| ()) };
+        let engine = wasmtime_of(&guest, header.plan.scenario.arena).unwrap();
+        let (record, _) = run(engine, &header, Keep::Nothing).unwrap();
+        assert_eq!(digest, record.trace.digest().to_string());
+        // It opens at the event that convicts it.
+        page.open_document(&file, &digest);
+        page.wait_for_event(first(&record));
+        // Whoever loads the page anew finds the same run, which the address now names.
+        page.js("await until('named the run', () => location.hash.startsWith('#link='))", &json!(null));
+        let address = page.browser.run("return location.href", &json!(null)).unwrap();
+        assert!(!address.as_str().unwrap().contains("run="), "{address}");
+        page.browser.open("about:blank").unwrap();
+        page.browser.open(address.as_str().unwrap()).unwrap();
+        page.shows(&digest);
+        page.open("");
+    });
+}
+
+/// A scenario whose nodes run the built-in guest and two broken ones.
+const MIXED: &str = "
+about = \"Three kinds of nodes\"
+for = \"3s\"
+
+[[version]]
+nodes = [\"S2\"]
+guest = \"COUNT\"
+
+[[version]]
+nodes = [\"S3\", \"S4\"]
+guest = \"HEEDED\"
+set.heartbeat = \"20ms\"
+";
+
+#[test]
+fn a_document_of_any_run_holds_all_guests_that_it_needs() {
+    with_page(|page| {
+        let folder = tempfile::tempdir().unwrap();
+        let named = |name: &str| {
+            let scenario = Scenario::built_in(name, None).unwrap();
+            scenario.guests()[0].unwrap().to_owned()
+        };
+        let mixed = folder.path().join("mixed.toml");
+        let text = MIXED.replace("COUNT", &named("figure-8:by-count")).replace("HEEDED", &named("denied-vote:heeded"));
+        fs::write(&mixed, text).unwrap();
+        let old = include_str!("../../released/0.1.0/links.txt").lines().next().unwrap();
+        let (recorded, link) = old.split_once(' ').unwrap();
+        let runs = [
+            vec!["figure-8:by-count"],
+            vec!["late-append:truncated"],
+            vec!["denied-vote:heeded"],
+            vec![mixed.to_str().unwrap()],
+            vec!["--link", link],
+        ];
+        for (number, args) in runs.iter().enumerate() {
+            let file = folder.path().join(format!("{number}.html"));
+            let digest = document(&file, args);
+            assert!(args[0] != "--link" || digest == recorded, "{digest}");
+            page.open_document(&file, &digest);
+            if args[0] != "--link" {
+                // And for another seed of it.
+                let other = document(&folder.path().join("other.html"), &[&args[..], &["--seed", "2"]].concat());
+                page.set("#seed", "2", "change");
+                page.shows(&other);
+                fs::remove_file(folder.path().join("other.html")).unwrap();
+            }
+        }
+        page.open("");
+    });
+}

@@ -1,0 +1,128 @@
+//! Clusters of programs: the page shows a recorded run, and the command runs it again when somebody changes it.
+
+use super::stage::{Page, with_page};
+use raftbox::cli::{Environment, main_with};
+use raftbox_test_support::wasi::HEAD;
+use raftbox_test_support::{cache, in_checkout};
+use serde_json::json;
+use std::fs;
+use std::io::{self, Write};
+use std::path::Path;
+use std::sync::mpsc::{Receiver, Sender, channel};
+
+/// A server that prints a line each second.
+fn server() -> Vec<u8> {
+    let body = r#"(data (i32.const 100) "ready\n")
+        (func (export "_start")
+          (loop (call $print (i32.const 100) (i32.const 6)) (call $sleep (i64.const 1000000000)) (br 0)))"#;
+    wat::parse_str(format!("(module {HEAD} {body})")).unwrap()
+}
+
+/// Sends the output of a command to a test.
+struct Lines(Sender<String>);
+
+impl Write for Lines {
+    fn write(&mut self, bytes: &[u8]) -> io::Result<usize> {
+        drop(self.0.send(String::from_utf8_lossy(bytes).into_owned()));
+        Ok(bytes.len())
+    }
+
+    fn flush(&mut self) -> io::Result<()> {
+        Ok(())
+    }
+}
+
+fn environment() -> Environment {
+    Environment { cache: cache(), checkout: Some(in_checkout("")), ..Environment::default() }
+}
+
+/// Serves a file until the end of all tests, and returns the address with the run.
+#[allow(clippy::disallowed_methods, reason = "a server and who asks it are two threads")]
+fn serve(file: &Path) -> String {
+    let (sender, lines): (_, Receiver<String>) = channel();
+    let args = ["raftbox", "serve", "--port", "0", file.to_str().unwrap()].map(str::to_owned);
+    std::thread::spawn(move || main_with(args, &environment(), &mut Lines(sender), &mut io::stderr()));
+    let mut text = String::new();
+    while !text.contains(".run\n") {
+        text += &lines.recv().unwrap_or_else(|_| panic!("it does not serve: {text}"));
+    }
+    text.lines().find(|line| line.starts_with("http://")).unwrap().to_owned()
+}
+
+#[test]
+fn a_server_crashes_in_the_page_and_the_command_runs_the_cluster_again() {
+    with_page(|page| {
+        let folder = tempfile::tempdir().unwrap();
+        fs::write(folder.path().join("server.wasm"), server()).unwrap();
+        let cluster = folder.path().join("cluster.toml");
+        fs::write(&cluster, "nodes = 3\nfor = \"5s\"\n[program]\nwasm = \"server.wasm\"\n").unwrap();
+        let url = serve(&cluster);
+        let (address, fragment) = url.split_once('#').unwrap();
+        let served = Page { browser: page.browser, address: address.to_owned() };
+        served.open(fragment);
+        served.go(2.0);
+        served.js("$('#tab-Log').click(); await turn()", &json!(null));
+        assert!(served.text("#output").contains("S1 ready"), "{}", served.text("#output"));
+        let before = served.text("#digest");
+        // The command makes the next run, so the page waits for it.
+        let changed = "
+            const before = time();
+            buttonOf('Crash S1').click();
+            await until('showed the change', () => $('#title').textContent.includes('S1'));
+            await over();
+            return [$('#digest').textContent, $('#title').textContent, $('[data-node=\"1\"]').ariaLabel, before, time()];";
+        let told = served.js(changed, &json!(null));
+        assert_ne!(told[0], before, "{told}");
+        assert!(told[2].as_str().unwrap().starts_with("S1, crashed"), "{told}");
+        assert!(told[3].as_f64().unwrap() > 1.0 && told[3] == told[4], "it goes on from the same time: {told}");
+        served.js("$('#undo').click(); await until('went back', () => !$('#undo')); await over()", &json!(null));
+        assert_eq!(served.text("#digest"), before);
+        page.open("");
+    });
+}
+
+#[test]
+fn a_document_shows_a_recorded_run_without_a_server() {
+    with_page(|page| {
+        let folder = tempfile::tempdir().unwrap();
+        fs::write(folder.path().join("server.wasm"), server()).unwrap();
+        let (cluster, document) = (folder.path().join("cluster.toml"), folder.path().join("run.html"));
+        fs::write(&cluster, "nodes = 2\nfor = \"2s\"\n[program]\nwasm = \"server.wasm\"\n").unwrap();
+        let args = ["raftbox", "cluster", cluster.to_str().unwrap(), "--html", document.to_str().unwrap()];
+        let mut out = Vec::new();
+        assert_eq!(
+            main_with(args, &environment(), &mut out, &mut io::stderr()),
+            0,
+            "{}",
+            String::from_utf8_lossy(&out)
+        );
+        page.browser.open(&format!("file://{}", document.display())).unwrap();
+        let script = "await over(); return [$('#story').textContent, Boolean($('#open-more')), Boolean($('#share'))]";
+        let told = page.js(script, &json!(null));
+        assert!(told[0].as_str().unwrap().contains("Two servers start."), "{told}");
+        assert_eq!((&told[1], &told[2]), (&json!(false), &json!(false)), "nothing can be done to it");
+        page.open("");
+    });
+}
+
+#[test]
+fn a_link_shows_a_small_run_of_programs() {
+    with_page(|page| {
+        let folder = tempfile::tempdir().unwrap();
+        fs::write(folder.path().join("server.wasm"), server()).unwrap();
+        let cluster = folder.path().join("cluster.toml");
+        fs::write(&cluster, "nodes = 2\nfor = \"2s\"\n[program]\nwasm = \"server.wasm\"\n").unwrap();
+        let (args, mut out) = (["raftbox", "cluster", cluster.to_str().unwrap(), "--share"], Vec::new());
+        assert_eq!(main_with(args, &environment(), &mut out, &mut io::stderr()), 0);
+        let out = String::from_utf8(out).unwrap();
+        let link = out[out.find("run=events:").unwrap()..].trim();
+        page.open(link);
+        let script = "await over(); return [$('#story').textContent, $('#digest').textContent, location.hash]";
+        let shown = page.js(script, &json!(null));
+        let [story, digest, address] = [0, 1, 2].map(|place| shown[place].as_str().unwrap());
+        assert!(story.contains("Two servers start."), "{story}");
+        assert!(digest.len() >= 8 && out.contains(digest), "{digest} is not in {out}");
+        assert!(address.contains(link), "a reload keeps the run: {address}");
+        page.open("");
+    });
+}

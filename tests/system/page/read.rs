@@ -1,0 +1,399 @@
+//! What a person reads on the page: each word on the canvas and below it is true of the run at that moment.
+
+use super::eyes::prefer;
+use super::stage::{Page, with_page};
+use raftbox::event::Micros;
+use raftbox::event::units::Span;
+use raftbox::explain::view::Recording;
+use raftbox::explain::view::entry::NOOP;
+use raftbox::explain::view::film::script::Told;
+use raftbox::explain::view::film::{Film, Speed};
+use raftbox::explain::view::message::Shape;
+use raftbox::explain::view::picture::{Flight, Member, Node, Picture};
+use raftbox::observe::nodes::State;
+use raftbox::scenario::plan::{Header, Plan};
+use raftbox::scenario::step::{Act, Step, Target, When};
+use raftbox::tools::share_link::ShareLink;
+use raftbox_abi::note::Role;
+use raftbox_test_support::{header, recorded};
+use serde_json::{Value, json};
+use std::collections::{BTreeMap, BTreeSet};
+
+/// The words of each node and client by its name, and those on messages.
+type Words = BTreeMap<String, Vec<String>>;
+
+/// What a person reads at one moment.
+#[derive(Debug)]
+struct Read {
+    /// How many events have happened.
+    events: u64,
+    /// The place in the film, in milliseconds.
+    place: u64,
+    /// What is written on the canvas.
+    cluster: Words,
+    /// What people are told of the canvas who do not see it.
+    label: String,
+    /// The sentence below it.
+    said: String,
+    /// What the run is called.
+    title: String,
+}
+
+impl Read {
+    /// What [`LOOK`] gives.
+    fn of(read: &Value) -> Self {
+        let text = |field: &str| read[field].as_str().unwrap_or_default().to_owned();
+        let number = |field: &str| read[field].as_u64().unwrap();
+        Self {
+            events: number("events"),
+            place: number("place"),
+            cluster: serde_json::from_value(read["cluster"].clone()).unwrap(),
+            label: text("label"),
+            said: text("said"),
+            title: text("title"),
+        }
+    }
+}
+
+/// Reads the page in a window, as it is now.
+const LOOK: &str = "
+    const look = (window) => {
+        const $ = (what) => window.document.querySelector(what);
+        const canvas = $('#cluster canvas');
+        return {
+            events: Number(/^event (\\d+);/.exec($('#clock').title)?.[1] ?? -1) + 1,
+            place: Number($('#scrub').value),
+            cluster: window.readCluster(canvas),
+            label: canvas.getAttribute('aria-label'),
+            said: $('#caption p').firstElementChild?.parentElement.innerText.replace(/ *Why\\?$/, '') ?? '',
+            title: $('#title b').textContent,
+        };
+    };";
+
+/// A run as the page is to tell of it.
+pub(super) struct Truth {
+    recording: Recording,
+    film: Film,
+}
+
+impl Truth {
+    pub(super) fn new(recording: Recording) -> Self {
+        let film = Film::new(&recording, Speed::Detail(0), Vec::new());
+        Self { recording, film }
+    }
+
+    fn of(header: &Header) -> Self {
+        Self::new(recorded(header))
+    }
+
+    /// The cluster after so many events.
+    fn picture(&self, events: u64) -> Picture {
+        let mut view = self.recording.start().clone();
+        if let Some(last) = events.checked_sub(1) {
+            self.recording.seek(&mut view, last);
+        }
+        Picture::new(&self.recording, &view, view.at())
+    }
+
+    /// Whether what is read of the nodes is so when no time has passed, on a stage that has room for their roles alone.
+    pub(super) fn confirm_start(&self, cluster: &Value, label: &str) {
+        for node in self.picture(self.recording.events_at(0)).nodes {
+            let name = format!("S{}", node.id);
+            assert_eq!(cluster[&name], json!([role(&node)]), "{cluster}");
+            assert!(label.contains(&format!("{name}: {}, {}.", role(&node), status(&node))), "{label}");
+        }
+    }
+
+    /// Whether all that is read is so, on a stage that has room for every word, where nothing moves.
+    fn confirm(&self, read: &Read) {
+        let picture = self.picture(read.events);
+        let mut cluster = read.cluster.clone();
+        let messages: BTreeSet<String> = cluster.remove("messages").unwrap().into_iter().collect();
+        assert_eq!(cluster, words(&picture), "after {} events", read.events);
+        let mut view = self.recording.start().clone();
+        if let Some(last) = read.events.checked_sub(1) {
+            self.recording.seek(&mut view, last);
+        }
+        // The place is read in milliseconds, and a sentence may begin within one.
+        let told = [0, 999].map(|rest| self.film.said(read.place * 1000 + rest, &self.recording, &view, true));
+        let subject =
+            told.iter().flatten().find(|told| sentence(told) == read.said).and_then(|told| told.subject.as_ref());
+        // Of writes, only the one that the sentence is about has its words.
+        let is_aside = |flight: &Flight| {
+            let followed = subject.filter(|write| write.index == 0 || write.index > picture.first);
+            let carries = matches!(flight.shape, Shape::Append(_) | Shape::Request | Shape::AppendReply);
+            carries && followed.is_some_and(|write| write.label != flight.text)
+        };
+        let written = |flight: &&Flight| flight.flies && !on_message(flight).is_empty() && !is_aside(flight);
+        let flights: Vec<&Flight> = picture.flights.iter().filter(written).collect();
+        let all: BTreeSet<String> = flights.iter().map(|flight| on_message(flight)).collect();
+        let arrive = flights.iter().filter(|flight| flight.lost.is_none()).map(|flight| on_message(flight)).collect();
+        assert!(messages.is_subset(&all) && messages.is_superset(&arrive), "{messages:?}, and there are {all:?}");
+        for node in &picture.nodes {
+            let told = read.label.split(". ").find(|told| told.starts_with(&format!("S{}: ", node.id)));
+            let told = told.unwrap_or_else(|| panic!("no S{} in {}", node.id, read.label));
+            assert!(told.contains(&role(node)) && told.contains(&status(node)), "{told}, and it is {node:?}");
+        }
+        assert_eq!(read.label.contains("The network is split: "), !picture.sides.is_empty(), "{}", read.label);
+        let said = told.each_ref().map(|told| told.as_ref().map(sentence).unwrap_or_default());
+        assert!(said.contains(&read.said), "after {} events: {:?}, and not {said:?}", read.events, read.said);
+    }
+}
+
+fn sentence(told: &Told) -> String {
+    format!("{} {}", told.text, told.more).trim().to_owned()
+}
+
+/// What is written in the circle of a node.
+fn status(node: &Node) -> String {
+    match node.state {
+        State::Up => format!("term {}", node.term),
+        State::Paused => "paused".into(),
+        State::Down => "crashed".into(),
+        State::Halted => "stopped".into(),
+        State::Trapped => "failed".into(),
+    }
+}
+
+/// What a node is in the cluster.
+fn role(node: &Node) -> String {
+    let (votes, need) = node.votes;
+    match (node.state.is_up(), node.role, node.member) {
+        (false, ..) => String::new(),
+        (_, Some(Role::Candidate), _) => format!("{votes} of {need} votes"),
+        (_, Some(Role::PreCandidate), _) => format!("{votes} of {need} would vote"),
+        (_, _, Member::Learner) => "learner".into(),
+        (_, _, Member::Spare) => "spare".into(),
+        (_, role, Member::Voter) => role.map_or("", Role::word).into(),
+    }
+}
+
+/// What is written on a message.
+fn on_message(flight: &Flight) -> String {
+    match flight.shape {
+        Shape::Vote | Shape::PreVote => "vote?".into(),
+        Shape::VoteReply | Shape::PreVoteReply => if flight.grants == Some(true) { "yes" } else { "no" }.into(),
+        Shape::TimeoutNow => "lead!".into(),
+        Shape::Request if flight.text.is_empty() => "?".into(),
+        Shape::Append(_) | Shape::Request | Shape::Reply if flight.text != NOOP => flight.text.clone(),
+        _ => String::new(),
+    }
+}
+
+/// What is written on the stage of a picture, if it has room for five nodes with their logs.
+fn words(picture: &Picture) -> Words {
+    let node = |node: &Node| {
+        let notes = [role(node), if node.state.is_up() { node.note.clone() } else { String::new() }];
+        let notes: Vec<String> = notes.into_iter().filter(|note| !note.is_empty()).collect();
+        let entries = node.log.iter().filter(|entry| entry.index > picture.first && entry.text != NOOP);
+        let lacks = (picture.first > 1 && node.last <= picture.first).then(|| picture.first + 3 - node.last);
+        let behind = lacks.map_or_else(String::new, |lacks| format!("{lacks} entries behind"));
+        let all = [status(node), notes.join(", "), behind].into_iter().chain(entries.map(|entry| entry.text.clone()));
+        (format!("S{}", node.id), all.filter(|words| !words.is_empty()).collect())
+    };
+    let named = if picture.clients.len() < 4 { vec!["client".to_owned()] } else { Vec::new() };
+    let clients = picture.clients.iter().map(|client| (format!("C{}", client.id), named.clone()));
+    let split = (!picture.sides.is_empty()).then(|| ("network split".to_owned(), Vec::new()));
+    picture.nodes.iter().map(node).chain(clients).chain(split).collect()
+}
+
+/// Reads the page as it is now.
+fn read(page: &Page<'_>) -> Read {
+    Read::of(&page.js(&[LOOK, "return look(window);"].concat(), &json!(null)))
+}
+
+/// Goes to some times of the run that is shown, and checks what is read there.
+pub(super) fn confirm_at(page: &Page<'_>, truth: &Truth, seconds: &[f64]) {
+    for at in seconds {
+        page.go(*at);
+        truth.confirm(&read(page));
+    }
+}
+
+/// The run that the sandbox opens with, as far as its first film goes.
+fn opened() -> Header {
+    header("first-sight", 1, |scenario| scenario.duration.0 = 13_000_000)
+}
+
+/// The film of the run that the sandbox opens with: what may be written on its nodes, and said below it.
+fn opening() -> (BTreeSet<Vec<String>>, BTreeSet<String>) {
+    const LASTS: Micros = 14_000_000;
+    let Truth { recording, film } = Truth::of(&opened());
+    let begins = film.pace.film(film.opening().unwrap());
+    let truth = Truth { recording, film };
+    let events = |place| truth.recording.events_at(truth.film.pace.run(place));
+    let shown: BTreeSet<u64> = (begins..begins + LASTS).step_by(33_000).map(events).collect();
+    let states =
+        |events: &u64| truth.picture(*events).nodes.iter().flat_map(|node| [status(node), role(node)]).collect();
+    let say = |place| {
+        let view = truth.recording.view(events(place).saturating_sub(1));
+        [false, true].map(|stands| truth.film.said(place, &truth.recording, &view, stands).map(|told| sentence(&told)))
+    };
+    let said = (begins..begins + LASTS).step_by(33_000).flat_map(say).flatten().collect();
+    (shown.iter().map(states).collect(), said)
+}
+
+/// Reads each frame of the first picture for some seconds: the state and role of each node, the caption, and the label for screen
+/// readers.
+const FIRST: &str = "
+    const frames = [];
+    for (const start = performance.now(); performance.now() - start < (frames.length ? 3000 : 20000);) {
+        await new Promise(requestAnimationFrame);
+        const canvas = $('.live canvas, #first canvas');
+        if (!canvas) break;
+        const nodes = Object.entries(readCluster(canvas)).filter(([name]) => /^S\\d$/.test(name));
+        const said = $('.live .caption p, #first .caption p').innerText;
+        if (nodes.length) frames.push({ states: nodes.flatMap(([, words]) => words.slice(0, 2)), said, label: canvas.getAttribute('aria-label') });
+    }
+    return frames;";
+
+#[test]
+fn the_first_picture_tells_of_the_run_that_it_shows() {
+    let (states, said) = opening();
+    with_page(|page| {
+        // The engine is held back, so the first picture stays.
+        page.browser.devtools("Fetch.enable", &json!({ "patterns": [{ "urlPattern": "*raftbox_bg.wasm" }] })).unwrap();
+        let seen = ["no-preference", "reduce"].map(|motion| {
+            prefer(page, "prefers-reduced-motion", motion);
+            page.browser.open("about:blank").unwrap();
+            page.browser.open(&format!("{}sandbox.html", page.address)).unwrap();
+            (motion, page.js(FIRST, &json!(null)))
+        });
+        page.browser.open("about:blank").unwrap();
+        page.browser.devtools("Fetch.disable", &json!({})).unwrap();
+        for (motion, frames) in seen {
+            assert_ne!(frames, json!([]), "{motion}: nothing was drawn");
+            for frame in frames.as_array().unwrap() {
+                let shown: Vec<String> = serde_json::from_value(frame["states"].clone()).unwrap();
+                assert!(states.contains(&shown), "{motion}: {frame:#}");
+                assert!(said.contains(frame["said"].as_str().unwrap()), "{motion}: {frame:#}");
+                assert!(frame["label"].as_str().unwrap().contains("S5: leader, term 1"), "{frame:#}");
+            }
+        }
+        page.open("");
+    });
+}
+
+/// The sentence in the page's own text is there before the film, so it must be the film's first.
+#[test]
+fn what_stands_there_before_the_film_is_its_first_sentence() {
+    let truth = Truth::of(&opened());
+    let begins = truth.film.pace.film(truth.film.opening().unwrap());
+    let told = truth.film.caption(begins).unwrap();
+    let expected = format!("<p><span>{}</span> <i>{}</i></p>", told.text, told.more);
+    assert!(include_str!("../../../web/static/sandbox.html").contains(&expected), "{expected}");
+}
+
+#[test]
+fn nothing_is_said_of_a_run_before_it_is_there() {
+    with_page(|page| {
+        // The engine never comes, so this is all that there is.
+        let block = |urls: Value| page.browser.devtools("Network.setBlockedURLs", &json!({ "urls": urls })).unwrap();
+        page.browser.devtools("Network.enable", &json!({})).unwrap();
+        page.browser.open("about:blank").unwrap();
+        block(json!(["*raftbox_bg.wasm"]));
+        let link = ShareLink::new(super::short().plan, &super::short().guests[0]).encode();
+        let first = |fragment: &str| {
+            page.browser.open("about:blank").unwrap();
+            page.browser.open(&format!("{}sandbox.html#{fragment}", page.address)).unwrap();
+            let text = page.js("return $('#first').innerText", &json!(null));
+            text.as_str().unwrap().split_whitespace().collect::<Vec<_>>().join(" ")
+        };
+        let told = ["scenario=figure-8&seed=1", "lesson=first-election", "run=given.run", &link].map(first);
+        block(json!([]));
+        page.browser.open("about:blank").unwrap();
+        drop(page.browser.console());
+        // It loads until the page says that it cannot.
+        assert!(told.iter().all(|told| ["raftbox", "raftbox Loading the run…"].contains(&told.as_str())), "{told:?}");
+        page.open("");
+    });
+}
+
+/// Plays a run from its start until 60 frames have shown events, and reads each frame.
+#[test]
+fn the_first_second_of_a_run_is_read_as_it_is() {
+    with_page(|page| {
+        prefer(page, "prefers-reduced-motion", "no-preference");
+        page.browser.open("about:blank").unwrap();
+        page.browser.open(&format!("{}sandbox.html#scenario=tour&seed=1", page.address)).unwrap();
+        let script = "
+            await until('showed a run', () => $('#clock') && $('#cluster canvas'));
+            const frames = [];
+            for (let left = 60; left > 0 && frames.length < 5000; left -= happened() > 0) {
+                await new Promise(requestAnimationFrame);
+                await turn();
+                frames.push(look(window));
+            }
+            return frames;";
+        let frames = page.js(&[LOOK, script].concat(), &json!(null));
+        let frames: Vec<Read> = frames.as_array().unwrap().iter().map(Read::of).collect();
+        let truth = Truth::of(&header("tour", 1, |_| ()));
+        assert!(frames.iter().any(|frame| frame.events > 0), "{frames:?}");
+        for frame in &frames {
+            for node in &truth.picture(frame.events).nodes {
+                let read = &frame.cluster[&format!("S{}", node.id)];
+                assert_eq!(read[0], status(node), "after {} events", frame.events);
+            }
+        }
+    });
+}
+
+#[test]
+fn the_sandbox_and_a_lesson_are_read_as_they_are() {
+    with_page(|page| {
+        page.open("scenario=tour&seed=1");
+        let truth = Truth::of(&header("tour", 1, |_| ()));
+        truth.confirm(&read(page));
+        confirm_at(page, &truth, &[0.0, 0.17, 1.0, 3.1, 7.2, 9.0]);
+        assert_eq!(read(page).title, "Tour");
+        page.open("lesson=first-election");
+        page.js("await until('showed the lesson', () => $('#next-step'))", &json!(null));
+        page.text("#digest");
+        Truth::of(&header("first-election", 1, |_| ())).confirm(&read(page));
+    });
+}
+
+/// A run in which these things are done at 2 s, or soon after.
+fn done(acts: Vec<Act>) -> Header {
+    let header = header("calm", 1, |scenario| scenario.duration = Span(4_000_000));
+    let step = |(at, act)| Step { when: When::At(Span(at)), act };
+    let interventions = (2_000_000..).step_by(1000).zip(acts).map(step).collect();
+    Header { plan: Plan { interventions, ..header.plan }, ..header }
+}
+
+#[test]
+fn nodes_that_crashed_or_paused_and_networks_that_are_split_are_read_as_they_are() {
+    with_page(|page| {
+        let node = |number| Target::Node(number);
+        let name = |number| raftbox::scenario::step::Name(raftbox::event::Endpoint::Node(number));
+        let sides = vec![vec![name(1), name(2)], vec![name(3), name(4), name(5)]];
+        let cases = [
+            vec![Act::Crash(node(1), None), Act::Pause(node(2)), Act::Cut(vec![name(3)], vec![name(4)])],
+            vec![Act::Partition(sides), Act::Crash(node(4), None)],
+            vec![Act::Isolate(node(5), 0), Act::Pause(node(1))],
+        ];
+        for acts in cases {
+            let header = done(acts);
+            page.open(&ShareLink::new(header.plan.clone(), &header.guests[0]).encode());
+            confirm_at(page, &Truth::of(&header), &[1.9, 2.01, 2.2, 3.5]);
+        }
+    });
+}
+
+#[test]
+fn the_page_and_the_terminal_number_events_alike() {
+    with_page(|page| {
+        let recording = recorded(&header("tour", 1, |_| ()));
+        page.next_election();
+        let number = page.events() - 1;
+        let told = recording.sentence(number).unwrap().text;
+        let shown = page.text("#event");
+        assert!(shown.starts_with(&format!("Event {number} at ")) && shown.ends_with(&told), "{shown}");
+        // A link that was made before selects the event that it did.
+        let header = super::short();
+        let link = ShareLink { cursor: Some(1000), ..ShareLink::new(header.plan.clone(), &header.guests[0]) };
+        page.open(&link.encode());
+        assert!(page.text("#event").starts_with("Event 1000 at "), "{}", page.text("#event"));
+        assert!(page.text("#event").ends_with(&recorded(&header).sentence(1000).unwrap().text));
+    });
+}

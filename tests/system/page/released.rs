@@ -1,0 +1,84 @@
+//! Runs that earlier releases recorded open in the page, with the digests that they had.
+
+use super::guests::pick;
+use super::stage::with_page;
+use raftbox::scenario::plan::sha256;
+use raftbox::scenario::release::{RELEASES, Release};
+use raftbox::tools::run_file::RunFile;
+use serde_json::json;
+use std::fs;
+use std::path::PathBuf;
+
+fn file(release: &Release, name: &str) -> PathBuf {
+    raftbox_test_support::in_checkout("tests/released").join(release.version).join(name)
+}
+
+#[test]
+fn run_files_of_each_release_open_with_their_node_and_their_digest() {
+    with_page(|page| {
+        let folder = tempfile::tempdir().unwrap();
+        for release in RELEASES {
+            let names = fs::read_dir(file(release, "")).unwrap().map(|entry| entry.unwrap().file_name());
+            let names = names.map(|name| name.into_string().unwrap());
+            // The page runs no clusters of programs.
+            for name in names.filter(|name| name.ends_with(".run") && !name.ends_with("-cluster.run")) {
+                let bytes = fs::read(file(release, &name)).unwrap();
+                let recorded = RunFile::read(&bytes).unwrap().head.digest.unwrap().to_string();
+                pick(page, &folder, "#open", &name, &bytes);
+                page.wait_for("#digest", &recorded);
+                let told = format!("recorded by raftbox {}", release.version);
+                assert!(page.text("#release").contains(&told), "{told}: {name}");
+            }
+        }
+    });
+}
+
+#[test]
+fn links_of_each_release_lead_to_their_runs_and_the_current_node_runs_the_same_plan() {
+    with_page(|page| {
+        for release in RELEASES {
+            for line in fs::read_to_string(file(release, "links.txt")).unwrap().lines() {
+                let (digest, link) = line.split_once(' ').unwrap();
+                page.open(link);
+                assert_eq!(page.text("#digest"), digest, "{link}");
+                assert_eq!(page.text("#problem"), "", "{link}");
+            }
+            // The built-in node of the last release may still be the current one.
+            if release.guest == sha256(raftbox_guest_bytes::BYTES) {
+                continue;
+            }
+            let recorded = page.text("#digest");
+            page.click("Run it with the current node");
+            assert_ne!(page.other_digest(&recorded), recorded);
+            assert!(page.text("#release").starts_with("This is the same plan, run with the current node."));
+            page.click("Show the recorded run");
+            page.wait_for("#digest", &recorded);
+            // Who shares it shares the recorded run.
+            page.shares(|| page.click("#share"));
+            let address = page.js("return location.hash.slice(1)", &json!(null));
+            page.open(address.as_str().unwrap());
+            assert_eq!(page.text("#digest"), recorded);
+        }
+    });
+}
+
+#[test]
+fn a_run_that_the_page_saves_holds_its_guest() {
+    with_page(|page| {
+        page.text("#digest");
+        // What the browser would save is caught before it does.
+        let save = "const made = URL.createObjectURL;
+            let blob;
+            URL.createObjectURL = (given) => { blob = given; return made(given); };
+            HTMLAnchorElement.prototype.click = () => {};
+            $('#save').click();
+            await until('saved the run', () => blob);
+            URL.createObjectURL = made;
+            return [...new Uint8Array(await blob.arrayBuffer())];";
+        let saved = page.js(save, &json!(null));
+        let bytes: Vec<u8> = serde_json::from_value(saved).unwrap();
+        let run = RunFile::read(&bytes).unwrap();
+        assert_eq!(run.guests().len(), 1);
+        assert_eq!(run.guests()[0].unpack().as_deref(), Some(raftbox_guest_bytes::BYTES));
+    });
+}

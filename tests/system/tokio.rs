@@ -1,0 +1,102 @@
+//! Rust programs and their tests, from `tests/programs/tokio`. Cargo calls the command again as a wrapper of rustc, so these tests
+//! start the real command.
+
+#![cfg(target_os = "linux")]
+
+use crate::tools::{self, output};
+use std::fs;
+use std::path::Path;
+use std::process::Command;
+
+const PACKAGE: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../programs/tokio");
+const TEMPORARY: &str = env!("CARGO_TARGET_TMPDIR");
+
+fn run(command: &mut Command) -> (String, i32) {
+    output(command.current_dir(PACKAGE).env("CARGO_TARGET_DIR", Path::new(TEMPORARY).join("tokio")))
+}
+
+/// Prepares the command. One test looks for the latest build in the cache, so the tests of other files must not use this one.
+fn in_own_cache(args: &[&str]) -> Command {
+    let mut command = tools::raftbox(args);
+    command.env("XDG_CACHE_HOME", Path::new(TEMPORARY).join("tokio-cache"));
+    command
+}
+
+fn raftbox(args: &[&str]) -> (String, i32) {
+    run(&mut in_own_cache(args))
+}
+
+#[test]
+fn tests_have_the_same_results_as_on_linux() {
+    let results = |output: &str| {
+        let lines = output.lines().filter(|line| line.starts_with("test ") && line.contains(" ... "));
+        let mut lines: Vec<String> = lines.map(|line| line.replace(" - should panic", "")).collect();
+        lines.sort();
+        lines
+    };
+    let (plain, _) = run(Command::new(env!("CARGO")).args(["test", "--locked", "--test", "linux"]));
+    let (ours, code) = raftbox(&["cargo", "test", "--locked", "--test", "linux"]);
+    assert_eq!(results(&plain), results(&ours), "{plain}{ours}");
+    assert!(code == 1 && ours.contains("10 passed; 3 failed; 1 ignored"), "{ours}");
+    let (ours, code) = raftbox(&["cargo", "test", "--test=linux", "--seeds=0..10", "--twice", "--", "--skip", "fails"]);
+    assert_eq!(code, 0, "{ours}");
+}
+
+#[test]
+fn seeds_find_a_bug_and_the_printed_command_repeats_it() {
+    assert_eq!(raftbox(&["cargo", "test", "--test", "bugs"]).1, 0);
+    let (said, code) = raftbox(&["cargo", "test", "--test", "bugs", "reader", "--seeds", "0..80"]);
+    assert!(code == 1 && said.contains("a_reader_needs_the_writer_first: tests/bugs.rs:"), "{said}");
+    let again = said.lines().find_map(|line| line.strip_prefix("  raftbox ")).unwrap();
+    let (said, code) = raftbox(&again.split(' ').collect::<Vec<_>>());
+    assert!(code == 1 && said.contains("0 passed; 1 failed"), "{said}");
+    let lost = |flag| raftbox(&["cargo", "test", "--test", "bugs", "lost", "--seeds", "0..80", flag]);
+    assert_eq!(lost("--interrupt=none").1, 0);
+    let (said, code) = lost("--shrink");
+    assert!(code == 1 && said.contains("needs 1 of its") && said.contains("bugs::deposit"), "{said}");
+}
+
+#[test]
+fn reports_have_the_fields_of_release_0_1_2() {
+    let (said, _) = raftbox(&["cargo", "test", "--test", "bugs", "reader", "--seeds", "0..80", "--format", "json"]);
+    let json: String = said.lines().filter(|line| line.starts_with('{')).collect();
+    assert_eq!(raftbox_test_support::json::lost_fields("0.1.2/cargo-test.json", &json), [], "{said}");
+}
+
+#[test]
+fn a_changed_copy_is_older_than_its_build_so_that_cargo_builds_it_once() {
+    assert_eq!(raftbox(&["cargo", "test", "--test", "bugs", "--no-run"]).1, 0);
+    let time = |file: &Path| fs::metadata(file).and_then(|about| about.modified()).ok();
+    let builds =
+        fs::read_dir(Path::new(TEMPORARY).join("tokio-cache/raftbox")).unwrap().map(|entry| entry.unwrap().path());
+    let build = builds.max_by_key(|build| time(&build.join("link"))).unwrap();
+    assert!(time(&build.join("tokio-1.55.0/src/lib.rs")).unwrap() <= time(&build.join("link")).unwrap());
+}
+
+#[test]
+fn the_built_in_client_judges_a_server() {
+    let original = fs::read_to_string(Path::new(PACKAGE).join("cluster.toml")).unwrap();
+    let [file, saved] = ["store.toml", "store.run"].map(|name| format!("{TEMPORARY}/{name}"));
+    let cluster = |from: &str, to: &str, flags: &[&str]| {
+        fs::write(&file, original.replace(from, to).replace("\".\"", &format!("{PACKAGE:?}"))).unwrap();
+        raftbox(&[&["cluster", &file], flags].concat())
+    };
+    let (said, code) = cluster("", "", &["--seeds", "0..10", "--twice"]);
+    assert_eq!(code, 0, "{said}");
+    let (said, code) = cluster("[client]", "args = [\"--no-sync\"]\n[client]", &["--seeds", "0..10", "--out", &saved]);
+    assert!(code == 1 && said.contains("linearizability: "), "{said}");
+    let mut optimized = in_own_cache(&["replay", &saved]);
+    let (said, _) = run(optimized.env("RAFTBOX_COMPILER", "optimizing"));
+    assert!(said.contains("✓ as recorded"), "both compilers give the same run: {said}");
+    let (said, code) = raftbox(&["replay", &saved]);
+    assert!(code == 1 && said.contains("✗ linearizability"), "{said}");
+    let (said, code) = cluster("count = 2", "port = 1", &[]);
+    assert!(
+        code == 1
+            && said.contains("no read succeeds at the end, without any fault; last error: s1:1: connection refused"),
+        "{said}"
+    );
+    let (said, code) =
+        cluster("[faults]", "[[step]]\nat = \"100ms\"\ndo = \"terminate\"\nnode = \"S1\"\n[faults]", &[]);
+    assert!(code == 0 && said.contains("S1 gets SIGTERM") && said.contains("S1: all writes are complete"), "{said}");
+}

@@ -1,0 +1,53 @@
+//! The programs that these tests start. If one is missing, the test fails and names it.
+
+use std::process::Command;
+use std::sync::LazyLock;
+
+/// Runs a program, and returns its output, followed by its errors, and its exit code.
+pub(crate) fn output(command: &mut Command) -> (String, i32) {
+    let name = command.get_program().display().to_string();
+    let output =
+        command.output().unwrap_or_else(|error| panic!("this test needs `{name}`, which does not start: {error}"));
+    let text = String::from_utf8([output.stdout, output.stderr].concat()).unwrap();
+    let code = output.status.code().unwrap_or_else(|| panic!("{name}: {}: {text}", output.status));
+    (text, code)
+}
+
+/// Go's build cache, if Go is installed. Go would move it with `XDG_CACHE_HOME`, and compile its library again.
+static GO_CACHE: LazyLock<Option<String>> = LazyLock::new(|| {
+    let output = Command::new("go").args(["env", "GOCACHE"]).output().ok()?;
+    Some(String::from_utf8(output.stdout).ok()?.trim().to_owned())
+});
+
+/// Fails the test unless Go is installed.
+pub(crate) fn needs_go() {
+    assert!(GO_CACHE.is_some(), "this test needs `go` on the path; install it from https://go.dev/dl");
+}
+
+/// Makes a program use the caches that all tests share.
+pub(crate) fn with_caches(mut command: Command) -> Command {
+    command.env("XDG_CACHE_HOME", env!("CARGO_TARGET_TMPDIR"));
+    command.envs(GO_CACHE.iter().map(|cache| ("GOCACHE", cache)));
+    command
+}
+
+/// The path of the real command.
+pub(crate) const RAFTBOX: &str = env!("CARGO_BIN_EXE_raftbox-under-test");
+
+/// Prepares the real command. It uses the baseline compiler, which gives the same runs. That is quicker for a few short ones.
+pub(crate) fn raftbox(args: &[&str]) -> Command {
+    let mut command = with_caches(Command::new(RAFTBOX));
+    command.args(args).env("RAFTBOX_COMPILER", "baseline");
+    command
+}
+
+/// Runs the real command, and returns its output with its exit code.
+pub(crate) fn command(args: &[&str]) -> (String, i32) {
+    output(&mut raftbox(args))
+}
+
+#[test]
+#[should_panic(expected = "this test needs `no-such-tool`")]
+fn a_missing_program_is_named() {
+    output(&mut Command::new("no-such-tool"));
+}

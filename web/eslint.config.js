@@ -1,0 +1,6 @@
+// The rules for new JavaScript files; .ci/javascript runs them.
+
+import js from "@eslint/js";
+import globals from "globals";
+
+export default [js.configs.recommended, { languageOptions: { globals: globals.browser } }];
