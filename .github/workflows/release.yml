@@ -1,0 +1,56 @@
+# A tag such as v0.1.3 builds the optimised command for each platform, tests each archive, and drafts a release with them.
+name: Release
+
+on:
+  push:
+    tags: ["v*"]
+
+permissions:
+  contents: read
+
+jobs:
+  build:
+    strategy:
+      matrix:
+        # A command that is built on an older Linux also runs on newer ones.
+        os: [ubuntu-22.04, ubuntu-22.04-arm, macos-15]
+    runs-on: ${{ matrix.os }}
+    timeout-minutes: 120
+    steps:
+      - uses: actions/checkout@v5
+      - uses: actions/setup-go@v6
+        with:
+          go-version: "1.26"
+          cache: false
+      # The hash of the built-in guest depends on the version of the compiler.
+      - run: rustup default 1.95.0 && rustup component add llvm-tools
+      - name: The tag is the version, and the version is kept
+        run: |
+          version=$(cargo pkgid -p raftbox | sed 's/.*[#@]//')
+          test "$GITHUB_REF_NAME" = "v$version"
+          test -d "host/scenarios/releases/$version"
+      - run: cargo dist
+      - run: bash .ci/install target/dist/*.tar.gz
+      - if: matrix.os == 'ubuntu-22.04'
+        name: Pack the source packages
+        run: cd target/package && tar czf "../dist/raftbox-${GITHUB_REF_NAME#v}-packages.tar.gz" ./*.crate Cargo.toml Cargo.lock
+      - uses: actions/upload-artifact@v4
+        with:
+          name: ${{ matrix.os }}
+          path: target/dist/*.tar.gz
+          if-no-files-found: error
+
+  release:
+    needs: build
+    runs-on: ubuntu-24.04
+    permissions:
+      contents: write
+    steps:
+      - uses: actions/download-artifact@v5
+        with:
+          merge-multiple: true
+      - run: sha256sum ./*.tar.gz > SHA256SUMS
+      - run: gh release create "$GITHUB_REF_NAME" --draft --verify-tag --notes "See CHANGELOG.md in the archives." ./*.tar.gz SHA256SUMS
+        env:
+          GH_TOKEN: ${{ github.token }}
+          GH_REPO: ${{ github.repository }}
