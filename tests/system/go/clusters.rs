@@ -14,12 +14,15 @@ fn go_programs_speak_tcp_and_their_history_is_checked() {
     let folder = tempfile::tempdir().unwrap();
     let [good, bad, small] = ["good.toml", "bad.toml", "small.toml"].map(|name| folder.path().join(name));
     let text = text.replace("\"./", &format!("\"{}/", register.to_str().unwrap().replace('\\', "/")));
-    fs::write(&good, &text).unwrap();
-    fs::write(&bad, text.replace("/client\"", "/client\"\nargs = [\"-careful=false\"]")).unwrap();
+    // A third of the example's time is enough, with three times as many faults.
+    let text = text.replace("\"3s\"", "\"1s\"").replace("\"10s\"", "\"3s\"");
+    let with_args = |args: &str| text.replace("/client\"", &format!("/client\"\nargs = ['-for=3s', {args}]"));
+    fs::write(&good, with_args("")).unwrap();
+    fs::write(&bad, with_args("'-careful=false'")).unwrap();
     let [good, bad, small] = [&good, &bad, &small].map(|path| path.to_str().unwrap());
     let (said, code) = command(&["cluster", good, "--seeds", "0..4", "--twice"]);
     assert_eq!(code, 0, "{said}");
-    // A third of the seeds fail. The version of Go decides which.
+    // Many seeds fail. The version of Go decides which.
     let (said, code) = command(&["cluster", bad, "--seeds", "0..64", "--fail-fast", "--shrink", small]);
     assert!(code == 1 && said.contains("linearizability: "), "{said}");
     let (said, code) = command(&["cluster", small]);

@@ -17,6 +17,29 @@ const SCRIPT_MAX: Duration = Duration::from_secs(600);
 /// also happens if the process of the tests exits or is killed, where Rust drops nothing.
 const GUARD: &str = r#""$1" --port=0 & exec > /dev/null; read -r _; trap '' TERM; kill 0; wait; sleep 1; rm -rf "$2""#;
 
+/// The flags of each browser. Its sandbox does not work for root, and it loads only our page from this machine.
+const FLAGS: [&str; 10] = [
+    "--headless",
+    "--window-size=1280,900",
+    "--no-sandbox",
+    "--disable-gpu",
+    "--disable-quic",
+    "--no-first-run",
+    "--disable-background-networking",
+    "--disable-component-update",
+    "--disable-sync",
+    "--disable-dev-shm-usage",
+];
+
+/// With these flags all pages load in one process, which compiles their modules once.
+const ONE_PROCESS: [&str; 2] = [
+    "--disable-site-isolation-trials",
+    "--disable-features=BackForwardCache,RenderDocument,ProactivelySwapBrowsingInstance",
+];
+
+/// Without this flag, the shell crashes when WebAssembly reads beyond its memory.
+const BOUNDS_CHECKS: &str = "--js-flags=--wasm-enforce-bounds-checks";
+
 /// A browser with one page.
 pub(crate) struct Browser {
     /// The shell that runs [`GUARD`].
@@ -37,10 +60,25 @@ fn program(names: &[&str]) -> Result<PathBuf, String> {
     })
 }
 
+/// Returns the path of the browser, its name for the driver, and its own flags.
+///
+/// Tests prefer the headless shell: it has the same engine as Chromium, and loads the page in a third of the time. Benchmarks
+/// measure the browser that people use.
+fn choose() -> Result<(PathBuf, &'static str, Vec<&'static str>), String> {
+    let whole = || program(&["chromium", "chromium-browser", "google-chrome"]);
+    if std::env::args().any(|arg| arg == "--bench") {
+        return Ok((whole()?, "chrome", Vec::new()));
+    }
+    match program(&["chromium-headless-shell", "chrome-headless-shell"]) {
+        Ok(shell) => Ok((shell, "chrome-headless-shell", [&ONE_PROCESS[..], &[BOUNDS_CHECKS]].concat())),
+        Err(_) => Ok((whole()?, "chrome", ONE_PROCESS.to_vec())),
+    }
+}
+
 impl Browser {
     /// Starts one, if there is one; the error says why not.
     pub(crate) fn start() -> Result<Self, String> {
-        let chromium = program(&["chromium", "chromium-browser", "google-chrome"])?;
+        let (chromium, name, flags) = choose()?;
         let chromedriver = program(&["chromedriver"])?;
         let profile = tempfile::tempdir().map_err(|error| error.to_string())?.keep();
         let mut driver = Command::new("sh")
@@ -65,15 +103,11 @@ impl Browser {
         let mut browser = Self { _guard: driver, agent: config.into(), session: base };
         port.ok_or("chromedriver tells no port")?;
         let folder = profile.display();
-        let options = json!({
-            "binary": chromium,
-            // The sandbox does not work for root, which CI is; what is loaded is ours, and from this machine.
-            "args": ["--headless", "--window-size=1280,900", "--no-sandbox", "--disable-gpu", "--disable-quic", "--no-first-run",
-                "--disable-background-networking", "--disable-component-update", "--disable-sync",
-                "--disable-dev-shm-usage", format!("--user-data-dir={folder}")],
-        });
+        let profile = format!("--user-data-dir={folder}");
+        let args = [&FLAGS[..], &flags, &[&profile]].concat();
+        let options = json!({ "binary": chromium, "args": args });
         let wanted = json!({
-            "browserName": "chrome",
+            "browserName": name,
             "goog:chromeOptions": options,
             "goog:loggingPrefs": { "browser": "ALL" },
             "timeouts": { "script": SCRIPT_MAX.as_millis() },

@@ -98,13 +98,14 @@ func read(isCareful bool) (int, error) {
 
 func main() {
 	isCareful := flag.Bool("careful", true, "ask a majority for each read")
+	duration := flag.Duration("for", 10*time.Second, "how long to read and write")
 	flag.Parse()
 	start := time.Now()
 	var group sync.WaitGroup
 	for worker := range 3 {
 		group.Go(func() {
 			process := worker
-			for number := 1; time.Since(start) < 10*time.Second; number++ {
+			for number := 1; time.Since(start) < *duration; number++ {
 				entry := func(kind, f string, value int) {
 					fmt.Printf(`{"process": %d, "type": %q, "f": %q, "value": %d}`+"\n", process, kind, f, value)
 				}
