@@ -1,4 +1,4 @@
-//! Tests of the library: the Raft core, clusters, checkers, replay, views and lessons. They are one program, so that all cores
+//! Tests of the library: the Raft core, clusters, checkers, replay and views. They are one program, so that all cores
 //! stay busy.
 
 mod acts;
@@ -14,7 +14,6 @@ mod film;
 mod fork;
 mod histories;
 mod hunt;
-mod lessons;
 mod mutants;
 mod promises;
 mod raft;

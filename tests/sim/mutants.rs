@@ -1,19 +1,20 @@
 //! Broken nodes are found, each by the property that it is expected to break, and in a run in which the built-in node breaks
 //! nothing.
 //!
-//! This test has the broken nodes that lessons use, since other tests build them anyway. `tests/system/mutants.rs` has all.
+//! Each node takes about ten seconds to build, so this test has one for each of five rules. `tests/system/mutants.rs` has all.
 
-use raftbox_mutants::{all, here};
+use raftbox_mutants::{all, build, here};
 use raftbox_test_support::scoreboard::each;
-use raftbox_test_support::situations::{guests, told};
 
 #[test]
-fn the_broken_nodes_of_lessons_are_found() {
-    let guests = guests(&told());
+fn five_broken_nodes_are_found() {
+    let names =
+        ["earlier_terms_counted", "log_not_compared", "quorum_too_small", "read_unconfirmed", "vote_not_durable"];
     let mut mutants = all(here()).unwrap();
+    let guests = build(here(), &mutants, Some(&names)).unwrap();
     mutants.retain(|mutant| guests.contains_key(&mutant.name));
-    let shown = each(&mutants, &guests, |broken| broken.known().map(|_| ()));
-    assert!(shown.len() >= 15, "{} are there", shown.len());
-    let wrong: Vec<_> = shown.iter().filter_map(|(name, result)| Some((name, result.as_ref().err()?))).collect();
-    assert!(wrong.is_empty(), "{wrong:#?}");
+    let mut shown = each(&mutants, &guests, |broken| broken.known().map(|_| ()));
+    assert_eq!(shown.len(), names.len());
+    shown.retain(|_, result| result.is_err());
+    assert!(shown.is_empty(), "{shown:#?}");
 }

@@ -1,14 +1,16 @@
-//! Tests that need more than Rust, or minutes of compilers: Go, tokio, a browser, real servers, and all broken nodes.
+//! Tests that need more than Rust, or minutes of compilers: Go, tokio, a browser, real servers, and all broken nodes with their lessons.
 //!
 //! `cargo test-system` runs them. A test that lacks a tool fails and names it.
 
 mod data;
 mod go;
 mod guests;
+mod lessons;
 mod mutants;
 mod page;
 mod portable;
 mod released;
 mod servers;
+mod situations;
 mod tokio;
 mod tools;

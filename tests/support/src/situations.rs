@@ -1,14 +1,21 @@
 //! The situations that teach Raft, and all of their variants, ready to run.
 
-use crate::{wasmtime_by, wasmtime_with};
+use crate::{on_all_cores, wasmtime_by, wasmtime_with};
+use raftbox::event::trace::Keep;
+use raftbox::scenario::expectation::Expectation;
 use raftbox::scenario::plan::{Header, Plan, sha256};
 use raftbox::scenario::{LIBRARY, Scenario, variants};
 use raftbox::sim::engine::wasmtime::Wasmtime;
+use raftbox::sim::simulation::Simulation;
 use raftbox::sim::world::turn::Turn;
 use raftbox_guest_bytes::BYTES;
 use raftbox_mutants::{all, build, here};
 use std::collections::{BTreeMap, BTreeSet};
+use std::ops::Range;
 use std::rc::Rc;
+
+/// The seeds of each situation. Its steps are scripted, and seeds decide only the rest.
+pub const SEEDS: Range<u64> = 1..6;
 
 /// Every scenario that says what is to be seen, and each of its variants, by name.
 ///
@@ -35,6 +42,9 @@ pub fn told() -> Vec<(String, Scenario)> {
 pub fn guests(told: &[(String, Scenario)]) -> BTreeMap<String, Vec<u8>> {
     let names: BTreeSet<&str> = told.iter().flat_map(|(_, scenario)| scenario.guests()).flatten().collect();
     let names: Vec<&str> = names.into_iter().collect();
+    if names.is_empty() {
+        return BTreeMap::new();
+    }
     let mutants = all(here()).unwrap_or_else(|wrong| panic!("a patch does not apply any more: {wrong}"));
     build(here(), &mutants, Some(&names)).unwrap_or_else(|wrong| panic!("{wrong}"))
 }
@@ -68,4 +78,36 @@ impl Ready {
         let plan = Plan { scenario: self.scenario.clone(), seed, interventions: Vec::new() };
         Header::by(plan, self.hashes.clone())
     }
+}
+
+/// Returns the expectations of a scenario that these seeds do not meet, and the warnings of their runs.
+///
+/// # Panics
+/// If a run aborts, or the scenario expects nothing.
+#[must_use]
+pub fn unmet(scenario: &Scenario, seeds: Range<u64>, guests: &BTreeMap<String, Vec<u8>>) -> Vec<String> {
+    let ready = Ready::new(scenario, guests);
+    let by_seed = |seed| {
+        let mut simulation = Simulation::new(Rc::clone(&ready.engine), &ready.header(seed), Keep::Nothing).unwrap();
+        simulation.run().unwrap();
+        let expectations = simulation.expectations();
+        assert!(!expectations.is_empty());
+        let unmet = expectations.iter().filter(|expectation| !expectation.is_met()).map(Expectation::to_string);
+        let unmet = unmet.chain(simulation.remarks().iter().map(ToString::to_string));
+        unmet.map(|unmet| format!("seed {seed}: {unmet}")).collect::<Vec<_>>()
+    };
+    seeds.flat_map(by_seed).collect()
+}
+
+/// Runs scenarios with their guests.
+///
+/// # Panics
+/// If there is no scenario, or a seed does not meet an expectation.
+pub fn assert_met(told: &[(String, Scenario)], seeds: Range<u64>) {
+    assert!(!told.is_empty());
+    let guests = guests(told);
+    let all = on_all_cores(told, |(name, scenario)| (name, unmet(scenario, seeds.clone(), &guests)));
+    let wrong = all.into_iter().filter(|(_, unmet)| !unmet.is_empty());
+    let wrong: Vec<_> = wrong.map(|(name, unmet)| format!("{name}:\n  {}", unmet.join("\n  "))).collect();
+    assert!(wrong.is_empty(), "{}", wrong.join("\n"));
 }
