@@ -9,7 +9,7 @@ use std::collections::{BTreeMap, BTreeSet};
 fn each_shows_what_it_says() {
     let mut told = told();
     told.retain(|(_, scenario)| scenario.guests() == [None]);
-    assert_met(&told, SEEDS);
+    assert_met(&told, SEEDS, &BTreeMap::new());
 }
 
 #[test]

@@ -11,7 +11,7 @@ use std::rc::Rc;
 fn each_variant_with_a_broken_node_shows_what_it_says() {
     let mut told = told();
     told.retain(|(_, scenario)| scenario.guests() != [None]);
-    assert_met(&told, SEEDS);
+    assert_met(&told, SEEDS, &guests(&told));
 }
 
 /// Leaders of most implementations append an entry of their own, and know no setting that prevents it. That is correct, so no situation and
@@ -21,10 +21,11 @@ fn leaders_with_entries_of_their_own_fail_nothing() {
     let usual = told().into_iter().filter(|(_, scenario)| scenario.guests() == [None]);
     let other = |scenario| Scenario { guest: Some("own_entries_always".into()), ..scenario };
     let told: Vec<_> = usual.map(|(name, scenario)| (name, other(scenario))).collect();
-    assert_met(&told, 1..2);
+    let guests = guests(&told);
+    assert_met(&told, 1..2, &guests);
 
     let (_, figure_8) = told.iter().find(|(name, _)| name == "figure-8").unwrap();
-    let ready = Ready::new(figure_8, &guests(&told));
+    let ready = Ready::new(figure_8, &guests);
     let mut simulation = Simulation::new(Rc::clone(&ready.engine), &ready.header(1), Keep::Nothing).unwrap();
     simulation.run().unwrap();
     let told = simulation.expectations().iter().map(Expectation::to_string).collect::<Vec<_>>().join("\n");

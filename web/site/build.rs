@@ -9,10 +9,13 @@ fn main() {
         ["CARGO_MANIFEST_DIR", "OUT_DIR"].map(|name| PathBuf::from(env::var_os(name).expect("cargo sets it")));
     let (archive, packed) = (out.join("site.br"), here.join("site.br"));
     println!("cargo::rerun-if-changed=build.rs");
+    println!("cargo::rerun-if-env-changed=RAFTBOX_DIST");
     if env::var_os("CARGO_FEATURE_BUILD").is_none() {
         return fs::write(&archive, "").expect("OUT_DIR can be written");
     }
-    if packed.exists() {
+    // In a checkout the file belongs to a running `cargo dist`. One that was killed leaves an old file.
+    let is_package = here.join("Cargo.toml.orig").exists();
+    if packed.exists() && (is_package || env::var_os("RAFTBOX_DIST").is_some()) {
         println!("cargo::rerun-if-changed={}", packed.display());
         fs::copy(&packed, &archive).expect("OUT_DIR can be written");
         return;

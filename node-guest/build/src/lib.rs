@@ -95,6 +95,10 @@ pub fn build(
     wanted: &[&str],
     optimized: Optimized,
 ) -> Result<Vec<Vec<u8>>, String> {
+    // Without a name, cargo would build all guests.
+    if wanted.is_empty() {
+        return Ok(Vec::new());
+    }
     let cargo = env::var_os("CARGO").unwrap_or_else(|| "cargo".into());
     let rustc = Rustc::new(&env::var_os("RUSTC").unwrap_or_else(|| "rustc".into()), Path::new("."))?;
     // Cargo is given a path without links, so that what it prints starts with the same one.

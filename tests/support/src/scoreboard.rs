@@ -8,7 +8,7 @@ use raftbox::sim::engine::wasmtime::Wasmtime;
 use raftbox::sim::world::turn::Turn;
 use raftbox::tools::hunt::judge;
 use raftbox::tools::shrink::{Shrunk, shrink};
-use raftbox_mutants::{Mutant, here};
+use raftbox_mutants::{Mutant, all, build, here};
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
 use std::rc::Rc;
@@ -149,4 +149,18 @@ pub fn each<T: Send>(
         (mutant.name.clone(), result)
     };
     on_all_cores(mutants.iter().filter(|mutant| mutant.is_broken()), one).into_iter().collect()
+}
+
+/// Builds the broken nodes with these names, or all of them, and checks each. Returns the names of those that it checked.
+///
+/// # Panics
+/// If a node does not build, or fails its check.
+pub fn assert_each(names: Option<&[&str]>, check: impl Fn(&Broken<'_>) -> Result<(), String> + Sync) -> Vec<String> {
+    let mut mutants = all(here()).unwrap_or_else(|wrong| panic!("a patch does not apply any more: {wrong}"));
+    let guests = build(here(), &mutants, names).unwrap_or_else(|wrong| panic!("{wrong}"));
+    mutants.retain(|mutant| guests.contains_key(&mutant.name));
+    let (passed, failed): (Vec<_>, Vec<_>) =
+        each(&mutants, &guests, check).into_iter().partition(|(_, result)| result.is_ok());
+    assert!(failed.is_empty(), "{failed:#?}");
+    passed.into_iter().map(|(name, _)| name).collect()
 }

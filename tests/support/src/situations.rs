@@ -42,9 +42,6 @@ pub fn told() -> Vec<(String, Scenario)> {
 pub fn guests(told: &[(String, Scenario)]) -> BTreeMap<String, Vec<u8>> {
     let names: BTreeSet<&str> = told.iter().flat_map(|(_, scenario)| scenario.guests()).flatten().collect();
     let names: Vec<&str> = names.into_iter().collect();
-    if names.is_empty() {
-        return BTreeMap::new();
-    }
     let mutants = all(here()).unwrap_or_else(|wrong| panic!("a patch does not apply any more: {wrong}"));
     build(here(), &mutants, Some(&names)).unwrap_or_else(|wrong| panic!("{wrong}"))
 }
@@ -103,10 +100,9 @@ pub fn unmet(scenario: &Scenario, seeds: Range<u64>, guests: &BTreeMap<String, V
 ///
 /// # Panics
 /// If there is no scenario, or a seed does not meet an expectation.
-pub fn assert_met(told: &[(String, Scenario)], seeds: Range<u64>) {
+pub fn assert_met(told: &[(String, Scenario)], seeds: Range<u64>, guests: &BTreeMap<String, Vec<u8>>) {
     assert!(!told.is_empty());
-    let guests = guests(told);
-    let all = on_all_cores(told, |(name, scenario)| (name, unmet(scenario, seeds.clone(), &guests)));
+    let all = on_all_cores(told, |(name, scenario)| (name, unmet(scenario, seeds.clone(), guests)));
     let wrong = all.into_iter().filter(|(_, unmet)| !unmet.is_empty());
     let wrong: Vec<_> = wrong.map(|(name, unmet)| format!("{name}:\n  {}", unmet.join("\n  "))).collect();
     assert!(wrong.is_empty(), "{}", wrong.join("\n"));

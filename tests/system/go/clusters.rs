@@ -14,7 +14,7 @@ fn go_programs_speak_tcp_and_their_history_is_checked() {
     let folder = tempfile::tempdir().unwrap();
     let [good, bad, small] = ["good.toml", "bad.toml", "small.toml"].map(|name| folder.path().join(name));
     let text = text.replace("\"./", &format!("\"{}/", register.to_str().unwrap().replace('\\', "/")));
-    // A third of the example's time is enough, with three times as many faults.
+    // A third of the example's time is enough, if its faults are three times as frequent.
     let text = text.replace("\"3s\"", "\"1s\"").replace("\"10s\"", "\"3s\"");
     let with_args = |args: &str| text.replace("/client\"", &format!("/client\"\nargs = ['-for=3s', {args}]"));
     fs::write(&good, with_args("")).unwrap();

@@ -55,7 +55,8 @@ pub fn keep(version: &str) -> Result<()> {
 /// Runs a cargo in the checkout, which builds into this target folder.
 pub(crate) fn cargo(args: &[&str], target: &Path, variables: &[(&str, OsString)]) -> Result<()> {
     let mut cargo = Command::new("cargo");
-    cargo.envs(variables.iter().map(|(name, value)| (name, value)));
+    // The build script of `raftbox-site` then takes the archive that `dist` has packed.
+    cargo.env("RAFTBOX_DIST", "1").envs(variables.iter().map(|(name, value)| (name, value)));
     // A folder in the user's configuration would be another one than ours.
     cargo.args(args).arg("--target-dir").arg(target).current_dir(workspace());
     let status = cargo.status().context("cargo does not start")?;
