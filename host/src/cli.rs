@@ -3,69 +3,40 @@
 //! Tests call [`main_with`] in their own process. It writes styled text, so a caller whose writer is not a terminal
 //! must remove the styles. The binary uses `anstream` for this, which also respects `NO_COLOR`.
 //!
+//! The files of this module read arguments and print. Each subcommand has one with its name, and these help them:
+//!
 //! | file | contents |
 //! |---|---|
-//! | `run` | `run` |
-//! | `watch` | prints the timeline or the events of a run, live or in a replay |
-//! | `events` | selects events, and prints them as lines or as JSON |
-//! | `plan` | builds the plan of a run from a scenario and the arguments, or from a link |
-//! | `replay` | `replay` and `diff` |
-//! | `check` | `check`: checks histories |
-//! | `shrink` | `shrink`: reduces a failing run |
-//! | `hunt` | `hunt`: runs many seeds |
-//! | `conformance` | `conformance`: runs a node in all known situations |
-//! | `seeds` | runs seeds on all cores, for `hunt` and for programs |
-//! | `book`, `junit` | the ledger and the JUnit report of these seeds |
-//! | `programs` | `test`: runs a WASI command |
-//! | `go` | `go test`: builds and runs Go tests |
-//! | `cargo` | `cargo test`: builds and runs Rust tests |
-//! | `schedules` | `--shrink` of tests, and the coverage of interruptions |
+//! | `watch`, `events`, `state` | print the timeline, the events and the states of nodes of one run |
+//! | `report` | prints the result of one run, as text or as JSON |
+//! | `plan` | links of runs, and warnings about a plan |
+//! | `seeds` | the options and the progress of a search |
+//! | `findings`, `junit` | print the failures and the result of a search |
+//! | `programs` | `test`, and the loop over test programs for `go` and `cargo` |
+//! | `schedules`, `lanes` | print the interruptions that a failing test needs |
 //! | `tool_flags` | separates the flags of raftbox from those of Go and cargo |
-//! | `cluster` | `cluster`: runs programs on a simulated network |
-//! | `findings` | prints the failures of a hunt while it runs |
 //! | `interrupts` | handles Ctrl-C and other signals |
-//! | `completions` | `completions`: prints a script for shells |
-//! | `lesson` | `lesson`: explains a situation |
-//! | `html` | `run --html`: writes the page and a run as one document |
-//! | `scenarios` | `scenarios`: lists the built-in scenarios, or prints one |
-//! | `guest` | finds, checks and compiles guests; `lint` |
-//! | `crates` | builds a guest from the folder of its crate |
-//! | `new` | `new`: creates a crate with a Raft node |
-//! | `files` | reads and writes files |
-//! | `cache` | `cache`: shows and empties the cache, and keeps it small |
-//! | `report` | prints the table of nodes, the verdicts and the statistics, as text or as JSON |
-//! | `state` | the state of nodes, in the words of their guest |
-//! | `paint` | colours and line lengths |
-//! | `error` | the reasons why a command fails, and their exit codes |
-//! | [`serve`] | `serve`: serves the page on this machine only |
-//! | `page_data` | writes the scenarios, lessons and guests that the page loads |
-//! | `site` | finds the page and the broken nodes, which are packed into the command or built in a checkout |
-//!
-//! Only this module reads wall time. The command prints it, and no run depends on it.
+//! | `paint`, `patient` | colours, line lengths, and an output that may fail |
 
-mod book;
 mod cache;
 mod cargo;
 mod check;
 mod cluster;
 mod completions;
 mod conformance;
-mod crates;
-mod error;
 mod events;
-mod files;
 mod findings;
 mod go;
-mod guest;
-mod html;
 mod hunt;
 mod interrupts;
 mod junit;
+mod lanes;
 mod lesson;
+mod lint;
+mod merge;
 mod new;
-#[doc(hidden)]
-pub mod page_data;
 mod paint;
+mod patient;
 mod plan;
 mod programs;
 mod replay;
@@ -76,19 +47,23 @@ mod schedules;
 mod seeds;
 pub mod serve;
 mod shrink;
-mod site;
 mod state;
 mod tool_flags;
 mod watch;
 
-pub use cargo::wrap_rustc;
+pub use crate::environment::Environment;
 pub use interrupts::{Signal, interrupt, signal};
+#[doc(hidden)]
+pub use {crate::environment::Environment as Surroundings, crate::site::page_data, cargo::wrap_rustc};
 
+use crate::Error;
+use crate::cluster::Changes;
 use crate::event::units::{Size, Span};
 use crate::scenario::{GUIDE, Scenario};
+use crate::tools::error::wrong;
+use crate::tools::files;
 use clap::builder::styling::{AnsiColor, Styles};
 use clap::{Args, Parser, Subcommand, ValueEnum, ValueHint};
-use error::{CliError, refuses_settings, wrong};
 use events::Filter;
 use std::ffi::OsString;
 use std::io::{self, Write};
@@ -118,6 +93,20 @@ Exit codes:
   3  no result: not enough memory, a call into a node that does not return, or an output that cannot be written
   130, 143  interrupted by Ctrl-C or by a signal to terminate, before anything failed";
 
+const USES: &str = "\
+Your Raft:
+  raftbox new my-raft                           create a crate with a Raft node, and its test
+  raftbox hunt chaos --guest my-raft            check Raft's properties under random faults
+Your servers, in Go or Rust:
+  raftbox new my-etcd --servers etcd            create an example of a cluster file
+  raftbox cluster cluster.toml --seeds 0..200   check exits, leaders and linearizability
+Your tests:
+  raftbox go test ./... --seeds 0..1000         run them under 1000 schedules
+  raftbox cargo test --seeds 0..1000            the same for tests on tokio
+The page:
+  raftbox serve                                 watch a cluster in the browser, and break it
+  raftbox lesson figure-8                       explain a situation in the terminal, and run it";
+
 const EXAMPLES: &str = "\
 Examples:
   raftbox                                  watch the tour: elections, a partition, a crash
@@ -126,9 +115,8 @@ Examples:
   raftbox run chaos --seed 7 --out 7.run   save the run
   raftbox replay 7.run                     run it again, and compare every event
   raftbox run tour --events | less         print every event, one per line
-  raftbox lesson figure-8                  explain a situation, and run it
-  raftbox run figure-8:by-count            run the same situation with a broken node
-  raftbox new my-raft                      create a crate with a Raft node of your own
+  raftbox run figure-8:by-count            run a situation with a broken node
+  raftbox run cluster.toml --for 5s        run your own servers
   raftbox run calm --guest my-raft         run your own node instead of the built-in one
   raftbox run rolling-upgrade --guest new.wasm --old old.wasm
                                            restart each node with a new build, and then go back";
@@ -147,12 +135,12 @@ Examples:
   raftbox scenarios figure-8 > mine.toml   start your own scenario from a built-in one
   raftbox scenarios --guide | less         read how to write a scenario, with an example of every step";
 
-/// Deterministic Raft sandbox: each node is a WebAssembly guest, and the same seed always gives the same run.
+/// Runs Raft nodes, servers and tests under a seed. The same seed always gives the same run.
 ///
 /// Without a command, raftbox runs the scenario `tour`.
 #[derive(Parser, Debug)]
 #[command(name = "raftbox", version, styles = STYLES, max_term_width = 100)]
-#[command(after_help = format!("{EXAMPLES}\n\n{EXIT_CODES}"))]
+#[command(after_help = format!("{USES}\n\n{EXIT_CODES}"))]
 struct Cli {
     #[command(subcommand)]
     command: Option<Command>,
@@ -165,6 +153,8 @@ enum Command {
     Run(Run),
     /// Run many seeds of a scenario, and print every failure
     Hunt(hunt::Args),
+    /// Print one report for the ledgers of several machines
+    Merge(merge::Args),
     /// Run your node in all situations that raftbox knows, and print which of them it passes
     Conformance(conformance::Args),
     /// Explain a Raft situation: what to watch for, a question, and the run that answers it
@@ -208,11 +198,11 @@ enum Command {
 
 #[derive(Args, Debug)]
 struct Run {
-    /// Built-in scenario (see `raftbox scenarios`) or path of a .toml file; add :VARIANT to run a variant
+    /// Built-in scenario (see `raftbox scenarios`), path of a .toml file, or a pack; add :VARIANT to run a variant
     #[arg(default_value = "tour")]
     scenario: String,
 
-    /// Seed of all random choices; the same seed gives the same run [default: the seed in the scenario, or 1]
+    /// Seed of all random choices; the same seed gives the same run [default: the seed in the scenario, or 1; for programs 0, their usual schedule]
     #[arg(long, value_name = "N", value_parser = seed, allow_negative_numbers = true, help_heading = "Run options")]
     seed: Option<u64>,
     #[command(flatten)]
@@ -235,7 +225,7 @@ struct Run {
     #[arg(long, requires = "out", conflicts_with = "causes_only", help_heading = "Files to write")]
     plan_only: bool,
 
-    /// Write the requests and replies of all clients in Jepsen's format (EDN), for `raftbox check` and other checkers
+    /// Write the requests and replies of all clients in Jepsen's format (EDN; JSON lines for programs), for `raftbox check` and other checkers
     #[arg(long, value_name = "FILE", value_hint = ValueHint::FilePath, help_heading = "Files to write")]
     history: Option<PathBuf>,
     /// Write the run and the page as one HTML file, which works in any browser without a network
@@ -250,7 +240,7 @@ struct Run {
 }
 
 /// The options that determine a run, in addition to the scenario and the seed.
-#[derive(Args, Debug, Default)]
+#[derive(Args, Clone, Debug, Default)]
 struct What {
     /// Number of nodes, 1 to 9 [default: from the scenario]
     #[arg(long, value_name = "N", value_parser = whole, allow_negative_numbers = true, help_heading = "Run options")]
@@ -277,6 +267,13 @@ struct What {
     /// Memory of each node, 1MiB to 256MiB [default: from the scenario, or 4MiB]
     #[arg(long, value_name = "SIZE", value_parser = quantity::<Size>, help_heading = "Run options")]
     arena: Option<Size>,
+}
+
+impl What {
+    fn changes(&self) -> Changes {
+        let Self { nodes, profile, duration, set, without, guest, old, arena } = self.clone();
+        Changes { nodes, profile, duration, set, without, guest, old, arena, ..Changes::default() }
+    }
 }
 
 #[derive(Args, Debug)]
@@ -319,13 +316,13 @@ enum Format {
 
 #[derive(Args, Debug)]
 struct Replay {
-    /// Run file to replay. A run of `raftbox cluster` allows only the options --quiet and --format
+    /// Run file to replay
     #[arg(value_name = "RUN", value_hint = ValueHint::FilePath)]
     run: PathBuf,
     /// Guest that made the run, if the file does not contain it; with --current, the guest to compare with
     #[arg(long, value_name = "FILE", value_hint = ValueHint::FilePath)]
     guest: Option<PathBuf>,
-    /// Run the same plan with the current node, and print the first event that differs
+    /// Run the same plan with the current node or programs, and print the first event that differs
     #[arg(long)]
     current: bool,
     #[command(flatten)]
@@ -357,7 +354,7 @@ struct Lint {
 
 #[derive(Args, Debug)]
 struct Serve {
-    /// Run file to open in the page, or the file of a cluster of programs to run there
+    /// Run file to open in the page, or a scenario, a cluster file or a pack to run there
     #[arg(value_name = "FILE", value_hint = ValueHint::FilePath)]
     run: Option<PathBuf>,
     /// Port on this machine; 0 selects a free port
@@ -410,34 +407,23 @@ fn setting(text: &str) -> Result<(String, String), String> {
     pair.ok_or_else(|| "expected NAME=VALUE, for example election_min=300ms".into())
 }
 
-/// The name of this type in release 0.1.0.
-pub use self::Environment as Surroundings;
-
-/// The environment in which the command runs.
-#[derive(Clone, Debug, Default)]
-pub struct Environment {
-    /// The number of columns of the terminal. `None` if the output is not a terminal; then lines can have any length.
-    pub width: Option<usize>,
-    /// The folder for compiled modules.
-    pub cache: Option<PathBuf>,
-    /// The checkout that contains the page to serve.
-    pub checkout: Option<PathBuf>,
-    /// Whether the command may show a progress bar on the error output.
-    pub progress: bool,
+/// Returns the output for notes and warnings. In JSON every line is an object, so it has none.
+fn notes(is_text: bool, out: &mut dyn Write) -> Box<dyn Write + '_> {
+    if is_text { Box::new(out) } else { Box::new(io::sink()) }
 }
 
-impl Environment {
-    /// Returns the terminal and the cache folder of this process, and the checkout in which it was started or built.
-    #[must_use]
-    pub fn of_this_process() -> Self {
-        use etcetera::BaseStrategy as _;
-        let width = terminal_size::terminal_size_of(io::stdout()).map(|(width, _)| usize::from(width.0));
-        let cache = etcetera::choose_base_strategy().ok().map(|user| user.cache_dir().join("raftbox"));
-        let folders = [std::env::current_dir(), std::env::current_exe()];
-        let checkout = folders.iter().flatten().find_map(|folder| site::checkout(folder));
-        let progress = io::IsTerminal::is_terminal(&io::stderr());
-        Self { width, cache, checkout, progress }
+/// Prints an error, and returns its exit code.
+fn report(error: &Error, err: &mut dyn Write) -> u8 {
+    let (text, code) = match error {
+        Error::Input(_) | Error::Build(_) => (error.to_string(), code::INPUT),
+        // The reader closed the pipe, which is no error.
+        Error::Output(error) if error.kind() == io::ErrorKind::BrokenPipe => return code::WELL,
+        _ => (error.to_string(), code::ABORTED),
+    };
+    for message in text.split(|c| c == '\n' && matches!(error, Error::File(_))) {
+        drop(writeln!(err, "{0}error{0:#}: {message}", paint::ERROR));
     }
+    code
 }
 
 /// Runs the command with these arguments, and returns its exit code. The first argument is the name of the command.
@@ -464,23 +450,21 @@ pub fn main_with(
     if let Some(what) = cache::keep_small(environment) {
         drop(writeln!(err, "warning: {what}"));
     }
-    done.unwrap_or_else(|error| error.report(err))
+    done.unwrap_or_else(|error| report(&error, err))
 }
 
 impl Cli {
-    fn execute(self, environment: &Environment, out: &mut dyn Write, err: &mut dyn Write) -> Result<u8, CliError> {
+    fn execute(self, environment: &Environment, out: &mut dyn Write, err: &mut dyn Write) -> Result<u8, Error> {
         match self.command {
             None => match Self::parse_from(["raftbox", "run"]).command {
                 Some(Command::Run(run)) => run::run(&run, environment, out),
                 _ => unreachable!("`raftbox run` is the command run"),
             },
-            Some(Command::Run(run)) if cluster::describes(&run.scenario) => {
-                cluster::run(&run::of_programs(&run)?, environment, out, err)
-            }
             Some(Command::Run(run)) => run::run(&run, environment, out),
             Some(Command::Replay(replay)) => replay::replay(&replay, environment, out),
             Some(Command::Diff(diff)) => replay::diff(&diff, environment, out),
             Some(Command::Hunt(args)) => hunt::hunt(&args, environment, out, err),
+            Some(Command::Merge(args)) => merge::run(&args, environment, out, err),
             Some(Command::Conformance(args)) => conformance::run(&args, environment, out),
             Some(Command::Shrink(args)) => shrink::run(&args, environment, out),
             Some(Command::Check(args)) => check::run(&args, environment, out),
@@ -489,7 +473,7 @@ impl Cli {
             Some(Command::Go(args)) => go::run(&args, environment, out, err),
             Some(Command::Cluster(args)) => cluster::run(&args, environment, out, err),
             Some(Command::New(args)) => new::run(&args, out),
-            Some(Command::Lint(lint)) => guest::lint(&lint.guest, lint.arena, out),
+            Some(Command::Lint(lint)) => lint::lint(&lint.guest, lint.arena, out),
             Some(Command::Lesson(args)) => lesson::lesson(&args, environment, out),
             Some(Command::Serve(args)) => serve::serve(&args, environment, out),
             Some(Command::Cache(args)) => cache::run(&args, environment, out),

@@ -1,47 +1,100 @@
-//! Runs Raft clusters deterministically. Every node is a WebAssembly guest, and the host answers its clock, randomness,
-//! network and disk.
+//! Runs Raft nodes, servers and tests under a seed. The seed decides every message, crash and switch of threads, so the same
+//! seed always gives the same run.
 //!
-//! The inputs of a run are a [plan](scenario::plan::Plan): a [scenario], a seed, and manual steps. The
-//! [scheduler](sim::scheduler) picks the next event, and the [world] applies it to a node through an
-//! [engine]. The [checkers](check) judge each event, and the [trace] records it.
-//! [`simulation`] is the loop. The same plan and the same guest give the same digest on every machine.
+//! | you have | in a `#[test]` | raftbox checks |
+//! |---|---|---|
+//! | a Raft node for raftbox | `Cluster::built_in("chaos")?.guest("my-raft").search(0..200).check()` | the properties of Raft |
+//! | servers in Go or Rust | `Cluster::open("cluster.toml")?.search(0..200).check()` | exits, leaders and linearizability |
+//! | Go or Rust tests | `Test::go("queue")?.search(0..1000).check()` | the tests, under many schedules |
+//!
+//! A [`Cluster`] or a [`Test`] runs one seed and returns its [`Outcome`], with each [`Failure`]. A [`Search`] runs many seeds on all
+//! cores, and returns a [`Summary`]. An [`Error`] means that there is no result.
 //!
 //! ```
-//! # #[cfg(feature = "cli")] {
-//! use raftbox::check::Verdict;
-//! use raftbox::event::trace::Keep;
-//! use raftbox::scenario::Scenario;
-//! use raftbox::scenario::plan::{Header, Plan, sha256};
-//! use raftbox::sim::engine::wasmtime::{Compiled, Options, Wasmtime};
-//! use raftbox::sim::simulation::Simulation;
-//! use std::rc::Rc;
+//! # #[cfg(feature = "run")] {
+//! let cluster = raftbox::Cluster::built_in("lossy")?.nodes(3).run_for("1s");
+//! cluster.search(0..4).check();
 //!
-//! let scenario = Scenario::read("example", "nodes = 3\nfor = \"1s\"", None).unwrap();
-//! let guest = raftbox_guest_bytes::BYTES;
-//! let admitted = raftbox::sim::gate::admit(guest, Some(scenario.arena.0)).unwrap().metered();
-//! let compiled = Compiled::new(vec![admitted], &Options::default()).unwrap();
-//! let engine = Rc::new(Wasmtime::new(&compiled).unwrap());
-//!
-//! let header = Header::new(Plan { scenario, seed: 7, interventions: vec![] }, sha256(guest));
-//! let mut run = Simulation::new(engine, &header, Keep::Nothing).unwrap();
-//! run.run().unwrap();
-//! assert!(run.record().checkers.verdicts().iter().all(|(_, verdict)| *verdict == Verdict::Pass));
+//! let outcome = cluster.run(7)?;
+//! assert!(outcome.is_well());
+//! assert_eq!(outcome.digest, cluster.run(7)?.digest);
 //! # }
+//! # Ok::<(), raftbox::Error>(())
 //! ```
 //!
-//! Without default features the library has no engine, and builds for `wasm32-unknown-unknown`.
+//! # Add it to a project
+//!
+//! ```toml
+//! [dev-dependencies]
+//! raftbox = { path = "../raftbox/host" }   # a clone of its repository; or git = "..."
+//!
+//! # raftbox compiles programs to machine code and simulates them. Without this line, both are many times slower.
+//! [profile.dev.package."*"]
+//! opt-level = 1
+//! ```
+//!
+//! Cargo runs a test in the folder of its package, so relative paths start there. Go programs need [Go](https://go.dev/dl) on the
+//! path. The first search compiles each program, which takes from seconds to minutes, and keeps it in the user's cache folder.
+//!
+//! # Below these types
+//!
+//! The modules of this crate are the layers of the simulator. You need them only to build tools of your own: a [scenario] and a seed
+//! go into the [simulator](sim), which produces [events](event). The [checkers](check) judge these, and [`explain`] describes them.
+//!
+//! | feature | content |
+//! |---|---|
+//! | `run` | [`Cluster`] and [`Test`] |
+//! | `cli` (default) | the same, and the command |
+//! | `native` (default) | Raft nodes as native code, for debuggers: see [`Campaign`](tools::campaign::Campaign) |
+//! | none | the layers without an engine. They build for `wasm32-unknown-unknown` |
+
+#[cfg(feature = "run")]
+mod cluster;
+#[cfg(feature = "run")]
+mod environment;
+#[cfg(feature = "run")]
+mod pack;
+#[cfg(feature = "run")]
+mod site;
+#[cfg(feature = "run")]
+mod test;
+
+#[cfg(feature = "run")]
+pub use {cluster::Cluster, test::Test};
+#[cfg(not(target_family = "wasm"))]
+#[doc(inline)]
+pub use {
+    raftbox_scenario::judgement::Broken as Failure,
+    raftbox_tools::error::Error,
+    raftbox_tools::hunt::Outcome,
+    raftbox_tools::search::{Search, Summary},
+};
 
 /// The events of a run: causes and effects, their binary form, digests, times and random numbers.
 pub mod event {
     pub use raftbox_event::*;
     // The path of release 0.1.0.
+    #[doc(hidden)]
     pub use raftbox_explain::event_lines as text;
+}
+
+/// Runs a cluster: schedules its events, applies them, and records them.
+pub mod sim {
+    pub use raftbox_sim::*;
+
+    /// The engines that run guests and programs.
+    pub mod engine {
+        #[cfg(feature = "wasmtime")]
+        #[doc(inline)]
+        pub use raftbox_programs::engine as programs;
+        pub use raftbox_sim::engine::*;
+    }
 }
 
 #[doc(inline)]
 pub use {
     raftbox_check as check, raftbox_explain as explain, raftbox_observe as observe, raftbox_scenario as scenario,
-    raftbox_sim as sim, raftbox_tools as tools,
+    raftbox_tools as tools,
 };
 
 #[cfg(feature = "cli")]
@@ -51,14 +104,19 @@ pub mod cli;
 pub mod manual;
 
 // The paths of release 0.1.0.
-pub use check::history::{self, linearizability};
-pub use event::{clock, trace, units};
-pub use explain::{timeline, view};
-pub use observe::{links as cuts, nodes, unsynced};
-pub use scenario::{expectation, fact, lesson, plan, release};
-pub use sim::{draw, engine, gate, scheduler as agenda, simulation, world};
 #[cfg(feature = "wasmtime")]
+#[doc(hidden)]
 pub use tools::campaign;
-pub use tools::{branch, run_file as runfile, share_link as link};
 #[cfg(not(target_family = "wasm"))]
+#[doc(hidden)]
 pub use tools::{hunt, shrink};
+#[doc(hidden)]
+pub use {
+    check::history::{self, linearizability},
+    event::{clock, trace, units},
+    explain::{timeline, view},
+    observe::{links as cuts, nodes, unsynced},
+    scenario::{expectation, fact, lesson, plan, release},
+    sim::{draw, engine, gate, scheduler as agenda, simulation, world},
+    tools::{branch, run_file as runfile, share_link as link},
+};

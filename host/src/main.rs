@@ -1,6 +1,6 @@
 //! The `raftbox` command. Its code is in [`raftbox::cli`], so tests can run it in their own process.
 
-use raftbox::cli::{Environment, Signal, main_with, signal, wrap_rustc};
+use raftbox::cli::{Environment, Signal, main_with, signal};
 use std::io::{BufWriter, Write as _};
 use std::process::ExitCode;
 
@@ -39,9 +39,6 @@ fn handle_panics() {
 
 fn main() -> ExitCode {
     handle_panics();
-    if let Some(code) = wrap_rustc() {
-        std::process::exit(code);
-    }
     handle_signals();
     let mut out = BufWriter::with_capacity(1 << 16, anstream::AutoStream::auto(std::io::stdout().lock()));
     // Progress bars write to the error output from other threads, so it is not locked.

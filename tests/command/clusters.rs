@@ -179,14 +179,39 @@ fn a_step_waits_for_output() {
 }
 
 #[test]
-fn sigterm_ends_a_program_without_a_failure_and_keeps_its_writes() {
+fn a_signal_ends_a_program_without_a_failure_and_keeps_its_writes() {
     let again = "[[step]]\nonce = \"role of S1 = down\"\ndo = \"restart\"\nnode = \"S1\"";
-    let toml = format!("nodes = 1\n{}{again}", steps(&[(1, "do = \"terminate\"")]));
-    for seed in 0..10 {
-        let seen = run(&[counts_starts("", "")], &toml, seed);
-        assert_eq!((seen.output.as_str(), seen.failures), ("0 1", vec![]));
+    for verb in ["terminate", "kill"] {
+        let toml = format!("nodes = 1\n{}{again}", steps(&[(1, &format!("do = {verb:?}"))]));
+        for seed in 0..10 {
+            let seen = run(&[counts_starts("", "")], &toml, seed);
+            assert_eq!((seen.output.as_str(), seen.failures), ("0 1", vec![]));
+        }
+        let mistake = Scenario::read("guests.toml", &toml, None).unwrap_err().to_string();
+        assert!(mistake.contains("only programs get signals"), "{mistake}");
     }
-    assert!(Scenario::read("guests.toml", &toml, None).unwrap_err().to_string().contains("only programs get signals"));
+}
+
+#[test]
+fn random_signals_restart_programs_and_only_sigkill_ends_one_that_ignores_sigterm() {
+    let import = "(import \"raftbox\" \"on_sigterm\" (func $on_sigterm (param i32)))";
+    let start = format!(r#"(func (export "_start") (call $on_sigterm (i32.const 1)) (loop {WAIT} (br 0)))"#);
+    let program = Program::new(&wat::parse_str(format!("(module {import} {HEAD} {start})")).unwrap(), None).unwrap();
+    let ignores = Kind { program, settings: Settings::new("program".into()) };
+    let exits = |kind: &Kind, faults: &str| {
+        let (_, simulation) = simulate(std::slice::from_ref(kind), &format!("nodes = 1\n{faults}"), 1);
+        assert_eq!(simulation.record().checkers.programs().unwrap().failures(), []);
+        let code = |(_, event)| if let Event::Effect(Effect::Exited { code, .. }) = event { Some(code) } else { None };
+        let mut codes: Vec<u32> = simulation.record().trace.iter().filter_map(code).collect();
+        assert!(codes.len() != 1, "it starts again");
+        codes.dedup();
+        codes
+    };
+    let every = |kind: &str| format!("faults.{kind} = {{ every = '2s', lasts = '100ms' }}");
+    assert_eq!(exits(&counts_starts("", ""), &every("terminate")), [143]);
+    assert_eq!(exits(&ignores, &every("terminate")), [137]);
+    assert_eq!(exits(&ignores, &every("kill")), [137]);
+    assert_eq!(exits(&ignores, &format!("{}\nfaults.without = ['kill']", every("kill"))), [0; 0]);
 }
 
 /// A program that prints a line some seconds after each start.
@@ -317,7 +342,8 @@ fn run_and_hunt_take_clusters_and_check_their_expectations() {
         path(name)
     };
     let (met, unmet) = (write("met.toml", "S1 has printed ready"), write("unmet.toml", "lines printed by S1 = 2"));
-    assert_eq!(command(&["run", &met]), command(&["cluster", &met]));
+    let story = |tool| command(&[tool, &met]).0.split_inclusive('\n').take(8).collect::<String>();
+    assert!(story("run") == story("cluster") && story("run").contains("digest"), "{}", story("run"));
     assert_eq!(command(&["run", &met]).1, 0);
     for arguments in [["run", &unmet, "--seed", "3"], ["hunt", &unmet, "--seeds", "0..3"]] {
         let (said, code) = command(&arguments);
@@ -326,9 +352,9 @@ fn run_and_hunt_take_clusters_and_check_their_expectations() {
     let idle = path("idle.toml");
     fs::write(&idle, "step = [{ at = '1s', do = 'crash', node = 'leader' }]\n[program]\nwasm = 'a.wasm'").unwrap();
     let (said, _) = command(&["cluster", &idle, "--seeds", "0..3"]);
-    assert!(said.contains("warning: in every seed, step 1") && said.contains("no server has logged"), "{said}");
+    assert!(said.contains("(in every seed)") && said.contains("no server has logged"), "{said}");
     let (said, code) = command(&["run", &met, "--nodes", "3"]);
-    assert!(code == 2 && said.contains("--nodes is for Raft guests"), "{said}");
+    assert!(code == 0 && said.contains("S3: ready"), "{said}");
     let (said, code) = command(&["run", "calm", "--set", "x=1"]);
     assert!(code == 2 && !said.contains("programs"), "{said}");
 }
@@ -393,7 +419,7 @@ fn a_saved_run_needs_neither_its_programs_nor_their_files() {
     let (said, code) = command(&["replay", &failed, "--format", "json"]);
     let said: serde_json::Value = serde_json::from_str(&said).unwrap();
     assert_eq!((code, &said["same"], &said["ok"]), (1, &true.into(), &false.into()));
-    assert_eq!(said["failures"][0]["message"], "ends with exit code 1");
+    assert_eq!(said["failures"][0]["message"], "ends with exit code 1; its last line: hello");
 
     let released = Path::new(env!("CARGO_MANIFEST_DIR")).join("released/0.1.1/register-cluster.run");
     let (said, code) = command(&["serve", released.to_str().unwrap()]);

@@ -1,7 +1,7 @@
 //! The manual says what the code does: its tables have each setting, fault and property, and its links lead somewhere.
 
 use raftbox::check::Checkers;
-use raftbox::scenario::{LIBRARY, variants};
+use raftbox::scenario::{AddedFaults, Faults, LIBRARY, variants};
 use raftbox_mutants::here as root;
 use std::collections::BTreeSet;
 use std::fs;
@@ -38,12 +38,8 @@ fn every_setting_of_a_node_is_in_the_manual() {
 
 #[test]
 fn every_random_fault_is_in_the_manual() {
-    let source = read("host/scenarios/src/faults.rs");
-    let table = source.split("\nfaults! {").nth(1).and_then(|rest| rest.split("\n}").next()).unwrap();
-    let name = |line: &str| {
-        line.trim().split_once(": ").filter(|(name, _)| !name.contains(' ')).map(|(name, _)| name.to_owned())
-    };
-    let mut faults: BTreeSet<String> = table.lines().filter_map(name).collect();
+    let mut faults: BTreeSet<String> =
+        Faults::KINDS.iter().chain(AddedFaults::KINDS).map(ToString::to_string).collect();
     assert!(faults.len() >= 26, "{faults:?}");
     faults.extend(["from", "until", "once", "swarm", "core", "budget"].map(str::to_owned));
     assert_complete("docs/faults.md", &faults);
@@ -72,7 +68,8 @@ fn every_built_in_scenario_is_in_the_manual() {
 fn pages() -> Vec<String> {
     let docs = fs::read_dir(root().join("docs")).unwrap();
     let docs = docs.map(|entry| format!("docs/{}", entry.unwrap().file_name().to_string_lossy()));
-    let others = ["README.md", "ARCHITECTURE.md", "host/scenarios/README.md", "tests/mutants/README.md"];
+    let others =
+        ["README.md", "ARCHITECTURE.md", "CONTRIBUTING.md", "host/scenarios/README.md", "node-guest/mutants/README.md"];
     docs.filter(|path| path.ends_with(".md")).chain(others.map(str::to_owned)).collect()
 }
 
@@ -112,7 +109,7 @@ fn every_link_in_the_manual_leads_somewhere() {
 
 #[test]
 fn every_path_in_the_architecture_exists() {
-    let text = read("ARCHITECTURE.md");
+    let text = read("ARCHITECTURE.md") + &read("CONTRIBUTING.md");
     let paths = text
         .split('`')
         .skip(1)
@@ -120,6 +117,8 @@ fn every_path_in_the_architecture_exists() {
         .filter(|code| code.contains('/') && !code.contains([' ', '<', '*', '{', ':']));
     // Paths may leave out the folder that their table is about.
     let exists = |path: &str| ["", "host", "web"].iter().any(|top| root().join(top).join(path).exists());
+    // A release builds these.
+    let paths = paths.filter(|path| !path.starts_with("target/") && !path.contains("VERSION"));
     let gone: Vec<_> = paths.filter(|path| !exists(path)).collect();
-    assert!(gone.is_empty(), "ARCHITECTURE.md names {gone:?}");
+    assert!(gone.is_empty(), "ARCHITECTURE.md or CONTRIBUTING.md names {gone:?}");
 }

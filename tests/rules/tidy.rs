@@ -89,13 +89,8 @@ fn the_raft_core_knows_no_boundary_no_bytes_and_no_clock() {
 #[test]
 fn only_the_boundary_is_foreign() {
     absent("node-guest/src", &["extern ", "unsafe"], &[], "only the abi crate has `extern`");
-    absent("host", &["unsafe "], &["host/sim/src/engine/wasmtime"], "only the engine loads foreign code");
-    absent(
-        "programs",
-        &["unsafe "],
-        &["programs/src/cache.rs", "programs/guest"],
-        "only the cache loads compiled code",
-    );
+    let foreign = ["host/sim/src/engine/wasmtime", "host/sim/src/cache.rs", "host/toolchain/rust"];
+    absent("host", &["unsafe "], &foreign, "only the engine and the cache load compiled code");
     absent(
         "web",
         &["unsafe ", "extern \"C\" fn"],
@@ -107,7 +102,8 @@ fn only_the_boundary_is_foreign() {
 #[test]
 fn an_engine_is_named_in_its_own_file_alone() {
     let words = ["use wasmtime", "wasmtime::Store", "wasmtime::Module", "wasmtime::Engine"];
-    absent("host", &words, &["host/sim/src/engine/wasmtime"], "only engine/wasmtime.rs names wasmtime");
+    let engines = ["host/sim/src/engine/wasmtime", "host/sim/src/cache.rs", "host/programs"];
+    absent("host", &words, &engines, "only the engines and their cache name wasmtime");
     absent("host", &["js_sys", "wasm_bindgen"], &[], "the browser is none of the host's business");
 }
 
@@ -144,7 +140,7 @@ fn the_page_stands_on_the_host_and_nothing_stands_on_the_page() {
         let host = manifest.lines().find(|line| line.starts_with("raftbox = ")).unwrap();
         assert!(host.contains("default-features = false"), "{package} takes more of the host than it needs");
     }
-    let layers = ["event", "observe", "check", "scenarios", "gate", "sim", "explain", "tools"]
+    let layers = ["event", "observe", "check", "scenarios", "gate", "sim", "programs", "toolchain", "explain", "tools"]
         .map(|layer| format!("host/{layer}"));
     for below in layers.iter().map(String::as_str).chain(["host", "node-guest", "node-guest/abi", "node-guest/bytes"]) {
         assert!(!manifest(&format!("{below}/Cargo.toml")).contains("raftbox-web"), "{below} points to the page");
@@ -154,17 +150,17 @@ fn the_page_stands_on_the_host_and_nothing_stands_on_the_page() {
 #[test]
 fn nothing_that_makes_a_run_reads_the_machine() {
     let words = ["std::time", "Instant", "SystemTime", "std::env", "thread_rng", "HashMap", "HashSet", "f32", "f64"];
-    let command = ["host/src/cli", "host/src/main.rs", "host/sim/src/engine/wasmtime", "host/tools/src/campaign.rs"];
-    absent("host", &words[..7], &command, "time, chance and order are the plan's");
+    // These files build programs, keep them, or choose seeds. None of them is part of a run.
+    let outside = ["host/src", "host/toolchain", "host/sim/src/cache.rs", "host/tools/src/search"];
+    let outside = [&outside[..], &["host/sim/src/engine/wasmtime"]].concat();
+    absent("host", &words[..4], &outside, "time is the plan's");
+    absent("host", &words[4..7], &[], "chance and order are the plan's");
     // The gate names floats, to rewrite them. Programs with floats test this.
     let gate = ["host/gate", "host/sim/src/engine/wasmtime/tests.rs", "host/src/cli"];
     absent("host", &words[7..], &gate, "a float differs between engines");
     absent("node-guest/src", &words, &[], "time, chance and order are the host's");
     // Places on a screen are floats, and a browser's timers take a duration; neither reaches a run.
     absent("web/src", &words[1..7], &[], "time, chance and order are the plan's");
-    // The times of its files show which parts of the cache are old.
-    let cache = ["programs/src/cache.rs"];
-    absent("programs/src", &words, &cache, "a program depends on its settings and its seed");
     absent("web/src", &["std::time", "f32", "f64"], &["web/src/page"], "time is virtual, and a float differs");
 }
 
@@ -200,6 +196,7 @@ fn the_host_links_the_guests_vocabulary_and_not_its_behaviour() {
 fn chance_is_drawn_in_few_places() {
     let drawers = [
         "host/event/src/draw.rs",
+        "host/programs/src/chance.rs",
         "host/scenarios/src/swarm.rs",
         "host/sim/src/scheduler",
         "host/sim/src/world/turn.rs",
@@ -215,7 +212,7 @@ fn chance_is_drawn_in_few_places() {
 
 #[test]
 fn no_test_is_ignored_and_nothing_is_left_undone() {
-    for folder in APART.into_iter().chain(["host", "node-guest", "programs", "tests", "benches", "web"]) {
+    for folder in APART.into_iter().chain(["host", "node-guest", "tests", "benches", "web"]) {
         absent(folder, &["todo!(", "unimplemented!(", "dbg!("], &["tests/rules/tidy.rs"], "what is there works");
         for (path, text) in sources(folder).into_iter().filter(|(path, _)| path != "tests/rules/tidy.rs") {
             assert!(path.starts_with("tests/system/data/") || !text.contains("#[ignore"), "{path} ignores a test");
@@ -262,7 +259,6 @@ fn files_and_functions_stay_small() {
         "web/engine/src",
         "web/explain/src",
         "web/gate/src",
-        "programs/src",
     ] {
         for (path, text) in sources(folder) {
             // A table of one line for each kind of event or note is long, and no harder to read for it.
@@ -285,7 +281,7 @@ fn files_and_functions_stay_small() {
 
 #[test]
 fn every_source_file_says_what_it_is() {
-    for folder in ["host", "node-guest", "programs", "tests", "benches", "web"] {
+    for folder in ["host", "node-guest", "tests", "benches", "web"] {
         for (path, text) in sources(folder) {
             assert!(text.starts_with("//!"), "{path} begins with no `//!`");
         }

@@ -10,6 +10,7 @@ mod mutants;
 mod page;
 mod portable;
 mod released;
+mod schedulers;
 mod servers;
 mod situations;
 mod tokio;

@@ -27,7 +27,7 @@ fn main() {
     for watched in [
         "host",
         "node-guest",
-        "tests/mutants",
+        "node-guest/mutants",
         "web/build",
         "web/engine",
         "web/explain",

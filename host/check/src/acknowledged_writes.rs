@@ -74,7 +74,7 @@ impl AcknowledgedWrites {
 
     pub(super) fn observe(&mut self, observed: &Observed<'_>) {
         match observed.event {
-            Event::Cause(Cause::Request { client, operation, body, .. }) => {
+            Event::Cause(Cause::Request { client: client @ 1.., operation, body, .. }) => {
                 self.request(observed.index, *client, *operation, body);
             }
             Event::Effect(Effect::Received { client, operation, body }) => {

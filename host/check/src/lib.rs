@@ -73,6 +73,8 @@ mod own_properties;
 pub mod programs;
 mod quorum;
 mod read_safety;
+#[doc(hidden)]
+pub mod reasons;
 mod snapshot_safety;
 mod state_machine_safety;
 mod tree;
@@ -387,7 +389,7 @@ impl Checkers {
         self.liveness.observe(observed, &self.model);
         self.recorder.observe(observed.index, observed.at, observed.event);
         match observed.event {
-            Event::Cause(Cause::Request { client, operation, attempt, body, .. }) => {
+            Event::Cause(Cause::Request { client: client @ 1.., operation, attempt, body, .. }) => {
                 self.acknowledged_writes.observe(observed);
                 let attempt = Attempt { operation: *operation, attempt: *attempt };
                 self.properties.read_safety.request(*client, attempt, body, &self.model);

@@ -5,12 +5,12 @@
 use super::history::judgement::{Doubt, Judgement, judge};
 use super::history::linearizability::{Initial, Options, Verdict as Found, explain, in_one_line};
 use super::history::{Operation, edn};
-use super::{Contradiction, Verdict, Violation};
+use super::{Contradiction, Verdict, Violation, reasons};
 use raftbox_event::units::seconds;
-use raftbox_event::{Cause, Decision, Effect, Endpoint, Event, Micros, NodeId, SERVERS_MAX, printable};
+use raftbox_event::{AddedCause, Cause, Decision, Effect, Endpoint, Event, Micros, NodeId, SERVERS_MAX, printable};
 use raftbox_observe::Observed;
 use raftbox_observe::logs::{Logs, Reported};
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
 
 /// The property that every program ends well.
@@ -21,11 +21,17 @@ pub const ELECTION_SAFETY: &str = "election-safety";
 pub const LIVENESS: &str = "liveness";
 /// The exit code of a program that SIGTERM has ended.
 const TERMINATED: u32 = 143;
+/// The exit code of a program that SIGKILL has ended.
+const KILLED: u32 = 137;
 /// The property that a printed history has the right form.
 pub const HISTORY: &str = "history";
 
-/// The beginnings of lines that give the reason why a program ends.
-const REASONS: [&str; 3] = ["panic: ", "fatal error: ", "raftbox: "];
+/// A program's last line can be the reason of its exit if at most this time lies between them.
+const LAST_WORDS: Micros = 100_000;
+/// The most bytes that are kept of the report of a crash.
+const CRASH_BYTES_MAX: usize = 64 << 10;
+/// The word before the name of a test that fails in a client.
+const FAILS: &str = "fails ";
 
 /// A program that failed.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -43,13 +49,40 @@ pub struct Failure {
 struct Running {
     has_ended: bool,
     had_disk_fault: bool,
-    had_sigterm: bool,
-    /// Its last line, if that is the error that `main` of a Rust program has returned.
-    error: Option<String>,
-    /// Whether the last line was the place of a Rust panic. Its message follows.
-    panics: bool,
-    /// The first line that gives a reason for its end.
-    reason: Option<String>,
+    /// The exit code that the last signal gives it.
+    signalled: Option<u32>,
+    /// The output that can explain its end: all of a client, which can be a test. Of a server the last line, or the report of a crash.
+    output: String,
+    /// The time of its last line.
+    printed: Micros,
+    is_crashing: bool,
+}
+
+impl Running {
+    /// Describes the end of the program, with its reason. Each failed test has a text of its own.
+    fn describe(&self, how: &str, at: Micros) -> Vec<String> {
+        let mut tests = reasons::failed_tests(&self.output, &|_, _| None);
+        tests.retain(|(test, _)| test != "panic");
+        if !tests.is_empty() {
+            return tests.into_iter().map(|(test, message)| format!("{FAILS}{test}: {message}")).collect();
+        }
+        vec![match (reasons::crash(&self.output), reasons::last_line(&self.output)) {
+            (Some(reason), _) => format!("{how}: {reason}"),
+            // `main` of a Rust program has returned this.
+            (None, Some(error)) if error.starts_with("Error: ") => format!("{how}: {error}"),
+            (None, Some(line)) if at - self.printed <= LAST_WORDS => format!("{how}; its last line: {line}"),
+            _ => how.to_owned(),
+        }]
+    }
+}
+
+/// Splits a violation of [`PROGRAMS`] into the machine, the failed test if there is one, and the rest.
+#[doc(hidden)]
+#[must_use]
+pub fn parts(what: &str) -> (&str, Option<&str>, &str) {
+    let (machine, rest) = what.split_once(' ').unwrap_or_default();
+    let test = rest.strip_prefix(FAILS).and_then(|rest| rest.split_once(": "));
+    test.map_or((machine, None, rest), |(test, message)| (machine, Some(test), message))
 }
 
 /// The line of a history, with its event.
@@ -107,7 +140,10 @@ impl Programs {
         }
         self.has_led |= self.calm.as_ref().is_some_and(|calm| observed.at > calm.start) && self.logs.has_leader();
         match observed.event {
-            Event::Cause(Cause::Terminate { .. }) => self.running(node).had_sigterm = true,
+            Event::Cause(Cause::Terminate { .. }) => self.running(node).signalled = Some(TERMINATED),
+            Event::Cause(cause) if cause.added() == Some(AddedCause::Kill(node)) => {
+                self.running(node).signalled = Some(KILLED);
+            }
             Event::Cause(Cause::Boot { .. }) => drop(self.running.insert(node, Running::default())),
             Event::Cause(Cause::Synced { status, .. }) if *status != 0 => self.running(node).had_disk_fault = true,
             Event::Cause(Cause::Decide { decision: Decision::Failed { .. }, .. }) => {
@@ -115,7 +151,7 @@ impl Programs {
             }
             Event::Effect(Effect::Printed { line, .. }) => self.printed(node, &String::from_utf8_lossy(line)),
             Event::Effect(Effect::Exited { code, .. }) => {
-                let is_orderly = *code == 0 || *code == TERMINATED && self.running(node).had_sigterm;
+                let is_orderly = *code == 0 || self.running(node).signalled == Some(*code);
                 self.ends(node, !is_orderly, &format!("ends with exit code {code}"));
             }
             Event::Effect(Effect::Trapped { .. }) => self.ends(node, true, "is stopped"),
@@ -140,27 +176,31 @@ impl Programs {
     }
 
     fn printed(&mut self, node: NodeId, line: &str) {
-        let running = self.running(node);
-        running.error = line.starts_with("Error: ").then(|| printable(line).into_owned());
-        if std::mem::take(&mut running.panics) {
-            running.reason.get_or_insert_default().extend([" ", &printable(line)]);
-        } else if let Some(place) = line.find("panicked at ").filter(|_| line.starts_with("thread '")) {
-            (running.reason, running.panics) = (Some(printable(&line[place..]).into_owned()), true);
-        } else if is_entry(line) {
-            self.entries.push(Entry { event: self.last, line: line.trim().to_owned() });
-        } else if REASONS.iter().any(|reason| line.starts_with(reason)) {
-            self.running(node).reason.get_or_insert_with(|| printable(line).into_owned());
+        let event = self.last;
+        if is_entry(line) {
+            return self.entries.push(Entry { event, line: line.trim().to_owned() });
         }
+        let running = self.running(node);
+        if line.is_empty() && !running.is_crashing {
+            return;
+        }
+        if node <= SERVERS_MAX && !running.is_crashing {
+            running.output.clear();
+        } else if node <= SERVERS_MAX && running.output.len() > CRASH_BYTES_MAX {
+            return;
+        }
+        running.is_crashing |= reasons::begins_crash(line);
+        running.output.extend([line, "\n"]);
+        running.printed = event.1;
     }
 
     fn ends(&mut self, node: NodeId, is_failure: bool, how: &str) {
-        let event = self.last;
+        let (program, event) = (Endpoint::of_node(node), self.last);
         let running = self.running(node);
         running.has_ended = true;
         if is_failure && !running.had_disk_fault {
-            let reason =
-                running.reason.take().or(running.error.take()).map(|reason| format!(": {reason}")).unwrap_or_default();
-            self.failures.push(Failure { program: Endpoint::of_node(node), event, what: format!("{how}{reason}") });
+            let all = running.describe(how, event.1).into_iter();
+            self.failures.extend(all.map(|what| Failure { program, event, what: printable(&what).into_owned() }));
         }
     }
 
@@ -168,9 +208,9 @@ impl Programs {
     pub fn finish(&mut self) {
         let waits = |(node, running): (&NodeId, &Running)| (*node > SERVERS_MAX && !running.has_ended).then_some(*node);
         for node in self.running.iter().filter_map(waits).collect::<Vec<_>>() {
-            self.running(node).has_ended = true;
-            let what = "has not ended in time".to_owned();
-            self.failures.push(Failure { program: Endpoint::of_node(node), event: self.last, what });
+            let running = self.running(node);
+            (running.had_disk_fault, running.printed) = (false, 0);
+            self.ends(node, true, "has not ended in time");
         }
     }
 
@@ -223,10 +263,19 @@ impl Programs {
     /// Whether every program has ended well.
     #[must_use]
     pub fn end(&self) -> (&'static str, Verdict) {
-        let verdict = self.failures.first().map_or(Verdict::Pass, |Failure { program, event, what }| {
-            Verdict::Violated { event: event.0, at: event.1, what: format!("{program} {what}") }
-        });
-        (PROGRAMS, verdict)
+        (PROGRAMS, self.violations().into_iter().next().unwrap_or(Verdict::Pass))
+    }
+
+    /// Each different failure of each program, in order.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn violations(&self) -> Vec<Verdict> {
+        let mut known = BTreeSet::new();
+        let violation = |Failure { program, event: (event, at), what }: &Failure| {
+            let what = format!("{program} {what}");
+            known.insert(what.clone()).then_some(Verdict::Violated { event: *event, at: *at, what })
+        };
+        self.failures.iter().filter_map(violation).collect()
     }
 
     /// The event of a line in the history, from 1.
@@ -235,11 +284,18 @@ impl Programs {
         self.entries.get(place).map(|entry| entry.event)
     }
 
+    /// The lines of the printed history, and the time of each.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn history(&self) -> (String, Vec<Micros>) {
+        self.entries.iter().map(|entry| (format!("{}\n", entry.line), entry.event.1)).unzip()
+    }
+
     /// The printed history with its verdict, if there is one.
     #[must_use]
     pub fn judged(&self) -> Option<Judged> {
         let (first, last) = (self.entries.first()?, self.entries.last()?);
-        let text: String = self.entries.iter().map(|entry| format!("{}\n", entry.line)).collect();
+        let (text, _) = self.history();
         let recorded = match edn::parse(&text) {
             Ok(recorded) => recorded,
             Err(mistake) => {
@@ -408,7 +464,13 @@ mod tests {
         let rust = judged(&["thread 'main' (1) panicked at src/main.rs:3:5:", "no quorum", "note"], 101);
         assert_eq!(rust.failures()[0].what, "ends with exit code 101: panicked at src/main.rs:3:5: no quorum");
         assert_eq!(judged(&[], TERMINATED).failures().len(), 1, "it got no SIGTERM");
+        assert_eq!(judged(&[], KILLED).failures().len(), 1, "it got no SIGKILL");
         assert_eq!(judged(&["Error: full"], 1).failures()[0].what, "ends with exit code 1: Error: full");
+        let fatal = judged(&["ready", "2000/01/01 00:00:00 no disk"], 1);
+        assert_eq!(fatal.failures()[0].what, "ends with exit code 1", "the line is a second old");
+        let tests = judged(&["--- FAIL: TestA (0s)", "    a.go:1: no", "--- FAIL: TestB (0s)", "FAIL"], 1);
+        assert_eq!(tests.failures()[1].what, "fails TestB: it failed");
+        assert_eq!(parts(&format!("C1 {}", tests.failures()[0].what)), ("C1", Some("TestA"), "a.go:1: no"));
         let mut late = Programs::default();
         let event = Event::Cause(Cause::Boot { node: SERVERS_MAX + 1, survivors: Vec::new() });
         late.observe(&Observed { index: 0, at: 0, event: &event, note: None });

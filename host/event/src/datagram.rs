@@ -1,17 +1,27 @@
-//! Datagrams of programs, for people. `programs/src/tcp/segment.rs` and `programs/src/udp.rs` describe their bytes.
+//! Datagrams of programs, for people. `host/programs/src/tcp/segment.rs` and `host/programs/src/udp.rs` describe their bytes.
 
-/// The number of TCP among the protocols of IP.
-const PROTOCOL: u8 = 6;
-/// The number of UDP.
-const UDP: u8 = 17;
-/// The size of a header of TCP.
-const HEADER: usize = 42;
+use wire::{ACK, END, HEADER, PROBE, PROTOCOL, RESET, SYN, UDP};
 
-const SYN: u8 = 1;
-const ACK: u8 = 2;
-const END: u8 = 4;
-const RESET: u8 = 8;
-const PROBE: u8 = 16;
+/// The numbers in the headers of datagrams.
+#[doc(hidden)]
+pub mod wire {
+    /// The number of TCP among the protocols of IP.
+    pub const PROTOCOL: u8 = 6;
+    /// The number of UDP.
+    pub const UDP: u8 = 17;
+    /// The size of a header of TCP.
+    pub const HEADER: usize = 42;
+    /// Opens a connection. Together with [`RESET`] it refuses one.
+    pub const SYN: u8 = 1;
+    /// The expected sequence number, the window and the received clock are valid.
+    pub const ACK: u8 = 2;
+    /// No more bytes follow.
+    pub const END: u8 = 4;
+    /// The connection does not exist.
+    pub const RESET: u8 = 8;
+    /// The sender asks for an answer.
+    pub const PROBE: u8 = 16;
+}
 
 /// Describes a datagram, for example `connect :7000`, `12 bytes` or `ok`. Returns nothing if it is neither TCP nor UDP.
 #[must_use]

@@ -16,8 +16,11 @@
 //!
 //! A trap has no text. Each engine words it differently, so the text goes to the log, which is in no digest.
 
+mod added;
 pub mod clock;
 pub mod codec;
+#[doc(hidden)]
+pub mod covered;
 pub mod crash_point;
 pub mod datagram;
 mod disk_fault;
@@ -28,6 +31,7 @@ mod text;
 pub mod trace;
 pub mod units;
 
+pub use added::AddedCause;
 pub use codec::{Decoder, Encoder};
 pub use disk_fault::{Decision, DiskFault};
 use raftbox_abi::boundary::SECTOR;
@@ -199,7 +203,7 @@ pub enum Cause {
         /// 0, or a status code below 0: then what it covered never becomes durable.
         status: i32,
     },
-    /// A client sends an attempt of an operation.
+    /// A client sends an attempt of an operation. With client 0, it carries an [added cause](Self::added).
     Request {
         /// Which client.
         client: ClientId,
@@ -583,7 +587,10 @@ impl Event<'_> {
                 | Effect::SyncFile { node, .. }
                 | Effect::Connection { node, .. },
             ) => Some(*node),
-            Self::Cause(Cause::Deliver { message: MessageName { to: Endpoint::Node(node), .. }, .. })
+            Self::Cause(
+                Cause::Deliver { message: MessageName { to: Endpoint::Node(node), .. }, .. }
+                | Cause::Request { client: 0, to: node, .. },
+            )
             | Self::Effect(Effect::Sent { message: MessageName { from: Endpoint::Node(node), .. }, .. }) => Some(*node),
             Self::Cause(
                 Cause::Deliver { .. }

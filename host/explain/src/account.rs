@@ -62,6 +62,7 @@ impl Account {
         let mut account = Self { story: timeline.take(), ..Self::default() };
         account.story.sort_by_key(|entry| entry.event);
         account.verdicts.push(programs.end());
+        account.verdicts.extend(programs.violations().into_iter().skip(1).map(|later| (PROGRAMS, later)));
         account.verdicts.extend(programs.elections().into_iter().chain(programs.liveness()));
         if let Some(judged) = programs.judged() {
             account.verdicts.push(judged.verdict);

@@ -89,7 +89,7 @@ fn who(event: &Event<'_>) -> String {
         Event::Cause(Cause::Deliver { message, .. } | Cause::Lose { message, .. })
         | Event::Effect(Effect::Sent { message, .. }) => format!("{}→{}", message.from, message.to),
         Event::Cause(Cause::Link { from, to, .. }) => format!("{from}→{to}"),
-        Event::Cause(Cause::Request { client, to, .. }) => format!("C{client}→S{to}"),
+        Event::Cause(Cause::Request { client: client @ 1.., to, .. }) => format!("C{client}→S{to}"),
         Event::Cause(Cause::ClientTimeout { client, .. }) | Event::Effect(Effect::Received { client, .. }) => {
             format!("C{client}")
         }
@@ -179,6 +179,7 @@ impl<D: FnMut(&[u8]) -> Option<String>> Text<D> {
             Cause::Crash { .. }
             | Cause::Pause { .. }
             | Cause::Terminate { .. }
+            | Cause::Request { client: 0, .. }
             | Cause::Resume { .. }
             | Cause::Link { .. } => String::new(),
             Cause::Deliver { message, copy, keep, alterations } => {

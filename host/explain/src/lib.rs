@@ -6,6 +6,7 @@
 //! | [`event_lines`] | one line for each event |
 //! | [`timeline`] | the story: one sentence for each important event |
 //! | [`view`] | the state after any event, its sentence, its reason, and the film |
+//! | `turning` | the turning points of a run, which the story and the film tell |
 //! | `summary` | the facts for the report of a run |
 //! | `signs` | the mark, the word and the tone of an event |
 //! | `phrases` | the words for operations, replies, roles, clocks and members |
@@ -19,4 +20,5 @@ mod signs;
 #[doc(hidden)]
 pub mod summary;
 pub mod timeline;
+mod turning;
 pub mod view;

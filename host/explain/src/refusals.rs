@@ -1,10 +1,8 @@
 //! Why a node denies a vote, rejects an append or a request, or steps down.
 //!
-//! Each reason has a sentence, and the values that were compared together with the rule. A denied vote also has a
-//! caption for the film.
+//! Each reason has a sentence. A denied vote also has a caption for the film.
 
 use super::phrases::milliseconds;
-use super::view::why::{Why, rule};
 use raftbox_abi::note::Refusal;
 use raftbox_event::NodeId;
 
@@ -147,69 +145,6 @@ pub(super) fn caption(node: NodeId, candidate: NodeId, refusal: &Refusal) -> Opt
         ),
         _ => return None,
     })
-}
-
-/// The values that a node compared, and its rule.
-pub(super) fn why(headline: String, refusal: &Refusal) -> Why {
-    let entry = |(index, term): (u64, u64)| format!("{index}@{term}");
-    let terms = |why: Why, mine: u64, theirs: u64, whose: &str| {
-        why.row(format!("term of the {whose}"), theirs).row("own term", mine)
-    };
-    let because = |rule| Why::new(headline, rule);
-    match *refusal {
-        Refusal::VoteStaleTerm { mine, theirs } => terms(because(rule::VOTE_TERM), mine, theirs, "candidate"),
-        Refusal::AppendStaleTerm { mine, theirs } => terms(because(rule::APPEND_TERM), mine, theirs, "sender"),
-        Refusal::VoteTaken { term, by } => {
-            because(rule::VOTE_ONCE).row("term", term).row("own vote in it", format!("S{by}"))
-        }
-        Refusal::VoteOlderLog { mine, theirs } => because(rule::VOTE_LOG)
-            .row("candidate's last entry", entry(theirs))
-            .row("own last entry", entry(mine))
-            .row("decided by", if mine.1 == theirs.1 { "the index" } else { "the term" }),
-        Refusal::VoteLeaderAlive { leader, heard, minimum } => because(rule::VOTE_ALIVE)
-            .row("leader", format!("S{leader}"))
-            .row("heard", format!("{} ago", milliseconds(heard)))
-            .row("minimum election timeout", milliseconds(minimum)),
-        Refusal::VotePromised { left } => because(rule::LEASE).row("lease may last another", milliseconds(left)),
-        Refusal::AppendGap { previous, last } => because(rule::APPEND_PREVIOUS)
-            .row("prevLogIndex", previous)
-            .row("own last index", last)
-            .row("own entry there", "none"),
-        Refusal::AppendMismatch { previous, mine, theirs } => because(rule::APPEND_PREVIOUS)
-            .row("prevLogIndex", previous)
-            .row("prevLogTerm", theirs)
-            .row("own entry there", entry((previous, mine))),
-        Refusal::NotLeader { hint } => {
-            because(rule::REDIRECT).row("known leader", if hint == 0 { "none".to_owned() } else { format!("S{hint}") })
-        }
-        Refusal::Uncommitted { bytes, bound } => {
-            because(rule::UNCOMMITTED).row("uncommitted bytes", bytes).row("limit", bound)
-        }
-        Refusal::LogFull { bytes, bound } => because(rule::LOG_FULL).row("bytes in the log", bytes).row("limit", bound),
-        Refusal::ChangeUnderWay { index, commit } => {
-            because(rule::ONE_CHANGE).row("entry of the last change", index).row("commit index", commit)
-        }
-        Refusal::NothingCommitted { term, commit } => {
-            because(rule::OWN_COMMIT).row("own term", term).row("commit index, of an earlier term", commit)
-        }
-        Refusal::LearnerBehind { learner, matched, needed } => because(rule::CATCH_UP)
-            .row("learner", format!("S{learner}"))
-            .row("match index", matched)
-            .row("index that it needs", needed),
-        Refusal::NoVoters => because(rule::VOTERS).row("voters afterwards", 0),
-        Refusal::NotSimple { changed } => because(rule::ONE_VOTER).row("voters that would change", changed),
-        Refusal::Joint => because(rule::JOINT).row("configuration", "joint"),
-        Refusal::NotJoint => because(rule::JOINT).row("configuration", "not joint"),
-        Refusal::Transferring { to } => because(rule::TRANSFER).row("next leader", format!("S{to}")),
-        Refusal::NoVoter { node } => because(rule::TRANSFER).row("next leader", format!("S{node}")).row("voter", "no"),
-        Refusal::LeadQuorumSilent { heard, voters, within } => because(rule::CHECK_QUORUM)
-            .row("voters heard, itself included", heard)
-            .row("voters", voters)
-            .row("within", milliseconds(within)),
-        Refusal::LeadDiskStalled { stalled, bound } => {
-            because(rule::DISK_STALL).row("sync has taken", milliseconds(stalled)).row("limit", milliseconds(bound))
-        }
-    }
 }
 
 #[cfg(test)]

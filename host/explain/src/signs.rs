@@ -44,6 +44,7 @@ fn of_cause(cause: &Cause) -> Sign {
         Cause::Wake { .. } => ('·', "wakes", Tone::Faint),
         Cause::Synced { status: 0, .. } => ('✓', "synced", Tone::Faint),
         Cause::Synced { .. } => ('✗', "not synced", Tone::Bad),
+        _ if let Some(added) = cause.added() => ('✗', added.name(), Tone::Bad),
         Cause::Request { .. } => ('→', "asks", Tone::Plain),
         Cause::ClientTimeout { .. } => ('✗', "waited", Tone::Bad),
         Cause::Clock { .. } => ('·', "clock", Tone::Bad),

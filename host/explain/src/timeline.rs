@@ -26,6 +26,7 @@ mod violations;
 
 use crate::phrases::node_names;
 use crate::signs::Tone;
+use crate::turning;
 use clients::Clients;
 pub use clients::Tally;
 use disks::Disks;
@@ -142,7 +143,12 @@ impl Timeline {
         }
         self.log_lines.observe(observed.event, &mut self.story);
         self.programs.observe(observed.event, &mut self.story);
+        let turn = turning::of(observed, |node| self.nodes.get(node));
         self.elections.observe(observed, &self.nodes, &mut self.story);
+        if let Some((node, point)) = &turn {
+            self.elections.turn(*node, point, &self.nodes, &mut self.story);
+            self.faults.turn(*node, point, &self.nodes, &mut self.story);
+        }
         self.faults.observe(observed, &self.nodes, &mut self.story);
         self.disks.observe(observed, &mut self.story);
         self.clients.observe(observed, &mut self.story);

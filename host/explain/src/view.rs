@@ -18,7 +18,6 @@
 //! | [`client`] | operations of clients: attempts, answers and outcomes |
 //! | [`entry`] | log entries: content, client and commit |
 //! | [`band`] | spans of time with a fault |
-//! | `wait` | long waits for a disk or a link |
 //! | [`marker`] | the markers of the timeline |
 //! | [`sentence`] | one sentence for each event |
 //! | [`why`] | the rule behind an event, with the compared values |
@@ -78,7 +77,6 @@ pub mod recording;
 pub mod replication;
 pub mod sentence;
 pub mod tables;
-mod wait;
 pub mod why;
 
 pub use frame::View;
@@ -128,7 +126,7 @@ pub fn in_order<T>(mut things: Vec<T>, event: impl Fn(&T) -> u64) -> Vec<T> {
 #[must_use]
 pub fn lane(event: &Event<'_>) -> Option<Endpoint> {
     match event {
-        Event::Cause(Cause::Request { client, .. } | Cause::ClientTimeout { client, .. })
+        Event::Cause(Cause::Request { client: client @ 1.., .. } | Cause::ClientTimeout { client, .. })
         | Event::Effect(Effect::Received { client, .. }) => Some(Endpoint::Client(*client)),
         Event::Cause(Cause::Deliver { message, .. }) => Some(message.to),
         Event::Effect(Effect::Sent { message, .. }) => Some(message.from),

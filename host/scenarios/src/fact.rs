@@ -11,7 +11,7 @@ mod membership;
 mod quantity;
 mod subject;
 
-use crate::step::{Name, Target};
+use crate::step::{AddedAct, Name, Target};
 pub use facts::Facts;
 pub use quantity::{OfNode, Quantity, Value};
 use raftbox_event::as_text;
@@ -56,11 +56,26 @@ pub struct Fact {
     subject: Subject,
     relation: Relation,
     value: Operand,
+    /// The action of a step that [`Act`](crate::step::Act) has no variant for.
+    carried: Option<Box<AddedAct>>,
 }
 
 impl Fact {
     fn new(quantity: Quantity, relation: Relation, value: Value) -> Self {
-        Self { subject: quantity.into(), relation, value: Operand::Value(value) }
+        Self::of(quantity.into(), relation, Operand::Value(value))
+    }
+
+    fn of(subject: Subject, relation: Relation, value: Operand) -> Self {
+        Self { subject, relation, value, carried: None }
+    }
+
+    /// A fact that is always true, and carries an action.
+    pub(crate) fn carrying(added: AddedAct) -> Self {
+        Self { carried: Some(Box::new(added)), ..Self::always() }
+    }
+
+    pub(crate) fn carried(&self) -> Option<&AddedAct> {
+        self.carried.as_deref()
     }
 
     /// A fact that is true in every run.
@@ -202,7 +217,7 @@ impl FromStr for Fact {
         if let Some((program, printed)) = text.split_once(HAS_PRINTED) {
             let subject = Subject::lines_of(program.trim()).map_err(wrong)?;
             let value = Operand::Value(Value::Text(printed.trim().into()));
-            return Ok(Self { subject, relation: Relation::HasPrinted, value });
+            return Ok(Self::of(subject, Relation::HasPrinted, value));
         }
         let at = text.find(['=', '!', '<', '>']);
         if let (None, Some((one, other))) = (at, text.split_once(HAS)) {
@@ -210,7 +225,7 @@ impl FromStr for Fact {
                 let target: Result<Target, _> = node.trim().parse();
                 target.map(Subject::log_of).map_err(|_| wrong(format!("{node:?} is not a node such as S1")))
             };
-            return Ok(Self { subject: log(one)?, relation: Relation::Has, value: Operand::Subject(log(other)?) });
+            return Ok(Self::of(log(one)?, Relation::Has, Operand::Subject(log(other)?)));
         }
         let found = at.and_then(|at| {
             let (quantity, rest) = text.split_at(at);
@@ -225,7 +240,7 @@ impl FromStr for Fact {
             return Err(wrong(format!("{subject} has no order; use = or !=")));
         }
         let value = subject.compared_with(value).map_err(wrong)?;
-        Ok(Self { subject, relation, value })
+        Ok(Self::of(subject, relation, value))
     }
 }
 

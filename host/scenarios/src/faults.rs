@@ -3,6 +3,7 @@
 //! | key | fault |
 //! |---|---|
 //! | `crash` | a node crashes, perhaps within a turn, and restarts, perhaps to crash again soon |
+//! | `kill`, `terminate` | a program gets SIGKILL or SIGTERM, and restarts |
 //! | `pause` | a node takes no turns for a while |
 //! | `slow` | all messages from and to a node take longer |
 //! | `partition` | nodes are split into groups |
@@ -41,6 +42,34 @@ use raftbox_event::units::{Size, Span, Spans};
 use serde::{Deserialize, Serialize};
 use std::ops::Not;
 
+/// Defines the functions that go through the kinds of a table.
+macro_rules! list_kinds {
+    ($table:ident: $($kind:ident)*) => {
+        impl $table {
+            /// The names of all kinds.
+            pub const KINDS: &[&str] = &[$(stringify!($kind)),*];
+
+            /// Whether the scenario has a kind, which `without` can switch off.
+            #[must_use]
+            pub fn has(&self, kind: &str) -> bool {
+                false $(|| kind == stringify!($kind) && self.$kind.is_some())*
+            }
+
+            /// The kinds that the scenario has, each with its mean interval.
+            #[doc(hidden)] pub fn every(&mut self) -> Vec<(&'static str, &mut Span)> {
+                let mut every = Vec::new();
+                $(every.extend(self.$kind.as_mut().and_then(Kind::every).map(|every| (stringify!($kind), every)));)*
+                every
+            }
+
+            /// Leaves out a kind.
+            #[doc(hidden)] pub fn leave_out(&mut self, kind: &str) {
+                $(if kind == stringify!($kind) { self.$kind = None; })*
+            }
+        }
+    };
+}
+
 /// Makes the table of kinds.
 macro_rules! faults {
     ($($(#[$about:meta])* $kind:ident: $type:ty,)*) => {
@@ -70,28 +99,7 @@ macro_rules! faults {
             $($(#[$about])* #[serde(skip_serializing_if = "Option::is_none")] pub $kind: Option<$type>,)*
         }
 
-        impl Faults {
-            /// The names of all kinds.
-            pub const KINDS: &[&str] = &[$(stringify!($kind)),*];
-
-            /// Whether the scenario has a kind, which `without` can switch off.
-            #[must_use]
-            pub fn has(&self, kind: &str) -> bool {
-                false $(|| kind == stringify!($kind) && self.$kind.is_some())*
-            }
-
-            /// The kinds that the scenario has, each with its mean interval.
-            #[doc(hidden)] pub fn every(&mut self) -> Vec<(&'static str, &mut Span)> {
-                let mut every = Vec::new();
-                $(every.extend(self.$kind.as_mut().and_then(Kind::every).map(|every| (stringify!($kind), every)));)*
-                every
-            }
-
-            /// Leaves out a kind.
-            #[doc(hidden)] pub fn leave_out(&mut self, kind: &str) {
-                $(if kind == stringify!($kind) { self.$kind = None; })*
-            }
-        }
+        list_kinds!(Faults: $($kind)*);
     };
 }
 
@@ -150,6 +158,48 @@ faults! {
     compact: Compactions,
     /// Faults of other kinds happen within a short time.
     burst: Bursts,
+}
+
+/// The kinds of random faults that [`Faults`] has no field for. A file has them in the same table.
+///
+/// Each has draws of its own, so it changes no other fault of a seed. Bursts do not have them.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(default, deny_unknown_fields)]
+#[non_exhaustive]
+pub struct AddedFaults {
+    /// A program gets SIGKILL, and restarts.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub kill: Option<Recurring>,
+    /// A program gets SIGTERM, and restarts. If it still runs then, it gets SIGKILL first.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub terminate: Option<Recurring>,
+}
+
+list_kinds!(AddedFaults: kill terminate);
+
+impl AddedFaults {
+    /// Checks the faults. The error has the wrong key, and the mistake.
+    pub(super) fn check(mut self, has_programs: bool) -> Result<(), (String, String)> {
+        let every = self.every();
+        match every.first().filter(|_| !has_programs) {
+            Some((kind, _)) => Err((format!("faults.{kind}"), "only programs get signals; use crash".into())),
+            None => check_intervals(every),
+        }
+    }
+}
+
+/// The names of all kinds, also the added ones.
+pub(super) fn all_kinds() -> Vec<&'static str> {
+    [Faults::KINDS, AddedFaults::KINDS].concat()
+}
+
+fn check_intervals(every: Vec<(&str, &mut Span)>) -> Result<(), (String, String)> {
+    match every.into_iter().find(|(_, every)| **every < Span(1_000)) {
+        Some((kind, every)) => {
+            Err((format!("faults.{kind}"), format!("every of {kind} is {every}; expected at least 1ms")))
+        }
+        None => Ok(()),
+    }
 }
 
 /// A kind of fault in a file.
@@ -272,24 +322,15 @@ fn is_two(groups: &u32) -> bool {
 pub(super) const DRIFT_MAX: u32 = 900_000;
 
 impl Faults {
-    /// The warning that a run is too short for its random faults, if it is.
-    #[doc(hidden)]
-    pub fn begin_too_late(&self, duration: Span) -> Option<String> {
-        let (from, has_faults) = (self.from, !self.clone().every().is_empty());
-        (has_faults && from >= duration).then(|| {
-            format!("no random faults happen: they begin at {from}, and clients write for {duration} only; use a longer --for")
-        })
-    }
-
     /// Switches a kind off, if the scenario has it.
     ///
     /// # Errors
     /// If there is no such kind. The message has the names of all kinds, or the similar one.
     pub fn switch_off(&mut self, kind: &str) -> Result<(), String> {
-        if !Self::KINDS.contains(&kind) {
-            return Err(unknown("random fault", kind, Self::KINDS));
+        if !all_kinds().contains(&kind) {
+            return Err(unknown("random fault", kind, &all_kinds()));
         }
-        if self.has(kind) && !self.without.iter().any(|off| off == kind) {
+        if (self.has(kind) || AddedFaults::KINDS.contains(&kind)) && !self.without.iter().any(|off| off == kind) {
             self.without.push(kind.to_owned());
             self.without.shared_sort();
         }
@@ -312,14 +353,10 @@ impl Faults {
         if until.0 != 0 && until < from {
             return no("until", format!("until is {until}; expected a time after from, {from}"));
         }
-        if let Some(kind) = self.without.iter().find(|kind| !Self::KINDS.contains(&kind.as_str())) {
-            return no("without", unknown("random fault", kind, Self::KINDS));
+        if let Some(kind) = self.without.iter().find(|kind| !all_kinds().contains(&kind.as_str())) {
+            return no("without", unknown("random fault", kind, &all_kinds()));
         }
-        for (kind, every) in self.clone().every() {
-            if *every < Span(1_000) {
-                return no(kind, format!("every of {kind} is {every}; expected at least 1ms"));
-            }
-        }
+        check_intervals(self.clone().every())?;
         if let Some(drift) = self.clock.as_ref().map(|clock| clock.drift).filter(|drift| *drift > DRIFT_MAX) {
             return no("clock", format!("drift is {drift}; expected at most {DRIFT_MAX} ppm"));
         }

@@ -1,4 +1,4 @@
-//! Decides whether a run succeeded. `run`, `replay`, `hunt` and campaigns share this rule.
+//! Decides whether a run succeeded. Every command and search uses this rule, for guests and for programs.
 //!
 //! If the scenario has expectations, the run must meet them. Otherwise, no property may be violated. An unobserved
 //! property is no failure: a run with only reads loses no write.
@@ -6,16 +6,17 @@
 use crate::Scenario;
 use crate::expectation::Expectation;
 use raftbox_check::Verdict;
+use raftbox_check::programs::PROGRAMS;
 use raftbox_event::Micros;
 use raftbox_event::sorted::SharedSort as _;
 use serde::{Deserialize, Serialize};
 use std::fmt;
 
-/// A property that is violated or undecided.
+/// A failure of a run: a property that is violated or undecided.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct Broken {
-    /// The name of the property.
+    /// The name of the property, such as `linearizability` or `programs-end-well`. In a Go or Rust test, the name of the test.
     pub property: String,
     /// The event that violated it, from 0; `None` if it is undecided.
     #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -48,13 +49,15 @@ pub fn broken(
 ) -> Vec<Broken> {
     let expect = scenario.expect.as_ref().filter(|_| expectations.is_none_or(|all| !all.is_empty()));
     let expected = |property: &str| expect.is_some_and(|expect| expect.violates.iter().any(|one| one == property));
+    // Programs that print a history without any result have shown nothing, whatever the scenario expects.
+    let needs_all = expect.is_none() || scenario.has_programs() && !expected(PROGRAMS);
     let verdict = |(property, verdict): &(&'static str, Verdict)| {
         let (event, what) = match verdict {
             Verdict::Violated { event, what, .. } if !expected(property) => (Some(*event), what.clone()),
             Verdict::Pass if expected(property) && expectations.is_none() => {
                 (Some(end), "expected a violation, but the property held".to_owned())
             }
-            Verdict::Unknown { why } if expect.is_none() => (None, why.clone()),
+            Verdict::Unknown { why } if needs_all && !expected(property) => (None, why.clone()),
             _ => return None,
         };
         Some(Broken { property: (*property).to_owned(), event, what })

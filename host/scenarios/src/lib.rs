@@ -6,9 +6,10 @@
 //!
 //! A run's header, and so its digest, includes the resolved scenario, with all defaults filled in.
 //!
-//! Share links and run files of earlier releases must keep their digests. So a new key needs `skip_serializing_if` for
+//! Share links and run files of earlier releases must keep their digests. So a [new key](AddedKeys) needs `skip_serializing_if` for
 //! its default value. Otherwise the identity (`plan/identity.rs`) of old scenarios would change.
 
+mod added;
 pub mod builds;
 mod declaration;
 pub mod expectation;
@@ -36,11 +37,12 @@ mod variant;
 mod version;
 
 use crate::expectation::Expect;
+pub use added::AddedKeys;
 pub use declaration::Declaration;
 #[doc(hidden)]
 pub use declaration::OwnFile;
 use faults::DRIFT_MAX;
-pub use faults::{ClockFaults, Crashes, Faults, Flaps, Partitions, Rare, Recurring, Sites, Slows};
+pub use faults::{AddedFaults, ClockFaults, Crashes, Faults, Flaps, Partitions, Rare, Recurring, Sites, Slows};
 pub use guide::GUIDE;
 #[doc(hidden)]
 pub use library::Library;
@@ -88,7 +90,7 @@ pub struct Scenario {
     pub settle: Span,
     /// The memory of a guest.
     pub arena: Size,
-    /// The settings of all nodes, by their names in the guest.
+    /// The settings of all nodes, by their names in the guest. One more entry can hold the [added keys](Self::added).
     pub node: BTreeMap<String, Setting>,
     /// Settings that differ between seeds. Each seed draws one of the values of each setting, unless `node` sets it or there
     /// are none.
@@ -446,11 +448,14 @@ impl Scenario {
         };
         let unfit = |error: toml::de::Error| within(in_words(error.message()));
         let seed = seed::taken(&mut whole).map_err(unfit)?;
-        let scenario: Self = whole.try_into().map_err(unfit)?;
-        scenario.check().map_err(|(key, what)| match variant {
+        let of_key = |(key, what): (String, String)| match variant {
             Some(_) => within(what),
             None => mistake(find(text, &key), what),
-        })?;
+        };
+        let added = added::taken(&mut whole).map_err(of_key)?;
+        let mut scenario: Self = whole.try_into().map_err(unfit)?;
+        scenario.set_added(&added);
+        scenario.check().map_err(of_key)?;
         Ok((scenario, seed))
     }
 
@@ -497,7 +502,8 @@ impl Scenario {
             return no("clock.drift", format!("drift is {}; expected at most {DRIFT_MAX} ppm", self.clock.drift));
         }
         self.check_programs()?;
-        self.node.iter().try_for_each(|(key, setting)| version::check_setting("node", key, setting))?;
+        self.check_added()?;
+        self.node_settings().iter().try_for_each(|(key, setting)| version::check_setting("node", key, setting))?;
         version::check_draws(&self.draw)?;
         self.check_versions()?;
         if let Some(expect) = &self.expect {
@@ -523,6 +529,16 @@ impl Scenario {
             exists.or_else(|what| no(&format!("disk.node.{number}"), what))?;
         }
         Ok(())
+    }
+
+    /// The warning that a run is too short for its random faults, if it is.
+    #[doc(hidden)]
+    pub fn faults_begin_too_late(&self) -> Option<String> {
+        let (from, duration) = (self.faults.from, self.duration);
+        let has_faults = !self.faults.clone().every().is_empty() || !self.added().faults.every().is_empty();
+        (has_faults && from >= duration).then(|| {
+            format!("no random faults happen: they begin at {from}, and clients write for {duration} only; use a longer --for")
+        })
     }
 
     /// Checks whether the nodes and clients of steps under `key` exist.

@@ -122,7 +122,7 @@ impl Scenario {
             );
             return Err(("clients.value".into(), what));
         }
-        for (key, setting) in &self.node {
+        for (key, setting) in &self.node_settings() {
             check(key, setting).map_err(|what| (format!("node.{key}"), what))?;
         }
         for (key, setting) in self.draws() {

@@ -249,7 +249,7 @@ impl Scenario {
         for (key, program) in self.programs() {
             program.check(&key, self).map_err(|(part, what)| (format!("{key}{part}"), what))?;
         }
-        if let Some(key) = self.node.keys().find(|key| !SCHEDULE.contains(&key.as_str())) {
+        if let Some(key) = self.node_settings().keys().find(|key| !SCHEDULE.contains(&key.as_str())) {
             let what = format!("programs have no setting `{key}`; they have {}", SCHEDULE.join(", "));
             return Err((format!("node.{key}"), what));
         }

@@ -84,7 +84,7 @@ impl Header {
         };
         // A browser runs no programs.
         if scenario.has_programs() && !cfg!(target_family = "wasm") {
-            return self.setup_of_programs(scenario, &lines(&scenario.node));
+            return self.setup_of_programs(scenario, &lines(&scenario.node_settings()));
         }
         let voters: Vec<u32> = (1..=scenario.voters.unwrap_or(scenario.nodes)).collect();
         let boot = |node, settings: &str| {

@@ -16,6 +16,7 @@
 //! mistake, but is reported as a remark of the scheduler.
 
 mod act;
+mod added;
 mod describe;
 #[doc(hidden)]
 pub mod encode;
@@ -31,6 +32,7 @@ use std::fmt;
 pub use act::{Act, Ask, Damage, Later, Mail, Place, Question, Syncs};
 #[doc(hidden)]
 pub use act::{READ_MODES, isolated, separated};
+pub use added::AddedAct;
 pub use names::{CrashPoint, CrashPoint as Moment, Jump, Message, Name, Survive, Sync, Target};
 pub use raftbox_abi::note::ReadMode;
 pub(crate) use verbs::Table;
@@ -88,7 +90,7 @@ impl Step {
     pub fn facts(&self) -> impl Iterator<Item = &Fact> {
         let awaited = if let When::Once(fact) = &self.when { Some(fact) } else { None };
         let expected = if let Act::Expect(fact) = &self.act { Some(fact) } else { None };
-        awaited.into_iter().chain(expected)
+        awaited.into_iter().chain(expected.filter(|_| self.act.added().is_none()))
     }
 
     /// # Errors

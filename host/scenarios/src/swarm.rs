@@ -4,7 +4,7 @@
 //! A run in which everything happens all the time never gets to what takes a quiet hour. So some kinds are left out, and what
 //! is there is more or less of it, as the seed draws it.
 
-use crate::{Scenario, Setting};
+use crate::{AddedFaults, Scenario, Setting};
 use raftbox_abi::hash;
 use raftbox_event::draw::{Concern, Draw};
 use raftbox_event::units::Span;
@@ -27,9 +27,11 @@ pub const FAULTS_OF_GUESTS: [&str; 4] = ["compact", "members", "replace", "trans
 #[must_use]
 pub fn mix(scenario: &Scenario, seed: u64) -> Scenario {
     let mut mixed = scenario.clone();
+    let mut added = scenario.added();
     if scenario.faults.swarm {
-        swarm(&mut mixed, seed);
+        swarm(&mut mixed, &mut added.faults, seed);
     }
+    mixed.set_added(&added);
     mixed.faults.leave_out_switched_off();
     if mixed.has_programs() {
         FAULTS_OF_GUESTS.into_iter().for_each(|kind| mixed.faults.leave_out(kind));
@@ -55,16 +57,20 @@ pub fn mix(scenario: &Scenario, seed: u64) -> Scenario {
 }
 
 /// Leaves out some kinds of faults, and changes how often the others come.
-fn swarm(mixed: &mut Scenario, seed: u64) {
+fn swarm(mixed: &mut Scenario, added: &mut AddedFaults, seed: u64) {
     let mut kinds = 0;
     let mut next = || {
         kinds += 1;
         Draw::new(seed, Concern::Swarm, [kinds, 0, 0])
     };
     let mut gone = Vec::new();
-    for (kind, every) in mixed.faults.every() {
-        // The numbers of the other draws stay the same without bursts.
-        let mut draw = if kind == "burst" { Draw::new(seed, Concern::Burst, [0; 3]) } else { next() };
+    for (kind, every) in mixed.faults.every().into_iter().chain(added.every()) {
+        // The numbers of the other draws stay the same without bursts, and without added kinds.
+        let mut draw = match kind {
+            "burst" => Draw::new(seed, Concern::Burst, [0; 3]),
+            _ if AddedFaults::KINDS.contains(&kind) => Draw::new(seed, Concern::Swarm, [hash(kind.as_bytes()), 2, 0]),
+            _ => next(),
+        };
         if draw.happens(if matches!(kind, "members" | "replace") { MEMBERS_STAY } else { LEFT_OUT }) {
             gone.push(kind);
         }
@@ -72,7 +78,10 @@ fn swarm(mixed: &mut Scenario, seed: u64) {
         let times = draw.within(Range { low: 3, high: 18 });
         *every = Span((every.0 * times / 6 / 1_000).max(1) * 1_000);
     }
-    gone.into_iter().for_each(|kind| mixed.faults.leave_out(kind));
+    for kind in gone {
+        mixed.faults.leave_out(kind);
+        added.leave_out(kind);
+    }
     let network = &mut mixed.network;
     for ratio in [
         &mut network.loss,
@@ -120,9 +129,11 @@ pub fn told(scenario: &Scenario, seed: u64) -> String {
             ("survive", mixed.disk.survive),
         ];
         told.extend(ratios.iter().filter(|(_, ratio)| ratio.times > 0).map(|(name, ratio)| format!("{name} {ratio}")));
-        told.extend(mixed.faults.every().into_iter().map(|(kind, every)| format!("{kind} every {every}")));
+        let mut added = mixed.added();
+        let kinds = mixed.faults.every().into_iter().chain(added.faults.every());
+        told.extend(kinds.map(|(kind, every)| format!("{kind} every {every}")));
     }
-    let drawn = mixed.node.iter().filter(|(key, setting)| scenario.node.get(*key) != Some(setting));
+    let drawn = mixed.node_settings().into_iter().filter(|(key, setting)| scenario.node.get(key) != Some(setting));
     told.extend(drawn.map(|(key, setting)| format!("{key}={setting}")));
     told.join(", ")
 }

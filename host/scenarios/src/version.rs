@@ -87,7 +87,7 @@ impl Scenario {
         boots.shared_sort();
         boots.dedup();
         let at = |boot: u32| {
-            let mut settings = self.node.clone();
+            let mut settings = self.node_settings();
             // If several versions apply, the last one in the file wins.
             for version in self.version.iter().filter(own).filter(|version| version.boot <= boot) {
                 settings.extend(version.set.clone());

@@ -9,8 +9,6 @@
 #[cfg(feature = "native")]
 pub mod native;
 #[cfg(feature = "wasmtime")]
-pub mod programs;
-#[cfg(feature = "wasmtime")]
 pub mod wasmtime;
 
 /// Serves the imports of a guest during a turn. See [`raftbox_abi::Imports`] for what each means.
@@ -62,6 +60,8 @@ pub enum Call<'a> {
 impl Call<'_> {
     /// The signal that asks a program to end: a message from its own system, which has the number 0.
     pub const SIGTERM: Self = Self::Deliver(0, b"SIGTERM");
+    /// The signal that ends a program at once.
+    pub const SIGKILL: Self = Self::Deliver(0, b"SIGKILL");
 }
 
 /// How a turn ended.

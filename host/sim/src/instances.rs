@@ -1,10 +1,9 @@
-//! Compiles the loop for the engines of the command here, where the optimiser is on.
+//! Compiles the loop for the engine of guests here, where the optimiser is on.
 //!
 //! Rust compiles a generic function in each crate that uses it, and the crate of the command is not optimised. But a crate reuses
 //! an `#[inline(never)]` function that one of its dependencies has compiled for the same types.
 
 use crate::engine::Abort;
-use crate::engine::programs::Programs;
 use crate::engine::wasmtime::{Compiled, Wasmtime};
 use crate::simulation::{See, Simulation};
 use crate::world::turn::Turn;
@@ -13,7 +12,5 @@ type Step<E> = fn(&mut Simulation<E>, See<'_>) -> Result<bool, Abort>;
 
 #[used]
 static STEP_OF_GUESTS: Step<Wasmtime<Turn>> = Simulation::next_step;
-#[used]
-static STEP_OF_PROGRAMS: Step<Programs> = Simulation::next_step;
 #[used]
 static IMPORTS_OF_GUESTS: fn(&Compiled) -> Result<Wasmtime<Turn>, Abort> = Wasmtime::new;

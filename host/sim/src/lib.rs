@@ -3,6 +3,9 @@
 //! The [`scheduler`] picks the next event, the [`world`] applies it to a node through an [`engine`], and the
 //! [`simulation`] is the loop around both. A guest passes the [`gate`] before an engine runs it.
 
+#[cfg(feature = "wasmtime")]
+#[doc(hidden)]
+pub mod cache;
 pub mod engine;
 #[cfg(feature = "wasmtime")]
 mod instances;

@@ -95,7 +95,7 @@ struct NodeTracker {
     waiting: Vec<Due>,
     /// A pending crash within a turn: its step, and the effect that triggers it.
     armed: Option<(Number, CrashPoint)>,
-    /// For a program: whether it has ended by itself, and whether its disk failed or it got SIGTERM since it started.
+    /// For a program: whether it has ended by itself, and whether its disk failed or it got a signal since it started.
     has_exited: bool,
     had_fault: bool,
     /// The original drift of the node's clock, while the clock is slowed for another node's election.

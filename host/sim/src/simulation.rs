@@ -11,6 +11,7 @@ use crate::world::injector::Injector;
 use crate::world::turn::{LogLine, Turn};
 use crate::world::{Image, World};
 use raftbox_abi::Note;
+use raftbox_check::programs::{PROGRAMS, Programs};
 use raftbox_check::{Checkers, Expected, TRAP, Verdict};
 use raftbox_event::trace::{Keep, Trace};
 use raftbox_event::{Cause, Effect, Event, Micros, one_line};
@@ -100,6 +101,27 @@ impl Record {
             *what += &format!(": {reason}");
         }
         verdicts
+    }
+
+    /// Returns the [verdicts](Self::verdicts), in which the property of programs has one for each different failure.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn all_verdicts(&self) -> Vec<(&'static str, Verdict)> {
+        let mut verdicts = self.verdicts();
+        let mut all = self.checkers.programs().map(Programs::violations).unwrap_or_default();
+        for verdict in &mut all {
+            // The reason why the host stopped a program is in no event.
+            if let Verdict::Violated { event, what, .. } = verdict
+                && what.ends_with(" is stopped")
+                && let Some((_, reason)) = self.log.iter().find(|(after, _)| after == event)
+            {
+                *what += &format!(": {}", one_line(&reason.line));
+            }
+        }
+        if !all.is_empty() {
+            verdicts.retain(|(property, _)| *property != PROGRAMS);
+        }
+        all.into_iter().map(|verdict| (PROGRAMS, verdict)).chain(verdicts).collect()
     }
 
     /// Adds a log line. After the first violation, a full log drops new lines instead of old ones.

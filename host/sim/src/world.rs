@@ -16,7 +16,8 @@ pub mod disk;
 pub mod in_flight;
 pub mod injector;
 #[cfg(feature = "wasmtime")]
-mod program;
+#[doc(hidden)]
+pub mod program;
 pub mod turn;
 
 use crate::engine::{Abort, Call, Ended, Engine, Node as _};
@@ -25,7 +26,9 @@ use injector::Injector;
 use raftbox_abi::boundary::TRANSFER_BYTES_MAX;
 use raftbox_abi::client::Attempt;
 use raftbox_event::clock::Clock;
-use raftbox_event::{Cause, DiskFault, Effect, Encoder, Endpoint, MessageName, Micros, Moot, NodeId, Survivor};
+use raftbox_event::{
+    AddedCause, Cause, DiskFault, Effect, Encoder, Endpoint, MessageName, Micros, Moot, NodeId, Survivor,
+};
 pub use raftbox_scenario::setup::{Boots, Setup};
 use std::rc::Rc;
 use turn::{LogLine, NodeContext, Turn};
@@ -275,11 +278,20 @@ impl<E: Engine<Turn>> World<E> {
                 },
                 Err(reason) => Ok(Err(reason)),
             },
-            Cause::Terminate { node } => match self.up(*node) {
-                Ok(index) => self.call(index, Call::SIGTERM).map(Ok),
-                Err(reason) => Ok(Err(reason)),
+            Cause::Terminate { node } => self.signal(*node, Call::SIGTERM),
+            _ => match cause.added() {
+                Some(AddedCause::Kill(node)) => self.signal(node, Call::SIGKILL),
+                _ => Ok(self.set(cause)),
             },
-            _ => Ok(self.set(cause)),
+        }
+    }
+
+    /// Sends a signal to a program.
+    #[cold]
+    fn signal(&mut self, node: NodeId, signal: Call<'_>) -> Result<Applied, Abort> {
+        match self.up(node) {
+            Ok(index) => self.call(index, signal).map(Ok),
+            Err(reason) => Ok(Err(reason)),
         }
     }
 

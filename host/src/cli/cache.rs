@@ -1,9 +1,9 @@
 //! `cache`: shows and empties the cache. Every command keeps it below its limit.
 
 use super::paint::{FAINT, grouped};
-use super::{CliError, EXIT_CODES, Environment, code, wrong};
+use super::{EXIT_CODES, Environment, Error, code, wrong};
 use crate::event::units::Size;
-use raftbox_programs::cache::{Entry, Kind, entries, trim};
+use crate::sim::cache::{Entry, Kind, entries, trim};
 use std::io::Write;
 
 const EXAMPLES: &str = "\
@@ -55,7 +55,7 @@ fn mebibytes(bytes: u64) -> String {
 }
 
 /// Shows or empties the cache.
-pub(super) fn run(args: &Args, environment: &Environment, out: &mut dyn Write) -> Result<u8, CliError> {
+pub(super) fn run(args: &Args, environment: &Environment, out: &mut dyn Write) -> Result<u8, Error> {
     let Some(cache) = &environment.cache else {
         return Err(wrong("there is no folder for the cache; set the variable HOME"));
     };

@@ -3,13 +3,14 @@
 mod json;
 
 use super::paint::{self, BAD, DOUBT, FAINT, GOOD};
-use super::{CliError, Environment, Format, code, files, quantity, wrong};
+use super::{Environment, Error, Format, code, files, quantity, wrong};
 use crate::check::history::judgement::{Judgement, judge};
 use crate::check::history::linearizability::drawing::{self, PAGE_MARK, PICTURE_MARK};
 use crate::check::history::linearizability::{Counterexample, Initial, Options, Verdict, explain};
 use crate::check::history::{History, Operation, edn, recorder::Recorder, shown};
 use crate::event::units::{Size, Span, seconds};
 use crate::explain::event_lines::printable;
+use crate::observe::Observed;
 use crate::tools::run_file::{Body, MARK, RunFile};
 use clap::ValueHint;
 use std::io::Write;
@@ -95,7 +96,7 @@ struct Source {
     warning: Option<String>,
 }
 
-fn read(file: &Path) -> Result<Source, CliError> {
+fn read(file: &Path) -> Result<Source, Error> {
     let bytes = files::read(file, "history")?;
     if bytes.starts_with(MARK.as_bytes()) {
         let run = RunFile::read(&bytes).map_err(|broken| wrong(format!("{}: {broken}", file.display())))?;
@@ -103,6 +104,19 @@ fn read(file: &Path) -> Result<Source, CliError> {
             let name = file.display();
             let what = "this run file has no effects";
             return Err(wrong(format!("{name}: {what}; save the run without --causes-only and --plan-only")));
+        }
+        if run.head.header.plan.scenario.has_programs() {
+            let mut programs = run.head.header.plan.program_checks();
+            for (index, (at, event)) in (0..).zip(run.events()) {
+                programs.observe(&Observed { index, at, event: &event, note: None });
+            }
+            let (text, times) = programs.history();
+            if times.is_empty() {
+                return Err(wrong(format!("{}: the programs of this run printed no history", file.display())));
+            }
+            let time = move |place: u64| Some(seconds(*times.get(usize::try_from(place).ok()?.checked_sub(1)?)?));
+            let place = Box::new(move |place| time(place).unwrap_or_default());
+            return Ok(Source { place, line: Box::new(|_| None), ..parse(file, &text)? });
         }
         let mut recorder = Recorder::default();
         for (index, (at, event)) in (0..).zip(run.events()) {
@@ -112,8 +126,11 @@ fn read(file: &Path) -> Result<Source, CliError> {
         let place = Box::new(move |place| seconds(recorder.time(place)));
         return Ok(Source { history, failed: Vec::new(), initial, place, line: Box::new(|_| None), warning });
     }
-    let text = files::text(file, bytes, "history")?;
-    let mut recorded = edn::parse(&text).map_err(|edn::Mistake { line, what }| {
+    parse(file, &files::text(file, bytes, "history")?)
+}
+
+fn parse(file: &Path, text: &str) -> Result<Source, Error> {
+    let mut recorded = edn::parse(text).map_err(|edn::Mistake { line, what }| {
         let place = format!("{}:{line}: {what}", file.display());
         wrong(format!("{place}; see `raftbox check --help` for the formats"))
     })?;
@@ -147,7 +164,7 @@ fn outcome(judgement: &Judgement<'_>) -> Outcome {
 
 /// Checks histories.
 #[allow(clippy::disallowed_methods, reason = "the time only limits the command and is printed")]
-pub(super) fn run(args: &Args, environment: &Environment, out: &mut dyn Write) -> Result<u8, CliError> {
+pub(super) fn run(args: &Args, environment: &Environment, out: &mut dyn Write) -> Result<u8, Error> {
     let options = Options { by_key: !args.together, memory: args.memory.0 };
     let (mut outcomes, mut bytes, started) = (Vec::new(), 0, Instant::now());
     let is_text = args.format == Format::Text;
@@ -235,7 +252,7 @@ struct Pictures<'a> {
 
 impl<'a> Pictures<'a> {
     /// Returns the requested drawings, if their files can be written.
-    fn new(args: &'a Args) -> Result<Self, CliError> {
+    fn new(args: &'a Args) -> Result<Self, Error> {
         let mut wanted = Vec::new();
         if let Some(file) = &args.svg {
             files::check_new("--svg", file, PICTURE_MARK, "drawing by raftbox")?;
@@ -249,7 +266,7 @@ impl<'a> Pictures<'a> {
     }
 
     /// Draws this counterexample if it is the first one.
-    fn draw(&mut self, source: &Source, found: &Counterexample, out: &mut dyn Write) -> Result<(), CliError> {
+    fn draw(&mut self, source: &Source, found: &Counterexample, out: &mut dyn Write) -> Result<(), Error> {
         for (flag, file, is_page) in self.wanted.drain(..) {
             let draw = if is_page { drawing::page } else { drawing::draw };
             files::write_new(flag, file, draw(&source.history, found, &source.place).as_bytes())?;
@@ -259,7 +276,7 @@ impl<'a> Pictures<'a> {
     }
 
     /// Prints which files were not written.
-    fn miss(&self, out: &mut dyn Write) -> Result<(), CliError> {
+    fn miss(&self, out: &mut dyn Write) -> Result<(), Error> {
         for (flag, file, _) in &self.wanted {
             writeln!(out, "{flag} {}: not written, because no history failed", file.display())?;
         }
@@ -274,7 +291,7 @@ fn tell(
     why: Option<&str>,
     environment: &Environment,
     out: &mut dyn Write,
-) -> Result<(), CliError> {
+) -> Result<(), Error> {
     let (name, report) = (file.display(), &judgement.checked.report);
     let operations = source.history.operations.len();
     let open = source.history.operations.iter().filter(|operation| operation.answered.is_none()).count();
@@ -306,7 +323,7 @@ fn tell(
 const FIRST_SHOWN: usize = 3;
 
 /// Prints the values that the verdict assumes before the first operation.
-fn show_first_values(found: &[(&[u8], &[u8])], environment: &Environment, out: &mut dyn Write) -> Result<(), CliError> {
+fn show_first_values(found: &[(&[u8], &[u8])], environment: &Environment, out: &mut dyn Write) -> Result<(), Error> {
     let shown_values = found.iter().take(FIRST_SHOWN).map(|(key, value)| format!("{} = {}", shown(key), shown(value)));
     let mut list = shown_values.collect::<Vec<_>>().join(", ");
     if list.is_empty() {

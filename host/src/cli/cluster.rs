@@ -1,51 +1,25 @@
-//! `cluster`: runs programs of people as a cluster, with one seed or many.
-//!
-//! | file | contents |
-//! |---|---|
-//! | `source` | builds a program from its source |
-//! | `live` | runs a cluster again for the page |
-//! | `programs` | the programs of a cluster, also in run files |
-//! | `released` | repeats saved runs of release 0.1.1 |
-
-mod live;
-mod programs;
-mod released;
-mod source;
-
-pub(super) use live::Live;
-pub(super) use programs::{Servers, describes, refuse};
-pub(super) use released::replay;
+//! `cluster`: runs a cluster of programs with one seed or many. It does what `run` and `hunt` do, and prints as `go test` does.
 
 use super::events::Filter;
-use super::go::failed_tests as test_failures;
-use super::paint::{FAINT, quoted};
-use super::programs::{Options, Ran, Unit};
+use super::findings::{Printer, code_of};
+use super::hunt::{chosen, tell_variables, write_pack};
+use super::paint::FAINT;
+use super::patient::Patient;
+use super::programs::{Options, status};
+use super::run::{Files, link_of_programs, tell};
+use super::shrink::Reduced;
 use super::watch::Watch;
-use super::{CliError, EXIT_CODES, Environment, Format, Show, files, html, interrupts, site, wrong};
-use crate::check::Verdict;
-use crate::check::programs::{PROGRAMS, Programs};
+use super::{EXIT_CODES, Environment, Error, Format, Show, What, files, notes, wrong};
+use crate::Outcome;
+use crate::cluster::{Built, Changes, Recipe, with_engine};
+use crate::environment::quoted;
 use crate::event::trace::Keep;
-use crate::event::{Effect, Event, SERVERS_MAX};
-use crate::observe::Observed;
-use crate::scenario::Scenario;
-use crate::scenario::expectation::Expectation;
-use crate::scenario::judgement::EXPECTATION;
-use crate::scenario::plan::{Header, Plan};
-use crate::sim::engine::Abort;
-use crate::sim::scheduler::swarm::FAULTS_OF_GUESTS;
-use crate::sim::simulation::{Record, Simulation};
-use crate::tools::hunt::tally::Tally;
-use crate::tools::run_file::RunFile;
-use crate::tools::share_link::{self, Broken};
-use crate::tools::shrink::{Failure, shrink_until, told};
+use crate::tools::search::Worker;
+use crate::tools::shrink::told;
 use clap::ValueHint;
-use raftbox_programs::{Disk, Ending, Outcome as Run};
-use serde_json::{Value, json};
-use source::Built;
+use serde_json::json;
 use std::io::Write;
 use std::path::{Path, PathBuf};
-use std::rc::Rc;
-use std::sync::Mutex;
 
 const EXAMPLES: &str = "\
 Examples:
@@ -74,242 +48,36 @@ A file has the keys of a scenario, and says what the nodes run:
 #[derive(clap::Args, Debug)]
 #[command(after_help = format!("{EXAMPLES}\n\n{EXIT_CODES}"))]
 pub(super) struct Args {
-    /// File that describes the cluster
+    /// File that describes the cluster, or its pack
     #[arg(value_name = "FILE", value_hint = ValueHint::FilePath)]
-    pub(super) file: PathBuf,
+    file: PathBuf,
     /// Write the first failing run to this file, with as few faults and nodes as possible
     #[arg(long, value_name = "TOML", value_hint = ValueHint::FilePath, help_heading = "Files to write")]
-    pub(super) shrink: Option<PathBuf>,
+    shrink: Option<PathBuf>,
     /// Save the first failing run to this file, for `raftbox replay`; with a single seed, save it in any case
     #[arg(long, value_name = "RUN", value_hint = ValueHint::FilePath, help_heading = "Files to write")]
-    pub(super) out: Option<PathBuf>,
+    out: Option<PathBuf>,
     /// Write a web page with the first failing run to this file, to watch it in a browser; with a single seed, write it in any case
     #[arg(long, value_name = "HTML", value_hint = ValueHint::FilePath, help_heading = "Files to write")]
-    pub(super) html: Option<PathBuf>,
+    html: Option<PathBuf>,
+    /// Write the history of the first failing run, for `raftbox check`; with a single seed, write it in any case
+    #[arg(long, value_name = "FILE", value_hint = ValueHint::FilePath, help_heading = "Files to write")]
+    history: Option<PathBuf>,
     /// Print a link with the events of the first failing run, or of a single seed, if the run is small
     #[arg(long, help_heading = "Output")]
-    pub(super) share: bool,
+    share: bool,
     /// Print every event of a single run with its number, one per line, instead of the timeline
     #[arg(long, conflicts_with = "quiet", help_heading = "Output")]
-    pub(super) events: bool,
-    /// Print only the result of a single run, unless it fails
+    events: bool,
+    /// Omit the timeline of a single run, unless it fails
     #[arg(long, short, help_heading = "Output")]
-    pub(super) quiet: bool,
+    quiet: bool,
     #[command(flatten)]
-    pub(super) filter: Filter,
+    filter: Filter,
     #[command(flatten)]
-    pub(super) options: Options,
-}
-
-/// A cluster whose programs are built.
-struct Prepared<'a> {
-    scenario: Scenario,
-    servers: Servers,
-    environment: &'a Environment,
-    /// Counts the steps that did nothing in runs that are not shown.
-    tally: Mutex<Tally>,
-}
-
-impl Prepared<'_> {
-    fn plan(&self, seed: u64) -> Plan {
-        Plan { scenario: self.scenario.clone(), seed, interventions: Vec::new() }
-    }
-
-    fn header(&self, seed: u64) -> Header {
-        Header::by(self.plan(seed), self.servers.sha256())
-    }
-
-    /// Runs a seed. The output is that of a single run, or the digest.
-    fn run(&self, seed: u64, show: Option<&Show>) -> Result<Ran, Abort> {
-        let (header, engine) = (self.header(seed), Rc::new(self.servers.engine(&Disk::default())));
-        let mut output = Vec::new();
-        let (record, turns, verdicts, tests, expectations) = if let Some(show) = show {
-            self.watch(engine, &header, show, &mut output).map_err(CliError::into_abort)?
-        } else {
-            let mut simulation = Simulation::new(engine, &header, Keep::Nothing)?;
-            let mut tests = String::new();
-            let mut see = |observed: &Observed<'_>| {
-                if self.servers.is_tested {
-                    keep_output(observed.event, &mut tests);
-                }
-            };
-            while simulation.step(&mut see)? {}
-            let mut tally = Tally::default();
-            tally.finish(simulation.remarks());
-            self.tally.lock().expect("no thread fails with it").merge(&tally);
-            let record = simulation.record().clone();
-            output.extend(record.trace.digest().to_string().into_bytes());
-            let (verdicts, expectations) = (record.verdicts(), simulation.expectations());
-            (record, simulation.world().turns(), verdicts, tests, expectations)
-        };
-        let mut failures = failures(&header, &record, &verdicts, &tests);
-        let unmet = expectations.iter().filter(|expectation| !expectation.is_met());
-        failures.extend(unmet.map(|unmet| (EXPECTATION.to_owned(), unmet.to_string())));
-        let (ending, time) = (Ending::Exit(u32::from(!failures.is_empty())), record.trace.at() * 1_000);
-        let run = Run::new(ending, output, time, turns);
-        Ok(Ran { run, failures })
-    }
-
-    /// Runs a seed, and prints what happens.
-    fn watch(
-        &self,
-        engine: Rc<crate::sim::engine::programs::Programs>,
-        header: &Header,
-        show: &Show,
-        out: &mut Vec<u8>,
-    ) -> Result<(Record, u64, Verdicts, String, Vec<Expectation>), CliError> {
-        let mut watch = Watch::new(header, show, self.environment, out);
-        watch.title(header)?;
-        let (record, turns) = watch.live(engine, (header, &header.bytes()), Keep::All)?;
-        let seen = watch.end(&record)?;
-        let report = seen.report(header, &record, turns);
-        if show.format == Format::Json {
-            seen.write_json(&report.json().into(), out)?;
-        } else {
-            report.verdicts(self.environment, out)?;
-            writeln!(out, "{FAINT}digest      {FAINT:#}{}", report.digest)?;
-        }
-        let (verdicts, tests) = (report.verdicts.to_vec(), output_of_tests(header, &record));
-        let expectations = report.expectations.unwrap_or_default().to_vec();
-        Ok((record, turns, verdicts, tests, expectations))
-    }
-
-    /// Writes the wanted files of a run: the page, and the run file with the programs and what they read from `disk`.
-    fn save(&self, run: RunFile, disk: &Disk, wanted: &Wanted<'_>, out: &mut dyn Write) -> Result<(), CliError> {
-        let seed = run.head.header.plan.seed;
-        if let Some((file, page)) = &wanted.html {
-            let document = html::document_of(page, &run.head.header, [("given.run".to_owned(), run.write())])?;
-            files::write_new("--html", file, document.as_bytes())?;
-            writeln!(out, "saved seed {seed} as a page: {}", file.display())?;
-        }
-        if let Some(file) = wanted.run {
-            let size = files::write_run(file, &run.with_guests(self.servers.packed(disk)?))?;
-            writeln!(out, "saved seed {seed}, {} KiB: raftbox replay {}", size >> 10, quoted(&file.to_string_lossy()))?;
-        }
-        Ok(())
-    }
-
-    /// Reduces the failing run of a seed, and writes it to a file.
-    fn shrink(&self, seed: u64, file: &Path, original: &Path, out: &mut dyn Write) -> Result<(), CliError> {
-        let (header, engine) = (self.header(seed), Rc::new(self.servers.engine(&Disk::default())));
-        let found = shrink_until(engine, None, &header, None, &mut |_, _| (), interrupts::ends_search());
-        let mut shrunk = match found {
-            Ok(Some(shrunk)) => shrunk,
-            Ok(None) => return Ok(writeln!(out, "interrupted, so {} was not written", file.display())?),
-            Err(Failure::Nothing) => {
-                let what = "The test of seed {seed} fails without a violated property, so it cannot be shrunk.";
-                return Ok(writeln!(out, "{}", what.replace("{seed}", &seed.to_string()))?);
-            }
-            Err(Failure::Aborted(abort)) => return Err(abort.into()),
-        };
-        let scenario = &mut shrunk.plan.scenario;
-        scenario.place_programs(file.parent().unwrap_or(Path::new("")))?;
-        let text = told(&shrunk, &format!("Reduced from seed {seed} of {}", original.display()));
-        files::write_new("--shrink", file, text.as_bytes())?;
-        let (before, steps, runs) = (shrunk.before, shrunk.len(), shrunk.runs);
-        let rest = if interrupts::received().is_some() { ", then interrupted" } else { "" };
-        writeln!(
-            out,
-            "{before} steps shrunk to {steps} in {runs} runs{rest}: raftbox cluster {}",
-            quoted(&file.to_string_lossy())
-        )?;
-        Ok(())
-    }
-}
-
-/// Prints the link to the run of a seed.
-fn share(seed: u64, link: Result<String, Broken>, format: Format, out: &mut dyn Write) -> Result<(), CliError> {
-    let link = link.map_err(|too_long| {
-        wrong(format!("--share: {too_long}; use a shorter run, or share a page or a run file (--html or --out)"))
-    })?;
-    match format {
-        Format::Json => Ok(writeln!(out, "{}", json!({ "seed": seed, "link": link }))?),
-        Format::Text => Ok(writeln!(out, "{FAINT}link        {FAINT:#}{link}")?),
-    }
-}
-
-/// The verdict for each property. A history takes time to judge, so they are passed on.
-type Verdicts = Vec<(&'static str, Verdict)>;
-
-/// Returns the failures of a run: names and messages. `tests` is the output of a client that is a Go test.
-fn failures(
-    header: &Header,
-    record: &Record,
-    verdicts: &[(&'static str, Verdict)],
-    tests: &str,
-) -> Vec<(String, String)> {
-    let expect = header.plan.scenario.expect.as_ref();
-    let is_expected = |property: &str| expect.is_some_and(|expect| expect.violates.iter().any(|one| one == property));
-    if is_expected(PROGRAMS) {
-        return Vec::new();
-    }
-    let programs = record.checkers.programs().map(Programs::failures).unwrap_or_default();
-    let mut failures: Vec<(String, String)> =
-        programs.iter().map(|failure| (failure.program.to_string(), failure.what.clone())).collect();
-    let tests = test_failures(tests);
-    if let (Some(place), false) = (failures.iter().position(|(name, _)| name.starts_with('C')), tests.is_empty()) {
-        failures.splice(place..=place, tests);
-    }
-    let others = verdicts.iter().filter(|(property, _)| *property != PROGRAMS && !is_expected(property));
-    failures.extend(others.filter_map(|(property, verdict)| match verdict {
-        Verdict::Violated { what, .. } => Some(((*property).to_owned(), what.clone())),
-        Verdict::Unknown { why } => Some(((*property).to_owned(), format!("inconclusive: {why}"))),
-        Verdict::Pass | Verdict::Unobserved { .. } => None,
-    }));
-    failures
-}
-
-/// Returns the failures of a recorded run as JSON. Failed tests have their names if the events were recorded.
-pub(super) fn failures_as_json(header: &Header, record: &Record, verdicts: &[(&'static str, Verdict)]) -> Value {
-    let failures = failures(header, record, verdicts, &output_of_tests(header, record));
-    failures.into_iter().map(|(name, what)| json!({ "name": name, "message": what })).collect()
-}
-
-/// Returns the recorded output of a client that is a Go test.
-fn output_of_tests(header: &Header, record: &Record) -> String {
-    let mut output = String::new();
-    if header.plan.scenario.programs().any(|(_, program)| program.go_test.is_some()) {
-        record.trace.iter().for_each(|(_, event)| keep_output(&event, &mut output));
-    }
-    output
-}
-
-/// Keeps the output of clients.
-fn keep_output(event: &Event<'_>, output: &mut String) {
-    if let Event::Effect(Effect::Printed { node, line }) = event
-        && *node > SERVERS_MAX
-    {
-        output.push_str(&String::from_utf8_lossy(line));
-        output.push('\n');
-    }
-}
-
-/// The files that a user wants of a run.
-struct Wanted<'a> {
-    run: Option<&'a Path>,
-    /// The HTML file, and the folder of the page.
-    html: Option<(&'a Path, PathBuf)>,
-}
-
-impl<'a> Wanted<'a> {
-    /// Checks whether the files can be written, and finds the page.
-    fn check(args: &'a Args, environment: &Environment) -> Result<Self, CliError> {
-        args.out.as_deref().map_or(Ok(()), files::check_out)?;
-        let page = |file: &'a PathBuf| {
-            files::check_new("--html", file, html::MARK, "page by raftbox")?;
-            Ok::<_, CliError>((file.as_path(), site::page(environment, &mut std::io::stderr())?))
-        };
-        Ok(Self { run: args.out.as_deref(), html: args.html.as_ref().map(page).transpose()? })
-    }
-
-    /// The names of the files.
-    fn files(&self) -> Vec<String> {
-        self.run
-            .into_iter()
-            .chain(self.html.as_ref().map(|(file, _)| *file))
-            .map(|file| file.display().to_string())
-            .collect()
-    }
+    what: What,
+    #[command(flatten)]
+    options: Options,
 }
 
 /// The start of each file with a shrunk cluster.
@@ -321,78 +89,122 @@ pub(super) fn run(
     environment: &Environment,
     out: &mut dyn Write,
     err: &mut dyn Write,
-) -> Result<u8, CliError> {
-    let mut options = args.options.clone();
-    options.execution.check_junit()?;
-    if let Some(file) = &args.shrink {
-        files::check_new("--shrink", file, SHRUNK_MARK, "shrunk cluster")?;
+) -> Result<u8, Error> {
+    let (out, Options { seeds, twice, execution, .. }) = (&mut Patient::new(out), &args.options);
+    let (name, is_text) = (args.file.to_string_lossy(), execution.reports.is_text());
+    let recipe = Recipe::read(&name, true, &Changes { scheduling: args.options.scheduling(), ..args.what.changes() })?;
+    if !recipe.scenario.has_programs() {
+        let what = "there is no table [program]; it says what the nodes run, for example go = \"./server\"";
+        return Err(wrong(format!("{name}: {what}. `raftbox run` and `raftbox hunt` take scenarios of Raft guests")));
     }
-    let wanted = Wanted::check(args, environment)?;
-    let (mut scenario, seed) = programs::read(&args.file)?;
-    options.set_schedule(&mut scenario);
-    options.seeds = options.seeds.or_else(|| seed.map(|seed| seed..seed.saturating_add(1)));
-    let servers = Servers::build(&scenario, environment, options.is_text(), out)?;
-    let ignored: Vec<&str> = ignored(&scenario);
-    if options.is_text() && !ignored.is_empty() {
-        writeln!(out, "ignored: {}; only Raft guests have these faults", ignored.join(", "))?;
-    }
-    let prepared = Prepared { scenario, servers, environment, tally: Mutex::default() };
-    let name = args.file.to_string_lossy();
-    let command = |seed| format!("raftbox cluster {}{}", quoted(&name), options.flags(seed));
-    let format = if options.is_text() { Format::Text } else { Format::Json };
-    let show = Show { events: args.events, quiet: args.quiet, format, filter: args.filter.clone() };
-    let is_shown = options.single().is_some() && (options.is_text() || show.lists_events());
-    if show.lists_events() && !is_shown {
+    let execution = execution.prepare(seeds.as_ref().unwrap_or(&(0..1)), err)?;
+    args.shrink.as_ref().map_or(Ok(()), |file| files::check_new("--shrink", file, SHRUNK_MARK, "shrunk cluster"))?;
+    let files = Files::prepare(args.out.as_deref(), args.history.as_deref(), args.html.as_deref(), environment)?;
+    let show =
+        Show { events: args.events, quiet: false, format: execution.reports.format, filter: args.filter.clone() };
+    let is_single = seeds.as_ref().is_none_or(|seeds| seeds.end - seeds.start == 1);
+    if show.lists_events() && !is_single {
         return Err(wrong("--events needs a single seed, for example --seeds 17"));
     }
-    let show = Some(&show).filter(|_| is_shown);
-    let unit = Unit {
-        name: &name,
-        identity: format!("{:?} {}", prepared.scenario, prepared.servers.sha256().concat()),
-        run: &|seed| prepared.run(seed, show),
-        command: &command,
-        is_verbose: !args.quiet,
-    };
-    let tested = unit.run(&options, environment, out, err)?;
-    let junit = options.execution.write_junit("raftbox cluster", vec![tested.suite]);
-    // In JSON output every line is an object, so it has no notes about files.
-    let mut nowhere = std::io::sink();
-    let notes: &mut dyn Write = if options.is_text() { out } else { &mut nowhere };
-    for remark in prepared.tally.lock().expect("no thread fails with it").never_happened() {
-        writeln!(notes, "warning: in every seed, {remark}")?;
+    let built = recipe.build(environment, &mut notes(is_text, out))?;
+    if let Some(file) = &execution.pack {
+        return write_pack(file, &built, &mut notes(is_text, out));
     }
-    if tested.first.is_some() && !prepared.servers.inherited.is_empty() {
-        let names = Vec::from_iter(prepared.servers.inherited.iter().map(String::as_str)).join(", ");
-        writeln!(notes, "note: the programs got {names} from your shell; other values can give other runs")?;
+    let seeds = seeds.clone().unwrap_or(built.usual_seed()..built.usual_seed().saturating_add(1));
+    let is_shown = is_single && (is_text || show.lists_events());
+    let shown = is_shown.then(|| watch(&built, seeds.start, (&show, args.quiet), environment, out)).transpose()?;
+    let mut subject = built.subject("cluster");
+    if let Some((outcome, _)) = shown.as_ref().filter(|_| !twice && execution.ledger.is_none()) {
+        // Only these two options need another run of the seed.
+        subject.worker = Box::new(|_| Ok(Box::new(|_| Ok(Some(outcome.clone()))) as Worker<'_>));
     }
-    let unwritten = |file: &str| format!("no seed failed, so {file} was not written");
-    let shrunk = match (&args.shrink, tested.first) {
-        (Some(file), Some(seed)) => prepared.shrink(seed, file, &args.file, notes),
-        (Some(file), None) => Ok(writeln!(notes, "{}", unwritten(&file.to_string_lossy()))?),
-        (None, _) => Ok(()),
-    };
-    let seed = tested.first.or(options.single()).filter(|_| args.share || !wanted.files().is_empty());
-    let disk = if wanted.run.is_some() { Disk::recorder() } else { Disk::default() };
-    let recorded = seed.map(|seed| prepared.servers.record(prepared.plan(seed), &disk)).transpose()?;
-    let link = recorded.as_ref().filter(|_| args.share).map(share_link::recorded);
-    let saved = match recorded {
-        Some(run) => prepared.save(run, &disk, &wanted, notes),
-        None => wanted.files().iter().try_for_each(|file| Ok(writeln!(notes, "{}", unwritten(file))?)),
-    };
-    let shared = match seed.zip(link) {
-        Some((seed, link)) => share(seed, link, format, out),
-        None if args.share => Ok(writeln!(notes, "no seed failed, so there is no link")?),
-        None => Ok(()),
-    };
-    files::all_written([tested.written, junit, shrunk, saved, shared])?;
-    Ok(tested.code)
+    let (about, preface) = (&subject.about.clone(), Default::default());
+    let printer =
+        Printer { about, reports: &execution.reports, preface, is_quiet: false, shows_run: is_shown, environment };
+    let (summary, ended) = execution.search((subject, seeds.clone(), *twice), &printer, out, err)?;
+    let summaries = std::slice::from_ref(&summary);
+    let junit = execution.reports.write_junit("cluster", summaries);
+    match shown
+        .as_ref()
+        .filter(|_| is_text && summary.seeds == 1 && summary.first().is_none_or(|seed| seed == seeds.start))
+    {
+        Some((_, time)) => printer.single(&summary, &status(&name, summary.is_well(), *time), out)?,
+        None => printer.summary(&summary, "", out)?,
+    }
+    let ended = if let Err(Error::Aborted(abort)) = ended { return Err(abort.into()) } else { ended };
+    tell_variables(&built, &summary, &mut notes(is_text, out))?;
+    let shrink = |file: &PathBuf| shrink(&built, summary.first(), file, environment, &mut notes(is_text, out));
+    let shrunk = args.shrink.as_ref().map_or(Ok(()), shrink);
+    let saved = files.save(&built, chosen(&summary), &mut notes(is_text, out));
+    let shared = if args.share { share(&built, chosen(&summary), is_text, out) } else { Ok(()) };
+    files::all_written([ended, junit, shrunk, saved, shared, out.finish()])?;
+    Ok(code_of(summaries))
 }
 
-/// Returns the kinds of random faults in a scenario that only Raft guests can have.
-fn ignored(scenario: &Scenario) -> Vec<&'static str> {
-    let mut faults = scenario.faults.clone();
-    faults.leave_out_switched_off();
-    let sites = faults.sites.take().map(|_| "sites");
-    let kinds = faults.every().into_iter().map(|(kind, _)| kind).filter(|kind| FAULTS_OF_GUESTS.contains(kind));
-    kinds.chain(sites).collect()
+/// Runs a seed, and prints what happens; if it is quiet, only after a failure. Returns its outcome, and its time in nanoseconds.
+fn watch(
+    built: &Built,
+    seed: u64,
+    (show, is_quiet): (&Show, bool),
+    environment: &Environment,
+    out: &mut dyn Write,
+) -> Result<(Outcome, u64), Error> {
+    let (header, mut held) = (built.header(seed), Vec::new());
+    let mut watch = Watch::new(&header, show, environment, if is_quiet { &mut held } else { &mut *out });
+    watch.title(&header)?;
+    let run = (&header, &*header.bytes());
+    let (record, turns) = with_engine!(built.nodes.engine()?, |engine| watch.live(engine, run, Keep::Nothing))?;
+    let seen = watch.end(&record)?;
+    let report = seen.report(&header, &record, turns);
+    if !report.is_well() {
+        out.write_all(&held)?;
+    }
+    if show.format == Format::Json {
+        seen.write_json(&report.json().into(), out)?;
+    } else {
+        tell(&report, show, environment, out)?;
+        writeln!(out, "{FAINT}digest      {FAINT:#}{}", report.digest)?;
+    }
+    Ok((report.outcome(), report.sim_us * 1_000))
+}
+
+/// Reduces the failing run of a seed, and writes it to a file.
+fn shrink(
+    built: &Built,
+    seed: Option<u64>,
+    file: &Path,
+    environment: &Environment,
+    out: &mut dyn Write,
+) -> Result<(), Error> {
+    let name = file.to_string_lossy();
+    let Some(seed) = seed else { return Ok(writeln!(out, "no seed failed, so {name} was not written")?) };
+    let Some(Reduced { mut shrunk, is_interrupted, .. }) =
+        Reduced::find(&built.nodes, &built.header(seed), (None, None), environment)?
+    else {
+        let why = if super::interrupts::received().is_some() {
+            "interrupted".into()
+        } else {
+            format!("seed {seed} violates no property")
+        };
+        return Ok(writeln!(out, "{why}, so {name} was not written")?);
+    };
+    shrunk.plan.scenario.place_programs(file.parent().unwrap_or(Path::new("")))?;
+    files::write_new(
+        "--shrink",
+        file,
+        told(&shrunk, &format!("Reduced from seed {seed} of {}", built.name)).as_bytes(),
+    )?;
+    let (before, steps, runs) = (shrunk.before, shrunk.len(), shrunk.runs);
+    let rest = if is_interrupted { ", then interrupted" } else { "" };
+    Ok(writeln!(out, "{before} steps shrunk to {steps} in {runs} runs{rest}: raftbox cluster {}", quoted(&name))?)
+}
+
+/// Prints the link to the run of a seed.
+fn share(built: &Built, seed: Option<u64>, is_text: bool, out: &mut dyn Write) -> Result<(), Error> {
+    let Some(seed) = seed else { return Ok(writeln!(notes(is_text, out), "no seed failed, so there is no link")?) };
+    let link = link_of_programs(&built.nodes, &built.header(seed))?;
+    match is_text {
+        true => Ok(writeln!(out, "{FAINT}link        {FAINT:#}{link}")?),
+        false => Ok(writeln!(out, "{}", json!({ "seed": seed, "link": link }))?),
+    }
 }

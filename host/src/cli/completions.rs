@@ -1,6 +1,6 @@
 //! `completions`: prints the script that completes commands, options and files in a shell.
 
-use super::{Cli, CliError, code};
+use super::{Cli, Error, code};
 use clap::CommandFactory as _;
 use clap_complete::Shell;
 use std::io::Write;
@@ -22,7 +22,7 @@ pub(super) struct Args {
 }
 
 /// Prints the script for a shell.
-pub(super) fn print(args: &Args, out: &mut dyn Write) -> Result<u8, CliError> {
+pub(super) fn print(args: &Args, out: &mut dyn Write) -> Result<u8, Error> {
     let mut script = Vec::new();
     clap_complete::generate(args.shell, &mut Cli::command(), "raftbox", &mut script);
     out.write_all(&script)?;

@@ -1,11 +1,11 @@
 //! `conformance`: runs a node in all situations that raftbox knows, and prints a table.
 
-use super::findings::Patient;
-use super::guest::{Guests, declaration};
 use super::paint::{BAD, BOLD, DOUBT, FAINT, GOOD, wrap};
+use super::patient::Patient;
 use super::plan::command;
 use super::report::exit_code;
-use super::{CliError, EXIT_CODES, Environment, Format, What, code, interrupts, number_range, quantity, wrong};
+use super::{EXIT_CODES, Environment, Error, Format, What, code, interrupts, number_range, quantity, wrong};
+use crate::cluster::guests::{Guests, declaration};
 use crate::event::units::Size;
 use crate::explain::event_lines::printable;
 use crate::scenario::Scenario;
@@ -67,7 +67,7 @@ impl Args {
     }
 
     /// Returns the wanted cases.
-    fn cases(&self) -> Result<Vec<Case>, CliError> {
+    fn cases(&self) -> Result<Vec<Case>, Error> {
         let mut all = cases(&self.seeds).map_err(|mistake| wrong(mistake.to_string()))?;
         let is_known = |name: &str| all.iter().any(|case| case.group == name || case.name == name);
         if let Some(name) = self.only.iter().find(|name| !is_known(name)) {
@@ -100,7 +100,7 @@ impl Args {
 }
 
 /// Runs a node in all situations.
-pub(super) fn run(args: &Args, environment: &Environment, out: &mut dyn Write) -> Result<u8, CliError> {
+pub(super) fn run(args: &Args, environment: &Environment, out: &mut dyn Write) -> Result<u8, Error> {
     let out = &mut Patient::new(out);
     let cases = args.cases()?;
     let guests = Guests::read(&Scenario::default(), args.guest().map(PathBuf::as_path), environment)?;
@@ -196,7 +196,7 @@ impl Results<'_> {
     }
 
     /// Prints the groups that are complete, in order.
-    fn tell_complete(&mut self, out: &mut dyn Write) -> Result<(), CliError> {
+    fn tell_complete(&mut self, out: &mut dyn Write) -> Result<(), Error> {
         while let Some((group, _)) = GROUPS.get(self.told)
             && self.group(group).all(|(_, verdict)| verdict.is_some())
         {
@@ -207,7 +207,7 @@ impl Results<'_> {
     }
 
     /// Prints the remaining groups and the table.
-    fn finish(&mut self, out: &mut dyn Write) -> Result<(), CliError> {
+    fn finish(&mut self, out: &mut dyn Write) -> Result<(), Error> {
         for group in self.told..GROUPS.len() {
             self.tell(group, out)?;
         }
@@ -246,7 +246,7 @@ impl Results<'_> {
     }
 
     /// Prints the results of a group.
-    fn tell(&self, number: usize, out: &mut dyn Write) -> Result<(), CliError> {
+    fn tell(&self, number: usize, out: &mut dyn Write) -> Result<(), Error> {
         let (group, about) = GROUPS[number];
         if self.args.format == Format::Json {
             for (case, verdict) in self.group(group) {
@@ -315,7 +315,7 @@ impl Results<'_> {
         line
     }
 
-    fn summary(&self, out: &mut dyn Write) -> Result<(), CliError> {
+    fn summary(&self, out: &mut dyn Write) -> Result<(), Error> {
         let [passed, violated, not_applicable] = self.count(None);
         let summary = json!({
             "runs": passed + violated + not_applicable, "wanted": self.cases.len(),

@@ -1,91 +1,36 @@
-//! Prints the failures of a hunt while it runs. It prints them in the order of the seeds, so the number of threads does
-//! not change the text. An interrupted hunt has already printed its failures.
+//! Prints the failures and the result of a search, as text or as JSON. It prints failures while the search runs, in the order of
+//! the seeds. So the number of threads does not change the text, and an interrupted search has already printed its failures.
 //!
 //! One bug fails many seeds. So the text has only the first seed with each cause, unless the user wants all of them.
 
-use super::paint::{BAD, DOUBT, FAINT, grouped, wrap};
-use super::{CliError, Environment};
-use crate::explain::event_lines::printable;
-use crate::tools::hunt::Broken;
-use crate::tools::hunt::causes::{Cause, Causes};
-use indicatif::ProgressBar;
+use super::paint::{BAD, BOLD, DOUBT, FAINT, GOOD, grouped, wrap};
+use super::report::{exit_code, next_note};
+use super::seeds::Reports;
+use super::{Environment, Signal, code, interrupts};
+use crate::Summary;
+use crate::check::needs::NEEDS;
+use crate::check::programs::{PROGRAMS, parts};
+use crate::event::printable;
+use crate::tools::hunt::causes::{Cause, Tested, key, name};
+use crate::tools::hunt::ledger::Before;
+use crate::tools::hunt::tally::{Counts, Tally};
+use crate::tools::hunt::{Broken, DETERMINISM};
+use crate::tools::search::{About, Stop};
 use serde_json::{Value, json};
-use std::collections::BTreeMap;
-use std::io::{self, ErrorKind, Write};
-use std::iter::Peekable;
+use std::collections::BTreeSet;
+use std::io::{self, Write};
 
-/// Returns the line for the failures of a seed, in a format for programs.
-pub(super) type Line<'a> = &'a dyn Fn(u64, &[Broken]) -> String;
-
-/// How a command describes its failures.
-pub(super) struct Wording<'a> {
-    /// Returns the command that runs a seed again.
-    pub(super) command: &'a dyn Fn(u64) -> String,
-    /// Describes a failure.
-    pub(super) failure: fn(&Broken) -> String,
-    /// What the property did in a number of seeds, as in "was violated in".
-    pub(super) failed: &'static str,
-    /// Replaces the text about a seed, if there is one.
-    pub(super) line: Option<Line<'a>>,
-}
-
-impl Wording<'_> {
-    /// Prints some failures and the command that runs their seed again. `whose` stands in front of each.
-    fn print(
-        &self,
-        (whose, seed): (&str, u64),
-        broken: &[Broken],
-        environment: &Environment,
-        out: &mut dyn Write,
-    ) -> io::Result<()> {
-        for broken in broken {
-            let (mark, style) = if broken.event.is_some() { ('✗', BAD) } else { ('?', DOUBT) };
-            let text = format!("{whose}: {}", (self.failure)(broken));
-            writeln!(out, "{style}{mark}{style:#} {}", wrap(&printable(&text), 2, environment.width))?;
-        }
-        writeln!(out, "  {FAINT}{}{FAINT:#}", (self.command)(seed))
-    }
-
-    /// Prints the number of seeds with each cause, and its shortest run. `first` is the seed that was printed first.
-    /// Prints nothing if all causes have one seed, because the text has these already.
-    pub(super) fn tell_causes(
-        &self,
-        causes: &Causes,
-        first: Option<u64>,
-        environment: &Environment,
-        out: &mut dyn Write,
-    ) -> Result<(), CliError> {
-        let causes = causes.sorted();
-        match causes.as_slice() {
-            causes if causes.iter().all(|cause| cause.seeds == 1) => return Ok(()),
-            [one] if Some(one.seed) == first => {
-                return Ok(writeln!(out, "  They have one cause, and seed {} has the shortest run.", one.seed)?);
-            }
-            [_] => writeln!(out, "\nThey have one cause. This is its shortest run:")?,
-            causes => writeln!(out, "\nThey have {} causes. These are their shortest runs:", causes.len())?,
-        }
-        for Cause { seed, first, seeds, later } in causes {
-            self.print((&counted(*seeds), *seed), std::slice::from_ref(first), environment, out)?;
-            if !later.is_empty() {
-                let later = later.iter().map(|(property, seeds)| format!("{property} in {}", counted(*seeds)));
-                let text = format!("failed later: {}", later.collect::<Vec<_>>().join(", "));
-                writeln!(out, "  {}", wrap(&text, 2, environment.width))?;
-            }
-        }
-        Ok(())
-    }
-
-    /// Returns the causes in a format for programs.
-    pub(super) fn causes_json(&self, causes: &Causes) -> Value {
-        let one = |cause: &&Cause| {
-            let Cause { seed, first, seeds, later } = cause;
-            json!({
-                "name": first.property, "message": first.what, "seeds": seeds, "seed": seed, "later": later,
-                "command": (self.command)(*seed),
-            })
-        };
-        causes.sorted().iter().map(one).collect()
-    }
+/// Prints a search.
+pub(super) struct Printer<'a> {
+    pub(super) about: &'a About,
+    pub(super) reports: &'a Reports,
+    /// The text after the title of a hunt: the end of its line, and warnings after an empty line.
+    pub(super) preface: [String; 2],
+    /// Whether the text has only the failures and the result.
+    pub(super) is_quiet: bool,
+    /// Whether the command prints the whole run of a single seed instead of its failures.
+    pub(super) shows_run: bool,
+    pub(super) environment: &'a Environment,
 }
 
 /// Returns a number of seeds as text.
@@ -93,147 +38,234 @@ pub(super) fn counted(seeds: u64) -> String {
     if seeds == 1 { "1 seed".into() } else { format!("{} seeds", grouped(seeds)) }
 }
 
-/// The results that wait for earlier seeds.
-pub(super) struct Findings<'a, I: Iterator<Item = u64>> {
-    /// The remaining seeds, in order.
-    order: Peekable<I>,
-    done: BTreeMap<u64, Vec<Broken>>,
-    pub(super) causes: Causes,
-    /// Whether the text has every seed that failed.
-    is_verbose: bool,
-    wording: &'a Wording<'a>,
-    environment: &'a Environment,
+/// Says why not all seeds ran, and how many did.
+pub(super) fn reason(summary: &Summary) -> Option<String> {
+    let (ran, wanted) = (grouped(summary.seeds), counted(summary.wanted));
+    Some(match stop(summary.stopped?) {
+        (_, "") => format!("the ledgers have only {ran} of {wanted}"),
+        (_, why) => format!("{why} after {ran} of {wanted}"),
+    })
 }
 
-impl<'a, I: Iterator<Item = u64>> Findings<'a, I> {
-    pub(super) fn new(order: I, is_verbose: bool, wording: &'a Wording<'a>, environment: &'a Environment) -> Self {
-        let (order, done) = (order.peekable(), BTreeMap::new());
-        Self { order, done, causes: Causes::default(), is_verbose, wording, environment }
+/// Returns the name of a reason to stop in JSON, and its words in the text.
+fn stop(reason: Stop) -> (&'static str, &'static str) {
+    match reason {
+        Stop::Interrupted => ("interrupted", "interrupted"),
+        Stop::Budget => ("budget", "the budget ended"),
+        Stop::FailFast => ("fail-fast", "stopped by --fail-fast"),
+        Stop::Error => ("error", "an error ended the hunt"),
+        Stop::Unread => ("unread", "stopped"),
+        Stop::Incomplete => ("incomplete", ""),
+    }
+}
+
+/// Returns the exit code of some searches. A failure counts more than an interrupt.
+pub(super) fn code_of(summaries: &[Summary]) -> u8 {
+    let has = |stop| summaries.iter().any(|summary| summary.stopped == Some(stop));
+    match exit_code(summaries.iter().flat_map(|summary| summary.failed.values().flatten())) {
+        code::WELL if has(Stop::Incomplete) => code::ABORTED,
+        code::WELL if has(Stop::Interrupted) => interrupts::received().map_or(code::ABORTED, Signal::code),
+        code => code,
+    }
+}
+
+/// Returns a failure as JSON. For programs, `name` is the machine or the test, and `message` follows it.
+pub(super) fn failure_json(failure: &Broken, tested: Tested) -> Value {
+    let message = match failure.event {
+        None if tested == Tested::Programs => format!("inconclusive: {}", failure.what),
+        _ if failure.property == PROGRAMS => parts(&failure.what).2.to_owned(),
+        _ => failure.what.clone(),
+    };
+    json!({ "property": failure.property, "event": failure.event, "name": name(failure), "message": message })
+}
+
+/// Adds the name of the scenario or the program to an object.
+fn named(about: &About, mut object: Value) -> Value {
+    if about.tested != Tested::Test {
+        object["scenario"] = about.scenario.0.clone().into();
+    }
+    if about.tested != Tested::Guests {
+        object["program"] = about.name.clone().into();
+    }
+    object
+}
+
+/// Returns the result of a search as JSON.
+pub(super) fn summary_json(summary: &Summary) -> Value {
+    let Summary { about, tally, .. } = summary;
+    let cause = |Cause { seed, first, seeds, later }: &Cause| {
+        let mut cause = failure_json(first, about.tested);
+        (cause["seeds"], cause["seed"], cause["later"]) = (json!(seeds), json!(seed), json!(later));
+        cause["command"] = about.command(*seed).into();
+        cause
+    };
+    let mut whole = json!({
+        "seeds": summary.seeds, "failed": summary.failed.len(), "wanted": summary.wanted,
+        "stopped": summary.stopped.map(|reason| stop(reason).0), "causes": Vec::from_iter(summary.causes().into_iter().map(cause)),
+        "events": summary.events, "wall_us": u64::try_from(summary.wall.as_micros()).unwrap_or(u64::MAX),
+    });
+    if about.tested != Tested::Test {
+        (whole["faults"], whole["occurred"], whole["reached"]) =
+            (json!(tally.drawn), json!(tally.befell), json!(tally.reached));
+        whole["never_reached"] =
+            tally.never().iter().map(|(kind, name)| json!({ "kind": kind, "name": name })).collect();
+    }
+    if about.tested != Tested::Guests {
+        whole["coverage"] = json!(tally.coverage.summary());
+    }
+    named(about, whole)
+}
+
+impl Printer<'_> {
+    /// Whether the text is that of `hunt`. Other commands print as `go test` does.
+    fn is_hunt(&self) -> bool {
+        self.about.tool == "hunt"
     }
 
-    /// Adds the failures of a seed, and prints all results that no longer wait for earlier seeds.
-    pub(super) fn take(
-        &mut self,
-        seed: u64,
-        broken: Vec<Broken>,
-        bar: &ProgressBar,
-        out: &mut dyn Write,
-    ) -> io::Result<()> {
-        self.done.insert(seed, broken);
-        while let Some(broken) = self.order.peek().and_then(|next| self.done.remove(next)) {
-            let seed = self.order.next().expect("it was just looked at");
-            self.print(seed, &broken, bar, out)?;
+    fn wrapped(&self, text: &str, indent: usize) -> String {
+        wrap(&printable(text), indent, self.environment.width)
+    }
+
+    /// Prints the title of a hunt.
+    pub(super) fn title(&self, before: &Before, out: &mut dyn Write) -> io::Result<()> {
+        if !self.is_hunt() || self.is_quiet || !self.reports.is_text() {
+            return Ok(());
+        }
+        let (About { scenario: (name, nodes), seeds, .. }, [end, warnings]) = (self.about, &self.preface);
+        let last = seeds.end.saturating_sub(1);
+        writeln!(out, "{BOLD}{}{BOLD:#}: {nodes} nodes, seeds {} to {last}{end}", printable(name), seeds.start)?;
+        if *before != Before::default() {
+            let (held, again) = (before.held.len(), before.broke.len());
+            writeln!(
+                out,
+                "{FAINT}ledger      {FAINT:#}{held} seeds passed before and are skipped; {again} failed and run first"
+            )?;
+        }
+        write!(out, "\n{warnings}")?;
+        out.flush()
+    }
+
+    /// Prints the failures of a seed.
+    pub(super) fn seed(&self, seed: u64, failures: &[Broken], is_new: bool, out: &mut dyn Write) -> io::Result<()> {
+        if !self.reports.is_text() {
+            let failures: Vec<_> = failures.iter().map(|failure| failure_json(failure, self.about.tested)).collect();
+            let line = json!({ "seed": seed, "failures": failures, "command": self.about.command(seed) });
+            writeln!(out, "{}", named(self.about, line))?;
+        } else if !self.shows_run && (is_new || self.reports.verbose) {
+            self.failures((&format!("seed {seed}"), seed), failures, out)?;
+        }
+        out.flush()
+    }
+
+    /// Prints the different ones of some failures, and the command that runs their seed again. `whose` stands in front of each.
+    fn failures(&self, (whose, seed): (&str, u64), failures: &[Broken], out: &mut dyn Write) -> io::Result<()> {
+        let mut seen = BTreeSet::new();
+        for failure in failures.iter().filter(|one| one.property != PROGRAMS || seen.insert(key(PROGRAMS, &one.what))) {
+            let (mark, style) = if failure.event.is_some() { ('✗', BAD) } else { ('?', DOUBT) };
+            let text = self.wrapped(&format!("{whose}: {}", self.about.tested.describe(failure)), 2);
+            writeln!(out, "{style}{mark}{style:#} {text}")?;
+        }
+        self.about.command(seed).map_or(Ok(()), |command| writeln!(out, "  {FAINT}{command}{FAINT:#}"))
+    }
+
+    /// Prints the result. `remark` follows that of a test that has run all seeds.
+    pub(super) fn summary(&self, summary: &Summary, remark: &str, out: &mut dyn Write) -> io::Result<()> {
+        if !self.reports.is_text() {
+            return writeln!(out, "{}", summary_json(summary));
+        }
+        for seed in &summary.mended {
+            writeln!(out, "{GOOD}✓{GOOD:#} seed {seed} failed before, and passes now")?;
+        }
+        let (failed, ran, name) = (summary.failed.len(), counted(summary.seeds), &self.about.name);
+        let rest = reason(summary).map_or_else(|| remark.to_owned(), |reason| format!("; {reason}"));
+        let (mark, style, word) = match (failed, summary.stopped) {
+            (0, None | Some(Stop::Budget)) => ('✓', GOOD, "ok  "),
+            (0, _) => ('?', DOUBT, "?   "),
+            _ => ('✗', BAD, "FAIL"),
+        };
+        let result = match failed {
+            0 if self.is_hunt() => format!("{ran}, no violations{rest}"),
+            0 => format!("{ran}{rest}"),
+            _ => format!("{failed} of {ran} failed{rest}"),
+        };
+        match self.is_hunt() {
+            true => writeln!(out, "{style}{mark} {}{style:#}", self.wrapped(&result, 2))?,
+            false => writeln!(out, "{word}\t{name}\t{result}")?,
+        }
+        self.remarks(summary, out)?;
+        self.causes(summary, out)?;
+        if let Some(coverage) = summary.tally.coverage.summary() {
+            writeln!(out, "  {FAINT}{coverage}{FAINT:#}")?;
+        }
+        if self.is_hunt() && !self.is_quiet { self.counts(&summary.tally, out) } else { Ok(()) }
+    }
+
+    /// Prints the end of a single run whose failures the user has seen: its status, and what only the search knows.
+    pub(super) fn single(&self, summary: &Summary, status: &str, out: &mut dyn Write) -> io::Result<()> {
+        writeln!(out, "{status}")?;
+        for failure in summary.failed.values().flatten().filter(|failure| failure.property == DETERMINISM) {
+            writeln!(out, "{}: {}", failure.property, failure.what)?;
+        }
+        summary.first().map_or(Ok(()), |seed| self.failures(("", seed), &[], out))
+    }
+
+    /// Prints what no seed has done.
+    fn remarks(&self, Summary { tally, seeds, .. }: &Summary, out: &mut dyn Write) -> io::Result<()> {
+        let steps = tally.never_happened().into_iter().map(|remark| format!("{remark} (in every seed)"));
+        let never = |(kind, name)| format!("the guest's property {name:?} ({kind}) was never reached");
+        let lacks_notes = self.about.tested == Tested::Guests && tally.notes == 0 && *seeds > 0;
+        let hint = next_note(&NEEDS, None).filter(|_| lacks_notes);
+        let mut all = steps.chain(tally.never().into_iter().map(never)).chain(hint);
+        all.try_for_each(|text| writeln!(out, "{DOUBT}·{DOUBT:#} {}", self.wrapped(&text, 2)))
+    }
+
+    /// Prints the number of seeds with each cause, and its shortest run. Prints nothing if all causes have one seed, because the text
+    /// has these already.
+    fn causes(&self, summary: &Summary, out: &mut dyn Write) -> io::Result<()> {
+        let causes = summary.causes();
+        match causes.as_slice() {
+            causes if causes.iter().all(|cause| cause.seeds == 1) => return Ok(()),
+            [one] if Some(one.seed) == summary.first() => {
+                return writeln!(out, "  They have one cause, and seed {} has the shortest run.", one.seed);
+            }
+            [_] => writeln!(out, "\nThey have one cause. This is its shortest run:")?,
+            causes => writeln!(out, "\nThey have {} causes. These are their shortest runs:", causes.len())?,
+        }
+        for Cause { seed, first, seeds, later } in causes {
+            self.failures((&counted(*seeds), *seed), std::slice::from_ref(first), out)?;
+            if !later.is_empty() {
+                let later = later.iter().map(|(property, seeds)| format!("{property} in {}", counted(*seeds)));
+                let text = format!("failed later: {}", later.collect::<Vec<_>>().join(", "));
+                writeln!(out, "  {}", self.wrapped(&text, 2))?;
+            }
         }
         Ok(())
     }
 
-    /// Prints the results that wait for seeds without a result.
-    pub(super) fn finish(&mut self, bar: &ProgressBar, out: &mut dyn Write) -> io::Result<()> {
-        std::mem::take(&mut self.done).into_iter().try_for_each(|(seed, broken)| self.print(seed, &broken, bar, out))
-    }
-
-    fn print(&mut self, seed: u64, broken: &[Broken], bar: &ProgressBar, out: &mut dyn Write) -> io::Result<()> {
-        let is_new = self.causes.add(seed, broken);
-        if broken.is_empty() {
-            return Ok(());
-        }
-        bar.suspend(|| {
-            match self.wording.line {
-                Some(line) => writeln!(out, "{}", line(seed, broken))?,
-                None if is_new || self.is_verbose => {
-                    self.wording.print((&format!("seed {seed}"), seed), broken, self.environment, out)?;
-                }
-                None => return Ok(()),
+    /// Prints how often each fault and state occurred.
+    fn counts(&self, tally: &Tally, out: &mut dyn Write) -> io::Result<()> {
+        writeln!(out)?;
+        let list = |counts: &Counts| {
+            let each = counts.iter().map(|(name, count)| format!("{name} {}", grouped(*count)));
+            wrap(&each.collect::<Vec<_>>().join(", "), 12, self.environment.width)
+        };
+        let Tally { drawn, befell, reached, properties, .. } = tally;
+        let mut never = Vec::new();
+        for (name, counts) in [("faults", drawn), ("occurred", befell), ("reached", reached)] {
+            let (none, some): (Counts, Counts) = counts.clone().into_iter().partition(|(_, count)| *count == 0);
+            never.extend(none.into_keys());
+            if !some.is_empty() {
+                writeln!(out, "{FAINT}{name:<12}{FAINT:#}{}", list(&some))?;
             }
-            out.flush()
-        })
-    }
-}
-
-/// An output that may fail, because its reader closes the pipe or the disk is full. Later text is lost, but the command
-/// still writes its files.
-pub(super) struct Patient<'a> {
-    out: &'a mut dyn Write,
-    /// The first error.
-    problem: Option<io::Error>,
-    /// Whether errors end the command, as with any other output.
-    is_strict: bool,
-}
-
-impl<'a> Patient<'a> {
-    pub(super) fn new(out: &'a mut dyn Write) -> Self {
-        Self { out, problem: None, is_strict: false }
-    }
-
-    /// Returns the output, in which errors end the command if `is_strict` is true.
-    pub(super) fn unless(self, is_strict: bool) -> Self {
-        Self { is_strict, ..self }
-    }
-
-    /// Whether nobody can read the output any more.
-    pub(super) fn is_alone(&self) -> bool {
-        self.problem.is_some()
-    }
-
-    /// Returns the first error. A reader that closes the pipe causes none.
-    pub(super) fn finish(&mut self) -> Result<(), CliError> {
-        drop(self.flush());
-        let problem = self.problem.take().filter(|error| error.kind() != ErrorKind::BrokenPipe);
-        problem.map_or(Ok(()), |error| Err(error.into()))
-    }
-
-    fn done<T>(&mut self, result: io::Result<T>, otherwise: T) -> io::Result<T> {
-        match result {
-            Err(error) if self.is_strict || error.kind() == ErrorKind::Interrupted => Err(error),
-            Err(error) => {
-                self.problem = Some(error);
-                Ok(otherwise)
-            }
-            result => result,
         }
-    }
-}
-
-impl Write for Patient<'_> {
-    fn write(&mut self, bytes: &[u8]) -> io::Result<usize> {
-        let result = if self.is_alone() { Ok(bytes.len()) } else { self.out.write(bytes) };
-        self.done(result, bytes.len())
-    }
-
-    fn flush(&mut self) -> io::Result<()> {
-        let result = if self.is_alone() { Ok(()) } else { self.out.flush() };
-        self.done(result, ())
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    /// Accepts this many bytes, and then fails in this way.
-    struct Pipe(usize, ErrorKind);
-
-    impl Write for Pipe {
-        fn write(&mut self, bytes: &[u8]) -> io::Result<usize> {
-            self.0 = self.0.checked_sub(bytes.len()).ok_or(self.1)?;
-            Ok(bytes.len())
+        if !never.is_empty() {
+            let never = wrap(&never.join(", "), 12, self.environment.width);
+            writeln!(out, "{FAINT}never       {FAINT:#}{never}")?;
         }
-        fn flush(&mut self) -> io::Result<()> {
-            Ok(())
+        for ((kind, name), [reported, held]) in properties {
+            let (reported, held) = (grouped(*reported), grouped(*held));
+            writeln!(out, "{FAINT}{kind:<12}{FAINT:#}{}: true {held} of {reported} times", printable(name))?;
         }
-    }
-
-    #[test]
-    fn a_reader_that_goes_or_a_full_disk_is_noticed_and_ends_nothing() {
-        for (kind, is_well) in [(ErrorKind::BrokenPipe, true), (ErrorKind::StorageFull, false)] {
-            let mut pipe = Pipe(5, kind);
-            let mut out = Patient::new(&mut pipe);
-            out.write_all(b"four").unwrap();
-            assert!(!out.is_alone());
-            out.write_all(b"and more").unwrap();
-            out.write_all(b"and more").unwrap();
-            assert!(out.is_alone());
-            assert_eq!(out.finish().is_ok(), is_well, "{kind}");
-        }
+        Ok(())
     }
 }

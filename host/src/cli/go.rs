@@ -1,11 +1,12 @@
 //! `go test`: builds the tests of Go packages with the user's Go, and runs them.
 
-use super::paint::quoted;
-use super::programs::{Options, Single, Unit, compiling, worse};
+use super::programs::{Options, Session};
 use super::schedules::Shrink;
-use super::{CliError, EXIT_CODES, Environment, code, files, interrupts, tool_flags, wrong};
-use raftbox_programs::go::flags::Flags;
-use raftbox_programs::go::{LeftOut, Package, Tests, Toolchain, default_flags, output};
+use super::{EXIT_CODES, Environment, Error, code, notes, tool_flags, wrong};
+use crate::environment::{quoted, spaced};
+use crate::test::build::{go_package, toolchain};
+use raftbox_toolchain::go::flags::Flags;
+use raftbox_toolchain::go::{LeftOut, default_flags};
 use serde_json::json;
 use std::io::Write;
 
@@ -43,98 +44,64 @@ struct Test {
     shrink: Shrink,
 }
 
-/// Finds the user's Go. In text output it warns about changes that this version does not allow.
-pub(super) fn toolchain(
-    flags: &Flags,
-    environment: &Environment,
-    is_text: bool,
-    out: &mut dyn Write,
-) -> Result<Toolchain, CliError> {
-    let folder = environment.cache.clone().unwrap_or_else(|| std::env::temp_dir().join("raftbox")).join("go");
-    let go = Toolchain::find(&folder, flags).map_err(|failure| wrong(failure.to_string()))?;
-    for missing in go.missing.iter().filter(|_| is_text) {
-        writeln!(out, "warning: with this version of Go {missing}")?;
-    }
-    Ok(go)
-}
-
-/// Returns the environment of this process.
-pub(super) fn variables() -> Vec<(String, String)> {
-    std::env::vars_os()
-        .filter_map(|(name, value)| Some((name.into_string().ok()?, value.into_string().ok()?)))
-        .collect()
-}
-
 /// Runs the tests of Go packages.
 pub(super) fn run(
     args: &Args,
     environment: &Environment,
     out: &mut dyn Write,
     err: &mut dyn Write,
-) -> Result<u8, CliError> {
+) -> Result<u8, Error> {
     let Some((Test { mut options, schedule, shrink, .. }, theirs)) = tool_flags::parse(&args.words, out)? else {
         return Ok(code::WELL);
     };
     let set = default_flags().map_err(|failure| wrong(failure.to_string()))?;
     let mut flags = Flags::split(&[set, theirs].concat()).map_err(wrong)?;
     options.seeds = options.seeds.or_else(|| flags.count.map(|count| 0..count.max(1)));
-    options.execution.check_junit()?;
-    shrink.check()?;
-    flags.without_points = version(schedule, &options, &shrink, out)? == 1;
-    let is_text = options.is_text();
-    if flags.has_benchmarks && is_text {
-        writeln!(out, "{BENCHMARKS}")?;
+    let mut session = Session::new("go test", (&options, &shrink), environment, err)?;
+    let (version, is_text) = (version(schedule, &options, &shrink, out)?, options.is_text());
+    flags.without_points = version == 1;
+    if flags.has_benchmarks {
+        writeln!(notes(is_text, out), "{BENCHMARKS}")?;
     }
-    let go = toolchain(&flags, environment, is_text, out)?;
-    let variables = variables();
-    let (mut suites, mut written, mut last) = (Vec::new(), Vec::new(), code::WELL);
-    for package in go.packages(&flags).map_err(|failure| wrong(failure.to_string()))? {
-        if !package.has_tests {
-            if is_text {
-                writeln!(out, "?   \t{}\t[no test files]", package.path)?;
-            }
+    let go = toolchain(&flags, environment, &mut notes(is_text, out))?;
+    for package in go.packages(&flags).map_err(|failure| wrong(failure.0))? {
+        let name = &package.path;
+        if session.signal().is_some() {
+            break;
+        } else if !package.has_tests {
+            writeln!(notes(is_text, out), "?   \t{name}\t[no test files]")?;
             continue;
         }
-        let shown = compiling(&package.path, environment);
-        let (module, code) = build(&go, &package, &flags, is_text, out)?;
-        drop(shown);
-        last = worse(last, code);
-        let Some(module) = module else { continue };
-        let command = |options: &Options, seed| command(&package, &flags, options, seed);
-        let settings = go.settings(&package, &module, &flags, &variables);
-        let single = Single::new(&package.path, &module, settings, failed_tests, &options, environment)?;
-        let unit = Unit {
-            name: &package.path,
-            identity: single.identity(&module),
-            run: &|seed| single.run(seed, &options),
-            command: &|seed| command(&options, seed),
-            is_verbose: flags.is_verbose,
-        };
-        let tested = unit.run(&options, environment, out, err)?;
-        suites.push(tested.suite);
-        written.extend([tested.written, shrink.run(&single, tested.first, &options, &command, out)]);
-        last = worse(last, tested.code);
-        if let Some(signal) = interrupts::received() {
-            last = worse(last, signal.code());
-            break;
+        let built = go_package((&go, &flags), &package, environment, &mut notes(is_text, out));
+        session.has_broken_build |= built.is_err();
+        match built {
+            Ok((binary, left_out)) => {
+                if let Some(LeftOut { files, reason }) = left_out.filter(|_| !is_text) {
+                    writeln!(out, "{}", json!({ "program": name, "left_out": files, "reason": reason }))?;
+                }
+                let command =
+                    [format!("go test {}", quoted(name)), format!(" --schedule {version}{}", spaced(&flags.words))];
+                binary.map_or(Ok(()), |binary| session.run(binary, command, out, err))?;
+            }
+            Err(Error::Build(failure)) if is_text => writeln!(out, "{failure}\nFAIL\t{name} [build failed]")?,
+            Err(Error::Build(failure)) => writeln!(out, "{}", json!({ "program": name, "build": failure }))?,
+            Err(error) => return Err(error),
         }
     }
-    if is_text && last == code::VIOLATED {
-        writeln!(out, "FAIL")?;
+    if session.code() == code::VIOLATED {
+        writeln!(notes(is_text, out), "FAIL")?;
     }
-    written.push(options.execution.write_junit("raftbox go test", suites));
-    files::all_written(written)?;
-    Ok(last)
+    session.finish(out)
 }
 
 /// Returns the version of the schedule. Earlier releases printed a single seed without a version, so that stays version 1.
-fn version(given: Option<u8>, options: &Options, shrink: &Shrink, out: &mut dyn Write) -> Result<u8, CliError> {
+fn version(given: Option<u8>, options: &Options, shrink: &Shrink, out: &mut dyn Write) -> Result<u8, Error> {
     match (given, options.interrupt.is_some() || shrink.is_wanted(), options.single()) {
         (Some(1), true, _) => {
             Err(wrong("--schedule 1 has no interruptions; --interrupt and --shrink need --schedule 2"))
         }
         (Some(version), ..) => Ok(version),
-        (None, false, Some(seed)) => {
+        (None, false, Some(seed)) if options.execution.pack.is_none() => {
             if seed > 0 && options.is_text() {
                 writeln!(
                     out,
@@ -149,62 +116,3 @@ fn version(given: Option<u8>, options: &Options, shrink: &Shrink, out: &mut dyn 
 
 const BENCHMARKS: &str =
     "warning: time is virtual here, so the times of benchmarks mean nothing; run `go test -bench` for them";
-
-/// Builds the tests of a package, and prints what does not compile. Returns the module, if there is one, and an exit code.
-fn build(
-    go: &Toolchain,
-    package: &Package,
-    flags: &Flags,
-    is_text: bool,
-    out: &mut dyn Write,
-) -> Result<(Option<Vec<u8>>, u8), CliError> {
-    let Tests { module, left_out } = match go.build_tests(package, flags) {
-        Ok(tests) => tests,
-        Err(failure) => {
-            tell_build_failure(package, &failure.to_string(), is_text, out)?;
-            return Ok((None, code::VIOLATED));
-        }
-    };
-    if let Some(left_out) = left_out {
-        tell_left_out(package, &left_out, is_text, out)?;
-    }
-    Ok((module, code::WELL))
-}
-
-/// Prints that some tests of a package do not run.
-fn tell_left_out(package: &Package, left_out: &LeftOut, is_text: bool, out: &mut dyn Write) -> Result<(), CliError> {
-    let LeftOut { files, reason } = left_out;
-    if is_text {
-        let files = files.join(", ");
-        writeln!(
-            out,
-            "warning: {}: the tests in {files} do not run: they do not compile for wasip1: {reason}",
-            package.path
-        )?;
-    } else {
-        writeln!(out, "{}", json!({ "program": package.path, "left_out": files, "reason": reason }))?;
-    }
-    Ok(())
-}
-
-/// Prints that a package cannot be built.
-fn tell_build_failure(package: &Package, failure: &str, is_text: bool, out: &mut dyn Write) -> Result<(), CliError> {
-    if is_text {
-        writeln!(out, "{failure}\nFAIL\t{} [build failed]", package.path)?;
-    } else {
-        writeln!(out, "{}", json!({ "program": package.path, "build": failure }))?;
-    }
-    Ok(())
-}
-
-/// Returns the failed tests in the output of a test program, with their messages.
-pub(super) fn failed_tests(output: &str) -> Vec<(String, String)> {
-    output::failed(output).into_iter().map(|failed| (failed.test, failed.message)).collect()
-}
-
-/// Returns the command that runs a seed of a package again.
-fn command(package: &Package, flags: &Flags, options: &Options, seed: u64) -> String {
-    let words: String = flags.words.iter().map(|word| format!(" {}", quoted(word))).collect();
-    let version = if flags.without_points { 1 } else { 2 };
-    format!("raftbox go test {}{} --schedule {version}{words}", quoted(&package.path), options.flags(seed))
-}

@@ -3,6 +3,7 @@
 //! The first Ctrl-C waits for the running seeds. The second one ends them, and so does a signal to terminate, because a
 //! CI system soon kills the process. A third one ends the process at once.
 
+use crate::environment::ENDS_SEEDS;
 use std::sync::atomic::{AtomicBool, AtomicU8, Ordering};
 
 /// A signal that asks the command to end.
@@ -31,8 +32,6 @@ static FIRST: AtomicU8 = AtomicU8::new(0);
 static COUNT: AtomicU8 = AtomicU8::new(0);
 /// Whether there was a signal.
 static IS_RECEIVED: AtomicBool = AtomicBool::new(false);
-/// Whether running seeds must end now.
-static ENDS_SEEDS: AtomicBool = AtomicBool::new(false);
 /// Whether the running command handles signals.
 static IS_HANDLED: AtomicBool = AtomicBool::new(false);
 

@@ -1,15 +1,27 @@
-//! The JUnit report of a command that runs many seeds.
+//! The JUnit report of searches.
 
-use super::findings::Wording;
-use super::seeds::{Found, Stop};
+use super::findings::reason;
+use crate::Summary;
+use crate::check::programs::{PROGRAMS, parts};
 use crate::tools::hunt::Broken;
-use quick_junit::{NonSuccessKind, TestCase, TestCaseStatus, TestSuite};
+use crate::tools::hunt::causes::Tested;
+use crate::tools::search::Stop;
+use quick_junit::{NonSuccessKind, Report, TestCase, TestCaseStatus, TestSuite};
 use std::collections::BTreeMap;
 use std::ops::Range;
 
-/// Returns the part of a JUnit report for some seeds: a test case for each property that failed, and one for all seeds.
-/// The name distinguishes the parts of several commands in one job.
-pub(super) fn suite(name: &str, seeds: &Range<u64>, found: &Found, wording: &Wording<'_>) -> TestSuite {
+/// Returns the report of a command.
+pub(super) fn report(tool: &str, summaries: &[Summary]) -> String {
+    let mut report = Report::new(format!("raftbox {tool}"));
+    report.add_test_suites(summaries.iter().map(suite));
+    report.to_string().expect("a report of texts can be written")
+}
+
+/// Returns the part for one search: a test case for each property or test that failed, and one for all seeds.
+fn suite(found: &Summary) -> TestSuite {
+    let about = &found.about;
+    // The flags distinguish several hunts in one job.
+    let name = &format!("{}{}", about.name, if about.tool == "hunt" { &about.flags } else { "" });
     let mut suite = TestSuite::new(name);
     let case = |title: String, status| {
         let mut case = TestCase::new(title, status);
@@ -19,25 +31,26 @@ pub(super) fn suite(name: &str, seeds: &Range<u64>, found: &Found, wording: &Wor
     suite.set_time(found.wall);
     // An inconclusive property is an error, not a failure.
     let mut properties: BTreeMap<(&str, bool), Vec<String>> = BTreeMap::new();
-    for (seed, broken) in &found.broken {
+    for (seed, broken) in &found.failed {
         for Broken { property, what, event } in broken {
-            let line = format!("seed {seed}: {what}\n{}", (wording.command)(*seed));
-            properties.entry((property, event.is_some())).or_default().push(line);
+            let line = format!("seed {seed}: {what}\n{}", about.command(*seed).unwrap_or_default());
+            let test = parts(what).1.filter(|_| property == PROGRAMS);
+            properties.entry((test.unwrap_or(property), event.is_some())).or_default().push(line);
         }
     }
-    let Range { start, end } = seeds;
+    let Range { start, end } = about.seeds;
     let mut status = TestCaseStatus::success();
-    if let (Some(Stop::Interrupted(_)), Some(reason)) = (found.stopped, found.reason()) {
+    if let (Some(Stop::Interrupted | Stop::Incomplete), Some(reason)) = (found.stopped, reason(found)) {
         // Seeds that never ran have not passed.
         status = TestCaseStatus::non_success(NonSuccessKind::Error);
         status.set_message(reason);
     }
     let mut all = case(format!("seeds {start}..{end}"), status);
-    all.set_system_out(format!("{} seeds ran, and {} failed", found.ran, found.broken.len()));
+    all.set_system_out(format!("{} seeds ran, and {} failed", found.seeds, found.failed.len()));
     suite.add_test_case(all);
     for ((property, is_violated), lines) in properties {
         let (kind, what) = if is_violated {
-            (NonSuccessKind::Failure, wording.failed)
+            (NonSuccessKind::Failure, if about.tested == Tested::Guests { "was violated in" } else { "failed in" })
         } else {
             (NonSuccessKind::Error, "was inconclusive in")
         };

@@ -1,10 +1,10 @@
 //! `lesson`: explains a Raft situation, with questions that the run answers.
 
 use super::events::Filter;
-use super::guest::Guests;
 use super::paint::{self, BAD, BOLD, FAINT, GOOD};
 use super::watch::Watch;
-use super::{CliError, EXIT_CODES, Environment, Format, Show, code, wrong};
+use super::{EXIT_CODES, Environment, Error, Format, Show, code, wrong};
+use crate::cluster::guests::Guests;
 use crate::event::trace::Keep;
 use crate::scenario::lesson::{LESSONS, Lesson, Question};
 use crate::scenario::mistake::nearest;
@@ -33,7 +33,7 @@ pub(super) struct Args {
 const LETTERS: [char; 4] = ['a', 'b', 'c', 'd'];
 
 /// Prints a lesson, or lists all lessons. In a terminal, it waits for an answer to each question.
-pub(super) fn lesson(args: &Args, environment: &Environment, out: &mut dyn Write) -> Result<u8, CliError> {
+pub(super) fn lesson(args: &Args, environment: &Environment, out: &mut dyn Write) -> Result<u8, Error> {
     let Some(name) = &args.name else { return contents(environment, out) };
     if LESSONS.iter().all(|(known, _)| known != name) {
         return about(name, out);
@@ -50,7 +50,7 @@ fn teach(
     environment: &Environment,
     answers: Option<&mut dyn BufRead>,
     out: &mut dyn Write,
-) -> Result<u8, CliError> {
+) -> Result<u8, Error> {
     let lesson = Lesson::built_in(name).map_err(|mistake| wrong(mistake.to_string()))?;
     let mut teller = Teller { name, environment, out };
     let given = teller.before(&lesson, answers)?;
@@ -60,7 +60,7 @@ fn teach(
 }
 
 /// Returns the topics of all lessons, in alphabetical order.
-fn topics() -> Result<BTreeSet<String>, CliError> {
+fn topics() -> Result<BTreeSet<String>, Error> {
     let mut topics = BTreeSet::new();
     for (name, _) in LESSONS {
         topics.extend(Lesson::built_in(name).map_err(|mistake| wrong(mistake.to_string()))?.about);
@@ -69,7 +69,7 @@ fn topics() -> Result<BTreeSet<String>, CliError> {
 }
 
 /// Lists the lessons about a topic.
-fn about(word: &str, out: &mut dyn Write) -> Result<u8, CliError> {
+fn about(word: &str, out: &mut dyn Write) -> Result<u8, Error> {
     let mut found = false;
     for (name, _) in LESSONS {
         let lesson = Lesson::built_in(name).map_err(|mistake| wrong(mistake.to_string()))?;
@@ -91,7 +91,7 @@ fn about(word: &str, out: &mut dyn Write) -> Result<u8, CliError> {
 }
 
 /// Lists all lessons by chapter.
-fn contents(environment: &Environment, out: &mut dyn Write) -> Result<u8, CliError> {
+fn contents(environment: &Environment, out: &mut dyn Write) -> Result<u8, Error> {
     let mut topic = String::new();
     for (number, (name, _)) in (1..).zip(LESSONS) {
         let lesson = Lesson::built_in(name).map_err(|mistake| wrong(mistake.to_string()))?;
@@ -116,26 +116,22 @@ struct Teller<'a> {
 }
 
 impl Teller<'_> {
-    fn paragraph(&mut self, text: &str) -> Result<(), CliError> {
+    fn paragraph(&mut self, text: &str) -> Result<(), Error> {
         Ok(writeln!(self.out, "{}", paint::wrap(text, 0, self.environment.width))?)
     }
 
-    fn point(&mut self, mark: &str, text: &str) -> Result<(), CliError> {
+    fn point(&mut self, mark: &str, text: &str) -> Result<(), Error> {
         let indent = mark.chars().count() + 1;
         Ok(writeln!(self.out, "{mark} {}", paint::wrap(text, indent, self.environment.width))?)
     }
 
-    fn head(&mut self, text: &str) -> Result<(), CliError> {
+    fn head(&mut self, text: &str) -> Result<(), Error> {
         Ok(writeln!(self.out, "\n{BOLD}{text}{BOLD:#}")?)
     }
 
     /// Prints the text before the run: why the lesson matters, what to watch for, and the questions. Returns the places of
     /// the options that the reader chose.
-    fn before(
-        &mut self,
-        lesson: &Lesson,
-        mut answers: Option<&mut dyn BufRead>,
-    ) -> Result<Vec<Option<usize>>, CliError> {
+    fn before(&mut self, lesson: &Lesson, mut answers: Option<&mut dyn BufRead>) -> Result<Vec<Option<usize>>, Error> {
         let number = LESSONS.iter().position(|(name, _)| *name == self.name).unwrap_or(0) + 1;
         writeln!(self.out, "{FAINT}{number} of {}: {}{FAINT:#}", LESSONS.len(), lesson.topic)?;
         writeln!(self.out, "{BOLD}{}{BOLD:#}\n", lesson.title)?;
@@ -161,7 +157,7 @@ impl Teller<'_> {
     }
 
     /// Waits for the reader's answer. Returns its place, or `None` if the reader only pressed Enter.
-    fn answer(&mut self, letters: &[char], lines: &mut dyn BufRead) -> Result<Option<usize>, CliError> {
+    fn answer(&mut self, letters: &[char], lines: &mut dyn BufRead) -> Result<Option<usize>, Error> {
         loop {
             let all = letters.iter().map(char::to_string).collect::<Vec<_>>().join(", ");
             write!(self.out, "    {BOLD}Your answer{BOLD:#} ({all}, or only Enter): ")?;
@@ -180,7 +176,7 @@ impl Teller<'_> {
     }
 
     /// Prints the timeline of the run. Returns whether the run is as expected.
-    fn run(&mut self) -> Result<bool, CliError> {
+    fn run(&mut self) -> Result<bool, Error> {
         let (guests, header) = self.ready(self.name)?;
         let engine = guests.engine(header.plan.scenario.arena.0, self.environment)?;
         let show = Show { events: false, quiet: false, format: Format::Text, filter: Filter::default() };
@@ -191,7 +187,7 @@ impl Teller<'_> {
     }
 
     /// Returns the guests and the header for a scenario or one of its variants, with seed 1.
-    fn ready(&self, scenario: &str) -> Result<(Guests, Header), CliError> {
+    fn ready(&self, scenario: &str) -> Result<(Guests, Header), Error> {
         let scenario = Scenario::built_in(scenario, None).map_err(|mistake| wrong(mistake.to_string()))?;
         let guests = Guests::read(&scenario, None, self.environment)?;
         let header = Header::by(Plan { scenario, seed: 1, interventions: Vec::new() }, guests.sha256());
@@ -199,7 +195,7 @@ impl Teller<'_> {
     }
 
     /// Prints the text after the run: the answers, the variants, further reading, and a task for the page.
-    fn after(&mut self, lesson: &Lesson, given: &[Option<usize>]) -> Result<(), CliError> {
+    fn after(&mut self, lesson: &Lesson, given: &[Option<usize>]) -> Result<(), Error> {
         if !lesson.question.is_empty() {
             self.head("Answers")?;
         }

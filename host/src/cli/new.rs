@@ -3,9 +3,10 @@
 //! The crate is in `host/template`. It contains a copy of `raftbox-abi`, which is small. So it builds anywhere, however
 //! this raftbox was installed. The servers are in `host/servers`.
 
-use super::crates::has_cargo;
-use super::paint::{FAINT, quoted};
-use super::{CliError, code, wrong};
+use super::paint::FAINT;
+use super::{Error, code, wrong};
+use crate::cluster::crates::has_cargo;
+use crate::environment::quoted;
 use raftbox_guest_build::{abi_manifest, lock_file};
 use raftbox_guest_bytes::ABI;
 use std::fs;
@@ -89,7 +90,7 @@ const FILES: [(&str, &str); 8] = [
 const TAKEN: [&str; 6] = ["alloc", "core", "proc_macro", "raftbox_abi", "std", "test"];
 
 /// Returns the name of the crate in this folder.
-fn crate_name(folder: &Path) -> Result<&str, CliError> {
+fn crate_name(folder: &Path) -> Result<&str, Error> {
     let name = folder.file_name().and_then(|name| name.to_str()).unwrap_or_default();
     let is_word = name.chars().all(|c| c.is_ascii_alphanumeric() || c == '-' || c == '_');
     if !is_word || !name.starts_with(|c: char| c.is_ascii_alphabetic()) {
@@ -111,7 +112,7 @@ fn write(folder: &Path, path: &str, text: &str) -> io::Result<()> {
 }
 
 /// Creates the crate.
-pub(super) fn run(args: &Args, out: &mut dyn Write) -> Result<u8, CliError> {
+pub(super) fn run(args: &Args, out: &mut dyn Write) -> Result<u8, Error> {
     let folder = &args.folder;
     let name = crate_name(folder)?;
     let failed = |error: io::Error| wrong(format!("{}: cannot create this folder: {error}", folder.display()));

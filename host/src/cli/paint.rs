@@ -86,12 +86,6 @@ pub(super) fn grouped(number: u64) -> String {
     out
 }
 
-/// Returns a word for a shell command, in quotes if it needs them.
-pub(super) fn quoted(word: &str) -> String {
-    let plain = |c: char| c.is_ascii_alphanumeric() || "-_./=:,+@%".contains(c);
-    if !word.is_empty() && word.chars().all(plain) { word.into() } else { format!("'{}'", word.replace('\'', r"'\''")) }
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;
@@ -104,8 +98,7 @@ mod tests {
     }
 
     #[test]
-    fn numbers_and_words_are_written_for_people_and_shells() {
+    fn numbers_are_written_for_people() {
         assert_eq!([0, 999, 1000, 1_234_567].map(grouped), ["0", "999", "1,000", "1,234,567"]);
-        assert_eq!(["a.run", "it's", ""].map(quoted), ["a.run", r"'it'\''s'", "''"]);
     }
 }

@@ -1,53 +1,70 @@
-//! Builds the plan of a run from a scenario and the arguments, or from a link.
+//! Links of runs, the releases that made them, and warnings about a plan.
 
-use super::guest::{Guests, declaration};
 use super::paint::{self, BAD, DOUBT, FAINT, GOOD, grouped};
-use super::{CliError, Environment, Run, What, files, wrong};
+use super::{Environment, Error, Run, What, wrong};
+use crate::cluster::guests::Guests;
+use crate::cluster::{Built, Nodes, Recipe};
+use crate::environment::quoted;
 use crate::event::trace::Digest;
-use crate::scenario::mistake::{Mistake, find};
+use crate::scenario::Scenario;
 use crate::scenario::plan::{Header, Plan};
 use crate::scenario::release::{self, Release};
-use crate::scenario::{OwnFile, Scenario, Setting, node_settings};
-use crate::tools::conformance;
-use crate::tools::share_link::{RECORDED, ShareLink, Written};
+use crate::tools::share_link::{Broken, RECORDED, ShareLink, Written};
 use serde_json::{Value, json};
 use std::io::Write;
-use std::path::{Path, PathBuf};
 
-/// The plan of a run, and its origin.
-pub(super) struct Source {
-    pub(super) plan: Plan,
-    /// The link that contained the plan.
-    pub(super) link: Option<Written>,
+/// The origin of a run.
+pub(super) enum Source {
+    Link(Written),
+    Scenario(Recipe),
 }
 
 impl Source {
-    /// Returns the plan for the arguments.
-    pub(super) fn of(args: &Run) -> Result<Self, CliError> {
-        if let Some(text) = &args.link {
-            if text.contains(RECORDED) {
-                return Err(wrong(
-                    "--link: this link has the events of programs, but not the programs; \
-                     run `raftbox serve`, and open sandbox.html#LINK at its address",
-                ));
+    /// Reads the link or the scenario in the arguments.
+    pub(super) fn of(args: &Run) -> Result<Self, Error> {
+        let Some(text) = &args.link else {
+            let recipe = Recipe::read(&args.scenario, Recipe::is_file(&args.scenario), &args.what.changes())?;
+            if let Some(module) = recipe.scenario.modules().next().filter(|_| args.share) {
+                return Err(wrong(format!("--share: {}", Broken::Module(module.into()))));
             }
-            let written = Written::decode(text).map_err(|broken| wrong(format!("--link: {broken}")))?;
-            return Ok(Self { plan: written.link.plan.clone(), link: Some(written) });
+            return Ok(Self::Scenario(recipe));
+        };
+        if text.contains(RECORDED) {
+            return Err(wrong(
+                "--link: this link has the events of programs, but not the programs; \
+                     run `raftbox serve`, and open sandbox.html#LINK at its address",
+            ));
         }
-        let (scenario, own) = scenario(&args.scenario, &args.what)?;
-        let seed = args.seed.or(own).unwrap_or(1);
-        Ok(Self { plan: Plan { scenario, seed, interventions: Vec::new() }, link: None })
+        Written::decode(text).map(Self::Link).map_err(|broken| wrong(format!("--link: {broken}")))
     }
-}
 
-impl Source {
-    /// Returns the guests for the plan: those of the link, if there is one, unless the arguments set others.
-    pub(super) fn guests(&self, args: &Run, environment: &Environment) -> Result<Guests, CliError> {
-        let guest = args.what.guest.as_deref();
-        match &self.link {
-            Some(written) if !args.current && guest.is_none() => Guests::linked(&written.link, environment),
-            _ => Guests::read(&self.plan.scenario, guest, environment),
-        }
+    /// Builds the nodes, and returns them with the plan and its link. A link has its own guests, unless the arguments set others.
+    pub(super) fn build(
+        self,
+        args: &Run,
+        environment: &Environment,
+        warnings: &mut dyn Write,
+    ) -> Result<(Built, Header, Option<Written>), Error> {
+        let written = match self {
+            Self::Link(written) => written,
+            Self::Scenario(recipe) => {
+                let built = recipe.build(environment, warnings)?;
+                let header = built.header(args.seed.unwrap_or(built.usual_seed()));
+                return Ok((built, header, None));
+            }
+        };
+        let Plan { scenario, seed, .. } = written.link.plan.clone();
+        let guests = match args.what.guest.as_deref() {
+            None if !args.current => Guests::linked(&written.link, environment)?,
+            guest => Guests::read(&scenario, guest, environment)?,
+        };
+        let nodes = Nodes::of_guests(guests, &scenario, environment)?;
+        let header = nodes.header(written.link.plan.clone());
+        Ok((
+            Built { name: String::new(), changes: args.what.changes(), scenario, seed: Some(seed), nodes },
+            header,
+            Some(written),
+        ))
     }
 }
 
@@ -66,7 +83,7 @@ pub(super) fn earlier(release: Option<&Release>) -> Option<&'static str> {
 }
 
 /// Prints the release that recorded a run, if it is an earlier one.
-pub(super) fn tell_release(release: Option<&str>, current: bool, out: &mut dyn Write) -> Result<(), CliError> {
+pub(super) fn tell_release(release: Option<&str>, current: bool, out: &mut dyn Write) -> Result<(), Error> {
     let Some(release) = release else { return Ok(()) };
     let hint = if current { "" } else { "; add --current to run the same plan with the current node, and compare" };
     Ok(writeln!(out, "{FAINT}release     {FAINT:#}recorded by raftbox {release}{hint}")?)
@@ -98,7 +115,7 @@ impl Opened {
         json!({ "cursor": self.cursor, "same": self.same, "same_guest": self.same_guest, "release": self.release })
     }
 
-    pub(super) fn tell(&self, out: &mut dyn Write) -> Result<(), CliError> {
+    pub(super) fn tell(&self, out: &mut dyn Write) -> Result<(), Error> {
         let (verdict, style) = match (self.same, self.same_guest) {
             _ if self.current => ("(the same plan, run with the current node)", FAINT),
             (Some(true), _) => ("✓ this is the run that the link was made of", GOOD),
@@ -116,92 +133,6 @@ impl Opened {
     }
 }
 
-/// Returns a scenario with its profile, fitted to the guest, and the seed in its file.
-fn read(name: &str, args: &What) -> Result<(Scenario, Option<u64>), CliError> {
-    let profile = args.profile.as_deref();
-    let (path, variant) = match name.split_once(".toml:") {
-        Some((path, variant)) => (format!("{path}.toml"), Some(variant)),
-        None => (name.to_owned(), None),
-    };
-    let is_path =
-        path.contains(['/', '\\']) || Path::new(&path).extension().is_some_and(|extension| extension == "toml");
-    let mistake = |mistake: Mistake| match profile {
-        Some(profile) if mistake.what.starts_with("there is no profile") => {
-            wrong(format!("--profile {profile}: {}", mistake.what))
-        }
-        _ => wrong(mistake.to_string()),
-    };
-    let declaration = args.guest.as_deref().map(declaration).transpose()?;
-    if !is_path {
-        let mut scenario = conformance::scenario(name, profile).map_err(mistake)?;
-        if let Some(declaration) = &declaration {
-            scenario.fit_guest(declaration);
-        }
-        return Ok((scenario, None));
-    }
-    let text = files::read_scenario(Path::new(&path))?;
-    let (mut scenario, seed) = Scenario::read_seeded(&path, &text, variant, profile).map_err(mistake)?;
-    if scenario.has_programs() {
-        let what = "this file describes a cluster of programs; run it with";
-        return Err(wrong(format!("{what}: raftbox cluster {}", paint::quoted(&path))));
-    }
-    let own = OwnFile { text: &text, variant };
-    scenario.prefer(own);
-    match &declaration {
-        Some(declaration) => scenario.fit(declaration, own),
-        // Only the built-in node has known settings.
-        None => scenario.check_node_settings().map_err(|(key, what)| {
-            let own = variant.and_then(|variant| find(&text, &format!("variant.{variant}.{key}")));
-            wrong(Mistake::at(&path, &text, own.or_else(|| find(&text, &key)), what).to_string())
-        })?,
-    }
-    scenario.locate_modules(Path::new(&path).parent().unwrap_or(Path::new("")));
-    Ok((scenario, seed))
-}
-
-/// Returns the scenario for the arguments, and the seed in its file.
-pub(super) fn scenario(name: &str, args: &What) -> Result<(Scenario, Option<u64>), CliError> {
-    let (mut scenario, seed) = read(name, args)?;
-    scenario.arena = args.arena.unwrap_or(scenario.arena);
-    let mut flags = Vec::new();
-    if let Some(nodes) = args.nodes {
-        scenario.nodes = nodes;
-        flags.push(format!("--nodes {nodes}"));
-    }
-    if let Some(duration) = args.duration {
-        scenario.duration = duration;
-        flags.push(format!("--for {duration}"));
-    }
-    for (key, value) in &args.set {
-        let setting = match (value.as_str(), value.parse::<u64>()) {
-            ("true", _) => Setting::Switch(true),
-            ("false", _) => Setting::Switch(false),
-            (_, Ok(number)) if number.to_string() == *value => Setting::Number(number),
-            _ => Setting::Text(value.clone()),
-        };
-        if args.guest.is_none() {
-            node_settings::check(key, &setting).map_err(|what| wrong(format!("--set: {what}")))?;
-        }
-        scenario.set(key, setting);
-    }
-    for kind in &args.without {
-        scenario.faults.switch_off(kind.trim()).map_err(|what| wrong(format!("--without: {what}")))?;
-    }
-    scenario.set_builds(args.guest.as_deref(), args.old.as_deref());
-    if !flags.is_empty() || !args.set.is_empty() || !args.without.is_empty() || args.profile.is_some() {
-        // The expectations of a scenario hold only for the unchanged scenario.
-        scenario.expect = None;
-    }
-    scenario.check().map_err(|(key, what)| {
-        wrong(match key.as_str() {
-            "nodes" | "for" | "arena" => format!("--{what}"),
-            key if key.starts_with("node") => format!("--set: {what}"),
-            _ => format!("{name} with {}: {what}", flags.join(" ")),
-        })
-    })?;
-    Ok((scenario, seed))
-}
-
 /// Prints a warning if a run is too short for its random faults, for each time without a unit, and if no node can ever win an
 /// election. Only the settings of the built-in node are known.
 pub(super) fn warn(
@@ -209,10 +140,10 @@ pub(super) fn warn(
     what: &What,
     environment: &Environment,
     out: &mut dyn Write,
-) -> Result<(), CliError> {
+) -> Result<(), Error> {
     let of_built_in = || scenario.times_without_unit().into_iter().chain(scenario.no_leader_possible());
-    let settings = what.guest.is_none().then(of_built_in).into_iter().flatten();
-    for warning in scenario.faults.begin_too_late(scenario.duration).into_iter().chain(settings) {
+    let settings = (what.guest.is_none() && !scenario.has_programs()).then(of_built_in).into_iter().flatten();
+    for warning in scenario.faults_begin_too_late().into_iter().chain(settings) {
         writeln!(out, "{DOUBT}!{DOUBT:#} {}", paint::wrap(&warning, 2, environment.width))?;
     }
     Ok(())
@@ -224,7 +155,7 @@ pub(super) fn reproduce(args: &Run, seed: u64) -> String {
         // A link allows no other of these flags than --guest.
         Some(link) => {
             let current = if args.current { " --current" } else { "" };
-            format!("raftbox run --link {}{current}{}", paint::quoted(link), flags(&args.what))
+            format!("raftbox run --link {}{current}{}", quoted(link), args.what.changes().flags())
         }
         None => command(&args.scenario, seed, &args.what),
     }
@@ -232,20 +163,5 @@ pub(super) fn reproduce(args: &Run, seed: u64) -> String {
 
 /// Returns the command that runs a seed of a scenario.
 pub(super) fn command(scenario: &str, seed: u64, what: &What) -> String {
-    format!("raftbox run {} --seed {seed}{}", paint::quoted(scenario), flags(what))
-}
-
-/// Returns the flags that determine a run, each with a leading space.
-pub(super) fn flags(what: &What) -> String {
-    let mut words = Vec::new();
-    words.extend(what.nodes.map(|nodes| format!("--nodes {nodes}")));
-    words.extend(what.profile.as_ref().map(|profile| format!("--profile {}", paint::quoted(profile))));
-    words.extend(what.duration.map(|duration| format!("--for {duration}")));
-    words.extend(what.set.iter().map(|(name, value)| format!("--set {}", paint::quoted(&format!("{name}={value}")))));
-    words.extend((!what.without.is_empty()).then(|| format!("--without {}", paint::quoted(&what.without.join(",")))));
-    let path = |flag: &str, path: &PathBuf| format!("--{flag} {}", paint::quoted(&path.to_string_lossy()));
-    words.extend(what.guest.as_ref().map(|guest| path("guest", guest)));
-    words.extend(what.old.as_ref().map(|old| path("old", old)));
-    words.extend(what.arena.map(|arena| format!("--arena {arena}")));
-    words.iter().map(|word| format!(" {word}")).collect()
+    format!("raftbox run {} --seed {seed}{}", quoted(scenario), what.changes().flags())
 }

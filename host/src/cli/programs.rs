@@ -1,44 +1,34 @@
-//! `test`: runs a WASI command under one seed or many. `go test` uses the same code.
+//! `test`: runs a WASI command under one seed or many. `go test` and `cargo test` use the same code.
 
-use super::book::Book;
-use super::findings::{Line, Patient, Wording, counted};
-use super::junit::suite;
-use super::paint::{FAINT, GOOD, quoted};
-use super::schedules::Coverage;
-use super::seeds::{Execution, Found, Seeds, Stop};
-use super::{CliError, EXIT_CODES, Environment, code, files, interrupts, number_range, quantity, wrong};
-use crate::event::trace::Digest;
+use super::findings::{Printer, code_of};
+use super::paint::grouped;
+use super::patient::Patient;
+use super::schedules::Shrink;
+use super::seeds::Execution;
+use super::{EXIT_CODES, Environment, Error, code, files, interrupts, notes, number_range, quantity, wrong};
+use crate::environment::{quoted, spaced};
 use crate::event::units::{Span, seconds};
-use crate::scenario::Scenario;
-use crate::scenario::plan::sha256;
-use crate::sim::engine::Abort;
-use crate::tools::hunt::ledger::Before;
-use crate::tools::hunt::tally::Tally;
-use crate::tools::hunt::{Broken, DETERMINISM, Outcome};
+use crate::test::{Binary, Runner, Scheduling, build};
+use crate::{Summary, pack};
 use clap::{ValueEnum, ValueHint};
-use indicatif::{ProgressBar, ProgressStyle};
-use quick_junit::TestSuite;
-use raftbox_programs::interrupt::{Choice, Plan};
-use raftbox_programs::rust::harness::Tests;
-use raftbox_programs::{Compiler, Ending, Order, Outcome as Run, Program, Schedule, Settings};
-use serde_json::json;
+use raftbox_programs::interrupt::Choice;
+use raftbox_programs::{Ending, Order, Outcome as Run};
 use std::io::Write;
 use std::ops::Range;
 use std::path::PathBuf;
 use std::sync::Mutex;
-use std::sync::atomic::Ordering;
-use std::time::Duration;
 
 const EXAMPLES: &str = "\
 Examples:
   raftbox test app.wasm                    run a program once, on the usual schedule
   raftbox test app.wasm --seeds 0..1000    run it under 1000 seeds, and print every failure
-  raftbox test app.wasm --seeds 17 -- -v   run it under seed 17, with an argument";
+  raftbox test app.wasm --seeds 17 -- -v   run it under seed 17, with an argument
+  raftbox test queue.pack --seeds 0..1000  run the tests that `raftbox go test --pack` has built";
 
 #[derive(clap::Args, Debug)]
 #[command(after_help = format!("{EXAMPLES}\n\n{EXIT_CODES}"))]
 pub(super) struct Args {
-    /// WASI command to run: a module for `wasm32-wasip1`
+    /// WASI command to run: a module for `wasm32-wasip1`; or a pack with tests
     #[arg(value_name = "PROGRAM", value_hint = ValueHint::FilePath)]
     program: PathBuf,
     /// Arguments of the program
@@ -52,6 +42,10 @@ pub(super) struct Args {
     env: Vec<(String, String)>,
     #[command(flatten)]
     options: Options,
+    #[command(flatten)]
+    shrink: Shrink,
+    #[arg(long = "for", aliases = ["nodes", "without", "history", "out", "html"], hide = true)]
+    of_clusters: Vec<String>,
 }
 
 /// The order in which ready goroutines run.
@@ -89,14 +83,9 @@ pub(super) struct Options {
 }
 
 impl Options {
-    /// The options of a command that also runs Raft guests, and so has none for the schedule.
-    pub(super) fn new(seeds: Option<Range<u64>>, twice: bool, execution: Execution) -> Self {
-        Self { seeds, twice, look: None, oversleep: None, order: None, interrupt: None, execution }
-    }
-
     /// Whether the output is text for people.
     pub(super) fn is_text(&self) -> bool {
-        self.execution.is_text()
+        self.execution.reports.is_text()
     }
 
     /// Returns the seeds to run.
@@ -110,300 +99,131 @@ impl Options {
         (end - start == 1).then_some(start)
     }
 
-    /// Returns the schedule of a seed.
-    pub(super) fn schedule(&self, seed: u64) -> Schedule {
-        let drawn = Schedule::of(seed);
-        let order = self.order.map(|order| match order {
-            GoroutineOrder::Queue => Order::Queue,
-            GoroutineOrder::Shuffled => Order::Shuffled,
-        });
-        let nanoseconds = |span: Option<Span>, drawn: u64| span.map_or(drawn, |span| span.0.saturating_mul(1_000));
-        Schedule {
-            look: nanoseconds(self.look, drawn.look),
-            oversleep: nanoseconds(self.oversleep, drawn.oversleep),
-            order: order.unwrap_or(drawn.order),
-            ..drawn
-        }
-    }
-
-    /// Sets the schedule of a cluster, where the user chose one.
-    pub(super) fn set_schedule(&self, scenario: &mut Scenario) {
-        for (name, span) in [("look", self.look), ("oversleep", self.oversleep)] {
-            span.iter().for_each(|span| scenario.set_schedule(name, span.to_string()));
-        }
-        self.interrupt.iter().for_each(|choice| scenario.set_schedule("interrupt", choice.to_string()));
-        if let Some(order) = self.order.and_then(|order| order.to_possible_value()) {
-            scenario.set_schedule("order", order.get_name().to_owned());
-        }
-    }
-
-    /// Returns the flags that determine a run, with those for its seed, each with a leading space.
-    pub(super) fn flags(&self, seed: u64) -> String {
-        let mut flags = format!(" --seeds {seed}");
-        for (name, span) in [("look", self.look), ("oversleep", self.oversleep)] {
-            flags.extend(span.map(|span| format!(" --{name} {span}")));
-        }
-        let order = self.order.and_then(|order| order.to_possible_value());
-        flags.extend(order.map(|order| format!(" --order {}", order.get_name())));
-        flags.extend(self.interrupt.as_ref().map(|choice| format!(" --interrupt {choice}")));
-        flags
+    /// Returns the parts of the schedule that the user has chosen.
+    pub(super) fn scheduling(&self) -> Scheduling {
+        let order = self.order.map(|order| if order == GoroutineOrder::Queue { Order::Queue } else { Order::Shuffled });
+        Scheduling { look: self.look, oversleep: self.oversleep, order, interrupt: self.interrupt.clone() }
     }
 }
 
-/// Shows on a terminal that a program is compiled, until the result is dropped.
-pub(super) fn compiling(name: &str, environment: &Environment) -> ProgressBar {
-    if !environment.progress {
-        return ProgressBar::hidden();
-    }
-    let bar = ProgressBar::new_spinner().with_message(format!("compiling {name}"));
-    bar.set_style(ProgressStyle::with_template("{spinner} {msg} ({elapsed})").expect("the template is valid"));
-    bar.enable_steady_tick(Duration::from_millis(100));
-    bar
+/// A command that runs test programs, one after the other.
+pub(super) struct Session<'a> {
+    tool: &'a str,
+    options: Options,
+    shrink: &'a Shrink,
+    environment: &'a Environment,
+    summaries: Vec<Summary>,
+    /// The programs for a pack.
+    packed: Vec<Binary>,
+    /// The errors of files that could not be written.
+    written: Vec<Result<(), Error>>,
+    /// Whether a program does not build.
+    pub(super) has_broken_build: bool,
 }
 
-/// The variable that chooses the compiler of programs.
-const COMPILER: &str = "RAFTBOX_COMPILER";
-
-/// Compiles a module to machine code, or loads it from the cache. `name` is its name in messages.
-pub(super) fn compile(name: &str, module: &[u8], environment: &Environment) -> Result<Program, CliError> {
-    let compiler = match &*std::env::var_os(COMPILER).unwrap_or_default().to_string_lossy() {
-        "" | "optimizing" => Compiler::Optimizing,
-        "baseline" => Compiler::Baseline,
-        other => return Err(wrong(format!("{COMPILER} is {other:?}; expected baseline or optimizing"))),
-    };
-    let _shown = compiling(&format!("{name} to machine code, {} MB", module.len().div_ceil(1_000_000)), environment);
-    Program::with_compiler(module, environment.cache.as_deref(), compiler)
-        .map_err(|failure| wrong(format!("{name}: {failure}")))
-}
-
-/// Something that runs under seeds: a program, or a cluster of them.
-pub(super) struct Unit<'a> {
-    pub(super) name: &'a str,
-    /// Everything but the seed that determines a run.
-    pub(super) identity: String,
-    /// Runs a seed.
-    pub(super) run: &'a (dyn Fn(u64) -> Result<Ran, Abort> + Sync),
-    /// Returns the command that runs a seed again.
-    pub(super) command: &'a (dyn Fn(u64) -> String + Sync),
-    /// Whether the output of a passing run is printed.
-    pub(super) is_verbose: bool,
-}
-
-/// A run, with its failures: names and messages.
-#[derive(PartialEq, Eq)]
-pub(super) struct Ran {
-    pub(super) run: Run,
-    pub(super) failures: Vec<(String, String)>,
-}
-
-/// A program that runs alone.
-pub(super) struct Single {
-    pub(super) program: Program,
-    pub(super) settings: Settings,
-    /// Its tests, if each runs in an instance of its own.
-    pub(super) tests: Option<Tests>,
-    /// Finds the failures in the output of a program that failed.
-    failures: fn(&str) -> Vec<(String, String)>,
-}
-
-impl Single {
-    /// Compiles a module. `name` is its name in errors.
+impl<'a> Session<'a> {
+    /// Checks before the build whether the files can be written.
     pub(super) fn new(
-        name: &str,
-        module: &[u8],
-        settings: Settings,
-        failures: fn(&str) -> Vec<(String, String)>,
-        options: &Options,
-        environment: &Environment,
-    ) -> Result<Self, CliError> {
-        let program = compile(name, module, environment)?;
-        let settings = Settings { hashes: options.twice, ends: Some(interrupts::ends_seeds()), ..settings };
-        Ok(Self { program, settings, tests: None, failures })
+        tool: &'a str,
+        (options, shrink): (&Options, &'a Shrink),
+        environment: &'a Environment,
+        err: &mut dyn Write,
+    ) -> Result<Self, Error> {
+        let options = Options { execution: options.execution.prepare(&options.range(), err)?, ..options.clone() };
+        shrink.check()?;
+        let (summaries, packed, written) = Default::default();
+        Ok(Self { tool, options, shrink, environment, summaries, packed, written, has_broken_build: false })
     }
 
-    /// Returns everything but the seed that determines a run.
-    pub(super) fn identity(&self, module: &[u8]) -> String {
-        let Settings { args, environment, mounts, .. } = &self.settings;
-        format!("{args:?} {environment:?} {mounts:?} {}", sha256(module))
-    }
-
-    /// Runs a seed.
-    pub(super) fn run(&self, seed: u64, options: &Options) -> Result<Ran, Abort> {
-        self.run_with(seed, options, Plan { choice: options.interrupt.clone(), ..Plan::default() })
-    }
-
-    /// Runs a seed with other interruptions than those of the options, or with a report on them.
-    pub(super) fn run_with(&self, seed: u64, options: &Options, interrupt: Plan) -> Result<Ran, Abort> {
-        let settings = Settings { interrupt, ..self.settings.clone() };
-        let run = |settings: &Settings| self.program.run(settings, seed, options.schedule(seed));
-        if let Some(tests) = &self.tests {
-            return tests.run(&settings, run).map(|(run, failures)| Ran { run, failures }).map_err(aborted);
-        }
-        let run = run(&settings).map_err(aborted)?;
-        let mut failures = Vec::new();
-        if run.ending != Ending::Exit(0) {
-            failures = (self.failures)(&String::from_utf8_lossy(&run.output));
-            if failures.is_empty() {
-                let what = match &run.ending {
-                    Ending::Exit(code) => format!("exit code {code}"),
-                    ending => ending.describe().unwrap_or_default().lines().next().unwrap_or_default().to_owned(),
-                };
-                failures.push(("program".into(), what));
-            }
-        }
-        Ok(Ran { run, failures })
-    }
-}
-
-/// The result of a program.
-pub(super) struct Tested {
-    pub(super) suite: TestSuite,
-    pub(super) code: u8,
-    /// The first seed that failed.
-    pub(super) first: Option<u64>,
-    /// The error of a file that could not be written, after all results.
-    pub(super) written: Result<(), CliError>,
-}
-
-/// Returns the more important one of two exit codes. A failure counts more than an interrupt.
-pub(super) fn worse(one: u8, other: u8) -> u8 {
-    match (one, other) {
-        (code::VIOLATED, _) | (_, code::VIOLATED) => code::VIOLATED,
-        _ => one.max(other),
-    }
-}
-
-pub(super) fn aborted(failure: raftbox_programs::Failure) -> Abort {
-    Abort(failure.0)
-}
-
-impl Unit<'_> {
-    /// Runs the seeds of the options, and prints the results.
+    /// Runs the seeds of a program, and prints the results. `command` has the words that repeat a run, before and after its seed.
     pub(super) fn run(
-        &self,
-        options: &Options,
-        environment: &Environment,
+        &mut self,
+        binary: Binary,
+        command: [String; 2],
         out: &mut dyn Write,
         err: &mut dyn Write,
-    ) -> Result<Tested, CliError> {
-        let (seeds, is_single) = (options.range(), options.single().is_some());
-        let (last, coverage) = (Mutex::new(None), Coverage::default());
-        let is_ended = || interrupts::ends_seeds().load(Ordering::Relaxed);
-        let one = |(): &mut (), seed: u64| -> Result<Option<Outcome>, Abort> {
-            let run = || match (self.run)(seed) {
-                Err(_) if is_ended() => Ok(None),
-                ran => ran.map(Some),
-            };
-            let Some(ran) = run()? else { return Ok(None) };
-            let mut outcome = outcome(seed, &ran);
-            if options.twice && run()?.is_some_and(|again| again != ran) {
-                let what = "two runs of this seed differ in their output, time or memory".to_owned();
-                outcome.broken.insert(0, Broken { property: DETERMINISM.into(), event: Some(0), what });
-            }
-            if is_ended() {
-                // The run may have ended early, so its result means nothing.
-                return Ok(None);
-            }
-            coverage.add(seed, &ran.run.interruptions.covered);
-            *last.lock().expect("no thread fails with it") = Some(ran.run);
-            Ok(Some(outcome))
+    ) -> Result<(), Error> {
+        let Self { options, environment, .. } = &*self;
+        let (execution, name, is_text) = (&options.execution, binary.name.clone(), options.is_text());
+        if execution.pack.is_some() {
+            self.packed.push(binary);
+            return Ok(());
+        }
+        let Some(runner) = binary.compile(command, options.scheduling(), environment)? else {
+            return Ok(writeln!(notes(is_text, out), "?   \t{name}\t[no tests to run]")?);
         };
-        let json_line = |seed: u64, broken: &[Broken]| self.json(seed, broken);
-        let wording = Wording {
-            command: self.command,
-            failure: |broken| format!("{}: {}", broken.property, broken.what),
-            failed: "failed in",
-            line: (!options.is_text()).then_some(&json_line as Line<'_>),
-        };
-        let mut book = Book::open(options.execution.ledger.as_deref(), self.run_name(options), |text| {
-            Before::named(text, &self.run_name(options))
-        })?;
-        let execution = &options.execution;
-        let all = Seeds {
-            seeds: seeds.clone(),
-            execution,
-            shows_life: options.is_text() && !is_single,
-            wording: &wording,
-            environment,
-        };
-        // A single run prints its whole output instead of a summary.
-        let (mut nowhere, is_text) = (std::io::sink(), options.is_text());
-        let findings: &mut dyn Write = if is_single && is_text { &mut nowhere } else { out };
-        let mut findings = Patient::new(findings);
-        let (found, ended) = all.run(&mut book, || Ok(()), one, &mut findings, err);
-        let written = files::all_written([book.finish(), findings.finish()]);
-        ended?;
-        let last = last.into_inner().expect("no thread fails with it");
-        match last {
-            _ if !is_text => {
-                let mut summary = found.json(&wording);
-                (summary["program"], summary["coverage"]) = (self.name.into(), json!(coverage.summary()));
-                writeln!(out, "{summary}")?;
+        let (last, out) = (Mutex::new(None), &mut Patient::new(out));
+        let keep = |run| *last.lock().expect("no thread fails with it") = Some(run);
+        let subject = Runner::subject(std::slice::from_ref(&runner), self.tool, &keep);
+        let (about, preface, shows_run) = (&subject.about.clone(), Default::default(), options.single().is_some());
+        let printer = Printer { about, reports: &execution.reports, preface, is_quiet: false, shows_run, environment };
+        let (summary, ended) = execution.search((subject, options.range(), options.twice), &printer, out, err)?;
+        let ended = if let Err(Error::Aborted(abort)) = ended { return Err(abort.into()) } else { ended };
+        match last.into_inner().expect("no thread fails with it") {
+            Some(run) if is_text && shows_run && summary.seeds == 1 => {
+                tell_output(&run, !summary.is_well() || runner.binary.is_verbose, out)?;
+                printer.single(&summary, &(status(&name, summary.is_well(), run.time) + remark(&run)), out)?;
             }
-            Some(run) if is_single => self.tell_run(seeds.start, &run, &found, out)?,
-            last => {
-                self.tell(&found, last.as_ref().map_or("", remark), out)?;
-                wording.tell_causes(&found.causes, found.first(), environment, out)?;
-                coverage.summary().map_or(Ok(()), |summary| writeln!(out, "  {FAINT}{summary}{FAINT:#}"))?;
-            }
+            last => printer.summary(&summary, last.as_ref().map_or("", remark), out)?,
         }
-        out.flush()?;
-        let code = if found.broken.is_empty() { found.interrupted().unwrap_or(code::WELL) } else { code::VIOLATED };
-        let first = found.first();
-        Ok(Tested { suite: suite(self.name, &seeds, &found, &wording), code, first, written })
-    }
-
-    /// Returns the name of the runs in a ledger. It depends on everything but the seed.
-    fn run_name(&self, options: &Options) -> String {
-        let name = format!("{} {}{}", self.name, self.identity, options.flags(0));
-        sha256(name.as_bytes())[..32].to_owned()
-    }
-
-    fn json(&self, seed: u64, broken: &[Broken]) -> String {
-        let failures: Vec<_> = broken.iter().map(|one| json!({ "name": one.property, "message": one.what })).collect();
-        json!({ "program": self.name, "seed": seed, "failures": failures, "command": (self.command)(seed) }).to_string()
-    }
-
-    /// Prints a single run, in the form of `go test`.
-    fn tell_run(&self, seed: u64, run: &Run, found: &Found, out: &mut dyn Write) -> Result<(), CliError> {
-        let is_well = found.broken.is_empty();
-        if !is_well || self.is_verbose {
-            out.write_all(&run.output)?;
-            if !run.output.is_empty() && !run.output.ends_with(b"\n") {
-                writeln!(out)?;
-            }
-        }
-        // After the word FAIL at the end of a Go test everybody expects this code.
-        if let Ending::Exit(code) = run.ending
-            && code != 0
-            && !(code == 1 && run.output.ends_with(b"FAIL\n"))
-        {
-            writeln!(out, "{}", exit_status(code))?;
-        }
-        writeln!(out, "{}{}", status(self.name, is_well, run.time), remark(run))?;
-        for broken in found.broken.values().flatten().filter(|broken| broken.property == DETERMINISM) {
-            writeln!(out, "{}: {}", broken.property, broken.what)?;
-        }
-        if !is_well {
-            writeln!(out, "  {FAINT}{}{FAINT:#}", (self.command)(seed))?;
-        }
+        let shrunk = self.shrink.run(&runner, summary.first(), is_text, out);
+        self.written.extend([ended, shrunk, out.finish()]);
+        self.summaries.push(summary);
         Ok(())
     }
 
-    /// Prints the summary of many runs, with a remark at its end.
-    fn tell(&self, found: &Found, remark: &str, out: &mut dyn Write) -> Result<(), CliError> {
-        for seed in &found.mended {
-            writeln!(out, "{GOOD}✓{GOOD:#} seed {seed} failed before, and passes now")?;
+    /// Returns the exit code so far. A failure counts more than an interrupt.
+    pub(super) fn code(&self) -> u8 {
+        match (code_of(&self.summaries), self.signal()) {
+            _ if self.has_broken_build => code::VIOLATED,
+            (code::WELL, Some(signal)) => signal,
+            (code, _) => code,
         }
-        let (failed, ran) = (found.broken.len(), counted(found.ran));
-        let rest = found.reason().map_or_else(|| remark.to_owned(), |reason| format!("; {reason}"));
-        match (failed, found.stopped) {
-            (0, None | Some(Stop::Budget)) => writeln!(out, "ok  \t{}\t{ran}{rest}", self.name)?,
-            (0, _) => writeln!(out, "?   \t{}\t{ran}{rest}", self.name)?,
-            _ => writeln!(out, "FAIL\t{}\t{failed} of {ran} failed{rest}", self.name)?,
-        }
-        Ok(())
     }
+
+    /// Returns the exit code of a signal that asks the command to run no more programs. Before the first search, one ends it at once.
+    pub(super) fn signal(&self) -> Option<u8> {
+        self.summaries.first().and_then(|_| interrupts::received()).map(super::Signal::code)
+    }
+
+    /// Writes the files of all programs, and returns the exit code.
+    pub(super) fn finish(self, out: &mut dyn Write) -> Result<u8, Error> {
+        let (code, execution) = (self.code(), &self.options.execution);
+        if let Some(file) = execution.pack.as_ref().filter(|_| code == code::WELL) {
+            if self.packed.is_empty() {
+                return Err(wrong("--pack: there are no tests"));
+            }
+            let (size, name) = (grouped(pack::write_tests(file, &self.packed)? >> 10), quoted(&file.to_string_lossy()));
+            let note =
+                "it contains all files that the tests see, and the variables of your shell whose names occur in them";
+            writeln!(
+                notes(self.options.is_text(), out),
+                "packed the tests, {size} KiB: raftbox test {name}\nnote: {note}"
+            )?;
+        }
+        files::all_written(
+            self.written.into_iter().chain([execution.reports.write_junit(self.tool, &self.summaries)]),
+        )?;
+        Ok(code)
+    }
+}
+
+/// Prints the output of a single run if it is wanted, and its exit code, as `go test` does.
+fn tell_output(run: &Run, is_wanted: bool, out: &mut dyn Write) -> Result<(), Error> {
+    if is_wanted {
+        out.write_all(&run.output)?;
+        if !run.output.is_empty() && !run.output.ends_with(b"\n") {
+            writeln!(out)?;
+        }
+    }
+    // After the word FAIL at the end of a Go test everybody expects this code.
+    if let Ending::Exit(code) = run.ending
+        && code != 0
+        && !(code == 1 && run.output.ends_with(b"FAIL\n"))
+    {
+        writeln!(out, "{}", exit_status(code))?;
+    }
+    Ok(())
 }
 
 /// The end of the output of a Go test program that ran no test, for example because of a mistake in `-run`.
@@ -437,56 +257,33 @@ pub(super) fn status(name: &str, is_well: bool, time: u64) -> String {
     format!("{word}\t{name}\t{}", seconds(time / 1_000).replace(' ', ""))
 }
 
-/// Returns a hash of the ending, the time and the output of a run.
-pub(super) fn digest(ran: &Ran) -> Digest {
-    let Run { ending, time, looks, output, .. } = &ran.run;
-    let end = format!("{ending:?} {time} {looks}");
-    Digest(xxhash_rust::xxh3::xxh3_128(&[end.as_bytes(), output].concat()))
-}
-
-/// Returns the outcome of a run for the ledger and the reports.
-fn outcome(seed: u64, ran: &Ran) -> Outcome {
-    let Ran { run, failures } = ran;
-    let broken = |(property, what): &(String, String)| Broken {
-        property: property.clone(),
-        event: Some(run.looks),
-        what: what.clone(),
-    };
-    let broken = failures.iter().map(broken).collect();
-    Outcome { seed, digest: digest(ran), events: run.looks, broken, tally: Tally::default() }
-}
-
 /// Runs a WASI command.
 pub(super) fn test(
     args: &Args,
     environment: &Environment,
     out: &mut dyn Write,
     err: &mut dyn Write,
-) -> Result<u8, CliError> {
-    args.options.execution.check_junit()?;
-    let module = files::read(&args.program, "WASI command; `cargo build --target wasm32-wasip1` makes one")?;
+) -> Result<u8, Error> {
+    if !args.of_clusters.is_empty() {
+        let why = "a test runs alone until it ends, without faults or events; its seed repeats it";
+        return Err(wrong(format!("--for, --nodes, --without, --history, --out and --html are for clusters: {why}")));
+    }
+    let mut session = Session::new("test", (&args.options, &args.shrink), environment, err)?;
+    let binaries = build::command(&args.program, &args.args, &args.env, &args.dir)?;
     if !args.dir.is_dir() {
         return Err(wrong(format!("--dir {}: there is no such folder", args.dir.display())));
     }
-    let path = args.program.to_string_lossy();
-    let mut settings = Settings::new(path.rsplit(['/', '\\']).next().unwrap_or(&path).to_owned());
-    settings.args.extend(args.args.iter().cloned());
-    settings.environment.retain(|(name, _)| args.env.iter().all(|(given, _)| given != name));
-    settings.environment.extend(args.env.iter().cloned());
-    settings.mounts = vec![("/".into(), args.dir.clone())];
-    let command = |seed| {
-        let mut words = format!("raftbox test {}{}", quoted(&path), args.options.flags(seed));
-        if args.dir.as_os_str() != "." {
-            words += &format!(" --dir {}", quoted(&args.dir.to_string_lossy()));
+    let mut words = Vec::new();
+    if args.dir.as_os_str() != "." {
+        words.extend(["--dir".into(), args.dir.to_string_lossy().into_owned()]);
+    }
+    words.extend(args.env.iter().flat_map(|(name, value)| ["--env".into(), format!("{name}={value}")]));
+    words.extend(args.args.first().map(|_| "--".into()).into_iter().chain(args.args.iter().cloned()));
+    let command = [format!("test {}", quoted(&args.program.to_string_lossy())), spaced(&words)];
+    for binary in binaries {
+        if session.signal().is_none() {
+            session.run(binary, command.clone(), out, err)?;
         }
-        words.extend(args.env.iter().map(|(name, value)| format!(" --env {}", quoted(&format!("{name}={value}")))));
-        let program_args = args.args.iter().map(|arg| format!(" {}", quoted(arg))).collect::<String>();
-        if program_args.is_empty() { words } else { format!("{words} --{program_args}") }
-    };
-    let single = Single::new(&path, &module, settings, |_| Vec::new(), &args.options, environment)?;
-    let run = |seed| single.run(seed, &args.options);
-    let unit = Unit { name: &path, identity: single.identity(&module), run: &run, command: &command, is_verbose: true };
-    let tested = unit.run(&args.options, environment, out, err)?;
-    files::all_written([tested.written, args.options.execution.write_junit("raftbox test", vec![tested.suite])])?;
-    Ok(tested.code)
+    }
+    session.finish(out)
 }

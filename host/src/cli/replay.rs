@@ -1,10 +1,13 @@
 //! `replay` and `diff`: compare a run with its recording, and two recordings with each other.
 
-use super::guest::{Guests, describer};
 use super::paint::{BAD, BOLD, FAINT, GOOD, cut, grouped};
+use super::programs::status;
 use super::run::tell;
-use super::watch::Watch;
-use super::{CliError, Diff, Environment, Format, Replay, cluster, code, files, plan, wrong};
+use super::watch::{Watch, describer};
+use super::{Diff, Environment, Error, Format, Replay, code, files, notes, plan, wrong};
+use crate::cluster::guests::Guests;
+use crate::cluster::{self, Nodes, Servers, with_engine};
+use crate::environment::quoted;
 use crate::event::trace::{self, CHECKPOINT_EVENTS, Keep};
 use crate::event::{Effect, Event, Micros};
 use crate::explain::event_lines::{Line, Text, printable, seconds};
@@ -14,12 +17,13 @@ use crate::scenario::plan::Header;
 use crate::scenario::release;
 use crate::sim::engine::Engine;
 use crate::sim::engine::programs::Programs;
-use crate::sim::simulation::{self, Record, Simulation};
+use crate::sim::simulation::Record;
 use crate::sim::world::turn::Turn;
 use crate::tools::run_file::{Body, PackedGuest, RunFile};
 use crate::tools::share_link::Written;
 use raftbox_abi::Note;
-use serde_json::Value;
+use raftbox_programs::{Failure, v0_1_1};
+use serde_json::{Value, json};
 use std::collections::VecDeque;
 use std::io::Write;
 use std::path::Path;
@@ -32,55 +36,34 @@ pub(super) const SAME: &str = "every event is the same";
 const CONTEXT: usize = 3;
 
 /// Replays a run file.
-pub(super) fn replay(args: &Replay, environment: &Environment, out: &mut dyn Write) -> Result<u8, CliError> {
-    if files::is_cluster_run(&args.run) {
-        return cluster::replay(args, environment, out);
+pub(super) fn replay(args: &Replay, environment: &Environment, out: &mut dyn Write) -> Result<u8, Error> {
+    if files::starts_with(&args.run, files::CLUSTER_MARK) {
+        return of_0_1_1(args, environment, out);
     }
-    let file = files::read_run(&args.run)?;
+    let file = &files::read_run(&args.run)?;
     let header = &file.head.header;
-    if header.plan.scenario.has_programs() {
-        if args.guest.is_some() || args.current {
-            return Err(wrong(
-                "this is the run of a cluster of programs; it contains them, so --guest and --current do not work",
-            ));
-        }
-        let engine = Rc::new(cluster::Servers::replay(&args.run, &file, environment)?);
-        return repeat(args, environment, out, &file, (engine, None, false));
-    }
-    let now = if args.current { Some(current(&file, args, environment)?) } else { None };
-    let guests = match &now {
-        Some((_, guests)) => guests,
-        None => &recorded(&args.run, &file, args.guest.as_deref(), environment)?,
+    let nodes = match args.current {
+        true => current(file, args, environment, &mut notes(args.show.format == Format::Text, out))?,
+        false => Nodes::recorded(&args.run, file, args.guest.as_deref(), environment)?,
     };
-    let engine = guests.engine(header.plan.scenario.arena.0, environment)?;
-    repeat(args, environment, out, &file, (engine, now.as_ref().map(|(header, _)| header), guests.has_own()))
-}
-
-/// Runs a run file again, by the engine that made it, or by a header for the current node.
-fn repeat<E: Engine<Turn>>(
-    args: &Replay,
-    environment: &Environment,
-    out: &mut dyn Write,
-    file: &RunFile,
-    (engine, now, has_own_guest): (Rc<E>, Option<&Header>, bool),
-) -> Result<u8, CliError> {
-    let header = &file.head.header;
+    let (engine, now) = (nodes.engine()?, args.current.then(|| nodes.header(header.plan.clone())));
+    let has_own_guest = nodes.guests().is_some_and(Guests::has_own);
     let mut watch = Watch::new(header, &args.show, environment, out).with_own_guest(has_own_guest);
     watch.title(header)?;
-    let (record, turns) = match &now {
-        Some(header) => watch.live(Rc::clone(&engine), (header, &header.bytes()), Keep::All)?,
-        None => again(&mut watch, Rc::clone(&engine), file)?,
-    };
+    let (record, turns) = with_engine!(engine.clone(), |engine| match &now {
+        Some(header) => watch.live(engine, (header, &header.bytes()), Keep::All),
+        None => again(&mut watch, engine, file),
+    })?;
     let seen = watch.end(&record)?;
     seen.refuses_settings()?;
-    let report = seen.report(now.unwrap_or(header), &record, turns);
+    let report = seen.report(now.as_ref().unwrap_or(header), &record, turns);
     let release = plan::earlier(release::of(header));
     let recorded = file.head.digest;
     let same = recorded.is_none_or(|digest| digest == report.digest);
     let difference = match &now {
-        Some(_) => compared(&args.run, file.clone(), &record, &*engine, environment)?,
+        Some(_) => parting(&Events::of(&args.run, file.clone(), None, environment)?, &record, &engine)?,
         None if same => None,
-        None => Some(first_difference(file, &record, &*engine)?),
+        None => Some(first_difference(file, &record, &engine)?),
     };
     let code = report.code(same || args.current);
     if args.show.format == Format::Json {
@@ -92,12 +75,12 @@ fn repeat<E: Engine<Turn>>(
         json.insert("ok".into(), (code == code::WELL).into());
         if header.plan.scenario.has_programs() {
             json.insert("program".into(), header.plan.scenario.name.clone().into());
-            json.insert("failures".into(), cluster::failures_as_json(header, &record, report.verdicts));
         }
         seen.write_json(&json.into(), out)?;
     } else {
         tell(&report, &args.show, environment, out)?;
         let (verdict, style) = match recorded {
+            _ if args.current && nodes.guests().is_none() => ("(run with the current programs)", FAINT),
             _ if args.current => ("(run with the current node)", FAINT),
             Some(_) if same => ("✓ as recorded", GOOD),
             Some(_) => ("✗ not as recorded", BAD),
@@ -117,10 +100,54 @@ fn repeat<E: Engine<Turn>>(
     Ok(code)
 }
 
-/// Returns the header of a recorded run for the current node, or for the guest in the arguments. Other modules stay those
-/// of the run file.
-fn current(file: &RunFile, args: &Replay, environment: &Environment) -> Result<(Header, Guests), CliError> {
+/// Runs a file of a cluster of release 0.1.1 again.
+fn of_0_1_1(args: &Replay, environment: &Environment, out: &mut dyn Write) -> Result<u8, Error> {
+    let name = args.run.to_string_lossy();
+    if args.guest.is_some() || args.current || args.show.lists_events() {
+        return Err(wrong(format!(
+            "{name}: release 0.1.1 saved this run without its events; only --quiet and --format work here"
+        )));
+    }
+    let compile = |module: &[u8]| environment.compile("a program", module).map_err(|error| Failure(error.to_string()));
+    let replayed = v0_1_1::replay(&files::read(&args.run, "run file")?, &compile);
+    let v0_1_1::Replayed { name, seed, recorded, run, failures } =
+        replayed.map_err(|failure| wrong(format!("{name}: {failure}")))?;
+    let (is_same, is_well) = (run.digest() == recorded, failures.is_empty());
+    if args.show.format == Format::Json {
+        let failures: Vec<_> = failures.iter().map(|(name, what)| json!({ "name": name, "message": what })).collect();
+        let object = json!({
+            "program": name, "seed": seed, "failures": failures, "digest": run.digest().to_string(),
+            "recorded_digest": recorded.to_string(), "same": is_same, "ok": is_same && is_well,
+        });
+        writeln!(out, "{object}")?;
+    } else {
+        out.write_all(if args.show.quiet { &[] } else { &run.output })?;
+        writeln!(out, "{}", status(&name, is_well, run.time))?;
+        match is_same {
+            true => writeln!(out, "{GOOD}✓ as recorded{GOOD:#}")?,
+            false => writeln!(out, "{BAD}✗ not as recorded{BAD:#}: another version of raftbox made this file")?,
+        }
+    }
+    Ok(if is_same && is_well { code::WELL } else { code::VIOLATED })
+}
+
+/// Returns today's nodes for a recorded run: its programs from their sources, the built-in node, or the guest in the arguments. Other
+/// modules stay those of the run file.
+fn current(file: &RunFile, args: &Replay, environment: &Environment, warnings: &mut dyn Write) -> Result<Nodes, Error> {
     let Header { plan, guests, .. } = &file.head.header;
+    if plan.scenario.has_programs() {
+        if args.guest.is_some() {
+            return Err(wrong("--guest is a Raft node, and this is a run of programs"));
+        }
+        let mut sources = plan.scenario.programs().flat_map(|(_, program)| program.sources());
+        if let Some((_, path)) = sources.find(|(_, path)| !path.exists()) {
+            let path = printable(&path.to_string_lossy()).into_owned();
+            return Err(wrong(format!(
+                "--current: there is no {path}; run this in the folder in which the run was saved"
+            )));
+        }
+        return Servers::build(&plan.scenario, environment, warnings).map(Nodes::Programs);
+    }
     let names: Vec<_> = plan.scenario.guests();
     let usual = plan.scenario.guest.as_deref();
     let held = |name: &str| {
@@ -134,39 +161,28 @@ fn current(file: &RunFile, args: &Replay, environment: &Environment) -> Result<(
         })
     };
     let guests = Guests::read_by(&plan.scenario, args.guest.as_deref(), environment, held)?;
-    Ok((Header::by(plan.clone(), guests.sha256()), guests))
-}
-
-/// Finds the first difference between a recorded run and a run of the same plan with another node.
-fn compared<E: Engine<Turn>>(
-    name: &Path,
-    file: RunFile,
-    record: &Record,
-    engine: &E,
-    environment: &Environment,
-) -> Result<Option<Parting>, CliError> {
-    parting(&Events::of(name, file, None, environment)?, record, engine)
+    Nodes::of_guests(guests, &plan.scenario, environment)
 }
 
 /// Finds the first difference between a shared run and a run of the same plan with another node.
-pub(super) fn compared_with_link<E: Engine<Turn>>(
+pub(super) fn compared_with_link(
     written: &Written,
     record: &Record,
-    engine: &E,
+    nodes: &Nodes,
     environment: &Environment,
-) -> Result<Option<Parting>, CliError> {
+) -> Result<Option<Parting>, Error> {
     let plan = &written.link.plan;
     let guests = Guests::linked(&written.link, environment)?;
     let header = Header::by(plan.clone(), guests.sha256());
     if !written.link.is_by(&header.guests[0]) {
         return Err(wrong("--current: raftbox does not have the guest that made this run, so it cannot compare them"));
     }
-    let mut then = Simulation::new(guests.engine(plan.scenario.arena.0, environment)?, &header, Keep::All)?;
-    then.run()?;
-    parting(&Events::Made(Box::new(then.record().clone())), record, engine)
+    let then = Nodes::of_guests(guests, &plan.scenario, environment)?;
+    let then = then.run((&header, &header.bytes()), &then.disk(), Keep::All)?;
+    parting(&Events::Made(Box::new(then)), record, &nodes.engine()?)
 }
 
-fn parting<E: Engine<Turn>>(then: &Events, record: &Record, engine: &E) -> Result<Option<Parting>, CliError> {
+fn parting(then: &Events, record: &Record, engine: &cluster::Engine) -> Result<Option<Parting>, Error> {
     let Some(difference) = trace::difference(then.iter(), record.trace.iter()) else { return Ok(None) };
     let event = difference.event;
     let (before, recorded) = lines(then.iter(), event, engine)?;
@@ -174,16 +190,8 @@ fn parting<E: Engine<Turn>>(then: &Events, record: &Record, engine: &E) -> Resul
     Ok(Some(Parting { event, among: 1, before, there: Some([recorded, now]) }))
 }
 
-/// Returns the guests that made a run file.
-fn recorded(name: &Path, file: &RunFile, guest: Option<&Path>, environment: &Environment) -> Result<Guests, CliError> {
-    Guests::recorded(&file.head.header, file.guests(), guest, environment).map_err(|problem| match problem {
-        CliError::Input(what) => wrong(format!("{}: {what}", name.display())),
-        other => other,
-    })
-}
-
 /// Runs a run file again. It replays the causes, or runs the plan if the file has no causes.
-fn again<E: Engine<Turn>>(watch: &mut Watch<'_>, engine: Rc<E>, file: &RunFile) -> Result<(Record, u64), CliError> {
+fn again<E: Engine<Turn>>(watch: &mut Watch<'_>, engine: Rc<E>, file: &RunFile) -> Result<(Record, u64), Error> {
     let run = (&file.head.header, file.identity());
     if file.head.body == Body::Plan {
         return watch.live(engine, run, Keep::Nothing);
@@ -211,12 +219,7 @@ impl Parting {
         serde_json::json!({ "event": self.event, "among": self.among, "there": there })
     }
 
-    pub(super) fn tell(
-        &self,
-        names: [&str; 2],
-        environment: &Environment,
-        out: &mut dyn Write,
-    ) -> Result<(), CliError> {
+    pub(super) fn tell(&self, names: [&str; 2], environment: &Environment, out: &mut dyn Write) -> Result<(), Error> {
         let Some(there) = &self.there else {
             let (from, to) = (self.event, self.event + self.among - 1);
             return Ok(writeln!(
@@ -240,12 +243,13 @@ impl Parting {
 }
 
 /// Returns the line of an event, and the lines of a few events before it.
-fn lines<'a, E: Engine<Turn>>(
+fn lines<'a>(
     events: impl Iterator<Item = (Micros, Event<'a>)>,
     event: u64,
-    engine: &E,
-) -> Result<(Vec<Line>, Option<Line>), CliError> {
-    let mut text = Text::new(describer(engine)?);
+    engine: &cluster::Engine,
+) -> Result<(Vec<Line>, Option<Line>), Error> {
+    type Describer = Box<dyn FnMut(&[u8]) -> Option<String>>;
+    let mut text = Text::new(with_engine!(engine, |engine| Box::new(describer(&**engine)?) as Describer));
     let mut before = VecDeque::new();
     for (index, (at, found)) in (0..).zip(events) {
         let note = match &found {
@@ -265,7 +269,7 @@ fn lines<'a, E: Engine<Turn>>(
 }
 
 /// Finds the first difference between a replay and its run file.
-fn first_difference<E: Engine<Turn>>(file: &RunFile, record: &Record, engine: &E) -> Result<Parting, CliError> {
+fn first_difference(file: &RunFile, record: &Record, engine: &cluster::Engine) -> Result<Parting, Error> {
     let trace = &record.trace;
     if file.head.body == Body::Events {
         let difference = trace::difference(file.events(), trace.iter());
@@ -281,17 +285,6 @@ fn first_difference<E: Engine<Turn>>(file: &RunFile, record: &Record, engine: &E
     Ok(Parting { event, among, before: Vec::new(), there: None })
 }
 
-/// Returns the record of a run file with all its events.
-fn made_again<E: Engine<Turn>>(engine: Rc<E>, run: (&Header, &[u8]), file: &RunFile) -> Result<Record, CliError> {
-    if file.head.body == Body::Causes {
-        let causes = trace::causes(file.events());
-        return Ok(simulation::replay_with_identity(engine, run, &causes, Keep::All, |_| ())?.0);
-    }
-    let mut simulation = Simulation::with_identity(engine, run.0, run.1, Keep::All)?;
-    simulation.run()?;
-    Ok(simulation.record().clone())
-}
-
 /// All events of a run file. If the file does not contain them, raftbox runs it again.
 enum Events {
     Kept(Box<RunFile>),
@@ -299,23 +292,16 @@ enum Events {
 }
 
 impl Events {
-    fn of(name: &Path, file: RunFile, guest: Option<&Path>, environment: &Environment) -> Result<Self, CliError> {
+    fn of(name: &Path, file: RunFile, guest: Option<&Path>, environment: &Environment) -> Result<Self, Error> {
         if file.head.body == Body::Events {
             return Ok(Self::Kept(Box::new(file)));
         }
-        let (header, identity) = (&file.head.header, file.identity());
-        let record = if header.plan.scenario.has_programs() {
-            made_again(Rc::new(cluster::Servers::replay(name, &file, environment)?), (header, identity), &file)?
-        } else {
-            let engine =
-                recorded(name, &file, guest, environment)?.engine(header.plan.scenario.arena.0, environment)?;
-            made_again(engine, (header, identity), &file)?
-        };
+        let record = Nodes::recorded(name, &file, guest, environment)?.replay(&file, Keep::All)?;
         match file.head.digest {
             Some(digest) if digest != record.trace.digest() => Err(wrong(format!(
                 "{}: the replay of this file differs from the recorded run; see `raftbox replay {}`",
                 name.display(),
-                super::paint::quoted(&name.to_string_lossy())
+                quoted(&name.to_string_lossy())
             ))),
             _ => Ok(Self::Made(Box::new(record))),
         }
@@ -330,7 +316,7 @@ impl Events {
 }
 
 /// Compares two run files.
-pub(super) fn diff(args: &Diff, environment: &Environment, out: &mut dyn Write) -> Result<u8, CliError> {
+pub(super) fn diff(args: &Diff, environment: &Environment, out: &mut dyn Write) -> Result<u8, Error> {
     let [first, second] = [files::read_run(&args.first)?, files::read_run(&args.second)?];
     let names = [&args.first, &args.second].map(|name| name.display().to_string());
     let plans = plans(&first.head.header, &second.head.header);
@@ -353,19 +339,20 @@ pub(super) fn diff(args: &Diff, environment: &Environment, out: &mut dyn Write) 
         writeln!(out, "every event is the same: {} events", grouped(one.iter().count() as u64))?;
         return Ok(code::VIOLATED);
     };
-    let parting = if is_of_programs {
-        parted_at(event, &one, &other, &Programs::new(Vec::new()))?
+    let engine = if is_of_programs {
+        cluster::Engine::Programs(Rc::new(Programs::new(Vec::new())))
     } else {
         // Only the guest of a run can describe its messages. The built-in guest reports messages that it cannot read.
         let guests = Guests::read(&Scenario::default(), args.guest.as_deref(), environment)?;
-        parted_at(event, &one, &other, &*guests.engine(4 << 20, environment)?)?
+        cluster::Engine::Guests(guests.engine(4 << 20, environment)?)
     };
+    let parting = parted_at(event, &one, &other, &engine)?;
     parting.tell([&names[0], &names[1]], environment, out)?;
     Ok(code::VIOLATED)
 }
 
 /// Describes the first difference between two runs.
-fn parted_at<E: Engine<Turn>>(event: u64, one: &Events, other: &Events, engine: &E) -> Result<Parting, CliError> {
+fn parted_at(event: u64, one: &Events, other: &Events, engine: &cluster::Engine) -> Result<Parting, Error> {
     let (before, first) = lines(one.iter(), event, engine)?;
     let (_, second) = lines(other.iter(), event, engine)?;
     Ok(Parting { event, among: 1, before, there: Some([first, second]) })

@@ -1,8 +1,10 @@
 //! The report at the end of a run: the table of nodes, the verdicts and the statistics, as text or as JSON.
 
+use super::findings::failure_json;
 use super::paint::{BAD, BOLD, DOUBT, FAINT, GOOD, grouped, term, wrap};
 use super::state::State;
-use super::{CliError, Environment, code};
+use super::{Environment, Error, code};
+use crate::Outcome;
 use crate::check::needs::{Need, NoteKinds};
 use crate::check::{TRAP, Verdict};
 use crate::event::names;
@@ -14,6 +16,7 @@ use crate::scenario::expectation::Expectation;
 use crate::scenario::judgement::{Broken, broken};
 use crate::scenario::plan::Header;
 use crate::sim::scheduler::script::Remark;
+use crate::tools::hunt::causes::Tested;
 use anstyle::Style;
 use serde_json::{Map, Value, json};
 use std::io::Write;
@@ -129,6 +132,12 @@ impl Report<'_> {
         broken(&self.header.plan.scenario, self.expectations, self.verdicts, self.events.saturating_sub(1))
     }
 
+    /// Returns the outcome, without its counts.
+    pub(super) fn outcome(&self) -> Outcome {
+        let (seed, digest, events) = (self.header.plan.seed, self.digest, self.events);
+        Outcome { seed, digest, events, broken: self.broken(), tally: Default::default() }
+    }
+
     /// Returns the exit code. A run that differs from its recording counts as a violation. An inconclusive property is
     /// none.
     pub(super) fn code(&self, as_recorded: bool) -> u8 {
@@ -141,7 +150,9 @@ impl Report<'_> {
     }
 
     pub(super) fn json(&self) -> Map<String, Value> {
-        let verdicts = self.verdicts.iter().map(|(name, verdict)| ((*name).to_owned(), json!(verdict)));
+        // Of several violations of a property, the map gets the first one.
+        let verdicts = self.verdicts.iter().rev().map(|(name, verdict)| ((*name).to_owned(), json!(verdict)));
+        let tested = if self.header.plan.scenario.has_programs() { Tested::Programs } else { Tested::Guests };
         let Tally { acknowledged, failed, unknown } = self.tally;
         let whole = json!({
             "ok": self.is_well(),
@@ -157,6 +168,7 @@ impl Report<'_> {
             "wall_us": self.wall_us,
             "operations": { "acknowledged": acknowledged, "failed": failed, "unknown": unknown },
             "verdicts": verdicts.collect::<Map<_, _>>(),
+            "failures": Vec::from_iter(self.broken().iter().map(|failure| failure_json(failure, tested))),
             "remarks": self.remarks,
             "expectations": self.expectations,
             "guest_sha256": self.header.guests.first(),
@@ -171,7 +183,7 @@ impl Report<'_> {
         map
     }
 
-    pub(super) fn table(&self, environment: &Environment, out: &mut dyn Write) -> Result<(), CliError> {
+    pub(super) fn table(&self, environment: &Environment, out: &mut dyn Write) -> Result<(), Error> {
         let rows: Vec<_> = self.nodes.iter().map(row).collect();
         let width = |column: usize| {
             let cells = rows.iter().map(|row| row[column].len());
@@ -192,7 +204,7 @@ impl Report<'_> {
         Ok(())
     }
 
-    pub(super) fn verdicts(&self, environment: &Environment, out: &mut dyn Write) -> Result<(), CliError> {
+    pub(super) fn verdicts(&self, environment: &Environment, out: &mut dyn Write) -> Result<(), Error> {
         let (passed, others): (Vec<_>, Vec<_>) =
             self.verdicts.iter().partition(|(_, verdict)| *verdict == Verdict::Pass);
         let inconclusive = |verdict: &Verdict| format!("inconclusive: {}", verdict.inconclusive().unwrap_or_default());
@@ -257,7 +269,7 @@ impl Report<'_> {
         self.states.iter().try_for_each(|state| state.print(environment, out))
     }
 
-    pub(super) fn numbers(&self, out: &mut dyn Write) -> Result<(), CliError> {
+    pub(super) fn numbers(&self, out: &mut dyn Write) -> Result<(), Error> {
         let Tally { acknowledged, failed, unknown } = self.tally;
         let mut label = |name: &str, text: String| writeln!(out, "{FAINT}{name:<12}{FAINT:#}{text}");
         let unknown_why = if unknown > 0 { " (no reply in time; they may have taken effect or not)" } else { "" };

@@ -1,63 +1,63 @@
 //! `run`: runs a scenario, prints the results, and writes the requested files.
 
-use super::findings::Patient;
-use super::guest::Guests;
+use super::findings::summary_json;
 use super::paint::{self, FAINT};
+use super::patient::Patient;
 use super::plan::{self, Opened, Source, reproduce};
-use super::programs::Options;
 use super::replay::{Parting, SAME, compared_with_link};
 use super::report::Report;
-use super::seeds::Execution;
 use super::watch::Watch;
-use super::{CliError, Environment, Format, Run, Show, cluster, code, files, html, refuses_settings, site, wrong};
+use super::{Environment, Error, Format, Run, Show, code, files, notes, wrong};
+use crate::Summary;
 use crate::check::history::edn;
+use crate::cluster::guests::Guests;
+use crate::cluster::{Built, Nodes, with_engine};
+use crate::environment::quoted;
 use crate::event::trace::Keep;
 use crate::scenario::plan::Header;
 use crate::sim::simulation::Record;
-use crate::tools::hunt::settings::refused;
+use crate::site::html::Page;
 use crate::tools::run_file::RunFile;
-use crate::tools::share_link::Broken;
-use std::io::{self, Write};
-use std::path::{Path, PathBuf};
-use std::rc::Rc;
+use crate::tools::share_link;
+use raftbox_programs::Disk;
+use serde_json::{Map, Value};
+use std::io::Write;
+use std::path::Path;
 
 /// Runs a scenario.
-pub(super) fn run(args: &Run, environment: &Environment, out: &mut dyn Write) -> Result<u8, CliError> {
+pub(super) fn run(args: &Run, environment: &Environment, out: &mut dyn Write) -> Result<u8, Error> {
     let source = Source::of(args)?;
-    if let Some(module) = source.plan.scenario.modules().next().filter(|_| args.share) {
-        return Err(wrong(format!("--share: {}", Broken::Module(module.into()))));
-    }
     let files = Files::prepare(args.out.as_deref(), args.history.as_deref(), args.html.as_deref(), environment)?;
     // A reader that stops early, or a full disk, must not prevent the files.
     let out = &mut Patient::new(out).unless(!files.is_wanted());
-    let guests = source.guests(args, environment)?;
-    let engine = guests.engine(source.plan.scenario.arena.0, environment)?;
-    let header = Header::by(source.plan.clone(), guests.sha256());
+    let (built, header, link) = source.build(args, environment, &mut notes(args.show.format == Format::Text, out))?;
+    let (nodes, disk) = (&built.nodes, built.nodes.disk().recorder());
     // With --current, the run is not the run of the link.
-    let recorded = source.link.as_ref().filter(|_| !args.current);
+    let recorded = link.as_ref().filter(|_| !args.current);
     let identity = recorded.map_or_else(|| header.bytes(), |written| written.identity(&header));
-    let keep = match (&args.out, args.causes_only) {
-        (Some(_), true) => Keep::Causes,
-        (Some(_), false) if !args.plan_only => Keep::All,
-        _ if args.current => Keep::All,
-        _ => Keep::Nothing,
-    };
-    if let Some(reason) = refused(Rc::clone(&engine), &header)? {
-        return Err(refuses_settings(&reason));
-    }
-    let mut watch = Watch::new(&header, &args.show, environment, out).with_own_guest(guests.has_own());
+    built.check_settings(header.plan.seed)?;
+    let has_own_guest = nodes.guests().is_some_and(Guests::has_own);
+    let mut watch = Watch::new(&header, &args.show, environment, out).with_own_guest(has_own_guest);
     watch.title(&header)?;
-    let (record, turns) = watch.live(Rc::clone(&engine), (&header, &identity), keep)?;
+    let (record, turns) =
+        with_engine!(nodes.engine_on(&disk)?, |engine| watch.live(engine, (&header, &identity), kept(args)))?;
     let seen = watch.end(&record)?;
     let report = seen.report(&header, &record, turns);
-    let opened = source.link.as_ref().map(|link| Opened::of(link, &header, report.digest, args.current));
+    let opened = link.as_ref().map(|link| Opened::of(link, &header, report.digest, args.current));
     let code = report.code(opened.as_ref().is_none_or(Opened::is_well));
-    let difference = match source.link.as_ref().filter(|_| args.current) {
-        Some(written) => compared_with_link(written, &record, &*engine, environment)?,
+    let difference = match link.as_ref().filter(|_| args.current) {
+        Some(written) => compared_with_link(written, &record, nodes, environment)?,
         None => None,
     };
-    let shared = args.share.then(|| plan::share(&header, report.digest, recorded));
-    let written = files.write(&header, &record, &guests);
+    let written = files.write(&header, &record, nodes, &disk);
+    let share = || {
+        if nodes.guests().is_some() {
+            Ok(plan::share(&header, report.digest, recorded))
+        } else {
+            link_of_programs(nodes, &header)
+        }
+    };
+    let shared = args.share.then(share).transpose()?;
     if args.show.format == Format::Json {
         let mut json = report.json();
         json.insert("reproduce".into(), reproduce(args, header.plan.seed).into());
@@ -67,7 +67,10 @@ pub(super) fn run(args: &Run, environment: &Environment, out: &mut dyn Write) ->
             json.insert("first_difference".into(), difference.as_ref().map(Parting::json).into());
             json.insert("ok".into(), (code == code::WELL).into());
         }
-        seen.write_json(&json.into(), out)?;
+        match nodes.guests().is_some() || args.show.lists_events() {
+            true => seen.write_json(&json.into(), out)?,
+            false => writeln!(out, "{}", as_search(json, &built, &report))?,
+        }
     } else {
         let show = &args.show;
         tell(&report, show, environment, out)?;
@@ -94,25 +97,33 @@ pub(super) fn run(args: &Run, environment: &Environment, out: &mut dyn Write) ->
     Ok(code)
 }
 
-/// Returns the arguments of `raftbox cluster` for the same run.
-pub(super) fn of_programs(args: &Run) -> Result<cluster::Args, CliError> {
-    let flags = plan::flags(&args.what);
-    let others =
-        [(args.history.is_some(), "--history"), (args.causes_only, "--causes-only"), (args.plan_only, "--plan-only")];
-    let others = others.into_iter().filter_map(|(is_given, flag)| is_given.then_some(flag));
-    cluster::refuse(&args.scenario, flags.split_whitespace().take(1).chain(others))?;
-    let Show { events, quiet, format, filter } = &args.show;
-    let seeds = args.seed.map(|seed| seed..seed.saturating_add(1));
-    Ok(cluster::Args {
-        file: args.scenario.clone().into(),
-        shrink: None,
-        out: args.out.clone(),
-        html: args.html.clone(),
-        share: args.share,
-        events: *events,
-        quiet: *quiet,
-        filter: filter.clone(),
-        options: Options::new(seeds, false, Execution::single(*format)),
+/// The events that the files and comparisons of a run need.
+fn kept(args: &Run) -> Keep {
+    match (&args.out, args.causes_only) {
+        (Some(_), true) => Keep::Causes,
+        (Some(_), false) if !args.plan_only => Keep::All,
+        _ if args.current => Keep::All,
+        _ => Keep::Nothing,
+    }
+}
+
+/// Adds the keys of a search with one seed to the report of programs. Release 0.1.2 printed these, in lines.
+fn as_search(mut json: Map<String, Value>, built: &Built, report: &Report<'_>) -> Value {
+    let (outcome, about) = (report.outcome(), built.about("hunt"));
+    json.insert("command".into(), about.command(outcome.seed).into());
+    let search = summary_json(&Summary::of(about, 1, [(outcome.seed, outcome.broken)]));
+    json.extend(
+        ["program", "seeds", "failed", "wanted", "stopped", "causes", "coverage"]
+            .map(|key| (key.to_owned(), search[key].clone())),
+    );
+    json.into()
+}
+
+/// Returns a link with the events of a run of programs.
+pub(super) fn link_of_programs(nodes: &Nodes, header: &Header) -> Result<String, Error> {
+    let record = nodes.run((header, &header.bytes()), &nodes.disk(), Keep::All)?;
+    share_link::recorded(&RunFile::of(header.clone(), &record.trace)).map_err(|too_long| {
+        wrong(format!("--share: {too_long}; use a shorter run, or share a page or a run file (--html or --out)"))
     })
 }
 
@@ -120,55 +131,76 @@ pub(super) fn of_programs(args: &Run) -> Result<cluster::Args, CliError> {
 pub(super) struct Files<'a> {
     out: Option<&'a Path>,
     history: Option<&'a Path>,
-    /// The HTML file, and the folder of the page.
-    html: Option<(&'a Path, PathBuf)>,
-    environment: &'a Environment,
+    html: Option<Page<'a>>,
 }
 
 impl<'a> Files<'a> {
-    /// Checks before the run whether the files can be written, and finds the page. The first build of the page takes
-    /// minutes.
+    /// Checks before the run whether the files can be written.
     pub(super) fn prepare(
         out: Option<&'a Path>,
         history: Option<&'a Path>,
         html: Option<&'a Path>,
         environment: &'a Environment,
-    ) -> Result<Self, CliError> {
+    ) -> Result<Self, Error> {
         out.map_or(Ok(()), files::check_out)?;
         history.map_or(Ok(()), files::check_history)?;
-        html.map_or(Ok(()), |file| files::check_new("--html", file, html::MARK, "page by raftbox"))?;
-        let page = |file| Ok::<_, CliError>((file, site::page(environment, &mut io::stderr())?));
-        Ok(Self { out, history, html: html.map(page).transpose()?, environment })
+        Ok(Self { out, history, html: html.map(|file| Page::find(file, environment)).transpose()? })
+    }
+
+    /// Returns the paths of the files.
+    fn paths(&self) -> impl Iterator<Item = &Path> {
+        [self.out, self.history, self.html.as_ref().map(|page| page.file)].into_iter().flatten()
     }
 
     /// Whether the user wants any file.
-    pub(super) fn is_wanted(&self) -> bool {
-        self.out.is_some() || self.history.is_some() || self.html.is_some()
+    fn is_wanted(&self) -> bool {
+        self.paths().next().is_some()
     }
 
-    /// Writes the files. Returns the size of the run file, if the user wants one.
-    pub(super) fn write(&self, header: &Header, record: &Record, guests: &Guests) -> Result<Option<u64>, CliError> {
-        let history = |file| {
+    /// Writes the files of a run that has read from this recorder. Returns the size of the run file, if the user wants one.
+    fn write(&self, header: &Header, record: &Record, nodes: &Nodes, disk: &Disk) -> Result<Option<u64>, Error> {
+        let history = |file: &Path| {
             let recorder = record.checkers.recorder();
-            let text = edn::write(&recorder.history(), |place| recorder.time(place) * 1_000);
+            let text = match record.checkers.programs().map(|programs| programs.history().0) {
+                None => edn::write(&recorder.history(), |place| recorder.time(place) * 1_000),
+                Some(printed) if printed.is_empty() => {
+                    let why = "the programs printed no history; a [client] with a `protocol` prints one";
+                    return Err(Error::File(format!("--history {}: {why}", file.display())));
+                }
+                Some(printed) => printed.replacen('{', files::PRINTED_MARK, 1),
+            };
             files::write_new("--history", file, text.as_bytes()).map(drop)
-        };
-        let html = |(file, page): &(&Path, PathBuf)| {
-            let document = html::document(page, (header, record.trace.identity()), guests, self.environment)?;
-            files::write_new("--html", file, document.as_bytes()).map(drop)
         };
         let mut size = None;
         let run = |file| {
-            let run = RunFile::of(header.clone(), &record.trace).with_guests(guests.packed());
+            let run = RunFile::of(header.clone(), &record.trace).with_guests(nodes.packed(disk)?);
             size = Some(files::write_run(file, &run)?);
             Ok(())
         };
         files::all_written([
             self.history.map_or(Ok(()), history),
-            self.html.as_ref().map_or(Ok(()), html),
+            self.html.as_ref().map_or(Ok(()), |page| page.write(nodes, (header, record.trace.identity()))),
             self.out.map_or(Ok(()), run),
         ])?;
         Ok(size)
+    }
+
+    /// Runs a seed of a search again, and writes its files.
+    pub(super) fn save(&self, built: &Built, seed: Option<u64>, out: &mut dyn Write) -> Result<(), Error> {
+        let Some(seed) = seed.filter(|_| self.is_wanted()) else {
+            return Ok(self
+                .paths()
+                .try_for_each(|file| writeln!(out, "no seed failed, so {} was not written", file.display()))?);
+        };
+        let (header, disk) = (built.header(seed), built.nodes.disk().recorder());
+        let keep = if self.out.is_some() { Keep::All } else { Keep::Nothing };
+        self.write(&header, &built.nodes.run((&header, &header.bytes()), &disk, keep)?, &built.nodes, &disk)?;
+        for file in self.paths() {
+            let replay =
+                (Some(file) == self.out).then(|| format!(": raftbox replay {}", quoted(&file.to_string_lossy())));
+            writeln!(out, "saved seed {seed} in {}{}", file.display(), replay.unwrap_or_default())?;
+        }
+        Ok(())
     }
 }
 
@@ -178,7 +210,7 @@ pub(super) fn tell(
     show: &Show,
     environment: &Environment,
     out: &mut dyn Write,
-) -> Result<(), CliError> {
+) -> Result<(), Error> {
     // Programs have no terms and logs, and send no operations, as far as raftbox knows.
     let has_programs = report.header.plan.scenario.has_programs();
     if !show.quiet && !has_programs {

@@ -1,13 +1,13 @@
 //! `scenarios`: lists the built-in scenarios, or prints one.
 
 use super::paint::{self, BOLD};
-use super::{CliError, Environment, code, wrong};
+use super::{Environment, Error, code, wrong};
 use crate::scenario::{LIBRARY, PROFILES, Scenario, parted, text_of, variants};
 use crate::tools::conformance;
 use std::io::Write;
 
 /// Lists the built-in scenarios and profiles, or prints a scenario.
-pub(super) fn list(name: Option<&str>, environment: &Environment, out: &mut dyn Write) -> Result<u8, CliError> {
+pub(super) fn list(name: Option<&str>, environment: &Environment, out: &mut dyn Write) -> Result<u8, Error> {
     if let Some(name) = name {
         conformance::scenario(name, None).map_err(|mistake| wrong(mistake.to_string()))?;
         let name = parted(name).0;

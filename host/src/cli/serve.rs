@@ -11,10 +11,14 @@
 //! address. So no other website can read a run through a host name of its own.
 
 mod http;
+mod live;
 
-use super::cluster::Live;
-use super::{CliError, Environment, Serve, code, files, site, wrong};
+use super::{Environment, Error, Serve, code, files, wrong};
+use crate::cluster::{Changes, Nodes, Recipe};
+use crate::event::trace::Keep;
+use crate::{pack, site};
 use http::{Request, Response};
+use live::Live;
 use std::fmt;
 use std::fs;
 use std::io::{self, ErrorKind, Write};
@@ -275,28 +279,30 @@ impl Server {
 }
 
 /// Returns the site with the run in the arguments, or with a run of the cluster that they name.
-fn site(args: &Serve, environment: &Environment, out: &mut dyn Write) -> Result<Site, CliError> {
+fn site(args: &Serve, environment: &Environment, out: &mut dyn Write) -> Result<Site, Error> {
     let Some(file) = &args.run else { return Ok(Site::new(site::page(environment, out)?, None)) };
-    let (live, run) = if file.extension().is_some_and(|extension| extension == "toml") {
-        let (live, seed) = Live::build(file, environment, out)?;
-        writeln!(out, "Running the cluster with seed {seed}…")?;
+    let (nodes, run) = if file.extension().is_some_and(|extension| extension == "toml") || pack::is_one(file) {
+        let built = Recipe::read(&file.to_string_lossy(), true, &Changes::default())?.build(environment, out)?;
+        writeln!(out, "Running the cluster with seed {}…", built.usual_seed())?;
         out.flush()?;
-        let run = live.first(seed)?;
-        (Some(live), run)
+        // The page runs guests by itself.
+        let keep = if built.scenario.has_programs() { Keep::All } else { Keep::Nothing };
+        let run = built.nodes.record(&built.header(built.usual_seed()), keep)?;
+        (Some(built.nodes).filter(|nodes| nodes.guests().is_none()), run)
     } else {
         let run = files::read_run(file)?;
         let has_programs = run.head.header.plan.scenario.has_programs();
-        (has_programs.then(|| Live::recorded(file, &run, environment)).transpose()?, run.write())
+        (has_programs.then(|| Nodes::recorded(file, &run, None, environment)).transpose()?, run)
     };
-    let site = Site::new(site::page(environment, out)?, Some(run));
-    Ok(match live {
+    let site = Site::new(site::page(environment, out)?, Some(run.write()));
+    Ok(match nodes.map(|nodes| Live::new(nodes, &run)) {
         Some(live) => site.with_cluster(move |plan| live.answer(plan)),
         None => site,
     })
 }
 
 /// Serves the page.
-pub(super) fn serve(args: &Serve, environment: &Environment, out: &mut dyn Write) -> Result<u8, CliError> {
+pub(super) fn serve(args: &Serve, environment: &Environment, out: &mut dyn Write) -> Result<u8, Error> {
     let server = Server::listen(args.port, site(args, environment, out)?).map(Arc::new).map_err(|error| {
         let port = args.port;
         wrong(match error.kind() {

@@ -1,24 +1,19 @@
 //! `shrink`: reduces a failing run to as few steps, nodes and clients as possible.
 
-use super::guest::Guests;
-use super::paint::{FAINT, quoted};
-use super::{CliError, EXIT_CODES, Environment, Signal, code, files, interrupts, plan, wrong};
+use super::paint::FAINT;
+use super::{EXIT_CODES, Environment, Error, code, files, interrupts, plan, wrong};
 use crate::check::Verdict;
+use crate::cluster::Nodes;
+use crate::environment::quoted;
+use crate::event::printable;
 use crate::event::trace::Keep;
-use crate::explain::event_lines::printable;
 use crate::scenario::plan::Header;
 use crate::scenario::release;
-use crate::sim::engine::wasmtime::Wasmtime;
-use crate::sim::simulation::Simulation;
-use crate::sim::world::turn::Turn;
-use crate::tools::run_file::RunFile;
-use crate::tools::shrink::{Failure, Shrunk, shrink_until, shrunk_header, told};
+use crate::tools::shrink::{Shrunk, shrunk_header, told};
 use clap::ValueHint;
-use indicatif::{ProgressBar, ProgressStyle};
 use serde_json::{Value, json};
 use std::io::Write;
 use std::path::{Path, PathBuf};
-use std::rc::Rc;
 
 const EXAMPLES: &str = "\
 Examples:
@@ -48,37 +43,26 @@ pub(super) struct Args {
 }
 
 /// Shrinks a run.
-pub(super) fn run(args: &Args, environment: &Environment, out: &mut dyn Write) -> Result<u8, CliError> {
+pub(super) fn run(args: &Args, environment: &Environment, out: &mut dyn Write) -> Result<u8, Error> {
     let file = files::read_run(&args.run)?;
     if let Some(file) = &args.out {
         files::check_out(file)?;
     }
     let (name, header) = (args.run.display(), file.head.header.clone());
-    let guests = Guests::recorded(&header, file.guests(), args.guest.as_deref(), environment);
-    let guests =
-        guests.map_err(|_| wrong(format!("{name}: another guest made this run; pass that guest with --guest FILE")))?;
-    let arena = header.plan.scenario.arena.0;
-    let engine = guests.engine(arena, environment)?;
-    let reference = guests.reference(arena, environment)?;
+    let nodes = Nodes::recorded(&args.run, &file, args.guest.as_deref(), environment)?;
     if let Some(property) = &args.property {
-        check_property(property, Rc::clone(&engine), &header)?;
+        check_property(property, &nodes, &header)?;
     }
     // The guest can come from the run file instead of --guest.
-    let is_held = guests.foreign().any(|(name, _)| name.is_none()) && release::of(&header).is_none();
-    let guest = args.guest.as_deref().or_else(|| is_held.then(|| Path::new("GUEST.wasm")));
-    let wanted = Wanted { property: args.property.as_deref(), guest };
-    let nothing = || wrong(format!("{name}: this run violates nothing, so there is nothing to shrink"));
-    let reduced = match find(&engine, reference.as_ref(), &header, &wanted, environment)? {
-        Search::Found(reduced) => reduced,
-        Search::Nothing => return Err(nothing()),
-        Search::Interrupted(signal) => return Ok(signal.code()),
+    let is_own = nodes.guests().is_some_and(|guests| guests.foreign().any(|(name, _)| name.is_none()));
+    let guest = args.guest.as_deref().or((is_own && release::of(&header).is_none()).then(|| Path::new("GUEST.wasm")));
+    let Some(reduced) = Reduced::find(&nodes, &header, (args.property.as_deref(), guest), environment)? else {
+        let nothing = || wrong(format!("{name}: this run violates nothing, so there is nothing to shrink"));
+        return interrupts::received().map(super::Signal::code).ok_or_else(nothing);
     };
     reduced.tell(out)?;
     if let Some(file) = &args.out {
-        let header = shrunk_header(&header, reduced.shrunk.plan);
-        let mut simulation = Simulation::new(engine, &header, Keep::All)?;
-        simulation.run()?;
-        files::write_run(file, &RunFile::of(header, &simulation.record().trace).with_guests(guests.packed()))?;
+        files::write_run(file, &nodes.record(&shrunk_header(&header, reduced.shrunk.plan), Keep::All)?)?;
         let serve = format!("raftbox serve {}", quoted(&file.to_string_lossy()));
         writeln!(out, "\n{FAINT}# The run is saved in {}; `{serve}` shows it.{FAINT:#}", file.display())?;
     }
@@ -86,10 +70,8 @@ pub(super) fn run(args: &Args, environment: &Environment, out: &mut dyn Write) -
 }
 
 /// Returns an error if the run does not violate a property.
-fn check_property(property: &str, engine: Rc<Wasmtime<Turn>>, header: &Header) -> Result<(), CliError> {
-    let mut simulation = Simulation::new(engine, header, Keep::Nothing)?;
-    simulation.run()?;
-    let verdicts = simulation.record().verdicts();
+fn check_property(property: &str, nodes: &Nodes, header: &Header) -> Result<(), Error> {
+    let verdicts = nodes.run((header, &header.bytes()), &nodes.disk(), Keep::Nothing)?.verdicts();
     let is_violated = |verdict: &Verdict| matches!(verdict, Verdict::Violated { .. });
     let violated: Vec<&str> =
         verdicts.iter().filter(|(_, verdict)| is_violated(verdict)).map(|(name, _)| *name).collect();
@@ -105,25 +87,9 @@ fn check_property(property: &str, engine: Rc<Wasmtime<Turn>>, header: &Header) -
     Err(wrong(format!("--property {property}: {what}; the run violates {violated}")))
 }
 
-/// The violation that the result must have, and the guest that reproduces it.
-pub(super) struct Wanted<'a> {
-    /// The property. `None` stands for the first one that the run violates.
-    pub(super) property: Option<&'a str>,
-    pub(super) guest: Option<&'a Path>,
-}
-
-/// The result of a search for a smaller run.
-pub(super) enum Search {
-    Found(Box<Reduced>),
-    /// The run violates nothing.
-    Nothing,
-    /// The search ended before it found anything.
-    Interrupted(Signal),
-}
-
 /// A reduced run, with everything that its text says.
 pub(super) struct Reduced {
-    shrunk: Shrunk,
+    pub(super) shrunk: Shrunk,
     /// The seed of the original run.
     seed: u64,
     /// The name of the original scenario.
@@ -133,53 +99,35 @@ pub(super) struct Reduced {
     /// The release that made the run, if it is an earlier one.
     release: Option<&'static str>,
     /// Whether an interrupt ended the search early.
-    is_interrupted: bool,
-}
-
-/// Shrinks a run that violates a property.
-pub(super) fn find(
-    engine: &Rc<Wasmtime<Turn>>,
-    reference: Option<&Rc<Wasmtime<Turn>>>,
-    header: &Header,
-    wanted: &Wanted<'_>,
-    environment: &Environment,
-) -> Result<Search, CliError> {
-    let bar = if environment.progress { ProgressBar::new_spinner() } else { ProgressBar::hidden() };
-    let style = ProgressStyle::with_template("{spinner} {pos} runs, {msg}");
-    bar.set_style(style.unwrap_or_else(|_| ProgressStyle::default_spinner()));
-    let mut count = |runs, steps| {
-        bar.set_position(runs);
-        bar.set_message(format!("{steps} steps left"));
-    };
-    let (engine, ends) = (Rc::clone(engine), interrupts::ends_search());
-    let found = shrink_until(engine, reference.cloned(), header, wanted.property, &mut count, ends);
-    bar.finish_and_clear();
-    let signal = interrupts::received();
-    let shrunk = match (found, signal) {
-        (Ok(Some(shrunk)), _) => shrunk,
-        (Ok(None), Some(signal)) => return Ok(Search::Interrupted(signal)),
-        (Err(Failure::Aborted(abort)), _) => return Err(abort.into()),
-        (Ok(None), None) | (Err(Failure::Nothing), _) => return Ok(Search::Nothing),
-    };
-    let guest = wanted.guest.map(|guest| format!(" --guest {}", quoted(&guest.to_string_lossy())));
-    Ok(Search::Found(Box::new(Reduced {
-        shrunk,
-        seed: header.plan.seed,
-        name: printable(&header.plan.scenario.name).into(),
-        guest: guest.unwrap_or_default(),
-        release: plan::earlier(release::of(header)),
-        is_interrupted: signal.is_some(),
-    })))
+    pub(super) is_interrupted: bool,
 }
 
 impl Reduced {
+    /// Shrinks a run, and keeps the violation of a property, or its first one. `guest` reproduces it. Returns `None` if the run violates
+    /// nothing, or a signal came before any result.
+    pub(super) fn find(
+        nodes: &Nodes,
+        header: &Header,
+        (property, guest): (Option<&str>, Option<&Path>),
+        environment: &Environment,
+    ) -> Result<Option<Self>, Error> {
+        Ok(nodes.shrink(header, property, environment, interrupts::ends_search())?.map(|shrunk| Self {
+            shrunk,
+            seed: header.plan.seed,
+            name: printable(&header.plan.scenario.name).into(),
+            guest: guest.map(|guest| format!(" --guest {}", quoted(&guest.to_string_lossy()))).unwrap_or_default(),
+            release: plan::earlier(release::of(header)),
+            is_interrupted: interrupts::received().is_some(),
+        }))
+    }
+
     /// Returns the result as a scenario file.
     fn text(&self) -> String {
         told(&self.shrunk, &format!("Shrunk from {}, seed {}.", self.name, self.seed))
     }
 
     /// Prints the result as a scenario file.
-    pub(super) fn tell(&self, out: &mut dyn Write) -> Result<(), CliError> {
+    pub(super) fn tell(&self, out: &mut dyn Write) -> Result<(), Error> {
         if self.is_interrupted {
             writeln!(out, "{FAINT}# Interrupted: this is the best result so far.{FAINT:#}")?;
         }
@@ -209,8 +157,8 @@ impl Reduced {
 fn size(shrunk: &Shrunk) -> String {
     let counted = |count: usize, what: &str| format!("{count} {what}{}", if count == 1 { "" } else { "s" });
     let scenario = &shrunk.plan.scenario;
-    let (nodes, clients) =
-        (counted(scenario.nodes as usize, "node"), counted(scenario.clients.count as usize, "client"));
-    let asking = if shrunk.makes_up() { " with random requests" } else { "" };
+    let clients = if scenario.has_programs() { scenario.client_programs() } else { scenario.clients.count };
+    let (nodes, clients) = (counted(scenario.nodes as usize, "node"), counted(clients as usize, "client"));
+    let asking = if shrunk.makes_up() && !scenario.has_programs() { " with random requests" } else { "" };
     format!("{} of {}, {nodes}, {clients}{asking}", counted(shrunk.len(), "step"), shrunk.before)
 }

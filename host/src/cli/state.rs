@@ -1,7 +1,7 @@
 //! The state of nodes as text, in the words of their guest (`inspect`): before a violation, or after the selected events.
 
 use super::paint::{BOLD, FAINT, cut};
-use super::{CliError, Environment};
+use super::{Environment, Error};
 use crate::event::trace::Keep;
 use crate::event::{Cause, Decoder, Micros, NodeId};
 use crate::explain::event_lines::printable;
@@ -95,7 +95,7 @@ impl State {
         json!({ "node": format!("S{}", self.node), "event": self.event, "at_us": self.at, "state": self.text })
     }
 
-    pub(super) fn print(&self, environment: &Environment, out: &mut dyn Write) -> Result<(), CliError> {
+    pub(super) fn print(&self, environment: &Environment, out: &mut dyn Write) -> Result<(), Error> {
         let Self { node, event, at, text } = self;
         writeln!(out, "\n{BOLD}state of S{node}{BOLD:#} {FAINT}after event {event}, at {}{FAINT:#}", seconds(*at))?;
         let lines: Vec<&str> = text.lines().collect();

@@ -1,6 +1,6 @@
 //! The command lines of `go test` and `cargo test`, which mix the flags of raftbox with those of another tool.
 
-use super::{CliError, wrong};
+use super::{Error, wrong};
 use std::io::Write;
 
 /// Separates the flags of raftbox from those of the tool. Only the long form with two dashes is a flag of raftbox.
@@ -32,10 +32,7 @@ fn parted(command: &clap::Command, words: &[String]) -> (Vec<String>, Vec<String
 }
 
 /// Reads `test` and the flags of raftbox, and returns them with the other words. Returns `None` after it has printed the help.
-pub(super) fn parse<T: clap::Parser>(
-    words: &[String],
-    out: &mut dyn Write,
-) -> Result<Option<(T, Vec<String>)>, CliError> {
+pub(super) fn parse<T: clap::Parser>(words: &[String], out: &mut dyn Write) -> Result<Option<(T, Vec<String>)>, Error> {
     let (command, verbs) = (T::command(), ["test", "help", "--help", "-h"]);
     let Some((verb, words)) = words.split_first().filter(|(verb, _)| verbs.contains(&verb.as_str())) else {
         return Err(wrong(format!("expected `{0}`; see `{0} --help`", command.get_name())));

@@ -1,12 +1,12 @@
 //! Prints the timeline or the events of a run while it runs, and collects the data for the report.
 
 use super::events::{self, List};
-use super::guest::describer;
 use super::paint::{self, BOLD, FAINT};
 use super::report::Report;
 use super::state::{Place, State as NodeState};
-use super::{CliError, Environment, Format, Show, refuses_settings};
+use super::{Environment, Error, Format, Show};
 use crate::check::Verdict;
+use crate::cluster::Built;
 use crate::event::trace::Keep;
 use crate::event::{Cause, Micros, one_line};
 use crate::explain::event_lines::{Line, Text, printable};
@@ -16,7 +16,7 @@ use crate::observe::Observed;
 use crate::observe::nodes::State;
 use crate::scenario::expectation::Expectation;
 use crate::scenario::plan::{Header, Plan};
-use crate::sim::engine::Engine;
+use crate::sim::engine::{Engine, Node as _};
 use crate::sim::scheduler::script::Remark;
 use crate::sim::scheduler::swarm;
 use crate::sim::simulation::{self, Record, Simulation};
@@ -27,6 +27,12 @@ use std::time::Instant;
 
 /// The maximum number of guest errors to print.
 const ERRORS_SHOWN: usize = 5;
+
+/// Returns a function that describes datagrams. It uses a node of its own.
+pub(super) fn describer<E: Engine<Turn>>(engine: &E) -> Result<impl FnMut(&[u8]) -> Option<String> + use<E>, Error> {
+    let mut node = engine.node(0)?;
+    Ok(move |datagram: &[u8]| node.describe(datagram))
+}
 
 /// The form in which the command prints events.
 enum Listing {
@@ -86,7 +92,7 @@ impl<'a> Watch<'a> {
     }
 
     /// Prints a title with the scenario, the seed and the nodes.
-    pub(super) fn title(&mut self, header: &Header) -> Result<(), CliError> {
+    pub(super) fn title(&mut self, header: &Header) -> Result<(), Error> {
         if !self.show.has_text() {
             return Ok(());
         }
@@ -120,7 +126,7 @@ impl<'a> Watch<'a> {
         engine: Rc<E>,
         (header, identity): (&Header, &[u8]),
         keep: Keep,
-    ) -> Result<(Record, u64), CliError> {
+    ) -> Result<(Record, u64), Error> {
         let mut text = Text::new(describer(&*engine)?);
         let mut simulation = Simulation::with_identity(Rc::clone(&engine), header, identity, keep)?;
         let mut violation = None;
@@ -162,7 +168,7 @@ impl<'a> Watch<'a> {
         run: (&Header, &[u8]),
         causes: &[(Micros, Cause)],
         keep: Keep,
-    ) -> Result<(Record, u64), CliError> {
+    ) -> Result<(Record, u64), Error> {
         let mut text = Text::new(describer(&*engine)?);
         let see = |seen: &Observed<'_>, lines: &[LogLine]| self.see(seen, lines, &mut text);
         let done = simulation::replay_with_log(Rc::clone(&engine), run, causes, keep, see)?;
@@ -232,14 +238,14 @@ impl<'a> Watch<'a> {
     }
 
     /// Returns the error of a failed write, if there was one.
-    fn check(&mut self) -> Result<(), CliError> {
+    fn check(&mut self) -> Result<(), Error> {
         self.failed.take().map_or(Ok(()), |error| Err(error.into()))
     }
 
     /// Ends the output of a run, and returns the data for the report.
-    pub(super) fn end(mut self, record: &Record) -> Result<Seen, CliError> {
+    pub(super) fn end(mut self, record: &Record) -> Result<Seen, Error> {
         let wall_us = u64::try_from(self.started.elapsed().as_micros()).unwrap_or(u64::MAX);
-        let verdicts = record.verdicts();
+        let verdicts = record.all_verdicts();
         let last = (record.trace.events().saturating_sub(1), record.trace.at());
         self.summary.finish();
         let entries = std::mem::take(&mut self.summary.entries);
@@ -284,19 +290,19 @@ pub(super) struct Seen {
 
 impl Seen {
     /// Returns an error if every node halted at its first boot. The guest then rejected its settings.
-    pub(super) fn refuses_settings(&self) -> Result<(), CliError> {
+    pub(super) fn refuses_settings(&self) -> Result<(), Error> {
         let refuses =
             |node: &crate::observe::nodes::Node| node.state == State::Halted && node.durable == 0 && node.term == 0;
         match &self.summary.halted {
             Some(reason) if self.summary.timeline.nodes().iter().all(|(_, node)| refuses(node)) => {
-                Err(refuses_settings(reason))
+                Err(Built::refusal(reason))
             }
             _ => Ok(()),
         }
     }
 
     /// Writes the report as one JSON object. The events come first, if the user requested them.
-    pub(super) fn write_json(&self, report: &serde_json::Value, out: &mut dyn Write) -> Result<(), CliError> {
+    pub(super) fn write_json(&self, report: &serde_json::Value, out: &mut dyn Write) -> Result<(), Error> {
         match &self.listing {
             Some(Listing::Json(list)) => list.end(report, out)?,
             _ => writeln!(out, "{report:#}")?,

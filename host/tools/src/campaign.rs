@@ -20,22 +20,19 @@
 //! | `RAFTBOX_SEEDS=5000` | run this number of seeds, from the first one on |
 //! | `RAFTBOX_JOBS=4` | use this number of threads |
 
-use crate::hunt::causes::{Cause, Causes};
+use crate::error::Error;
+use crate::hunt::ledger::Before;
 use crate::hunt::settings::refused;
 use crate::hunt::tally::Tally;
-use crate::hunt::{Broken, Hunt, Outcome, cores, judge, judge_twice};
-use raftbox_check::Verdict;
-use raftbox_event::trace::Keep;
+use crate::hunt::{Broken, story};
+use crate::search::{About, Search, Subject, Summary};
 use raftbox_event::units::Span;
-use raftbox_explain::timeline::{Timeline, seconds, with_violations};
 use raftbox_scenario::plan::{Header, Plan, sha256};
 use raftbox_scenario::step::Step;
 use raftbox_scenario::{Declaration, OwnFile, Scenario, Setting};
 use raftbox_sim::engine::wasmtime::{Compiled, Options, Wasmtime};
 use raftbox_sim::engine::{Abort, Engine};
-use raftbox_sim::simulation::Simulation;
 use raftbox_sim::world::turn::Turn;
-use std::fmt::Write as _;
 use std::ops::Range;
 use std::path::Path;
 use std::rc::Rc;
@@ -79,12 +76,6 @@ pub struct Report {
     pub broken: Vec<(u64, Vec<Broken>)>,
     /// The counts of events in all seeds.
     pub tally: Tally,
-}
-
-#[allow(clippy::disallowed_methods, reason = "the variables select seeds, and do not change their runs")]
-fn variable(name: &str) -> Option<u64> {
-    let text = std::env::var(name).ok()?;
-    Some(text.parse().unwrap_or_else(|_| panic!("{name} is {text:?}; expected a whole number")))
 }
 
 impl Campaign<Wasmtime<Turn>> {
@@ -254,9 +245,29 @@ impl<E: Engine<Turn>> Campaign<E> {
         Header::by(plan, guests)
     }
 
-    fn judge(&self, engines: &[Rc<E>; 2], seed: u64) -> Result<Outcome, Abort> {
-        let header = self.header(seed);
-        if self.twice { judge_twice(engines, &header) } else { judge(Rc::clone(&engines[0]), &header) }
+    fn about(&self) -> About {
+        About { name: self.scenario.name.clone(), ..About::default() }
+    }
+
+    /// Returns the search of its seeds. A campaign has no shards.
+    fn search(&self) -> Result<Search<'_>, Abort> {
+        static NEVER: AtomicBool = AtomicBool::new(false);
+        if let Err((_, what)) = self.scenario.check() {
+            panic!("the scenario is not valid: {what}");
+        }
+        let (make, seeds) = (self.make()?, self.chosen());
+        if let Some(reason) = refused(make()?, &self.header(seeds.start))? {
+            panic!("every node halted at boot: {reason}; check the settings from `set`");
+        }
+        let subject = Subject {
+            about: self.about(),
+            run: String::new(),
+            before: Box::new(|_| Ok(Before::default())),
+            worker: Box::new(move |twice| Subject::judge(&*make, |seed| self.header(seed), twice, &NEVER)),
+            story: Box::new(|seed| self.story(seed)),
+        };
+        let search = Search::new(Ok(subject), seeds).shard(1, 1);
+        Ok(if self.twice { search.twice() } else { search })
     }
 
     /// Runs all seeds, and returns the results.
@@ -267,38 +278,11 @@ impl<E: Engine<Turn>> Campaign<E> {
     /// # Panics
     /// If the scenario is not valid, or every node rejects its settings.
     pub fn run(&self) -> Result<Report, Abort> {
-        if let Err((_, what)) = self.scenario.check() {
-            panic!("the scenario is not valid: {what}");
+        match self.search()?.run() {
+            Ok(Summary { seeds, failed, tally, .. }) => Ok(Report { seeds, broken: Vec::from_iter(failed), tally }),
+            Err(Error::Aborted(abort)) => Err(abort),
+            Err(error) => panic!("{error}"),
         }
-        let chosen = self.chosen();
-        let start = chosen.start;
-        let seeds = match (variable("RAFTBOX_SEED"), variable("RAFTBOX_SEEDS")) {
-            (Some(seed), _) => seed..seed + 1,
-            (None, Some(count)) => start..start + count,
-            (None, None) => chosen,
-        };
-        let jobs = variable("RAFTBOX_JOBS").and_then(|jobs| usize::try_from(jobs).ok());
-        let jobs = jobs.unwrap_or_else(cores);
-        let stop = AtomicBool::new(false);
-        let hunt = Hunt { seeds, shard: 0, shards: 1, jobs, stop: &stop };
-        let mut report = Report { seeds: hunt.count(), ..Report::default() };
-        let make = self.make()?;
-        if let Some(reason) = refused(make()?, &self.header(start))? {
-            panic!("every node halted at boot: {reason}; check the settings from `set`");
-        }
-        let begin = || Ok([make()?, make()?]);
-        hunt.run(
-            begin,
-            |engines, seed| self.judge(engines, seed),
-            |outcome| {
-                report.tally.merge(&outcome.tally);
-                if !outcome.broken.is_empty() {
-                    report.broken.push((outcome.seed, outcome.broken));
-                }
-            },
-        )?;
-        report.broken.sort_by_key(|(seed, _)| *seed);
-        Ok(report)
     }
 
     /// Runs all seeds, and panics if one of them failed. It also panics if a property that the guest reports as
@@ -307,45 +291,15 @@ impl<E: Engine<Turn>> Campaign<E> {
     /// # Panics
     /// With the failures, their seeds, and the way to reproduce them.
     pub fn check(&self) {
-        let report = self.run().unwrap_or_else(|abort| panic!("{abort}"));
-        if let Some(seed) = variable("RAFTBOX_SEED") {
-            println!("{}", self.story(seed).unwrap_or_else(|abort| panic!("{abort}")));
-        }
-        if let Some(message) = self.message(&report) {
-            panic!("{message}");
-        }
+        self.search().unwrap_or_else(|abort| panic!("{abort}")).check();
     }
 
     /// Returns the message for a report with failures. It has the shortest run of each cause.
     #[must_use]
     pub fn message(&self, report: &Report) -> Option<String> {
-        const SHOWN: usize = 5;
-        let (mut message, mut causes) = (String::new(), Causes::default());
-        for (seed, broken) in &report.broken {
-            causes.add(*seed, broken);
-        }
-        let causes = causes.sorted();
-        if let Some(Cause { seed: first, .. }) = causes.first() {
-            let (name, count) = (&self.scenario.name, report.broken.len());
-            let wrong = "a string takes everything";
-            writeln!(message, "{count} of {} seeds of {name} failed:", report.seeds).expect(wrong);
-            for Cause { seed, seeds, .. } in causes.iter().take(SHOWN) {
-                for (_, broken) in report.broken.iter().filter(|(other, _)| other == seed) {
-                    broken.iter().for_each(|broken| writeln!(message, "  seed {seed}: {broken}").expect(wrong));
-                }
-                if *seeds > 1 {
-                    writeln!(message, "  and {} more seeds in the same way", seeds - 1).expect(wrong);
-                }
-            }
-            if causes.len() > SHOWN {
-                writeln!(message, "  and {} more causes", causes.len() - SHOWN).expect(wrong);
-            }
-            write!(message, "to reproduce it: RAFTBOX_SEED={first} and the same test, with --nocapture").expect(wrong);
-        }
-        for (kind, name) in report.tally.never().into_iter().filter(|_| variable("RAFTBOX_SEED").is_none()) {
-            message += &format!("the guest's property {name:?} ({kind}) was never reached in {} seeds\n", report.seeds);
-        }
-        Some(message.trim_end().to_owned()).filter(|message| !message.is_empty())
+        let mut summary = Summary::of(self.about(), report.seeds, report.broken.clone());
+        summary.tally = report.tally.clone();
+        summary.problems()
     }
 
     /// Returns the timeline of a seed, like `raftbox run`.
@@ -353,27 +307,6 @@ impl<E: Engine<Turn>> Campaign<E> {
     /// # Errors
     /// If the engine failed.
     pub fn story(&self, seed: u64) -> Result<String, Abort> {
-        let mut simulation = Simulation::new(self.make()?()?, &self.header(seed), Keep::Nothing)?;
-        let (mut timeline, mut told) = (Timeline::new(&self.placed()), Vec::new());
-        while simulation.step_with_log(|observed, lines| {
-            timeline.observe(observed);
-            lines.iter().for_each(|line| timeline.log(line.node, line.level, &line.line));
-            told.extend(timeline.take().into_iter().map(|entry| (observed.index, entry)));
-        })? {}
-        timeline.finish();
-        let record = simulation.record();
-        let (last, verdicts) = ((record.trace.events().saturating_sub(1), record.trace.at()), record.verdicts());
-        told.extend(timeline.take().into_iter().map(|entry| (last.0, entry)));
-        let told = with_violations(told, &record.checkers, &verdicts, last).into_iter().map(|entry| {
-            let (at, mark) = (seconds(entry.at), entry.mark);
-            format!("{at:>10}  {mark} {}\n", entry.text)
-        });
-        let mut story: String = told.collect();
-        for (name, verdict) in verdicts {
-            if verdict != Verdict::Pass {
-                writeln!(story, "{name}: {verdict:?}").expect("a string takes everything");
-            }
-        }
-        Ok(story)
+        story(self.make()?()?, &self.header(seed))
     }
 }

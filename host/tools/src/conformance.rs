@@ -161,7 +161,7 @@ impl Lacks {
             self.appends_no_op |= matches!(note.body, Body::Append { kind: EntryKind::Noop, .. });
         }
         match observed.event {
-            Event::Cause(Cause::Request { client, operation, attempt, body, .. }) => {
+            Event::Cause(Cause::Request { client: client @ 1.., operation, attempt, body, .. }) => {
                 let what = match Request::decode(body).map(|request| request.operation) {
                     Some(Operation::Members { .. }) => "changes of members",
                     Some(Operation::Transfer(_)) => "transfers of leadership",

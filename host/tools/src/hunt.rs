@@ -8,26 +8,33 @@
 //! | file | contents |
 //! |---|---|
 //! | [`causes`] | groups failures by their cause |
+//! | `coverage` | the interruptions that the seeds of a test have covered |
 //! | [`ledger`] | saves the result of each seed, one per line |
 //! | [`settings`] | checks whether nodes accept their settings |
 //! | [`tally`] | counts the events of a run |
 
 pub mod causes;
+#[doc(hidden)]
+pub mod coverage;
 pub mod ledger;
 pub mod settings;
 pub mod tally;
 
 use raftbox_abi::Note;
+use raftbox_check::Verdict;
 use raftbox_event::trace::{self, Digest, Keep};
 use raftbox_event::{Decoder, Effect, Event, Micros};
 use raftbox_explain::event_lines::Text;
+use raftbox_explain::timeline::{Timeline, seconds, with_violations};
 use raftbox_observe::Observed;
+use raftbox_scenario::expectation::Expectation;
 pub use raftbox_scenario::judgement::Broken;
 use raftbox_scenario::judgement::broken;
 use raftbox_scenario::plan::Header;
 use raftbox_sim::engine::{Abort, Engine};
-use raftbox_sim::simulation::Simulation;
+use raftbox_sim::simulation::{Record, Simulation};
 use raftbox_sim::world::turn::Turn;
+use std::fmt::Write as _;
 use std::ops::Range;
 use std::rc::Rc;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
@@ -40,23 +47,32 @@ pub fn cores() -> usize {
     std::thread::available_parallelism().map_or(1, Into::into)
 }
 
-/// The result of a seed.
+/// The result of one seed.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Outcome {
     /// The seed.
     pub seed: u64,
-    /// The digest of its run.
+    /// A hash of its run. Two runs with the same digest are the same run.
     pub digest: Digest,
     /// The number of events.
     pub events: u64,
-    /// The failures. Empty if every property held.
+    /// The failures, the earliest first. Empty if the run passed.
     pub broken: Vec<Broken>,
     /// The counts of its events.
     pub tally: Tally,
 }
 
 impl Outcome {
-    /// Whether every property held.
+    /// Judges a run that has ended. A replay has no expectations.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn of(header: &Header, record: &Record, expectations: Option<&[Expectation]>) -> Self {
+        let (digest, events) = (record.trace.digest(), record.trace.events());
+        let broken = broken(&header.plan.scenario, expectations, &record.all_verdicts(), events.saturating_sub(1));
+        Self { seed: header.plan.seed, digest, events, broken, tally: Tally::default() }
+    }
+
+    /// Whether the run passed.
     #[must_use]
     pub fn is_well(&self) -> bool {
         self.broken.is_empty()
@@ -104,17 +120,40 @@ pub fn judge_and_observe<E: Engine<Turn>>(
             return Ok(None);
         }
     }
+    Ok(Some(finished(&simulation, header, tally)))
+}
+
+/// Returns the outcome of a run that has ended.
+fn finished<E: Engine<Turn>>(simulation: &Simulation<E>, header: &Header, mut tally: Tally) -> Outcome {
     tally.finish(simulation.remarks());
-    let expectations = simulation.expectations();
+    Outcome { tally, ..Outcome::of(header, simulation.record(), Some(&simulation.expectations())) }
+}
+
+/// Returns the timeline of a run, like `raftbox run`.
+#[doc(hidden)]
+pub fn story<E: Engine<Turn>>(engine: Rc<E>, header: &Header) -> Result<String, Abort> {
+    let mut simulation = Simulation::new(engine, header, Keep::Nothing)?;
+    let (mut timeline, mut told) = (Timeline::new(&header.plan.scenario), Vec::new());
+    while simulation.step_with_log(|observed, lines| {
+        timeline.observe(observed);
+        lines.iter().for_each(|line| timeline.log(line.node, line.level, &line.line));
+        told.extend(timeline.take().into_iter().map(|entry| (observed.index, entry)));
+    })? {}
+    timeline.finish();
     let record = simulation.record();
-    let end = record.trace.events().saturating_sub(1);
-    Ok(Some(Outcome {
-        seed: header.plan.seed,
-        digest: record.trace.digest(),
-        events: record.trace.events(),
-        broken: broken(&header.plan.scenario, Some(&expectations), &record.verdicts(), end),
-        tally,
-    }))
+    let (last, verdicts) = ((record.trace.events().saturating_sub(1), record.trace.at()), record.all_verdicts());
+    told.extend(timeline.take().into_iter().map(|entry| (last.0, entry)));
+    let told = with_violations(told, &record.checkers, &verdicts, last).into_iter().map(|entry| {
+        let (at, mark) = (seconds(entry.at), entry.mark);
+        format!("{at:>10}  {mark} {}\n", entry.text)
+    });
+    let mut story: String = told.collect();
+    for (name, verdict) in verdicts {
+        if verdict != Verdict::Pass {
+            writeln!(story, "{name}: {verdict:?}").expect("a string takes everything");
+        }
+    }
+    Ok(story)
 }
 
 /// The first difference between two runs of a plan.
@@ -137,25 +176,25 @@ const LOOK_EVERY: u64 = 4_096;
 /// # Errors
 /// If an engine failed.
 pub fn twice<E: Engine<Turn>>(engines: [Rc<E>; 2], header: &Header) -> Result<Option<Difference>, Abort> {
-    twice_until(engines, header, &AtomicBool::new(false))
+    Ok(twice_until(engines, header, &AtomicBool::new(false))?.err())
 }
 
-/// Does the same as [`twice`], but ends the runs as soon as `ends` is true.
+/// Does the same as [`twice`], but ends the runs as soon as `ends` is true. Equal runs that end by themselves have an outcome.
 #[inline(never)]
 fn twice_until<E: Engine<Turn>>(
     engines: [Rc<E>; 2],
     header: &Header,
     ends: &AtomicBool,
-) -> Result<Option<Difference>, Abort> {
-    let [one, other] = engines;
+) -> Result<Result<Option<Outcome>, Difference>, Abort> {
+    let ([one, other], mut tally) = (engines, Tally::of(&header.plan));
     let mut one = Simulation::new(one, header, Keep::Nothing)?;
     let mut other = Simulation::new(other, header, Keep::Nothing)?;
     for step in 0.. {
         let event = one.record().trace.events();
-        let go_on = [one.step(|_| ())?, other.step(|_| ())?];
+        let go_on = [one.step(|observed| tally.count(observed))?, other.step(|_| ())?];
         let at = one.record().trace.at();
         if one.world().step().bytes() != other.world().step().bytes() || go_on[0] != go_on[1] {
-            return Ok(Some(first(event, &mut one, &mut other)));
+            return Ok(Err(first(event, &mut one, &mut other)));
         }
         if step % LOOK_EVERY == 0 || !go_on[0] {
             let memories = [one.world().fingerprints(), other.world().fingerprints()];
@@ -165,14 +204,14 @@ fn twice_until<E: Engine<Turn>>(
                     let hash = memories[which][node].map_or("nothing".into(), |hash| format!("{hash:016x}"));
                     format!("the memory of S{} has the hash {hash}", node + 1)
                 });
-                return Ok(Some(Difference { event: event.saturating_sub(1), at, what }));
+                return Ok(Err(Difference { event: event.saturating_sub(1), at, what }));
             }
         }
         if !go_on[0] || ends.load(Ordering::Relaxed) {
             break;
         }
     }
-    Ok(None)
+    Ok(Ok((!ends.load(Ordering::Relaxed)).then(|| finished(&one, header, tally))))
 }
 
 /// The name of the property that fails if two runs of a seed differ.
@@ -195,12 +234,14 @@ pub fn judge_twice_until<E: Engine<Turn>>(
     header: &Header,
     ends: &AtomicBool,
 ) -> Result<Option<Outcome>, Abort> {
+    let Difference { event, what: [one, other], .. } = match twice_until(engines.clone(), header, ends)? {
+        Ok(outcome) => return Ok(outcome),
+        Err(difference) => difference,
+    };
     let Some(mut outcome) = judge_until(Rc::clone(&engines[0]), header, ends)? else { return Ok(None) };
-    if let Some(Difference { event, what: [one, other], .. }) = twice_until(engines.clone(), header, ends)? {
-        let what = format!("two runs of this seed differ: `{one}` and `{other}`");
-        outcome.broken.insert(0, Broken { property: DETERMINISM.to_owned(), event: Some(event), what });
-    }
-    Ok(Some(outcome).filter(|_| !ends.load(Ordering::Relaxed)))
+    let what = format!("two runs of this seed differ: `{one}` and `{other}`");
+    outcome.broken.insert(0, Broken { property: DETERMINISM.to_owned(), event: Some(event), what });
+    Ok(Some(outcome))
 }
 
 /// Returns the first difference between the last steps of two runs.

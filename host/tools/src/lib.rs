@@ -6,8 +6,17 @@ pub mod campaign;
 #[cfg(not(target_family = "wasm"))]
 pub mod conformance;
 #[cfg(not(target_family = "wasm"))]
+#[doc(hidden)]
+pub mod error;
+#[cfg(not(target_family = "wasm"))]
+#[doc(hidden)]
+pub mod files;
+#[cfg(not(target_family = "wasm"))]
 pub mod hunt;
 pub mod run_file;
+#[cfg(not(target_family = "wasm"))]
+#[doc(hidden)]
+pub mod search;
 pub mod share_link;
 #[cfg(not(target_family = "wasm"))]
 pub mod shrink;

@@ -22,6 +22,8 @@ mod times;
 
 pub use text::told;
 
+use crate::hunt::causes::key;
+use raftbox_check::programs::PROGRAMS;
 use raftbox_check::{Verdict, Violation};
 use raftbox_event::Micros;
 use raftbox_event::trace::Keep;
@@ -93,6 +95,8 @@ struct Shrinker<'a, E> {
     reference: Option<Rc<E>>,
     header: &'a Header,
     property: &'static str,
+    /// The cause that must stay. Programs end for many reasons, which all violate one property.
+    cause: Option<String>,
     /// The violation of the best plan.
     what: String,
     runs: u64,
@@ -112,16 +116,17 @@ const OTHER_SEEDS: usize = 8;
 /// Returns the header of a smaller plan, whose nodes run the same guests or the first ones of them.
 #[must_use]
 pub fn shrunk_header(header: &Header, plan: Plan) -> Header {
-    let count = plan.scenario.guests().len();
+    let count = if plan.scenario.has_programs() { header.guests.len() } else { plan.scenario.guests().len() };
     Header { guests: header.guests.iter().take(count).cloned().collect(), plan, abi: header.abi }
 }
 
-/// Runs a plan until it violates `property`, or any property if that is `None`. Returns the first violation.
+/// Runs a plan until it violates `property`, or any property if that is `None`. Returns the first violation, or the first one with
+/// this [cause](key).
 fn find<E: Engine<Turn>>(
     engine: Rc<E>,
     header: &Header,
     plan: &Plan,
-    property: Option<&str>,
+    (property, cause): (Option<&str>, Option<&str>),
     ends: &AtomicBool,
 ) -> Result<Option<Found>, Abort> {
     let header = Header { plan: plan.clone(), ..header.clone() };
@@ -137,9 +142,11 @@ fn find<E: Engine<Turn>>(
             return Ok(Some((name, violation.clone())));
         }
     }
-    let verdicts = simulation.record().verdicts().into_iter();
+    let verdicts = simulation.record().all_verdicts().into_iter();
     let found = verdicts.filter_map(|(name, verdict)| match verdict {
-        Verdict::Violated { event, at, what } => Some((name, Violation { event, at, what })),
+        Verdict::Violated { event, at, what } if cause.is_none_or(|cause| cause == key(name, &what)) => {
+            Some((name, Violation { event, at, what }))
+        }
         _ => None,
     });
     Ok(found.filter(|(found, _)| property.is_none_or(|property| property == *found)).min_by_key(|(_, found)| found.at))
@@ -175,18 +182,19 @@ pub fn shrink_until<E: Engine<Turn>>(
 ) -> Result<Option<Shrunk>, Failure> {
     let plan = &header.plan;
     let is_ended = || ends.load(Ordering::Relaxed);
-    let Some((property, first)) = find(Rc::clone(&engine), header, plan, property, ends)? else {
+    let Some((property, first)) = find(Rc::clone(&engine), header, plan, (property, None), ends)? else {
         return if is_ended() { Ok(None) } else { Err(Failure::Nothing) };
     };
     let reference = match reference {
-        Some(reference) if find(Rc::clone(&reference), header, plan, Some(property), ends)?.is_none() => {
+        Some(reference) if find(Rc::clone(&reference), header, plan, (Some(property), None), ends)?.is_none() => {
             Some(reference)
         }
         _ => None,
     };
     let asked = asked::requests(Rc::clone(&engine), header)?.len();
-    let what = first.what;
-    let mut shrinker = Shrinker { engine, reference, header, property, what, runs: 0, told, ends, other_seeds: 0 };
+    let (cause, what) = ((property == PROGRAMS).then(|| key(property, &first.what)), first.what);
+    let mut shrinker =
+        Shrinker { engine, reference, header, property, cause, what, runs: 0, told, ends, other_seeds: 0 };
     let mut best = materialized_after(plan, fault_delay(Rc::clone(&shrinker.engine), header)?);
     let before = best.scenario.step.len() + asked;
     if !shrinker.fails(&best)? {
@@ -257,13 +265,17 @@ fn materialized_after(plan: &Plan, delay: Micros) -> Plan {
     }
     let Faults { from, until, core, sites, budget, .. } = scenario.faults;
     scenario.faults = Faults { from, until, core, sites, budget, ..Faults::default() };
+    let mut added = scenario.added();
+    added.faults = raftbox_scenario::AddedFaults::default();
+    scenario.set_added(&added);
     Plan { scenario, seed: plan.seed, interventions: Vec::new() }
 }
 
 impl<E: Engine<Turn>> Shrinker<'_, E> {
     fn find(&mut self, plan: &Plan) -> Result<Option<Found>, Abort> {
         self.runs += 1;
-        let found = find(Rc::clone(&self.engine), self.header, plan, Some(self.property), self.ends)?;
+        let found =
+            find(Rc::clone(&self.engine), self.header, plan, (Some(self.property), self.cause.as_deref()), self.ends)?;
         (self.told)(self.runs, plan.scenario.step.len());
         Ok(found)
     }
@@ -277,7 +289,8 @@ impl<E: Engine<Turn>> Shrinker<'_, E> {
         }
         let Some(found) = self.find(plan)? else { return Ok(false) };
         if let Some(reference) = &self.reference {
-            let violates = find(Rc::clone(reference), self.header, plan, Some(self.property), self.ends)?.is_some();
+            let violates =
+                find(Rc::clone(reference), self.header, plan, (Some(self.property), None), self.ends)?.is_some();
             if violates || self.is_ended() {
                 return Ok(false);
             }
@@ -379,10 +392,8 @@ impl<E: Engine<Turn>> Shrinker<'_, E> {
 
 /// Removes items, first many at a time and then one by one, until every item is needed. `fails` says whether the failure
 /// stays with fewer items.
-pub(crate) fn minimize<T: Clone, E>(
-    items: &mut Vec<T>,
-    mut fails: impl FnMut(&[T]) -> Result<bool, E>,
-) -> Result<(), E> {
+#[doc(hidden)]
+pub fn minimize<T: Clone, E>(items: &mut Vec<T>, mut fails: impl FnMut(&[T]) -> Result<bool, E>) -> Result<(), E> {
     let mut chunk = items.len().div_ceil(2);
     while chunk > 0 {
         let (mut place, mut any) = (items.len(), false);
@@ -401,4 +412,20 @@ pub(crate) fn minimize<T: Clone, E>(
         }
     }
     Ok(())
+}
+
+#[cfg(test)]
+mod tests {
+    #[test]
+    fn only_the_needed_items_stay() {
+        for needed in [&[][..], &[0], &[999], &[3, 500, 501]] {
+            let (mut items, mut runs): (Vec<u32>, _) = ((0..1000).collect(), 0);
+            let fails = |list: &[u32]| {
+                runs += 1;
+                Ok::<_, ()>(needed.iter().all(|item| list.contains(item)))
+            };
+            super::minimize(&mut items, fails).unwrap();
+            assert!(items == needed && runs < 100, "{items:?} after {runs} runs");
+        }
+    }
 }

@@ -103,7 +103,7 @@ fn drawn(voters: &BTreeMap<u32, Option<u64>>) -> String {
 }
 
 #[test]
-#[ignore = "needs the test data of others in ../shared/data; see ARCHITECTURE.md"]
+#[ignore = "needs the test data of others in ../shared/data; see CONTRIBUTING.md"]
 fn quorums_decide_as_those_of_etcd_do() {
     run("quorum", |(): &mut (), case| {
         let (incoming, outgoing) = (
@@ -181,7 +181,7 @@ fn told(configuration: &Configuration, came: &BTreeMap<u32, u64>) -> String {
 }
 
 #[test]
-#[ignore = "needs the test data of others in ../shared/data; see ARCHITECTURE.md"]
+#[ignore = "needs the test data of others in ../shared/data; see CONTRIBUTING.md"]
 fn memberships_change_as_those_of_etcd_do() {
     run("confchange", |state: &mut Changing, case| {
         let changes: Vec<Change> = case.input.split_whitespace().map(change).collect();

@@ -5,7 +5,7 @@ use raftbox::check::history::linearizability::{Initial, Options, Verdict, check_
 use std::fs;
 
 #[test]
-#[ignore = "needs the test data of others in ../shared/data; see ARCHITECTURE.md"]
+#[ignore = "needs the test data of others in ../shared/data; see CONTRIBUTING.md"]
 fn every_history_has_its_known_verdict_by_key_and_with_all_keys_together() {
     let folder = super::folder("histories");
     let verdicts = fs::read_to_string(folder.join("verdicts.txt")).unwrap();

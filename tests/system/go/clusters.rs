@@ -24,7 +24,7 @@ fn go_programs_speak_tcp_and_their_history_is_checked() {
     assert_eq!(code, 0, "{said}");
     // Many seeds fail. The version of Go decides which.
     let (said, code) = command(&["cluster", bad, "--seeds", "0..64", "--fail-fast", "--shrink", small]);
-    assert!(code == 1 && said.contains("linearizability: "), "{said}");
+    assert!(code == 1 && said.contains("linearizability by event "), "{said}");
     let (said, code) = command(&["cluster", small]);
     assert!(code == 1 && said.contains("C1 connects to S1:7000") && said.contains("✗ linearizability "), "{said}");
 }

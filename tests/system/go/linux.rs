@@ -4,10 +4,10 @@
 #![cfg(target_os = "linux")]
 
 use crate::tools::{command, needs_go};
-use raftbox_programs::go::Toolchain;
-use raftbox_programs::go::flags::Flags;
 use raftbox_programs::{Compiler, Ending, Outcome, Program, Schedule, Settings};
 use raftbox_test_support::{cache, in_checkout};
+use raftbox_toolchain::go::Toolchain;
+use raftbox_toolchain::go::flags::Flags;
 use std::collections::BTreeSet;
 use std::fs::{self, Permissions};
 use std::os::unix::fs::{MetadataExt, PermissionsExt};

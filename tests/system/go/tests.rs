@@ -1,10 +1,10 @@
 //! Go tests run under a seed, and interruptions find their bugs.
 
 use crate::tools::{command, needs_go};
-use raftbox_programs::go::Toolchain;
-use raftbox_programs::go::flags::Flags;
 use raftbox_programs::{Compiler, Ending, Program, Schedule, Settings};
 use raftbox_test_support::{cache, in_checkout};
+use raftbox_toolchain::go::Toolchain;
+use raftbox_toolchain::go::flags::Flags;
 use std::path::Path;
 
 #[test]

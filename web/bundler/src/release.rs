@@ -18,15 +18,16 @@ use std::process::Command;
 const VERSION: &str = env!("CARGO_PKG_VERSION");
 
 /// The files and folders in the archive with the command: the licences, the manual, and all that it links to.
-const TEXTS: [&str; 10] = [
+const TEXTS: [&str; 11] = [
     "docs",
     "README.md",
     "ARCHITECTURE.md",
     "CHANGELOG.md",
+    "CONTRIBUTING.md",
     "LICENSE-MIT",
     "LICENSE-APACHE",
     "host/scenarios/README.md",
-    "tests/mutants/README.md",
+    "node-guest/mutants/README.md",
     "host/tools/reports",
     "web/pictures",
 ];

@@ -1,7 +1,7 @@
 //! The page that explains Raft: the reader's write among real nodes.
 //!
 //! A [`Tale`](tale::Tale) is one chapter of the page. It runs one cluster, or two that differ in one rule, and says where the write is.
-//! The nodes are the built-in guest, and broken ones of `tests/mutants`. They decide everything; this crate only chooses how long
+//! The nodes are the built-in guest, and broken ones of `node-guest/mutants`. They decide everything; this crate only chooses how long
 //! messages and timeouts take, so that people can follow them.
 //!
 //! | file | content |

@@ -77,7 +77,7 @@ pub enum Rule {
     AnswersTooEarly,
 }
 
-/// The broken nodes of `tests/mutants` that the chapters use, in the order of the engine's guests. The correct node comes first.
+/// The broken nodes of `node-guest/mutants` that the chapters use, in the order of the engine's guests. The correct node comes first.
 pub const BROKEN: [&str; 2] = ["log_not_compared", "quorum_too_small"];
 
 /// Something that happens by itself.

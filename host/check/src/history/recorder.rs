@@ -88,7 +88,7 @@ impl Recorder {
     /// Processes the event with this number and time.
     pub fn observe(&mut self, index: u64, at: Micros, event: &Event<'_>) {
         let matters = match event {
-            Event::Cause(Cause::Request { client, operation, attempt, body, .. }) => {
+            Event::Cause(Cause::Request { client: client @ 1.., operation, attempt, body, .. }) => {
                 self.request(index, *client, *operation, *attempt, body)
             }
             Event::Effect(Effect::Sent { message, operation, .. }) if is_request(message) => {

@@ -114,7 +114,7 @@ impl Clients {
 
     pub(super) fn observe(&mut self, observed: &Observed<'_>, story: &mut Story) {
         match observed.event {
-            Event::Cause(Cause::Request { client, operation, body, .. }) => {
+            Event::Cause(Cause::Request { client: client @ 1.., operation, body, .. }) => {
                 self.asks(*client, *operation, body, observed.at);
             }
             Event::Cause(Cause::ClientTimeout { .. }) => self.timeouts += 1,

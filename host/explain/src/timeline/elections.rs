@@ -8,9 +8,10 @@ use super::{Story, seconds};
 use crate::phrases::{members, node_names, steps_down};
 use crate::refusals::{Family, family, refusal};
 use crate::signs::Tone;
+use crate::turning::Point;
 use raftbox_abi::note::{Body, Refusal, Role};
 use raftbox_event::sorted::{Map, Set};
-use raftbox_event::{Cause, Decision, Effect, Endpoint, Event, MessageName, Micros, NodeId};
+use raftbox_event::{Cause, Effect, Endpoint, Event, MessageName, Micros, NodeId};
 use raftbox_observe::Observed;
 use raftbox_observe::nodes::{Node, Nodes};
 use std::collections::VecDeque;
@@ -95,20 +96,9 @@ impl Elections {
                     self.arrives((*from, *to), *n, hearer.term, observed.at);
                 }
             }
-            Event::Cause(
-                Cause::Crash { node }
-                | Cause::Boot { node, .. }
-                | Cause::Decide { node, decision: Decision::Crash, .. },
-            )
-            | Event::Effect(Effect::Halted { node, .. } | Effect::Trapped { node }) => {
-                self.campaigns.remove(node);
-                self.asked.remove(node);
-                // A node that stops in the turn in which it installs a snapshot loses it.
-                self.installed.retain(|installed| installed.node != *node);
-            }
             Event::Effect(Effect::Note { node, .. }) => {
                 if let (Some(note), Some(before)) = (observed.note, nodes.get(*node)) {
-                    self.note(*node, &note.body, before, nodes, story);
+                    self.note(*node, &note.body, before, story);
                 }
             }
             _ => {}
@@ -142,9 +132,8 @@ impl Elections {
         }
     }
 
-    fn note(&mut self, node: NodeId, body: &Body, before: &Node, nodes: &Nodes, story: &mut Story) {
+    fn note(&mut self, node: NodeId, body: &Body, before: &Node, story: &mut Story) {
         match *body {
-            Body::Role { role, term, leader } => self.role(node, role, term, leader, before, story),
             Body::HardState { term, vote } if vote == node => {
                 if let Some(campaign) = self.campaigns.get_mut(&node).filter(|campaign| campaign.term == term) {
                     campaign.votes.insert(node);
@@ -153,18 +142,6 @@ impl Elections {
             Body::HardState { term, vote } if vote != 0 => {
                 let from = self.next.get(&(node, vote)).copied().unwrap_or(0);
                 self.votes.insert(node, Vote { term, candidate: vote, from });
-            }
-            Body::Truncate { from } => {
-                if let Some(text) = dropped(node, from, before) {
-                    story.tell('✗', Tone::Term(before.term), text);
-                }
-            }
-            Body::Refused { peer, refusal: why } => self.refuses(node, peer, &why, nodes, story),
-            // Only the leader changes the members. Other nodes note a configuration too, for example when they boot.
-            Body::Config { index, ref voters, ref outgoing, ref learners } if before.role == Some(Role::Leader) => {
-                let now = members(voters, outgoing, learners);
-                let text = format!("S{node} changes the members in entry {index}: {now}");
-                story.tell('◆', Tone::Term(before.term), text);
             }
             // The story mentions only the first snapshot.
             Body::Snapshot { index, term, .. } if !std::mem::replace(&mut self.snapshot, true) => {
@@ -175,45 +152,23 @@ impl Elections {
                 let text = format!("S{node} has a lease as leader of term {}: it answers reads by itself", before.term);
                 story.tell('◆', Tone::Term(before.term), text);
             }
-            Body::Install { index, term, .. } => {
-                let (event, at) = (story.event, story.at);
-                self.installed.push(Installed { node, last: (index, term), event, at });
-            }
             _ => {}
         }
     }
 
-    fn role(&mut self, node: NodeId, role: Role, term: u64, leader: NodeId, before: &Node, story: &mut Story) {
-        let asked = self.asked.get(&node).copied().unwrap_or(0);
-        match (before.role, role) {
-            (was, Role::PreCandidate | Role::Candidate) => {
-                if was == Some(Role::Candidate) {
-                    self.lost(node, story);
-                }
-                let goal = if role == Role::PreCandidate { term.saturating_add(1) } else { term };
-                if role == Role::PreCandidate {
-                    self.asked.insert(node, asked + 1);
-                }
-                // The story does not repeat a candidate whose pre-vote it has.
-                if asked == 0 && was != Some(Role::PreCandidate) {
-                    let how = if role == Role::PreCandidate { "starts a pre-vote for" } else { "asks for votes in" };
-                    // A campaign right after a message of the leader is a leadership transfer (thesis, 3.10).
-                    let why = match before.leader {
-                        leader if leader != 0 && self.hears == Some((node, leader)) => {
-                            format!("gets a leadership transfer from S{leader}")
-                        }
-                        leader => self.why(node, leader, story.at),
-                    };
-                    let text = format!("S{node} {why} and {how} term {goal}");
-                    story.tell('◆', Tone::Term(goal), text);
-                }
-                if role == Role::Candidate {
-                    self.campaigns.insert(node, Campaign { term, since: story.at, votes: Set::default() });
-                }
+    /// Tells a turning point of a node.
+    pub(super) fn turn(&mut self, node: NodeId, point: &Point<'_>, nodes: &Nodes, story: &mut Story) {
+        let Some(before) = nodes.get(node) else { return };
+        match *point {
+            Point::Boots { .. } | Point::Stops(_) => {
+                self.campaigns.remove(&node);
+                self.asked.remove(&node);
+                // A node that stops in the turn in which it installs a snapshot loses it.
+                self.installed.retain(|installed| installed.node != node);
             }
-            // A leader that changes the members notes its role again.
-            (Some(Role::Leader), Role::Leader) => {}
-            (_, Role::Leader) => {
+            Point::Asks { term, is_pre_vote } => self.asks(node, term, is_pre_vote, before, story),
+            Point::Stands { term } => self.stands(node, term, story.at),
+            Point::Leads { term } => {
                 let campaign = self.campaigns.remove(&node).unwrap_or_default();
                 let mut text = format!("S{node} is elected leader of term {term}");
                 if !campaign.votes.is_empty() {
@@ -224,29 +179,66 @@ impl Elections {
                 self.asked.clear();
                 self.told.clear();
             }
-            (was, Role::Follower | Role::Learner) => {
-                match was {
-                    Some(Role::Candidate) => self.lost(node, story),
-                    Some(Role::Leader) if before.term == term && role == Role::Learner => {
-                        story.tell('◆', Tone::Term(term), steps_down(node, term, "is no longer a member", 0));
-                    }
+            Point::StepsDown { role, term, leader } => {
+                let text = match (before.term == term, role, leader) {
+                    (true, Role::Learner, _) => steps_down(node, term, "is no longer a member", 0),
                     // The rejection that it noted before is in the story already.
-                    Some(Role::Leader) if before.term == term && leader == 0 => {}
-                    Some(Role::Leader) => {
-                        let text = steps_down(node, before.term, &format!("discovers term {term}"), leader);
-                        story.tell('◆', Tone::Term(term), text);
-                    }
-                    _ if leader != 0 && asked > 1 => {
-                        let text = format!("S{node} follows S{leader} in term {term}, after {asked} failed pre-votes");
-                        story.tell('◆', Tone::Term(term), text);
-                    }
-                    _ => {}
-                }
-                if leader != 0 {
-                    self.asked.remove(&node);
+                    (true, _, 0) => return,
+                    _ => steps_down(node, before.term, &format!("discovers term {term}"), leader),
+                };
+                story.tell('◆', Tone::Term(term), text);
+            }
+            Point::Follows { term, leader } => {
+                let asked = if leader == 0 { None } else { self.asked.remove(&node) };
+                if before.role == Some(Role::Candidate) {
+                    self.lost(node, story);
+                } else if let Some(asked @ 2..) = asked {
+                    let text = format!("S{node} follows S{leader} in term {term}, after {asked} failed pre-votes");
+                    story.tell('◆', Tone::Term(term), text);
                 }
             }
+            Point::Refuses { peer, refusal } => self.refuses(node, peer, refusal, nodes, story),
+            Point::Drops { first, .. } => {
+                story.tell('✗', Tone::Term(before.term), dropped(node, first, before).unwrap_or_default());
+            }
+            Point::Installs { index, term } => {
+                self.installed.push(Installed { node, last: (index, term), event: story.event, at: story.at });
+            }
+            Point::Members { index, voters, outgoing, learners } => {
+                let now = members(voters, outgoing, learners);
+                let text = format!("S{node} changes the members in entry {index}: {now}");
+                story.tell('◆', Tone::Term(before.term), text);
+            }
+            Point::Pauses | Point::Resumes | Point::Suffers(_) => {}
         }
+    }
+
+    /// A node starts an attempt to lead a term.
+    fn asks(&mut self, node: NodeId, term: u64, is_pre_vote: bool, before: &Node, story: &mut Story) {
+        if before.role == Some(Role::Candidate) {
+            self.lost(node, story);
+        }
+        // The story does not repeat a candidate whose pre-vote it has.
+        if !self.asked.contains_key(&node) && before.role != Some(Role::PreCandidate) {
+            let how = if is_pre_vote { "starts a pre-vote for" } else { "asks for votes in" };
+            // A campaign right after a message of the leader is a leadership transfer (thesis, 3.10).
+            let why = match before.leader {
+                leader if leader != 0 && self.hears == Some((node, leader)) => {
+                    format!("gets a leadership transfer from S{leader}")
+                }
+                leader => self.why(node, leader, story.at),
+            };
+            story.tell('◆', Tone::Term(term), format!("S{node} {why} and {how} term {term}"));
+        }
+        if is_pre_vote {
+            *self.asked.or_default(node) += 1;
+        } else {
+            self.stands(node, term, story.at);
+        }
+    }
+
+    fn stands(&mut self, node: NodeId, term: u64, since: Micros) {
+        self.campaigns.insert(node, Campaign { term, since, votes: Set::default() });
     }
 
     /// The turn is over, so its snapshots are installed.

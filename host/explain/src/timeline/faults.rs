@@ -5,6 +5,7 @@
 use super::{Story, nodes_of};
 use crate::phrases::{clock, names, node_names, printable};
 use crate::signs::Tone;
+use crate::turning::{Point, Stop};
 use raftbox_abi::boundary::status;
 use raftbox_abi::note::Body;
 use raftbox_event::sorted::Map;
@@ -105,6 +106,22 @@ impl Faults {
         self.disk(node).map(Unsynced::words).unwrap_or_default()
     }
 
+    /// Tells a turning point of a node. A halt and a trap are told with the details of their events.
+    pub(super) fn turn(&self, node: NodeId, point: &Point<'_>, nodes: &Nodes, story: &mut Story) {
+        let who = || format!("S{node}{}", leading(node, nodes));
+        match point {
+            Point::Stops(stop @ (Stop::Crash | Stop::CrashInTurn)) => {
+                let last = self.last.get(&node).filter(|_| *stop == Stop::CrashInTurn);
+                let after = last.map_or_else(String::new, |last| format!(", right after it {}", last.words()));
+                story.tell('✗', Tone::Bad, format!("{} {}{after}; {}", who(), stop.words(), self.unsynced(node)));
+            }
+            Point::Pauses => story.tell('‖', Tone::Bad, who() + " pauses: it does nothing, and keeps its memory"),
+            Point::Resumes => story.tell('▲', Tone::Good, format!("S{node} resumes")),
+            Point::Suffers(words) => story.tell('✗', Tone::Bad, format!("S{node} {words}")),
+            _ => {}
+        }
+    }
+
     pub(super) fn observe(&mut self, observed: &Observed<'_>, nodes: &Nodes, story: &mut Story) {
         self.tell(observed, nodes, story);
         unsynced::follow(&mut self.disks, |disk| disk, observed.event);
@@ -128,25 +145,6 @@ impl Faults {
                 let left = self.disk(*node).and_then(|disk| disk.after(survivors));
                 let last = nodes.get(*node).map_or(0, |node| node.log.last());
                 self.booting.insert(*node, Booting { moment: (story.event, story.at), left, last, cuts: false });
-            }
-            Cause::Crash { node } if is_up(node) => {
-                let unsynced = self.unsynced(*node);
-                story.tell('✗', Tone::Bad, format!("S{node}{} crashes; {unsynced}", leading(*node, nodes)));
-            }
-            Cause::Decide { node, decision: Decision::Crash, .. } if is_up(node) => {
-                let unsynced = self.unsynced(*node);
-                let after =
-                    self.last.get(node).map_or_else(String::new, |last| format!(", right after it {}", last.words()));
-                let text = format!("S{node}{} crashes during a turn{after}; {unsynced}", leading(*node, nodes));
-                story.tell('✗', Tone::Bad, text);
-            }
-            Cause::Pause { node } if is_up(node) => {
-                let text = format!("S{node}{} pauses: it does nothing, and keeps its memory", leading(*node, nodes));
-                story.tell('‖', Tone::Bad, text);
-            }
-            Cause::Terminate { node } => story.tell('✗', Tone::Bad, format!("S{node} gets SIGTERM")),
-            Cause::Resume { node } if is_up(node) => {
-                story.tell('▲', Tone::Good, format!("S{node} resumes"));
             }
             Cause::Synced { node, status, boot, sync } if *status != 0 => {
                 if let Some(disk) = self.disk(*node).filter(|disk| disk.awaits(*boot, *sync)) {

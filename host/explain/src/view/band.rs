@@ -2,12 +2,14 @@
 //!
 //! Links that are cut together have one span if they split the cluster into sides, and one span each otherwise.
 
-use super::wait::Waits;
+mod wait;
+
 use super::{EventRef, Seen, View};
 use crate::phrases::clock;
 use raftbox_event::sorted::Map;
 use raftbox_event::{Cause, Decision, DiskFault, Effect, Event, Micros, NodeId};
 use raftbox_observe::links::{Cuts, Link};
+use wait::Waits;
 
 /// A fault.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]

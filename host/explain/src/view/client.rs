@@ -169,7 +169,9 @@ impl Operations {
     /// Takes the next event into account.
     pub(super) fn observe(&mut self, seen: &Seen<'_>) {
         match seen.observed.event {
-            Event::Cause(Cause::Request { client, operation, attempt, to, body }) if seen.moot.is_none() => {
+            Event::Cause(Cause::Request { client: client @ 1.., operation, attempt, to, body })
+                if seen.moot.is_none() =>
+            {
                 let attempt =
                     Attempt { number: *attempt, to: *to, asked: seen.moment(), answers: Vec::new(), timeout: None };
                 self.asks(*client, *operation, attempt, body);

@@ -78,6 +78,7 @@ fn weight(seen: &Seen<'_>, before: &View) -> Option<bool> {
             | Cause::Crash { .. }
             | Cause::Pause { .. }
             | Cause::Terminate { .. }
+            | Cause::Request { client: 0, .. }
             | Cause::Resume { .. }
             | Cause::Clock { .. }
             | Cause::Disk { .. }

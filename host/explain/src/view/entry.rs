@@ -174,7 +174,7 @@ impl Entries {
     /// Takes the next event into account.
     pub(super) fn observe(&mut self, seen: &Seen<'_>) {
         match seen.observed.event {
-            Event::Cause(Cause::Request { client, operation: number, body, .. }) => {
+            Event::Cause(Cause::Request { client: client @ 1.., operation: number, body, .. }) => {
                 let (asked, hash) = (seen.moment(), raftbox_abi::hash(body));
                 self.asked.insert((*client, *number), hash);
                 self.requests.entry(hash).or_insert_with(|| Request {

@@ -86,11 +86,12 @@ impl Film {
     #[must_use]
     pub fn said(&self, film: Micros, recording: &Recording, view: &View, stands: bool) -> Option<Told> {
         let caption = self.caption(film);
-        let last = if stands { subject::last(recording, view) } else { None };
+        let last = if stands { script::writes::last(recording, view) } else { None };
         let last = last.filter(|told| caption.is_none_or(|caption| caption.moment.event < told.moment.event));
         let told = last.as_ref().or(caption)?;
         let subject = told.subject.as_ref().filter(|_| told.weight == Weight::Calm);
-        Some(subject.map_or_else(|| told.clone(), |subject| subject.told(told, recording, view)))
+        let sentence = subject.and_then(|subject| subject.sentence(recording, view));
+        Some(sentence.map_or_else(|| told.clone(), |(text, more)| Told { text, more, ..told.clone() }))
     }
 
     /// A good time of the run to start: the cluster works, and nothing is wrong.

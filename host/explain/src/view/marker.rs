@@ -2,11 +2,12 @@
 
 use super::{EventRef, Seen, View, in_order};
 use crate::phrases::clock;
+use crate::turning::Point;
 use raftbox_abi::client::{Attempt, Reply};
-use raftbox_abi::note::{Body, Role};
+use raftbox_abi::note::Body;
 use raftbox_check::Verdict;
 use raftbox_event::sorted::Map;
-use raftbox_event::{Cause, Decision, Effect, Event};
+use raftbox_event::{Cause, Effect, Event, NodeId};
 
 /// The kind of a marker.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -98,59 +99,45 @@ impl Ticks {
     }
 
     /// Takes the next event into account; `before` is the state before it.
-    pub(super) fn observe(&mut self, seen: &Seen<'_>, before: &View) {
+    pub(super) fn observe(&mut self, seen: &Seen<'_>, turn: Option<&(NodeId, Point<'_>)>, before: &View) {
         let moment = seen.moment();
-        match seen.observed.event {
-            Event::Cause(cause) if seen.moot.is_none() => self.cause(cause, moment, before),
-            Event::Cause(_) => {}
-            Event::Effect(Effect::Halted { node, .. }) => {
-                self.add(Kind::Fault, moment, format!("S{node} halts"));
-            }
-            Event::Effect(Effect::Trapped { node }) => self.add(Kind::Fault, moment, format!("S{node} traps")),
-            Event::Effect(Effect::Received { client, operation, body }) => {
+        if let Some((node, point)) = turn {
+            let (kind, words) = match point {
+                Point::Boots { again: true } => (Kind::Repair, "restarts"),
+                Point::Stops(stop) => (Kind::Fault, stop.words()),
+                Point::Pauses => (Kind::Fault, "pauses"),
+                Point::Resumes => (Kind::Repair, "resumes"),
+                Point::Suffers(words) => (Kind::Fault, words.as_str()),
+                Point::Leads { term } => (Kind::Election, &*format!("leads term {term}")),
+                _ => return,
+            };
+            return self.add(kind, moment, format!("S{node} {words}"));
+        }
+        match (seen.observed.event, seen.observed.note.map(|note| &note.body)) {
+            (Event::Cause(cause), _) if seen.moot.is_none() => self.cause(cause, moment),
+            (Event::Effect(Effect::Received { client, operation, body }), _) => {
                 if let Some(Reply::Refused(_) | Reply::SessionExpired) | None = Reply::decode(body) {
                     let Attempt { operation, .. } = Attempt::unpack(*operation);
                     self.add(Kind::Client, moment, format!("C{client}'s operation {operation} is rejected"));
                 }
             }
-            Event::Effect(Effect::Note { node, .. }) => match seen.observed.note.map(|note| &note.body) {
-                // A leader that changes the members notes its role again.
-                Some(Body::Role { role: Role::Leader, term, .. })
-                    if before.node(*node).is_none_or(|node| node.noted.role != Some(Role::Leader)) =>
-                {
-                    self.add(Kind::Election, moment, format!("S{node} leads term {term}"));
-                }
-                Some(Body::Commit { index }) if *index > before.commit => {
-                    let first = before.commit.saturating_add(1);
-                    let text = if first == *index {
-                        format!("entry {index} is committed")
-                    } else {
-                        format!("entries {first} to {index} are committed")
-                    };
-                    self.add(Kind::Commit, moment, text);
-                }
-                _ => {}
-            },
-            Event::Effect(_) => {}
+            (_, Some(Body::Commit { index })) if *index > before.commit => {
+                let text = match before.commit.saturating_add(1) {
+                    first if first == *index => format!("entry {index} is committed"),
+                    first => format!("entries {first} to {index} are committed"),
+                };
+                self.add(Kind::Commit, moment, text);
+            }
+            _ => {}
         }
     }
 
-    fn cause(&mut self, cause: &Cause, moment: EventRef, before: &View) {
+    fn cause(&mut self, cause: &Cause, moment: EventRef) {
         let (kind, text) = match cause {
-            Cause::Boot { node, .. } if before.node(*node).is_some_and(|node| node.noted.boots > 0) => {
-                (Kind::Repair, format!("S{node} restarts"))
-            }
-            Cause::Crash { node } => (Kind::Fault, format!("S{node} crashes")),
-            Cause::Decide { node, decision: Decision::Crash, .. } => {
-                (Kind::Fault, format!("S{node} crashes during a turn"))
-            }
             Cause::Decide { node, decision, .. } => (Kind::Fault, format!("S{node} {}", decision.words())),
             Cause::Disk { node, fault } => {
                 (if fault.mends() { Kind::Repair } else { Kind::Fault }, format!("S{node}'s disk {}", fault.words()))
             }
-            Cause::Pause { node } => (Kind::Fault, format!("S{node} pauses")),
-            Cause::Terminate { node } => (Kind::Fault, format!("S{node} gets SIGTERM")),
-            Cause::Resume { node } => (Kind::Repair, format!("S{node} resumes")),
             Cause::Deliver { message, alterations, .. } if !alterations.is_empty() => {
                 (Kind::Fault, format!("{message} arrives altered"))
             }

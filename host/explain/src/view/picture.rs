@@ -4,11 +4,12 @@
 //! decides how fast they pass on the screen.
 
 mod flights;
+mod programs;
 
 use super::client::{Operations, Outcome};
 use super::message::Shape;
 use super::node::{Changed, Members, Vote};
-use super::{Recording, View, program};
+use super::{Recording, View};
 use crate::phrases::clock;
 use raftbox_abi::note::Role;
 use raftbox_event::sorted::Set;
@@ -286,7 +287,7 @@ impl Picture {
             flights: flights::flights(recording, view, since),
         };
         if let Some(programs) = &recording.tables().programs {
-            program::draw(&mut picture, programs, recording, view);
+            programs::draw(&mut picture, programs, recording, view);
         }
         picture
     }

@@ -2,16 +2,10 @@
 //!
 //! A client that is a program has no state in a [view](super::View), because it never crashes. The table knows when it ends.
 
-use super::picture::{Client, Member, Node, Picture};
-use super::{EventRef, Recording, Seen, View};
-use raftbox_abi::note::Role;
-use raftbox_event::{Cause, Effect, Endpoint, Event, Micros, NodeId, SERVERS_MAX, place_of, printable};
+use super::{EventRef, Recording, Seen};
+use raftbox_event::{Cause, Effect, Event, Micros, NodeId, SERVERS_MAX, place_of, printable};
 use raftbox_observe::logs::{Logs, Meaning, Reported, Server};
-use raftbox_observe::nodes::State;
 use raftbox_scenario::Scenario;
-
-/// The longest printed line in a picture, in characters.
-const LINE: usize = 28;
 
 /// The state of a program in a view.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
@@ -44,13 +38,13 @@ type Life = (NodeId, EventRef, Option<u32>);
 
 /// The state of a Raft server after a line of its log, or after a start.
 #[derive(Clone, Copy, Debug)]
-struct Report {
+pub(super) struct Report {
     event: u64,
-    server: Server,
+    pub(super) server: Server,
     /// The time at which it got its role in this term.
-    since: Micros,
+    pub(super) since: Micros,
     /// Whether the line was about its commit index.
-    is_commit: bool,
+    pub(super) is_commit: bool,
 }
 
 /// The programs of a run: output, connections and state.
@@ -77,18 +71,18 @@ impl Programs {
     }
 
     /// The last report of a server up to an event.
-    fn report(&self, node: NodeId, event: u64) -> Option<&Report> {
+    pub(super) fn report(&self, node: NodeId, event: u64) -> Option<&Report> {
         let reports = self.reports(node);
         reports[..reports.partition_point(|report| report.event <= event)].last()
     }
 
     /// Whether a server ever reports a role. A machine may run something else, such as an application.
-    fn is_member(&self, node: NodeId) -> bool {
+    pub(super) fn is_member(&self, node: NodeId) -> bool {
         self.reports(node).iter().any(|report| report.server.role.is_some())
     }
 
     /// The votes of a candidate at an event, and the number that it needs. Both are 0 if the logs have no votes.
-    fn votes(&self, candidate: NodeId, term: u64, event: u64) -> (usize, usize) {
+    pub(super) fn votes(&self, candidate: NodeId, term: u64, event: u64) -> (usize, usize) {
         if !self.has_votes {
             return (0, 0);
         }
@@ -166,66 +160,4 @@ pub fn line(recording: &Recording, event: u64) -> String {
         }
         _ => String::new(),
     }
-}
-
-/// Shows programs in a picture in place of Raft nodes.
-pub(super) fn draw(picture: &mut Picture, programs: &Programs, recording: &Recording, view: &View) {
-    picture.programs = true;
-    for node in &mut picture.nodes {
-        server(node, programs, recording, view);
-    }
-    let client = |(node, end): (NodeId, Option<u32>)| {
-        let Endpoint::Client(id) = Endpoint::of_node(node) else { return None };
-        let words = end.map_or_else(|| "client".to_owned(), Program::end);
-        Some(Client { id, node: 0, moved: (0, 0), waits: end.is_none(), words })
-    };
-    let now = view.after.map(|moment| moment.event);
-    picture.clients = now.into_iter().flat_map(|event| programs.clients(event)).filter_map(client).collect();
-}
-
-fn server(node: &mut Node, programs: &Programs, recording: &Recording, view: &View) {
-    let Some((shown, program)) = view.node(node.id).and_then(|node| Some((node, node.program?))) else { return };
-    (node.member, node.term) = (Member::Voter, 1);
-    node.timer = None;
-    let mut news = None;
-    if node.state == State::Up {
-        node.status = "running".into();
-        if let Some(code) = program.exited {
-            (node.state, node.status) = (State::Halted, Program::end(code));
-        } else if let Some(now) = view.after {
-            news = raft_server(node, programs, now.event);
-        }
-    }
-    let unsynced = match shown.unsynced.operations() {
-        0 => None,
-        1 => Some("1 write not synced".to_owned()),
-        writes => Some(format!("{writes} writes not synced")),
-    };
-    let starts = (shown.noted.boots > 1).then(|| format!("started {} times", shown.noted.boots));
-    // The start of a line in the log of a Raft server is rarely more than its time and level.
-    let said = program.printed.filter(|_| !programs.is_member(node.id)).map(|event| {
-        let line = line(recording, event);
-        match line.char_indices().nth(LINE) {
-            Some((end, _)) => format!("{}…", &line[..end]),
-            None => line,
-        }
-    });
-    node.more = [news.or(unsynced).or(starts), said].into_iter().flatten().collect();
-}
-
-/// Shows the state that a Raft server has printed. Returns its latest commit, or its vote during an election, in words.
-fn raft_server(node: &mut Node, programs: &Programs, event: u64) -> Option<String> {
-    let Report { server: Server { role, term, vote, leader, commit }, since, is_commit, .. } =
-        *programs.report(node.id, event)?;
-    if role.is_some() {
-        let votes = if role == Some(Role::Candidate) { programs.votes(node.id, term, event) } else { (0, 0) };
-        (node.role, node.votes, node.changed.role) = (role, votes, (since, true));
-        if term > 0 {
-            (node.term, node.status) = (term, format!("term {term}"));
-        }
-    }
-    if is_commit {
-        return Some(format!("committed {commit}"));
-    }
-    vote.filter(|vote| *vote != node.id && leader.is_none()).map(|vote| format!("voted for S{vote}"))
 }

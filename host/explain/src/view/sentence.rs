@@ -79,6 +79,7 @@ impl Scene<'_> {
             Cause::Lose { message, .. } => format!("the loss of {message}"),
             Cause::Wake { node, alarm, .. } => format!("S{node}'s alarm {alarm}"),
             Cause::Synced { node, sync, .. } => format!("the answer to S{node}'s sync {sync}"),
+            _ if let Some(added) = cause.added() => format!("S{}'s {}", added.node(), added.name()),
             Cause::Request { client, to, .. } => format!("C{client}'s request to S{to}"),
             Cause::ClientTimeout { client, .. } => format!("C{client}'s timeout"),
             Cause::Clock { node, .. } => format!("the change of S{node}'s clock"),
@@ -118,6 +119,7 @@ impl Scene<'_> {
                     }
                 }
             }
+            _ if let Some(added) = cause.added() => format!("S{} {}", added.node(), added.words()),
             Cause::Request { client, operation, attempt, to, body } => {
                 format!("C{client} asks S{to}: {} (operation {operation}, attempt {attempt})", request(body))
             }

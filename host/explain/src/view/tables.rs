@@ -14,6 +14,7 @@ use super::message::Messages;
 use super::program::Programs;
 use super::replication::Replications;
 use super::{Seen, View};
+use crate::turning;
 use raftbox_abi::note::Body;
 use raftbox_event::sorted::Map;
 use raftbox_event::{Effect, Event, Moot, NodeId};
@@ -92,10 +93,11 @@ impl Tables {
         self.operations.observe(seen);
         self.entries.observe(seen);
         self.bands.observe(seen, before);
-        self.ticks.observe(seen, before);
+        let turn = turning::of(&seen.observed, |node| Some(&before.node(node)?.noted)).filter(|_| seen.moot.is_none());
+        self.ticks.observe(seen, turn.as_ref(), before);
         self.arrivals.observe(seen, &self.messages);
         self.replications.observe(seen, &self.messages);
         self.marks.observe(seen, before);
-        self.beats.observe(seen, before);
+        self.beats.observe(seen, turn.as_ref(), before);
     }
 }

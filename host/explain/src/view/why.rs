@@ -5,6 +5,7 @@
 
 pub mod commit;
 mod note;
+mod refusal;
 pub mod rule;
 
 use super::sentence::Scene;

@@ -50,7 +50,7 @@ fn normalize(setting: &mut Setting) {
 /// Removes what a step expects. An `expect` step stays, since other steps may wait for it.
 fn expect_nothing(step: &mut Step) {
     match &mut step.act {
-        Act::Expect(fact) => *fact = Fact::always(),
+        Act::Expect(fact) if fact.carried().is_none() => *fact = Fact::always(),
         Act::Request(_, ask, _) => ask.answer = None,
         _ => {}
     }
@@ -124,6 +124,16 @@ mod tests {
             assert_eq!(Header::of_identity(identity).unwrap().bytes(), header.bytes(), "format {format}");
         }
         assert_eq!(Header::of_identity(b"{\"rules\":3,}"), None);
+    }
+
+    #[test]
+    fn added_steps_and_keys_are_part_of_it() {
+        let with = |more: &str| bytes(&format!("[program]\ngo = '.'\n{more}"), "a");
+        let kill = |node: &str| with(&format!("[[step]]\nat = '1s'\ndo = 'kill'\nnode = '{node}'"));
+        assert_ne!(kill("S1"), kill("S2"));
+        let every = |time: &str| with(&format!("[faults]\nkill = {{ every = '{time}', lasts = '1s' }}"));
+        assert_ne!(every("1s"), every("2s"));
+        assert_eq!(every("1s"), every("1000ms"));
     }
 
     #[test]

@@ -10,8 +10,21 @@ use raftbox_observe::logs;
 const PROTOCOLS: [&str; 3] = ["etcd", "http", "redis"];
 const FIELDS: [&str; 3] = ["index", "node", "term"];
 /// The random faults that hit one machine.
-const MACHINE_FAULTS: [&str; 11] =
-    ["clock", "crash", "full", "lie", "misdirect", "pause", "rot", "stall", "sync_fails", "wipe", "write_fails"];
+const MACHINE_FAULTS: [&str; 13] = [
+    "clock",
+    "crash",
+    "full",
+    "kill",
+    "lie",
+    "misdirect",
+    "pause",
+    "rot",
+    "stall",
+    "sync_fails",
+    "terminate",
+    "wipe",
+    "write_fails",
+];
 
 /// A mistake has the rest of its key, such as `.port`, and a message.
 type Checked = Result<(), (String, String)>;

@@ -59,7 +59,7 @@ pub enum Act {
     SplitVote(Vec<Target>),
     /// A node's disk has a fault.
     Disk(Target, Damage),
-    /// This fact is expected now.
+    /// This fact is expected now, unless the step carries an [added action](Self::added).
     Expect(Fact),
     /// A program gets SIGTERM.
     Terminate(Target),
@@ -258,7 +258,7 @@ impl Act {
     #[doc(hidden)]
     pub fn expects(&self) -> Option<Fact> {
         match self {
-            Self::Expect(fact) => Some(fact.clone()),
+            Self::Expect(fact) if self.added().is_none() => Some(fact.clone()),
             Self::Request(client, Ask { answer, .. }, _) => Some(Fact::of_answer(*client, answer.as_deref()?)),
             _ => None,
         }
@@ -279,7 +279,7 @@ impl Act {
             | Self::Stall(Syncs::Of(node))
             | Self::Complete(Syncs::Of(node))
             | Self::Fail(Syncs::Of(node)) => Some(node),
-            _ => None,
+            _ => self.added()?.target(),
         }
     }
 
@@ -353,6 +353,7 @@ impl Act {
                     None => Ok(()),
                 }
             }
+            Self::Expect(_) if let Some(added) = self.added() => added.check(scenario),
             Self::Expect(fact) => fact.check(nodes, clients),
             Self::Request(client, ask, node) => {
                 name(&Name(Endpoint::Client(*client)))?;

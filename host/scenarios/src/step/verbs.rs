@@ -10,7 +10,7 @@ use super::act::{Act, Ask, Damage, Later, Mail, Question, Syncs};
 use super::describe::Words;
 use super::encode::{Pack, Reader};
 use super::names::{CrashPoint, Jump, Message, Name, Survive, Sync, Target};
-use super::{Step, When};
+use super::{AddedAct, Step, When};
 use crate::fact::Fact;
 use crate::mistake::unknown;
 use raftbox_event::units::Span;
@@ -165,6 +165,7 @@ const VERBS: &[Verb] = &[
     Verb("restore", &["node"], &["other"], |it| Ok(it.disk(Damage::Restore(it.other)))),
     Verb("slow-disk", &["node", "by"], &[], |it| Ok(it.disk(Damage::Slow(it.by.unwrap_or_default())))),
     Verb("terminate", &["node"], &[], |it| Ok(Act::Terminate(it.node()))),
+    Verb("kill", &["node"], &[], |it| Ok(AddedAct::Kill(it.node()).into())),
 ];
 
 /// Checks whether a key is missing or unknown.
@@ -332,7 +333,10 @@ fn verb_of(act: &Act) -> &'static str {
         Act::Elect(_) => "elect",
         Act::SplitVote(_) => "split-vote",
         Act::Disk(_, damage) => disk::verb_of(*damage),
-        Act::Expect(_) => "expect",
+        Act::Expect(_) => match act.added() {
+            Some(AddedAct::Kill(_)) => "kill",
+            None => "expect",
+        },
         Act::Release(..) => "release",
         Act::Hold(_) => "hold",
         Act::Deliver(_) => "deliver",
@@ -368,7 +372,10 @@ impl Table {
             Act::Clock(node, jump, drift) => (self.node, self.jump, self.drift) = (Some(node), Some(jump), Some(drift)),
             Act::SplitVote(nodes) => self.nodes = Some(nodes),
             Act::Disk(node, damage) => self.set_damage(node, damage),
-            Act::Expect(that) => self.that = Some(that),
+            Act::Expect(that) => match that.carried() {
+                Some(AddedAct::Kill(node)) => self.node = Some(*node),
+                None => self.that = Some(that),
+            },
             Act::Hold(messages) => self.set_messages(messages),
             Act::Deliver(one) | Act::Drop(one) => self.message = Some(Message(one)),
             Act::Delay(messages, later) => {

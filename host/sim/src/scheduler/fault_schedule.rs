@@ -10,7 +10,7 @@ use raftbox_event::draw::{Concern, Draw};
 use raftbox_event::units::{Ratio, Span};
 use raftbox_event::{Endpoint, Micros, NodeId};
 use raftbox_scenario::plan::Plan;
-use raftbox_scenario::step::{Act, CrashPoint, Damage, Jump, Later, Mail, Name, Step, Syncs, Target, When};
+use raftbox_scenario::step::{Act, AddedAct, CrashPoint, Damage, Jump, Later, Mail, Name, Step, Syncs, Target, When};
 use raftbox_scenario::{Recurring, Scenario};
 use std::collections::BTreeMap;
 
@@ -44,6 +44,8 @@ enum Kind {
     Replace = 25,
     Compact = 26,
     Burst = 27,
+    Kill = 28,
+    Terminate = 29,
 }
 
 impl Kind {
@@ -77,6 +79,8 @@ impl Kind {
             Self::Replace => "replace",
             Self::Compact => "compact",
             Self::Burst => "burst",
+            Self::Kill => "kill",
+            Self::Terminate => "terminate",
         }
     }
 }
@@ -98,7 +102,8 @@ pub fn draw(scenario: &Scenario, seed: u64) -> Vec<Step> {
 pub fn count(plan: &Plan) -> BTreeMap<&'static str, u64> {
     let mut scenario = plan.scenario.clone();
     scenario.faults.leave_out_switched_off();
-    let every = scenario.faults.every().into_iter().map(|(kind, _)| (kind, 0));
+    let mut added = plan.scenario.added();
+    let every = scenario.faults.every().into_iter().chain(added.faults.every()).map(|(kind, _)| (kind, 0));
     let mut counts: BTreeMap<_, _> = every.collect();
     let mixed = mix(&plan.scenario, plan.seed);
     counts.extend(schedule(&mixed, plan.seed).counts);
@@ -118,6 +123,7 @@ fn schedule(scenario: &Scenario, seed: u64) -> Schedule<'_> {
     schedule.clock_faults();
     schedule.fatal_disk_faults();
     schedule.requests();
+    schedule.signals();
     schedule
 }
 
@@ -226,6 +232,25 @@ impl Schedule<'_> {
                 for (from, to) in [(&node, &others), (&others, &node)] {
                     schedule.step(at, Act::Delay(Mail::Links(from.clone(), to.clone()), by));
                     schedule.end(at + lasts, Act::Release(from.clone(), to.clone()));
+                }
+            });
+        }
+    }
+
+    /// Draws the signals to programs.
+    fn signals(&mut self) {
+        let faults = self.scenario.added().faults;
+        for (kind, fault) in [(Kind::Kill, faults.kill), (Kind::Terminate, faults.terminate)] {
+            let Some(fault) = fault else { continue };
+            self.recur(kind, fault.every, |schedule, at, draw| {
+                let (node, lasts) = (schedule.node(draw), draw.within(fault.lasts.range()));
+                let (kill, restart) = (AddedAct::Kill(node).into(), Act::Restart(node, None));
+                if let Kind::Kill = kind {
+                    schedule.step(at, kill);
+                    schedule.end(at + lasts, restart);
+                } else {
+                    schedule.step(at, Act::Terminate(node));
+                    schedule.ends(at + lasts, [kill, restart]);
                 }
             });
         }
@@ -509,6 +534,21 @@ mod tests {
         let expected =
             "Clock Complete Crash Cut Delay Disk Fail Heal Hold Partition Pause Release Request Restart Resume Stall";
         assert_eq!(kinds.keys().map(String::as_str).collect::<Vec<_>>().join(" "), expected);
+    }
+
+    #[test]
+    fn an_added_kind_changes_no_other_fault_of_a_seed() {
+        let steps = |more: &str, seed| {
+            let text = format!("profile = 'chaos'\nprogram.go = '.'\n{more}");
+            draw(&mix(&Scenario::read("a", &text, None).unwrap(), seed), seed)
+        };
+        let mut with_kills = 0;
+        for seed in 0..20 {
+            let (before, after) = (steps("", seed), steps("faults.kill = { every = '2s', lasts = '1s' }", seed));
+            assert!(after.starts_with(&before) && before.iter().all(|step| step.act.added().is_none()));
+            with_kills += usize::from(after.iter().any(|step| step.act.added().is_some()));
+        }
+        assert!((8..20).contains(&with_kills), "a third of the seeds leave it out: {with_kills}");
     }
 
     #[test]

@@ -51,7 +51,7 @@ impl Scheduler {
         if paused {
             self.apply(Cause::Resume { node });
         }
-        // A program that exited by itself is not restarted, unless a disk fault or SIGTERM was the reason.
+        // A program that exited by itself is not restarted, unless a disk fault or a signal was the reason.
         let stays = self.node(node).has_exited && !self.node(node).had_fault;
         let boot = if stays { None } else { self.boot(node, None) };
         self.ready.extend(boot.map(Action::Apply));

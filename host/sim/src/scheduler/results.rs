@@ -3,7 +3,7 @@
 use super::queue::Item;
 use super::{NodeTracker, Scheduler};
 use raftbox_event::draw::{Concern, Draw};
-use raftbox_event::{Cause, Decision, Effect, Event, MessageName, Micros, NodeId, SERVERS_MAX};
+use raftbox_event::{AddedCause, Cause, Decision, Effect, Event, MessageName, Micros, NodeId, SERVERS_MAX};
 use raftbox_observe::{Observed, unsynced};
 use raftbox_scenario::step::{Sync, Target};
 
@@ -33,7 +33,7 @@ impl Scheduler {
         if self.script.facts().is_some() {
             self.update_facts(observed);
         }
-        if let Event::Cause(Cause::Request { client, .. } | Cause::ClientTimeout { client, .. })
+        if let Event::Cause(Cause::Request { client: client @ 1.., .. } | Cause::ClientTimeout { client, .. })
         | Event::Effect(Effect::Received { client, .. }) = observed.event
         {
             self.script.settle(*client, self.workload.step_of(*client));
@@ -87,7 +87,7 @@ impl Scheduler {
                 self.node(node).paused = true;
                 self.alarms.set(self.dense(node), None);
             }
-            Cause::Terminate { node } => (self.node(node).had_fault, self.crashed) = (true, Some(node)),
+            Cause::Terminate { node } => self.signalled(node),
             Cause::Resume { node } => self.resume(at, node),
             Cause::Decide { node, decision: Decision::Failed { .. }, .. } => self.node(node).had_fault = true,
             Cause::Synced { node, status, .. } if status != 0 => self.node(node).had_fault = true,
@@ -102,6 +102,11 @@ impl Scheduler {
                 self.set_alarm(node, alarm.and_then(|(alarm, due)| Some((alarm, due.moved(clock.rings(at, alarm)?)))));
             }
             Cause::Link { from, to, up } => self.network.set(from, to, up),
+            Cause::Request { client: 0, .. } => {
+                if let Some(AddedCause::Kill(node)) = cause.added() {
+                    self.signalled(node);
+                }
+            }
             Cause::Request { client, operation, attempt, .. } => {
                 self.workload.observe_request(at, client, operation, attempt, &mut self.queue);
             }
@@ -111,6 +116,11 @@ impl Scheduler {
             }
             _ => {}
         }
+    }
+
+    /// Notes that a program got a signal, so that it is restarted if it ends.
+    fn signalled(&mut self, node: NodeId) {
+        (self.node(node).had_fault, self.crashed) = (true, Some(node));
     }
 
     /// Handles a program that exited by itself. The run ends when no client is left.

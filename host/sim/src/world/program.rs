@@ -1,20 +1,27 @@
 //! Serves the programs of a cluster during their turns: the same network, disks, clocks and events as for guests.
+//!
+//! All times are in microseconds since the start of the run. Files and machines have numbers. Each effect may end the turn, and with it
+//! the program.
 
 use super::turn::Turn;
-use crate::engine;
+use crate::engine::Stop;
 use raftbox_abi::boundary::status;
-use raftbox_event::{DATAGRAM, Decision, Effect, Endpoint, NAMES_FILE, NodeId, SERVERS_MAX};
-use raftbox_programs::simulator::{Connection, Simulator, Stop, Written};
+use raftbox_event::{Connection, DATAGRAM, Decision, Effect, Endpoint, NAMES_FILE, NodeId, SERVERS_MAX};
 
 const ZEROS: [u8; 4096] = [0; 4096];
 
-fn stop(stop: engine::Stop) -> Stop {
-    match stop {
-        engine::Stop::Down => Stop::Crash,
-        engine::Stop::Forbidden(what) => Stop::Forbidden(what),
-    }
+/// The answer of a disk to a write.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Written {
+    /// It worked.
+    Done,
+    /// The device failed.
+    Failed,
+    /// The disk is full.
+    Full,
 }
 
+#[doc(hidden)]
 impl Turn {
     /// The node whose turn it is.
     fn node(&mut self) -> NodeId {
@@ -36,45 +43,34 @@ impl Turn {
         self.context().disk.write(file, at, bytes);
         let len = u32::try_from(bytes.len()).map_err(|_| Stop::Forbidden("a write has more than 4 GiB".into()))?;
         let hash = raftbox_abi::hash(bytes);
-        self.effect(&Effect::Write { node, file, offset, len, hash }).map_err(stop)
+        self.effect(&Effect::Write { node, file, offset, len, hash })
     }
-}
 
-impl Simulator for Turn {
-    fn steady(&mut self) -> u64 {
+    /// Returns the number of the machine's boot, from 1.
+    pub fn boot(&mut self) -> u32 {
+        self.context().boot
+    }
+
+    /// Returns the steady clock of the machine, which may drift and never jumps.
+    pub fn steady(&mut self) -> u64 {
         let at = self.at;
         self.context().steady.local(at)
     }
 
-    fn date(&mut self) -> u64 {
-        engine::Host::now(self)
-    }
-
-    fn random(&mut self) -> u64 {
-        engine::Host::random(self)
-    }
-
-    fn wake_at(&mut self, at: Option<u64>) -> Result<(), Stop> {
-        engine::Host::wake_at(self, at.unwrap_or(u64::MAX)).map_err(stop)
-    }
-
-    fn send(&mut self, to: u32, datagram: &[u8]) -> Result<(), Stop> {
+    /// Sends a datagram to another machine. The network may lose it.
+    pub fn send_datagram(&mut self, to: u32, datagram: &[u8]) -> Result<(), Stop> {
         let has_client = to.max(self.node()) > SERVERS_MAX;
-        self.send_message(Endpoint::of_node(to), if has_client { DATAGRAM } else { 0 }, datagram).map_err(stop)
+        self.send_message(Endpoint::of_node(to), if has_client { DATAGRAM } else { 0 }, datagram)
     }
 
-    fn connection(&mut self, peer: u32, port: u16, change: Connection) -> Result<(), Stop> {
+    /// Records a change of a connection to a port.
+    pub fn connection(&mut self, peer: u32, port: u16, change: Connection) -> Result<(), Stop> {
         let node = self.node();
-        let change = match change {
-            Connection::Made => raftbox_event::Connection::Made,
-            Connection::Refused => raftbox_event::Connection::Refused,
-            Connection::Reset => raftbox_event::Connection::Reset,
-            Connection::TimedOut => raftbox_event::Connection::TimedOut,
-        };
-        self.effect(&Effect::Connection { node, peer, port, change }).map_err(stop)
+        self.effect(&Effect::Connection { node, peer, port, change })
     }
 
-    fn disk_read(&mut self, file: u32) -> Vec<u8> {
+    /// Returns what is on the disk of a file.
+    pub fn read_file(&mut self, file: u32) -> Vec<u8> {
         let disk = &mut self.context().disk;
         let mut bytes = vec![0; usize::try_from(disk.len(file)).expect("it is in memory")];
         // Most of a reserved file is zero. Memory that is never written costs nothing.
@@ -88,46 +84,53 @@ impl Simulator for Turn {
         bytes
     }
 
-    fn disk_provide(&mut self, file: u32, bytes: &[u8]) {
+    /// Gives a file its first content, which is durable.
+    pub fn provide_file(&mut self, file: u32, bytes: &[u8]) {
         self.context().disk.provide(file, bytes);
     }
 
-    fn disk_write(&mut self, file: u32, offset: u64, bytes: &[u8]) -> Result<Written, Stop> {
+    /// Writes to a file.
+    pub fn write_file(&mut self, file: u32, offset: u64, bytes: &[u8]) -> Result<Written, Stop> {
         match self.place(Some(offset)) {
             Ok(at) => self.write(file, offset, at, bytes).map(|()| Written::Done),
             Err(failed) => Ok(failed),
         }
     }
 
-    fn disk_names(&mut self, offset: u64, bytes: &[u8]) -> Result<(), Stop> {
+    /// Appends to the file with all names. It has room for them also on a full disk.
+    pub fn write_names(&mut self, offset: u64, bytes: &[u8]) -> Result<(), Stop> {
         self.write(NAMES_FILE, offset, offset, bytes)
     }
 
-    fn disk_truncate(&mut self, file: u32, len: u64) -> Result<Written, Stop> {
+    /// Sets the length of a file.
+    pub fn truncate_file(&mut self, file: u32, len: u64) -> Result<Written, Stop> {
         if let Err(failed) = self.place(None) {
             return Ok(failed);
         }
         let node = self.node();
         self.context().disk.truncate(file, len);
-        self.effect(&Effect::Truncate { node, file, len }).map_err(stop)?;
+        self.effect(&Effect::Truncate { node, file, len })?;
         Ok(Written::Done)
     }
 
-    fn disk_sync(&mut self, file: u32) -> Result<u64, Stop> {
+    /// Asks for the durability of a file and of all names. Returns the number that the answer has.
+    pub fn sync_file(&mut self, file: u32) -> Result<u64, Stop> {
         let node = self.node();
         let sync = self.context().disk.sync_file(file);
-        self.effect(&Effect::SyncFile { node, sync, file }).map_err(stop)?;
+        self.effect(&Effect::SyncFile { node, sync, file })?;
         Ok(sync)
     }
 
-    fn print(&mut self, line: &[u8]) -> Result<(), Stop> {
+    /// Records a printed line.
+    pub fn print(&mut self, line: &[u8]) -> Result<(), Stop> {
         let node = self.node();
-        self.effect(&Effect::Printed { node, line }).map_err(stop)
+        self.effect(&Effect::Printed { node, line })
     }
 
-    fn exit(&mut self, code: u32) -> Result<(), Stop> {
+    /// Records that the program has ended by itself.
+    pub fn exit(&mut self, code: u32) -> Result<(), Stop> {
         let node = self.node();
         self.context().has_exited = true;
-        self.effect(&Effect::Exited { node, code }).map_err(stop)
+        self.effect(&Effect::Exited { node, code })
     }
 }

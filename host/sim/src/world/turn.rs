@@ -211,12 +211,6 @@ impl Turn {
         self.context().enter(at)
     }
 
-    /// The number of the node's boot.
-    #[cfg(feature = "wasmtime")]
-    pub(crate) fn boot(&self) -> u32 {
-        self.context.as_ref().map_or(0, |context| context.boot)
-    }
-
     /// Ends the turn, and returns the node's context.
     ///
     /// # Panics

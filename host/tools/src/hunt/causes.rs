@@ -1,9 +1,13 @@
 //! Groups the failures of a hunt by their cause, because one bug fails many seeds in nearly the same way.
 //!
 //! Two failures have the same cause if they violate the same property, and their descriptions differ only in numbers and
-//! nodes. Only the first failure of a run counts, because later ones may follow from it.
+//! nodes. The machine never matters. Among Raft guests only the first failure of a run counts, because later ones may follow from it.
+//! Tests and servers also fail by themselves, so each of their failures counts.
 
 use super::Broken;
+use raftbox_check::LINEARIZABILITY;
+use raftbox_check::programs::{ELECTION_SAFETY, PROGRAMS, parts};
+use serde::{Deserialize, Serialize};
 use std::collections::{BTreeMap, BTreeSet};
 
 /// A cause of failures.
@@ -19,27 +23,79 @@ pub struct Cause {
     pub later: BTreeMap<String, u64>,
 }
 
+/// The kind of thing that a search runs.
+#[doc(hidden)]
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "lowercase")]
+pub enum Tested {
+    #[default]
+    Guests,
+    Programs,
+    Test,
+}
+
+impl Tested {
+    /// Describes a failure. A test has no events with numbers.
+    #[must_use]
+    pub fn describe(self, failure: &Broken) -> String {
+        if self == Self::Test { format!("{}: {}", failure.property, failure.what) } else { failure.to_string() }
+    }
+
+    /// Whether a failure may follow from the first one of its run.
+    fn follows(self, first: &Broken, failure: &Broken) -> bool {
+        let is_of_server = |one: &Broken| one.property == PROGRAMS && one.what.starts_with('S');
+        let is_wrong_answer =
+            failure.event.is_some() && [LINEARIZABILITY, ELECTION_SAFETY].contains(&&*failure.property);
+        match self {
+            Self::Guests => true,
+            // Clients get no answers from a server that has ended, but wrong answers have their own cause.
+            Self::Programs if is_of_server(first) => !is_of_server(failure) && !is_wrong_answer,
+            Self::Programs => failure.property != PROGRAMS && !is_wrong_answer,
+            Self::Test => false,
+        }
+    }
+}
+
+/// Returns a text that all failures with the same cause share.
+#[doc(hidden)]
+#[must_use]
+pub fn key(property: &str, what: &str) -> String {
+    let (_, test, what) = if property == PROGRAMS { parts(what) } else { ("", None, what) };
+    format!("{property} {} {}", test.unwrap_or_default(), shape(what))
+}
+
 /// The causes of all failures so far.
 #[derive(Clone, Debug, Default)]
-pub struct Causes(BTreeMap<(String, String), Cause>);
+pub struct Causes(BTreeMap<String, Cause>, Tested);
 
 impl Causes {
-    /// Adds the failures of a seed, the first one first. Returns whether their cause is new.
+    pub(crate) fn of(tested: Tested) -> Self {
+        Self(BTreeMap::new(), tested)
+    }
+
+    /// Adds the failures of a seed, the first one first. Returns whether one of their causes is new.
     pub fn add(&mut self, seed: u64, broken: &[Broken]) -> bool {
         let Some((first, others)) = broken.split_first() else { return false };
-        let key = (first.property.clone(), shape(&first.what));
-        let new = || Cause { seed, first: first.clone(), seeds: 0, later: BTreeMap::new() };
-        let cause = self.0.entry(key).or_insert_with(new);
-        cause.seeds += 1;
-        if length(seed, first) < length(cause.seed, &cause.first) {
-            (cause.seed, cause.first) = (seed, first.clone());
+        let (later, own): (Vec<_>, Vec<_>) = others.iter().partition(|other| self.1.follows(first, other));
+        let (mut seen, mut is_new) = (BTreeSet::new(), false);
+        for failure in std::iter::once(first).chain(own) {
+            let key = key(&failure.property, &failure.what);
+            if !seen.insert(key.clone()) {
+                continue;
+            }
+            let new = || Cause { seed, first: failure.clone(), seeds: 0, later: BTreeMap::new() };
+            let cause = self.0.entry(key).or_insert_with(new);
+            cause.seeds += 1;
+            is_new |= cause.seeds == 1;
+            if length(seed, failure) < length(cause.seed, &cause.first) {
+                (cause.seed, cause.first) = (seed, failure.clone());
+            }
+            let names = later.iter().filter(|_| failure == first).map(|later| name(later));
+            for name in names.filter(|name| *name != first.property).collect::<BTreeSet<_>>() {
+                *cause.later.entry(name.to_owned()).or_default() += 1;
+            }
         }
-        let later: BTreeSet<&String> =
-            others.iter().map(|broken| &broken.property).filter(|property| **property != first.property).collect();
-        for property in later {
-            *cause.later.entry(property.clone()).or_default() += 1;
-        }
-        cause.seeds == 1
+        is_new
     }
 
     /// Returns all causes. Those with the shortest runs come first.
@@ -51,6 +107,14 @@ impl Causes {
     }
 }
 
+/// Returns the name of a failure: its property, or for a program its failed test or its machine.
+#[doc(hidden)]
+#[must_use]
+pub fn name(failure: &Broken) -> &str {
+    let (machine, test, _) = parts(&failure.what);
+    if failure.property == PROGRAMS { test.unwrap_or(machine) } else { &failure.property }
+}
+
 /// Returns the length of a run up to its failure, and the seed, which decides between equal lengths. An undecided property
 /// counts as the longest run.
 fn length(seed: u64, first: &Broken) -> (u64, u64) {
@@ -58,11 +122,12 @@ fn length(seed: u64, first: &Broken) -> (u64, u64) {
 }
 
 /// Returns a description without its numbers and nodes. `S1, S2 and S4` and `S3` have the same shape. A place in a source
-/// file, such as `queue_test.go:51:`, stays.
+/// file, such as `queue_test.go:51:`, stays, and so does an exit code.
 fn shape(what: &str) -> String {
     let mut shape: Vec<String> = Vec::new();
     for word in what.split_whitespace() {
-        let word = if is_place(word) { word.to_owned() } else { without_numbers(word) };
+        let is_code = matches!(shape.as_slice(), [.., exit, code] if exit == "exit" && code == "code");
+        let word = if is_place(word) || is_code { word.to_owned() } else { without_numbers(word) };
         // An item of a list takes the place of the item before it.
         let is_item = word.starts_with('#');
         match shape.as_slice() {
@@ -144,5 +209,21 @@ mod tests {
             causes.sorted().iter().map(|cause| (cause.seed, cause.first.property.as_str(), cause.seeds)).collect();
         assert_eq!(all, [(3, "log-matching", 1), (2, "liveness", 2)]);
         assert_eq!(causes.sorted()[1].later, BTreeMap::from([("log-matching".to_owned(), 1)]));
+    }
+
+    #[test]
+    fn failures_of_programs_are_grouped_by_what_went_wrong() {
+        let ends =
+            |machine: &str, event, why: &str| broken(PROGRAMS, event, &format!("{machine} ends with exit code {why}"));
+        let (one, other) = ("2: panic: index 3; at a.go:5", "2: panic: index 4; at a.go:9");
+        let mut causes = Causes::of(Tested::Programs);
+        assert!(causes.add(1, &[ends("S1", 1, one), ends("S2", 2, one), ends("C1", 3, "1")]));
+        assert!(!causes.add(2, &[ends("S3", 1, &one.replace('3', "7"))]), "another machine, and another number");
+        assert!(causes.add(3, &[ends("S2", 1, one), ends("S2", 4, other), broken(LINEARIZABILITY, 5, "stale")]));
+        assert!(causes.add(4, &[ends("S1", 6, "3")]) && causes.add(5, &[ends("S1", 7, "4")]));
+        let test = |name: &str| broken(PROGRAMS, 8, &format!("C1 fails {name}: it failed"));
+        assert!(causes.add(6, &[test("Test2A"), test("Test2B")]));
+        let seeds: Vec<u64> = causes.sorted().iter().map(|cause| cause.seeds).collect();
+        assert_eq!((seeds, &causes.sorted()[0].later), (vec![3, 1, 1, 1, 1, 1, 1], &[("C1".into(), 1)].into()));
     }
 }

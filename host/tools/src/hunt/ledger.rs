@@ -13,18 +13,19 @@
 //! | format | `run` in a line | written by |
 //! |---|---|---|
 //! | 1 | a hash of plan and guests together, 16 digits | 0.1.0 |
-//! | 2 | a hash of the plan, `-`, and a hash of the guests | since 0.1.1 |
+//! | 2 | a hash of the plan, `-`, and a hash of the guests | 0.1.1 and 0.1.2. For programs: one hash of 32 digits |
+//! | 3 | the same for guests, programs and tests. A line also has counts, for `raftbox merge` | since 0.1.3 |
 
 use super::{Broken, Outcome};
 use raftbox_scenario::Library;
 use raftbox_scenario::plan::{Header, Plan, sha256};
 use raftbox_scenario::release::RELEASES;
+use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 use std::collections::{BTreeMap, BTreeSet};
 
 /// A line of a ledger.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-#[serde(deny_unknown_fields)]
 pub struct Entry {
     /// The name of the run without its seed. See [`name`].
     pub run: String,
@@ -43,7 +44,14 @@ pub fn name(header: &Header) -> String {
     let mut plan = header.clone();
     plan.plan.seed = 0;
     let guests = std::mem::take(&mut plan.guests).join(" ");
-    format!("{}-{}", &sha256(&plan.bytes_of_format_2())[..16], &sha256(guests.as_bytes())[..16])
+    name_of(&plan.bytes_of_format_2(), &guests)
+}
+
+/// Returns the name of a run from its plan and its modules.
+#[doc(hidden)]
+#[must_use]
+pub fn name_of(plan: &[u8], modules: &str) -> String {
+    format!("{}-{}", &sha256(plan)[..16], &sha256(modules.as_bytes())[..16])
 }
 
 /// Returns the name of the run of a header in format 1.
@@ -82,17 +90,18 @@ pub fn read(text: &str, run: &str) -> Result<BTreeMap<u64, Entry>, usize> {
     entries(text, |name| name == run)
 }
 
+/// Reads the lines of a ledger, each with its text. An error has the number of its line. An incomplete last line is none.
+pub(crate) fn lines<T: DeserializeOwned>(text: &str) -> impl Iterator<Item = Result<(&str, T), usize>> {
+    (1..).zip(text.split_inclusive('\n')).filter_map(|(number, line)| match serde_json::from_str(line) {
+        Ok(entry) => Some(Ok((line, entry))),
+        Err(_) if !line.ends_with('\n') || line.trim().is_empty() => None,
+        Err(_) => Some(Err(number)),
+    })
+}
+
 fn entries(text: &str, is_wanted: impl Fn(&str) -> bool) -> Result<BTreeMap<u64, Entry>, usize> {
-    let mut entries = BTreeMap::new();
-    for (number, line) in (1..).zip(text.split_inclusive('\n')) {
-        match serde_json::from_str::<Entry>(line) {
-            Ok(entry) if is_wanted(&entry.run) => drop(entries.insert(entry.seed, entry)),
-            Ok(_) => {}
-            Err(_) if !line.ends_with('\n') || line.trim().is_empty() => {}
-            Err(_) => return Err(number),
-        }
-    }
-    Ok(entries)
+    let all = lines::<Entry>(text).filter(|line| line.as_ref().map_or(true, |(_, entry)| is_wanted(&entry.run)));
+    all.map(|line| line.map(|(_, entry)| (entry.seed, entry))).collect()
 }
 
 /// The earlier results of the seeds of a run.
@@ -137,8 +146,8 @@ impl Names {
 }
 
 /// Returns the part of a [`name`] that identifies the plan.
-fn plan_of(name: &str) -> &str {
-    &name[..17]
+pub(crate) fn plan_of(name: &str) -> &str {
+    name.get(..17).unwrap_or(name)
 }
 
 impl Before {
@@ -157,6 +166,15 @@ impl Before {
     /// The number, from 1, of the first line that is not an entry.
     pub fn named(text: &str, name: &str) -> Result<Self, usize> {
         Self::of(text, &Names::of(name))
+    }
+
+    /// Does the same as [`named`](Self::named) for a run of programs. Release 0.1.2 named it by a hash of the text `earlier`.
+    #[doc(hidden)]
+    pub fn of_programs(text: &str, name: &str, earlier: &str) -> Result<Self, usize> {
+        let (mut names, earlier) = (Names::of(name), sha256(earlier.as_bytes())[..32].to_owned());
+        names.same.push(earlier.clone());
+        names.any.push(earlier);
+        Self::of(text, &names)
     }
 
     fn of(text: &str, names: &Names) -> Result<Self, usize> {

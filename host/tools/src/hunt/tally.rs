@@ -1,5 +1,6 @@
 //! Counts the events of a run: faults by kind, states of the cluster, and the properties that the guest reports.
 
+use super::coverage::Coverage;
 use raftbox_abi::client::Reply;
 use raftbox_abi::note::{Body, PropertyKind, Role};
 use raftbox_event::{Cause, Decision, DiskFault, Effect, Event, MessageName, NodeId};
@@ -7,6 +8,7 @@ use raftbox_observe::Observed;
 use raftbox_scenario::plan::Plan;
 use raftbox_sim::scheduler::fault_schedule;
 use raftbox_sim::scheduler::script::{Origin, Remark};
+use serde::{Deserialize, Serialize};
 use std::collections::{BTreeMap, BTreeSet};
 
 /// Counts by name.
@@ -37,6 +39,44 @@ pub struct Tally {
     pub runs: u64,
     /// The steps of the scenario that did nothing, by number, from 1: the number of such runs, and the remark of one of them.
     pub ignored: BTreeMap<u32, (u64, String)>,
+    /// For a test: the interruptions.
+    #[doc(hidden)]
+    pub coverage: Coverage,
+}
+
+/// The counts of one run in a ledger.
+#[derive(Default, Serialize, Deserialize)]
+#[serde(default)]
+pub(crate) struct Saved {
+    faults: Counts,
+    notes: u64,
+    /// The counts of [`BEFELL`] and of [`REACHED`] in their order, so new names belong at the end. Others follow with their names.
+    occurred: (Vec<u64>, Counts),
+    reached: (Vec<u64>, Counts),
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    properties: Vec<((String, String), [u64; 2])>,
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    ignored: Vec<(u32, (u64, String))>,
+}
+
+impl Saved {
+    pub(crate) fn tally(self) -> Tally {
+        let named = |names: &[&str], (numbers, others): (Vec<u64>, Counts)| {
+            names.iter().map(|name| (*name).to_owned()).zip(numbers).chain(others).collect()
+        };
+        let (befell, reached) = (named(&BEFELL, self.occurred), named(&REACHED, self.reached));
+        let (properties, ignored) = (self.properties.into_iter().collect(), self.ignored.into_iter().collect());
+        Tally {
+            drawn: self.faults,
+            befell,
+            reached,
+            notes: self.notes,
+            properties,
+            ignored,
+            runs: 1,
+            ..Tally::default()
+        }
+    }
 }
 
 /// Adds to a count.
@@ -105,9 +145,28 @@ impl Tally {
     /// Creates the counts of a plan before its first event.
     #[must_use]
     pub fn of(plan: &Plan) -> Self {
-        let zero = |names: &[&str]| names.iter().map(|name| ((*name).to_owned(), 0)).collect();
+        // raftbox does not see most of these in programs.
+        let zero = |names: &[&str]| {
+            names.iter().filter(|_| !plan.scenario.has_programs()).map(|name| ((*name).to_owned(), 0)).collect()
+        };
         let drawn = fault_schedule::count(plan).into_iter().map(|(kind, count)| (kind.to_owned(), count));
         Self { drawn: drawn.collect(), befell: zero(&BEFELL), reached: zero(&REACHED), ..Self::default() }
+    }
+
+    /// Returns the counts of one run of a cluster for a ledger.
+    pub(crate) fn saved(&self) -> Option<Saved> {
+        let numbered = |names: &[&str], counts: &Counts| {
+            let mut others = counts.clone();
+            (names.iter().map_while(|name| others.remove(*name)).collect(), others)
+        };
+        (self.runs == 1).then(|| Saved {
+            faults: self.drawn.clone(),
+            notes: self.notes,
+            occurred: numbered(&BEFELL, &self.befell),
+            reached: numbered(&REACHED, &self.reached),
+            properties: self.properties.clone().into_iter().collect(),
+            ignored: self.ignored.clone().into_iter().collect(),
+        })
     }
 
     /// Counts an event.
@@ -244,6 +303,7 @@ impl Tally {
     /// Adds the counts of another run.
     pub fn merge(&mut self, other: &Self) {
         self.notes += other.notes;
+        self.coverage.merge(&other.coverage);
         for (counts, others) in
             [(&mut self.drawn, &other.drawn), (&mut self.befell, &other.befell), (&mut self.reached, &other.reached)]
         {

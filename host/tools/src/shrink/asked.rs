@@ -42,7 +42,7 @@ pub(super) fn requests<E: Engine<Turn>>(engine: Rc<E>, header: &Header) -> Resul
     let mut steps = Vec::new();
     let mut simulation = Simulation::new(engine, header, Keep::Nothing)?;
     let mut look = |at: u64, event: &Event<'_>| {
-        if let Event::Cause(Cause::Request { client, attempt: 0, to, body, .. }) = event
+        if let Event::Cause(Cause::Request { client: client @ 1.., attempt: 0, to, body, .. }) = event
             && *client != auditor
             && let Some(ask) = Request::decode(body).and_then(|request| ask(&request.operation))
         {

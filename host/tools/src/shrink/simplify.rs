@@ -55,10 +55,12 @@ fn settings(scenario: &Scenario) -> Vec<Change> {
         })
     };
     let mut changes: Vec<Change> = vec![Box::new(|scenario| {
+        let added = scenario.added();
         scenario.node.clear();
+        scenario.set_added(&added);
         scenario.draw.clear();
     })];
-    changes.extend(scenario.node.keys().chain(scenario.draw.keys()).map(one));
+    changes.extend(scenario.node_settings().keys().chain(scenario.draw.keys()).map(one));
     changes
 }
 

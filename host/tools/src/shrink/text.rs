@@ -21,8 +21,8 @@ pub fn told(shrunk: &Shrunk, title: &str) -> String {
     let Plan { scenario, seed, .. } = &shrunk.plan;
     let own = Scenario { profile: "calm".into(), about: title.to_owned(), ..scenario.clone().with_units() };
     let calm = Scenario { name: String::new(), ..Scenario::default() };
-    let mut whole = table(&Scenario { step: Vec::new(), ..own });
-    subtract(&mut whole, &table(&calm));
+    let mut whole = Scenario { step: Vec::new(), ..own }.to_table();
+    subtract(&mut whole, &calm.to_table());
     if scenario.has_programs() {
         // Programs have their own clients.
         whole.remove("clients");
@@ -73,10 +73,6 @@ fn healed(plan: &Plan) -> String {
         text += &comment(&format!("S{node} {becomes}."));
     }
     text
-}
-
-fn table(scenario: &Scenario) -> Table {
-    Table::try_from(scenario).expect("every field has a TOML form")
 }
 
 /// Whether TOML writes a value as one or more tables.

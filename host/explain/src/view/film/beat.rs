@@ -1,12 +1,13 @@
-//! The turning points of a run that only notes show: vote requests, new leaders, leaders that step down, deleted
-//! entries.
+//! The turning points of a run with the details that the film needs: vote requests, new leaders, leaders that step down,
+//! deleted entries.
 //!
 //! Other tables have the [faults](super::super::band) and the [operations of clients](super::super::client).
 
+use crate::turning::Point;
 use crate::view::{EventRef, Seen, View};
-use raftbox_abi::note::{Body, Refusal, Role};
+use raftbox_abi::note::Refusal;
 use raftbox_event::sorted::Map;
-use raftbox_event::{Cause, Decision, Effect, Event, Micros, NodeId};
+use raftbox_event::{Cause, Event, Micros, NodeId};
 
 /// A turning point.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -144,34 +145,23 @@ impl Beats {
     }
 
     /// Takes the next event into account; `before` is the state before it.
-    pub(in crate::view) fn observe(&mut self, seen: &Seen<'_>, before: &View) {
+    pub(in crate::view) fn observe(&mut self, seen: &Seen<'_>, turn: Option<&(NodeId, Point<'_>)>, before: &View) {
         let moment = seen.moment();
-        match seen.observed.event {
-            Event::Cause(cause) => {
-                self.rang = None;
-                match cause {
-                    Cause::Wake { node, .. } if seen.moot.is_none() => {
-                        let alarm = before.node(*node).and_then(|node| node.alarm);
-                        self.rang = alarm.map(|alarm| (*node, alarm.set));
-                    }
-                    Cause::Clock { node, jump: 1.., .. } => self.set = Some((*node, moment.at)),
-                    Cause::Crash { node } | Cause::Decide { node, decision: Decision::Crash, .. }
-                        if seen.moot.is_none() =>
-                    {
-                        self.down(*node, moment.at, before);
-                    }
-                    _ => {}
+        if let Event::Cause(cause) = seen.observed.event {
+            self.rang = None;
+            match cause {
+                Cause::Wake { node, .. } if seen.moot.is_none() => {
+                    let alarm = before.node(*node).and_then(|node| node.alarm);
+                    self.rang = alarm.map(|alarm| (*node, alarm.set));
                 }
+                Cause::Clock { node, jump: 1.., .. } => self.set = Some((*node, moment.at)),
+                _ => {}
             }
-            Event::Effect(Effect::Halted { node, .. } | Effect::Trapped { node }) => {
-                self.down(*node, moment.at, before);
-            }
-            Event::Effect(Effect::Note { node, .. }) => {
-                if let Some(note) = seen.observed.note {
-                    self.note(*node, &note.body, moment, before);
-                }
-            }
-            Event::Effect(_) => {}
+        }
+        if let Some((node, point)) = turn
+            && let Some(what) = self.what(*node, point, moment.at, before)
+        {
+            self.all.push(Beat { moment, node: *node, what });
         }
     }
 
@@ -180,89 +170,69 @@ impl Beats {
         self.set.is_some_and(|(whose, when)| whose == node && at - when <= WAKES_WITHIN)
     }
 
-    fn down(&mut self, node: NodeId, at: Micros, before: &View) {
-        self.attempts.remove(&node);
-        if before.leader() == Some(node) {
-            self.lost = Some(at);
+    /// Returns a turning point with its details, if the film tells it.
+    fn what(&mut self, node: NodeId, point: &Point<'_>, at: Micros, before: &View) -> Option<What> {
+        let was = &before.node(node)?.noted;
+        if let Point::Stops(_) | Point::Follows { leader: 1.., .. } | Point::StepsDown { leader: 1.., .. } = point {
+            self.attempts.remove(&node);
         }
-    }
-
-    fn note(&mut self, node: NodeId, body: &Body, moment: EventRef, before: &View) {
-        let Some(was) = before.node(node).map(|node| &node.noted) else { return };
-        let what = match body {
-            Body::Role { role, term, leader } => return self.role(node, (*role, *term, *leader), moment, before),
-            Body::Refused { refusal: Refusal::LeadQuorumSilent { .. }, .. } => {
-                self.gives_up.insert(node, Reason::Alone);
-                return;
+        Some(match *point {
+            Point::Stops(_) if before.leader() == Some(node) => {
+                self.lost = Some(at);
+                return None;
             }
-            Body::Refused { refusal: Refusal::LeadDiskStalled { .. }, .. } => {
-                self.gives_up.insert(node, Reason::Disk);
-                return;
-            }
-            Body::Refused {
-                peer,
-                refusal:
-                    refusal @ (Refusal::VoteTaken { .. }
-                    | Refusal::VoteOlderLog { .. }
-                    | Refusal::VoteLeaderAlive { .. }
-                    | Refusal::VotePromised { .. }),
-            } => {
-                let Some(attempt) = self.attempts.get(peer) else { return };
-                What::Denies { candidate: *peer, since: attempt.since, tries: attempt.tries, refusal: *refusal }
-            }
-            Body::Truncate { from } if *from <= was.log.last() => {
-                let (first, last) = ((*from).max(1), was.log.last());
-                let entries = (first..=last.min(first + NAMED - 1)).map(|index| (index, was.log.term(index))).collect();
-                What::Drops { entries, count: last - first + 1, committed: first <= was.commit }
-            }
-            Body::Install { index, .. } => What::Installs { index: *index },
-            Body::Config { index, voters, outgoing, learners } if *index > 0 && was.role == Some(Role::Leader) => {
-                What::Members { voters: voters.clone(), learners: learners.clone(), joint: !outgoing.is_empty() }
-            }
-            _ => return,
-        };
-        self.all.push(Beat { moment, node, what });
-    }
-
-    fn role(&mut self, node: NodeId, (role, term, leader): (Role, u64, NodeId), moment: EventRef, before: &View) {
-        let Some(was) = before.node(node).map(|node| &node.noted) else { return };
-        match role {
-            // A candidate after a pre-vote continues the same attempt.
-            Role::Candidate if was.role == Some(Role::PreCandidate) => {}
-            Role::PreCandidate | Role::Candidate => {
+            Point::Asks { term, is_pre_vote } => {
                 let tries = self.attempts.get(&node).map_or(0, |attempt| attempt.tries).saturating_add(1);
-                self.attempts.insert(node, Attempt { since: moment.at, tries });
+                self.attempts.insert(node, Attempt { since: at, tries });
                 let rang = self.rang.filter(|(whose, _)| *whose == node).map(|(_, set)| set);
-                let what = What::Asks {
-                    term: if role == Role::PreCandidate { term.saturating_add(1) } else { term },
-                    since: rang.unwrap_or(moment.at),
+                What::Asks {
+                    term,
+                    since: rang.unwrap_or(at),
                     tries,
-                    forced: self.is_forced(node, moment.at) && was.leader != 0 && before.is_up(was.leader),
+                    forced: self.is_forced(node, at) && was.leader != 0 && before.is_up(was.leader),
                     told_by: Some(was.leader).filter(|leader| rang.is_none() && *leader != 0 && *leader != node),
-                    first: role == Role::PreCandidate,
+                    first: is_pre_vote,
                     reach: reach(node, before),
-                };
-                self.all.push(Beat { moment, node, what });
-            }
-            Role::Leader if was.role != Some(Role::Leader) => {
-                let since = self.attempts.remove(&node).map_or(moment.at, |attempt| attempt.since);
-                let rival = before.leader().filter(|rival| *rival != node);
-                let after = self.lost.take().map(|lost| moment.at.saturating_sub(lost));
-                let voters = before.voters(node).0.len();
-                self.all.push(Beat { moment, node, what: What::Leads { term, voters, since, rival, after } });
-            }
-            Role::Leader => {}
-            Role::Follower | Role::Learner => {
-                if leader != 0 {
-                    self.attempts.remove(&node);
-                }
-                if was.role == Some(Role::Leader) {
-                    let by_itself = if term > was.term { Reason::Newer } else { Reason::Removed };
-                    let reason = self.gives_up.remove(&node).unwrap_or(by_itself);
-                    self.all.push(Beat { moment, node, what: What::StepsDown(reason) });
                 }
             }
+            Point::Leads { term } => What::Leads {
+                term,
+                voters: before.voters(node).0.len(),
+                since: self.attempts.remove(&node).map_or(at, |attempt| attempt.since),
+                rival: before.leader().filter(|rival| *rival != node),
+                after: self.lost.take().map(|lost| at.saturating_sub(lost)),
+            },
+            Point::StepsDown { term, .. } => {
+                let by_itself = if term > was.term { Reason::Newer } else { Reason::Removed };
+                What::StepsDown(self.gives_up.remove(&node).unwrap_or(by_itself))
+            }
+            Point::Refuses { peer, refusal } => return self.refuses(node, peer, *refusal),
+            Point::Drops { first, last } => {
+                let entries = (first..=last.min(first + NAMED - 1)).map(|index| (index, was.log.term(index))).collect();
+                What::Drops { entries, count: last + 1 - first, committed: first <= was.commit }
+            }
+            Point::Installs { index, .. } => What::Installs { index },
+            Point::Members { voters, outgoing, learners, .. } => {
+                What::Members { voters: voters.to_vec(), learners: learners.to_vec(), joint: !outgoing.is_empty() }
+            }
+            _ => return None,
+        })
+    }
+
+    fn refuses(&mut self, node: NodeId, candidate: NodeId, refusal: Refusal) -> Option<What> {
+        match refusal {
+            Refusal::LeadQuorumSilent { .. } => drop(self.gives_up.insert(node, Reason::Alone)),
+            Refusal::LeadDiskStalled { .. } => drop(self.gives_up.insert(node, Reason::Disk)),
+            Refusal::VoteTaken { .. }
+            | Refusal::VoteOlderLog { .. }
+            | Refusal::VoteLeaderAlive { .. }
+            | Refusal::VotePromised { .. } => {
+                let Attempt { since, tries } = *self.attempts.get(&candidate)?;
+                return Some(What::Denies { candidate, since, tries, refusal });
+            }
+            _ => {}
         }
+        None
     }
 }
 

@@ -6,6 +6,7 @@
 //! | `faults` | faults and repairs |
 //! | `repair` | logs that get what they missed |
 //! | `traffic` | writes that are shown in full, and messages |
+//! | `writes` | the captions of those writes |
 //! | `programs` | clusters of programs |
 
 mod faults;
@@ -13,6 +14,7 @@ mod leaders;
 mod programs;
 mod repair;
 mod traffic;
+pub(super) mod writes;
 
 use super::beat::{Beat, What};
 use super::pace::Claim;

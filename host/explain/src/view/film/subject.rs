@@ -3,7 +3,6 @@
 //! The stage shows its entry in full colour, and the sentence says how many computers have it. Both follow from the state of
 //! the cluster, so they agree at every moment.
 
-use super::script::{Told, Weight};
 use crate::view::client::{Operation, Outcome};
 use crate::view::entry::{Entries, Request};
 use crate::view::marker::Kind;
@@ -71,7 +70,7 @@ impl Subject {
     }
 
     /// The sentence about the write in a state of the cluster.
-    fn sentence(&self, recording: &Recording, view: &View) -> Option<(String, String)> {
+    pub(super) fn sentence(&self, recording: &Recording, view: &View) -> Option<(String, String)> {
         let (client, number) = self.operation;
         let operation = recording.tables().operations.get(client, number)?;
         let event = view.after?.event;
@@ -112,12 +111,6 @@ impl Subject {
         let (have, voters) = self.copies(recording, view);
         let leads = view.leader().filter(|leader| !have.contains(leader)).and_then(|leader| view.node(leader));
         self.index > 0 && (have.len() <= voters / 2 || leads.is_some_and(|leader| leader.noted.term > self.term))
-    }
-
-    /// Returns a caption about this write with the sentence for a state of the cluster.
-    pub(super) fn told(&self, caption: &Told, recording: &Recording, view: &View) -> Told {
-        let Some((text, more)) = self.sentence(recording, view) else { return caption.clone() };
-        Told { text, more, ..caption.clone() }
     }
 }
 
@@ -199,30 +192,4 @@ impl Evidence {
 /// Whether an operation had succeeded.
 fn is_done(operation: &Operation, event: u64) -> bool {
     matches!(operation.outcome(event), Some((_, Outcome::Done(_))))
-}
-
-/// The caption of a write.
-pub(super) fn caption(recording: &Recording, operation: &Operation) -> Told {
-    let subject = Subject::of(&recording.tables().entries, operation);
-    let (client, node) = (operation.client, operation.attempts.first().map_or(0, |attempt| attempt.to));
-    let because = "The leader puts the request into its log first, and then sends it to all others. A new leader needs the votes of a \
-                   majority, and at least one of these voters has this entry. A node votes only for a log that is at least as complete \
-                   as its own. So each later leader has the entry, too (paper, 5.4).";
-    let text = format!("C{client} writes {}.", subject.label);
-    let told = Told::new(Weight::Calm, text, format!("S{node} copies it to the others."), because);
-    Told { moment: operation.asked, subject: Some(subject), ..told }
-}
-
-/// The caption of the write that was requested last, if there was one. Nobody knows where programs keep their values.
-pub(super) fn last(recording: &Recording, view: &View) -> Option<Told> {
-    if recording.tables().programs.is_some() {
-        return None;
-    }
-    let event = view.after?.event;
-    let operations = recording.tables().operations.clients().filter_map(|(_, operations)| {
-        let asked = operations.partition_point(|operation| operation.asked.event <= event);
-        operations[..asked].iter().rfind(|operation| writes(operation))
-    });
-    let last = operations.max_by_key(|operation| operation.asked.event)?;
-    Some(caption(recording, last))
 }

@@ -2,7 +2,6 @@
 
 use super::commit::{copies, majority};
 use super::{Why, rule};
-use crate::refusals;
 use crate::view::film::beat::{Reason, What};
 use crate::view::message::Shape;
 use crate::view::sentence::Scene;
@@ -16,7 +15,7 @@ pub(super) fn of(scene: &Scene<'_>, node: NodeId, body: &Body, headline: impl Fn
     let before = &scene.before.node(node)?.noted;
     let why = |rule| Why::new(headline(), rule);
     Some(match body {
-        Body::Refused { refusal, .. } => refusals::why(headline(), refusal),
+        Body::Refused { refusal, .. } => super::refusal::of(headline(), refusal),
         Body::Role { role, term, leader } => of_role(scene, node, (*role, *term, *leader), before, headline()),
         Body::HardState { term, vote } => {
             let vote = if *vote == 0 { "nobody".to_owned() } else { format!("S{vote}") };

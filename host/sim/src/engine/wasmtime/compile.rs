@@ -1,8 +1,8 @@
 //! Compiles modules. Has wasmtime's settings and the watchdog.
 
+use crate::cache::module;
 use crate::engine::Abort;
 use raftbox_gate::Admitted;
-use raftbox_programs::cache::module;
 use std::num::NonZeroUsize;
 use std::path::PathBuf;
 use std::sync::LazyLock;

@@ -85,7 +85,7 @@ impl Writer<'_> {
                 slow += 1;
                 self.copies(operation, ended);
             }
-            self.script.calm.push(vec![subject::caption(self.recording, operation)]);
+            self.script.calm.push(vec![super::writes::caption(self.recording, operation)]);
         }
     }
 

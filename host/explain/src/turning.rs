@@ -1,0 +1,168 @@
+//! The turning points of a run: the events after which a node has another state or role.
+//!
+//! This file alone decides which events those are. The [story](crate::timeline) tells them to users, and the
+//! [markers](crate::view::marker) and the [film](crate::view::film) tell them to learners.
+
+use raftbox_abi::note::{Body, Refusal, Role};
+use raftbox_event::{Cause, Decision, Effect, Event, NodeId};
+use raftbox_observe::Observed;
+use raftbox_observe::nodes::{Node, State};
+
+/// A turning point of one node.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(crate) enum Point<'a> {
+    /// The node boots, for the first time or again.
+    Boots {
+        again: bool,
+    },
+    /// The node goes down.
+    Stops(Stop),
+    Pauses,
+    Resumes,
+    /// A signal, or another fault that only its words describe. They follow the name of the node.
+    Suffers(String),
+    /// The node starts an attempt to lead this term.
+    Asks {
+        term: u64,
+        is_pre_vote: bool,
+    },
+    /// The node has won its pre-vote, and continues the same attempt as a candidate.
+    Stands {
+        term: u64,
+    },
+    /// The node is elected.
+    Leads {
+        term: u64,
+    },
+    /// The leader becomes a follower or a learner. `leader` is 0 if it knows none.
+    StepsDown {
+        role: Role,
+        term: u64,
+        leader: NodeId,
+    },
+    /// Another node does.
+    Follows {
+        term: u64,
+        leader: NodeId,
+    },
+    /// The node rejects a message of a peer, or its own leadership.
+    Refuses {
+        peer: NodeId,
+        refusal: &'a Refusal,
+    },
+    /// The node deletes these entries from the end of its log.
+    Drops {
+        first: u64,
+        last: u64,
+    },
+    /// The node installs the leader's snapshot, which ends with this entry.
+    Installs {
+        index: u64,
+        term: u64,
+    },
+    /// The leader changes the members in this entry.
+    Members {
+        index: u64,
+        voters: &'a [NodeId],
+        outgoing: &'a [NodeId],
+        learners: &'a [NodeId],
+    },
+}
+
+/// The way in which a node goes down.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Stop {
+    Crash,
+    CrashInTurn,
+    Halt,
+    Trap,
+}
+
+impl Stop {
+    /// Its verb, to follow the name of the node.
+    pub(crate) fn words(self) -> &'static str {
+        match self {
+            Self::Crash => "crashes",
+            Self::CrashInTurn => "crashes during a turn",
+            Self::Halt => "halts",
+            Self::Trap => "traps",
+        }
+    }
+}
+
+/// Returns the turning point of an event, and its node. `before` returns the state of a node before the event.
+pub(crate) fn of<'a, 'n>(
+    observed: &Observed<'a>,
+    before: impl FnOnce(NodeId) -> Option<&'n Node>,
+) -> Option<(NodeId, Point<'a>)> {
+    let node = observed.event.node()?;
+    let point = match observed.event {
+        Event::Cause(Cause::Terminate { .. }) => Point::Suffers("gets SIGTERM".into()),
+        Event::Cause(cause) if let Some(added) = cause.added() => Point::Suffers(added.words()),
+        Event::Cause(cause) => of_cause(cause, before(node)?)?,
+        Event::Effect(Effect::Halted { .. }) => Point::Stops(Stop::Halt),
+        Event::Effect(Effect::Trapped { .. }) => Point::Stops(Stop::Trap),
+        Event::Effect(_) => of_note(&observed.note?.body, before(node)?)?,
+    };
+    Some((node, point))
+}
+
+fn of_cause(cause: &Cause, before: &Node) -> Option<Point<'static>> {
+    Some(match (cause, before.state) {
+        (Cause::Boot { .. }, _) => Point::Boots { again: before.boots > 0 },
+        (Cause::Crash { .. }, State::Up | State::Paused) => Point::Stops(Stop::Crash),
+        (Cause::Decide { decision: Decision::Crash, .. }, State::Up | State::Paused) => Point::Stops(Stop::CrashInTurn),
+        (Cause::Pause { .. }, State::Up) => Point::Pauses,
+        (Cause::Resume { .. }, State::Paused) => Point::Resumes,
+        _ => return None,
+    })
+}
+
+fn of_note<'a>(body: &'a Body, before: &Node) -> Option<Point<'a>> {
+    let leads = before.role == Some(Role::Leader);
+    Some(match *body {
+        Body::Role { role, term, leader } => match role {
+            Role::Candidate if before.role == Some(Role::PreCandidate) => Point::Stands { term },
+            Role::Candidate => Point::Asks { term, is_pre_vote: false },
+            Role::PreCandidate => Point::Asks { term: term.saturating_add(1), is_pre_vote: true },
+            // A leader that changes the members notes its role again.
+            Role::Leader if leads => return None,
+            Role::Leader => Point::Leads { term },
+            Role::Follower | Role::Learner if leads => Point::StepsDown { role, term, leader },
+            Role::Follower | Role::Learner => Point::Follows { term, leader },
+        },
+        Body::Refused { peer, ref refusal } => Point::Refuses { peer, refusal },
+        Body::Truncate { from } if from <= before.log.last() => {
+            Point::Drops { first: from.max(1), last: before.log.last() }
+        }
+        Body::Install { index, term, .. } => Point::Installs { index, term },
+        // Other nodes note a configuration too, for example when they boot.
+        Body::Config { index, ref voters, ref outgoing, ref learners } if leads && index > 0 => {
+            Point::Members { index, voters, outgoing, learners }
+        }
+        _ => return None,
+    })
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_role_is_a_turning_point_only_where_it_changes_something() {
+        let point = |was, role| {
+            let (before, note) = (Node { role: Some(was), ..Node::default() }, Body::Role { role, term: 4, leader: 0 });
+            of_note(&note, &before).map(|point| format!("{point:?}"))
+        };
+        assert_eq!(point(Role::Follower, Role::PreCandidate).unwrap(), "Asks { term: 5, is_pre_vote: true }");
+        assert_eq!(point(Role::PreCandidate, Role::Candidate).unwrap(), "Stands { term: 4 }");
+        assert_eq!(point(Role::Candidate, Role::Leader).unwrap(), "Leads { term: 4 }");
+        assert_eq!(point(Role::Leader, Role::Leader), None);
+    }
+
+    #[test]
+    fn a_node_that_is_down_does_not_crash() {
+        let crash = |state| of_cause(&Cause::Crash { node: 1 }, &Node { state, ..Node::default() });
+        assert_eq!((crash(State::Paused), crash(State::Halted)), (Some(Point::Stops(Stop::Crash)), None));
+    }
+}

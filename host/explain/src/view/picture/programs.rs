@@ -1,0 +1,74 @@
+//! Programs in a picture.
+
+use super::{Client, Member, Node, Picture};
+use crate::view::program::{Program, Programs, Report, line};
+use crate::view::{Recording, View};
+use raftbox_abi::note::Role;
+use raftbox_event::{Endpoint, NodeId};
+use raftbox_observe::logs::Server;
+use raftbox_observe::nodes::State;
+
+/// The longest printed line in a picture, in characters.
+const LINE: usize = 28;
+
+/// Shows programs in a picture in place of Raft nodes.
+pub(super) fn draw(picture: &mut Picture, programs: &Programs, recording: &Recording, view: &View) {
+    picture.programs = true;
+    for node in &mut picture.nodes {
+        server(node, programs, recording, view);
+    }
+    let client = |(node, end): (NodeId, Option<u32>)| {
+        let Endpoint::Client(id) = Endpoint::of_node(node) else { return None };
+        let words = end.map_or_else(|| "client".to_owned(), Program::end);
+        Some(Client { id, node: 0, moved: (0, 0), waits: end.is_none(), words })
+    };
+    let now = view.after.map(|moment| moment.event);
+    picture.clients = now.into_iter().flat_map(|event| programs.clients(event)).filter_map(client).collect();
+}
+
+fn server(node: &mut Node, programs: &Programs, recording: &Recording, view: &View) {
+    let Some((shown, program)) = view.node(node.id).and_then(|node| Some((node, node.program?))) else { return };
+    (node.member, node.term) = (Member::Voter, 1);
+    node.timer = None;
+    let mut news = None;
+    if node.state == State::Up {
+        node.status = "running".into();
+        if let Some(code) = program.exited {
+            (node.state, node.status) = (State::Halted, Program::end(code));
+        } else if let Some(now) = view.after {
+            news = raft_server(node, programs, now.event);
+        }
+    }
+    let unsynced = match shown.unsynced.operations() {
+        0 => None,
+        1 => Some("1 write not synced".to_owned()),
+        writes => Some(format!("{writes} writes not synced")),
+    };
+    let starts = (shown.noted.boots > 1).then(|| format!("started {} times", shown.noted.boots));
+    // The start of a line in the log of a Raft server is rarely more than its time and level.
+    let said = program.printed.filter(|_| !programs.is_member(node.id)).map(|event| {
+        let line = line(recording, event);
+        match line.char_indices().nth(LINE) {
+            Some((end, _)) => format!("{}…", &line[..end]),
+            None => line,
+        }
+    });
+    node.more = [news.or(unsynced).or(starts), said].into_iter().flatten().collect();
+}
+
+/// Shows the state that a Raft server has printed. Returns its latest commit, or its vote during an election, in words.
+fn raft_server(node: &mut Node, programs: &Programs, event: u64) -> Option<String> {
+    let Report { server: Server { role, term, vote, leader, commit }, since, is_commit, .. } =
+        *programs.report(node.id, event)?;
+    if role.is_some() {
+        let votes = if role == Some(Role::Candidate) { programs.votes(node.id, term, event) } else { (0, 0) };
+        (node.role, node.votes, node.changed.role) = (role, votes, (since, true));
+        if term > 0 {
+            (node.term, node.status) = (term, format!("term {term}"));
+        }
+    }
+    if is_commit {
+        return Some(format!("committed {commit}"));
+    }
+    vote.filter(|vote| *vote != node.id && leader.is_none()).map(|vote| format!("voted for S{vote}"))
+}

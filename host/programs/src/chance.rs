@@ -1,0 +1,66 @@
+//! The random numbers of a run. Each purpose has a stream of its own, so that switching one off changes no other.
+
+use raftbox_event::draw::mix;
+use rand_core::Rng as _;
+use rand_pcg::Pcg64Mcg;
+
+/// The purpose of a stream. The numbers are part of the meaning of a seed.
+#[derive(Clone, Copy, Debug)]
+pub(crate) enum Purpose {
+    /// The random numbers that the program asks for.
+    Program = 1,
+    /// The steps of the clock.
+    Clock = 2,
+    /// The time that sleeps last longer.
+    Sleep = 3,
+    /// The order of goroutines.
+    Order = 4,
+    /// The choice of the schedule.
+    Schedule = 5,
+    /// The lost writes of a crash, and the duration of an `fsync`.
+    Disk = 6,
+    /// The latency and the losses of a packet.
+    Network = 7,
+    /// The seed of a program in a cluster.
+    Member = 8,
+    /// The interruptions of goroutines.
+    Interrupt = 9,
+}
+
+/// A stream of random numbers.
+#[derive(Clone, Debug)]
+pub(crate) struct Chance(Pcg64Mcg);
+
+impl Chance {
+    /// Creates the stream of a seed for a purpose.
+    pub(crate) fn new(seed: u64, purpose: Purpose) -> Self {
+        let high = mix(seed ^ mix(purpose as u64));
+        Self(Pcg64Mcg::new(u128::from(high) << 64 | u128::from(mix(high))))
+    }
+
+    /// Creates a stream for one thing among others, such as one packet. Its numbers depend on nothing else.
+    pub(crate) fn keyed(seed: u64, purpose: Purpose, key: [u64; 3]) -> Self {
+        Self::new(key.into_iter().fold(seed, |sum, part| mix(sum ^ mix(part))), purpose)
+    }
+
+    /// Returns a number.
+    pub(crate) fn number(&mut self) -> u64 {
+        self.0.next_u64()
+    }
+
+    /// Returns a number from `low` to `high`.
+    pub(crate) fn within(&mut self, (low, high): (u64, u64)) -> u64 {
+        low + self.below(high.saturating_sub(low).saturating_add(1))
+    }
+
+    /// Returns a number below `end`, or 0 if `end` is 0.
+    pub(crate) fn below(&mut self, end: u64) -> u64 {
+        let product = u128::from(self.0.next_u64()) * u128::from(end);
+        u64::try_from(product >> 64).expect("the upper half has 64 bits")
+    }
+
+    /// Fills a buffer.
+    pub(crate) fn fill(&mut self, room: &mut [u8]) {
+        self.0.fill_bytes(room);
+    }
+}

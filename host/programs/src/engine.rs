@@ -1,0 +1,230 @@
+//! An [`Engine`] for users' programs: WASI commands, such as servers in Go.
+//!
+//! A program that waits has a native stack, so its state cannot be copied. A branch of such a run begins at the start.
+
+use crate::clock::Clock;
+use crate::interrupt::Choice;
+use crate::machine::Machine;
+use crate::machine::{SIGKILL, SIGTERM};
+use crate::process::Process;
+use crate::program::{self, Execution, run_turn};
+use crate::simulated::{Exchange, Input, SharedExchange, Simulated};
+use crate::{Ending, Order, Program, Schedule, Settings, client};
+use raftbox_abi::Boot;
+use raftbox_abi::boundary::status;
+use raftbox_event::{Endpoint, NodeId, SERVERS_MAX};
+use raftbox_sim::engine::{Abort, Call, Ended, Engine, Host as _, Node, Stop};
+use raftbox_sim::simulation::Simulation;
+use raftbox_sim::world::injector::Injector;
+use raftbox_sim::world::turn::Turn;
+use std::rc::Rc;
+use std::sync::Arc;
+use std::task::Poll;
+
+/// Compiles the loop here, where the optimiser is on. `instances.rs` in `raftbox-sim` explains it.
+#[used]
+static LOOP: fn(&mut Simulation<Programs>) -> Result<(), Abort> = Simulation::run;
+
+/// A program with everything that its machines have in common.
+#[derive(Clone)]
+pub struct Kind {
+    /// The program.
+    pub program: Program,
+    /// Its arguments, environment and files. `{node}` in them becomes the number of the node.
+    pub settings: Settings,
+}
+
+/// One thread's engine for the server and client programs.
+pub struct Programs(Rc<Vec<Kind>>);
+
+impl Programs {
+    /// Creates an engine.
+    #[must_use]
+    pub fn new(kinds: Vec<Kind>) -> Self {
+        Self(Rc::new(kinds))
+    }
+}
+
+impl Engine<Turn> for Programs {
+    type Node = ProgramNode;
+
+    fn node(&self, guest: usize) -> Result<ProgramNode, Abort> {
+        Ok(ProgramNode {
+            kinds: Rc::clone(&self.0),
+            kind: guest,
+            exchange: SharedExchange::default(),
+            state: State::Off,
+        })
+    }
+}
+
+/// The address of a machine: servers have 10.0.0.x, and clients 10.0.1.x.
+#[must_use]
+pub fn address(node: NodeId) -> [u8; 4] {
+    let (net, number) = match Endpoint::of_node(node) {
+        Endpoint::Node(node) => (0, node),
+        Endpoint::Client(client) => (1, client),
+    };
+    [10, 0, net, u8::try_from(number).unwrap_or(u8::MAX)]
+}
+
+/// Reads a setting of a boot.
+fn setting<'a>(settings: &'a str, wanted: &str) -> Option<&'a str> {
+    let pairs = settings.lines().filter_map(|line| line.split_once('='));
+    pairs.filter(|(name, _)| *name == wanted).map(|(_, value)| value).next_back()
+}
+
+/// Reads a setting that is a time, in nanoseconds.
+fn time(settings: &str, name: &str) -> Option<u64> {
+    Some(setting(settings, name)?.parse::<u64>().ok()?.saturating_mul(1_000))
+}
+
+/// Reads the schedule of a run: that of its seed, with the settings of the scenario.
+fn schedule(settings: &str) -> Schedule {
+    let number = |name: &str| setting(settings, name).and_then(|value| value.parse::<u64>().ok());
+    let drawn = Schedule::of(number("seed").unwrap_or_default());
+    Schedule {
+        look: time(settings, "look").unwrap_or(drawn.look),
+        oversleep: time(settings, "oversleep").unwrap_or(drawn.oversleep),
+        order: match setting(settings, "order") {
+            Some("queue") => Order::Queue,
+            Some("shuffled") => Order::Shuffled,
+            _ => drawn.order,
+        },
+        interrupt: match setting(settings, "interrupt").map(str::parse) {
+            Some(Ok(Choice::Drawn(strategy))) => strategy,
+            _ => drawn.interrupt,
+        },
+    }
+}
+
+/// A program, or the machine on which it has ended.
+enum State {
+    Off,
+    Runs(Execution),
+    Ended(Box<Simulated>, Clock),
+}
+
+/// A machine with a program. Each turn lasts until the program waits.
+pub struct ProgramNode {
+    kinds: Rc<Vec<Kind>>,
+    kind: usize,
+    exchange: SharedExchange,
+    state: State,
+}
+
+impl ProgramNode {
+    /// Starts the program. It takes the turn out of the exchange, unless it cannot start.
+    fn boot(&mut self, argument: &[u8]) -> Result<(), Abort> {
+        let Boot { node, voters, settings: lines, .. } = Boot::decode(argument).expect("the world encodes boots");
+        let Kind { program, settings } =
+            self.kinds.get(self.kind).ok_or_else(|| Abort("a node without a program boots".into()))?;
+        let name = |node: NodeId| Endpoint::of_node(node).to_string().to_lowercase();
+        let (Endpoint::Node(number) | Endpoint::Client(number)) = Endpoint::of_node(node);
+        let filled = |text: &String| text.replace("{node}", &number.to_string());
+        let mut settings = settings.clone();
+        settings.args = settings.args.iter().map(filled).collect();
+        settings.environment.iter_mut().for_each(|(_, value)| *value = filled(value));
+        settings.mounts.iter_mut().for_each(|(_, source)| *source = filled(&source.to_string_lossy().into()).into());
+        let host =
+            |node: &NodeId| format!("{} {}\n", address(*node).map(|part| part.to_string()).join("."), name(*node));
+        settings.hosts = voters.iter().map(host).collect();
+        settings.host_name = name(node);
+        let machines: Arc<[_]> = voters.iter().map(|node| (*node, u32::from_be_bytes(address(*node)))).collect();
+        let plan = client::Plan {
+            client: number,
+            servers: machines.iter().copied().filter(|(node, _)| *node <= SERVERS_MAX).collect(),
+            healed: time(lines, "for").expect("each boot has it"),
+            settle: time(lines, "settle").expect("each boot has it"),
+        };
+        let mut exchange = self.exchange.lock();
+        let seed = exchange.turn.as_mut().expect("the turn has begun").random();
+        let mut process = Process::new(&settings, seed, schedule(lines))
+            .map_err(|stop| Abort(format!("cannot provide the files: {stop:?}")))?;
+        let mut turn = exchange.turn.take().expect("the turn has begun");
+        let own = (u32::from_be_bytes(address(node)), turn.boot());
+        let Process { files, clock, .. } = &mut process;
+        let machine = Simulated::boot(turn, self.exchange.clone(), machines, own, files, clock);
+        process.machine = Some(Box::new(machine));
+        self.state = State::Runs(program.start_in_cluster(process, &plan));
+        Ok(())
+    }
+
+    /// Runs the program until it waits. The turn is then in the exchange again, unless the engine has failed.
+    fn go_on(&mut self) -> Result<Ended, Abort> {
+        let ended = match &mut self.state {
+            State::Off => return Ok(Ended::Returned),
+            State::Ended(machine, clock) => return Ok(end_of(machine.idle(clock), machine)),
+            State::Runs(execution) => match run_turn(execution) {
+                Poll::Pending => return Ok(Ended::Returned),
+                Poll::Ready(ended) => ended,
+            },
+        };
+        self.state = State::Off;
+        let program::Ended { ending, mut process, .. } = ended?;
+        let machine = process.machine.take().and_then(Machine::into_simulated);
+        let mut machine = machine.expect("a program in a cluster keeps its machine");
+        let stop = match ending {
+            Ending::Exit(code) => machine.exit(code, &process.output, process.clock.now),
+            Ending::Crash => Err(Stop::Down),
+            Ending::Interrupted => return Err(Abort("the run was interrupted".into())),
+            other => Err(Stop::Forbidden(other.describe().unwrap_or_default())),
+        };
+        let end = end_of(stop, &mut machine);
+        if end == Ended::Returned {
+            self.state = State::Ended(machine, process.clock);
+        }
+        Ok(end)
+    }
+}
+
+/// Ends the turn of a machine whose program does not run.
+fn end_of(ended: Result<(), Stop>, machine: &mut Simulated) -> Ended {
+    machine.return_turn();
+    match ended {
+        Ok(()) => Ended::Returned,
+        Err(Stop::Down) => Ended::Down,
+        Err(Stop::Forbidden(what)) => Ended::Trapped(what),
+    }
+}
+
+impl Node<Turn> for ProgramNode {
+    type Image = ();
+
+    fn call(&mut self, turn: Box<Turn>, call: Call<'_>) -> (Box<Turn>, Result<Ended, Abort>) {
+        let input = match call {
+            Call::Boot(_) => None,
+            Call::SIGTERM => Some(Input::Signal(SIGTERM)),
+            Call::SIGKILL => Some(Input::Signal(SIGKILL)),
+            Call::Deliver(from, datagram) => Some(Input::Datagram(from, datagram.to_vec())),
+            Call::Wake => Some(Input::Wake),
+            Call::Synced(sync, answer) => Some(Input::Synced(sync, answer == status::OK)),
+            Call::Request(..) => {
+                return (turn, Err(Abort("programs take no requests of raftbox's own clients".into())));
+            }
+        };
+        *self.exchange.lock() = Exchange { turn: Some(turn), input };
+        let booted = if let Call::Boot(argument) = call { self.boot(argument) } else { Ok(()) };
+        let ended = booted.and_then(|()| self.go_on());
+        let turn = self.exchange.lock().turn.take();
+        assert!(turn.is_some() || ended.is_err(), "a program returns its turn");
+        // The turn is never used after the engine has failed.
+        (turn.unwrap_or_else(|| Box::new(Turn::new(Injector::default()))), ended)
+    }
+
+    fn reset(&mut self) {
+        self.state = State::Off;
+    }
+
+    fn save(&mut self) {}
+
+    fn restore(&mut self, (): &()) {}
+
+    fn inspect(&mut self) -> Option<String> {
+        None
+    }
+
+    fn describe(&mut self, datagram: &[u8]) -> Option<String> {
+        raftbox_event::datagram::describe(datagram)
+    }
+}

@@ -1,0 +1,134 @@
+//! The folders and files of the machine. A recording of them answers like the machine, so a saved run does not need it.
+
+use serde::{Deserialize, Serialize};
+use std::collections::BTreeMap;
+use std::fs;
+use std::path::{Path, PathBuf};
+use std::sync::{Arc, Mutex, PoisonError};
+
+/// A folder, a file or a symbolic link of the machine.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub(super) struct Entry {
+    /// The text of the symbolic link, if it is one.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(super) link: Option<String>,
+    pub(super) is_folder: bool,
+    /// The size of the file, in bytes.
+    pub(super) size: u64,
+}
+
+/// All answers of the machine during a run.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct Recording {
+    entries: BTreeMap<PathBuf, Option<Entry>>,
+    /// The sorted names in each folder.
+    folders: BTreeMap<PathBuf, Vec<String>>,
+    /// The contents of the files that were read.
+    #[serde(skip)]
+    pub files: BTreeMap<PathBuf, Vec<u8>>,
+}
+
+/// The source of the files that programs see: the machine, or a recording.
+#[derive(Clone, Debug, Default)]
+pub struct Disk {
+    /// The recording that has all answers, so that nothing reaches the machine.
+    source: Option<Arc<Recording>>,
+    /// The answers so far, if the disk records them.
+    answers: Option<Arc<Mutex<Recording>>>,
+}
+
+impl Disk {
+    /// Returns a disk with the same files, which records its answers.
+    #[must_use]
+    pub fn recorder(&self) -> Self {
+        Self { source: self.source.clone(), answers: Some(Arc::default()) }
+    }
+
+    /// Creates a disk from a recording.
+    #[must_use]
+    pub fn replay(recording: Recording) -> Self {
+        Self { source: Some(Arc::new(recording)), answers: None }
+    }
+
+    /// Takes the recorded answers out of the disk.
+    #[must_use]
+    pub fn take_recording(&self) -> Recording {
+        let take = |answers: &Arc<Mutex<Recording>>| {
+            std::mem::take(&mut *answers.lock().unwrap_or_else(PoisonError::into_inner))
+        };
+        self.answers.as_ref().map(take).unwrap_or_default()
+    }
+
+    /// Asks for everything at and below a path, so that a recorder has all that a program can read there. The folders of Git and
+    /// those that call themselves caches, such as cargo's `target`, stay empty.
+    ///
+    /// # Errors
+    /// The file that no longer fits into `room`, which is a number of bytes.
+    pub fn visit(&self, path: &Path, room: &mut u64) -> Result<(), PathBuf> {
+        let Some(entry) = self.entry(path) else { return Ok(()) };
+        if !entry.is_folder {
+            *room = room.checked_sub(entry.size).ok_or(path)?;
+            self.read(path);
+        } else if !path.ends_with(".git") && self.entry(&path.join("CACHEDIR.TAG")).is_none() {
+            for path in self.names(path).iter().map(|name| path.join(name)) {
+                // A program follows links by itself, among the files that it sees.
+                if self.entry(&path).is_some_and(|entry| entry.link.is_none()) {
+                    self.visit(&path, room)?;
+                }
+            }
+        }
+        Ok(())
+    }
+
+    fn answer<T: Clone + Default>(
+        &self,
+        path: &Path,
+        known: fn(&Recording) -> &BTreeMap<PathBuf, T>,
+        part: fn(&mut Recording) -> &mut BTreeMap<PathBuf, T>,
+        ask: fn(&Path) -> T,
+    ) -> T {
+        let asked = || match &self.source {
+            Some(source) => known(source).get(path).cloned().unwrap_or_default(),
+            None => ask(path),
+        };
+        let Some(answers) = &self.answers else { return asked() };
+        let mut answers = answers.lock().unwrap_or_else(PoisonError::into_inner);
+        part(&mut answers).entry(path.to_owned()).or_insert_with(asked).clone()
+    }
+
+    /// Returns what is at a path. Devices and sockets are left out.
+    pub(super) fn entry(&self, path: &Path) -> Option<Entry> {
+        self.answer(path, |all| &all.entries, |all| &mut all.entries, entry)
+    }
+
+    /// Returns the names in a folder, in order. A folder that cannot be read is empty.
+    pub(super) fn names(&self, folder: &Path) -> Vec<String> {
+        self.answer(folder, |all| &all.folders, |all| &mut all.folders, names)
+    }
+
+    /// Returns the bytes of a file. A file that cannot be read is empty.
+    pub fn read(&self, file: &Path) -> Vec<u8> {
+        self.answer(file, |all| &all.files, |all| &mut all.files, |file| fs::read(file).unwrap_or_default())
+    }
+}
+
+fn entry(path: &Path) -> Option<Entry> {
+    let about = fs::symlink_metadata(path).ok()?;
+    if about.is_symlink() {
+        let link = fs::read_link(path).ok()?.into_os_string().into_string().ok()?;
+        let target = fs::metadata(path).ok();
+        let (is_folder, size) = target.map(|target| (target.is_dir(), target.len())).unwrap_or_default();
+        return Some(Entry { link: Some(link), is_folder, size });
+    }
+    let is_known = about.is_dir() || about.is_file();
+    is_known.then(|| Entry { link: None, is_folder: about.is_dir(), size: about.len() })
+}
+
+fn names(folder: &Path) -> Vec<String> {
+    let entries = fs::read_dir(folder).into_iter().flatten().flatten();
+    let mut names: Vec<String> = entries.filter_map(|entry| entry.file_name().into_string().ok()).collect();
+    names.sort();
+    names
+}

@@ -1,0 +1,276 @@
+//! Interrupts goroutines, and tasks of tokio, at *points*: before they use a lock, a channel, an atomic value or the like.
+//!
+//! An interrupted goroutine continues when all others wait. A program without data races has no behaviour that needs an
+//! interruption at another place.
+//!
+//! | file | contents |
+//! |---|---|
+//! | `strategy` | the ways to choose interruptions |
+//! | `story` | the steps around each interruption |
+
+mod story;
+mod strategy;
+
+pub use story::{Step, StepKind};
+pub use strategy::{Choice, PointId, Strategy};
+
+use crate::chance::{Chance, Purpose};
+use raftbox_event::covered::Covered;
+use std::collections::{BTreeMap, BTreeSet};
+use story::Story;
+
+/// The number of groups of call sites in [`Strategy::Sites`].
+const GROUPS: u64 = 4;
+/// The number of points, of all goroutines, for which one keeps a low priority. Longer starvation makes correct tests time out.
+const DEMOTION: u64 = 500;
+/// The packages of Go whose own locks and channels are no points: they would only dilute the search.
+const QUIET: [&str; 16] = [
+    "crypto", "encoding", "fmt", "internal", "log", "math", "os", "reflect", "regexp", "runtime", "strings", "sync",
+    "syscall", "testing", "time", "unique",
+];
+/// The packages whose points have the line of their caller in a story.
+const HELPERS: [&str; 2] = ["context", "io"];
+
+/// The wishes of a caller for one run.
+#[derive(Clone, Debug, Default)]
+pub struct Plan {
+    /// The interruptions, if the seed does not choose them.
+    pub choice: Option<Choice>,
+    /// Whether the report lists the interruptions.
+    pub lists: bool,
+    /// Whether the report has a story.
+    pub tells: bool,
+}
+
+/// The interruptions of a run.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct Report {
+    /// The coverage.
+    pub covered: BTreeSet<Covered>,
+    /// The points with an interruption.
+    pub points: Vec<PointId>,
+    /// The story.
+    pub story: Vec<Step>,
+}
+
+/// A point that a goroutine has reached.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct Point<'a> {
+    pub(crate) task: u64,
+    pub(crate) site: u64,
+    /// The address of the lock or channel, or 0.
+    pub(crate) object: u64,
+    /// Its use, such as `Mutex.Lock`.
+    pub(crate) action: &'a [u8],
+    /// Whether another goroutine is ready that was not interrupted.
+    pub(crate) others_are_ready: bool,
+    /// Whether an interruption would let anything else run.
+    pub(crate) is_contended: bool,
+}
+
+/// The answer to a goroutine at a point. `host/toolchain/go/points.go` has the same numbers.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Decision {
+    Continue = 0,
+    Interrupt = 1,
+    /// It must describe its stack, and ask again.
+    Describe = 2,
+    /// It need not ask again at this call site.
+    Ignore = 3,
+    /// As `Describe`, but without files and lines, which are slow to find.
+    Name = 4,
+}
+
+#[derive(Clone, Copy, Debug, Default)]
+struct Task {
+    points: u64,
+    /// The number of its points at which another goroutine could run.
+    contended: u64,
+    /// The number of points of the run up to which it has a low priority.
+    demoted_until: u64,
+}
+
+/// Decides at each point of a run.
+#[derive(Debug)]
+pub(crate) struct Interrupter {
+    strategy: Strategy,
+    seed: u64,
+    chance: Chance,
+    wanted: BTreeSet<PointId>,
+    lists: bool,
+    /// The number of points so far.
+    points: u64,
+    tasks: BTreeMap<u64, Task>,
+    /// The interrupted goroutines.
+    held: BTreeSet<u64>,
+    /// Whether each known call site is ignored.
+    sites: BTreeMap<u64, bool>,
+    /// The goroutine and the call site of the last use of each object.
+    objects: BTreeMap<u64, (u64, u64)>,
+    /// The number of visits of each call site, or pair of them.
+    visits: BTreeMap<(u64, u64), u64>,
+    /// The call site that the program describes, whether its object is a context, and the line for the story.
+    described: Option<(u64, bool, String)>,
+    story: Option<Story>,
+    report: Report,
+}
+
+impl Interrupter {
+    pub(crate) fn new(plan: &Plan, drawn: Strategy, seed: u64) -> Self {
+        let (strategy, wanted) = match &plan.choice {
+            None => (drawn, BTreeSet::new()),
+            Some(Choice::Drawn(strategy)) => (*strategy, BTreeSet::new()),
+            Some(Choice::At(points)) => (Strategy::None, points.iter().copied().collect()),
+        };
+        Self {
+            strategy,
+            seed,
+            chance: Chance::new(seed, Purpose::Interrupt),
+            wanted,
+            lists: plan.lists,
+            points: 0,
+            tasks: BTreeMap::new(),
+            held: BTreeSet::new(),
+            sites: BTreeMap::new(),
+            objects: BTreeMap::new(),
+            visits: BTreeMap::new(),
+            described: None,
+            story: plan.tells.then(Story::default),
+            report: Report::default(),
+        }
+    }
+
+    /// Whether the program must report its points.
+    pub(crate) fn is_active(&self) -> bool {
+        self.strategy != Strategy::None || !self.wanted.is_empty()
+    }
+
+    /// Whether steps need their places.
+    pub(crate) fn tells(&self) -> bool {
+        self.story.is_some()
+    }
+
+    /// A goroutine has reached a point.
+    pub(crate) fn reach(&mut self, point: Point<'_>) -> Decision {
+        let place = match (self.sites.get(&point.site), self.described.take()) {
+            (Some(true), _) => return Decision::Ignore,
+            (_, Some((.., place))) => place,
+            (Some(false), None) if !self.tells() => String::new(),
+            (_, None) => {
+                self.described = Some((point.site, point.action.starts_with(b"Context."), String::new()));
+                return if self.tells() { Decision::Describe } else { Decision::Name };
+            }
+        };
+        self.decide(Point { is_contended: point.is_contended || !self.held.is_empty(), ..point }, place)
+    }
+
+    /// Takes a call on the stack of a goroutine, the innermost first. Returns whether its caller is wanted too.
+    pub(crate) fn frame(&mut self, function: &str, file: &str, line: u32) -> bool {
+        let Some((site, is_context, place)) = &mut self.described else { return false };
+        let package = function.split(['.', '/']).next().unwrap_or_default();
+        let is_quiet = QUIET.contains(&package);
+        let is_ignored = *self.sites.entry(*site).or_insert(is_quiet || package == "context" && !*is_context);
+        if !is_quiet && self.story.is_some() {
+            *place = format!("{}:{line}", file.rsplit('/').next().unwrap_or(file));
+        }
+        !is_ignored && self.tells() && (is_quiet || HELPERS.contains(&package) || file == "<autogenerated>")
+    }
+
+    /// Decides at a point that is not ignored.
+    pub(crate) fn decide(&mut self, point: Point<'_>, place: String) -> Decision {
+        let Point { task, site, object, .. } = point;
+        self.held.remove(&task);
+        let state = self.tasks.entry(task).or_default();
+        (state.points, self.points) = (state.points + 1, self.points + 1);
+        let id = (task, state.points);
+        let before = (object != 0).then(|| self.objects.insert(object, (task, site))).flatten();
+        let interrupts =
+            point.is_contended && (self.wanted.contains(&id) || self.draw(&point, before.map(|(_, site)| site)));
+        let covered = &mut self.report.covered;
+        covered.extend(before.filter(|(other, _)| *other != task).map(|(_, first)| Covered::Order(first, site)));
+        covered.extend(point.is_contended.then_some(Covered::Reached(site)));
+        if let Some(story) = &mut self.story {
+            story.add(&point, place, interrupts);
+        }
+        if !interrupts {
+            return Decision::Continue;
+        }
+        covered.insert(Covered::Interrupted(site));
+        self.held.insert(task);
+        self.report.points.extend(self.lists.then_some(id));
+        Decision::Interrupt
+    }
+
+    /// Draws whether to interrupt. `before` is the call site of the last use of the object.
+    ///
+    /// The chances fall with each visit. So the first rounds of a loop get most interruptions, and the length of the run need
+    /// not be known.
+    fn draw(&mut self, point: &Point<'_>, before: Option<u64>) -> bool {
+        let mut visit = |key| *self.visits.entry(key).and_modify(|count| *count += 1).or_insert(1);
+        match self.strategy {
+            Strategy::None => false,
+            Strategy::OneIn(count) => self.chance.below(count.into()) == 0,
+            Strategy::Priorities => {
+                let task = self.tasks.entry(point.task).or_default();
+                task.contended += 1;
+                let changes = self.chance.below(2 * task.contended + 2) == 0;
+                if changes {
+                    task.demoted_until = self.points + DEMOTION;
+                }
+                changes || self.points < task.demoted_until && point.others_are_ready
+            }
+            Strategy::Sites => {
+                let turn = self.seed / strategy::SITES_EVERY;
+                let group = Chance::keyed(turn / GROUPS, Purpose::Interrupt, [point.site, 0, 0]).below(GROUPS);
+                group == turn % GROUPS && self.chance.below(visit((0, point.site)) + 2) < 3
+            }
+            Strategy::Pairs => before.is_some_and(|before| self.chance.below(visit((before, point.site)) + 3) < 2),
+        }
+    }
+
+    /// An interrupted goroutine continues.
+    pub(crate) fn resumed(&mut self, task: u64) {
+        self.held.remove(&task);
+        self.story.iter_mut().for_each(|story| story.resume(task));
+    }
+
+    pub(crate) fn finish(self) -> Report {
+        Report { story: self.story.map(Story::finish).unwrap_or_default(), ..self.report }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    /// The interruptions of one goroutine that passes 40 call sites, each with the object that `object` gives it.
+    fn interrupted(choice: &str, seed: u64, is_contended: bool, object: fn(u64) -> u64) -> Vec<u64> {
+        let plan = Plan { choice: choice.parse().ok(), lists: true, tells: false };
+        let mut interrupter = Interrupter::new(&plan, Strategy::of(seed), seed);
+        for site in 1..=40 {
+            let point =
+                Point { task: 7, site, object: object(site), action: b"", others_are_ready: true, is_contended };
+            interrupter.decide(point, String::new());
+        }
+        interrupter.finish().points.into_iter().map(|(_, number)| number).collect()
+    }
+
+    #[test]
+    fn sixteen_seeds_interrupt_each_call_site_once() {
+        let seeds = (16..32).filter(|seed| Strategy::of(*seed) == Strategy::Sites);
+        let mut all: Vec<u64> = seeds.flat_map(|seed| interrupted("", seed, true, |_| 0)).collect();
+        all.sort_unstable();
+        assert_eq!(all, Vec::from_iter(1..=40));
+    }
+
+    #[test]
+    fn each_strategy_interrupts_only_its_points() {
+        assert_eq!(interrupted("7:3,8:4,7:9", 1, true, |_| 0), [3, 9]);
+        assert_eq!([true, false].map(|is_contended| interrupted("1/1", 1, is_contended, |_| 0).len()), [40, 0]);
+        assert_eq!(interrupted("pairs", 1, true, |site| site).len(), 0);
+        assert!(interrupted("pairs", 1, true, |_| 1).len() > 10);
+        let demoted: Vec<_> =
+            (0..20).map(|seed| interrupted("priorities", seed, true, |_| 0)).filter(|all| !all.is_empty()).collect();
+        assert!(demoted.len() > 10 && demoted.iter().all(|all| *all == Vec::from_iter(all[0]..=40)), "{demoted:?}");
+    }
+}

@@ -1,0 +1,79 @@
+//! The machine of a program in a cluster, as the calls of the program use it.
+//!
+//! | implementation | use |
+//! |---|---|
+//! | [`Simulated`] | all runs of clusters |
+//! | [`Released`] | saved runs of release 0.1.1 |
+
+use crate::clock::Clock;
+use crate::errno::Answer;
+use crate::files::{Files, NodeId, Rename};
+use crate::network::Network;
+use crate::simulated::Simulated;
+pub(crate) use crate::tcp::{Address, SocketId};
+use crate::v0_1_1::Released;
+
+/// The machine of a program.
+pub(crate) trait Machine: Send {
+    /// Ends a turn. The program continues at `until`, or at the next input.
+    fn suspend(&mut self, now: u64, until: u64, printed: Vec<u8>) -> Answer;
+    /// Begins a turn, and returns its time.
+    fn resume(&mut self, clock: &mut Clock) -> Answer<u64>;
+    /// Returns the machine if it is one of a simulated cluster.
+    fn into_simulated(self: Box<Self>) -> Option<Box<Simulated>> {
+        None
+    }
+    /// Returns the machine if it is one of release 0.1.1.
+    fn into_released(self: Box<Self>) -> Option<Box<Released>> {
+        None
+    }
+    /// Whether the program has worked so long that others must have their turn.
+    fn is_over(&self, _clock: &Clock) -> bool {
+        false
+    }
+    /// Prints bytes now. Returns `false` if the output is passed on at the end of the turn.
+    fn print(&mut self, _bytes: &[u8]) -> Answer<bool> {
+        Ok(false)
+    }
+
+    /// Writes to a file, before it changes in memory.
+    fn write(&mut self, files: &mut Files, node: NodeId, at: u64, bytes: &[u8], clock: &mut Clock) -> Answer;
+    /// Sets the length of a file, before it changes in memory.
+    fn resize(&mut self, _files: &mut Files, _node: NodeId, _len: u64) -> Answer {
+        Ok(())
+    }
+    /// A name is about to change.
+    fn begin_rename(&mut self, _clock: &mut Clock) -> Answer {
+        Ok(())
+    }
+    /// Names have changed.
+    fn renamed(&mut self, _files: &mut Files, _change: Rename) -> Answer {
+        Ok(())
+    }
+    /// Begins to make a file durable. Returns the number of the answer, or `None` if it is done.
+    fn sync(&mut self, files: &mut Files, node: NodeId, clock: &mut Clock) -> Answer<Option<u64>>;
+    /// Takes the answer with this number, if it is there.
+    fn synced(&mut self, _number: u64) -> Option<Answer> {
+        None
+    }
+    /// Whether the answer with this number is there.
+    fn is_synced(&self, _number: u64) -> bool {
+        true
+    }
+    /// Whether writes to a file that was opened with `O_SYNC` wait for the disk.
+    fn has_synchronous_writes(&self) -> bool {
+        true
+    }
+
+    /// Returns the sockets of the machine.
+    fn network(&mut self) -> &mut dyn Network;
+    /// Returns the signal that has arrived since the last call.
+    fn take_signal(&mut self) -> Option<u8> {
+        None
+    }
+}
+
+/// The signal that ends a program at once.
+pub(crate) const SIGKILL: u8 = 9;
+/// The signal that asks a program to end.
+pub(crate) const SIGTERM: u8 = 15;

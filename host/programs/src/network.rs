@@ -1,0 +1,130 @@
+//! The sockets of a machine, as the calls of a program use them. A program without a cluster reaches only its own machine.
+
+use crate::clock::Clock;
+use crate::errno::{Answer, Errno};
+use crate::tcp::{Address, Ip, LOCALHOST, SocketId, SocketOption, Sockets, is_loopback};
+use crate::udp::Udp;
+
+/// The sockets of a machine.
+pub(crate) trait Network {
+    /// Listens at an address. Port 0 means a free one.
+    fn listen(&mut self, at: Address) -> Answer<SocketId>;
+    /// Connects to an address, from a free port unless `from` has one. The answer comes later.
+    fn dial(&mut self, from: Address, to: Address, now: u64) -> Answer<SocketId>;
+    /// Returns the result of `dial`.
+    fn connected(&mut self, socket: SocketId) -> Answer;
+    /// Accepts a connection.
+    fn accept(&mut self, listener: SocketId) -> Answer<SocketId>;
+    /// Returns the address of one end.
+    fn address(&mut self, socket: SocketId, is_remote: bool) -> Answer<Address>;
+    /// Whether a read or a write returns at once.
+    fn is_ready(&self, socket: SocketId, writes: bool) -> bool;
+    /// Takes up to `most` bytes that have arrived.
+    fn receive(&mut self, socket: SocketId, most: usize, now: u64) -> Answer<Vec<u8>>;
+    /// Sends bytes, as far as there is room.
+    fn send(&mut self, socket: SocketId, bytes: &[u8], clock: &mut Clock) -> Answer<usize>;
+    /// Ends one direction, or both.
+    fn shut_down(&mut self, socket: SocketId, reads: bool, writes: bool, now: u64) -> Answer;
+    /// Closes a listener or a connection.
+    fn close(&mut self, socket: SocketId, now: u64);
+    /// Sets an option of a connection. See `host/toolchain/go/options.go` for the numbers.
+    fn set_option(&mut self, _socket: SocketId, _option: u32, _value: u64) -> Answer {
+        Err(Errno::NotSupported.into())
+    }
+    /// Returns the UDP sockets.
+    fn udp(&mut self) -> Answer<&mut Udp> {
+        Err(Errno::NotSupported.into())
+    }
+}
+
+/// The TCP and the UDP of a machine.
+pub(crate) struct Stack {
+    own: Ip,
+    pub(crate) tcp: Sockets,
+    pub(crate) udp: Udp,
+}
+
+impl Stack {
+    /// Creates the sockets of a machine with an address, in one of its boots.
+    pub(crate) fn new(own: Ip, boot: u32) -> Self {
+        Self { own, tcp: Sockets::new(own, boot), udp: Udp::new(own) }
+    }
+}
+
+/// Returns the option with a number, as the changed copies of Go's files have it. Times are in nanoseconds.
+fn socket_option(option: u32, value: u64) -> Option<SocketOption> {
+    let size = || usize::try_from(value).unwrap_or(usize::MAX);
+    let small = || u32::try_from(value).unwrap_or(u32::MAX);
+    Some(match option {
+        1 => SocketOption::Keepalive(value != 0),
+        2 => SocketOption::KeepaliveIdle(value),
+        3 => SocketOption::KeepaliveInterval(value),
+        4 => SocketOption::KeepaliveCount(small()),
+        // 0 is the default, and other values are one more than the number of seconds.
+        5 => SocketOption::Linger(small().checked_sub(1)),
+        6 => SocketOption::NoDelay(value != 0),
+        7 => SocketOption::ReadBuffer(size()),
+        8 => SocketOption::WriteBuffer(size()),
+        9 => SocketOption::UserTimeout(value),
+        _ => return None,
+    })
+}
+
+impl Network for Stack {
+    fn listen(&mut self, at: Address) -> Answer<SocketId> {
+        self.tcp.listen(at)
+    }
+
+    fn dial(&mut self, from: Address, to: Address, now: u64) -> Answer<SocketId> {
+        if self.own == LOCALHOST && to.ip != 0 && !is_loopback(to.ip) {
+            return Err(Errno::Unreachable.into());
+        }
+        self.tcp.dial(Some(from), to, now)
+    }
+
+    fn connected(&mut self, socket: SocketId) -> Answer {
+        self.tcp.connected(socket)
+    }
+
+    fn accept(&mut self, listener: SocketId) -> Answer<SocketId> {
+        self.tcp.accept(listener)
+    }
+
+    fn address(&mut self, socket: SocketId, is_remote: bool) -> Answer<Address> {
+        let ends = if Udp::owns(socket) { self.udp.addresses(socket) } else { self.tcp.addresses(socket) };
+        Ok(ends?[usize::from(is_remote)])
+    }
+
+    fn is_ready(&self, socket: SocketId, writes: bool) -> bool {
+        match (Udp::owns(socket), writes) {
+            (true, _) => writes || self.udp.is_readable(socket),
+            (false, true) => self.tcp.is_writable(socket),
+            (false, false) => self.tcp.is_readable(socket),
+        }
+    }
+
+    fn receive(&mut self, socket: SocketId, most: usize, now: u64) -> Answer<Vec<u8>> {
+        if Udp::owns(socket) { Ok(self.udp.read(socket, most)?.1) } else { self.tcp.read(socket, most, now) }
+    }
+
+    fn send(&mut self, socket: SocketId, bytes: &[u8], clock: &mut Clock) -> Answer<usize> {
+        if Udp::owns(socket) { self.udp.write(socket, None, bytes) } else { self.tcp.write(socket, bytes, clock.now) }
+    }
+
+    fn shut_down(&mut self, socket: SocketId, reads: bool, writes: bool, now: u64) -> Answer {
+        self.tcp.shut_down(socket, reads, writes, now)
+    }
+
+    fn close(&mut self, socket: SocketId, now: u64) {
+        if Udp::owns(socket) { self.udp.close(socket) } else { self.tcp.close(socket, now) }
+    }
+
+    fn set_option(&mut self, socket: SocketId, option: u32, value: u64) -> Answer {
+        let option = socket_option(option, value).ok_or(Errno::NotSupported)?;
+        if Udp::owns(socket) { Ok(()) } else { self.tcp.set(socket, option) }
+    }
+
+    fn udp(&mut self) -> Answer<&mut Udp> {
+        Ok(&mut self.udp)
+    }
+}

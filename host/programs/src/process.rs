@@ -1,0 +1,326 @@
+//! A running program: its clock, random numbers, files and output.
+
+use crate::chance::{Chance, Purpose};
+use crate::clock::{Clock, START, Skew};
+use crate::errno::{Answer, Errno, Stop};
+use crate::files::{Descriptor, Descriptors, Files, NodeId, Place, Rename};
+use crate::interrupt::Interrupter;
+use crate::machine::Machine;
+use crate::machine::SIGTERM;
+use crate::network::{Network, Stack};
+use crate::schedule::{Order, Schedule};
+use crate::tcp::LOCALHOST;
+use crate::work::Work;
+use crate::{Ending, Settings};
+use std::collections::BTreeSet;
+use std::sync::atomic::{AtomicBool, Ordering};
+
+/// The time by which `sched_yield` moves the clock, in nanoseconds. A program that waits in a loop needs few rounds then.
+const YIELD: u64 = 20_000;
+/// The most bytes of output. A program that prints more is ended.
+const OUTPUT_BYTES_MAX: usize = 64 << 20;
+
+/// The reaction of a program to SIGTERM.
+#[derive(Clone, Copy, Debug)]
+pub(crate) enum OnSigterm {
+    Exit,
+    Ignore,
+    /// It wants a byte in the pipe with this descriptor.
+    Write(u32),
+}
+
+/// Everything that a program can reach.
+pub(crate) struct Process {
+    pub(crate) memory: Option<wasmtime::Memory>,
+    pub(crate) clock: Clock,
+    schedule: Schedule,
+    random: Chance,
+    order: Chance,
+    pub(crate) interrupter: Interrupter,
+    /// Whether the next look at the clock is due to an interruption, and so takes no time.
+    pub(crate) is_switching: bool,
+    pub(crate) files: Files,
+    pub(crate) descriptors: Descriptors,
+    /// The arguments, each with a final 0.
+    pub(crate) args: Vec<Vec<u8>>,
+    /// The environment as `NAME=VALUE`, each with a final 0.
+    pub(crate) environment: Vec<Vec<u8>>,
+    pub(crate) output: Vec<u8>,
+    /// The unsupported calls that were reported.
+    pub(crate) unsupported: BTreeSet<&'static str>,
+    pub(crate) ending: Option<Ending>,
+    /// The rights of the next file or folder that the program creates, if it says so.
+    pub(crate) create_mode: Option<u16>,
+    /// Whether the program sees what release 0.1.1 showed it.
+    pub(crate) is_released_0_1_1: bool,
+    /// Whether the clock fails now, so that the program ends itself and prints its stacks.
+    pub(crate) is_ending: bool,
+    pub(crate) work: Work,
+    /// The virtual time at which the program is ended.
+    deadline: u64,
+    /// Whether the user ends the run.
+    ends: Option<&'static AtomicBool>,
+    /// The machine of the program, if it runs in a cluster.
+    pub(crate) machine: Option<Box<dyn Machine>>,
+    /// The sockets of a program without a cluster.
+    loopback: Stack,
+    pub(crate) on_sigterm: OnSigterm,
+}
+
+impl Process {
+    /// Creates a program that has not started yet.
+    pub(crate) fn new(settings: &Settings, seed: u64, schedule: Schedule) -> Answer<Self> {
+        let terminated = |text: &str| [text.as_bytes(), b"\0"].concat();
+        let environment = settings.environment.iter().map(|(name, value)| terminated(&format!("{name}={value}")));
+        Ok(Self {
+            memory: None,
+            clock: Clock::new(START, Skew::default(), seed),
+            schedule,
+            random: Chance::new(seed, Purpose::Program),
+            order: Chance::new(seed, Purpose::Order),
+            interrupter: Interrupter::new(&settings.interrupt, schedule.interrupt, seed),
+            files: settings.files()?,
+            descriptors: Descriptors::new(),
+            args: settings.args.iter().map(|arg| terminated(arg)).collect(),
+            environment: environment.collect(),
+            output: Vec::new(),
+            unsupported: BTreeSet::new(),
+            ending: None,
+            create_mode: None,
+            is_released_0_1_1: settings.is_released_0_1_1,
+            is_ending: false,
+            is_switching: false,
+            work: Work::new(settings.work),
+            deadline: START.saturating_add(settings.timeout),
+            ends: settings.ends,
+            machine: None,
+            loopback: Stack::new(LOCALHOST, 1),
+            on_sigterm: OnSigterm::Exit,
+        })
+    }
+
+    /// Returns the sockets of the machine, and its clock.
+    pub(crate) fn network(&mut self) -> (&mut dyn Network, &mut Clock) {
+        match &mut self.machine {
+            Some(machine) => (machine.network(), &mut self.clock),
+            None => (&mut self.loopback, &mut self.clock),
+        }
+    }
+
+    /// Whether the user has ended the run.
+    pub(crate) fn is_interrupted(&self) -> bool {
+        self.ends.is_some_and(|ends| ends.load(Ordering::Relaxed))
+    }
+
+    /// Looks at a clock, which moves it.
+    pub(crate) fn look(&mut self, clock: u32) -> u64 {
+        let now =
+            if std::mem::take(&mut self.is_switching) { self.clock.now } else { self.clock.look(self.schedule.look) };
+        self.clock.skew.shown(clock, now)
+    }
+
+    /// Whether the next look at the monotonic clock can show this time.
+    pub(crate) fn may_be_due(&self, time: u64) -> bool {
+        time <= self.clock.now.saturating_add(self.schedule.look)
+    }
+
+    /// Returns the date that the clock of the program shows, without a look at it. Files have this time.
+    pub(crate) fn date(&self) -> u64 {
+        if self.is_released_0_1_1 { self.clock.now } else { self.clock.skew.shown(0, self.clock.now) }
+    }
+
+    /// Lets other threads run, of which there are none. Only time passes.
+    pub(crate) fn yield_now(&mut self) {
+        self.clock.now += YIELD;
+    }
+
+    /// Sleeps until a time. Nothing else can happen, so the clock jumps.
+    pub(crate) fn sleep(&mut self, until: u64) -> Answer {
+        if until == u64::MAX {
+            return Err(Stop::Ended(Ending::Deadlock));
+        }
+        if until > self.deadline {
+            return Err(Stop::Ended(Ending::Timeout));
+        }
+        self.clock.sleep(until, self.schedule.oversleep);
+        Ok(())
+    }
+
+    /// Writes to a file, and to the disk of the machine.
+    pub(crate) fn write(&mut self, node: NodeId, at: u64, bytes: &[u8]) -> Answer {
+        if let Some(machine) = &mut self.machine {
+            machine.write(&mut self.files, node, at, bytes, &mut self.clock)?;
+        }
+        self.files.write(node, at, bytes, self.date())
+    }
+
+    /// Sets the length of a file, also on the disk of the machine.
+    pub(crate) fn resize(&mut self, node: NodeId, len: u64) -> Answer {
+        if let Some(machine) = &mut self.machine {
+            machine.resize(&mut self.files, node, len)?;
+        }
+        self.files.resize(node, len, self.date())
+    }
+
+    /// The program asks to replace or to remove a name.
+    pub(crate) fn begin_rename(&mut self) -> Answer {
+        self.machine.as_mut().map_or(Ok(()), |machine| machine.begin_rename(&mut self.clock))
+    }
+
+    fn renamed(&mut self, change: impl FnOnce() -> Rename) -> Answer {
+        match &mut self.machine {
+            Some(machine) => machine.renamed(&mut self.files, change()),
+            None => Ok(()),
+        }
+    }
+
+    /// Creates an empty file.
+    pub(crate) fn create_file(&mut self, place: &Place) -> Answer<NodeId> {
+        let node = self.files.create_file(place, self.date())?;
+        let path = self.files.path_of(place);
+        self.renamed(|| Rename::File(path, 0))?;
+        Ok(node)
+    }
+
+    /// Creates a folder.
+    pub(crate) fn create_folder(&mut self, place: &Place) -> Answer<NodeId> {
+        let node = self.files.create_folder(place, self.date())?;
+        let path = self.files.path_of(place);
+        self.renamed(|| Rename::Folder(path))?;
+        Ok(node)
+    }
+
+    /// Sets the rights of a file or a folder, one of whose names is `place`.
+    pub(crate) fn set_mode(&mut self, node: NodeId, place: Option<&Place>, mode: u16) -> Answer {
+        if self.files.node(node).mode == mode {
+            return Ok(());
+        }
+        self.files.set_mode(node, mode);
+        if self.machine.is_none() {
+            return Ok(());
+        }
+        let path = place.map(|place| self.files.path_of(place)).or_else(|| self.files.path_to(node));
+        path.map_or(Ok(()), |path| self.renamed(|| Rename::Mode(path, mode)))
+    }
+
+    /// Creates a symbolic link.
+    pub(crate) fn create_link(&mut self, place: &Place, target: &str) -> Answer {
+        self.files.create_link(place, target, self.date())?;
+        let path = self.files.path_of(place);
+        self.renamed(|| Rename::Link(path, target.to_owned()))
+    }
+
+    /// Gives a file a second name.
+    pub(crate) fn create_name(&mut self, old: &Place, new: &Place) -> Answer {
+        self.files.create_name(old, new, self.date())?;
+        let paths = (self.files.path_of(old), self.files.path_of(new));
+        self.renamed(|| Rename::Name(paths.0, paths.1))
+    }
+
+    /// Removes a name. `is_folder` says whether it must be the name of a folder.
+    pub(crate) fn remove(&mut self, place: &Place, is_folder: bool) -> Answer {
+        self.files.remove(place, is_folder, self.date())?;
+        let path = self.files.path_of(place);
+        self.renamed(|| Rename::Remove(path, is_folder))
+    }
+
+    /// Replaces a name.
+    pub(crate) fn rename(&mut self, old: &Place, new: &Place) -> Answer {
+        let old_path = self.files.path_of(old);
+        self.files.rename(old, new, self.date())?;
+        let new_path = self.files.path_of(new);
+        self.renamed(|| Rename::Move(old_path, new_path))
+    }
+
+    /// Begins to make a file durable. Returns the number of the answer, or `None` if it is done.
+    pub(crate) fn sync(&mut self, node: NodeId) -> Answer<Option<u64>> {
+        match &mut self.machine {
+            Some(machine) => machine.sync(&mut self.files, node, &mut self.clock),
+            None => Ok(None),
+        }
+    }
+
+    /// Gives the turn back to the cluster, until a time or the next input.
+    pub(crate) fn suspend(&mut self, until: u64) -> Answer {
+        match &mut self.machine {
+            Some(machine) => machine.suspend(self.clock.now, until, std::mem::take(&mut self.output)),
+            None => Ok(()),
+        }
+    }
+
+    /// Processes the inputs from the cluster at the start of a turn.
+    pub(crate) fn resume(&mut self, until: u64) -> Answer {
+        let Some(machine) = &mut self.machine else { return Ok(()) };
+        let now = machine.resume(&mut self.clock)?;
+        if now >= until {
+            self.clock.sleep(until, self.schedule.oversleep);
+        }
+        self.clock.now = self.clock.now.max(now);
+        match machine.take_signal() {
+            None => Ok(()),
+            Some(SIGTERM) => self.terminate(),
+            Some(signal) => Err(Stop::Exit(128 + u32::from(signal))),
+        }
+    }
+
+    /// Delivers SIGTERM.
+    fn terminate(&mut self) -> Answer {
+        match self.on_sigterm {
+            OnSigterm::Exit => return Err(Stop::Exit(128 + u32::from(SIGTERM))),
+            OnSigterm::Ignore => {}
+            OnSigterm::Write(fd) => {
+                if let Ok(Descriptor::Pipe(end)) = self.descriptors.get(fd) {
+                    // If the pipe is full, the program has a signal to read already.
+                    drop(end.write(&[SIGTERM]));
+                }
+            }
+        }
+        Ok(())
+    }
+
+    /// Fills a buffer with random bytes.
+    pub(crate) fn fill(&mut self, room: &mut [u8]) {
+        self.random.fill(room);
+    }
+
+    /// Chooses which of the ready goroutines changes places with the newest one. 0 is the newest one itself.
+    pub(crate) fn reorder(&mut self, ready: u32) -> u32 {
+        match self.schedule.order {
+            Order::Queue => 0,
+            Order::Shuffled => {
+                u32::try_from(self.order.below(u64::from(ready) + 1)).expect("it is not above a number of 32 bits")
+            }
+        }
+    }
+
+    /// Prints bytes of the program.
+    pub(crate) fn print(&mut self, bytes: &[u8]) -> Answer {
+        if let Some(machine) = &mut self.machine
+            && machine.print(bytes)?
+        {
+            return Ok(());
+        }
+        if self.output.len() + bytes.len() > OUTPUT_BYTES_MAX {
+            return Err(Stop::Ended(Ending::Output));
+        }
+        self.output.extend_from_slice(bytes);
+        Ok(())
+    }
+
+    /// Prints a line of the host, on a line of its own.
+    pub(crate) fn say(&mut self, line: &str) {
+        if !self.output.is_empty() && !self.output.ends_with(b"\n") {
+            self.output.push(b'\n');
+        }
+        self.output.extend_from_slice(format!("raftbox: {line}\n").as_bytes());
+    }
+
+    /// Reports a call that the host does not support. The call fails.
+    pub(crate) fn refuse(&mut self, name: &'static str, test: Option<&str>) -> Answer {
+        if self.unsupported.insert(name) {
+            let place = test.map(|test| format!(" in {test}")).unwrap_or_default();
+            self.say(&format!("the program calls {name}{place}, which raftbox does not support; the call fails"));
+        }
+        Err(Errno::NotSupported.into())
+    }
+}

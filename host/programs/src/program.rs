@@ -1,0 +1,199 @@
+//! A compiled program, and its runs.
+
+use crate::clock::START;
+use crate::process::Process;
+use crate::schedule::Schedule;
+use crate::{Ending, Failure, Outcome, Settings, calls, client};
+use raftbox_sim::cache;
+use std::path::Path;
+use std::pin::Pin;
+use std::task::{Context, Poll, Waker};
+use wasmtime::{Config, Engine, InstancePre, Linker, Store, Strategy, Trap, WasmBacktrace};
+
+/// The bytes of native stack that a program may use. Go keeps its own stacks in memory, but its calls nest on this one too.
+/// Go's limit is below this one, so that deep recursion ends at the same call on every machine. Memory is used only for the
+/// part that a program reaches.
+const STACK_BYTES: usize = 1 << 29;
+/// The bytes of native stack for the functions of the host.
+const HOST_STACK_BYTES: usize = 1 << 20;
+/// The number of frames that an error shows.
+const FRAMES_MAX: usize = 24;
+
+/// A compiled program. Threads can share it.
+#[derive(Clone)]
+pub struct Program(Code);
+
+#[derive(Clone)]
+enum Code {
+    /// A module, linked for a run of its own and for a cluster.
+    Module {
+        alone: InstancePre<Process>,
+        in_cluster: InstancePre<Process>,
+    },
+    Client(client::Config),
+}
+
+/// The compiler that makes the machine code of a program. A seed gives the same run with each, except at the limits: they count
+/// the work of a copy differently, and their stack frames have different sizes.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Compiler {
+    /// Cranelift, which makes fast code.
+    Optimizing,
+    /// Winch, which compiles quickly.
+    Baseline,
+}
+
+fn config(compiler: Compiler) -> Config {
+    let mut config = Config::new();
+    config
+        .strategy(match compiler {
+            Compiler::Optimizing => Strategy::Cranelift,
+            Compiler::Baseline => Strategy::Winch,
+        })
+        .wasm_relaxed_simd(false)
+        .cranelift_nan_canonicalization(true)
+        .memory_init_cow(true)
+        .consume_fuel(true)
+        .async_stack_size(STACK_BYTES + HOST_STACK_BYTES)
+        .max_wasm_stack(STACK_BYTES);
+    config
+}
+
+impl Program {
+    /// Compiles a module, or loads it from the cache. The bytes can also be an [encoded client](client::Config::encode).
+    ///
+    /// # Errors
+    /// If the module is not a command for WASI preview 1.
+    pub fn new(bytes: &[u8], cache: Option<&Path>) -> Result<Self, Failure> {
+        Self::with_compiler(bytes, cache, Compiler::Optimizing)
+    }
+
+    /// Does the same as [`new`](Self::new), with this compiler.
+    ///
+    /// # Errors
+    /// If the module is not a command for WASI preview 1, or the compiler does not support it or this processor.
+    pub fn with_compiler(bytes: &[u8], cache: Option<&Path>, compiler: Compiler) -> Result<Self, Failure> {
+        if let Some(client) = client::Config::decode(bytes) {
+            return Ok(Self(Code::Client(client)));
+        }
+        let failure = |error: wasmtime::Error| Failure(format!("{error:#}"));
+        let engine = Engine::new(&config(compiler)).map_err(failure)?;
+        let module = cache::module(&engine, bytes, cache).map_err(failure)?;
+        if module.get_export("_start").is_none() || module.get_export("memory").is_none() {
+            return Err(Failure("the module is not a WASI command: it does not export `_start` and `memory`".into()));
+        }
+        let ready = |in_cluster| {
+            let mut linker = Linker::new(&engine);
+            calls::define(&mut linker, in_cluster)?;
+            calls::rust::define(&mut linker, &module)?;
+            linker.instantiate_pre(&module)
+        };
+        let (alone, in_cluster) = (ready(false).map_err(failure)?, ready(true).map_err(failure)?);
+        Ok(Self(Code::Module { alone, in_cluster }))
+    }
+
+    /// Runs the program from its start to its end.
+    ///
+    /// # Errors
+    /// If the machine has not enough memory, or a file of the settings does not exist.
+    pub fn run(&self, settings: &Settings, seed: u64, schedule: Schedule) -> Result<Outcome, Failure> {
+        let process = Process::new(settings, seed, schedule)
+            .map_err(|stop| Failure(format!("cannot provide the files of the program: {stop:?}")))?;
+        let mut execution = self.start(process, settings.hashes);
+        let Poll::Ready(ended) = run_turn(&mut execution) else {
+            return Err(Failure("the program waits for a cluster, but has none".into()));
+        };
+        let Ended { ending, mut process, memory, memory_bytes } = ended?;
+        if let Some(text) = ending.describe() {
+            process.say(&text);
+        }
+        Ok(Outcome {
+            ending,
+            time: process.clock.now - START,
+            looks: process.clock.looks,
+            output: process.output,
+            interruptions: process.interrupter.finish(),
+            memory,
+            memory_bytes,
+        })
+    }
+
+    /// Starts a process on a machine of a cluster.
+    pub(crate) fn start_in_cluster(&self, process: Process, plan: &client::Plan) -> Execution {
+        match &self.0 {
+            Code::Client(config) => client::start(config.clone(), plan.clone(), process),
+            Code::Module { .. } => self.start(process, false),
+        }
+    }
+
+    /// Starts a process. [`run_turn`] runs it. `hashes` says whether its memory is hashed at the end.
+    pub(crate) fn start(&self, process: Process, hashes: bool) -> Execution {
+        let Code::Module { alone, in_cluster } = &self.0 else {
+            return Box::pin(async { Err(Failure("a client needs a cluster".into())) });
+        };
+        let ready = if process.machine.is_some() { in_cluster.clone() } else { alone.clone() };
+        let execution = async move {
+            let mut store = Store::new(ready.module().engine(), process);
+            let work = store.data_mut().work.renew();
+            store.set_fuel(work)?;
+            let instance = ready.instantiate_async(&mut store).await?;
+            let memory = instance.get_memory(&mut store, "memory");
+            store.data_mut().memory = memory;
+            let start = instance.get_typed_func::<(), ()>(&mut store, "_start")?;
+            let called = start.call_async(&mut store, ()).await;
+            let ending = match (called, store.data_mut().ending.take()) {
+                (_, Some(ending)) => ending,
+                (Ok(()), None) => Ending::Exit(0),
+                (Err(error), None) => trapped(&error),
+            };
+            let memory = memory.map_or(&[][..], |memory| memory.data(&store));
+            let hash = if hashes { xxhash_rust::xxh3::xxh3_64(memory) } else { 0 };
+            let memory_bytes = memory.len() as u64;
+            Ok(Ended { ending, process: store.into_data(), memory: hash, memory_bytes })
+        };
+        Box::pin(async { execution.await.map_err(|error: wasmtime::Error| Failure(format!("{error:#}"))) })
+    }
+}
+
+/// A process that has ended.
+pub(crate) struct Ended {
+    pub(crate) ending: Ending,
+    pub(crate) process: Process,
+    /// A hash of its memory, if one was wanted.
+    pub(crate) memory: u64,
+    pub(crate) memory_bytes: u64,
+}
+
+/// A started process. It runs in turns, each until the process waits for its cluster.
+pub(crate) type Execution = Pin<Box<dyn Future<Output = Result<Ended, Failure>> + Send>>;
+
+/// Runs a process until it waits for its cluster, or ends.
+pub(crate) fn run_turn(execution: &mut Execution) -> Poll<Result<Ended, Failure>> {
+    execution.as_mut().poll(&mut Context::from_waker(Waker::noop()))
+}
+
+/// Ends a turn. The process continues with the next one.
+#[derive(Default)]
+pub(crate) struct EndOfTurn {
+    is_over: bool,
+}
+
+impl Future for EndOfTurn {
+    type Output = ();
+
+    fn poll(mut self: Pin<&mut Self>, _: &mut Context<'_>) -> Poll<()> {
+        if std::mem::replace(&mut self.is_over, true) { Poll::Ready(()) } else { Poll::Pending }
+    }
+}
+
+/// Returns the ending of a program that did not end by itself.
+fn trapped(error: &wasmtime::Error) -> Ending {
+    let frames = error.downcast_ref::<WasmBacktrace>().map(WasmBacktrace::frames).unwrap_or_default();
+    let names = frames.iter().filter_map(wasmtime::FrameInfo::func_name).take(FRAMES_MAX);
+    let stack = names.map(|name| format!("\n    {name}")).collect::<String>();
+    match error.downcast_ref::<Trap>() {
+        Some(Trap::OutOfFuel) => Ending::Endless(stack),
+        Some(trap) => Ending::Trap(format!("{trap}{stack}")),
+        None => Ending::Trap(format!("{error:#}")),
+    }
+}

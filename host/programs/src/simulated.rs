@@ -1,0 +1,344 @@
+//! A machine in a simulated cluster. The simulator carries its datagrams, holds its disk and rings its alarm.
+//!
+//! The files of a running program are in memory, as in the page cache of an operating system. Each change also goes to the
+//! simulated disk, where a crash can lose it.
+
+use crate::Ending;
+use crate::clock::{Clock, START, Skew};
+use crate::errno::{Answer, Errno, Stop};
+use crate::files::{Files, Journal, NodeId, Rename};
+use crate::machine::Machine;
+use crate::network::{Network, Stack};
+use crate::tcp;
+use raftbox_event::{Connection, NAMES_FILE};
+use raftbox_sim::engine::{self, Host as _};
+use raftbox_sim::world::program::Written;
+use raftbox_sim::world::turn::Turn;
+use std::collections::BTreeMap;
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+
+/// A microsecond in nanoseconds.
+const MICROSECOND: u64 = 1_000;
+/// The time after which a program that works gives others their turn.
+const TURN: u64 = 1_000 * MICROSECOND;
+/// The time after which a machine knows that nobody has an address: three unanswered questions of ARP.
+const NOBODY: u64 = 3_000_000 * MICROSECOND;
+/// The maximum length of a printed line. A longer line is split.
+const LINE_BYTES_MAX: usize = 64 << 10;
+
+/// The reason for a turn.
+#[derive(Debug)]
+pub(crate) enum Input {
+    /// The program starts, or its alarm rings.
+    Wake,
+    /// A datagram of another machine arrives.
+    Datagram(u32, Vec<u8>),
+    /// The disk answers a sync, with success or not.
+    Synced(u64, bool),
+    /// The program gets the signal with this number.
+    Signal(u8),
+}
+
+/// The data that a program and its node exchange between two turns.
+#[derive(Default)]
+pub(crate) struct Exchange {
+    pub(crate) turn: Option<Box<Turn>>,
+    pub(crate) input: Option<Input>,
+}
+
+/// An [`Exchange`] that the node can access while the program waits.
+#[derive(Clone, Default)]
+pub(crate) struct SharedExchange(Arc<Mutex<Exchange>>);
+
+impl SharedExchange {
+    /// Locks the exchange. The program and its node never run at the same time, so this never blocks.
+    pub(crate) fn lock(&self) -> MutexGuard<'_, Exchange> {
+        self.0.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+}
+
+impl From<engine::Stop> for Stop {
+    fn from(stop: engine::Stop) -> Self {
+        Self::Ended(match stop {
+            engine::Stop::Down => Ending::Crash,
+            engine::Stop::Forbidden(what) => Ending::Trap(what),
+        })
+    }
+}
+
+/// The addresses of all machines, each with its number.
+pub(crate) type Machines = Arc<[(u32, u32)]>;
+
+/// A machine.
+pub(crate) struct Simulated {
+    exchange: SharedExchange,
+    /// The current turn.
+    turn: Option<Box<Turn>>,
+    machines: Machines,
+    /// The addresses that no machine has, each with the time at which connections to it fail.
+    nobody: BTreeMap<u32, u64>,
+    stack: Stack,
+    /// A signal that has arrived, and that the program has not got yet.
+    signal: Option<u8>,
+    journal: Journal,
+    /// The answers of the disk that the program has not taken yet.
+    answers: BTreeMap<u64, bool>,
+    /// The time of the alarm, as the simulator knows it.
+    alarm: Option<u64>,
+    /// The time at which the turn began.
+    began: u64,
+    /// The incomplete last line of the output.
+    line: Vec<u8>,
+}
+
+impl Simulated {
+    /// Boots a machine, whose disk has the files of earlier boots.
+    pub(crate) fn boot(
+        mut turn: Box<Turn>,
+        exchange: SharedExchange,
+        machines: Machines,
+        (own, boot): (u32, u32),
+        files: &mut Files,
+        clock: &mut Clock,
+    ) -> Self {
+        let names = turn.read_file(NAMES_FILE);
+        let journal = Journal::read(boot, &names, files, START);
+        for (node, file) in files.on_disk() {
+            files.load(node, turn.read_file(file));
+        }
+        let mut machine = Self {
+            exchange,
+            turn: Some(turn),
+            machines,
+            nobody: BTreeMap::new(),
+            stack: Stack::new(own, boot),
+            signal: None,
+            journal,
+            answers: BTreeMap::new(),
+            alarm: None,
+            began: 0,
+            line: Vec::new(),
+        };
+        clock.now = machine.begin(clock);
+        machine
+    }
+
+    fn turn(&mut self) -> &mut Turn {
+        self.turn.as_deref_mut().expect("it is there during a turn")
+    }
+
+    /// Begins a turn at the time of the simulator. The clock never goes back.
+    fn begin(&mut self, clock: &mut Clock) -> u64 {
+        let (steady, date) = (self.turn().steady(), self.turn().now());
+        let ahead = i64::try_from(i128::from(date) - i128::from(steady)).unwrap_or_default();
+        clock.skew = Skew::of_date(ahead.saturating_mul(MICROSECOND.cast_signed()));
+        self.began = clock.now.max(START + steady * MICROSECOND);
+        self.began
+    }
+
+    /// Returns the number of the machine with an address.
+    fn machine_at(&self, ip: u32) -> Option<u32> {
+        self.machines.iter().find(|(_, other)| *other == ip).map(|(machine, _)| *machine)
+    }
+
+    /// Passes what the sockets have done to the simulator.
+    fn flush(&mut self, now: u64) -> Result<(), engine::Stop> {
+        for (ip, datagram) in self.stack.tcp.take_datagrams(now).into_iter().chain(self.stack.udp.take_datagrams()) {
+            match self.machine_at(ip) {
+                Some(to) => self.turn().send_datagram(to, &datagram)?,
+                None => drop(self.nobody.entry(ip).or_insert(now + NOBODY)),
+            }
+        }
+        for tcp::Change { peer, port, news } in self.stack.tcp.take_changes() {
+            let change = match news {
+                tcp::News::Connected => Connection::Made,
+                tcp::News::Failed(Errno::Refused) => Connection::Refused,
+                tcp::News::Failed(Errno::TimedOut) => Connection::TimedOut,
+                tcp::News::Failed(_) => Connection::Reset,
+            };
+            if let Some(to) = self.machine_at(peer) {
+                self.turn().connection(to, port, change)?;
+            }
+        }
+        Ok(())
+    }
+
+    /// Ends a turn: the alarm rings at `until`, or when the sockets need it.
+    fn end(&mut self, now: u64, until: u64) -> Result<(), engine::Stop> {
+        self.flush(now)?;
+        let timers = self.nobody.values().copied().chain(self.stack.tcp.next_timer());
+        let next = timers.fold(until, u64::min);
+        let alarm = (next != u64::MAX).then(|| next.saturating_sub(START).div_ceil(MICROSECOND));
+        if alarm != self.alarm {
+            self.turn().wake_at(alarm.unwrap_or(u64::MAX))?;
+            self.alarm = alarm;
+        }
+        Ok(())
+    }
+
+    /// Records the printed lines.
+    fn lines(&mut self, bytes: &[u8]) -> Result<(), engine::Stop> {
+        for byte in bytes {
+            if *byte != b'\n' {
+                self.line.push(*byte);
+            }
+            if *byte == b'\n' || self.line.len() >= LINE_BYTES_MAX {
+                let line = std::mem::take(&mut self.line);
+                self.turn().print(&line)?;
+            }
+        }
+        Ok(())
+    }
+
+    /// The program has ended by itself. Its connections are closed, and the machine goes on.
+    pub(crate) fn exit(&mut self, code: u32, printed: &[u8], now: u64) -> Result<(), engine::Stop> {
+        self.lines(printed)?;
+        if !self.line.is_empty() {
+            self.lines(b"\n")?;
+        }
+        self.stack.tcp.close_all(now);
+        self.stack.udp.close_all();
+        self.end(now, u64::MAX)?;
+        self.turn().exit(code)
+    }
+
+    /// Takes a turn of a machine without a program.
+    pub(crate) fn idle(&mut self, clock: &mut Clock) -> Result<(), engine::Stop> {
+        clock.now = self.take_input(clock);
+        self.end(clock.now, u64::MAX)
+    }
+
+    /// Takes the turn and the input from the node.
+    fn take_input(&mut self, clock: &mut Clock) -> u64 {
+        let Exchange { turn, input } = std::mem::take(&mut *self.exchange.lock());
+        self.turn = turn;
+        let now = self.begin(clock);
+        match input {
+            Some(Input::Datagram(from, datagram)) => {
+                if let Some((_, ip)) = self.machines.iter().find(|(machine, _)| *machine == from) {
+                    self.stack.tcp.receive(*ip, &datagram, now);
+                    self.stack.udp.receive(*ip, &datagram);
+                }
+            }
+            Some(Input::Synced(number, is_done)) => drop(self.answers.insert(number, is_done)),
+            Some(Input::Signal(signal)) => self.signal = Some(signal),
+            Some(Input::Wake) => self.alarm = None,
+            None => {}
+        }
+        if self.stack.tcp.next_timer().is_some_and(|timer| timer <= now) {
+            self.stack.tcp.tick(now);
+        }
+        while let Some((ip, _)) = self.nobody.iter().find(|(_, at)| **at <= now).map(|(ip, at)| (*ip, *at)) {
+            self.nobody.remove(&ip);
+            self.stack.tcp.unreachable(ip, now);
+        }
+        now
+    }
+
+    /// Gives the turn back.
+    pub(crate) fn return_turn(&mut self) {
+        self.exchange.lock().turn = self.turn.take();
+    }
+
+    /// Returns the number of a file on the disk. A file that the machine had from the start gets one when it first changes.
+    fn disk_file(&mut self, files: &mut Files, node: NodeId) -> Answer<u32> {
+        if let Some(file) = files.disk_file(node) {
+            return Ok(file);
+        }
+        let file = self.journal.new_file();
+        let content = files.bytes(node)?.clone();
+        self.turn().provide_file(file, &content);
+        files.set_disk_file(node, file);
+        if let Some(path) = files.path_to(node) {
+            self.record(&Rename::File(path, file))?;
+        }
+        Ok(file)
+    }
+
+    fn record(&mut self, change: &Rename) -> Answer {
+        let (at, line) = self.journal.line(change);
+        Ok(self.turn().write_names(at, &line)?)
+    }
+}
+
+fn written(written: Written) -> Answer {
+    match written {
+        Written::Done => Ok(()),
+        Written::Failed => Err(Errno::Io.into()),
+        Written::Full => Err(Errno::NoSpace.into()),
+    }
+}
+
+impl Machine for Simulated {
+    fn into_simulated(self: Box<Self>) -> Option<Box<Simulated>> {
+        Some(self)
+    }
+
+    fn suspend(&mut self, now: u64, until: u64, printed: Vec<u8>) -> Answer {
+        self.lines(&printed)?;
+        self.end(now, until)?;
+        self.return_turn();
+        Ok(())
+    }
+
+    fn resume(&mut self, clock: &mut Clock) -> Answer<u64> {
+        Ok(self.take_input(clock))
+    }
+
+    fn is_over(&self, clock: &Clock) -> bool {
+        clock.now - self.began > TURN
+    }
+
+    fn print(&mut self, bytes: &[u8]) -> Answer<bool> {
+        self.lines(bytes)?;
+        Ok(true)
+    }
+
+    fn write(&mut self, files: &mut Files, node: NodeId, at: u64, bytes: &[u8], _: &mut Clock) -> Answer {
+        files.check_size(node, at.saturating_add(bytes.len() as u64))?;
+        let file = self.disk_file(files, node)?;
+        written(self.turn().write_file(file, at, bytes)?)
+    }
+
+    fn resize(&mut self, files: &mut Files, node: NodeId, len: u64) -> Answer {
+        files.check_size(node, len)?;
+        let file = self.disk_file(files, node)?;
+        written(self.turn().truncate_file(file, len)?)
+    }
+
+    fn renamed(&mut self, files: &mut Files, change: Rename) -> Answer {
+        let change = match change {
+            Rename::File(path, _) => {
+                let file = self.journal.new_file();
+                let place = files.find(crate::files::ROOT, &path, false)?;
+                files.set_disk_file(place.node()?, file);
+                Rename::File(path, file)
+            }
+            other => other,
+        };
+        self.record(&change)
+    }
+
+    fn sync(&mut self, files: &mut Files, node: NodeId, _: &mut Clock) -> Answer<Option<u64>> {
+        // A folder has no content of its own, and each sync covers the names.
+        let file = files.disk_file(node).unwrap_or(NAMES_FILE);
+        Ok(Some(self.turn().sync_file(file)?))
+    }
+
+    fn synced(&mut self, number: u64) -> Option<Answer> {
+        let is_done = self.answers.remove(&number)?;
+        Some(if is_done { Ok(()) } else { Err(Errno::Io.into()) })
+    }
+
+    fn is_synced(&self, number: u64) -> bool {
+        self.answers.contains_key(&number)
+    }
+
+    fn network(&mut self) -> &mut dyn Network {
+        &mut self.stack
+    }
+
+    fn take_signal(&mut self) -> Option<u8> {
+        self.signal.take()
+    }
+}

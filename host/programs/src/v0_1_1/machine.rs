@@ -1,0 +1,180 @@
+//! A machine of a cluster. It keeps its files, clock and sockets when the program ends.
+
+use super::cluster::{Member, Run};
+use super::context::{Input, Released, SharedExchange};
+use super::sockets::{MachineId, Packet, Sockets};
+use crate::chance::{Chance, Purpose};
+use crate::clock::{Clock, Skew};
+use crate::files::Files;
+use crate::process::Process;
+use crate::program::{Ended, Execution, run_turn};
+use crate::{Ending, Failure};
+use std::task::Poll;
+
+/// A machine.
+pub(super) struct Machine {
+    id: MachineId,
+    /// The seed of the program. Each start has a new one.
+    seed: u64,
+    /// The running program.
+    execution: Option<Execution>,
+    exchange: SharedExchange,
+    /// The time of the program. While the program works, it is ahead of the cluster.
+    now: u64,
+    /// The time of the next turn, unless an input comes earlier.
+    wakes_at: u64,
+    /// The number of starts of the program.
+    pub(super) boots: u32,
+    skew: Skew,
+    /// The files, while no program runs.
+    files: Option<Files>,
+    /// The sockets after the program has ended by itself. They refuse all connections. A crashed machine has none.
+    sockets: Option<Sockets>,
+    /// The inputs of a paused program.
+    missed: Option<Vec<Input>>,
+    /// Whether the machine crashes at a later effect of the program.
+    pub(super) has_pending_crash: bool,
+    /// Whether the disk had a fault since the program started.
+    pub(super) had_disk_fault: bool,
+}
+
+/// The result of a turn.
+#[derive(Default)]
+pub(super) struct TurnResult {
+    /// The packets of the program, with their times.
+    pub(super) sent: Vec<(u64, Packet)>,
+    pub(super) printed: Vec<u8>,
+    /// If the program ended: the ending, and the hash and the size of the memory.
+    pub(super) ended: Option<(Ending, u64, u64)>,
+    /// The time at the end of the turn.
+    pub(super) now: u64,
+}
+
+impl Machine {
+    pub(super) fn new(id: MachineId) -> Self {
+        Self {
+            id,
+            seed: 0,
+            execution: None,
+            exchange: SharedExchange::default(),
+            now: 0,
+            wakes_at: 0,
+            boots: 0,
+            skew: Skew::default(),
+            files: None,
+            sockets: None,
+            missed: None,
+            has_pending_crash: false,
+            had_disk_fault: false,
+        }
+    }
+
+    pub(super) fn is_running(&self) -> bool {
+        self.execution.is_some()
+    }
+
+    /// Whether the machine has crashed, and answers no packets.
+    pub(super) fn is_down(&self) -> bool {
+        self.execution.is_none() && self.sockets.is_none()
+    }
+
+    /// Returns the time of the next turn, unless an input comes earlier.
+    pub(super) fn wakes_at(&self) -> Option<u64> {
+        (self.is_running() && self.missed.is_none()).then_some(self.wakes_at)
+    }
+
+    /// Starts the program. It finds the files of the previous run of the program.
+    pub(super) fn start(&mut self, member: &Member, run: &Run<'_>, now: u64) -> Result<(), Failure> {
+        let key = [self.id as u64, u64::from(self.boots), 0];
+        self.seed = Chance::keyed(run.seed, Purpose::Member, key).number();
+        let mut process = Process::new(&member.settings, self.seed, run.schedule)
+            .map_err(|stop| Failure(format!("cannot provide the files of {}: {stop:?}", member.name)))?;
+        process.clock = Clock::new(now, self.skew, self.seed);
+        if let Some(files) = self.files.take() {
+            process.files = files;
+        }
+        process.files.can_crash();
+        let sockets = Sockets::new(self.id, self.boots);
+        self.exchange = SharedExchange::default();
+        let (exchange, hosts) = (self.exchange.clone(), run.hosts.clone());
+        process.machine = Some(Box::new(Released::new(exchange, sockets, hosts, run.cluster.sync, self.seed)));
+        self.execution = Some(member.program.start(process, run.hashes));
+        self.boots += 1;
+        (self.now, self.wakes_at) = (now, now);
+        (self.sockets, self.missed) = (None, None);
+        (self.has_pending_crash, self.had_disk_fault) = (false, false);
+        Ok(())
+    }
+
+    pub(super) fn pause(&mut self) {
+        self.missed.get_or_insert_default();
+    }
+
+    /// Ends a pause, and returns the inputs since its start.
+    pub(super) fn resume(&mut self) -> Vec<Input> {
+        self.missed.take().unwrap_or_default()
+    }
+
+    /// Receives an input. The program takes a turn, unless it is paused.
+    pub(super) fn receive(&mut self, now: u64, input: Input) -> Result<TurnResult, Failure> {
+        let is_crash = matches!(input, Input::Crash(None));
+        if let (Some(missed), true, false) = (&mut self.missed, self.execution.is_some(), is_crash) {
+            missed.push(input);
+            return Ok(TurnResult::default());
+        }
+        match (input, &mut self.sockets) {
+            (input, _) if self.execution.is_some() => self.turn(now, vec![input]),
+            (Input::Packet(packet), Some(sockets)) => {
+                sockets.receive(packet, now);
+                Ok(TurnResult { sent: std::mem::take(&mut sockets.outbox), now, ..TurnResult::default() })
+            }
+            (Input::Clock { jump, drift }, _) => {
+                self.skew.set(now, jump, drift);
+                Ok(TurnResult::default())
+            }
+            _ => Ok(TurnResult::default()),
+        }
+    }
+
+    /// Runs the program until it waits.
+    pub(super) fn turn(&mut self, now: u64, inputs: Vec<Input>) -> Result<TurnResult, Failure> {
+        let Some(execution) = &mut self.execution else { return Ok(TurnResult::default()) };
+        let now = now.max(self.now);
+        {
+            let mut exchange = self.exchange.lock();
+            (exchange.now, exchange.inputs) = (now, inputs);
+        }
+        match run_turn(execution) {
+            Poll::Pending => {
+                let exchange = std::mem::take(&mut *self.exchange.lock());
+                (self.now, self.wakes_at) = (exchange.now, exchange.wakes_at);
+                Ok(TurnResult { sent: exchange.sent, printed: exchange.printed, ended: None, now: exchange.now })
+            }
+            Poll::Ready(ended) => Ok(self.end(ended?, now)),
+        }
+    }
+
+    /// Keeps the state of the machine after the program has ended.
+    fn end(&mut self, ended: Ended, now: u64) -> TurnResult {
+        let Ended { ending, mut process, memory, memory_bytes } = ended;
+        self.execution = None;
+        self.missed = None;
+        let now = process.clock.now.max(now);
+        self.skew = process.clock.skew;
+        let machine = process.machine.take().and_then(crate::machine::Machine::into_released);
+        let mut sockets = machine.map(|machine| machine.sockets);
+        if ending == Ending::Crash {
+            process.files.crash(&mut Chance::new(self.seed, Purpose::Disk));
+        } else {
+            process.files.close_all();
+            sockets.iter_mut().for_each(|sockets| sockets.close_all(now));
+            if let Some(text) = ending.describe() {
+                process.say(&text);
+            }
+        }
+        let sent = sockets.as_mut().map(|sockets| std::mem::take(&mut sockets.outbox)).unwrap_or_default();
+        self.sockets = sockets.filter(|_| ending != Ending::Crash);
+        self.files = Some(process.files);
+        TurnResult { sent, printed: process.output, ended: Some((ending, memory, memory_bytes)), now }
+    }
+}

@@ -1,0 +1,247 @@
+//! The cache folder: compiled modules, Go programs, and what the command unpacks.
+//!
+//! | path | contents |
+//! |---|---|
+//! | `*.cwasm` | compiled modules: compiling one takes much longer than running it |
+//! | `go/tests/*` | programs that Go built, so that it can reuse them |
+//! | `go/overlay-*` | changed copies of files of Go's standard library |
+//! | `rust-*` | the build of a Rust workspace |
+//! | `site-*` | the page and the broken nodes of a version of raftbox |
+//!
+//! [`trim`] keeps the folder below a limit. It removes the entries that were unused for the longest time, according to the
+//! times of their files. These times reach no run. Several processes can share the folder: a module is read in one piece,
+//! and everything else is [held](hold) while a process uses it.
+
+#![allow(clippy::disallowed_types, clippy::disallowed_methods, reason = "the age of cached files reaches no run")]
+
+use std::fs::{self, File, TryLockError};
+use std::hash::{DefaultHasher, Hash as _, Hasher as _};
+use std::io;
+use std::path::{Path, PathBuf};
+use std::time::SystemTime;
+use wasmtime::{Engine, Module};
+
+/// Compiles a module, or loads it from the cache. The name of a file is a hash of the module and of the settings of the
+/// engine. A cache that cannot be read or written costs only time.
+///
+/// # Errors
+/// If wasmtime cannot compile the module.
+pub fn module(engine: &Engine, bytes: &[u8], cache: Option<&Path>) -> wasmtime::Result<Module> {
+    let Some(folder) = cache else { return Module::new(engine, bytes) };
+    let mut settings = DefaultHasher::new();
+    engine.precompile_compatibility_hash().hash(&mut settings);
+    let name = format!("{:032x}-{:016x}.cwasm", xxhash_rust::xxh3::xxh3_128(bytes), settings.finish());
+    let file = folder.join(name);
+    if let Some(found) = load(engine, &file) {
+        mark_used(&file);
+        return Ok(found);
+    }
+    let module = Module::new(engine, bytes)?;
+    if let Ok(code) = module.serialize() {
+        // Other processes must never read an incomplete file, so it gets its name last.
+        let aside = file.with_extension(format!("{}.tmp", std::process::id()));
+        let sum = xxhash_rust::xxh3::xxh3_128(&code).to_le_bytes();
+        let kept = fs::create_dir_all(folder)
+            .and_then(|()| fs::write(&aside, [&sum, code.as_slice()].concat()))
+            .and_then(|()| fs::rename(&aside, &file));
+        if kept.is_err() {
+            drop(fs::remove_file(&aside));
+        }
+    }
+    Ok(module)
+}
+
+#[allow(unsafe_code, reason = "compiled code is trusted as far as the user's own cache folder is")]
+fn load(engine: &Engine, file: &Path) -> Option<Module> {
+    let kept = fs::read(file).ok()?;
+    let (sum, code) = kept.split_first_chunk::<16>()?;
+    if xxhash_rust::xxh3::xxh3_128(code).to_le_bytes() != *sum {
+        return None;
+    }
+    // SAFETY: `module` wrote these bytes from the output of wasmtime's own `serialize`, and the sum shows that they are
+    // complete. The folder belongs to the user. wasmtime checks that its version and settings are the same.
+    unsafe { Module::deserialize(engine, code) }.ok()
+}
+
+/// The kind of an entry.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub enum Kind {
+    /// A compiled module.
+    Module,
+    /// A program that Go built, or changed files of its standard library.
+    Go,
+    /// The page and the broken nodes.
+    Site,
+    /// The build of a Rust workspace.
+    Rust,
+}
+
+/// A file or folder in the cache, which is removed in one piece.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Entry {
+    /// Its path.
+    pub path: PathBuf,
+    /// Its kind.
+    pub kind: Kind,
+    /// The size of its files.
+    pub bytes: u64,
+    /// The time of its last use.
+    pub used: SystemTime,
+}
+
+/// The file whose time is that of the last use of a folder.
+const USED: &str = "used";
+/// The file that is locked while a process uses files of the cache by their paths.
+const LOCK: &str = "lock";
+
+/// Notes that a file or folder of the cache was used now. A failure only makes the entry look older.
+pub fn mark_used(path: &Path) {
+    let file = if path.is_dir() { File::create(path.join(USED)) } else { File::options().append(true).open(path) };
+    drop(file.and_then(|file| file.set_modified(SystemTime::now())));
+}
+
+/// Keeps other processes from removing Go programs and unpacked files, until the result is dropped. Returns `None` if the
+/// folder cannot be locked.
+#[must_use]
+pub fn hold(cache: &Path) -> Option<File> {
+    let file = lock(cache).ok()?;
+    file.lock_shared().ok()?;
+    Some(file)
+}
+
+fn lock(cache: &Path) -> io::Result<File> {
+    fs::create_dir_all(cache)?;
+    File::options().create(true).append(true).open(cache.join(LOCK))
+}
+
+/// Whether a process holds the cache. Otherwise, no other process can hold it until the result is dropped.
+fn is_held(cache: &Path) -> (bool, Option<File>) {
+    let Ok(file) = lock(cache) else { return (false, None) };
+    match file.try_lock() {
+        Ok(()) => (false, Some(file)),
+        Err(TryLockError::WouldBlock) => (true, None),
+        // Some network drives have no locks.
+        Err(TryLockError::Error(_)) => (false, None),
+    }
+}
+
+/// Returns the entries of the cache, the oldest first. Files of others are no entries.
+#[must_use]
+pub fn entries(cache: &Path) -> Vec<Entry> {
+    let list = |folder: &Path| fs::read_dir(folder).into_iter().flatten().flatten().map(|entry| entry.path());
+    let kind = |path: &Path| {
+        let name = path.file_name().unwrap_or_default().to_string_lossy();
+        let is_module = name.ends_with(".cwasm") || name.ends_with(".tmp");
+        let is_site = name.starts_with("site-") || name.starts_with(".site.");
+        let kinds = [(is_module, Kind::Module), (is_site, Kind::Site), (name.starts_with("rust-"), Kind::Rust)];
+        kinds.into_iter().find_map(|(is, kind)| is.then_some(kind))
+    };
+    let go = cache.join("go");
+    let overlays = list(&go).filter(|path| path.file_name().is_some_and(|name| name != "tests"));
+    let programs = list(&go.join("tests"));
+    let mut found: Vec<(PathBuf, Kind)> = overlays.chain(programs).map(|path| (path, Kind::Go)).collect();
+    found.extend(list(cache).filter_map(|path| kind(&path).map(|kind| (path, kind))));
+    let entry = |(path, kind): (PathBuf, Kind)| {
+        let (bytes, used) = measure(&path)?;
+        Some(Entry { path, kind, bytes, used })
+    };
+    let mut entries: Vec<Entry> = found.into_iter().filter_map(entry).collect();
+    entries.sort_by(|one, other| (one.used, &one.path).cmp(&(other.used, &other.path)));
+    entries
+}
+
+/// Returns the size of a file or folder, and the latest time of its files.
+fn measure(path: &Path) -> Option<(u64, SystemTime)> {
+    let about = fs::symlink_metadata(path).ok()?;
+    let time = about.modified().ok()?;
+    if !about.is_dir() {
+        return Some((about.len(), time));
+    }
+    let inner = fs::read_dir(path).ok()?.flatten().filter_map(|entry| measure(&entry.path()));
+    Some(inner.fold((0, time), |(bytes, time), (more, other)| (bytes + more, time.max(other))))
+}
+
+/// Removes the oldest entries until the others have at most `limit` bytes. Entries that another process may use stay.
+/// Returns the number of bytes that were removed.
+pub fn trim(cache: &Path, limit: u64) -> u64 {
+    let entries = entries(cache);
+    let mut left: u64 = entries.iter().map(|entry| entry.bytes).sum();
+    if left <= limit {
+        return 0;
+    }
+    let (before, (is_held, _lock)) = (left, is_held(cache));
+    for entry in entries.iter().filter(|entry| !is_held || entry.kind == Kind::Module) {
+        if left <= limit {
+            break;
+        }
+        if remove(&entry.path) {
+            left -= entry.bytes;
+        }
+    }
+    before - left
+}
+
+/// Removes a file or folder. Returns `false` if it is still there.
+fn remove(path: &Path) -> bool {
+    let removed = if path.is_dir() { fs::remove_dir_all(path) } else { fs::remove_file(path) };
+    removed.is_ok() || !path.exists()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use std::time::Duration;
+
+    /// A cache with entries of 100 bytes each, the first one used most recently.
+    fn cache(names: &[&str]) -> tempfile::TempDir {
+        let folder = tempfile::tempdir().unwrap();
+        for (age, name) in (1..).zip(names) {
+            let path = folder.path().join(name);
+            fs::create_dir_all(path.parent().unwrap()).unwrap();
+            fs::write(&path, [0; 100]).unwrap();
+            let time = SystemTime::now() - Duration::from_secs(age * 3600);
+            File::options().append(true).open(&path).unwrap().set_modified(time).unwrap();
+        }
+        folder
+    }
+
+    fn left(folder: &tempfile::TempDir) -> Vec<String> {
+        let name = |entry: Entry| entry.path.file_name().unwrap().to_string_lossy().into_owned();
+        entries(folder.path()).into_iter().map(name).collect()
+    }
+
+    #[test]
+    fn the_oldest_entries_go_first() {
+        let folder = cache(&["a.cwasm", "b.cwasm", "go/tests/c.wasm", "d.cwasm", "notes.txt"]);
+        assert_eq!(left(&folder), ["d.cwasm", "c.wasm", "b.cwasm", "a.cwasm"]);
+        assert_eq!(trim(folder.path(), 400), 0);
+        mark_used(&folder.path().join("d.cwasm"));
+        assert_eq!(trim(folder.path(), 250), 200);
+        assert_eq!(left(&folder), ["a.cwasm", "d.cwasm"]);
+        assert_eq!(trim(folder.path(), 0), 200);
+        assert!(folder.path().join("notes.txt").exists(), "it is not ours");
+    }
+
+    #[test]
+    fn what_a_process_uses_stays() {
+        let folder = cache(&["a.cwasm", "go/tests/b.wasm", "go/tests/c.wasm"]);
+        let held = hold(folder.path()).unwrap();
+        let also = hold(folder.path()).unwrap();
+        assert_eq!(trim(folder.path(), 0), 100);
+        assert_eq!(left(&folder), ["c.wasm", "b.wasm"]);
+        drop(held);
+        assert_eq!(trim(folder.path(), 0), 0);
+        drop(also);
+        assert_eq!(trim(folder.path(), 0), 200);
+    }
+
+    #[test]
+    fn a_folder_is_one_entry() {
+        let folder = cache(&["site-1/a/x.html", "b.cwasm", "site-2/y.html", "site-2/z.html"]);
+        // New folders are as old as their latest change.
+        mark_used(&folder.path().join("site-1"));
+        let sizes: Vec<u64> = entries(folder.path()).iter().map(|entry| entry.bytes).collect();
+        assert_eq!((sizes.len(), sizes.iter().sum::<u64>()), (3, 400));
+        assert_eq!(left(&folder).last().unwrap(), "site-1");
+    }
+}

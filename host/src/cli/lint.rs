@@ -1,0 +1,22 @@
+//! `lint`: checks whether a module can run as a guest.
+
+use super::{Error, code, wrong};
+use crate::cluster::crates;
+use crate::cluster::guests::admit;
+use crate::event::units::Size;
+use crate::scenario::Scenario;
+use crate::scenario::plan::sha256;
+use std::io::Write;
+use std::path::Path;
+
+/// Checks whether a module can run as a guest. Like `run --guest`, it gives the module as much memory as a node has.
+pub(super) fn lint(file: &Path, arena: Size, out: &mut dyn Write) -> Result<u8, Error> {
+    let bytes = crates::read_guest(file)?;
+    let scenario = Scenario { arena, ..Scenario::default() };
+    scenario.check().map_err(|(_, what)| wrong(format!("--{what}")))?;
+    let admitted = admit(&bytes, arena.0, &file.display().to_string())?;
+    writeln!(out, "{} can run as a guest", file.display())?;
+    writeln!(out, "sha256     {}", sha256(&bytes))?;
+    writeln!(out, "{admitted}")?;
+    Ok(code::WELL)
+}

@@ -1,0 +1,77 @@
+//! `merge`: prints one report for the ledgers of several machines.
+
+use super::findings::{Printer, code_of};
+use super::patient::Patient;
+use super::seeds::Reports;
+use super::{EXIT_CODES, Environment, Error, code, files, notes};
+use crate::event::names;
+use crate::tools::hunt::Broken;
+use crate::tools::hunt::ledger::Before;
+use crate::tools::search::{Observer, Stop, merge};
+use clap::ValueHint;
+use std::io::Write;
+use std::path::PathBuf;
+
+const EXAMPLES: &str = "\
+Examples:
+  raftbox hunt chaos --seeds 0..5000 --shard 2/4 --ledger 'shard-{shard}.jsonl'
+                                           run this on each of four machines, with its own number
+  raftbox merge shard-*.jsonl              print the report of all 5000 seeds
+
+It needs only the ledgers. If they lack seeds, it names the shards to run again, and the exit code is not 0.";
+
+#[derive(clap::Args, Debug)]
+#[command(after_help = format!("{EXAMPLES}\n\n{EXIT_CODES}"))]
+pub(super) struct Args {
+    /// Ledgers of `hunt`, `cluster`, `test`, `go test` or `cargo test`
+    #[arg(required = true, value_name = "LEDGER", value_hint = ValueHint::FilePath)]
+    ledgers: Vec<PathBuf>,
+    /// Print only the failures and the result
+    #[arg(long, short, help_heading = "Output")]
+    quiet: bool,
+    #[command(flatten)]
+    reports: Reports,
+}
+
+/// Prints each failing seed.
+struct Failures<'a, 'b>(&'a Printer<'a>, &'a mut Patient<'b>);
+
+impl Observer for Failures<'_, '_> {
+    fn fail(&mut self, seed: u64, failures: &[Broken], is_new: bool) {
+        // The output keeps its first error itself.
+        drop(self.0.seed(seed, failures, is_new, self.1));
+    }
+}
+
+/// Merges ledgers.
+pub(super) fn run(
+    args: &Args,
+    environment: &Environment,
+    out: &mut dyn Write,
+    err: &mut dyn Write,
+) -> Result<u8, Error> {
+    let (out, reports) = (&mut Patient::new(out), &args.reports);
+    reports.check_junit()?;
+    let read = |file: &PathBuf| Ok((file.display().to_string(), files::read_text(file, "ledger")?));
+    let ledgers = args.ledgers.iter().map(read).collect::<Result<Vec<_>, Error>>()?;
+    let mut summaries = Vec::new();
+    for merged in merge::read(&ledgers)? {
+        let (about, preface) = (&merged.about, Default::default());
+        let printer = Printer { about, reports, preface, is_quiet: args.quiet, shows_run: false, environment };
+        printer.title(&Before::default(), out)?;
+        let summary = merged.follow(&mut Failures(&printer, out));
+        printer.summary(&summary, "", out)?;
+        if summary.stopped == Some(Stop::Incomplete) {
+            let (shards, count) = merged.unfinished();
+            let shards = names(shards.iter().map(|shard| format!("{shard}/{count}")));
+            writeln!(err, "warning: {} is not complete; run the same command again for --shard {shards}", about.name)?;
+        }
+        summaries.push(summary);
+    }
+    let (tool, code) = (&summaries[0].about.tool, code_of(&summaries));
+    if tool == "go test" && code == code::VIOLATED {
+        writeln!(notes(reports.is_text(), out), "FAIL")?;
+    }
+    files::all_written([reports.write_junit(tool, &summaries), out.finish()])?;
+    Ok(code)
+}

@@ -1,0 +1,92 @@
+//! An output that may fail without ending the command.
+
+use super::Error;
+use std::io::{self, ErrorKind, Write};
+
+/// An output that may fail, because its reader closes the pipe or the disk is full. Later text is lost, but the command
+/// still writes its files.
+pub(super) struct Patient<'a> {
+    out: &'a mut dyn Write,
+    /// The first error.
+    problem: Option<io::Error>,
+    /// Whether errors end the command, as with any other output.
+    is_strict: bool,
+}
+
+impl<'a> Patient<'a> {
+    pub(super) fn new(out: &'a mut dyn Write) -> Self {
+        Self { out, problem: None, is_strict: false }
+    }
+
+    /// Returns the output, in which errors end the command if `is_strict` is true.
+    pub(super) fn unless(self, is_strict: bool) -> Self {
+        Self { is_strict, ..self }
+    }
+
+    /// Whether nobody can read the output any more.
+    pub(super) fn is_alone(&self) -> bool {
+        self.problem.is_some()
+    }
+
+    /// Returns the first error. A reader that closes the pipe causes none.
+    pub(super) fn finish(&mut self) -> Result<(), Error> {
+        drop(self.flush());
+        let problem = self.problem.take().filter(|error| error.kind() != ErrorKind::BrokenPipe);
+        problem.map_or(Ok(()), |error| Err(error.into()))
+    }
+
+    fn done<T>(&mut self, result: io::Result<T>, otherwise: T) -> io::Result<T> {
+        match result {
+            Err(error) if self.is_strict || error.kind() == ErrorKind::Interrupted => Err(error),
+            Err(error) => {
+                self.problem = Some(error);
+                Ok(otherwise)
+            }
+            result => result,
+        }
+    }
+}
+
+impl Write for Patient<'_> {
+    fn write(&mut self, bytes: &[u8]) -> io::Result<usize> {
+        let result = if self.is_alone() { Ok(bytes.len()) } else { self.out.write(bytes) };
+        self.done(result, bytes.len())
+    }
+
+    fn flush(&mut self) -> io::Result<()> {
+        let result = if self.is_alone() { Ok(()) } else { self.out.flush() };
+        self.done(result, ())
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    /// Accepts this many bytes, and then fails in this way.
+    struct Pipe(usize, ErrorKind);
+
+    impl Write for Pipe {
+        fn write(&mut self, bytes: &[u8]) -> io::Result<usize> {
+            self.0 = self.0.checked_sub(bytes.len()).ok_or(self.1)?;
+            Ok(bytes.len())
+        }
+        fn flush(&mut self) -> io::Result<()> {
+            Ok(())
+        }
+    }
+
+    #[test]
+    fn a_reader_that_goes_or_a_full_disk_is_noticed_and_ends_nothing() {
+        for (kind, is_well) in [(ErrorKind::BrokenPipe, true), (ErrorKind::StorageFull, false)] {
+            let mut pipe = Pipe(5, kind);
+            let mut out = Patient::new(&mut pipe);
+            out.write_all(b"four").unwrap();
+            assert!(!out.is_alone());
+            out.write_all(b"and more").unwrap();
+            out.write_all(b"and more").unwrap();
+            assert!(out.is_alone());
+            assert_eq!(out.finish().is_ok(), is_well, "{kind}");
+        }
+    }
+}

@@ -1,0 +1,56 @@
+//! A cluster for the page. It runs again from the start whenever the reader does something to it.
+//!
+//! A program that waits has a native stack, so there are no saved states from which a run could go on.
+
+use crate::Error;
+use crate::cluster::Nodes;
+use crate::event::trace::Keep;
+use crate::scenario::plan::{Header, Plan};
+use crate::tools::run_file::RunFile;
+use std::sync::{Mutex, PoisonError};
+
+/// The number of runs to keep. So the reader sees an earlier branch at once.
+const RUNS_KEPT: usize = 8;
+
+/// A cluster whose programs are ready.
+pub(super) struct Live {
+    /// The header of its first run.
+    header: Header,
+    nodes: Nodes,
+    /// The last runs, each with its plan.
+    runs: Mutex<Vec<(Plan, Vec<u8>)>>,
+}
+
+impl Live {
+    /// Returns the cluster of a run that these nodes have made.
+    pub(super) fn new(nodes: Nodes, first: &RunFile) -> Self {
+        let header = first.head.header.clone();
+        Self { runs: Mutex::new(vec![(header.plan.clone(), first.write())]), header, nodes }
+    }
+
+    /// Returns the run file of a seed with these steps of the reader. It does not run the same plan twice.
+    fn run(&self, plan: Plan) -> Result<Vec<u8>, Error> {
+        // Runs use all of a processor, so there is only one at a time.
+        let mut runs = self.runs.lock().unwrap_or_else(PoisonError::into_inner);
+        if let Some((_, run)) = runs.iter().find(|(known, _)| *known == plan) {
+            return Ok(run.clone());
+        }
+        let run = self.nodes.record(&self.nodes.header(plan.clone()), Keep::All)?.write();
+        if runs.len() == RUNS_KEPT {
+            // The first one is the run that the page opens with.
+            runs.remove(1);
+        }
+        runs.push((plan, run.clone()));
+        Ok(run)
+    }
+
+    /// Answers the page, which sends a run file with a plan.
+    pub(super) fn answer(&self, asked: &[u8]) -> Result<Vec<u8>, String> {
+        let file = RunFile::read(asked).map_err(|broken| broken.to_string())?;
+        let Header { plan, guests, .. } = file.head.header;
+        if plan.scenario != self.header.plan.scenario || guests != self.header.guests {
+            return Err("this server runs another cluster; reload the page".into());
+        }
+        self.run(plan).map_err(|error| error.to_string())
+    }
+}

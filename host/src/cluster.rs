@@ -1,0 +1,212 @@
+//! A cluster of Raft guests or of programs, from its scenario to its runs.
+//!
+//! | file | contents |
+//! |---|---|
+//! | `recipe` | reads a scenario, and applies the user's changes |
+//! | `built` | a scenario with its compiled nodes of either kind |
+//! | `guests`, `crates` | find, build and compile Raft guests |
+//! | `servers`, `source` | the same for programs |
+
+mod built;
+pub(crate) mod crates;
+pub(crate) mod guests;
+mod recipe;
+mod servers;
+mod source;
+
+pub(crate) use built::{Built, Engine, Nodes, with_engine};
+pub(crate) use recipe::{Changes, Recipe};
+pub(crate) use servers::{Packed as PackedServers, Servers};
+
+use crate::environment::Environment;
+use crate::event::trace::Keep;
+use crate::tools::error::wrong;
+use crate::tools::files;
+use crate::tools::hunt::{DETERMINISM, judge};
+use crate::tools::shrink::told;
+use crate::{Error, Failure, Outcome, Search, pack, site};
+use std::ops::Range;
+use std::path::Path;
+use std::sync::OnceLock;
+use std::sync::atomic::AtomicBool;
+
+/// A cluster: Raft nodes or servers, with their network, disks, clients and faults.
+///
+/// This test runs three servers in Go under 200 seeds. It fails with each cause that it finds:
+///
+/// ```no_run
+/// #[test]
+/// fn the_servers_survive_crashes() -> Result<(), raftbox::Error> {
+///     raftbox::Cluster::open("cluster.toml")?.search(0..200).check();
+///     Ok(())
+/// }
+/// ```
+///
+/// `cluster.toml` says what the machines run, and what happens to them. Paths in it are relative to the file:
+///
+/// ```toml
+/// nodes = 3
+/// for = "10s"                     # virtual time with faults
+///
+/// [program]
+/// go = "./server"                 # the folder of a main package; or rust = "./server"
+/// args = ["-id", "{node}"]        # the servers have the names s1, s2 and s3, and the addresses 10.0.0.1 and so on
+///
+/// [client]
+/// protocol = "http"               # the built-in client; or go = "./client", or go_test = "./e2e"
+/// port = 7000
+/// read = "GET /kv/{key}"          # the body of the answer is the value; 404 means no value
+/// write = "PUT /kv/{key} {value}" # the method, the path and the body
+///
+/// [faults]
+/// partition = { every = "5s", lasts = ["1s", "3s"] }
+/// crash = { every = "3s", lasts = ["0s", "2s"] }
+/// ```
+///
+/// A run fails if a program panics or exits with an error, if the answers that the client gets are not linearizable, or if the
+/// servers do not answer after the faults. Each server has its own files, and a crash loses what it has not synced. The built-in client
+/// sends requests to all servers, so they must share their data. `docs/clusters.md` in the repository has all keys, and the
+/// [guide](crate::scenario::GUIDE) has all steps.
+///
+/// The first run or search builds the nodes, and the later ones reuse them.
+#[must_use]
+#[allow(clippy::test_attr_in_doctest, reason = "users copy the whole test")]
+pub struct Cluster {
+    name: String,
+    is_file: bool,
+    changes: Changes,
+    /// A wrong value, which the first run reports.
+    mistake: Option<String>,
+    environment: Environment,
+    built: OnceLock<Built>,
+}
+
+impl Cluster {
+    fn new(name: String, is_file: bool) -> Result<Self, Error> {
+        let (changes, environment) = (Changes::default(), Environment::of_library());
+        let cluster = Self { name, is_file, changes, mistake: None, environment, built: OnceLock::new() };
+        // Whether a setting exists depends on the guest, which can still change.
+        Recipe::unchanged(&cluster.name, is_file, None)?;
+        Ok(cluster)
+    }
+
+    /// Opens a cluster file, a scenario for Raft nodes, or a [pack](Self::pack).
+    ///
+    /// # Errors
+    /// If the file cannot be read, or has a mistake.
+    pub fn open(file: impl AsRef<Path>) -> Result<Self, Error> {
+        Self::new(file.as_ref().to_string_lossy().into_owned(), true)
+    }
+
+    /// Returns a built-in scenario, such as `calm`, `lossy`, `chaos` or `figure-8`. It runs the built-in Raft node, or a
+    /// [`guest`](Self::guest).
+    ///
+    /// # Errors
+    /// If there is no such scenario.
+    pub fn built_in(name: &str) -> Result<Self, Error> {
+        Self::new(name.to_owned(), false)
+    }
+
+    fn change(mut self, change: impl FnOnce(&mut Changes)) -> Self {
+        change(&mut self.changes);
+        Self { built: OnceLock::new(), ..self }
+    }
+
+    /// Runs your own Raft node: a WebAssembly module, or the folder of a crate like that of `raftbox new`.
+    pub fn guest(self, path: impl AsRef<Path>) -> Self {
+        self.change(|changes| changes.guest = Some(path.as_ref().to_owned()))
+    }
+
+    /// Sets the number of nodes, 1 to 9.
+    pub fn nodes(self, nodes: u32) -> Self {
+        self.change(|changes| changes.nodes = Some(nodes))
+    }
+
+    /// Sets the virtual time in which faults happen, for example `"20s"`.
+    pub fn run_for(mut self, duration: &str) -> Self {
+        let duration = duration.parse().map_err(|wrong| self.mistake = Some(format!("run_for: the time {wrong}")));
+        self.change(|changes| changes.duration = duration.ok())
+    }
+
+    /// Sets a setting of every Raft node, for example `set("election_min", "300ms")`.
+    pub fn set(self, name: &str, value: &str) -> Self {
+        self.change(|changes| changes.set.push((name.to_owned(), value.to_owned())))
+    }
+
+    /// Switches a kind of random fault off, for example `"crash"`.
+    pub fn without(self, fault: &str) -> Self {
+        self.change(|changes| changes.without.push(fault.to_owned()))
+    }
+
+    fn built(&self) -> Result<&Built, Error> {
+        if let Some(built) = self.built.get() {
+            return Ok(built);
+        }
+        self.mistake.clone().map_or(Ok(()), |mistake| Err(wrong(mistake)))?;
+        let recipe = Recipe::read(&self.name, self.is_file, &self.changes)?;
+        let built = recipe.build(&self.environment, &mut std::io::stderr())?;
+        built.check_settings(0)?;
+        Ok(self.built.get_or_init(|| built))
+    }
+
+    /// Returns a search over these seeds.
+    pub fn search(&self, seeds: Range<u64>) -> Search<'_> {
+        Search::new(self.built().map(|built| built.subject("hunt")), seeds)
+    }
+
+    /// Runs one seed.
+    ///
+    /// # Errors
+    /// If a node does not build, or cannot run. The same holds for all methods below.
+    pub fn run(&self, seed: u64) -> Result<Outcome, Error> {
+        let built = self.built()?;
+        Ok(with_engine!(built.nodes.engine()?, |engine| judge(engine, &built.header(seed)))?)
+    }
+
+    /// Returns what happens in a seed, as `raftbox run` prints it: faults, elections and the output of programs.
+    pub fn story(&self, seed: u64) -> Result<String, Error> {
+        Ok(self.built()?.story(seed)?)
+    }
+
+    /// Reduces a failing seed to the few faults and nodes that it needs. Returns the text of a file for [`open`](Self::open),
+    /// whose paths are relative to the current folder. Returns `None` if the seed violates no property.
+    pub fn shrink(&self, seed: u64) -> Result<Option<String>, Error> {
+        let built = self.built()?;
+        let (header, ends) = (built.header(seed), AtomicBool::new(false));
+        let shrunk = built.nodes.shrink(&header, None, &self.environment, &ends)?;
+        Ok(shrunk.map(|shrunk| told(&shrunk, &format!("Shrunk from {}, seed {seed}.", self.name))))
+    }
+
+    /// Saves a seed with its nodes, for [`replay`](Self::replay) and `raftbox serve FILE` on any machine. The file has the variables
+    /// that programs get from your shell.
+    pub fn save(&self, seed: u64, file: impl AsRef<Path>) -> Result<(), Error> {
+        files::check_out(file.as_ref())?;
+        let built = self.built()?;
+        files::write_run(file.as_ref(), &built.nodes.record(&built.header(seed), Keep::All)?).map(drop)
+    }
+
+    /// Writes a seed as one HTML file, to watch it in a browser. This needs the feature `full`, or a checkout of raftbox.
+    pub fn page(&self, seed: u64, file: impl AsRef<Path>) -> Result<(), Error> {
+        let built = self.built()?;
+        let (header, page) = (built.header(seed), site::html::Page::find(file.as_ref(), &self.environment)?);
+        page.write(&built.nodes, (&header, &header.bytes()))
+    }
+
+    /// Writes the built nodes and their files into one file. Other machines [`open`](Self::open) it, and need neither Go nor Rust.
+    pub fn pack(&self, file: impl AsRef<Path>) -> Result<(), Error> {
+        pack::check(file.as_ref())?;
+        pack::write_cluster(file.as_ref(), self.built()?).map(drop)
+    }
+
+    /// Runs a saved run again. If it differs from the file, it fails with the property `determinism`.
+    pub fn replay(file: impl AsRef<Path>) -> Result<Outcome, Error> {
+        let run = files::read_run(file.as_ref())?;
+        let nodes = Nodes::recorded(file.as_ref(), &run, None, &Environment::of_library())?;
+        let mut outcome = Outcome::of(&run.head.header, &nodes.replay(&run, Keep::Nothing)?, None);
+        if let Some(recorded) = run.head.digest.filter(|recorded| *recorded != outcome.digest) {
+            let what = format!("the file has the digest {recorded}; `raftbox replay` shows the first difference");
+            outcome.broken.insert(0, Failure { property: DETERMINISM.into(), event: Some(0), what });
+        }
+        Ok(outcome)
+    }
+}

@@ -1,0 +1,245 @@
+//! A scenario with its compiled nodes. Only this file and the two that it names know whether they are guests or programs.
+
+use super::Changes;
+use super::guests::Guests;
+use super::servers::Servers;
+use crate::Error;
+use crate::environment::{ENDS_SEEDS, Environment, quoted};
+use crate::event::printable;
+use crate::event::trace::{self, Keep};
+use crate::scenario::Scenario;
+use crate::scenario::plan::{Header, Plan};
+use crate::sim::engine::Abort;
+use crate::sim::engine::programs::Programs;
+use crate::sim::engine::wasmtime::{Compiled, Wasmtime};
+use crate::sim::simulation::{Record, Simulation, replay_with_identity};
+use crate::sim::world::turn::Turn;
+use crate::tools::error::wrong;
+use crate::tools::hunt::causes::Tested;
+use crate::tools::hunt::ledger::{self, Before};
+use crate::tools::hunt::{settings, story};
+use crate::tools::run_file::{Body, PackedGuest, RunFile};
+use crate::tools::search::{About, Subject};
+use crate::tools::shrink::{Failure, Shrunk, shrink_until};
+use raftbox_programs::Disk;
+use std::path::Path;
+use std::rc::Rc;
+use std::sync::atomic::AtomicBool;
+
+/// The compiled nodes of a cluster.
+pub(crate) enum Nodes {
+    Guests(Guests, Compiled),
+    Programs(Servers),
+}
+
+/// One thread's engine for them. The loop of a run is compiled for each kind.
+#[derive(Clone)]
+pub(crate) enum Engine {
+    Guests(Rc<Wasmtime<Turn>>),
+    Programs(Rc<Programs>),
+}
+
+/// Evaluates an expression with the engine of either kind.
+macro_rules! with_engine {
+    ($any:expr, |$engine:ident| $then:expr) => {
+        match $any {
+            $crate::cluster::Engine::Guests($engine) => $then,
+            $crate::cluster::Engine::Programs($engine) => $then,
+        }
+    };
+}
+pub(crate) use with_engine;
+
+impl Nodes {
+    /// Compiles guests for a scenario.
+    pub(crate) fn of_guests(guests: Guests, scenario: &Scenario, environment: &Environment) -> Result<Self, Error> {
+        let compiled = guests.compiled(scenario.arena.0, environment)?;
+        Ok(Self::Guests(guests, compiled))
+    }
+
+    /// Returns the nodes that made the run in the file with this name. `guest` is one that the file may lack.
+    pub(crate) fn recorded(
+        name: &Path,
+        file: &RunFile,
+        guest: Option<&Path>,
+        environment: &Environment,
+    ) -> Result<Self, Error> {
+        let header = &file.head.header;
+        let nodes = match (header.plan.scenario.has_programs(), guest) {
+            (true, Some(_)) => Err(wrong("--guest is a Raft node, and this run contains its programs")),
+            (true, None) => Servers::recorded(file, environment).map(Self::Programs),
+            (false, _) => Guests::recorded(header, file.guests(), guest, environment)
+                .and_then(|guests| Self::of_guests(guests, &header.plan.scenario, environment)),
+        };
+        nodes.map_err(
+            |error| if let Error::Input(what) = error { wrong(format!("{}: {what}", name.display())) } else { error },
+        )
+    }
+
+    /// Returns the guests, unless the nodes are programs.
+    pub(crate) fn guests(&self) -> Option<&Guests> {
+        if let Self::Guests(guests, _) = self { Some(guests) } else { None }
+    }
+
+    /// Returns the header of a plan that these nodes run.
+    pub(crate) fn header(&self, plan: Plan) -> Header {
+        match self {
+            Self::Guests(guests, _) => Header::by(plan, guests.sha256()),
+            Self::Programs(servers) => Header::by(plan, servers.sha256.clone()),
+        }
+    }
+
+    /// Returns the files that the nodes see.
+    pub(crate) fn disk(&self) -> Disk {
+        if let Self::Programs(servers) = self { servers.disk.clone() } else { Disk::default() }
+    }
+
+    pub(crate) fn engine(&self) -> Result<Engine, Abort> {
+        self.engine_on(&self.disk())
+    }
+
+    /// Returns an engine whose programs read their files from a [recorder](Disk::recorder) of their disk.
+    pub(crate) fn engine_on(&self, disk: &Disk) -> Result<Engine, Abort> {
+        Ok(match self {
+            Self::Guests(_, compiled) => Engine::Guests(Rc::new(Wasmtime::new(compiled)?)),
+            Self::Programs(servers) => Engine::Programs(servers.engine(disk)),
+        })
+    }
+
+    /// Compresses the nodes for a run file, with the files that they have read from a recorder.
+    pub(crate) fn packed(&self, disk: &Disk) -> Result<Vec<PackedGuest>, Error> {
+        match self {
+            Self::Guests(guests, _) => Ok(guests.packed()),
+            Self::Programs(servers) => servers.packed(disk),
+        }
+    }
+
+    /// Runs a plan, whose digest starts with `identity`.
+    pub(crate) fn run(&self, (header, identity): (&Header, &[u8]), disk: &Disk, keep: Keep) -> Result<Record, Abort> {
+        with_engine!(self.engine_on(disk)?, |engine| {
+            let mut simulation = Simulation::with_identity(engine, header, identity, keep)?;
+            simulation.run()?;
+            Ok(simulation.record().clone())
+        })
+    }
+
+    /// Runs a plan, and returns its file with the nodes.
+    pub(crate) fn record(&self, header: &Header, keep: Keep) -> Result<RunFile, Error> {
+        let disk = self.disk().recorder();
+        let record = self.run((header, &header.bytes()), &disk, keep)?;
+        Ok(RunFile::of(header.clone(), &record.trace).with_guests(self.packed(&disk)?))
+    }
+
+    /// Replays the causes of a run file, or runs its plan if it has none.
+    pub(crate) fn replay(&self, file: &RunFile, keep: Keep) -> Result<Record, Abort> {
+        let (run, causes) = ((&file.head.header, file.identity()), trace::causes(file.events()));
+        if file.head.body == Body::Plan {
+            return self.run(run, &self.disk(), keep);
+        }
+        Ok(with_engine!(self.engine()?, |engine| replay_with_identity(engine, run, &causes, keep, |_| ()))?.0)
+    }
+
+    /// Shrinks a run, and keeps its violation of `property`, or its first one. The built-in node must pass the result of another
+    /// guest. Returns `None` if there is no violation, or if `ends` became true before any result.
+    pub(crate) fn shrink(
+        &self,
+        header: &Header,
+        property: Option<&str>,
+        environment: &Environment,
+        ends: &AtomicBool,
+    ) -> Result<Option<Shrunk>, Error> {
+        let shown = environment.spinner("shrinking");
+        let count = &mut |runs, steps| shown.set_message(format!("{runs} runs, {steps} steps left"));
+        let reference = self.guests().map(|guests| guests.reference(header.plan.scenario.arena.0, environment));
+        let reference = reference.transpose()?.flatten();
+        let found = match self.engine()? {
+            Engine::Guests(engine) => shrink_until(engine, reference, header, property, count, ends),
+            Engine::Programs(engine) => shrink_until(engine, None, header, property, count, ends),
+        };
+        match found {
+            Err(Failure::Aborted(abort)) => Err(abort.into()),
+            found => Ok(found.unwrap_or_default()),
+        }
+    }
+}
+
+/// A cluster that is ready to run.
+pub(crate) struct Built {
+    /// Its scenario or file, as the user wrote it.
+    pub(crate) name: String,
+    pub(crate) changes: Changes,
+    pub(crate) scenario: Scenario,
+    /// The seed in its file.
+    pub(crate) seed: Option<u64>,
+    pub(crate) nodes: Nodes,
+}
+
+impl Built {
+    /// Returns the seed of a single run. For programs it is 0, which has their usual schedule.
+    pub(crate) fn usual_seed(&self) -> u64 {
+        self.seed.unwrap_or(u64::from(!self.scenario.has_programs()))
+    }
+
+    pub(crate) fn header(&self, seed: u64) -> Header {
+        self.nodes.header(Plan { scenario: self.scenario.clone(), seed, interventions: Vec::new() })
+    }
+
+    /// Checks whether guests accept their settings. Otherwise every seed would fail.
+    pub(crate) fn check_settings(&self, seed: u64) -> Result<(), Error> {
+        let Engine::Guests(engine) = self.nodes.engine()? else { return Ok(()) };
+        settings::refused(engine, &self.header(seed))?.map_or(Ok(()), |reason| Err(Self::refusal(&reason)))
+    }
+
+    /// Returns the error for settings that every node rejects at its first boot.
+    pub(crate) fn refusal(reason: &str) -> Error {
+        wrong(format!("every node halted at boot: {}; check --set, and [node] in the scenario", printable(reason)))
+    }
+
+    pub(crate) fn story(&self, seed: u64) -> Result<String, Abort> {
+        with_engine!(self.nodes.engine()?, |engine| story(engine, &self.header(seed)))
+    }
+
+    /// Describes a search with the report of this command.
+    pub(crate) fn about(&self, tool: &str) -> About {
+        let (name, flags, has_programs) = (quoted(&self.name), self.changes.flags(), self.scenario.has_programs());
+        let before = if tool == "cluster" { format!("cluster {name} --seeds") } else { format!("run {name} --seed") };
+        About {
+            tested: if has_programs { Tested::Programs } else { Tested::Guests },
+            tool: tool.to_owned(),
+            name: self.name.clone(),
+            scenario: (self.scenario.name.clone(), self.scenario.nodes),
+            command: Some([format!("raftbox {before} "), flags.clone()]),
+            flags,
+            ..About::default()
+        }
+    }
+
+    /// Returns the cluster for a search.
+    pub(crate) fn subject(&self, tool: &str) -> Subject<'_> {
+        let (first, header) = (self.header(0), |seed| self.header(seed));
+        let (about, story) = (self.about(tool), Box::new(|seed| self.story(seed)));
+        match &self.nodes {
+            Nodes::Guests(_, compiled) => {
+                let engine = || Ok(Rc::new(Wasmtime::new(compiled)?));
+                let worker = Box::new(move |twice| Subject::judge(engine, header, twice, &ENDS_SEEDS));
+                let run = ledger::name(&first);
+                Subject { about, run, before: Box::new(move |text| Before::read(text, &first)), worker, story }
+            }
+            Nodes::Programs(servers) => {
+                let engine = || Ok(servers.engine(&servers.disk));
+                let worker = Box::new(move |twice| Subject::judge(engine, header, twice, &ENDS_SEEDS));
+                let modules = first.guests.concat();
+                let earlier = format!("{} {:?} {modules} --seeds 0{}", self.name, self.scenario, self.changes.flags());
+                let name = ledger::name(&Header { guests: vec![modules, servers.variables()], ..first });
+                let run = name.clone();
+                Subject {
+                    about,
+                    run,
+                    before: Box::new(move |text| Before::of_programs(text, &name, &earlier)),
+                    worker,
+                    story,
+                }
+            }
+        }
+    }
+}

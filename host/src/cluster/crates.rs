@@ -1,0 +1,66 @@
+//! Reads a guest from a file, or builds it from the folder of its crate.
+
+use crate::Error;
+use crate::tools::error::wrong;
+use crate::tools::files;
+use raftbox_guest_build::{TARGET, require_target};
+use serde_json::Value;
+use std::path::{Path, PathBuf};
+use std::process::{Command, Stdio};
+
+/// Returns the bytes of the guest in this file, or of the crate in this folder.
+pub(crate) fn read_guest(path: &Path) -> Result<Vec<u8>, Error> {
+    if !path.is_dir() {
+        return files::read(path, "guest");
+    }
+    if !path.join("Cargo.toml").is_file() {
+        let what = "this folder has no Cargo.toml; expected a guest (.wasm), or the folder of its crate";
+        return Err(wrong(format!("{}: {what}", path.display())));
+    }
+    let module = build(path).map_err(|what| Error::Build(format!("{}: {what}", path.display())))?;
+    files::read(&module, "guest")
+}
+
+/// Whether cargo starts.
+pub(crate) fn has_cargo() -> bool {
+    Command::new("cargo").arg("--version").output().is_ok_and(|answer| answer.status.success())
+}
+
+/// Builds the crate in a folder, and returns the path of its module.
+fn build(folder: &Path) -> Result<PathBuf, String> {
+    if !has_cargo() {
+        return Err(
+            "this is a crate, and there is no `cargo` to build it; install Rust first: https://rustup.rs".into()
+        );
+    }
+    require_target(folder)?;
+    let mut cargo = Command::new("cargo");
+    cargo.args(["build", "--release", "--lib", "--target", TARGET, "--message-format", "json-render-diagnostics"]);
+    // The first build takes some seconds, so cargo shows its progress.
+    if folder.join("target").exists() {
+        cargo.arg("--quiet");
+    }
+    let built = cargo.current_dir(folder).stderr(Stdio::inherit()).output();
+    let built = built.map_err(|error| format!("cargo does not start: {error}"))?;
+    if !built.status.success() {
+        return Err("this crate does not build; the errors are above".into());
+    }
+    let manifest = std::fs::canonicalize(folder.join("Cargo.toml")).map_err(|error| error.to_string())?;
+    let messages = String::from_utf8_lossy(&built.stdout);
+    module(&messages, &manifest).ok_or_else(|| {
+        "this crate makes no WebAssembly module; add these lines to its Cargo.toml:\n  [lib]\n  crate-type = [\"cdylib\"]"
+            .into()
+    })
+}
+
+/// Returns the module of the crate with this manifest, from the messages of cargo.
+fn module(messages: &str, manifest: &Path) -> Option<PathBuf> {
+    let messages = messages.lines().filter_map(|line| serde_json::from_str::<Value>(line).ok());
+    let is_ours = |message: &Value| {
+        let path = message["manifest_path"].as_str();
+        path.is_some_and(|path| std::fs::canonicalize(path).is_ok_and(|path| path == manifest))
+    };
+    let files = messages.filter(is_ours).filter_map(|message| message["filenames"].as_array().cloned()).flatten();
+    let mut files = files.filter_map(|file| file.as_str().map(PathBuf::from));
+    files.find(|file| file.extension().is_some_and(|extension| extension == "wasm"))
+}

@@ -1,0 +1,260 @@
+//! Reads the scenario of a cluster, and applies the user's changes.
+
+use super::guests::{Guests, declaration};
+use super::servers::Servers;
+use super::{Built, Nodes};
+use crate::Error;
+use crate::environment::{Environment, quoted};
+use crate::event::SERVERS_MAX;
+use crate::event::units::{Size, Span};
+use crate::pack::{self, Packed};
+use crate::scenario::mistake::{Mistake, find};
+use crate::scenario::swarm::FAULTS_OF_GUESTS;
+use crate::scenario::{OwnFile, Scenario, Setting, node_settings};
+use crate::test::Scheduling;
+use crate::tools::error::wrong;
+use crate::tools::{conformance, files};
+use std::io::Write;
+use std::path::{Path, PathBuf};
+
+/// The changes of a scenario. Each has a flag of the command.
+#[derive(Clone, Debug, Default)]
+pub(crate) struct Changes {
+    pub(crate) nodes: Option<u32>,
+    pub(crate) profile: Option<String>,
+    pub(crate) duration: Option<Span>,
+    pub(crate) set: Vec<(String, String)>,
+    pub(crate) without: Vec<String>,
+    pub(crate) guest: Option<PathBuf>,
+    pub(crate) old: Option<PathBuf>,
+    pub(crate) arena: Option<Size>,
+    pub(crate) scheduling: Scheduling,
+}
+
+impl Changes {
+    /// Returns the flags, each with a leading space.
+    pub(crate) fn flags(&self) -> String {
+        let mut words = Vec::new();
+        words.extend(self.nodes.map(|nodes| format!("--nodes {nodes}")));
+        words.extend(self.profile.as_ref().map(|profile| format!("--profile {}", quoted(profile))));
+        words.extend(self.duration.map(|duration| format!("--for {duration}")));
+        words.extend(self.set.iter().map(|(name, value)| format!("--set {}", quoted(&format!("{name}={value}")))));
+        words.extend((!self.without.is_empty()).then(|| format!("--without {}", quoted(&self.without.join(",")))));
+        let path = |flag: &str, path: &PathBuf| format!("--{flag} {}", quoted(&path.to_string_lossy()));
+        words.extend(self.guest.as_ref().map(|guest| path("guest", guest)));
+        words.extend(self.old.as_ref().map(|old| path("old", old)));
+        words.extend(self.arena.map(|arena| format!("--arena {arena}")));
+        words.iter().map(|word| format!(" {word}")).collect::<String>() + &self.scheduling.flags()
+    }
+}
+
+/// A cluster whose nodes are not built yet.
+pub(crate) struct Recipe {
+    name: String,
+    changes: Changes,
+    pub(crate) scenario: Scenario,
+    /// The seed in its file.
+    seed: Option<u64>,
+    origin: Origin,
+}
+
+enum Origin {
+    BuiltIn,
+    /// A file with its path, its text and the name of a variant.
+    File(String, String, Option<String>),
+    Pack(Packed),
+}
+
+impl Recipe {
+    /// Whether a name on the command line is that of a file, and not of a built-in scenario.
+    pub(crate) fn is_file(name: &str) -> bool {
+        name.contains(['/', '\\'])
+            || name.contains(".toml:")
+            || Path::new(name).extension().is_some_and(|end| end == "toml")
+            || name.contains('.') && Path::new(name).is_file()
+            || name.ends_with(".pack")
+    }
+
+    /// Reads a scenario with its profile, or with another one.
+    pub(super) fn unchanged(name: &str, is_file: bool, profile: Option<&str>) -> Result<Self, Error> {
+        let (path, variant) = match name.split_once(".toml:") {
+            Some((path, variant)) => (format!("{path}.toml"), Some(variant)),
+            None => (name.to_owned(), None),
+        };
+        let mistake = |mistake: Mistake| match profile {
+            Some(profile) if mistake.what.starts_with("there is no profile") => {
+                wrong(format!("--profile {profile}: {}", mistake.what))
+            }
+            _ => wrong(mistake.to_string()),
+        };
+        let (scenario, seed, origin) = if !is_file {
+            (conformance::scenario(name, profile).map_err(mistake)?, None, Origin::BuiltIn)
+        } else if pack::is_one(Path::new(&path)) {
+            let (scenario, seed, packed) = pack::read_cluster(Path::new(&path))?;
+            (scenario, seed, Origin::Pack(packed))
+        } else {
+            let text = files::read_scenario(Path::new(&path))?;
+            let (mut scenario, seed) = Scenario::read_seeded(&path, &text, variant, profile).map_err(mistake)?;
+            if scenario.has_programs() {
+                locate_programs(&mut scenario, &path, &text)?;
+            }
+            (scenario, seed, Origin::File(path, text, variant.map(str::to_owned)))
+        };
+        Ok(Self { name: name.to_owned(), changes: Changes::default(), scenario, seed, origin })
+    }
+
+    /// Reads a scenario, and changes it.
+    pub(crate) fn read(name: &str, is_file: bool, changes: &Changes) -> Result<Self, Error> {
+        let mut recipe =
+            Self { changes: changes.clone(), ..Self::unchanged(name, is_file, changes.profile.as_deref())? };
+        let Changes { profile, guest, old, arena, .. } = changes;
+        let given = [("--guest", guest.is_some()), ("--old", old.is_some()), ("--arena", arena.is_some())];
+        let first =
+            |given: &[(&'static str, bool)]| given.iter().find(|(_, is_given)| *is_given).map(|(flag, _)| *flag);
+        if let (true, Some(flag)) = (recipe.scenario.has_programs(), first(&given)) {
+            let instead = "its tables [program] and [[program.other]] say what the machines run, and their memory grows by itself";
+            return Err(wrong(format!(
+                "{flag} is for Raft guests, and {name} describes a cluster of programs: {instead}"
+            )));
+        }
+        if let (Origin::Pack(_), Some(flag)) =
+            (&recipe.origin, first(&[given[0], given[1], ("--profile", profile.is_some())]))
+        {
+            return Err(wrong(format!(
+                "{flag}: {name} is a pack, so it has its nodes and its profile; pack it again with this flag"
+            )));
+        }
+        if !recipe.scenario.has_programs() {
+            recipe.fit_guest()?;
+        }
+        recipe.change()?;
+        Ok(recipe)
+    }
+
+    /// Fits the scenario to what its guest declares.
+    fn fit_guest(&mut self) -> Result<(), Error> {
+        let (scenario, declaration) = (&mut self.scenario, self.changes.guest.as_deref().map(declaration).transpose()?);
+        let Origin::File(path, text, variant) = &self.origin else {
+            declaration.iter().for_each(|declaration| scenario.fit_guest(declaration));
+            return Ok(());
+        };
+        let variant = variant.as_deref();
+        let own = OwnFile { text: text, variant };
+        scenario.prefer(own);
+        match &declaration {
+            Some(declaration) => scenario.fit(declaration, own),
+            // Only the built-in node has known settings.
+            None => scenario.check_node_settings().map_err(|(key, what)| {
+                let own = variant.and_then(|variant| find(text, &format!("variant.{variant}.{key}")));
+                wrong(Mistake::at(path, text, own.or_else(|| find(text, &key)), what).to_string())
+            })?,
+        }
+        scenario.locate_modules(Path::new(path).parent().unwrap_or(Path::new("")));
+        Ok(())
+    }
+
+    fn change(&mut self) -> Result<(), Error> {
+        let Self { name, changes, scenario, origin, .. } = self;
+        let has_built_in_node =
+            changes.guest.is_none() && !scenario.has_programs() && !matches!(origin, Origin::Pack(_));
+        scenario.arena = changes.arena.unwrap_or(scenario.arena);
+        let mut flags = Vec::new();
+        if let Some(nodes) = changes.nodes {
+            scenario.nodes = nodes;
+            flags.push(format!("--nodes {nodes}"));
+        }
+        if let Some(duration) = changes.duration {
+            scenario.duration = duration;
+            flags.push(format!("--for {duration}"));
+        }
+        for (key, value) in &changes.set {
+            let setting = match (value.as_str(), value.parse::<u64>()) {
+                ("true", _) => Setting::Switch(true),
+                ("false", _) => Setting::Switch(false),
+                (_, Ok(number)) if number.to_string() == *value => Setting::Number(number),
+                _ => Setting::Text(value.clone()),
+            };
+            if has_built_in_node {
+                node_settings::check(key, &setting).map_err(|what| wrong(format!("--set: {what}")))?;
+            }
+            scenario.set(key, setting);
+        }
+        for kind in &changes.without {
+            scenario.faults.switch_off(kind.trim()).map_err(|what| wrong(format!("--without: {what}")))?;
+        }
+        changes.scheduling.chosen().into_iter().for_each(|(key, value)| scenario.set_schedule(key, value));
+        scenario.set_builds(changes.guest.as_deref(), changes.old.as_deref());
+        if !flags.is_empty() || !changes.set.is_empty() || !changes.without.is_empty() || changes.profile.is_some() {
+            // The expectations of a scenario hold only for the unchanged scenario.
+            scenario.expect = None;
+        }
+        scenario.check().map_err(|(key, what)| {
+            wrong(match key.as_str() {
+                "nodes" | "for" | "arena" => format!("--{what}"),
+                key if key.starts_with("node") => format!("--set: {what}"),
+                _ => format!("{name} with {}: {what}", flags.join(" ")),
+            })
+        })
+    }
+
+    /// Builds and compiles the nodes.
+    pub(crate) fn build(self, environment: &Environment, warnings: &mut dyn Write) -> Result<Built, Error> {
+        let Self { name, changes, scenario, seed, origin } = self;
+        let nodes = match origin {
+            Origin::Pack(packed) => packed.compile(&scenario, environment)?,
+            _ if scenario.has_programs() => Nodes::Programs(Servers::build(&scenario, environment, warnings)?),
+            _ => Nodes::of_guests(
+                Guests::read(&scenario, changes.guest.as_deref(), environment)?,
+                &scenario,
+                environment,
+            )?,
+        };
+        let ignored = ignored(&scenario);
+        if scenario.has_programs() && !ignored.is_empty() {
+            writeln!(warnings, "ignored: {}; only Raft guests have these faults", ignored.join(", "))?;
+        }
+        Ok(Built { name, changes, scenario, seed, nodes })
+    }
+}
+
+/// Returns the kinds of random faults in a scenario that only Raft guests can have.
+fn ignored(scenario: &Scenario) -> Vec<&'static str> {
+    let mut faults = scenario.faults.clone();
+    faults.leave_out_switched_off();
+    let sites = faults.sites.take().map(|_| "sites");
+    let kinds = faults.every().into_iter().map(|(kind, _)| kind).filter(|kind| FAULTS_OF_GUESTS.contains(kind));
+    kinds.chain(sites).collect()
+}
+
+/// Makes the paths in the file of a cluster relative to the current folder, and checks that they exist.
+fn locate_programs(scenario: &mut Scenario, name: &str, text: &str) -> Result<(), Error> {
+    let mistake = |key: &str, what: String| wrong(Mistake::at(name, text, find(text, key), what).to_string());
+    let path = Path::new(name);
+    if scenario.name == Scenario::default().name {
+        scenario.name = path.file_stem().unwrap_or_default().to_string_lossy().into_owned();
+    }
+    let folder = path.parent().unwrap_or(Path::new(""));
+    scenario.locate_programs(folder);
+    let clients = (1..=scenario.client_programs()).map(|client| (SERVERS_MAX + client, client));
+    let machines: Vec<_> = (1..=scenario.nodes).map(|node| (node, node)).chain(clients).collect();
+    for (place, (key, program)) in scenario.programs().enumerate() {
+        let own =
+            machines.iter().filter(|(node, _)| scenario.programs_of(*node).iter().any(|(_, runs)| *runs == place));
+        let mut files = own.flat_map(|(_, number)| {
+            program.files.values().map(move |file| file.replace("{node}", &number.to_string()))
+        });
+        if let Some(file) = files.find(|file| !Path::new(file).exists()) {
+            return Err(mistake(
+                &format!("{key}.files"),
+                format!("there is no {file}; the path is relative to this file"),
+            ));
+        }
+        for (kind, source) in program.sources().filter(|(kind, _)| *kind != "wasm") {
+            if !source.is_dir() {
+                let what = format!("there is no folder {}; the path is relative to this file", source.display());
+                return Err(mistake(&format!("{key}.{kind}"), what));
+            }
+        }
+    }
+    Ok(())
+}

@@ -1,0 +1,158 @@
+//! The programs of a cluster: built from their sources, or read from a run file or a pack.
+
+use super::source;
+use crate::Error;
+use crate::environment::{ENDS_SEEDS, Environment};
+use crate::scenario::plan::sha256;
+use crate::scenario::{CLIENTS_MAX, Scenario};
+use crate::sim::engine::programs::{Kind, Programs};
+use crate::tools::error::wrong;
+use crate::tools::run_file::{PackedGuest, RunFile};
+use raftbox_programs::interrupt::Choice;
+use raftbox_programs::{Disk, Recording, Settings};
+use serde::{Deserialize, Serialize};
+use std::collections::BTreeSet;
+use std::io::Write;
+use std::path::PathBuf;
+use std::rc::Rc;
+use std::sync::OnceLock;
+
+/// The programs of a cluster, in the order of [`Scenario::programs`].
+pub(crate) struct Servers {
+    kinds: Vec<Kind>,
+    pub(crate) modules: Vec<Vec<u8>>,
+    pub(super) sha256: Vec<String>,
+    /// The modules, compressed.
+    packed: OnceLock<Vec<PackedGuest>>,
+    /// The files of the machine that built them.
+    pub(crate) disk: Disk,
+    is_tested: bool,
+    /// The names of the variables that the programs get from the user's shell.
+    pub(crate) inherited: BTreeSet<String>,
+}
+
+/// The environment of the programs on the machine that recorded a run. It follows the modules in the run file.
+#[derive(Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+struct Surroundings {
+    /// The settings of each program.
+    settings: Vec<Settings>,
+    /// Whether the client is a Go test.
+    is_tested: bool,
+    machine: Recording,
+    /// The files that the programs read, with their sizes. Their contents follow.
+    files: Vec<(PathBuf, usize)>,
+}
+
+/// Programs that are not compiled yet.
+pub(crate) struct Packed {
+    modules: Vec<Vec<u8>>,
+    surroundings: Surroundings,
+}
+
+impl Packed {
+    /// Reads the modules, which their surroundings follow. Returns `None` if they are damaged.
+    pub(crate) fn read(mut modules: Vec<Vec<u8>>) -> Option<Self> {
+        let last = modules.pop()?;
+        let (line, mut rest) = last.split_at(last.iter().position(|byte| *byte == b'\n')? + 1);
+        let mut surroundings: Surroundings = serde_json::from_slice(line).ok()?;
+        for (path, size) in std::mem::take(&mut surroundings.files) {
+            surroundings.machine.files.insert(path, rest.split_off(..size)?.to_vec());
+        }
+        (surroundings.settings.len() == modules.len()).then_some(Self { modules, surroundings })
+    }
+
+    pub(crate) fn compile(self, environment: &Environment) -> Result<Servers, Error> {
+        let Surroundings { settings, is_tested, machine, .. } = self.surroundings;
+        let servers = Servers::new(self.modules.into_iter().zip(settings).collect(), is_tested, environment)?;
+        Ok(Servers { disk: Disk::replay(machine), ..servers })
+    }
+}
+
+impl Servers {
+    fn new(programs: Vec<(Vec<u8>, Settings)>, is_tested: bool, environment: &Environment) -> Result<Self, Error> {
+        let (mut kinds, mut modules) = (Vec::new(), Vec::new());
+        for (module, settings) in programs {
+            let name = settings.args.first().map_or("", |name| name.trim_end_matches(".test"));
+            kinds.push(Kind { program: environment.compile(name, &module)?, settings });
+            modules.push(module);
+        }
+        let (sha256, disk) = (modules.iter().map(|module| sha256(module)).collect(), Disk::default());
+        Ok(Self { kinds, modules, sha256, packed: OnceLock::new(), disk, is_tested, inherited: BTreeSet::new() })
+    }
+
+    /// Builds the programs of a scenario.
+    pub(crate) fn build(
+        scenario: &Scenario,
+        environment: &Environment,
+        warnings: &mut dyn Write,
+    ) -> Result<Self, Error> {
+        if let Some(value) = scenario.node.get("interrupt").and_then(|setting| setting.value().ok())
+            && !matches!(value.parse(), Ok(Choice::Drawn(_)))
+        {
+            return Err(wrong(format!(
+                "interrupt is {value:?}; a cluster takes none, priorities, sites, pairs, or a rate such as 1/5"
+            )));
+        }
+        let (mut programs, mut inherited) = (Vec::new(), BTreeSet::new());
+        for (_, program) in scenario.programs() {
+            programs.push(source::build(program, &mut inherited, environment, warnings)?);
+        }
+        let is_tested = scenario.programs().any(|(_, program)| program.go_test.is_some());
+        Ok(Self { inherited, ..Self::new(programs, is_tested, environment)? })
+    }
+
+    /// Returns the programs in a run file.
+    pub(super) fn recorded(file: &RunFile, environment: &Environment) -> Result<Self, Error> {
+        let hashes =
+            file.guests().split_last().into_iter().flat_map(|(_, modules)| modules).map(|module| &module.sha256);
+        let parts = file.guests().iter().map(PackedGuest::unpack).collect::<Option<_>>();
+        let packed = parts.filter(|_| hashes.eq(&file.head.header.guests)).and_then(Packed::read);
+        let servers =
+            packed.ok_or_else(|| wrong("this run file lacks a program; copy it again"))?.compile(environment)?;
+        Ok(Self { packed: file.guests()[..servers.modules.len()].to_vec().into(), ..servers })
+    }
+
+    /// Returns an engine. It reads the files of the machine from `disk`.
+    pub(super) fn engine(&self, disk: &Disk) -> Rc<Programs> {
+        let kind = |kind: &Kind| {
+            let settings = Settings { disk: disk.clone(), ends: Some(&ENDS_SEEDS), ..kind.settings.clone() };
+            Kind { program: kind.program.clone(), settings }
+        };
+        Rc::new(Programs::new(self.kinds.iter().map(kind).collect()))
+    }
+
+    /// Returns the variables of all programs as a text. They determine a run as the modules do.
+    pub(super) fn variables(&self) -> String {
+        serde_json::json!(Vec::from_iter(self.kinds.iter().map(|kind| &kind.settings.environment))).to_string()
+    }
+
+    /// Returns the files and folders that any machine can see.
+    pub(crate) fn sources(&self) -> impl Iterator<Item = PathBuf> {
+        let sources =
+            self.kinds.iter().flat_map(|kind| &kind.settings.mounts).map(|(_, source)| source.to_string_lossy());
+        sources.flat_map(|source| (1..=CLIENTS_MAX).map(move |node| source.replace("{node}", &node.to_string()).into()))
+    }
+
+    /// Returns the settings of the programs, and what they have read from a recorder.
+    pub(crate) fn surroundings(&self, disk: &Disk) -> Result<Vec<u8>, Error> {
+        let mut machine = disk.take_recording();
+        let read = std::mem::take(&mut machine.files);
+        let surroundings = Surroundings {
+            settings: self.kinds.iter().map(|kind| kind.settings.clone()).collect(),
+            is_tested: self.is_tested,
+            machine,
+            files: read.iter().map(|(path, bytes)| (path.clone(), bytes.len())).collect(),
+        };
+        let mut bytes = serde_json::to_vec(&surroundings).map_err(|error| wrong(format!("--out: {error}")))?;
+        bytes.push(b'\n');
+        read.values().for_each(|part| bytes.extend(part));
+        Ok(bytes)
+    }
+
+    /// Compresses the modules and their surroundings for a run file.
+    pub(super) fn packed(&self, disk: &Disk) -> Result<Vec<PackedGuest>, Error> {
+        let modules = self.packed.get_or_init(|| self.modules.iter().map(|module| PackedGuest::new(module)).collect());
+        Ok(modules.iter().cloned().chain([PackedGuest::new(&self.surroundings(disk)?)]).collect())
+    }
+}

@@ -1,0 +1,132 @@
+//! Builds a program from its source, or reads its module.
+
+use crate::Error;
+use crate::environment::Environment;
+use crate::environment::variables;
+use crate::scenario;
+use crate::test::build::{COMMAND, cargo, toolchain};
+use crate::tools::error::wrong;
+use crate::tools::files;
+use raftbox_programs::Settings;
+use raftbox_programs::client::{Config, Protocol};
+use raftbox_toolchain::go::flags::Flags;
+use raftbox_toolchain::go::{Package, Toolchain};
+use raftbox_toolchain::surroundings::{describes_machine, move_sources, passed_on};
+use std::collections::BTreeSet;
+use std::io::Write;
+use std::path::Path;
+
+/// The flags with which Go builds the same program in any folder. Those of the user follow, and can undo them.
+const PORTABLE: [&str; 2] = ["-trimpath", "-buildvcs=false"];
+
+/// Builds or reads a program, and adds the names of the variables that it gets from the user's shell to `inherited`.
+pub(super) fn build(
+    source: &scenario::Program,
+    inherited: &mut BTreeSet<String>,
+    environment: &Environment,
+    warnings: &mut dyn Write,
+) -> Result<(Vec<u8>, Settings), Error> {
+    let Some((kind, path)) = source.sources().next() else { return Ok(client(source)) };
+    // A test finds its folder and its variables as in `go test`.
+    let is_test = kind == "go_test";
+    let mut shell = variables();
+    shell.retain(|(name, _)| is_test || (kind != "wasm" && !describes_machine(name)));
+    let (module, mut settings) = if kind == "rust" {
+        rust(path, &source.flags, &shell, environment, warnings)?
+    } else if kind == "wasm" {
+        let module = files::read(path, COMMAND)?;
+        let mut settings = Settings::new(path.file_name().unwrap_or_default().to_string_lossy().into_owned());
+        let folder = path.parent().filter(|folder| *folder != Path::new("")).unwrap_or(Path::new("."));
+        settings.mounts = vec![("/".into(), folder.to_owned())];
+        (module, settings)
+    } else {
+        let _shown = environment.spinner(&format!("compiling {}", path.display()));
+        go(path, &source.flags, is_test, &shell, environment, warnings)?
+    };
+    settings.args.extend(source.args.iter().cloned());
+    settings.environment.retain(|(name, _)| !source.env.contains_key(name));
+    inherited.extend(passed_on(&settings, &shell).map(str::to_owned));
+    settings.environment.extend(source.env.clone());
+    if matches!(kind, "go" | "rust") {
+        move_sources(&mut settings, &module);
+    }
+    settings.mounts.extend(source.files.iter().map(|(path, source)| (path.clone(), source.into())));
+    Ok((module, settings))
+}
+
+/// Returns the built-in client.
+fn client(source: &scenario::Program) -> (Vec<u8>, Settings) {
+    let or = |text: &Option<String>, default: &str| text.as_deref().unwrap_or(default).to_owned();
+    let scenario::Program { read, write, cas, .. } = source;
+    let (protocol, port) = match source.protocol.as_deref() {
+        Some("etcd") => (Protocol::Etcd, 2379),
+        Some("redis") => (Protocol::Redis(or(read, "GET {key}"), or(write, "SET {key} {value}"), cas.clone()), 6379),
+        _ => (Protocol::Http(or(read, "GET /{key}"), or(write, "PUT /{key} {value}"), cas.clone()), 80),
+    };
+    let config = Config {
+        protocol,
+        port: source.port.and_then(|port| port.try_into().ok()).unwrap_or(port),
+        servers: source.servers.iter().map(|name| name.0.program()).collect(),
+        workers: source.workers.unwrap_or(4),
+        keys: source.keys.unwrap_or(3),
+        timeout: source.timeout.map_or(1_500_000, |timeout| timeout.0).saturating_mul(1_000),
+    };
+    (config.encode(), Settings::new("client".into()))
+}
+
+fn rust(
+    path: &Path,
+    flags: &[String],
+    shell: &[(String, String)],
+    environment: &Environment,
+    warnings: &mut dyn Write,
+) -> Result<(Vec<u8>, Settings), Error> {
+    let cargo = cargo(path, flags.to_vec(), false, environment, warnings)?;
+    let mut programs = cargo
+        .build(false, environment.progress)
+        .map_err(|failure| Error::Build(format!("{} does not build\n{failure}", path.join("Cargo.toml").display())))?;
+    let manifest =
+        std::fs::read_to_string(path.join("Cargo.toml")).ok().and_then(|text| text.parse::<toml::Table>().ok());
+    let default = manifest.as_ref().and_then(|manifest| manifest.get("package")?.get("default-run")?.as_str());
+    if let Some(place) = programs.iter().position(|program| Some(program.name.as_str()) == default) {
+        programs = vec![programs.remove(place)];
+    }
+    let names: Vec<&str> = programs.iter().map(|program| program.name.as_str()).collect();
+    let what = match names[..] {
+        [] => "this package has no program; for an example, add flags = [\"--example\", \"NAME\"]".into(),
+        [first, _, ..] => {
+            format!("choose one of the programs {}, for example flags = [\"--bin\", \"{first}\"]", names.join(", "))
+        }
+        [_] => {
+            let settings = cargo.settings(&programs[0], shell);
+            return Ok((programs.remove(0).module, settings));
+        }
+    };
+    Err(wrong(format!("{}: {what}", path.join("Cargo.toml").display())))
+}
+
+fn go(
+    path: &Path,
+    words: &[String],
+    is_test: bool,
+    shell: &[(String, String)],
+    environment: &Environment,
+    warnings: &mut dyn Write,
+) -> Result<(Vec<u8>, Settings), Error> {
+    let failed = |failure: raftbox_programs::Failure| Error::Build(failure.0);
+    let portable = PORTABLE.iter().filter(|_| !is_test).map(|flag| (*flag).to_owned());
+    let mut flags = Flags::split(&portable.chain(words.iter().cloned()).collect::<Vec<_>>()).map_err(wrong)?;
+    if !is_test && std::mem::take(&mut flags.test) != Flags::split(&[]).map_err(wrong)?.test {
+        return Err(wrong(format!(
+            "{}: `flags` takes the flags of `go build`; those of the program belong in `args`",
+            path.display()
+        )));
+    }
+    (flags.folder, flags.packages) = (Some(std::path::absolute(path)?), vec![".".into()]);
+    let go = toolchain(&flags, environment, warnings)?;
+    let package: Package = go.packages(&flags).map_err(failed)?.remove(0);
+    let build = if is_test { Toolchain::build } else { Toolchain::build_program };
+    let module = build(&go, &package, &flags).map_err(failed)?;
+    let settings = go.settings(&package, &module, &flags, shell);
+    Ok((module, settings))
+}

@@ -1,0 +1,108 @@
+//! The machine on which raftbox runs: its terminal, its cache and its shell.
+
+use crate::Error;
+use crate::tools::error::wrong;
+use indicatif::{ProgressBar, ProgressFinish, ProgressStyle};
+use raftbox_programs::{Compiler, Program};
+use std::io;
+use std::path::{Path, PathBuf};
+use std::sync::atomic::AtomicBool;
+use std::time::Duration;
+
+/// Whether running seeds must end now. Only a signal to the command sets it.
+pub(crate) static ENDS_SEEDS: AtomicBool = AtomicBool::new(false);
+
+/// The variable that chooses the compiler of programs.
+const COMPILER: &str = "RAFTBOX_COMPILER";
+
+/// The environment in which the command runs.
+#[derive(Clone, Debug, Default)]
+pub struct Environment {
+    /// The number of columns of the terminal. `None` if the output is not a terminal; then lines can have any length.
+    pub width: Option<usize>,
+    /// The folder for compiled modules.
+    pub cache: Option<PathBuf>,
+    /// The checkout that contains the page to serve.
+    pub checkout: Option<PathBuf>,
+    /// Whether the command may show a progress bar on the error output.
+    pub progress: bool,
+}
+
+impl Environment {
+    /// Returns the terminal and the cache folder of this process, and the checkout in which it was started or built.
+    #[must_use]
+    pub fn of_this_process() -> Self {
+        use etcetera::BaseStrategy as _;
+        let width = terminal_size::terminal_size_of(io::stdout()).map(|(width, _)| usize::from(width.0));
+        let cache = etcetera::choose_base_strategy().ok().map(|user| user.cache_dir().join("raftbox"));
+        let folders = [std::env::current_dir(), std::env::current_exe()];
+        let checkout = folders.iter().flatten().find_map(|folder| checkout(folder));
+        let progress = io::IsTerminal::is_terminal(&io::stderr());
+        Self { width, cache, checkout, progress }
+    }
+
+    /// Returns the environment of the library, which shows no progress.
+    pub(crate) fn of_library() -> Self {
+        Self { progress: false, ..Self::of_this_process() }
+    }
+
+    /// Returns the folder for builds, which need one also without a cache.
+    pub(crate) fn builds(&self) -> PathBuf {
+        self.cache.clone().unwrap_or_else(|| std::env::temp_dir().join("raftbox"))
+    }
+
+    /// Shows on a terminal that raftbox works, until the result is dropped.
+    pub(crate) fn spinner(&self, message: &str) -> ProgressBar {
+        if !self.progress {
+            return ProgressBar::hidden();
+        }
+        let bar = ProgressBar::new_spinner().with_message(message.to_owned()).with_finish(ProgressFinish::AndClear);
+        bar.set_style(ProgressStyle::with_template("{spinner} {msg} ({elapsed})").expect("the template is valid"));
+        bar.enable_steady_tick(Duration::from_millis(100));
+        bar
+    }
+
+    /// Compiles a module to machine code, or loads it from the cache. `name` is its name in messages.
+    pub(crate) fn compile(&self, name: &str, module: &[u8]) -> Result<Program, Error> {
+        let compiler = match &*std::env::var_os(COMPILER).unwrap_or_default().to_string_lossy() {
+            "" | "optimizing" => Compiler::Optimizing,
+            "baseline" => Compiler::Baseline,
+            other => return Err(wrong(format!("{COMPILER} is {other:?}; expected baseline or optimizing"))),
+        };
+        let _shown =
+            self.spinner(&format!("compiling {name} to machine code, {} MB", module.len().div_ceil(1_000_000)));
+        Program::with_compiler(module, self.cache.as_deref(), compiler)
+            .map_err(|failure| wrong(format!("{name}: {failure}")))
+    }
+}
+
+/// Returns the checkout that contains a folder.
+fn checkout(folder: &Path) -> Option<PathBuf> {
+    folder.ancestors().find(|folder| folder.join("web/bundler/Cargo.toml").is_file()).map(Path::to_owned)
+}
+
+/// Returns the environment of this process.
+pub(crate) fn variables() -> Vec<(String, String)> {
+    std::env::vars_os()
+        .filter_map(|(name, value)| Some((name.into_string().ok()?, value.into_string().ok()?)))
+        .collect()
+}
+
+/// Returns a word for a shell command, in quotes if it needs them.
+pub(crate) fn quoted(word: &str) -> String {
+    let plain = |c: char| c.is_ascii_alphanumeric() || "-_./=:,+@%".contains(c);
+    if !word.is_empty() && word.chars().all(plain) { word.into() } else { format!("'{}'", word.replace('\'', r"'\''")) }
+}
+
+/// Returns words for a shell command, each with a leading space.
+pub(crate) fn spaced(words: &[String]) -> String {
+    words.iter().map(|word| format!(" {}", quoted(word))).collect()
+}
+
+#[cfg(test)]
+mod tests {
+    #[test]
+    fn words_are_quoted_for_shells() {
+        assert_eq!(["a.run", "it's", ""].map(super::quoted), ["a.run", r"'it'\''s'", "''"]);
+    }
+}

@@ -1,0 +1,180 @@
+//! Writes the page and a run as one document, which needs no server and no network.
+//!
+//! The document contains every file of the page, compressed with gzip and encoded as base64, and `whole.js` unpacks
+//! them. Its policy forbids the browser to load anything else. The page runs the plan of Raft guests again, so the document needs no
+//! events. It cannot run programs, so a run of these has all its events.
+
+use crate::Error;
+use crate::check::history::linearizability::drawing::escaped;
+use crate::cluster::Nodes;
+use crate::cluster::guests::Guests;
+use crate::environment::Environment;
+use crate::event::trace::{Keep, Trace};
+use crate::scenario::builds::is_module;
+use crate::scenario::plan::Header;
+use crate::scenario::release::{self, gzip};
+use crate::site;
+use crate::tools::error::wrong;
+use crate::tools::files;
+use crate::tools::run_file::{PackedGuest, RunFile};
+use base64::Engine as _;
+use base64::engine::general_purpose::STANDARD;
+use serde_json::{Map, Value};
+use std::collections::BTreeMap;
+use std::fs;
+use std::io;
+use std::path::{Path, PathBuf};
+
+/// The start of every such document.
+const MARK: &str = "<!doctype html>\n<!-- raftbox";
+
+/// The content security policy. The browser may load and run only the contents of the document.
+const POLICY: &str = "default-src 'none'; script-src 'unsafe-inline' 'wasm-unsafe-eval' blob:; style-src 'unsafe-inline'; \
+                      img-src data: blob:; base-uri 'none'; form-action 'none'";
+
+/// The prefixes of the files that `gather` skips. The document contains them directly, or does not need them. Of the
+/// guests, it contains only those of the run.
+const APART: [&str; 18] = [
+    "index.html",
+    "sandbox.html",
+    "look.css",
+    "page.css",
+    "panels.css",
+    "page.js",
+    "early.js",
+    "whole.js",
+    "front",
+    "opening.json",
+    "preview",
+    "embed.html",
+    "raft-sandbox.js",
+    "article.css",
+    "guide.html",
+    "course",
+    "lesson",
+    "guests",
+];
+
+/// The styles of the page, in their order.
+const STYLES: [&str; 3] = ["look.css", "page.css", "panels.css"];
+
+/// A document that is going to be written.
+pub(crate) struct Page<'a> {
+    pub(crate) file: &'a Path,
+    /// The folder of the page.
+    folder: PathBuf,
+    environment: &'a Environment,
+}
+
+impl<'a> Page<'a> {
+    /// Checks before a run whether the file can be written, and finds the page. Its first build takes minutes.
+    pub(crate) fn find(file: &'a Path, environment: &'a Environment) -> Result<Self, Error> {
+        files::check_new("--html", file, MARK, "page by raftbox")?;
+        Ok(Self { file, folder: site::page(environment, &mut io::stderr())?, environment })
+    }
+
+    /// Writes the document with a run, whose digest starts with this identity.
+    pub(crate) fn write(&self, nodes: &Nodes, run: (&Header, &[u8])) -> Result<(), Error> {
+        let more = match nodes.guests() {
+            Some(guests) => run_and_guests(run, guests, self.environment),
+            None => vec![(
+                "given.run".to_owned(),
+                RunFile::of(run.0.clone(), &nodes.run(run, &nodes.disk(), Keep::All)?.trace).write(),
+            )],
+        };
+        files::write_new("--html", self.file, document(&self.folder, run.0, more)?.as_bytes()).map(drop)
+    }
+}
+
+/// Returns the page in `folder` as a document with some more files. One of them is `given.run`, which it opens.
+fn document(
+    folder: &Path,
+    header: &Header,
+    more: impl IntoIterator<Item = (String, Vec<u8>)>,
+) -> Result<String, Error> {
+    let title = format!("raftbox: {}, seed {}", header.plan.scenario.name, header.plan.seed);
+    let text = |name: &str| {
+        fs::read_to_string(folder.join(name))
+            .map_err(|_| wrong("an older raftbox built the page; run `cargo web` to build it again"))
+    };
+    let mut files = Map::new();
+    gather(folder, "", &mut files)
+        .map_err(|error| wrong(format!("--html: cannot read the page in {}: {error}", folder.display())))?;
+    for (path, bytes) in more {
+        files.insert(path, packed(&bytes).into());
+    }
+    let title = escaped(&title);
+    let style: String = STYLES.into_iter().map(text).collect::<Result<_, _>>()?;
+    let (script, files) = (text("whole.js")?, Value::from(files));
+    Ok(format!(
+        "{MARK}: this document is complete, and needs no network -->\n<html lang=\"en\">\n<head>\n<meta charset=\"utf-8\">\n\
+         <meta http-equiv=\"Content-Security-Policy\" content=\"{POLICY}\">\n\
+         <meta name=\"viewport\" content=\"width=device-width, initial-scale=1\">\n\
+         <meta name=\"color-scheme\" content=\"light dark\">\n<title>{title}</title>\n<link rel=\"icon\" href=\"data:,\">\n\
+         <style>\n{style}</style>\n</head>\n<body>\n\
+         <noscript>raftbox runs inside this page. It needs JavaScript and a current browser.</noscript>\n\
+         <script type=\"application/json\" id=\"files\">{files}</script>\n<script type=\"module\">\n{script}</script>\n</body>\n\
+         </html>\n"
+    ))
+}
+
+/// Returns the run file, and the guests that the page needs for the run and for other seeds of its scenario:
+///
+/// - The user's own guest is `given.wasm`, and the page runs it in place of the built-in one.
+/// - The current broken nodes have their names.
+/// - The run file holds all others, which are the guests of an earlier release.
+fn run_and_guests(
+    (header, identity): (&Header, &[u8]),
+    guests: &Guests,
+    environment: &Environment,
+) -> Vec<(String, Vec<u8>)> {
+    // The page finds a module by its name, which must be the name of a file.
+    let file_name = |name: &str| {
+        let is_kept = |c: char| c.is_ascii_alphanumeric() || ['.', '-', '_'].contains(&c);
+        if is_module(name) { name.replace(|c| !is_kept(c), "-") } else { name.to_owned() }
+    };
+    let mut header = header.clone();
+    header.plan.scenario.rename_modules(file_name);
+    let header = &header;
+    let (mut named, mut files, mut held) = (BTreeMap::new(), Vec::new(), Vec::new());
+    let is_old = release::of(header).is_some();
+    if is_old {
+        // Without the current broken nodes, the page still shows the recorded run.
+        let names: Vec<&str> = header.plan.scenario.guests().into_iter().flatten().collect();
+        named = if names.is_empty() { named } else { site::broken(&names, environment).unwrap_or_default() };
+    }
+    for (name, bytes) in guests.foreign() {
+        match name.map(file_name).as_deref() {
+            Some(name) if named.get(name).is_some_and(|current| current == bytes) => {}
+            _ if is_old => held.push(PackedGuest::new(bytes)),
+            Some(name) => drop(named.insert(name.to_owned(), bytes.to_vec())),
+            None => files.push(("given.wasm".to_owned(), bytes.to_vec())),
+        }
+    }
+    files.extend(named.into_iter().map(|(name, bytes)| (format!("guests/{name}.wasm"), bytes)));
+    let run = RunFile::of(header.clone(), &Trace::new(identity, Keep::Nothing)).with_guests(held);
+    files.push(("given.run".into(), run.write()));
+    files
+}
+
+/// Packs the files below a folder.
+fn gather(folder: &Path, prefix: &str, files: &mut Map<String, Value>) -> io::Result<()> {
+    for entry in fs::read_dir(folder)? {
+        let entry = entry?;
+        let path = format!("{prefix}{}", entry.file_name().to_string_lossy());
+        let is_copy = path.ends_with(".br") || path.ends_with(".gz");
+        if is_copy || APART.iter().any(|apart| path.starts_with(apart)) {
+            continue;
+        }
+        if entry.file_type()?.is_dir() {
+            gather(&entry.path(), &format!("{path}/"), files)?;
+        } else {
+            files.insert(path, packed(&fs::read(entry.path())?).into());
+        }
+    }
+    Ok(())
+}
+
+fn packed(bytes: &[u8]) -> String {
+    STANDARD.encode(gzip::pack(bytes))
+}

@@ -1,0 +1,44 @@
+//! The film that the page plays while its engine is still on the way: the first seconds of the run that it opens with.
+//!
+//! The page shows this film until its engine is loaded. The engine then continues the same run at the time that the
+//! film has reached.
+
+use crate::cluster::guests::built_in;
+use crate::event::trace::Keep;
+use crate::explain::view::Recording;
+use crate::explain::view::film::reel::Reel;
+use crate::explain::view::film::{Film, Speed};
+use crate::scenario::Scenario;
+use crate::scenario::plan::{Header, Plan, sha256};
+use crate::sim::engine::wasmtime::{Compiled, Options, Wasmtime};
+use crate::sim::engine::{Abort, Engine, Node};
+use crate::sim::simulation::Simulation;
+use crate::sim::world::turn::Turn;
+use anyhow::{Context as _, Error, Result};
+use std::rc::Rc;
+
+/// The scenario that the page opens with, under seed 1.
+const FIRST: &str = "first-sight";
+/// How long the film is, in microseconds.
+const LASTS: u64 = 14_000_000;
+/// How much of the run is simulated for it.
+const KNOWN: u64 = 12_000_000;
+
+/// The film, as JSON.
+pub(super) fn opening() -> Result<Vec<u8>> {
+    let plan = Plan { scenario: Scenario::built_in(FIRST, None)?, seed: 1, interventions: Vec::new() };
+    let header = Header::by(plan, vec![sha256(raftbox_guest_bytes::BYTES)]);
+    let abort = |abort: Abort| Error::msg(abort.to_string());
+    let compiled = Compiled::new(vec![built_in(header.plan.scenario.arena.0)], &Options::default()).map_err(abort)?;
+    let engine = Rc::new(Wasmtime::<Turn>::new(&compiled).map_err(abort)?);
+    let mut describer = Engine::<Turn>::node(&*engine, 0).map_err(abort)?;
+    let mut simulation = Simulation::new(engine, &header, Keep::All).map_err(abort)?;
+    while simulation.record().trace.at() < KNOWN && simulation.step(|_| ()).map_err(abort)? {}
+    let mut recording = Recording::new(&header.plan.scenario);
+    recording.follow(&simulation.record().trace, |datagram| Node::<Turn>::describe(&mut describer, datagram));
+    recording.finish();
+    let film = Film::new(&recording, Speed::Detail(0), Vec::new());
+    let opens = film.opening().context("nothing is explained in the run that the page opens with")?;
+    let from = film.pace.film(opens);
+    Ok(serde_json::to_vec(&Reel::new(&recording, &film, (from, from + LASTS)))?)
+}

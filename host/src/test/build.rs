@@ -1,0 +1,216 @@
+//! Builds test programs with the user's Go or cargo, or reads them from a file.
+
+use crate::environment::{Environment, variables};
+use crate::tools::error::wrong;
+use crate::tools::files;
+use crate::{Error, pack};
+use raftbox_programs::Settings;
+use raftbox_toolchain::go::flags::Flags;
+use raftbox_toolchain::go::{LeftOut, Package, Tests, Toolchain};
+use raftbox_toolchain::rust::{Artifact, Cargo, Limits};
+use serde::{Deserialize, Serialize};
+use std::io::Write;
+use std::path::Path;
+
+/// The description of a module in errors.
+pub(crate) const COMMAND: &str = "WASI command; `cargo build --target wasm32-wasip1` makes one";
+
+/// The flags of `cargo test` whose value can be the next word.
+const VALUES: [&str; 17] = [
+    "-p",
+    "--package",
+    "--exclude",
+    "--bin",
+    "--example",
+    "--test",
+    "--bench",
+    "-F",
+    "--features",
+    "-j",
+    "--profile",
+    "--manifest-path",
+    "--config",
+    "--color",
+    "-Z",
+    "--lockfile-path",
+    "-m",
+];
+/// The flags that raftbox refuses, each with the reason.
+const REFUSED: [(&str, &str); 4] = [
+    ("--doc", "raftbox does not run doctests; use `cargo test --doc`"),
+    ("--target", "raftbox always builds for WASI"),
+    ("--target-dir", "raftbox builds in its cache; see `raftbox cache`"),
+    ("--message-format", "use --format json"),
+];
+
+/// The language of a test program, which says how it reports failures.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "lowercase")]
+pub(crate) enum Language {
+    Go,
+    Rust,
+    Wasi,
+}
+
+/// A test program as a module.
+#[derive(Clone, Serialize, Deserialize)]
+pub(crate) struct Binary {
+    /// Its package, its main source file or its path.
+    pub(crate) name: String,
+    pub(crate) language: Language,
+    #[serde(skip)]
+    pub(crate) module: Vec<u8>,
+    pub(crate) settings: Settings,
+    /// Whether the user wants the output of a run that passes.
+    pub(crate) is_verbose: bool,
+}
+
+impl Binary {
+    /// Returns its name, unless that is a path. Its first argument is the name of the file then.
+    pub(super) fn package(&self) -> String {
+        if self.language == Language::Wasi { String::new() } else { self.name.clone() }
+    }
+}
+
+/// Reads a WASI command that sees `root`, or the programs in a pack. They get these arguments and variables.
+pub(crate) fn command(
+    file: &Path,
+    args: &[String],
+    env: &[(String, String)],
+    root: &Path,
+) -> Result<Vec<Binary>, Error> {
+    let mut binaries = if pack::is_one(file) {
+        pack::read_tests(file)?
+    } else {
+        let (name, module) = (file.to_string_lossy().into_owned(), files::read(file, COMMAND)?);
+        if !module.starts_with(b"\0asm") {
+            let others = "`raftbox hunt` runs scenarios and cluster files, and `raftbox replay` runs saved runs";
+            return Err(wrong(format!("{name}: this is not a WebAssembly module; {others}")));
+        }
+        let mut settings = Settings::new(name.rsplit(['/', '\\']).next().unwrap_or(&name).to_owned());
+        settings.mounts = vec![("/".into(), root.to_owned())];
+        vec![Binary { name, language: Language::Wasi, module, settings, is_verbose: true }]
+    };
+    for Binary { settings, .. } in &mut binaries {
+        settings.args.extend(args.iter().cloned());
+        settings.environment.retain(|(name, _)| env.iter().all(|(given, _)| given != name));
+        settings.environment.extend(env.iter().cloned());
+    }
+    Ok(binaries)
+}
+
+/// Finds the user's Go, and warns about changes that this version does not allow.
+pub(crate) fn toolchain(
+    flags: &Flags,
+    environment: &Environment,
+    warnings: &mut dyn Write,
+) -> Result<Toolchain, Error> {
+    let go = Toolchain::find(&environment.builds().join("go"), flags).map_err(|failure| wrong(failure.0))?;
+    for missing in &go.missing {
+        writeln!(warnings, "warning: with this version of Go {missing}")?;
+    }
+    Ok(go)
+}
+
+/// Builds the tests of a Go package. It has no program if all its tests are left out.
+pub(crate) fn go_package(
+    (go, flags): (&Toolchain, &Flags),
+    package: &Package,
+    environment: &Environment,
+    warnings: &mut dyn Write,
+) -> Result<(Option<Binary>, Option<LeftOut>), Error> {
+    let shown = environment.spinner(&format!("compiling {}", package.path));
+    let Tests { module, left_out } = go.build_tests(package, flags).map_err(|failure| Error::Build(failure.0))?;
+    drop(shown);
+    if let Some(LeftOut { files, reason }) = &left_out {
+        let (name, files) = (&package.path, files.join(", "));
+        writeln!(
+            warnings,
+            "warning: {name}: the tests in {files} do not run: they do not compile for wasip1: {reason}"
+        )?;
+    }
+    let binary = |module: Vec<u8>| {
+        let settings = go.settings(package, &module, flags, &variables());
+        Binary { name: package.path.clone(), language: Language::Go, module, settings, is_verbose: flags.is_verbose }
+    };
+    Ok((module.map(binary), left_out))
+}
+
+/// Builds the tests of all Go packages in some flags.
+pub(crate) fn go_packages(
+    flags: &Flags,
+    environment: &Environment,
+    warnings: &mut dyn Write,
+) -> Result<Vec<Binary>, Error> {
+    let (go, mut binaries) = (toolchain(flags, environment, warnings)?, Vec::new());
+    for package in go.packages(flags).map_err(|failure| wrong(failure.0))?.iter().filter(|package| package.has_tests) {
+        binaries.extend(go_package((&go, flags), package, environment, warnings)?.0);
+    }
+    Ok(binaries)
+}
+
+/// Finds the workspace of a folder, and reports the parts of it that cannot work.
+pub(crate) fn cargo(
+    folder: &Path,
+    flags: Vec<String>,
+    for_tests: bool,
+    environment: &Environment,
+    out: &mut dyn Write,
+) -> Result<Cargo, Error> {
+    let is_given = |name: &str| flags.iter().any(|flag| flag.split('=').next() == Some(name));
+    if let Some((flag, why)) = REFUSED.iter().find(|(name, _)| is_given(name)) {
+        return Err(wrong(format!("{flag}: {why}")));
+    }
+    let cargo = Cargo::find(folder, flags, &environment.builds()).map_err(|failure| wrong(failure.0))?;
+    let Limits { errors, warnings } = cargo.limits(for_tests).map_err(|failure| wrong(failure.0))?;
+    for warning in warnings {
+        writeln!(out, "warning: {warning}")?;
+    }
+    out.flush()?;
+    if errors.is_empty() { Ok(cargo) } else { Err(wrong(errors.join("\n"))) }
+}
+
+/// Separates the flags of cargo from the arguments of the tests.
+fn parted(words: &[String]) -> (Vec<String>, Vec<String>) {
+    let (mut flags, mut args, mut words) = (Vec::new(), Vec::new(), words.iter().cloned());
+    while let Some(word) = words.next() {
+        match word.as_str() {
+            "--" => args.extend(words.by_ref()),
+            flag if VALUES.contains(&flag) => flags.extend([word].into_iter().chain(words.next())),
+            flag if flag.starts_with('-') => flags.push(word),
+            _ => args.push(word),
+        }
+    }
+    (flags, args)
+}
+
+/// Builds the tests of the Rust packages in a folder. `words` are those of `cargo test`.
+pub(crate) fn cargo_tests(
+    folder: &Path,
+    words: &[String],
+    environment: &Environment,
+    warnings: &mut dyn Write,
+) -> Result<Vec<Binary>, Error> {
+    let (flags, args) = parted(words);
+    let cargo = cargo(folder, flags, true, environment, warnings)?;
+    let binary = |artifact: Artifact| {
+        let mut settings = cargo.settings(&artifact, &variables());
+        settings.args.extend(args.iter().cloned());
+        let name = artifact.source.to_string_lossy().into_owned();
+        Binary { name, language: Language::Rust, module: artifact.module, settings, is_verbose: true }
+    };
+    let artifacts = cargo.build(true, environment.progress).map_err(|failure| Error::Build(failure.0))?;
+    Ok(artifacts.into_iter().map(binary).collect())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn names_and_words_after_two_dashes_are_for_the_tests() {
+        let (flags, args) =
+            parted(&"-p a pop --lib --test=b -- --skip c".split(' ').map(Into::into).collect::<Vec<_>>());
+        assert_eq!([flags.join(" "), args.join(" ")], ["-p a --lib --test=b", "pop --skip c"]);
+    }
+}

@@ -1,0 +1,301 @@
+//! Builds Go tests for the host, with the Go that the user has.
+//!
+//! Go itself stays as it is. An *overlay* shows its compiler changed copies of a few files of the standard library. They are
+//! made from the sources of the Go in use, so they fit each version of it.
+//!
+//! | file | contents |
+//! |---|---|
+//! | `overlay` | writes the changed copies |
+//! | `edits` | the list of the changes |
+//! | `points` | the changes by which the host can interrupt goroutines |
+//! | `modules` | files that some modules lack for WebAssembly |
+//! | `linux_tests` | tests for Linux, which Go leaves out for WASI |
+//! | [`flags`] | which flags of `go test` are for the build, and which for the test |
+
+mod edits;
+pub mod flags;
+mod linux_tests;
+mod modules;
+mod overlay;
+mod points;
+
+pub use linux_tests::{LeftOut, Tests};
+
+use crate::surroundings;
+use flags::Flags;
+use overlay::Overlay;
+use raftbox_programs::{Failure, Settings};
+use raftbox_sim::cache;
+use std::fs::File;
+use std::path::{Path, PathBuf};
+use std::process::{Command, Output};
+use std::sync::Arc;
+
+/// A Go package.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Package {
+    /// The import path.
+    pub path: String,
+    /// The folder with its sources.
+    pub folder: PathBuf,
+    /// The folder of its module.
+    pub module: PathBuf,
+    /// Whether it has tests.
+    pub has_tests: bool,
+    /// The files of its tests.
+    files: Vec<String>,
+    /// The files of its tests on Linux.
+    linux_files: Vec<String>,
+}
+
+/// The Go that the user has.
+#[derive(Clone, Debug)]
+pub struct Toolchain {
+    root: PathBuf,
+    /// The link to it, if Go has downloaded it.
+    link: Option<PathBuf>,
+    /// The modules of the workspace, if there is one.
+    workspace: Vec<PathBuf>,
+    /// The file of the workspace.
+    work: Option<PathBuf>,
+    /// The folder in which Go keeps modules.
+    modules: PathBuf,
+    /// The file that lists the changed copies for the compiler.
+    overlay: PathBuf,
+    /// The folder for test binaries.
+    binaries: PathBuf,
+    /// The parts of Go that could not be changed, because this version differs.
+    pub missing: Vec<&'static str>,
+    /// Keeps the files in the cache.
+    _held: Arc<Option<File>>,
+}
+
+/// The systems for which Go can list files: that of the tests, and the one that they see.
+const WASI: [&str; 2] = ["wasip1", "wasm"];
+const LINUX: [&str; 2] = ["linux", "amd64"];
+
+/// The place where Go runs.
+#[derive(Clone, Copy, Default)]
+struct Place<'a> {
+    /// The current folder.
+    folder: Option<&'a Path>,
+    /// The folder of a Go that is not the one in the path.
+    root: Option<&'a Path>,
+}
+
+/// Runs the command `go`, and returns its output.
+fn go(args: &[String], place: Place<'_>, [system, processor]: [&str; 2]) -> Result<Output, Failure> {
+    let mut command = Command::new(place.root.map_or_else(|| "go".into(), |root| root.join("bin/go")));
+    if let Some(root) = place.root {
+        command.env("GOROOT", root).env("GOTOOLCHAIN", "local");
+    }
+    command.current_dir(place.folder.unwrap_or(Path::new(".")));
+    command.args(args).env("GOOS", system).env("GOARCH", processor).env("CGO_ENABLED", "0");
+    command.output().map_err(|error| Failure(format!("cannot run `go`: {error}; install Go from https://go.dev/dl")))
+}
+
+/// Runs the command `go`, and returns what it prints. Its error messages become the failure.
+fn printed(args: &[String], place: Place<'_>, system: [&str; 2]) -> Result<String, Failure> {
+    let Output { status, stdout, stderr } = go(args, place, system)?;
+    if status.success() {
+        return Ok(String::from_utf8_lossy(&stdout).into_owned());
+    }
+    Err(Failure([stdout, stderr].map(|text| String::from_utf8_lossy(&text).trim().to_owned()).join("\n").trim().into()))
+}
+
+/// Returns the flags in `GOFLAGS` that are for the test, or that raftbox refuses. Go itself applies those for the build.
+///
+/// # Errors
+/// If there is no Go.
+pub fn default_flags() -> Result<Vec<String>, Failure> {
+    let set = printed(&["env".into(), "GOFLAGS".into()], Place::default(), WASI)?;
+    Ok(set.split_whitespace().filter(|flag| !flags::is_for_build(flag)).map(str::to_owned).collect())
+}
+
+/// Returns the folders of the modules in the workspace that Go uses, if there is one.
+fn workspace(file: &str, place: Place<'_>) -> Vec<PathBuf> {
+    if file.is_empty() || file == "off" {
+        return Vec::new();
+    }
+    let modules = printed(&["list", "-m", "-f", "{{.Dir}}"].map(str::to_owned), place, WASI).unwrap_or_default();
+    modules.lines().map(PathBuf::from).chain([PathBuf::from(file)]).collect()
+}
+
+/// Returns a link to a Go in its own cache of modules, to which Go downloads other versions of itself. It refuses changed copies
+/// of files there, but not behind a link.
+fn link(root: &Path, folder: &Path) -> Result<PathBuf, Failure> {
+    let name = format!("go-{:016x}", xxhash_rust::xxh3::xxh3_64(root.to_string_lossy().as_bytes()));
+    let link = folder.join(name);
+    if !link.exists() {
+        #[cfg(unix)]
+        let made = std::fs::create_dir_all(folder).and_then(|()| std::os::unix::fs::symlink(root, &link));
+        #[cfg(not(unix))]
+        let made = std::fs::create_dir_all(folder).and_then(|()| std::os::windows::fs::symlink_dir(root, &link));
+        // Another process may have made it meanwhile.
+        made.or_else(|error| if link.exists() { Ok(()) } else { Err(error) })
+            .map_err(|error| Failure(format!("{}: cannot make this link: {error}", link.display())))?;
+    }
+    Ok(link)
+}
+
+impl Toolchain {
+    /// Returns the place where this Go runs.
+    fn place<'a>(&'a self, flags: &'a Flags) -> Place<'a> {
+        Place { folder: flags.folder.as_deref(), root: self.link.as_deref() }
+    }
+
+    /// Finds the user's Go, and writes the changed copies to `folder`, which is the folder `go` in the cache.
+    ///
+    /// # Errors
+    /// If there is no Go, or the folder cannot be written.
+    pub fn find(folder: &Path, flags: &Flags) -> Result<Self, Failure> {
+        let folder = &std::path::absolute(folder).map_err(|error| Failure(format!("{}: {error}", folder.display())))?;
+        let held = folder.parent().and_then(cache::hold);
+        let own = Place { folder: flags.folder.as_deref(), root: None };
+        let known = printed(&["env", "GOROOT", "GOWORK", "GOMODCACHE"].map(str::to_owned), own, WASI)?;
+        let mut known = known.lines().map(str::trim);
+        let [root, file, modules] = [(); 3].map(|()| known.next().unwrap_or_default());
+        let work = Some(PathBuf::from(file)).filter(|_| !file.is_empty() && file != "off");
+        let (root, workspace) = (PathBuf::from(root), workspace(file, own));
+        let link = if !modules.is_empty() && root.starts_with(modules) { Some(link(&root, folder)?) } else { None };
+        let root = link.clone().unwrap_or(root);
+        let Overlay { file, missing } = overlay::write(&root, folder, flags.overlay.as_deref(), !flags.without_points)?;
+        file.parent().into_iter().for_each(cache::mark_used);
+        Ok(Self {
+            root,
+            link,
+            workspace,
+            work,
+            modules: modules.into(),
+            overlay: file,
+            binaries: folder.join("tests"),
+            missing,
+            _held: Arc::new(held),
+        })
+    }
+
+    /// Lists the packages that match the patterns, with those that have files for Linux only.
+    ///
+    /// # Errors
+    /// If Go finds no such packages.
+    pub fn packages(&self, flags: &Flags) -> Result<Vec<Package>, Failure> {
+        let (wasi, linux) = std::thread::scope(|scope| {
+            let linux = scope.spawn(|| list(flags, self.place(flags), LINUX));
+            (list(flags, self.place(flags), WASI), linux.join().unwrap_or_else(|_| Ok(Vec::new())))
+        });
+        let linux = linux.unwrap_or_default();
+        let mut packages = match wasi {
+            Err(failure) if linux.is_empty() => return Err(failure),
+            packages => packages.unwrap_or_default(),
+        };
+        for mut other in linux {
+            match packages.iter_mut().find(|package| package.path == other.path) {
+                Some(package) => package.linux_files = other.files,
+                None => {
+                    other.linux_files = std::mem::take(&mut other.files);
+                    packages.push(other);
+                }
+            }
+        }
+        for package in &mut packages {
+            package.has_tests = !package.files.is_empty() || !package.linux_files.is_empty();
+        }
+        packages.sort_by(|one, other| one.path.cmp(&other.path));
+        Ok(packages)
+    }
+
+    /// Builds the tests of a package, and returns the module.
+    ///
+    /// # Errors
+    /// If the package does not compile. The failure has the messages of the compiler.
+    pub fn build(&self, package: &Package, flags: &Flags) -> Result<Vec<u8>, Failure> {
+        self.compile(&["test", "-c"], package, flags, &self.overlay)
+    }
+
+    /// Builds the program of a package, and returns the module.
+    ///
+    /// # Errors
+    /// If the package does not compile. The failure has the messages of the compiler.
+    pub fn build_program(&self, package: &Package, flags: &Flags) -> Result<Vec<u8>, Failure> {
+        self.compile(&["build"], package, flags, &self.overlay)
+    }
+
+    fn compile(
+        &self,
+        verb: &[&str],
+        package: &Package,
+        flags: &Flags,
+        overlay_file: &Path,
+    ) -> Result<Vec<u8>, Failure> {
+        let overlay_file = &self.complete(package, flags, overlay_file, verb[0] == "test")?;
+        // Go does not link a program again if the file is up to date, so each build has a file of its own.
+        let (folder, overlay) = (package.folder.display(), overlay_file.display());
+        let key = format!("{folder}\0{}\0{overlay}\0{}", flags.build.join("\0"), verb[0]);
+        let name = package.path.rsplit('/').next().unwrap_or(&package.path);
+        let file = self.binaries.join(format!("{name}-{:016x}.wasm", xxhash_rust::xxh3::xxh3_64(key.as_bytes())));
+        std::fs::create_dir_all(&self.binaries)
+            .map_err(|error| Failure(format!("{}: cannot create this folder: {error}", self.binaries.display())))?;
+        let own = ["-overlay", &overlay_file.to_string_lossy(), "-o", &file.to_string_lossy()].map(str::to_owned);
+        let verb: Vec<String> = verb.iter().map(|word| (*word).to_owned()).collect();
+        let args = [verb, own.to_vec(), flags.build.clone(), vec![package.path.clone()]].concat();
+        printed(&args, self.place(flags), WASI).map_err(modules::explain)?;
+        cache::mark_used(&file);
+        std::fs::read(&file).map_err(|error| Failure(format!("{}: cannot read this program: {error}", file.display())))
+    }
+
+    /// Returns the settings of a test or program: its arguments and files, and the part of the environment that it can
+    /// read.
+    #[must_use]
+    pub fn settings(
+        &self,
+        package: &Package,
+        module: &[u8],
+        flags: &Flags,
+        environment: &[(String, String)],
+    ) -> Settings {
+        let name = package.path.rsplit('/').next().unwrap_or(&package.path);
+        let text = |path: &Path| path.to_string_lossy().into_owned();
+        let zones = (ZONES.to_owned(), self.root.join("lib/time/zoneinfo.zip"));
+        // The test has a timeout of its own, which prints the stacks.
+        let mut settings = Settings { timeout: u64::MAX, work: WORK_MAX, ..Settings::new(format!("{name}.test")) };
+        settings.args.extend(flags.test.iter().cloned());
+        settings.mounts = vec![(text(&package.module), package.module.clone()), zones];
+        settings.mounts.extend(self.workspace.iter().map(|path| (text(path), path.clone())));
+        settings.mounts.retain(|(_, source)| source.exists());
+        let debug = environment.iter().find(|(name, _)| name == "GODEBUG").map(|(_, value)| format!("{value},"));
+        settings.environment.extend([
+            ("PWD".into(), text(&package.folder)),
+            ("ZONEINFO".into(), ZONES.into()),
+            // With more memory the garbage collector runs less often. That saves a quarter of the time of large tests.
+            ("GOGC".into(), "400".into()),
+            ("GOMEMLIMIT".into(), "2048MiB".into()),
+            // On wasm the addresses of functions look like addresses of the heap, once that has grown.
+            ("GODEBUG".into(), debug.unwrap_or_default() + "invalidptr=0"),
+        ]);
+        surroundings::pass_on(&mut settings, environment, module);
+        settings
+    }
+}
+
+/// Lists packages with their files for a system.
+fn list(flags: &Flags, place: Place<'_>, system: [&str; 2]) -> Result<Vec<Package>, Failure> {
+    const FORMAT: &str = "{{.ImportPath}}\t{{.Dir}}\t{{if .Module}}{{.Module.Dir}}{{else}}{{.Dir}}{{end}}\t{{join .TestGoFiles \"\t\"}}\t{{join .XTestGoFiles \"\t\"}}";
+    // `go list` is no part of `go test`, so it does not know this flag.
+    let build = flags.build.iter().filter(|flag| !flag.starts_with("-vet=")).cloned().collect();
+    let args = [vec!["list".into(), "-f".into(), FORMAT.into()], build, flags.packages.clone()];
+    let lines = printed(&args.concat(), place, system)?;
+    let package = |line: &str| {
+        let mut parts = line.split('\t');
+        let [path, folder, module] = [parts.next()?, parts.next()?, parts.next()?];
+        let files: Vec<String> = parts.filter(|file| !file.is_empty()).map(str::to_owned).collect();
+        let (path, folder, module) = (path.to_owned(), folder.into(), module.into());
+        Some(Package { path, folder, module, has_tests: !files.is_empty(), files, linux_files: Vec::new() })
+    };
+    Ok(lines.lines().filter_map(package).collect())
+}
+
+/// The most instructions without waiting. Tests with `testing/synctest` never wait for the host, and their timeout ends them
+/// earlier.
+const WORK_MAX: u64 = 10_000_000_000_000;
+/// The path of the time zones that come with Go.
+const ZONES: &str = "/usr/share/zoneinfo.zip";

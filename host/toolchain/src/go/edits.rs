@@ -1,0 +1,109 @@
+//! The edits of Go's standard library and of some modules. The folder `go` has their files.
+//!
+//! Beside the verbs of [`crate::edit`] and of [`points`], they have these:
+//!
+//! | verb | meaning |
+//! |---|---|
+//! | `add FILE OURS` | creates a file from one of ours |
+//! | `rename FILE` | puts `wasi` before the name in each declaration that follows. Our files define it anew, and can call Go's |
+//! | `copy-for-all FILE OTHER` | creates a file from another one, without the lines that say for which systems it is |
+
+use super::points;
+use crate::edit::{Edit, Sources};
+
+macro_rules! text {
+    ($name:literal) => {
+        include_str!(concat!("../../go/", $name))
+    };
+}
+
+/// The edits of the standard library. Those of a file only work together. Each has the consequence if it does not fit.
+pub(super) const LIBRARY: [(&str, &str); 9] = [
+    (text!("scheduler.edits"), "the order of goroutines cannot be changed"),
+    (text!("limits.edits"), "there is no syscall.Setrlimit"),
+    (text!("cluster.edits"), "programs cannot connect in a cluster"),
+    (text!("system.edits"), "programs see WASI instead of Linux, for example in the texts of errors"),
+    (text!("connections.edits"), "connections inside a program differ from those of Linux"),
+    (text!("root.edits"), "os.Root does not know the rights of files"),
+    (text!("files.edits"), "files cannot be mapped or locked, as databases do"),
+    (text!("stack.edits"), "deep recursion can crash a program"),
+    (text!("name.edits"), "runtime.GOOS is wasip1"),
+];
+pub(super) const POINTS: (&str, &str) = (text!("points.edits"), "goroutines cannot be interrupted");
+pub(super) const SEED: (&str, &str) = (text!("seed.edits"), "there is no runtime.ResetDsimSeed");
+
+/// The modules that lack a file for WebAssembly, each with a version that is known to work, and the edit that adds the file.
+pub(super) const MODULES: [(&str, &str, &str); 5] = [
+    ("go.etcd.io/bbolt", "v1.5.0", text!("modules/bbolt.edits")),
+    ("github.com/boltdb/bolt", "v1.3.1", text!("modules/bolt.edits")),
+    ("github.com/hashicorp/go-sockaddr", "v1.0.7", text!("modules/go-sockaddr.edits")),
+    ("github.com/sirupsen/logrus", "v1.7.0", text!("modules/logrus.edits")),
+    ("golang.org/x/sys", "v0.49.0", text!("modules/sys.edits")),
+];
+
+const OURS: [(&str, &str); 11] = [
+    ("files.go", text!("files.go")),
+    ("network.go", text!("network.go")),
+    ("options.go", text!("options.go")),
+    ("os.go", text!("os.go")),
+    ("points.go", text!("points.go")),
+    ("poll.go", text!("poll.go")),
+    ("signal.go", text!("signal.go")),
+    ("sys.go", text!("sys.go")),
+    ("syscall.go", text!("syscall.go")),
+    ("udp.go", text!("udp.go")),
+    ("unix.go", text!("unix.go")),
+];
+
+/// Whether a line says for which systems its file is.
+pub(super) fn is_constraint(line: &str) -> bool {
+    line.starts_with("//go:build") || line.starts_with("// +build")
+}
+
+/// Renames a function, a method or a table. Returns `None` if this version of Go does not have it.
+fn renamed(source: &str, declaration: &str) -> Option<String> {
+    let (head, name) = declaration.rsplit_once(' ')?;
+    let end = if head == "var" { " " } else { "(" };
+    let before = format!("\n{declaration}{end}");
+    (source.matches(&before).count() == 1).then(|| source.replace(&before, &format!("\n{head} wasi{name}{end}")))
+}
+
+/// Returns the sources after some edits, or `None` if one does not fit.
+pub(super) fn apply(sources: &Sources, edits: &str) -> Option<Sources> {
+    let own = |edit: &Edit<'_>, text: &str, sources: &Sources| match edit.verb {
+        "add" => OURS.iter().find(|(name, _)| *name == edit.argument).map(|(_, text)| (*text).to_owned()),
+        "rename" => edit.old.iter().try_fold(text.to_owned(), |text, name| renamed(&text, name)),
+        "copy-for-all" => {
+            Some(sources.read(edit.argument)?.split_inclusive('\n').filter(|line| !is_constraint(line)).collect())
+        }
+        _ => points::add(edit, text),
+    };
+    sources.clone().edited(edits, &own).ok()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::edit::keep;
+
+    #[test]
+    fn a_declaration_is_renamed_if_there_is_exactly_one() {
+        let source = "package a\n\nfunc (e Errno) Is(x int) {\n}\n\nfunc Open() {\n\tIs(1)\n}\n\nvar list = 1\n";
+        let is = renamed(source, "func (e Errno) Is").unwrap();
+        assert!(is.contains("\nfunc (e Errno) wasiIs(x int) {") && is.contains("\tIs(1)\n"));
+        assert!(renamed(source, "var list").unwrap().ends_with("\nvar wasilist = 1\n"));
+        assert_eq!(renamed(source, "func Close"), None);
+    }
+
+    #[test]
+    fn a_new_database_has_its_limits_in_another_package() {
+        let folder = tempfile::tempdir().unwrap();
+        let added =
+            || apply(&Sources::new(folder.path()), MODULES[0].2).unwrap().texts.into_values().collect::<String>();
+        assert!(added().starts_with("package bbolt\n"));
+        keep(&folder.path().join("internal/common/bolt_amd64.go"), "package common").unwrap();
+        assert!(added().starts_with("package common\n"));
+        keep(&folder.path().join("internal/common/bolt_wasm.go"), "package common").unwrap();
+        assert_eq!(added(), "");
+    }
+}

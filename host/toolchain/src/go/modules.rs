@@ -1,0 +1,177 @@
+//! Modules that lack a file for WebAssembly, although the rest of them works there.
+//!
+//! Go accepts no changed copies inside its cache of modules. So such a module is copied, with one more file, and the compiler sees a `go.mod`
+//! of the user that names the copy. Go writes that name into the program, so a server with `-trimpath` sees the copy beside its `go.mod`.
+
+use super::edits::{self, MODULES};
+use super::{Package, Toolchain, WASI, flags::Flags, overlay, printed};
+use crate::edit::Sources;
+use raftbox_programs::Failure;
+use raftbox_sim::cache;
+use std::collections::BTreeMap;
+use std::fs;
+use std::path::{Path, PathBuf};
+
+/// Adds a hint to the errors of the compiler if they are in one of these modules.
+pub(super) fn explain(Failure(mut errors): Failure) -> Failure {
+    if let Some((module, known, _)) = MODULES.iter().find(|(module, ..)| errors.contains(&format!("# {module}"))) {
+        errors += &format!(
+            "\nraftbox cannot adapt this version of {module} to WASI. Version {known} works: go get {module}@{known}"
+        );
+    }
+    Failure(errors)
+}
+
+/// A module that a program uses.
+#[derive(Debug, PartialEq, Eq)]
+struct Used {
+    path: String,
+    version: String,
+    folder: PathBuf,
+}
+
+/// Reads the output of `go list`: for each package its import path, its folder, and its module with version and folder.
+fn used(lines: &str) -> Vec<Used> {
+    let mut all = BTreeMap::new();
+    for line in lines.lines() {
+        let parts: Vec<&str> = line.split('\t').collect();
+        let [package, folder, path, version, module] = parts[..] else { continue };
+        // A `vendor` folder has no folders of modules.
+        let inner = package.strip_prefix(path).unwrap_or_default().trim_start_matches('/');
+        let vendored = || folder.strip_suffix(inner).unwrap_or(folder).trim_end_matches(['/', '\\']);
+        let folder = if module.is_empty() { vendored() } else { module }.into();
+        all.entry(path.to_owned()).or_insert_with(|| Used { path: path.into(), version: version.into(), folder });
+    }
+    all.into_values().collect()
+}
+
+/// Copies the files of a module, without tests.
+fn copy(from: &Path, to: &Path) -> std::io::Result<()> {
+    fs::create_dir_all(to)?;
+    for entry in fs::read_dir(from)? {
+        let entry = entry?;
+        let (name, target) = (entry.file_name(), to.join(entry.file_name()));
+        let name = name.to_string_lossy();
+        if entry.file_type()?.is_dir() {
+            if !["testdata", ".git", "windows", "plan9"].contains(&&*name) {
+                copy(&entry.path(), &target)?;
+            }
+        } else if !name.ends_with("_test.go") {
+            // The cache of modules is read-only, and this copy is not.
+            fs::write(&target, fs::read(entry.path())?)?;
+        }
+    }
+    Ok(())
+}
+
+impl Toolchain {
+    /// Adds what the modules of a package lack to an overlay. Returns the new one.
+    pub(super) fn complete(
+        &self,
+        package: &Package,
+        flags: &Flags,
+        overlay: &Path,
+        is_test: bool,
+    ) -> Result<PathBuf, Failure> {
+        const FORMAT: &str =
+            "{{.ImportPath}}\t{{.Dir}}\t{{with .Module}}{{.Path}}\t{{.Version}}\t{{.Dir}}{{else}}\t\t{{end}}";
+        let names = fs::read_to_string(package.module.join("go.mod")).unwrap_or_default();
+        if !MODULES.iter().any(|(module, ..)| names.contains(module)) {
+            return Ok(overlay.to_owned());
+        }
+        let build = flags.build.iter().filter(|flag| !flag.starts_with("-vet=")).cloned().collect();
+        let list = ["list", "-e", "-deps", "-test", "-f", FORMAT].map(str::to_owned).to_vec();
+        let lines = printed(&[list, build, vec![package.path.clone()]].concat(), self.place(flags), WASI)?;
+        let (mut files, mut edits, mut overlay) = (Vec::new(), Vec::new(), overlay.to_owned());
+        for Used { path, version, folder } in used(&lines) {
+            let Some((.., adds)) = MODULES.iter().find(|(module, ..)| *module == path) else { continue };
+            let added = edits::apply(&Sources::new(&folder), adds).and_then(|mut added| added.texts.pop_first());
+            let Some((file, text)) = added else { continue };
+            if folder.starts_with(&self.modules) {
+                let mut copy = self.completed(&path, &folder, &file, &text)?;
+                // `go test` runs `go vet` in the folder of each package, so that must exist.
+                if !is_test && flags.build.iter().any(|flag| flag == "-trimpath") {
+                    let (name, beside) = (format!(".raftbox/{path}"), self.work.as_deref().and_then(Path::parent));
+                    overlay = overlay::show(&overlay, &copy, &beside.unwrap_or(&package.module).join(&name))?;
+                    copy = format!("./{name}").into();
+                }
+                edits.push(format!("-replace={path}@{version}={}", copy.display()));
+            } else {
+                files.push((folder.join(file).to_string_lossy().into_owned(), text));
+            }
+        }
+        if !edits.is_empty() {
+            files.push(self.edited(package, flags, edits)?);
+        }
+        if files.is_empty() { Ok(overlay) } else { overlay::extend(&overlay, &files) }
+    }
+
+    /// Returns a copy of a module that has one more file.
+    fn completed(&self, module: &str, folder: &Path, file: &str, text: &str) -> Result<PathBuf, Failure> {
+        let key = format!("{}\0{text}", folder.display());
+        let name = module.rsplit('/').next().unwrap_or(module);
+        let name = format!("{name}-{:016x}", xxhash_rust::xxh3::xxh3_64(key.as_bytes()));
+        let done = self.binaries.with_file_name("modules").join(&name);
+        if !done.exists() {
+            let begun = done.with_file_name(format!("{name}-{}", std::process::id()));
+            let write = || {
+                copy(folder, &begun)?;
+                if !begun.join("go.mod").exists() {
+                    fs::write(begun.join("go.mod"), format!("module {module}\n"))?;
+                }
+                fs::write(begun.join(file), text)?;
+                // Another process may have made it meanwhile.
+                fs::rename(&begun, &done).or_else(|error| if done.exists() { Ok(()) } else { Err(error) })
+            };
+            write().map_err(|error| Failure(format!("{}: cannot copy this module: {error}", folder.display())))?;
+        }
+        cache::mark_used(&done);
+        Ok(done)
+    }
+
+    /// Returns the path of the user's `go.mod` or `go.work`, and its text with these changes.
+    fn edited(&self, package: &Package, flags: &Flags, edits: Vec<String>) -> Result<(String, String), Failure> {
+        let (verb, file) = match &self.work {
+            Some(work) => ("work", work.clone()),
+            None => ("mod", package.module.join("go.mod")),
+        };
+        let failed = |error| Failure(format!("{}: cannot copy this file: {error}", file.display()));
+        let text = fs::read_to_string(&file).map_err(failed)?;
+        let name = format!("{:016x}.{verb}", xxhash_rust::xxh3::xxh3_64(format!("{text}{edits:?}").as_bytes()));
+        let copy = self.binaries.join(name);
+        fs::create_dir_all(&self.binaries).and_then(|()| fs::write(&copy, text)).map_err(failed)?;
+        let target = copy.to_string_lossy().into_owned();
+        printed(&[vec![verb.to_owned(), "edit".into()], edits, vec![target]].concat(), self.place(flags), WASI)?;
+        let text = fs::read_to_string(&copy).map_err(failed)?;
+        Ok((file.to_string_lossy().into_owned(), text))
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn an_error_in_an_adapted_module_names_a_version_that_works() {
+        assert!(explain(Failure("# github.com/boltdb/bolt\nx.go:1: no".into())).0.ends_with("bolt@v1.3.1"));
+        assert_eq!(explain(Failure("# example.com/app".into())).0, "# example.com/app");
+    }
+
+    #[test]
+    fn modules_are_found_in_the_cache_and_in_a_vendor_folder() {
+        let lines = "fmt\t/go/src/fmt\t\t\t\n\
+                     go.etcd.io/bbolt/errors\t/cache/bbolt@v1/errors\tgo.etcd.io/bbolt\tv1\t/cache/bbolt@v1\n\
+                     golang.org/x/sys/unix\t/mine/vendor/golang.org/x/sys/unix\tgolang.org/x/sys\tv2\t\n";
+        let found = |path: &str, version: &str, folder: &str| Used {
+            path: path.into(),
+            version: version.into(),
+            folder: folder.into(),
+        };
+        let expected = [
+            found("", "", "/go/src/fmt"),
+            found("go.etcd.io/bbolt", "v1", "/cache/bbolt@v1"),
+            found("golang.org/x/sys", "v2", "/mine/vendor/golang.org/x/sys"),
+        ];
+        assert_eq!(used(lines)[1..], expected[1..]);
+    }
+}

@@ -1,0 +1,92 @@
+//! Writes an *overlay*: the changed copies of files, and the list that shows them to Go's compiler.
+
+use super::edits::{self, LIBRARY, POINTS, SEED};
+use crate::edit::{self, Sources, files_below};
+use raftbox_programs::Failure;
+use serde_json::{Map, Value, json};
+use std::fs;
+use std::path::{Path, PathBuf};
+
+/// The overlay for a Go.
+#[derive(Clone, Debug)]
+pub(super) struct Overlay {
+    /// The file that lists the changed copies.
+    pub(super) file: PathBuf,
+    /// The changes that do not fit this version of Go.
+    pub(super) missing: Vec<&'static str>,
+}
+
+/// Writes the changed copies for the Go in `root` to `folder`. `other` is an overlay of the user, which has priority.
+pub(super) fn write(root: &Path, folder: &Path, other: Option<&Path>, has_points: bool) -> Result<Overlay, Failure> {
+    let mut replace = match other {
+        Some(file) => replaced(file)?,
+        None => Map::new(),
+    };
+    let name = |file: &str| root.join(file).to_string_lossy().into_owned();
+    let has_own_runtime = replace.keys().any(|file| Path::new(file).starts_with(root.join("src/runtime")));
+    let (mut sources, mut missing) = (Sources::new(root), Vec::new());
+    let optional = [has_points.then_some(POINTS), (!has_own_runtime).then_some(SEED)];
+    for (edits, consequence) in LIBRARY.into_iter().chain(optional.into_iter().flatten()) {
+        let is_free = |changed: &Sources| changed.texts.keys().all(|file| !replace.contains_key(&name(file)));
+        match edits::apply(&sources, edits).filter(is_free) {
+            Some(changed) => sources = changed,
+            None => missing.push(consequence),
+        }
+    }
+    // The name depends on the contents, so two versions of Go, or of raftbox, never share a file.
+    let all: String = sources.texts.values().map(String::as_str).collect();
+    let folder = folder.join(format!("overlay-{:016x}", xxhash_rust::xxh3::xxh3_64(all.as_bytes())));
+    for (number, (file, text)) in sources.texts.iter().enumerate() {
+        let copy = keep(&folder, &format!("{number}.go"), text)?;
+        replace.insert(name(file), copy.to_string_lossy().into());
+    }
+    Ok(Overlay { file: list(&folder, &replace)?, missing })
+}
+
+/// Writes a file, and returns its path.
+fn keep(folder: &Path, name: &str, text: &str) -> Result<PathBuf, Failure> {
+    let file = folder.join(name);
+    edit::keep(&file, text).map_err(Failure)?;
+    Ok(file)
+}
+
+/// Writes the list of the changed copies.
+fn list(folder: &Path, replace: &Map<String, Value>) -> Result<PathBuf, Failure> {
+    let list = json!({ "Replace": replace }).to_string();
+    keep(folder, &format!("{:016x}.json", xxhash_rust::xxh3::xxh3_64(list.as_bytes())), &list)
+}
+
+/// Adds files to an overlay, each with its text. A file without a text is hidden. Returns the new list.
+pub(super) fn extend(overlay: &Path, files: &[(String, String)]) -> Result<PathBuf, Failure> {
+    let folder = overlay.parent().unwrap_or(Path::new("."));
+    let mut replace = replaced(overlay)?;
+    for (name, text) in files {
+        let copy = match text.as_str() {
+            "" => String::new(),
+            _ => {
+                let own = format!("{:016x}.go", xxhash_rust::xxh3::xxh3_64(text.as_bytes()));
+                keep(folder, &own, text)?.to_string_lossy().into_owned()
+            }
+        };
+        replace.insert(name.clone(), copy.into());
+    }
+    list(folder, &replace)
+}
+
+/// Adds the files of a folder to an overlay, at another place. Returns the new list.
+pub(super) fn show(overlay: &Path, folder: &Path, place: &Path) -> Result<PathBuf, Failure> {
+    let mut replace = replaced(overlay)?;
+    for file in files_below(folder) {
+        let shown = place.join(file.strip_prefix(folder).unwrap_or(&file));
+        replace.insert(shown.to_string_lossy().into_owned(), file.to_string_lossy().into());
+    }
+    list(overlay.parent().unwrap_or(Path::new(".")), &replace)
+}
+
+/// Reads the files that an overlay of the user replaces.
+fn replaced(file: &Path) -> Result<Map<String, Value>, Failure> {
+    let text = fs::read_to_string(file).map_err(|error| Failure(format!("-overlay {}: {error}", file.display())))?;
+    let list: Value =
+        serde_json::from_str(&text).map_err(|error| Failure(format!("-overlay {}: {error}", file.display())))?;
+    Ok(list.get("Replace").and_then(Value::as_object).cloned().unwrap_or_default())
+}

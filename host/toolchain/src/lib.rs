@@ -1,0 +1,15 @@
+//! Builds users' Go and Rust for the host, with the compilers that they have. Their sources stay as they are.
+//!
+//! | file | contents |
+//! |---|---|
+//! | [`go`] | builds Go programs and tests |
+//! | [`rust`] | builds Rust programs and tests |
+//! | `edit` | applies the `.edits` files in the folders `go` and `rust` to copies of libraries |
+//! | [`wrapper`] | the program that cargo calls in place of rustc |
+//! | [`surroundings`] | the shell variables of a program, and the path of its sources |
+
+mod edit;
+pub mod go;
+pub mod rust;
+pub mod surroundings;
+pub mod wrapper;

@@ -1,0 +1,314 @@
+//! Builds Rust programs and their tests for the host, with the Rust that the user has. Sources and lock files stay as they are.
+//!
+//! Crates are compiled for `wasm32-wasip2`, for which the standard library and tokio have sockets. They are linked with the C library
+//! of `wasm32-wasip1`, and with `rust/libc.rs`, which adds the sockets. So Rust and Go programs use the same calls of the host.
+//!
+//! | file | contents |
+//! |---|---|
+//! | `limits` | finds what cannot work, before the build |
+//! | [`harness`] | runs each test in an instance of its own |
+
+pub mod harness;
+mod limits;
+
+pub use limits::Limits;
+
+use crate::edit::{self, files_below};
+use crate::surroundings;
+use crate::wrapper::{self, LINK_FILE, PATHS_FILE, TARGET};
+use memchr::memmem;
+use raftbox_programs::{Failure, Settings};
+use raftbox_sim::cache;
+use serde_json::Value;
+use std::fs::{self, File};
+use std::path::{Path, PathBuf};
+use std::process::{Command, Stdio};
+
+/// The target whose C library programs use.
+const C_TARGET: &str = "wasm32-wasip1";
+/// The oldest Rust that is known to do all input and output through the C library.
+const OLDEST: u32 = 95;
+/// The sources of the missing part of the C library.
+const LIBC: [(&str, &str); 4] = [
+    ("libc.rs", include_str!("../rust/libc.rs")),
+    ("names.rs", include_str!("../rust/names.rs")),
+    ("sockets.rs", include_str!("../rust/sockets.rs")),
+    ("waiting.rs", include_str!("../rust/waiting.rs")),
+];
+/// The sources of the wrapper, the first one with `main`, and the files that it reads.
+const WRAPPER: [(&str, &str); 9] = [
+    ("main.rs", "mod edit;\nmod wrapper;\nfn main() -> std::process::ExitCode { wrapper::main() }\n"),
+    ("edit.rs", include_str!("edit.rs")),
+    ("wrapper.rs", include_str!("wrapper.rs")),
+    ("no-browser.edits", include_str!("../rust/no-browser.edits")),
+    ("tonic.edits", include_str!("../rust/tonic.edits")),
+    ("tokio.edits", include_str!("../rust/tokio.edits")),
+    ("tokio/blocking.rs", include_str!("../rust/tokio/blocking.rs")),
+    ("tokio/host.rs", include_str!("../rust/tokio/host.rs")),
+    ("tokio/signal.rs", include_str!("../rust/tokio/signal.rs")),
+];
+/// The functions of the standard library that `libc.rs` replaces: the variable that gets the symbol, and the end of the symbol.
+const REPLACED: [(&str, &str); 2] =
+    [("RAFTBOX_TEMP_DIR", "3std3env8temp_dir"), ("RAFTBOX_PROCESS_ID", "3std7process2id")];
+
+/// Runs a command, and returns its output. Its error messages become the failure.
+fn run(command: &mut Command) -> Result<String, Failure> {
+    let name = command.get_program().to_string_lossy().into_owned();
+    let missing = |error| Failure(format!("cannot run `{name}`: {error}; install Rust from https://rustup.rs"));
+    let output = command.output().map_err(missing)?;
+    match String::from_utf8_lossy(&output.stderr).trim().trim_start_matches("error: ") {
+        _ if output.status.success() => Ok(String::from_utf8_lossy(&output.stdout).into_owned()),
+        "" => Err(Failure(format!("`{name}` failed; its errors are above"))),
+        errors => Err(Failure(errors.into())),
+    }
+}
+
+fn keep(file: &Path, text: &str) -> Result<(), Failure> {
+    edit::keep(file, text).map_err(Failure)
+}
+
+/// A program that cargo has built.
+#[derive(Debug)]
+pub struct Artifact {
+    /// The name of its target in cargo.
+    pub name: String,
+    /// Its main source file, from the folder of the workspace.
+    pub source: PathBuf,
+    /// The folder of its package.
+    pub package: PathBuf,
+    /// The module.
+    pub module: Vec<u8>,
+}
+
+/// The cargo that the user has, for one workspace.
+#[derive(Debug)]
+pub struct Cargo {
+    /// The folder in which cargo runs.
+    folder: PathBuf,
+    /// The flags of the user.
+    flags: Vec<String>,
+    workspace: PathBuf,
+    /// The folder of the build, in the cache.
+    build: PathBuf,
+    /// Keeps the files in the cache.
+    _held: Option<File>,
+}
+
+/// Returns the flags with these names, and their values. A name that ends with `=` has a value.
+fn selected(flags: &[String], names: &[&str]) -> Vec<String> {
+    let (mut kept, mut flags) = (Vec::new(), flags.iter());
+    while let Some(flag) = flags.next() {
+        let is_joined =
+            |name: &&str| name.ends_with('=') && flag.starts_with(if name.len() == 3 { &name[..2] } else { name });
+        if names.contains(&format!("{flag}=").as_str()) {
+            kept.extend([flag].into_iter().chain(flags.next()).cloned());
+        } else if names.contains(&flag.as_str()) || names.iter().any(is_joined) {
+            kept.push(flag.clone());
+        }
+    }
+    kept
+}
+
+impl Cargo {
+    /// Finds the workspace of a folder, and prepares its build in the cache. It adds the targets if rustup is there.
+    ///
+    /// # Errors
+    /// If there is no package, or no Rust with the targets.
+    pub fn find(folder: &Path, flags: Vec<String>, cache: &Path) -> Result<Self, Failure> {
+        let ask = |program: &str, args: &[&str], more: Vec<String>| {
+            run(Command::new(program).current_dir(folder).args(args).args(more))
+        };
+        let locate = ["locate-project", "--workspace", "--message-format=plain"];
+        let manifest = ask("cargo", &locate, selected(&flags, &["--manifest-path="]))?;
+        let workspace = Path::new(manifest.trim()).parent().unwrap_or(folder).to_owned();
+        let version = ask("rustc", &["--version", "--verbose"], Vec::new())?;
+        if version.split('.').nth(1).and_then(|minor| minor.parse::<u32>().ok()).is_some_and(|minor| minor < OLDEST) {
+            return Err(Failure(format!(
+                "raftbox needs Rust 1.{OLDEST} or later, and this package uses {}",
+                version.lines().next().unwrap_or_default()
+            )));
+        }
+        let targets = Path::new(ask("rustc", &["--print=sysroot"], Vec::new())?.trim()).join("lib/rustlib");
+        // rustup fails if two processes add a target at the same time. Some systems cannot lock a folder.
+        let lock = File::open(&targets).inspect(|folder| drop(folder.lock()));
+        for target in [TARGET, C_TARGET].into_iter().filter(|target| !targets.join(target).exists()) {
+            let missing = |error| Failure(format!("Rust lacks the target {target}, and rustup cannot add it: {error}"));
+            ask("rustup", &["target", "add", target], Vec::new()).map_err(missing)?;
+        }
+        drop(lock);
+        // Cargo does not notice another wrapper, and confuses packages of one name in different workspaces.
+        let key = format!("{} {workspace:?} {targets:?} {version} {LIBC:?} {WRAPPER:?}", env!("CARGO_PKG_VERSION"));
+        let cache = std::path::absolute(cache).map_err(|error| Failure(format!("{}: {error}", cache.display())))?;
+        let build = cache.join(format!("rust-{:016x}", xxhash_rust::xxh3::xxh3_64(key.as_bytes())));
+        let cargo = Self { folder: folder.into(), flags, workspace, build, _held: cache::hold(&cache) };
+        let commit = version.lines().find_map(|line| line.strip_prefix("commit-hash: ")).unwrap_or_default();
+        cargo.prepare_link(&targets, commit)?;
+        cache::mark_used(&cargo.build);
+        Ok(cargo)
+    }
+
+    /// Returns the path of the wrapper.
+    fn wrapper(&self) -> PathBuf {
+        self.build.join("wrapper").with_extension(std::env::consts::EXE_EXTENSION)
+    }
+
+    /// Compiles the wrapper and the missing part of the C library, and writes the arguments that link it. `commit` is that of rustc.
+    fn prepare_link(&self, targets: &Path, commit: &str) -> Result<(), Failure> {
+        // Several processes can begin at once.
+        let lock = fs::create_dir_all(&self.build).and_then(|()| File::create(self.build.join("lock")));
+        drop(lock.as_ref().map(File::lock));
+        if self.build.join(LINK_FILE).exists() {
+            return Ok(());
+        }
+        let (paths, library) = (self.build.join(PATHS_FILE), targets.join("src/rust"));
+        keep(&paths, &format!("--remap-path-prefix={}=/rustc/{commit}\n", library.display()))?;
+        LIBC.iter().chain(&WRAPPER).try_for_each(|(name, text)| keep(&self.build.join(name), text))?;
+        let mut rustc = Command::new("rustc");
+        rustc.current_dir(&self.folder).args(["--edition=2024", "--cap-lints=allow", "-o"]).arg(self.wrapper());
+        run(rustc.arg(self.build.join(WRAPPER[0].0)))?;
+        let is_std =
+            |file: &PathBuf| file.file_name().is_some_and(|name| name.to_string_lossy().starts_with("libstd-"));
+        let files = files_below(&targets.join(TARGET)).into_iter().filter(is_std);
+        let std: Vec<u8> = files.filter_map(|file| fs::read(file).ok()).flatten().collect();
+        let symbols = REPLACED.map(|(variable, end)| (variable, symbol(&std, end).unwrap_or(end)));
+        let object = self.build.join("libc.o");
+        let mut rustc = Command::new("rustc");
+        rustc.current_dir(&self.folder).envs(symbols).arg(self.build.join(LIBC[0].0)).arg("-o").arg(&object);
+        rustc.args([
+            "--edition=2024",
+            "--crate-type=lib",
+            "--crate-name=raftbox_libc",
+            "--emit=obj",
+            "--target",
+            TARGET,
+        ]);
+        run(rustc
+            .args(["-Copt-level=2", "-Ccodegen-units=1"])
+            .arg(format!("@{}", paths.display()))
+            .arg(format!("--remap-path-prefix={}=raftbox", self.build.display())))?;
+        let functions = LIBC
+            .iter()
+            .flat_map(|(_, text)| text.split("fn __wrap_").skip(1))
+            .filter_map(|rest| rest.split('(').next());
+        let wrapped = functions.chain(symbols.map(|(_, symbol)| symbol)).map(|name| format!("--wrap={name}"));
+        let library = targets.join(C_TARGET).join("lib/self-contained");
+        let files = [library.join("crt1-command.o"), object].map(|file| file.display().to_string());
+        // The main thread has as much stack as on Linux.
+        let linker = files.into_iter().chain(wrapped).chain(["-zstack-size=8388608".into(), "--strip-debug".into()]);
+        let mut lines = format!(
+            "-Clinker=rust-lld\n-Clinker-flavor=wasm-ld\n-Clink-self-contained=no\n-Lnative={}\n",
+            library.display()
+        );
+        lines.extend(linker.map(|arg| format!("-Clink-arg={arg}\n")));
+        keep(&self.build.join(LINK_FILE), &lines)
+    }
+
+    fn command(&self, verb: &str) -> Command {
+        let mut cargo = Command::new("cargo");
+        cargo
+            .current_dir(&self.folder)
+            .args([verb, "--target", TARGET])
+            .env("CARGO_TARGET_DIR", self.build.join("target"));
+        cargo.env("RUSTC_WRAPPER", self.wrapper()).env(wrapper::FOLDER, &self.build);
+        // An incremental build gives another program than a fresh one.
+        cargo.env("CARGO_INCREMENTAL", "0");
+        for profile in ["DEV", "RELEASE"] {
+            // With LTO the linker could not replace functions of the standard library.
+            cargo.envs(
+                [("DEBUG", "false"), ("LTO", "off")]
+                    .map(|(key, value)| (format!("CARGO_PROFILE_{profile}_{key}"), value)),
+            );
+        }
+        cargo
+    }
+
+    /// Finds the parts of the packages, or of their tests, that cannot work.
+    ///
+    /// # Errors
+    /// If cargo cannot resolve the dependencies.
+    pub fn limits(&self, of_tests: bool) -> Result<Limits, Failure> {
+        const SELECTING: [&str; 14] = [
+            "-p=",
+            "--package=",
+            "--workspace",
+            "--exclude=",
+            "--manifest-path=",
+            "-F=",
+            "--features=",
+            "--all-features",
+            "--no-default-features",
+            "--locked",
+            "--offline",
+            "--frozen",
+            "--config=",
+            "-Z=",
+        ];
+        let mut tree = self.command("tree");
+        tree.args(["--prefix=depth", "--color=never", "--edges=normal,no-proc-macro"])
+            .args(of_tests.then_some("--edges=dev"));
+        Ok(Limits::find(&run(tree.args(selected(&self.flags, &SELECTING)))?, &self.workspace))
+    }
+
+    /// Builds the programs or the tests. Cargo shows its progress if `is_shown`.
+    ///
+    /// # Errors
+    /// If something does not compile.
+    pub fn build(&self, tests: bool, is_shown: bool) -> Result<Vec<Artifact>, Failure> {
+        let mut cargo = self.command(if tests { "test" } else { "build" });
+        cargo.args(tests.then_some("--no-run")).arg("--message-format=json-render-diagnostics").args(&self.flags);
+        // A server runs for long, so it is optimised a little.
+        cargo.envs((!tests).then_some(("CARGO_PROFILE_DEV_OPT_LEVEL", "1")));
+        let messages =
+            run(if is_shown { cargo.stderr(Stdio::inherit()) } else { cargo.env("CARGO_TERM_QUIET", "true") })?;
+        let mut artifacts = Vec::new();
+        for message in messages.lines().filter_map(|line| serde_json::from_str::<Value>(line).ok()) {
+            let text = |pointer| message.pointer(pointer).and_then(Value::as_str).unwrap_or_default();
+            let (file, source) = (text("/executable"), Path::new(text("/target/src_path")));
+            if file.ends_with(".wasm") && message["profile"]["test"] == tests {
+                artifacts.push(Artifact {
+                    name: text("/target/name").into(),
+                    source: source.strip_prefix(&self.workspace).unwrap_or(source).into(),
+                    package: Path::new(text("/manifest_path")).parent().unwrap_or(&self.workspace).into(),
+                    module: fs::read(file)
+                        .map_err(|error| Failure(format!("{file}: cannot read this program: {error}")))?,
+                });
+            }
+        }
+        artifacts.sort_by(|one, other| one.source.cmp(&other.source));
+        Ok(artifacts)
+    }
+
+    /// Returns the settings of a program: its files, and the part of the environment that it can read.
+    #[must_use]
+    pub fn settings(&self, artifact: &Artifact, environment: &[(String, String)]) -> Settings {
+        let mut settings = Settings::new(artifact.name.clone());
+        settings.mounts = vec![(self.workspace.to_string_lossy().into(), self.workspace.clone())];
+        surroundings::pass_on(&mut settings, environment, &artifact.module);
+        // Every program reads this variable, and WASI has no backtraces.
+        settings.environment.retain(|(name, _)| name != "RUST_BACKTRACE" && !name.starts_with("CARGO"));
+        let package = artifact.package.to_string_lossy();
+        settings.environment.extend(["PWD", "CARGO_MANIFEST_DIR"].map(|name| (name.into(), package.to_string())));
+        settings
+    }
+}
+
+/// Finds the symbol with this end in the index of a library, where zeros separate the symbols.
+fn symbol<'a>(library: &'a [u8], end: &str) -> Option<&'a str> {
+    let place = memmem::find(library, format!("{end}\0").as_bytes())?;
+    std::str::from_utf8(&library[memchr::memrchr(0, &library[..place])? + 1..place + end.len()]).ok()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_flag_is_selected_with_its_value_in_each_form() {
+        let flags: Vec<String> =
+            "-p a --lib -pb --features=c --test d --locked --features e".split(' ').map(Into::into).collect();
+        assert_eq!(
+            selected(&flags, &["-p=", "--features=", "--locked"]).join(" "),
+            "-p a -pb --features=c --locked --features e"
+        );
+    }
+}

@@ -1,0 +1,137 @@
+//! Finds the dependencies and the lines of a package that cannot work in raftbox, before the build.
+
+use crate::wrapper::{PATCHES, TLS};
+use std::collections::{BTreeMap, BTreeSet, VecDeque};
+use std::path::{Path, PathBuf};
+
+/// Crates with C code, beside those of TLS.
+const C: [&str; 8] = [
+    "libmimalloc-sys",
+    "librocksdb-sys",
+    "libsqlite3-sys",
+    "libz-sys",
+    "lmdb-master-sys",
+    "lz4-sys",
+    "tikv-jemalloc-sys",
+    "zstd-sys",
+];
+/// Crates that start threads.
+const THREADS: [&str; 5] = ["actix-server", "fjall", "sled", "slog-async", "tracing-appender"];
+const NO_THREADS: &str = "starts a thread, which fails in raftbox";
+const NO_UNIX: &str = "is left out, because the target is WASI";
+/// Texts in sources, with their consequence.
+const LINES: [(&str, &str); 6] = [
+    ("thread::spawn", NO_THREADS),
+    ("thread::scope", NO_THREADS),
+    ("thread::Builder", NO_THREADS),
+    ("reqwest::blocking", NO_THREADS),
+    ("[cfg(unix)]", NO_UNIX),
+    ("[cfg(target_os = \"linux\")]", NO_UNIX),
+];
+
+/// The parts of a package that cannot work. Each begins with its file and line.
+#[derive(Debug, Default, PartialEq, Eq)]
+pub struct Limits {
+    /// These prevent the build.
+    pub errors: Vec<String>,
+    /// These matter only if the program gets there.
+    pub warnings: Vec<String>,
+}
+
+/// A name and a version.
+type Package<'a> = (&'a str, &'a str);
+
+fn numbers(version: &str) -> Vec<u32> {
+    version.split(['.', '-', '+']).map_while(|part| part.parse().ok()).collect()
+}
+
+impl Limits {
+    /// Reads the output of `cargo tree --prefix depth` for the workspace in a folder.
+    pub(super) fn find(tree: &str, workspace: &Path) -> Self {
+        let (mut uses, mut path) = (BTreeMap::<_, Vec<Package<'_>>>::new(), Vec::new());
+        let mut folders = BTreeSet::new();
+        for line in tree.lines() {
+            let text = line.trim_start_matches(|letter: char| letter.is_ascii_digit());
+            let Some((name, rest)) = text.trim_end_matches(" (*)").split_once(" v") else { continue };
+            let (version, source) = rest.split_once(" (").unwrap_or((rest, ""));
+            folders.extend(source.strip_suffix(')').map(PathBuf::from));
+            path.truncate(line[..line.len() - text.len()].parse().unwrap_or(0));
+            uses.entry(path.last().copied()).or_default().push((name, version));
+            path.push((name, version));
+        }
+        let mut limits = Self::default();
+        limits.dependencies(uses, &std::fs::read_to_string(workspace.join("Cargo.lock")).unwrap_or_default());
+        let folders = folders.iter().flat_map(|folder| ["src", "tests"].map(|part| folder.join(part)));
+        for file in folders.flat_map(|folder| crate::edit::files_below(&folder)) {
+            if file.extension().is_some_and(|end| end == "rs") {
+                let text = std::fs::read_to_string(&file).unwrap_or_default();
+                limits.source(file.strip_prefix(workspace).unwrap_or(&file), &text);
+            }
+        }
+        limits
+    }
+
+    fn dependencies<'a>(&mut self, mut uses: BTreeMap<Option<Package<'a>>, Vec<Package<'a>>>, lock: &str) {
+        let lock: Vec<&str> = lock.lines().collect();
+        let (mut users, mut seen) = (VecDeque::from([None]), BTreeSet::new());
+        while let Some(user) = users.pop_front() {
+            for (name, version) in uses.remove(&user).unwrap_or_default() {
+                let (user, _) = user.unwrap_or((name, ""));
+                if user == "reqwest" && TLS.contains(&name) || !seen.insert((name, version)) {
+                    continue;
+                }
+                let about = |what: &str| {
+                    let entry = [format!("name = \"{name}\""), format!("version = \"{version}\"")];
+                    let line = lock.windows(2).position(|pair| pair == entry).unwrap_or(0) + 1;
+                    format!("Cargo.lock:{line}: {name} {version}, which {user} uses, {what}")
+                };
+                let oldest = PATCHES.iter().find(|patch| patch.package == name).map(|patch| patch.versions[0]);
+                if TLS.contains(&name) || C.contains(&name) {
+                    self.errors.push(about("needs C code, which raftbox cannot build; switch its feature off"));
+                    continue;
+                } else if let Some(oldest) = oldest.filter(|oldest| numbers(version) < numbers(oldest)) {
+                    self.errors
+                        .push(about(&format!("is too old; raftbox needs {oldest} or later: cargo update {name}")));
+                } else if name == "async-io" {
+                    self.errors.push(about("needs threads and epoll; raftbox supports the runtime of tokio"));
+                } else if THREADS.contains(&name) {
+                    self.warnings.push(about(NO_THREADS));
+                }
+                users.push_back(Some((name, version)));
+            }
+        }
+    }
+
+    /// Reports the first line of a file with each text.
+    fn source(&mut self, file: &Path, source: &str) {
+        for (text, what) in LINES {
+            let has_text = |line: &str| line.split("//").next().is_some_and(|code| code.contains(text));
+            if let Some(line) = source.lines().position(has_text) {
+                let code = text.trim_matches(['[', ']']);
+                self.warnings.push(format!("{}:{}: the code with `{code}` {what}", file.display(), line + 1));
+            }
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::rust::keep;
+
+    #[test]
+    fn each_limit_has_its_line_and_the_tls_of_reqwest_is_none() {
+        let folder = tempfile::tempdir().unwrap();
+        let root = folder.path();
+        keep(&root.join("Cargo.lock"), "[[package]]\r\nname = \"rustls\"\r\nversion = \"0.23.1\"\r\n").unwrap();
+        keep(&root.join("src/main.rs"), "// thread::spawn\n").unwrap();
+        let tree = format!("0app v0.1.0 ({})\n1reqwest v0.13.5\n2rustls v0.23.1\n3ring v0.17.0\n", root.display());
+        assert_eq!(Limits::find(&format!("{tree}1tokio v1.100.0"), root), Limits::default());
+        keep(&root.join("src/main.rs"), "\nstd::thread::spawn(work);\n").unwrap();
+        let Limits { errors, warnings } =
+            Limits::find(&format!("{tree}1db v1.0.0\n2rustls v0.23.1 (*)\n2tokio v1.9.0"), root);
+        assert!(errors[0].starts_with("Cargo.lock:2: rustls 0.23.1, which db uses, needs C code"), "{errors:?}");
+        assert!(errors.len() == 2 && errors[1].ends_with("needs 1.51.0 or later: cargo update tokio"), "{errors:?}");
+        assert_eq!(warnings, ["src/main.rs:2: the code with `thread::spawn` starts a thread, which fails in raftbox"]);
+    }
+}

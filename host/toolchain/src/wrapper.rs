@@ -1,0 +1,181 @@
+//! The wrapper that cargo calls in place of rustc. It changes the arguments for some crates, and for the linker.
+//!
+//! Any program can use raftbox as a library, so the wrapper is a program of its own. raftbox compiles it from this file and `edit.rs`,
+//! which use only the standard library.
+
+use crate::edit::{Edit, Sources, files_below, keep};
+use std::fs::{self, File};
+use std::io::Write as _;
+use std::path::Path;
+use std::process::{Command, ExitCode, Stdio};
+
+pub(crate) const TARGET: &str = "wasm32-wasip2";
+/// The variable with the folder of the build.
+pub(crate) const FOLDER: &str = "RAFTBOX_RUSTC_FOLDER";
+/// The file with the arguments of rustc that link a program.
+pub(crate) const LINK_FILE: &str = "link";
+/// The file with the argument of rustc that hides where the sources of the standard library are, if they are installed.
+pub(crate) const PATHS_FILE: &str = "paths";
+
+/// The crates of TLS, which need C code. They are compiled as empty ones, and reqwest without TLS.
+pub(crate) const TLS: [&str; 13] = [
+    "aws-lc-rs",
+    "aws-lc-sys",
+    "hyper-rustls",
+    "hyper-tls",
+    "native-tls",
+    "openssl",
+    "openssl-sys",
+    "ring",
+    "rustls",
+    "rustls-platform-verifier",
+    "rustls-webpki",
+    "tokio-native-tls",
+    "tokio-rustls",
+];
+
+/// A crate that does not work on WASI as it is.
+pub(crate) struct Patch {
+    pub(crate) package: &'static str,
+    /// The oldest version that can work, and the newest one that is known to.
+    pub(crate) versions: [&'static str; 2],
+    /// The file with its edits.
+    edits: &'static str,
+}
+
+pub(crate) const PATCHES: [Patch; 4] = [
+    Patch { package: "tokio", versions: ["1.51.0", "1.55.0"], edits: "tokio.edits" },
+    Patch { package: "hyper-util", versions: ["0.1.0", "0.1.22"], edits: "no-browser.edits" },
+    Patch { package: "reqwest", versions: ["0.12.0", "0.13.5"], edits: "no-browser.edits" },
+    Patch { package: "tonic", versions: ["0.14.0", "0.14.11"], edits: "tonic.edits" },
+];
+
+impl Patch {
+    /// Writes a changed copy of a package. The edits are in `folder`. Their own verb, `add FILE OURS`, creates a file from one of ours.
+    fn copy(&self, folder: &Path, from: &Path, to: &Path, version: &str) -> Result<(), String> {
+        let read = |file: &Path| fs::read_to_string(file).ok().map(|text| text.replace("\r\n", "\n"));
+        let mut sources = Sources::new(from);
+        for file in files_below(from) {
+            let name = file.strip_prefix(from).unwrap_or(&file).to_string_lossy().replace('\\', "/");
+            sources.texts.extend(read(&file).map(|text| (name, text)));
+        }
+        let edits = read(&folder.join(self.edits)).ok_or("the cache lacks a file; run `raftbox cache --clear`")?;
+        let add = |edit: &Edit<'_>, _: &str, _: &Sources| read(&folder.join(edit.argument));
+        let (package, known) = (self.package, self.versions[1]);
+        let sources = sources.edited(&edits, &add).map_err(|file| {
+            let remedy = format!("Version {known} works: cargo update {package} --precise {known}");
+            format!("raftbox cannot adapt {package} {version}: its {file} has changed. {remedy}")
+        })?;
+        sources.texts.iter().try_for_each(|(name, text)| keep(&to.join(name), text))
+    }
+}
+
+/// Runs the compiler in the arguments of this process.
+#[must_use]
+pub fn main() -> ExitCode {
+    let variable = |name: &str| std::env::var_os(name).unwrap_or_default().to_string_lossy().into_owned();
+    let code = compile(std::env::args().skip(1).collect(), &variable).unwrap_or_else(|failure| {
+        eprintln!("error: {failure}");
+        1
+    });
+    u8::try_from(code).unwrap_or(1).into()
+}
+
+/// Runs the compiler, which is the first argument, and returns its exit code. `variable` reads the environment.
+fn compile(mut args: Vec<String>, variable: &dyn Fn(&str) -> String) -> Result<i32, String> {
+    let no_rustc = |error| format!("cannot run rustc: {error}");
+    let mut rustc = Command::new(args.remove(0));
+    let has = |wanted: &str| args.iter().any(|arg| arg == wanted);
+    let name = args.iter().skip_while(|arg| *arg != "--crate-name").nth(1).cloned().unwrap_or_default();
+    let (is_guest, is_test, is_program) = (has(TARGET), has("--test"), has("bin") || !has("--crate-type"));
+    if is_guest && has("--print=cfg") {
+        // Cargo chooses dependencies by this answer, and many crates leave theirs out for `wasm32`.
+        let output = rustc.args(args).stdin(Stdio::inherit()).stderr(Stdio::inherit()).output().map_err(no_rustc)?;
+        let answer = String::from_utf8_lossy(&output.stdout);
+        let answer = answer.replace("=\"wasm32\"", "=\"wasi\"").replace("=\"wasm\"", "=\"wasi\"");
+        return Ok((std::io::stdout().write_all(answer.as_bytes()).is_err() || !output.status.success()).into());
+    }
+    let [folder, package, version, source] =
+        [FOLDER, "CARGO_PKG_NAME", "CARGO_PKG_VERSION", "CARGO_MANIFEST_DIR"].map(variable);
+    let (folder, source) = (Path::new(&folder), Path::new(&source));
+    // Build scripts call the compiler too, to try it. Only cargo names the crate in the environment.
+    let root = args.iter().position(|arg| arg.ends_with(".rs")).filter(|_| variable("CARGO_CRATE_NAME") == name);
+    match root {
+        Some(root) if TLS.contains(&package.as_str()) && (is_guest || name.starts_with("build_script_")) => {
+            let empty = folder.join(format!("empty/{package}-{version}-{name}.rs"));
+            keep(&empty, "fn main() {}\n")?;
+            backdate(&empty, folder);
+            args[root] = empty.to_string_lossy().into_owned();
+        }
+        Some(root) if is_guest => {
+            let (mut sources, full_name) = (source.to_owned(), format!("{package}-{version}"));
+            let patch = PATCHES.iter().find(|patch| patch.package == package);
+            // The packages of the workspace have relative paths, and stay as they are.
+            if let (Some(patch), Ok(file)) = (patch, Path::new(&args[root]).strip_prefix(source)) {
+                sources = folder.join(&full_name);
+                patch.copy(folder, source, &sources, &version)?;
+                files_below(&sources).iter().for_each(|file| backdate(file, folder));
+                args[root] = sources.join(file).to_string_lossy().into_owned();
+                rustc.arg("--cap-lints=allow");
+                args = without(args, "--cap-lints", |_| true);
+            }
+            rustc.args(remapped(folder, &sources, &full_name));
+            match package.as_str() {
+                "getrandom" => drop(rustc.arg("--cfg=getrandom_backend=\"custom\"")),
+                "reqwest" => args = without(args, "--cfg", |feature| feature.contains("tls")),
+                _ => {}
+            }
+            if is_test {
+                // Then the harness can run one test as a process of its own, also one that should panic.
+                rustc.env("RUSTC_BOOTSTRAP", &name).arg("-Zpanic-abort-tests");
+            }
+            if is_program {
+                args.push(format!("@{}", folder.join(LINK_FILE).display()));
+            }
+        }
+        _ => {}
+    }
+    let status = rustc.args(args).status().map_err(no_rustc)?;
+    Ok(status.code().unwrap_or(1))
+}
+
+/// Returns the flags that make a program the same on any machine: wherever Rust, the build and the sources of a package are.
+fn remapped(folder: &Path, sources: &Path, name: &str) -> Vec<String> {
+    let mut paths = [(folder, "raftbox"), (sources, name)];
+    // One can be inside the other, and the last flag that fits wins.
+    paths.sort_by_key(|(path, _)| path.as_os_str().len());
+    let own = paths.map(|(path, name)| format!("--remap-path-prefix={}={name}", path.display()));
+    [format!("@{}", folder.join(PATHS_FILE).display())].into_iter().chain(own).collect()
+}
+
+/// Makes a new file older than the build. Otherwise cargo takes it for changed, and compiles its crate again the next time.
+fn backdate(file: &Path, folder: &Path) {
+    let time = fs::metadata(folder.join(LINK_FILE)).and_then(|about| about.modified());
+    drop(time.and_then(|time| File::options().append(true).open(file)?.set_modified(time)));
+}
+
+/// Removes a flag wherever its value matches.
+fn without(mut args: Vec<String>, flag: &str, matches: impl Fn(&str) -> bool) -> Vec<String> {
+    while let Some(place) = args.windows(2).position(|pair| pair[0] == flag && matches(&pair[1])) {
+        args.drain(place..place + 2);
+    }
+    args
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_copy_is_changed_or_the_error_names_a_version_that_works() {
+        let folder = tempfile::tempdir().unwrap();
+        let (folder, from, to) = (folder.path(), folder.path().join("from"), folder.path().join("to"));
+        let patch = Patch { package: "x", versions: ["1.0.0", "1.2.0"], edits: "x.edits" };
+        keep(&folder.join("x.edits"), "replace lib.rs\n-a\n-b\n+c").unwrap();
+        keep(&from.join("lib.rs"), "a\r\nb").unwrap();
+        patch.copy(folder, &from, &to, "1.1.0").unwrap();
+        assert_eq!([&from, &to].map(|one| fs::read_to_string(one.join("lib.rs")).unwrap()), ["a\r\nb", "c"]);
+        let error = patch.copy(folder, &to, &from, "1.3.0").unwrap_err();
+        assert!(error.contains("x 1.3.0: its lib.rs") && error.ends_with("cargo update x --precise 1.2.0"), "{error}");
+    }
+}

@@ -1,0 +1,270 @@
+//! Reads and writes files. Each error has its own message, and raftbox overwrites only files that it wrote itself.
+
+use crate::error::{Error, wrong};
+use crate::run_file::{MARK, RunFile};
+use raftbox_check::history::edn::is_written_by_raftbox;
+use std::fs;
+use std::io::{self, ErrorKind, Read as _};
+use std::path::Path;
+
+/// Reads the bytes of a file. `what` describes the expected kind of file in errors.
+pub fn read(file: &Path, what: &str) -> Result<Vec<u8>, Error> {
+    let name = file.display();
+    fs::read(file).map_err(|error| {
+        wrong(match error.kind() {
+            ErrorKind::NotFound => format!("{name}: there is no such file; expected the path of a {what}"),
+            ErrorKind::IsADirectory => format!("{name}: this is a folder; expected the path of a {what}"),
+            ErrorKind::PermissionDenied => format!("{name}: you have no permission to read this file"),
+            _ => format!("{name}: cannot read this file: {error}"),
+        })
+    })
+}
+
+/// The most bytes of a scenario file. A step needs about 60, so this is room for more than 200,000 steps.
+const SCENARIO_BYTES_MAX: u64 = 16 << 20;
+
+/// Reads a scenario file. It refuses a file that is too large before it reads it.
+pub fn read_scenario(file: &Path) -> Result<String, Error> {
+    match fs::metadata(file) {
+        Ok(about) if about.len() > SCENARIO_BYTES_MAX => Err(wrong(format!(
+            "{}: this file has {} MiB; a scenario file has at most {} MiB",
+            file.display(),
+            about.len() >> 20,
+            SCENARIO_BYTES_MAX >> 20
+        ))),
+        _ => {
+            let bytes = read(file, "scenario file")?;
+            if [MARK, CLUSTER_MARK].iter().any(|mark| bytes.starts_with(mark.as_bytes())) {
+                let what = "this is a run file, not a scenario; `raftbox replay` opens it";
+                return Err(wrong(format!("{}: {what}", file.display())));
+            }
+            if bytes.starts_with(b"\0asm") {
+                let what = "this is a module, not a scenario; pass a Raft node with --guest, or run a program with `raftbox test`";
+                return Err(wrong(format!("{}: {what}", file.display())));
+            }
+            let text = text(file, bytes, "scenario file")?;
+            match without_keys(&text) {
+                Some(what) => Err(wrong(format!("{}: {what}", file.display()))),
+                None => Ok(text),
+            }
+        }
+    }
+}
+
+/// The reason why a text is no scenario, if it has no key. It would be a scenario with all defaults, but nobody means
+/// that.
+fn without_keys(text: &str) -> Option<&'static str> {
+    let lines = text.lines().map(|line| line.trim_matches(|c: char| c.is_whitespace() || c == '\0'));
+    let mut filled = lines.filter(|line| !line.is_empty()).peekable();
+    if filled.peek().is_none() {
+        Some("this file is empty; expected a scenario file; `raftbox scenarios tour` prints an example")
+    } else if filled.all(|line| line.starts_with('#')) {
+        Some("this file has only comments; expected a scenario file; `raftbox scenarios tour` prints an example")
+    } else {
+        None
+    }
+}
+
+/// Reads the text of a file. `what` describes the expected kind of file in errors.
+pub fn read_text(file: &Path, what: &str) -> Result<String, Error> {
+    text(file, read(file, what)?, what)
+}
+
+/// Decodes the bytes of a file as text. It accepts UTF-8 and UTF-16, which `>` writes in Windows PowerShell.
+pub fn text(file: &Path, bytes: Vec<u8>, what: &str) -> Result<String, Error> {
+    decode(bytes).map_err(|why| wrong(format!("{}: this is not text ({why}); expected a {what}", file.display())))
+}
+
+/// A function that combines two bytes into a unit of UTF-16.
+type Unit = fn([u8; 2]) -> u16;
+
+fn decode(bytes: Vec<u8>) -> Result<String, String> {
+    let zeros = |from: usize| bytes.len() > 3 && bytes.iter().skip(from).step_by(2).take(32).all(|byte| *byte == 0);
+    // In UTF-16 without a byte order mark, every other byte of the first letters is zero.
+    let utf16: Option<(Unit, usize)> = match &bytes[..] {
+        [0xff, 0xfe, ..] => Some((u16::from_le_bytes, 2)),
+        [0xfe, 0xff, ..] => Some((u16::from_be_bytes, 2)),
+        _ if zeros(1) => Some((u16::from_le_bytes, 0)),
+        _ if zeros(0) => Some((u16::from_be_bytes, 0)),
+        _ => None,
+    };
+    let Some((unit, mark)) = utf16 else {
+        let text = String::from_utf8(bytes).map_err(|error| {
+            let at = error.utf8_error().valid_up_to();
+            format!("byte {at} is not UTF-8; if an editor shows the text correctly, save it as UTF-8")
+        })?;
+        return Ok(text.strip_prefix('\u{feff}').map(str::to_owned).unwrap_or(text));
+    };
+    let (units, rest) = bytes[mark..].as_chunks::<2>();
+    let letters = char::decode_utf16(units.iter().map(|bytes| unit(*bytes)));
+    let text: Result<String, _> = letters.collect();
+    match text {
+        Ok(text) if rest.is_empty() => Ok(text),
+        _ => Err("it starts as UTF-16, but is not valid UTF-16; save it as UTF-8".into()),
+    }
+}
+
+/// The start of the runs of clusters that release 0.1.1 saved.
+pub const CLUSTER_MARK: &str = "{\"raftbox_cluster\":";
+
+/// The start of every pack.
+pub const PACK_MARK: &str = "{\"raftbox_pack\":";
+
+/// Whether a file starts with a mark.
+pub fn starts_with(file: &Path, mark: &str) -> bool {
+    !is_device(file) && head(file).is_ok_and(|head| head.starts_with(mark.as_bytes()))
+}
+
+/// Reads a run file.
+pub fn read_run(file: &Path) -> Result<RunFile, Error> {
+    let bytes = read(file, "run file; `raftbox run --out` writes one")?;
+    if bytes.starts_with(PACK_MARK.as_bytes()) {
+        return Err(wrong(format!(
+            "{}: this is a pack, not a run; `raftbox run` or `raftbox test` runs it",
+            file.display()
+        )));
+    }
+    if bytes.starts_with(CLUSTER_MARK.as_bytes()) {
+        let what = "release 0.1.1 saved this run of a cluster without its events, so only `raftbox replay` opens it";
+        return Err(wrong(format!("{}: {what}", file.display())));
+    }
+    RunFile::read(&bytes).map_err(|broken| wrong(format!("{}: {broken}", file.display())))
+}
+
+/// Checks before a run whether it can be saved to this file. The file must not exist, or must be a run file.
+pub fn check_out(file: &Path) -> Result<(), Error> {
+    check_new("--out", file, MARK, "run file")
+}
+
+/// The start of a file with the history that programs have printed.
+pub const PRINTED_MARK: &str = "{\"raftbox\": \"printed\", ";
+
+/// Checks whether a history can be written to this file. The file must not exist, or must be a history by raftbox.
+pub fn check_history(file: &Path) -> Result<(), Error> {
+    let is_ours = |head: &[u8]| {
+        head.starts_with(PRINTED_MARK.as_bytes()) || is_written_by_raftbox(&String::from_utf8_lossy(head))
+    };
+    check_replaceable("--history", file, is_ours, "history by raftbox")
+}
+
+/// Checks whether a file can be written. It must not exist, or must start with `mark`, as all files of this kind do.
+pub fn check_new(flag: &str, file: &Path, mark: &str, what: &str) -> Result<(), Error> {
+    check_replaceable(flag, file, |head| head.starts_with(mark.as_bytes()), what)
+}
+
+/// The number of bytes at the start of a file that show which program wrote it.
+const HEAD_BYTES: u64 = 256;
+
+/// Whether a file is a device or a pipe, such as `/dev/stdout`. raftbox writes to it directly, and never reads it.
+pub fn is_device(file: &Path) -> bool {
+    fs::metadata(file).is_ok_and(|about| !about.is_file() && !about.is_dir())
+}
+
+/// Returns the start of a file, as far as it can be read.
+fn head(file: &Path) -> io::Result<Vec<u8>> {
+    let mut head = Vec::new();
+    drop(fs::File::open(file)?.take(HEAD_BYTES).read_to_end(&mut head));
+    Ok(head)
+}
+
+fn check_replaceable(flag: &str, file: &Path, is_ours: impl Fn(&[u8]) -> bool, what: &str) -> Result<(), Error> {
+    let name = file.display();
+    let folder = file.parent().filter(|folder| !folder.as_os_str().is_empty()).unwrap_or(Path::new("."));
+    if !folder.is_dir() {
+        return Err(wrong(format!("{flag} {name}: there is no folder {}; create it first", folder.display())));
+    }
+    if file.is_dir() {
+        return Err(wrong(format!("{flag} {name}: this is a folder; give the name of a file in it")));
+    }
+    if is_device(file) {
+        return Ok(());
+    }
+    match head(file) {
+        Err(error) if error.kind() == ErrorKind::NotFound => Ok(()),
+        Err(error) => Err(wrong(format!("{flag} {name}: cannot read the existing file: {error}"))),
+        // `mktemp` creates empty files.
+        Ok(head) if head.is_empty() || is_ours(&head) => Ok(()),
+        Ok(_) => {
+            Err(wrong(format!("{flag} {name}: this file exists, and is not a {what}; remove it, or use another name")))
+        }
+    }
+}
+
+/// Writes a run file.
+pub fn write_run(file: &Path, run: &RunFile) -> Result<u64, Error> {
+    write_new("--out", file, &run.write())
+}
+
+/// Writes a temporary file and renames it, so other programs never read an incomplete file.
+pub fn write_new(flag: &str, file: &Path, bytes: &[u8]) -> Result<u64, Error> {
+    // Machines that share a folder can have processes with the same number.
+    let own = xxhash_rust::xxh3::xxh3_64(bytes);
+    let aside = file.with_file_name(format!(".raftbox.{}.{own:x}.tmp", std::process::id()));
+    let written = if is_device(file) {
+        fs::write(file, bytes)
+    } else {
+        fs::write(&aside, bytes).and_then(|()| fs::rename(&aside, file))
+    };
+    written.map_err(|error| {
+        drop(fs::remove_file(&aside));
+        unwritten(flag, file, &error)
+    })?;
+    Ok(bytes.len() as u64)
+}
+
+/// The error for a file that cannot be written.
+pub fn unwritten(flag: &str, file: &Path, error: &io::Error) -> Error {
+    Error::File(format!("{flag} {}: cannot write this file: {error}", file.display()))
+}
+
+/// Returns the error of several results, if there is one. It names every file that could not be written.
+pub fn all_written(results: impl IntoIterator<Item = Result<(), Error>>) -> Result<(), Error> {
+    let mut unwritten = Vec::new();
+    for result in results {
+        match result {
+            Err(Error::File(files)) => unwritten.push(files),
+            other => other?,
+        }
+    }
+    if unwritten.is_empty() { Ok(()) } else { Err(Error::File(unwritten.join("\n"))) }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_text_is_the_same_however_it_was_saved() {
+        let text = "name = \"mine\" # für S1 → S2\r\n";
+        let units: Vec<u16> = text.encode_utf16().collect();
+        let little: Vec<u8> = units.iter().flat_map(|unit| unit.to_le_bytes()).collect();
+        let big: Vec<u8> = units.iter().flat_map(|unit| unit.to_be_bytes()).collect();
+        let marked = |mark: &[u8], bytes: &[u8]| [mark, bytes].concat();
+        let saved = [
+            text.as_bytes().to_vec(),
+            marked(b"\xef\xbb\xbf", text.as_bytes()),
+            marked(b"\xff\xfe", &little),
+            marked(b"\xfe\xff", &big),
+            "plain".encode_utf16().flat_map(u16::to_le_bytes).collect(),
+            "plain".encode_utf16().flat_map(u16::to_be_bytes).collect(),
+        ];
+        let read = saved.map(|bytes| decode(bytes).unwrap());
+        assert_eq!(read, [text, text, text, text, "plain", "plain"]);
+        assert!(decode(b"f\xfcr".to_vec()).unwrap_err().starts_with("byte 1 is not UTF-8"));
+        assert!(decode(b"\xff\xfea\0b".to_vec()).is_err(), "it is cut off");
+        assert_eq!(decode(Vec::new()).unwrap(), "");
+    }
+
+    #[test]
+    fn a_file_without_a_key_is_no_scenario() {
+        for (text, start) in [
+            ("", "this file is empty"),
+            (" \r\n\t\n", "this file is empty"),
+            ("\0\0\0\0", "this file is empty"),
+            ("# a\n\n  # b", "this file has only comments"),
+        ] {
+            assert!(without_keys(text).is_some_and(|what| what.starts_with(start)), "{text:?}");
+        }
+        assert_eq!([without_keys("# a\nnodes = 3"), without_keys("[network]")], [None, None]);
+    }
+}

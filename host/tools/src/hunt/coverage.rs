@@ -1,0 +1,90 @@
+//! The call sites and orders that the seeds of a test have covered.
+
+pub use raftbox_event::covered::Covered;
+use serde::Serialize;
+use std::collections::{BTreeMap, BTreeSet};
+use std::fmt;
+
+/// The fewest seeds without anything new after which the search counts as saturated.
+const QUIET_MIN: usize = 50;
+
+/// The lowest seed that covers each item, and all seeds.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct Coverage(BTreeMap<Covered, u64>, BTreeSet<u64>);
+
+/// The numbers of a coverage.
+#[derive(Debug, Serialize)]
+pub struct Summary {
+    sites: usize,
+    interrupted: usize,
+    orders: usize,
+    last_new_seed: u64,
+    /// Whether the later half of the seeds has covered nothing new.
+    saturated: bool,
+}
+
+impl Coverage {
+    /// Returns the coverage of one seed.
+    pub fn of(seed: u64, covered: impl IntoIterator<Item = Covered>) -> Self {
+        Self(covered.into_iter().map(|item| (item, seed)).collect(), [seed].into())
+    }
+
+    /// Adds other seeds, in any order.
+    pub fn merge(&mut self, other: &Self) {
+        self.1.extend(&other.1);
+        for (item, seed) in &other.0 {
+            self.0.entry(*item).and_modify(|first| *first = *seed.min(first)).or_insert(*seed);
+        }
+    }
+
+    /// Returns the items that would change another coverage, or `None` if this one has no seed.
+    pub(crate) fn beyond(&self, known: &Self) -> Option<Vec<Covered>> {
+        let new = self.0.iter().filter(|(item, seed)| known.0.get(item).is_none_or(|first| first > seed));
+        (!self.1.is_empty()).then(|| new.map(|(item, _)| *item).collect())
+    }
+
+    /// Returns `None` if no two goroutines have met.
+    pub fn summary(&self) -> Option<Summary> {
+        let Self(firsts, seeds) = self;
+        let count = |is: fn(&&Covered) -> bool| firsts.keys().filter(is).count();
+        let last_new_seed = *firsts.values().max()?;
+        Some(Summary {
+            sites: count(|item| matches!(item, Covered::Reached(_))),
+            interrupted: count(|item| matches!(item, Covered::Interrupted(_))),
+            orders: count(|item| matches!(item, Covered::Order(..))),
+            last_new_seed,
+            saturated: seeds.iter().filter(|seed| **seed > last_new_seed).count() >= QUIET_MIN.max(seeds.len() / 2),
+        })
+    }
+}
+
+impl fmt::Display for Summary {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let Self { sites, interrupted, orders, last_new_seed, saturated } = self;
+        let plural = if *orders == 1 { "" } else { "s" };
+        write!(f, "covered: {interrupted} of {sites} call sites interrupted, {orders} order{plural}; ")?;
+        match saturated {
+            true => write!(f, "nothing new after seed {last_new_seed}"),
+            false => write!(f, "more seeds may cover more"),
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_search_is_saturated_when_its_later_half_covers_nothing_new() {
+        let summary = |last_new: u64| {
+            let mut coverage = Coverage::default();
+            (0..200).rev().for_each(|seed| {
+                coverage.merge(&Coverage::of(seed, [Covered::Reached(1), Covered::Order(seed.min(last_new), 0)]));
+            });
+            coverage.summary().unwrap().to_string()
+        };
+        assert_eq!(summary(9), "covered: 0 of 1 call sites interrupted, 10 orders; nothing new after seed 9");
+        assert!(summary(120).ends_with("more seeds may cover more"));
+        assert!(Coverage::default().summary().is_none());
+    }
+}

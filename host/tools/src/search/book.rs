@@ -1,0 +1,109 @@
+//! Writes the ledger of a search.
+
+use super::{About, Subject, Summary};
+use crate::error::{Error, wrong};
+use crate::files;
+use crate::hunt::Outcome;
+use crate::hunt::coverage::Covered;
+use crate::hunt::ledger::{self, Before, Entry};
+use crate::hunt::tally::Saved;
+use raftbox_event::trace::Digest;
+use serde::{Deserialize, Serialize};
+use std::borrow::Cow;
+use std::fs::{self, OpenOptions};
+use std::io::Write as _;
+use std::path::PathBuf;
+
+/// A line of a ledger: an entry, and what a merge needs for its report.
+#[derive(Serialize, Deserialize)]
+pub(super) struct Line {
+    #[serde(flatten)]
+    pub(super) entry: Entry,
+    #[serde(default)]
+    events: u64,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    counts: Option<Saved>,
+    /// For a test: what this seed covers, unless a lower seed of its search is known to cover it too.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(super) covered: Option<Vec<Covered>>,
+    /// Only the first line that a search writes describes it.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(super) search: Option<About>,
+}
+
+impl Line {
+    /// Returns the outcome, without its digest and its coverage.
+    pub(super) fn outcome(self) -> Outcome {
+        let (Entry { seed, broken, .. }, tally) = (self.entry, self.counts.map(Saved::tally).unwrap_or_default());
+        Outcome { seed, digest: Digest(0), events: self.events, broken, tally }
+    }
+}
+
+/// The ledger of a search.
+pub(super) struct Book {
+    run: String,
+    file: Option<(PathBuf, fs::File)>,
+    /// The error of the first entry that could not be written. The ledger gets no more entries then.
+    pub(super) problem: Option<Error>,
+}
+
+impl Book {
+    /// Opens the ledger, if there is one, and reads the earlier results of a subject.
+    pub(super) fn open(file: Option<PathBuf>, subject: &Subject<'_>) -> Result<(Self, Before), Error> {
+        let book = Self { run: subject.run.clone(), file: None, problem: None };
+        let Some(path) = file else { return Ok((book, Before::default())) };
+        let (file, name) = (path.as_path(), path.display());
+        files::check_new("--ledger", file, ledger::MARK, "ledger")?;
+        let mut before = Before::default();
+        if file.exists() && !files::is_device(file) {
+            let text = files::read_text(file, "ledger")?;
+            before = (subject.before)(&text)
+                .map_err(|line| wrong(format!("--ledger {name}:{line}: this line is not a ledger entry; remove it")))?;
+            let complete = complete(&text);
+            if fs::read(file).is_ok_and(|bytes| bytes != complete.as_bytes()) {
+                // The next entry must begin on a line of its own, in the same encoding.
+                files::write_new("--ledger", file, complete.as_bytes())?;
+            }
+        }
+        let opened = OpenOptions::new().create(true).append(true).open(file);
+        let opened = opened.map_err(|error| wrong(format!("--ledger {name}: cannot write this file: {error}")))?;
+        Ok((Self { file: Some((path, opened)), ..book }, before))
+    }
+
+    /// Adds the result of a seed, which `summary` does not have yet.
+    pub(super) fn write(&mut self, outcome: &Outcome, summary: &Summary) {
+        let Some((path, file)) = self.file.as_mut().filter(|_| self.problem.is_none()) else { return };
+        let line = Line {
+            entry: Entry::of(&self.run, outcome),
+            events: outcome.events,
+            counts: outcome.tally.saved(),
+            covered: outcome.tally.coverage.beyond(&summary.tally.coverage),
+            search: (summary.seeds == 0).then(|| summary.about.clone()),
+        };
+        let line = serde_json::to_string(&line).expect("every field has a JSON form") + "\n";
+        self.problem = file.write_all(line.as_bytes()).err().map(|error| files::unwritten("--ledger", path, &error));
+    }
+}
+
+/// Returns the complete lines of a ledger. An ended process or a full disk can leave half of the last line.
+fn complete(text: &str) -> Cow<'_, str> {
+    let (lines, last) = text.split_at(text.rfind('\n').map_or(0, |end| end + 1));
+    if last.is_empty() || serde_json::from_str::<Entry>(last).is_err() {
+        return lines.into();
+    }
+    format!("{text}\n").into()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn half_a_line_goes_and_a_whole_one_gets_its_end() {
+        let line = Entry { run: "a".into(), seed: 1, digest: "d".into(), broken: Vec::new() }.line();
+        assert_eq!(complete(&line), line);
+        assert_eq!(complete(line.trim_end()), line);
+        assert_eq!(complete(&format!("{line}{}", &line[..9])), line);
+        assert_eq!(complete(""), "");
+    }
+}

@@ -1,0 +1,88 @@
+//! The thing that a search runs, and its description.
+
+use crate::hunt::causes::Tested;
+use crate::hunt::ledger::Before;
+use crate::hunt::{Outcome, judge_twice_until, judge_until};
+use raftbox_scenario::plan::Header;
+use raftbox_sim::engine::{Abort, Engine};
+use raftbox_sim::world::turn::Turn;
+use serde::{Deserialize, Serialize};
+use std::ops::Range;
+use std::rc::Rc;
+use std::sync::atomic::AtomicBool;
+
+/// Runs the seeds of one thread. It returns `None` for a seed that the user has ended.
+pub type Worker<'a> = Box<dyn FnMut(u64) -> Result<Option<Outcome>, Abort> + 'a>;
+type Start<'a> = Box<dyn Fn(bool) -> Result<Worker<'a>, Abort> + Sync + 'a>;
+type Read<'a> = Box<dyn Fn(&str) -> Result<Before, usize> + 'a>;
+
+/// A cluster or a test that is ready to run.
+pub struct Subject<'a> {
+    /// Its description.
+    pub about: About,
+    /// The name of its runs in a ledger.
+    pub run: String,
+    /// Reads its earlier results from a ledger, or returns the number of a wrong line.
+    pub before: Read<'a>,
+    /// Creates the worker of a thread, which runs each seed twice or not.
+    pub worker: Start<'a>,
+    /// Describes the run of a seed.
+    pub story: Box<dyn Fn(u64) -> Result<String, Abort> + 'a>,
+}
+
+impl<'a> Subject<'a> {
+    /// Returns a worker for a cluster.
+    ///
+    /// # Errors
+    /// If `engine` fails.
+    pub fn judge<E: Engine<Turn> + 'a>(
+        engine: impl Fn() -> Result<Rc<E>, Abort>,
+        header: impl Fn(u64) -> Header + 'a,
+        twice: bool,
+        ends: &'a AtomicBool,
+    ) -> Result<Worker<'a>, Abort> {
+        let (first, second) = (engine()?, twice.then(&engine).transpose()?);
+        Ok(Box::new(move |seed| {
+            let outcome = match &second {
+                Some(second) => judge_twice_until(&[&first, second].map(Rc::clone), &header(seed), ends),
+                None => judge_until(Rc::clone(&first), &header(seed), ends),
+            };
+            // A program that is ended aborts its run.
+            if ends.load(std::sync::atomic::Ordering::Relaxed) { Ok(None) } else { outcome }
+        }))
+    }
+}
+
+/// Everything that a report says about a search beside its results. A ledger keeps it for `raftbox merge`.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(default)]
+pub struct About {
+    /// The kind of its subject.
+    pub tested: Tested,
+    /// The command whose report it has, such as `hunt` or `go test`.
+    pub tool: String,
+    /// The file, package or scenario, as the user wrote it.
+    pub name: String,
+    /// The flags that change its runs, each with a leading space.
+    pub flags: String,
+    /// The name of the scenario, and its number of nodes.
+    pub scenario: (String, u32),
+    /// The command that repeats a run: the parts before and after the seed.
+    pub command: Option<[String; 2]>,
+    /// The seeds of all shards.
+    pub seeds: Range<u64>,
+    /// The number of this shard, from 1, and the number of shards.
+    pub shard: (u64, u64),
+    /// Whether it stops after some time.
+    pub has_budget: bool,
+    /// Whether it stops after a failure.
+    pub fails_fast: bool,
+}
+
+impl About {
+    /// Returns the command that repeats a run.
+    #[must_use]
+    pub fn command(&self, seed: u64) -> Option<String> {
+        self.command.as_ref().map(|[before, after]| format!("{before}{seed}{after}"))
+    }
+}

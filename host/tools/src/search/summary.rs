@@ -1,0 +1,141 @@
+//! The results of all seeds of a search.
+
+use super::{About, Observer, SEED, variable};
+use crate::hunt::causes::{self, Cause, Causes};
+use crate::hunt::tally::Tally;
+use crate::hunt::{Broken, Outcome};
+use std::collections::{BTreeMap, BTreeSet};
+use std::fmt;
+use std::time::Duration;
+
+/// The reason why a search stopped before its last seed.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Stop {
+    /// The process got a signal.
+    Interrupted,
+    /// The time is over.
+    Budget,
+    /// A seed failed.
+    FailFast,
+    /// A seed could not run.
+    Error,
+    /// Nobody reads the output, and no file keeps the results.
+    Unread,
+    /// The merged ledgers lack seeds.
+    Incomplete,
+}
+
+/// The results of a search. It prints as the causes of its failures.
+#[derive(Clone, Debug, Default)]
+#[non_exhaustive]
+pub struct Summary {
+    /// The number of seeds that ran.
+    pub seeds: u64,
+    /// The number of seeds that should run. It is higher if the search stopped early.
+    pub wanted: u64,
+    /// The seeds that failed, each with its failures.
+    pub failed: BTreeMap<u64, Vec<Broken>>,
+    /// The numbers of faults and other events in all seeds.
+    pub tally: Tally,
+    #[doc(hidden)]
+    pub about: About,
+    #[doc(hidden)]
+    pub events: u64,
+    /// The seeds that failed before and pass now.
+    #[doc(hidden)]
+    pub mended: BTreeSet<u64>,
+    #[doc(hidden)]
+    pub wall: Duration,
+    #[doc(hidden)]
+    pub stopped: Option<Stop>,
+    causes: Causes,
+}
+
+/// The most causes that a message lists.
+const SHOWN: usize = 5;
+
+impl Summary {
+    pub(crate) fn new(about: About, wanted: u64) -> Self {
+        Self { causes: Causes::of(about.tested), about, wanted, ..Self::default() }
+    }
+
+    /// Returns the summary of some seeds.
+    #[doc(hidden)]
+    pub fn of(about: About, seeds: u64, failed: impl IntoIterator<Item = (u64, Vec<Broken>)>) -> Self {
+        let mut summary = Self { seeds, ..Self::new(about, seeds) };
+        summary.failed.extend(failed.into_iter().filter(|(_, failures)| !failures.is_empty()));
+        for (seed, failures) in &summary.failed {
+            summary.causes.add(*seed, failures);
+        }
+        summary
+    }
+
+    /// Adds the numbers and the failures of a seed.
+    pub(super) fn count(&mut self, outcome: &Outcome) {
+        self.seeds += 1;
+        self.events += outcome.events;
+        self.tally.merge(&outcome.tally);
+        if !outcome.is_well() {
+            self.failed.insert(outcome.seed, outcome.broken.clone());
+        }
+    }
+
+    /// Adds the causes of the next seed in order, and shows it to an observer.
+    pub(super) fn report(&mut self, seed: u64, failures: &[Broken], observer: &mut dyn Observer) {
+        if !failures.is_empty() {
+            observer.fail(seed, failures, self.causes.add(seed, failures));
+        }
+    }
+
+    /// Whether no seed failed.
+    #[must_use]
+    pub fn is_well(&self) -> bool {
+        self.failed.is_empty()
+    }
+
+    /// Returns the lowest seed that failed.
+    #[must_use]
+    pub fn first(&self) -> Option<u64> {
+        self.failed.keys().next().copied()
+    }
+
+    /// Returns the different causes of the failures, each with its shortest run. One bug usually fails many seeds.
+    #[must_use]
+    pub fn causes(&self) -> Vec<&Cause> {
+        self.causes.sorted()
+    }
+
+    /// Returns the message of a test that fails.
+    pub(crate) fn problems(&self) -> Option<String> {
+        let mut lines = Vec::from_iter(self.causes().first().map(|Cause { seed, .. }| {
+            format!("{self}\nto reproduce it: {SEED}={seed} and the same test, with --nocapture")
+        }));
+        // One seed or one shard need not reach everything.
+        let is_whole = matches!(variable(SEED), Ok(None)) && self.about.shard.1 < 2;
+        for (kind, name) in self.tally.never().into_iter().filter(|_| is_whole) {
+            lines.push(format!("the guest's property {name:?} ({kind}) was never reached in {} seeds", self.seeds));
+        }
+        (!lines.is_empty()).then(|| lines.join("\n"))
+    }
+}
+
+impl fmt::Display for Summary {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let (causes, name) = (self.causes(), &self.about.name);
+        if causes.is_empty() {
+            return write!(f, "{} seeds of {name} passed", self.seeds);
+        }
+        write!(f, "{} of {} seeds of {name} failed:", self.failed.len(), self.seeds)?;
+        for Cause { seed, first, seeds, later } in causes.iter().take(SHOWN) {
+            let followed = self.failed[seed].iter().filter(|failure| later.contains_key(causes::name(failure)));
+            for failure in std::iter::once(first).chain(followed.filter(|failure| *failure != first)) {
+                write!(f, "\n  seed {seed}: {}", self.about.tested.describe(failure))?;
+            }
+            self.about.command(*seed).map_or(Ok(()), |command| write!(f, "\n    {command}"))?;
+            if *seeds > 1 {
+                write!(f, "\n  and {} more seeds in the same way", seeds - 1)?;
+            }
+        }
+        if causes.len() > SHOWN { write!(f, "\n  and {} more causes", causes.len() - SHOWN) } else { Ok(()) }
+    }
+}

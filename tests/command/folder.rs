@@ -1,0 +1,70 @@
+//! A temporary folder with one input of each kind, for tests that give them the same commands.
+
+use raftbox_test_support::command::command;
+use raftbox_test_support::wasi::HEAD;
+use std::fs;
+use tempfile::TempDir;
+
+/// Raft nodes that never elect a leader in time.
+const GUESTS: &str = "nodes = 3\nfor = '1s'\nsettle = '1s'\nnode = { election_min = '5s', election_max = '6s' }\n";
+/// Servers that run `server.wasm`.
+const SERVERS: &str = "nodes = 3\nfor = '1s'\nprogram.wasm = 'server.wasm'\n";
+const CRASHES: &str = "faults.crash = { every = '400ms', lasts = '10ms' }\n";
+
+/// Has `guests.toml`, `servers.toml` and `server.wasm`. Each seed of each fails.
+pub(crate) struct Folder(TempDir);
+
+impl Folder {
+    pub(crate) fn new() -> Self {
+        let folder = Self(tempfile::tempdir().unwrap());
+        folder.write("guests.toml", format!("{GUESTS}{CRASHES}"));
+        folder.write("servers.toml", format!("{SERVERS}{CRASHES}"));
+        let entry = |kind, f| format!("{{\"process\":0,\"type\":\"{kind}\",\"f\":\"{f}\",\"value\":1}}\n");
+        let history = ["write", "read"].map(|f| entry("invoke", f) + &entry("ok", f)).concat();
+        folder.server(&[&format!("{history}panic: planted\n")]);
+        folder
+    }
+
+    /// Writes `server.wasm`. It prints a random one of these texts, and then exits with code 2 unless the text is empty.
+    pub(crate) fn server(&self, texts: &[&str]) {
+        let case = |(place, text): (usize, &&str)| {
+            let (at, len, code) = (4096 * (place + 1), text.len(), if text.is_empty() { 0 } else { 2 });
+            let is_it = format!("(i32.eq (local.get $case) (i32.const {place}))");
+            let ends = format!("(call $print (i32.const {at}) (i32.const {len})) (call $exit (i32.const {code}))");
+            (format!("(data (i32.const {at}) {text:?})"), format!("(if {is_it} (then {ends}))"))
+        };
+        let (data, cases): (String, String) = texts.iter().enumerate().map(case).unzip();
+        let start = format!(
+            r#"(func (export "_start") (local $case i32) (drop (call $random (i32.const 16) (i32.const 1)))
+                (local.set $case (i32.rem_u (i32.load8_u (i32.const 16)) (i32.const {}))) {cases})"#,
+            texts.len()
+        );
+        self.write("server.wasm", wat::parse_str(format!("(module {HEAD} {data} {start})")).unwrap());
+    }
+
+    pub(crate) fn path(&self, name: &str) -> String {
+        format!("{}/{name}", self.0.path().display())
+    }
+
+    pub(crate) fn write(&self, name: &str, content: impl AsRef<[u8]>) {
+        fs::write(self.path(name), content).unwrap();
+    }
+
+    pub(crate) fn read(&self, name: &str) -> String {
+        fs::read_to_string(self.path(name)).unwrap_or_else(|error| panic!("{name}: {error}"))
+    }
+
+    /// Runs a command, in which `@` stands for this folder. The output has `@` too.
+    pub(crate) fn command(&self, line: &str) -> (String, u8) {
+        let words: Vec<String> = line.split(' ').map(|word| word.replace('@', &self.path(""))).collect();
+        let (said, code) = command(&words.iter().map(String::as_str).collect::<Vec<_>>());
+        (said.replace(&self.path(""), "@"), code)
+    }
+
+    /// Runs a command that prints lines of JSON, and returns the last one.
+    pub(crate) fn json(&self, line: &str) -> serde_json::Value {
+        let (said, _) = self.command(&format!("{line} --format json"));
+        let last = said.lines().rfind(|line| line.starts_with('{')).unwrap_or_default();
+        serde_json::from_str(last).unwrap_or_else(|error| panic!("{line}: {error}: {said}"))
+    }
+}
