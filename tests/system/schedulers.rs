@@ -79,7 +79,7 @@ impl<'a> Slurm<'a> {
 
     fn command(&self, name: &str) -> Command {
         let mut command = with_caches(Command::new(name));
-        let path = format!("{}:/usr/sbin", std::env::var("PATH").unwrap());
+        let path = format!("{}:/usr/sbin", std::env::var_os("PATH").unwrap().display());
         command.current_dir(self.folder).env("SLURM_CONF", self.folder.join("slurm.conf")).env("PATH", path);
         command.env("RAFTBOX", RAFTBOX).env("RAFTBOX_COMPILER", "baseline");
         command

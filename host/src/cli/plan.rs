@@ -14,6 +14,7 @@ use serde_json::{Value, json};
 use std::io::Write;
 
 /// The origin of a run.
+#[allow(clippy::large_enum_variant, reason = "a command has one")]
 pub(super) enum Source {
     Link(Written),
     Scenario(Recipe),

@@ -139,7 +139,7 @@ impl Recipe {
             return Ok(());
         };
         let variant = variant.as_deref();
-        let own = OwnFile { text: text, variant };
+        let own = OwnFile { text, variant };
         scenario.prefer(own);
         match &declaration {
             Some(declaration) => scenario.fit(declaration, own),

@@ -172,7 +172,7 @@ impl Facts {
         self.notes.observe(observed);
         match observed.event {
             Event::Cause(Cause::Request { client: client @ 1.., operation, body, .. }) => {
-                self.asks(*client, *operation, body)
+                self.asks(*client, *operation, body);
             }
             Event::Cause(Cause::ClientTimeout { client, operation, last: true, .. }) => {
                 self.answered(*client, *operation, || Some("unknown".into()));

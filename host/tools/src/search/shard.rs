@@ -7,8 +7,11 @@ use std::path::{Path, PathBuf};
 /// The variable with the number of shards, for a scheduler that does not give it.
 const SHARDS: &str = "RAFTBOX_SHARDS";
 
-/// Returns the scheduler that runs this process, and its shard from 1 with the number of shards. The error says why it is unknown.
-fn find(variable: &dyn Fn(&str) -> Option<u64>) -> Option<(&'static str, Result<(u64, u64), String>)> {
+/// The number of a shard from 1, and the number of shards.
+type Shard = (u64, u64);
+
+/// Returns the scheduler that runs this process, and its shard. The error says why it is unknown.
+fn find(variable: &dyn Fn(&str) -> Option<u64>) -> Option<(&'static str, Result<Shard, String>)> {
     let counted = |index: u64, count: Option<u64>| match count {
         Some(count) if index < count => Ok((index + 1, count)),
         Some(count) => Err(format!("its index is {index}, but there are only {count} shards")),
