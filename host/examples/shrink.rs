@@ -3,6 +3,6 @@
 fn main() -> Result<(), raftbox::Error> {
     let cluster = raftbox::Cluster::built_in("chaos")?.set("check_quorum", "false");
     let seed = cluster.search(10..100).fail_fast().run()?.first().expect("a seed fails");
-    println!("{}", cluster.shrink(seed)?.expect("it fails again"));
+    println!("{}", cluster.shrink(seed, "small.toml")?.expect("it fails again"));
     Ok(())
 }

@@ -90,7 +90,7 @@ Exit codes:
   0  success
   1  a property was violated, or two runs differ
   2  the input is invalid; the message says where, and how to fix it
-  3  no result: not enough memory, a call into a node that does not return, or an output that cannot be written
+  3  no result: a property could not be judged, seeds are missing, memory or time ran out, or a file could not be written
   130, 143  interrupted by Ctrl-C or by a signal to terminate, before anything failed";
 
 const USES: &str = "\

@@ -50,11 +50,11 @@ use std::sync::atomic::AtomicBool;
 ///
 /// [program]
 /// go = "./server"                 # the folder of a main package; or rust = "./server"
-/// args = ["-id", "{node}"]        # the servers have the names s1, s2 and s3, and the addresses 10.0.0.1 and so on
+/// args = ["-id", "{node}"]        # {node} is 1, 2 or 3. The machines have the names s1, s2 and s3
 ///
 /// [client]
 /// protocol = "http"               # the built-in client; or go = "./client", or go_test = "./e2e"
-/// port = 7000
+/// port = 7000                     # the servers listen on ":7000"
 /// read = "GET /kv/{key}"          # the body of the answer is the value; 404 means no value
 /// write = "PUT /kv/{key} {value}" # the method, the path and the body
 ///
@@ -64,11 +64,23 @@ use std::sync::atomic::AtomicBool;
 /// ```
 ///
 /// A run fails if a program panics or exits with an error, if the answers that the client gets are not linearizable, or if the
-/// servers do not answer after the faults. Each server has its own files, and a crash loses what it has not synced. The built-in client
+/// servers do not answer after the faults. Each server has its own files, also in its working folder and `/tmp`, and a crash loses what it has not synced. The built-in client
 /// sends requests to all servers, so they must share their data. `docs/clusters.md` in the repository has all keys, and the
 /// [guide](crate::scenario::GUIDE) has all steps.
 ///
 /// The first run or search builds the nodes, and the later ones reuse them.
+///
+/// # When a seed fails
+///
+/// `RAFTBOX_SEED=17 cargo test` runs only that seed, and prints what happens in it. To look closer:
+///
+/// ```no_run
+/// let cluster = raftbox::Cluster::open("cluster.toml")?;
+/// println!("{}", cluster.story(17)?);
+/// cluster.shrink(17, "small.toml")?; // the few faults that the failure needs
+/// cluster.save(17, "17.run")?; // for `raftbox serve 17.run`; `docs/install.md` in the repository installs that command
+/// # Ok::<(), raftbox::Error>(())
+/// ```
 #[must_use]
 #[allow(clippy::test_attr_in_doctest, reason = "users copy the whole test")]
 pub struct Cluster {
@@ -168,13 +180,16 @@ impl Cluster {
         Ok(self.built()?.story(seed)?)
     }
 
-    /// Reduces a failing seed to the few faults and nodes that it needs. Returns the text of a file for [`open`](Self::open),
-    /// whose paths are relative to the current folder. Returns `None` if the seed violates no property.
-    pub fn shrink(&self, seed: u64) -> Result<Option<String>, Error> {
-        let built = self.built()?;
+    /// Reduces a failing seed to the few faults and nodes that it needs, and writes these as a file for [`open`](Self::open). Returns
+    /// its text, or `None` if the seed violates no property.
+    pub fn shrink(&self, seed: u64, file: impl AsRef<Path>) -> Result<Option<String>, Error> {
+        let (built, file) = (self.built()?, file.as_ref());
+        files::check_new("shrink", file, "# It violates ", "shrunk scenario")?;
         let (header, ends) = (built.header(seed), AtomicBool::new(false));
-        let shrunk = built.nodes.shrink(&header, None, &self.environment, &ends)?;
-        Ok(shrunk.map(|shrunk| told(&shrunk, &format!("Shrunk from {}, seed {seed}.", self.name))))
+        let Some(mut shrunk) = built.nodes.shrink(&header, None, &self.environment, &ends)? else { return Ok(None) };
+        shrunk.plan.scenario.place_programs(file.parent().unwrap_or(Path::new("")))?;
+        let text = told(&shrunk, &format!("Shrunk from {}, seed {seed}.", self.name));
+        files::write_new("shrink", file, text.as_bytes()).map(|_| Some(text))
     }
 
     /// Saves a seed with its nodes, for [`replay`](Self::replay) and `raftbox serve FILE` on any machine. The file has the variables

@@ -26,15 +26,16 @@
 //!
 //! ```toml
 //! [dev-dependencies]
-//! raftbox = { path = "../raftbox/host" }   # a clone of its repository; or git = "..."
+//! raftbox = { path = "../raftbox/host", default-features = false, features = ["run"] } # in a clone of its repository
 //!
 //! # raftbox compiles programs to machine code and simulates them. Without this line, both are many times slower.
 //! [profile.dev.package."*"]
 //! opt-level = 1
 //! ```
 //!
-//! Cargo runs a test in the folder of its package, so relative paths start there. Go programs need [Go](https://go.dev/dl) on the
-//! path. The first search compiles each program, which takes from seconds to minutes, and keeps it in the user's cache folder.
+//! Cargo runs a test in the folder of its package, so relative paths start there. Go programs need [Go](https://go.dev/dl) 1.25 to
+//! 1.27 on the path. The first build compiles wasmtime, which takes more than ten minutes on two slow cores. The first search
+//! compiles each program, which takes from seconds to minutes, and keeps it in the user's cache folder.
 //!
 //! # Below these types
 //!

@@ -97,7 +97,8 @@ const RESTART: &str = "do = \"restart\"";
 
 #[test]
 fn a_crash_loses_what_was_not_synced() {
-    let toml = format!("nodes = 1\n{}", steps(&[(1, CRASH), (2, RESTART), (3, CRASH), (4, RESTART)]));
+    let toml =
+        format!("nodes = 1\ndisk.names = 'ext4'\n{}", steps(&[(1, CRASH), (2, RESTART), (3, CRASH), (4, RESTART)]));
     let [synced, unsynced] = [SYNC, ""].map(|sync| [counts_starts("", sync)]);
     let lost = (0..20).filter(|seed| {
         assert_eq!(run(&synced, &toml, *seed).output, "0 1 2");
@@ -112,7 +113,7 @@ fn some_nodes_run_another_program_and_an_upgraded_one_finds_its_files() {
     let other = |of: &str| format!("[[program.other]]\nwasm = \"other\"\n{of}\n");
     let toml = |first: &str, second: &str| {
         let crashes = steps(&[(1, CRASH), (2, RESTART), (3, CRASH), (4, RESTART)]);
-        format!("nodes = 3\n{crashes}{}{}", other(first), other(second))
+        format!("nodes = 3\ndisk.names = 'ext4'\n{crashes}{}{}", other(first), other(second))
     };
     let printed = |first, second| {
         let output = run(&kinds, &toml(first, second), 1).output;
@@ -141,7 +142,7 @@ fn a_machine_can_crash_in_the_middle_of_its_work() {
     let kind = [counts_starts("(call $sleep (i64.const 2000000000))", SYNC)];
     let crashes = |at: u32, effect: &str| {
         let (crash, restart) = (format!("{CRASH}{effect}"), format!("{RESTART}\nsurvive = \"none\""));
-        format!("nodes = 1\n{}", steps(&[(at, &crash), (4, &restart)]))
+        format!("nodes = 1\ndisk.names = 'ext4'\n{}", steps(&[(at, &crash), (4, &restart)]))
     };
     assert_eq!(run(&kind, &crashes(1, "\neffect = \"sync\""), 1).output, "0 0", "it crashes before the disk answers");
     assert_eq!(run(&kind, &crashes(3, ""), 1).output, "0 1");
@@ -214,6 +215,81 @@ fn random_signals_restart_programs_and_only_sigkill_ends_one_that_ignores_sigter
     assert_eq!(exits(&ignores, &format!("{}\nfaults.without = ['kill']", every("kill"))), [0; 0]);
 }
 
+#[test]
+fn the_end_of_a_program_makes_nothing_durable() {
+    let (kill, crash) = ("do = 'kill'", format!("{RESTART}\nsurvive = 'none'"));
+    let toml =
+        format!("nodes = 1\n{}", steps(&[(1, kill), (2, RESTART), (3, kill), (4, RESTART), (5, CRASH), (6, &crash)]));
+    assert_eq!(run(&[counts_starts("", "")], &toml, 0).output, "0 1 2 0");
+    assert_eq!(run(&[counts_starts("", SYNC)], &toml, 0).output, "0 1 2 3");
+}
+
+#[test]
+fn a_synced_file_keeps_its_new_name_on_ext4_only() {
+    let toml = |names: &str| {
+        format!("nodes = 1\n{names}\n{}", steps(&[(1, CRASH), (2, &format!("{RESTART}\nsurvive = 'none'"))]))
+    };
+    let output = |names, seed| run(&[counts_starts("", SYNC)], &toml(names), seed).output;
+    assert_eq!([output("disk.names = 'ext4'", 1), output("disk.names = 'posix'", 0)], ["0 1", "0 0"]);
+    assert_eq!([output("", 2), output("", 3)], ["0 1", "0 0"]);
+}
+
+#[test]
+fn a_full_disk_takes_a_part_of_a_write() {
+    // It writes 64,000 bytes until that fails. Its exit code is the count of the last write that worked, in thousands.
+    let writes = "(call $sleep (i64.const 1000000000)) (i32.store (i32.const 4) (i32.const 64000))
+        (loop (br_if 0 (i32.eqz (call $write (local.get $fd) (i32.const 0) (i32.const 1) (i32.const 8)))))
+        (call $exit (i32.div_u (i32.load (i32.const 8)) (i32.const 1000)))";
+    let exit = |toml: &str| {
+        let (_, simulation) = simulate(&[program(&with_file("tmp/file", 1, writes))], &format!("nodes = 1\n{toml}"), 0);
+        let code = |(_, event)| if let Event::Effect(Effect::Exited { code, .. }) = event { Some(code) } else { None };
+        simulation.record().trace.iter().find_map(code)
+    };
+    assert_eq!(exit(&steps(&[(0, "do = 'fill'")])), Some(32));
+    assert_eq!(exit("disk.size = '1MiB'"), Some((1 << 20) % 64_000 / 1_000));
+}
+
+#[test]
+fn an_exit_after_damage_of_the_disk_is_no_failure() {
+    // It fails at its second start.
+    let kind = [counts_starts(
+        "(if (i32.eq (i32.load8_u (i32.const 600)) (i32.const 49)) (then (call $exit (i32.const 1))))",
+        SYNC,
+    )];
+    let failures = |damage: &str| {
+        let toml = format!("nodes = 1\n{}", steps(&[(1, CRASH), (2, damage), (3, RESTART)]));
+        run(&kind, &toml, 0).failures.len()
+    };
+    assert_eq!([failures("do = 'rot'\nfile = 1\noffset = 0\nxor = 1"), failures("do = 'backup'")], [0, 1]);
+}
+
+#[test]
+fn a_run_starts_on_its_date() {
+    // Its exit code is the lowest byte of the day since 1970: 20,454 and 20,820.
+    let day = "(drop (call $clock (i32.const 0) (i64.const 0) (i32.const 16)))
+        (call $exit (i32.wrap_i64 (i64.div_u (i64.load (i32.const 16)) (i64.const 86400000000000))))";
+    let day = |toml: &str| {
+        run(&[program(&format!(r#"(func (export "_start") {day})"#))], &format!("nodes = 1\n{toml}"), 0).failures
+    };
+    assert_eq!(
+        [&day("")[0].1, &day("clock.date = '2027-01-02'")[0].1],
+        ["ends with exit code 230", "ends with exit code 84"]
+    );
+}
+
+#[test]
+fn a_module_in_a_folder_sees_the_files_beside_the_cluster_file_and_a_saved_run_names_them() {
+    let folder = crate::folder::Folder::new();
+    fs::create_dir(folder.path("in")).unwrap();
+    let reads = with_file("note", 0, "(drop (call $read (local.get $fd) (i32.const 0) (i32.const 1) (i32.const 8)))");
+    folder.write("in/a.wasm", wat::parse_str(format!("(module {HEAD} {reads})")).unwrap());
+    folder.write("c.toml", "nodes = 1\nprogram.wasm = 'in/a.wasm'");
+    assert_eq!(folder.command("run @c.toml").1, 1);
+    folder.write("note", "secret");
+    let (said, code) = folder.command("run @c.toml --out @a.run");
+    assert!(code == 0 && said.contains("note: the run file contains these files: @note\n"), "{said}");
+}
+
 /// A program that prints a line some seconds after each start.
 fn prints(seconds: u64, line: &str) -> Kind {
     let print = format!(
@@ -226,8 +302,9 @@ fn prints(seconds: u64, line: &str) -> Kind {
 #[test]
 fn steps_and_random_faults_follow_the_leader_in_the_logs() {
     let output = |line: &str, keys: &str, rest: &str| {
-        let toml =
-            format!("nodes = 2\n{rest}\n[[program.other]]\nwasm = 'b'\nnodes = ['S2']\nlog.leader = 'boss'\n{keys}");
+        let toml = format!(
+            "nodes = 2\ndisk.names = 'ext4'\n{rest}\n[[program.other]]\nwasm = 'b'\nnodes = ['S2']\nlog.leader = 'boss'\n{keys}"
+        );
         run(&[counts_starts("", SYNC), prints(3, line)], &toml, 1).output
     };
     let crash =
@@ -309,6 +386,9 @@ fn clients_can_run_different_programs() {
 fn a_mistake_in_the_table_of_a_program_is_named() {
     for (keys, what) in [
         ("count = 2", "only [client] has `count`"),
+        ("nodes = 3", "belongs at the top of the file"),
+        ("[clients]\nprotocol = 'http'", "is [client]"),
+        ("log = false", "log.built_in = \"off\""),
         ("log.leeder = 'x'", "leader"),
         ("log.leader = 'I lead {trem}'", "placeholder"),
         ("log.commit = 'x'", "commit needs {index}"),

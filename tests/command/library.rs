@@ -14,7 +14,8 @@ fn a_cluster_of_each_kind_runs_searches_shrinks_saves_and_packs() {
 
         let summary = cluster.search(2..6).run().unwrap();
         assert_eq!((summary.seeds, summary.causes().len(), &summary.failed[&3]), (4, 1, &outcome.broken));
-        let small = cluster.shrink(3).unwrap().unwrap();
+        let small = cluster.shrink(3, folder.path("small.toml")).unwrap().unwrap();
+        assert!(!Cluster::open(folder.path("small.toml")).unwrap().run(3).unwrap().failures().is_empty());
         assert!(small.contains("nodes = 1") && small.starts_with(&format!("# It violates {property}")), "{small}");
 
         cluster.save(3, folder.path("3.run")).unwrap();
@@ -50,8 +51,8 @@ fn wrong_input_is_an_error_with_its_cause() {
     let calm = || Cluster::built_in("calm").unwrap();
     for (result, why) in [
         (Cluster::built_in("choas").map(drop), "did you mean chaos?"),
-        (Cluster::open("none.toml").map(drop), "there is no such file"),
-        (Test::go("none").map(drop), "there is no such folder"),
+        (Cluster::open("/none/a.toml").map(drop), "there is no such file"),
+        (Test::go("/none").map(drop), "there is no such folder"),
         (calm().run_for("soon").run(0).map(drop), "run_for"),
         (calm().without("crahs").run(0).map(drop), "did you mean crash?"),
         (calm().search(0..4).shard(0, 2).run().map(drop), "the first one is 1"),

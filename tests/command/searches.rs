@@ -102,6 +102,28 @@ fn merged_shards_give_the_report_of_one_machine() {
 }
 
 #[test]
+fn merge_wants_the_seeds_of_all_ledgers_in_any_order_and_only_their_last_version() {
+    let folder = Folder::new();
+    folder.server(&[""]);
+    let hunt = |flags: &str| assert_eq!(folder.command(&format!("hunt @servers.toml {flags}")).1, 0);
+    hunt("--seeds 0..6 --shard 1/2 --ledger @1.jsonl");
+    hunt("--seeds 0..6 --shard 2/2 --ledger @2.jsonl");
+    hunt("--seeds 0..10 --shard 1/2 --ledger @1.jsonl");
+    for files in ["@1.jsonl @2.jsonl", "@2.jsonl @1.jsonl"] {
+        let (said, code) = folder.command(&format!("merge {files}"));
+        assert!(code == 3 && said.contains("again for --seeds 0..10 --shard 2/2\n"), "{said}");
+    }
+    folder.write("servers.toml", folder.read("servers.toml").replace("'1s'", "'2s'"));
+    hunt("--seeds 0..4 --shard 1/2 --ledger @1.jsonl");
+    let (said, code) = folder.command("merge @1.jsonl @2.jsonl");
+    assert!(code == 2 && said.contains("different versions"), "{said}");
+    hunt("--seeds 0..4 --shard 2/2 --ledger @2.jsonl");
+    let (said, code) = folder.command("merge @1.jsonl @2.jsonl --quiet");
+    assert_eq!((said.as_str(), code), ("✓ 4 seeds, no violations\n", 0));
+    assert!(folder.command("merge @servers.toml").0.contains("this is not a ledger"));
+}
+
+#[test]
 fn a_damaged_pack_and_a_pack_of_the_other_kind_are_refused() {
     let folder = Folder::new();
     folder.command("hunt @servers.toml --pack @a.pack");

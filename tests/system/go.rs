@@ -2,5 +2,6 @@
 
 mod clusters;
 mod linux;
+mod stores;
 mod tests;
 mod versions;

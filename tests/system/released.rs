@@ -15,7 +15,7 @@ fn go_tests_have_their_fields() {
 }
 
 #[test]
-fn runs_of_clusters_replay_to_their_digests_without_go() {
+fn runs_of_clusters_replay_to_their_digests_without_go_or_name_a_correction() {
     let folders = RELEASES.iter().map(|release| in_checkout("tests/released").join(release.version));
     let files =
         folders.flat_map(|folder| fs::read_dir(folder).unwrap()).map(|file| file.unwrap().path().display().to_string());
@@ -23,7 +23,18 @@ fn runs_of_clusters_replay_to_their_digests_without_go() {
     assert!(runs.len() >= 3, "{runs:?}");
     for run in runs {
         let (report, code) = output(raftbox(&["replay", &run, "--format=json"]).env("PATH", ""));
-        assert_eq!(code, 0, "{run}: {report}");
-        assert_replayed(&report);
+        let json: serde_json::Value = serde_json::from_str(&report).unwrap_or_else(|_| panic!("{run}: {report}"));
+        if json["corrections"][0].is_string() {
+            // The report is that of the recorded events.
+            assert_eq!(
+                (code, &json["same"], &json["digest"]),
+                (1, &false.into(), &json["recorded_digest"]),
+                "{report}"
+            );
+            assert!(json["verdicts"]["programs-end-well"].to_string().contains("pass"), "{report}");
+        } else {
+            assert_eq!(code, 0, "{run}: {report}");
+            assert_replayed(&report);
+        }
     }
 }

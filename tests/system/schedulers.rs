@@ -108,7 +108,7 @@ fn an_array_with_a_cancelled_task_resumes_and_gives_the_result_of_one_machine() 
         register.join("client"),
     );
     fs::write(folder.join("go.toml"), cluster).unwrap();
-    fs::write(folder.join("node.toml"), "profile = 'chaos'\nguest = 'duplicate_votes'").unwrap();
+    fs::write(folder.join("node.toml"), "profile = 'chaos'\nguest = 'conflicts_stay'").unwrap();
     for (name, _) in SEARCHES {
         let (said, code) = command(&format!("hunt {name}.toml --pack {name}.pack"));
         assert_eq!(code, 0, "{said}");

@@ -24,6 +24,7 @@ pub mod judgement;
 pub mod linearizability;
 mod pairing;
 pub mod recorder;
+mod times;
 
 use hashbrown::HashTable;
 use raftbox_event::sorted::SharedSort as _;

@@ -1,13 +1,16 @@
 //! Judges a cluster of programs: by how they end, and by the history that they print.
 //!
-//! A program fails if it exits with another code than 0, or if the host has to stop it. After a disk fault an exit is no failure.
+//! A program fails if it exits with another code than 0, or if the host has to stop it. After a disk fault an exit is no
+//! failure: until the next start if a write failed, and for the rest of the run if data was damaged.
 
 use super::history::judgement::{Doubt, Judgement, judge};
 use super::history::linearizability::{Initial, Options, Verdict as Found, explain, in_one_line};
-use super::history::{Operation, edn};
+use super::history::{Answer, Call, History, Operation, edn, shown};
 use super::{Contradiction, Verdict, Violation, reasons};
 use raftbox_event::units::seconds;
-use raftbox_event::{AddedCause, Cause, Decision, Effect, Endpoint, Event, Micros, NodeId, SERVERS_MAX, printable};
+use raftbox_event::{
+    AddedCause, Cause, Decision, DiskFault, Effect, Endpoint, Event, Micros, NodeId, SERVERS_MAX, SyncScope, printable,
+};
 use raftbox_observe::Observed;
 use raftbox_observe::logs::{Logs, Reported};
 use std::collections::{BTreeMap, BTreeSet};
@@ -25,6 +28,15 @@ const TERMINATED: u32 = 143;
 const KILLED: u32 = 137;
 /// The property that a printed history has the right form.
 pub const HISTORY: &str = "history";
+
+/// The property that each rule for logs in the cluster file matches a line. It is only reported if one does not.
+pub const LOG_RULES: &str = "log-rules";
+/// The start of the line in which the built-in client reports that it cannot use the servers as the cluster file describes.
+#[doc(hidden)]
+pub const MISTAKE: &str = "mistake in [client]: ";
+/// The end of a violation after a crash that can have lost names which ext4 keeps.
+#[doc(hidden)]
+pub const WITH_POSIX: &str = " (with disk.names = \"posix\")";
 
 /// A program's last line can be the reason of its exit if at most this time lies between them.
 const LAST_WORDS: Micros = 100_000;
@@ -101,8 +113,8 @@ pub struct Programs {
     last: (u64, Micros),
     /// The program with which each server began. Servers of different programs are no Raft group.
     first: Vec<usize>,
-    /// The leader of each term among the servers of a program, as their logs tell it.
-    leaders: BTreeMap<(Option<usize>, u64), NodeId>,
+    /// The leader of each group and term among the servers of a program, as their logs tell it.
+    leaders: BTreeMap<(Option<usize>, String, u64), NodeId>,
     second_leader: Option<Violation>,
     logs: Logs,
     /// The time after the faults, in which a server must lead.
@@ -110,6 +122,12 @@ pub struct Programs {
     /// Whether a log has named a role, and whether a server has led in that time.
     has_roles: bool,
     has_led: bool,
+    /// The servers whose data was damaged.
+    damaged: BTreeSet<NodeId>,
+    /// The servers with syncs that ext4 might have answered otherwise, and the first event in which one of them crashed.
+    posix: (BTreeSet<NodeId>, Option<u64>),
+    /// The mistake that the built-in client has reported.
+    mistake: Option<String>,
 }
 
 /// Whether a line is an entry of a history, such as `{"process": 0, "type": "invoke", "f": "read", "key": "x"}`. Structured logs
@@ -145,7 +163,27 @@ impl Programs {
                 self.running(node).signalled = Some(KILLED);
             }
             Event::Cause(Cause::Boot { .. }) => drop(self.running.insert(node, Running::default())),
-            Event::Cause(Cause::Synced { status, .. }) if *status != 0 => self.running(node).had_disk_fault = true,
+            Event::Cause(
+                Cause::Synced { status: ..0, .. }
+                | Cause::Decide { decision: Decision::Misdirected { .. }, .. }
+                | Cause::Disk {
+                    fault:
+                        DiskFault::Rot { .. }
+                        | DiskFault::Wiped
+                        | DiskFault::Lies { lies: true }
+                        | DiskFault::Restored { .. },
+                    ..
+                },
+            ) => self.damaged.extend([node]),
+            Event::Cause(Cause::Disk { fault: DiskFault::Swapped { with }, .. }) => self.damaged.extend([node, *with]),
+            Event::Effect(Effect::SyncFile { file, .. }) if SyncScope::of(*file).is_posix() => {
+                self.posix.0.extend([node]);
+            }
+            Event::Cause(Cause::Crash { .. } | Cause::Decide { decision: Decision::Crash, .. })
+                if self.posix.0.contains(&node) =>
+            {
+                self.posix.1.get_or_insert(observed.index);
+            }
             Event::Cause(Cause::Decide { decision: Decision::Failed { .. }, .. }) => {
                 self.running(node).had_disk_fault = true;
             }
@@ -166,11 +204,14 @@ impl Programs {
     /// A Raft server tells that it leads.
     fn leads(&mut self, node: NodeId, term: u64) {
         let group = self.first.get(node as usize - 1).copied();
-        let first = *self.leaders.entry((group, term)).or_insert(node);
+        let name = self.logs.group(node).to_owned();
+        let of = if name.is_empty() { String::new() } else { format!(" of {name}") };
+        let first = *self.leaders.entry((group, name, term)).or_insert(node);
         if first != node && self.second_leader.is_none() {
             let (event, at) = self.last;
             let [one, other] = [first, node].map(Endpoint::of_node);
-            let what = format!("{one} and {other} both led term {term}, as their logs say (Election Safety, 5.2)");
+            let what = format!("{one} and {other} both led term {term}{of}, as their logs say (Election Safety, 5.2)");
+            let what = what + self.names_rule(event);
             self.second_leader = Some(Violation { event, at, what });
         }
     }
@@ -179,6 +220,9 @@ impl Programs {
         let event = self.last;
         if is_entry(line) {
             return self.entries.push(Entry { event, line: line.trim().to_owned() });
+        }
+        if let Some(mistake) = line.strip_prefix(MISTAKE).filter(|_| node > SERVERS_MAX) {
+            self.mistake.get_or_insert_with(|| printable(mistake).into_owned());
         }
         let running = self.running(node);
         if line.is_empty() && !running.is_crashing {
@@ -196,12 +240,22 @@ impl Programs {
 
     fn ends(&mut self, node: NodeId, is_failure: bool, how: &str) {
         let (program, event) = (Endpoint::of_node(node), self.last);
+        let (is_damaged, rule) = (self.damaged.contains(&node), self.names_rule(event.0));
         let running = self.running(node);
         running.has_ended = true;
-        if is_failure && !running.had_disk_fault {
+        if is_failure && !running.had_disk_fault && !is_damaged {
             let all = running.describe(how, event.1).into_iter();
-            self.failures.extend(all.map(|what| Failure { program, event, what: printable(&what).into_owned() }));
+            self.failures.extend(all.map(|what| Failure {
+                program,
+                event,
+                what: printable(&what).into_owned() + rule,
+            }));
         }
+    }
+
+    /// Returns the end of a violation in this event.
+    fn names_rule(&self, event: u64) -> &'static str {
+        if self.posix.1.is_some_and(|crash| crash < event) { WITH_POSIX } else { "" }
     }
 
     /// Ends the run. All clients must have ended by now.
@@ -229,10 +283,24 @@ impl Programs {
     /// The verdict for each property.
     #[must_use]
     pub fn verdicts(&self) -> Vec<(&'static str, Verdict)> {
-        [Some(self.end()), self.elections(), self.liveness(), self.judged().map(|judged| judged.verdict)]
-            .into_iter()
-            .flatten()
-            .collect()
+        [
+            Some(self.end()),
+            self.elections(),
+            self.liveness(),
+            self.log_rules(),
+            self.judged().map(|judged| judged.verdict),
+        ]
+        .into_iter()
+        .flatten()
+        .collect()
+    }
+
+    /// The rules for logs that no line has matched, if there are any.
+    #[must_use]
+    pub fn log_rules(&self) -> Option<(&'static str, Verdict)> {
+        let keys: Vec<String> = self.logs.unmatched().map(|key| format!("`log.{key}`")).collect();
+        (!keys.is_empty())
+            .then(|| (LOG_RULES, Verdict::Unobserved { missing: format!("a line that matches {}", keys.join(" or ")) }))
     }
 
     /// Whether each term had one leader, if the logs of Raft servers name any.
@@ -278,6 +346,28 @@ impl Programs {
         self.failures.iter().filter_map(violation).collect()
     }
 
+    /// Describes the first value that was read although its only write had failed, as a clause.
+    fn rejected_write(&self, history: &History, failed: &[Operation]) -> Option<String> {
+        fn written(operation: &Operation) -> Option<(&[u8], &[u8])> {
+            let (Call::Put(value) | Call::CompareAndSet(_, value)) = &operation.call else { return None };
+            Some((&operation.key, value))
+        }
+        let mut rejected: BTreeMap<_, _> = failed.iter().filter_map(|write| Some((written(write)?, write))).collect();
+        for possible in history.operations.iter().filter_map(written) {
+            rejected.remove(&possible);
+        }
+        let (value, write) = history.operations.iter().find_map(|read| match &read.answered {
+            Some((_, Answer::Value(Some(value)))) => Some((value, rejected.get(&(&read.key[..], &value[..]))?)),
+            _ => None,
+        })?;
+        let start = format!("{{\"process\": {},", write.process);
+        let answer =
+            self.entries.iter().skip(usize::try_from(write.asked).ok()?).find(|entry| entry.line.starts_with(&start));
+        let error = answer.and_then(|entry| entry.line.split_once("\"error\": ")?.1.strip_suffix('}'));
+        let with = error.map_or_else(String::new, |error| format!(" with {}", printable(error)));
+        Some(format!("; {} comes from a write that was rejected{with}", shown(value)))
+    }
+
     /// The event of a line in the history, from 1.
     fn event(&self, line: u64) -> Option<(u64, Micros)> {
         let place = usize::try_from(line).ok()?.checked_sub(1)?;
@@ -294,6 +384,10 @@ impl Programs {
     /// The printed history with its verdict, if there is one.
     #[must_use]
     pub fn judged(&self) -> Option<Judged> {
+        if let Some(why) = self.mistake.clone() {
+            let verdict = (super::LINEARIZABILITY, Verdict::Unknown { why });
+            return Some(Judged { verdict, operations: Vec::new(), failed: Vec::new(), contradiction: None });
+        }
         let (first, last) = (self.entries.first()?, self.entries.last()?);
         let (text, _) = self.history();
         let recorded = match edn::parse(&text) {
@@ -316,6 +410,9 @@ impl Programs {
                 let culprit = history.operations.get(found.culprit).and_then(|one| one.answered.as_ref());
                 let (event, at) = culprit.map_or(last.event, |(place, _)| event(*place));
                 let what = in_one_line(&explain(history, &found, place));
+                let what = what
+                    + &self.rejected_write(history, recorded.failed()).unwrap_or_default()
+                    + self.names_rule(event);
                 contradiction =
                     Some(Contradiction::new(history, &found, |place| self.event(place).unwrap_or_default().0));
                 Verdict::Violated { event, at, what }

@@ -27,6 +27,7 @@ mod disk_fault;
 pub mod draw;
 #[doc(hidden)]
 pub mod sorted;
+mod sync_scope;
 mod text;
 pub mod trace;
 pub mod units;
@@ -36,6 +37,7 @@ pub use codec::{Decoder, Encoder};
 pub use disk_fault::{Decision, DiskFault};
 use raftbox_abi::boundary::SECTOR;
 use std::fmt;
+pub use sync_scope::SyncScope;
 pub use text::{names, one_line, printable};
 
 /// Virtual time, in microseconds since the start of the run.
@@ -58,7 +60,7 @@ pub const fn place_of(node: NodeId) -> usize {
     (node as usize).wrapping_sub(1)
 }
 
-/// The file with all names on the disk of a program. Each sync of another file covers it too.
+/// The file with all names on the disk of a program. A sync of another file can cover it too: see [`SyncScope`].
 pub const NAMES_FILE: u32 = 0;
 
 /// In place of an operation: the message is a datagram from or to a client that is a program.
@@ -409,7 +411,7 @@ pub enum Effect<'a> {
         node: NodeId,
         /// Which of its boot's syncs, from 0.
         sync: u64,
-        /// Which file.
+        /// Which file, as a [`SyncScope`].
         file: u32,
     },
     /// A connection of a program was made, refused or lost.

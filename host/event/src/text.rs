@@ -3,10 +3,12 @@
 use std::borrow::Cow;
 use std::fmt;
 
-/// Makes a foreign text safe to print. It escapes control characters, so they cannot move the cursor.
+/// Makes a foreign text safe to print. It escapes control characters, so they cannot move the cursor, and those that XML forbids.
 #[must_use]
 pub fn printable(text: &str) -> Cow<'_, str> {
-    let hides = |c: char| c.is_control() || matches!(c, '\u{202a}'..='\u{202e}' | '\u{2066}'..='\u{2069}');
+    let hides = |c: char| {
+        c.is_control() || matches!(c, '\u{202a}'..='\u{202e}' | '\u{2066}'..='\u{2069}' | '\u{fffe}' | '\u{ffff}')
+    };
     if !text.contains(hides) {
         return text.into();
     }

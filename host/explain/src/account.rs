@@ -6,7 +6,7 @@
 use crate::signs::Tone;
 use crate::timeline::{Entry, Timeline};
 use raftbox_check::history::{Operation, REGISTER, shown};
-use raftbox_check::programs::{ELECTION_SAFETY, HISTORY, LIVENESS, PROGRAMS};
+use raftbox_check::programs::{ELECTION_SAFETY, HISTORY, LIVENESS, LOG_RULES, PROGRAMS};
 use raftbox_check::{Contradiction, LINEARIZABILITY, Verdict};
 use raftbox_event::{ClientId, Event, Micros, printable};
 use raftbox_observe::Observed;
@@ -42,7 +42,7 @@ pub struct Printed {
 }
 
 /// The properties that programs can violate.
-const PROPERTIES: [&str; 5] = [PROGRAMS, ELECTION_SAFETY, LINEARIZABILITY, HISTORY, LIVENESS];
+const PROPERTIES: [&str; 6] = [PROGRAMS, LOG_RULES, ELECTION_SAFETY, LINEARIZABILITY, HISTORY, LIVENESS];
 
 /// The letters for the tones of a story. Programs have no terms.
 const TONES: [(char, Tone); 4] = [('p', Tone::Plain), ('f', Tone::Faint), ('g', Tone::Good), ('b', Tone::Bad)];

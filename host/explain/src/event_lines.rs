@@ -243,7 +243,7 @@ impl<D: FnMut(&[u8]) -> Option<String>> Text<D> {
             Effect::Moot { reason } => reason.words().into(),
             Effect::Printed { line, .. } => String::from_utf8_lossy(line).into_owned(),
             Effect::Exited { code, .. } => format!("with code {code}"),
-            Effect::SyncFile { sync, file, .. } => format!("sync {sync}, of file {file}"),
+            Effect::SyncFile { sync, file, .. } => format!("sync {sync}, of {}", raftbox_event::SyncScope::of(file)),
             Effect::Connection { peer, port, change, .. } => {
                 format!("it {}", change.words(peer, port))
             }

@@ -1,10 +1,13 @@
 //! The state of Raft servers, as their logs report it: a real server writes no notes.
 //!
-//! A rule is a text that occurs in a line. It can contain `{term}`, `{index}`, `{node}`, and `*` for any text. The rules of
-//! well-known servers are built in, and a cluster file can add its own.
+//! A rule is a text that occurs in a line. It can contain `{term}`, `{index}`, `{node}`, `{group}`, and `*` for any text. The
+//! rules of well-known servers are built in, and a cluster file can add its own. Rules see a line without its colours. They see a line
+//! of JSON also as `name=value name=value`.
 
 use raftbox_abi::note::Role;
-use raftbox_event::{Cause, Effect, Event, NodeId};
+use raftbox_event::sorted::Map;
+use raftbox_event::{Cause, Effect, Event, NodeId, place_of};
+use std::borrow::Cow;
 
 /// The meaning of a rule.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -42,10 +45,14 @@ const RULES: &[(&str, Meaning)] = &[
     ("cast MsgVote for {node} * at term {term}", Meaning::Vote),
     ("newRaft *, commit: {index}", Meaning::Commit),
     // hashicorp/raft
-    ("raft: election won: term={term}", LEADER),
-    ("raft: entering leader state: ", LEADER),
-    ("raft: entering follower state: ", FOLLOWER),
-    ("raft: entering candidate state: * term={term}", CANDIDATE),
+    (": election won: term={term}", LEADER),
+    (": entering leader state: ", LEADER),
+    (": entering follower state: ", FOLLOWER),
+    (": entering candidate state: * term={term}", CANDIDATE),
+    ("@message=election won * term={term}", LEADER),
+    ("@message=entering leader state", LEADER),
+    ("@message=entering follower state", FOLLOWER),
+    ("@message=entering candidate state * term={term}", CANDIDATE),
     // NATS
     ("Switching to leader", LEADER),
     ("Switching to follower", FOLLOWER),
@@ -61,12 +68,19 @@ const RULES: &[(&str, Meaning)] = &[
     ("becomeFollower. new term = {term}", FOLLOWER),
 ];
 
+/// Each built-in rule has one of these words. Most lines have none.
+const WORDS: [&str; 6] = ["term", "Switching", " state", "vote is", "leader id", "newRaft"];
+
+/// The lines that a library prints once for each of its groups, when that starts.
+const STARTS: [&str; 2] = ["newRaft ", "initial configuration"];
+
 /// The values in a line.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 struct Values<'a> {
     term: Option<u64>,
     index: Option<u64>,
     node: Option<&'a str>,
+    group: Option<&'a str>,
 }
 
 fn is_in_name(letter: char) -> bool {
@@ -78,16 +92,20 @@ fn starts<'a>(mut rule: &str, mut text: &'a str, values: &mut Values<'a>) -> Opt
     /// Longer words are no numbers or names. The limit keeps the search linear.
     const WORD_MAX: usize = 64;
     while let Some(letter) = rule.chars().next() {
-        let Some(field) = ["{term}", "{index}", "{node}"].into_iter().find(|field| rule.starts_with(field)) else {
+        let Some(field) = ["{term}", "{index}", "{node}", "{group}"].into_iter().find(|field| rule.starts_with(field))
+        else {
             (rule, text) = (&rule[letter.len_utf8()..], text.strip_prefix(letter)?);
             continue;
         };
         rule = &rule[field.len()..];
-        let belongs = |letter: &char| if field == "{node}" { is_in_name(*letter) } else { letter.is_ascii_digit() };
+        let belongs = |letter: &char| {
+            if matches!(field, "{node}" | "{group}") { is_in_name(*letter) } else { letter.is_ascii_digit() }
+        };
         let word = text[..text.chars().take_while(belongs).take(WORD_MAX).count()].trim_end_matches('.');
         match field {
             "{term}" => values.term = Some(word.parse().ok()?),
             "{index}" => values.index = Some(word.parse().ok()?),
+            "{group}" => values.group = Some(word).filter(|word| !word.is_empty()).or(values.group),
             _ => values.node = Some(word),
         }
         text = &text[word.len()..];
@@ -103,6 +121,42 @@ fn find<'a>(rule: &str, mut line: &'a str) -> Option<Values<'a>> {
         line = (0..=text.len()).find_map(|place| starts(part, text.get(place..)?, &mut values))?;
     }
     Some(values)
+}
+
+/// Removes the escape sequences that give a line its colours.
+fn without_colours(line: &str) -> Cow<'_, str> {
+    let Some((first, rest)) = line.split_once("\u{1b}[") else { return line.into() };
+    let texts = rest
+        .split("\u{1b}[")
+        .map(|part| part.split_once(|end: char| end.is_ascii_alphabetic()).map_or("", |(_, text)| text));
+    std::iter::once(first).chain(texts).collect::<String>().into()
+}
+
+/// Returns the fields of a line of JSON as `name=value name=value`.
+fn fields(line: &str) -> Option<String> {
+    let inner = line.trim().strip_prefix("{\"")?.strip_suffix('}')?;
+    Some(inner.replace("\": ", "=").replace("\":", "=").replace(", \"", " ").replace(",\"", " ").replace('"', ""))
+}
+
+/// Returns the group in a line of a well-known server: that of NATS, or the name of the logger of hashicorp/raft.
+///
+/// A logger that is named after its server names no group.
+fn built_in_group(line: &str, node: NodeId) -> &str {
+    if let Some(values) = find("RAFT [* - {group}", line).or_else(|| find("@module={group}", line)) {
+        return plain_group(values.group.unwrap_or_default(), node);
+    }
+    let before = [": election won", ": entering "].iter().find_map(|text| line.split_once(text));
+    plain_group(
+        before.and_then(|(before, _)| before.rsplit(|letter| !is_in_name(letter)).next()).unwrap_or_default(),
+        node,
+    )
+}
+
+fn plain_group(logger: &str, node: NodeId) -> &str {
+    let name = logger.trim_end_matches("raft").trim_end_matches(['.', '-', '_']);
+    let kind = name.strip_suffix(&node.to_string()).map(|kind| kind.trim_end_matches(['.', '-', '_']));
+    let kinds = ["", "s", "n", "node", "server", "peer", "member", "raft", "10.0.0"];
+    if kind.is_some_and(|kind| kinds.contains(&kind.to_ascii_lowercase().as_str())) { "" } else { name }
 }
 
 /// The state of a server since its start.
@@ -131,36 +185,69 @@ pub struct Reported {
     pub server: Server,
     /// Whether the line changed this state.
     pub is_new: bool,
-    /// Whether the server claims to be the only leader of the term. A process can belong to several groups, and openraft
-    /// allows several leaders in a term.
+    /// Whether the server claims to be the only leader of the term in its [group](Logs::group). A line may not name its group, and
+    /// openraft allows several leaders in a term.
     pub is_only: bool,
+}
+
+/// The log of one machine.
+#[derive(Clone, Debug, Default)]
+struct Log {
+    /// The state in each group. Lines that name no group have the group "".
+    groups: Map<String, Server>,
+    /// The group of its last line.
+    group: String,
+    /// The name that it has for itself.
+    name: String,
+    /// The number of groups that it has started since its boot.
+    starts: u32,
 }
 
 /// Follows the logs of all servers.
 #[derive(Clone, Debug, Default)]
 pub struct Logs {
-    own_rules: Vec<(String, Meaning)>,
-    /// The state of each server, and the name that it has for itself.
-    servers: Vec<(Server, String)>,
+    /// The rules of the cluster file, each with whether a line has matched it.
+    own_rules: Vec<(String, Meaning, bool)>,
+    has_only_own_rules: bool,
+    servers: Vec<Log>,
 }
 
 impl Logs {
     /// Creates the state before the first line of `nodes` servers.
     #[must_use]
     pub fn new(nodes: NodeId, own_rules: Vec<(String, Meaning)>) -> Self {
-        Self { own_rules, servers: (0..nodes).map(|_| Default::default()).collect() }
+        let own_rules = own_rules.into_iter().map(|(rule, meaning)| (rule, meaning, false)).collect();
+        Self { own_rules, has_only_own_rules: false, servers: vec![Log::default(); nodes as usize] }
+    }
+
+    /// Switches the built-in rules on or off.
+    #[must_use]
+    pub fn with_built_in_rules(self, are_on: bool) -> Self {
+        Self { has_only_own_rules: !are_on, ..self }
+    }
+
+    /// Returns the keys of the cluster file's rules that no line has matched.
+    pub fn unmatched(&self) -> impl Iterator<Item = &'static str> {
+        let matches = |meaning| self.own_rules.iter().filter(move |(_, own, _)| *own == meaning).map(|(.., has)| *has);
+        KEYS.into_iter().filter(move |(_, meaning)| matches(*meaning).max() == Some(false)).map(|(key, _)| key)
+    }
+
+    /// Returns the Raft group of the last line of a server that matched a rule. It is "" if the line names none.
+    #[must_use]
+    pub fn group(&self, node: NodeId) -> &str {
+        self.servers.get(place_of(node)).map_or("", |log| &log.group)
     }
 
     /// Whether the cluster file has a rule for leaders.
     #[must_use]
     pub fn has_leader_rule(&self) -> bool {
-        self.own_rules.iter().any(|(_, meaning)| *meaning == LEADER)
+        self.own_rules.iter().any(|(_, meaning, _)| *meaning == LEADER)
     }
 
-    /// Whether a running server reports that it leads.
+    /// Whether a running server reports that it leads any group.
     #[must_use]
     pub fn has_leader(&self) -> bool {
-        self.servers.iter().any(|(server, _)| server.role == Some(Role::Leader))
+        self.servers.iter().flat_map(|log| log.groups.values()).any(|server| server.role == Some(Role::Leader))
     }
 
     /// Returns the server that calls itself so. Otherwise the number at the end counts, as in `2`, `s2` and `10.0.0.2`.
@@ -171,18 +258,23 @@ impl Logs {
             .parse()
             .ok()
             .filter(|number: &NodeId| (1..=self.servers.len()).contains(&(*number as usize)));
-        (1..).zip(&self.servers).find(|(_, (_, own))| !own.is_empty() && own == name).map(|(node, _)| node).or(number)
+        (1..)
+            .zip(&self.servers)
+            .find(|(_, log)| !log.name.is_empty() && log.name == name)
+            .map(|(node, _)| node)
+            .or(number)
     }
 
     /// Processes the next event. Returns its meaning if it is a line that matches a rule.
     pub fn observe(&mut self, event: &Event<'_>) -> Option<Reported> {
         let node = event.node()?;
-        let (server, _) = self.servers.get_mut((node as usize).checked_sub(1)?)?;
+        let log = self.servers.get_mut(place_of(node))?;
         match event {
             Event::Effect(Effect::Printed { line, .. }) => return self.read(node, &String::from_utf8_lossy(line)),
             // A leader of openraft resumes its term after a restart, and does not print it again.
             Event::Cause(Cause::Boot { .. }) | Event::Effect(Effect::Exited { .. } | Effect::Trapped { .. }) => {
-                *server = Server { term: server.term, ..Server::default() };
+                log.groups.values_mut().for_each(|server| *server = Server { term: server.term, ..Server::default() });
+                log.starts = 0;
             }
             _ => {}
         }
@@ -190,14 +282,27 @@ impl Logs {
     }
 
     fn read(&mut self, node: NodeId, line: &str) -> Option<Reported> {
-        let own = self.own_rules.iter().find_map(|(rule, meaning)| Some((find(rule, line)?, *meaning)));
-        let (values, meaning) =
-            own.or_else(|| RULES.iter().find_map(|(rule, meaning)| Some((find(rule, line)?, *meaning))))?;
+        let line = without_colours(line);
+        let fields = fields(&line);
+        let forms = || std::iter::once(&*line).chain(fields.as_deref());
+        let matched = |rule: &str| forms().find_map(|form| Some((find(rule, form)?, form)));
+        let own = self.own_rules.iter_mut().find_map(|(rule, meaning, has_matched)| {
+            let found = matched(rule)?;
+            *has_matched = true;
+            Some((found, *meaning))
+        });
+        self.servers[place_of(node)].starts += u32::from(STARTS.iter().any(|start| line.contains(start)));
+        let may_match = own.is_none() && !self.has_only_own_rules && WORDS.iter().any(|word| line.contains(word));
+        let built_in =
+            || RULES.iter().filter(|_| may_match).find_map(|(rule, meaning)| Some((matched(rule)?, *meaning)));
+        let ((values, line), meaning) = own.or_else(built_in)?;
         let other = values.node.and_then(|name| self.named(name));
-        let (server, name) = &mut self.servers[node as usize - 1];
+        let log = &mut self.servers[place_of(node)];
         if let Some((before, _)) = line.split_once(" became ") {
-            *name = before.rsplit(|letter| !is_in_name(letter)).next().unwrap_or_default().into();
+            log.name = before.rsplit(|letter| !is_in_name(letter)).next().unwrap_or_default().into();
         }
+        log.group = if own.is_some() { values.group.unwrap_or_default() } else { built_in_group(line, node) }.into();
+        let server = log.groups.or_default(log.group.clone());
         let before = *server;
         if let Some(term) = values.term.filter(|term| *term != server.term) {
             (server.term, server.leader, server.vote) = (term, None, None);
@@ -212,9 +317,11 @@ impl Logs {
             (Meaning::Vote, false) => (server.role, server.vote) = (Some(Role::Follower), other),
             (Meaning::Commit, _) => server.commit = values.index.unwrap_or(server.commit),
         }
-        let has_one_group = line.starts_with("became")
-            || ["raft: election won", "\"logger\":\"raft\""].iter().any(|text| line.contains(text));
-        let is_only = meaning == LEADER && values.term.is_some() && (own.is_some() || has_one_group);
+        // These are the loggers of raft-rs, of etcd and its library, and of hashicorp/raft.
+        let is_known = ["became", "raft2"].iter().any(|start| line.starts_with(start))
+            || ["election won", "\"logger\":\"raft\""].iter().any(|text| line.contains(text));
+        let names_its_group = is_known && (log.starts <= 1 || !log.group.is_empty());
+        let is_only = meaning == LEADER && values.term.is_some() && (own.is_some() || names_its_group);
         Some(Reported { node, meaning, server: *server, is_new: *server != before, is_only })
     }
 }
@@ -245,6 +352,13 @@ mod tests {
             assert_eq!((read.server.role, read.server.term, read.is_only), (Some(role), term, is_only), "{line}");
         }
         assert_eq!(Logs::new(3, Vec::new()).read(1, "peer became active"), None);
+    }
+
+    #[test]
+    fn each_built_in_rule_has_a_word_that_lets_its_lines_through() {
+        for (rule, _) in RULES {
+            assert!(WORDS.iter().any(|word| rule.contains(word)), "{rule}");
+        }
     }
 
     #[test]

@@ -5,7 +5,7 @@
 //! real content of the disks, and `tests/sim/disks.rs` compares the two.
 
 use raftbox_event::sorted::Map;
-use raftbox_event::{Cause, Decision, DiskFault, Effect, Event, NAMES_FILE, Survivor, place_of, sectors_of};
+use raftbox_event::{Cause, Decision, DiskFault, Effect, Event, Survivor, SyncScope, place_of, sectors_of};
 use std::collections::VecDeque;
 
 /// A write or a truncate that is in doubt.
@@ -35,7 +35,7 @@ struct Pending {
     number: u64,
     /// The number of operations since the boot that it covers.
     covers: u64,
-    /// The only file that it covers, beside the names; `None` for all files.
+    /// The number of its [`SyncScope`]; `None` for all files.
     file: Option<u32>,
 }
 
@@ -44,6 +44,8 @@ struct Pending {
 struct Power {
     up: bool,
     paused: bool,
+    /// Whether its program has ended, while the machine goes on.
+    has_exited: bool,
     boot: u32,
     backup: Option<Backup>,
 }
@@ -157,16 +159,19 @@ impl Unsynced {
         match event {
             Event::Cause(cause) => self.cause(cause),
             Event::Effect(Effect::Halted { .. } | Effect::Trapped { .. }) => self.run.up = false,
+            Event::Effect(Effect::Exited { .. }) => self.run.has_exited = true,
             Event::Effect(effect) => self.observe(effect),
         }
     }
 
     fn cause(&mut self, cause: &Cause) {
         match *cause {
-            Cause::Boot { ref survivors, .. } if !self.run.up => {
-                (self.run.up, self.run.paused, self.run.boot) = (true, false, self.run.boot + 1);
+            Cause::Boot { ref survivors, .. } if !self.run.up || self.run.has_exited => {
+                let keeps_cache = self.run.up && survivors.is_empty();
+                (self.run.up, self.run.paused, self.run.has_exited) = (true, false, false);
+                self.run.boot += 1;
                 self.changes += u64::from(!survivors.is_empty());
-                self.forget();
+                if keeps_cache { self.pending.clear() } else { self.forget() }
             }
             Cause::Crash { .. } | Cause::Decide { decision: Decision::Crash, .. } => self.run.up = false,
             Cause::Pause { .. } => self.run.paused = self.run.up,
@@ -262,11 +267,11 @@ impl Unsynced {
         }
     }
 
-    /// The disk answers a sync of one file. Operations on other files stay in doubt, except those on the names.
+    /// The disk answers a sync of one file. Operations on other files stay in doubt.
     fn answer_file(&mut self, file: u32, covers: u64, succeeds: bool) {
         let issued = usize::try_from(covers.saturating_sub(self.settled)).unwrap_or(usize::MAX);
         for (place, operation) in std::mem::take(&mut self.operations).into_iter().enumerate() {
-            if place < issued && [file, NAMES_FILE].contains(&operation.file) {
+            if place < issued && SyncScope::of(file).settles(operation.file, operation.truncates, succeeds) {
                 self.settle(operation, succeeds);
             } else {
                 self.operations.push_back(operation);
@@ -325,10 +330,13 @@ impl Unsynced {
     /// The writes that are lost if the oldest pending sync fails, as a clause that begins with `; `. Empty if there are none.
     #[must_use]
     pub fn failing(&self) -> String {
-        let covers = self.pending.front().map_or(0, |pending| pending.covers.saturating_sub(self.settled));
-        let covered = self.operations.iter().take(usize::try_from(covers).unwrap_or(usize::MAX));
-        let bytes: u64 = covered.map(|operation| operation.bytes).sum();
-        match covers {
+        let Some(Pending { covers, file, .. }) = self.pending.front() else { return String::new() };
+        let issued = usize::try_from(covers.saturating_sub(self.settled)).unwrap_or(usize::MAX);
+        let is_lost =
+            |one: &&Operation| file.is_none_or(|file| SyncScope::of(file).settles(one.file, one.truncates, false));
+        let lost = self.operations.iter().take(issued).filter(is_lost);
+        let bytes: u64 = lost.clone().map(|operation| operation.bytes).sum();
+        match lost.count() {
             0 => String::new(),
             1 => format!("; a write ({bytes} bytes) is lost"),
             count => format!("; {count} writes ({bytes} bytes) are lost"),

@@ -1,27 +1,27 @@
 //! A built-in client: it writes, reads and compare-and-sets some keys, and prints the history.
 //!
-//! It runs on a machine of the cluster and uses its TCP, like any program. When the faults have ended, it reads every key and
-//! writes once more. It fails if the servers do not answer these operations.
+//! It runs on a machine of the cluster and uses its TCP, like any program. When the faults have ended, it reads every key, and
+//! then uses each kind of operation once more. It fails if the servers do not answer these operations.
 
 mod http;
 mod protocol;
+mod workload;
 
 use crate::Ending;
-use crate::chance::{Chance, Purpose};
 use crate::clock::START;
 use crate::errno::{Answer, Errno, Stop};
 use crate::process::Process;
 use crate::program::{EndOfTurn, Ended, Execution};
 use crate::tcp::{Address, SocketId};
-pub use protocol::Protocol;
-use protocol::{Action, Operation, Reply};
+pub use protocol::{Dialect, Protocol};
+use protocol::{Operation, Reply};
+use raftbox_check::programs::MISTAKE;
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
+use workload::Workload;
 
-/// The start of an encoded client. Run files contain it, so a client that behaves differently needs another number.
+/// The start of an encoded client. Run files contain it. A change of its behaviour is one of the [corrections](crate::corrections).
 const MARK: &[u8] = b"raftbox client 1\n";
-/// The pause between two operations of a worker, in nanoseconds.
-const PAUSE: (u64, u64) = (5_000_000, 200_000_000);
 /// The size above which a reply is not read.
 const REPLY_BYTES_MAX: usize = 1 << 20;
 /// The values and the process numbers of a client begin at its number times this, so that no two clients share one.
@@ -42,6 +42,12 @@ pub struct Config {
     pub keys: u32,
     /// The time that it waits for a reply, in nanoseconds.
     pub timeout: u64,
+    /// The most bytes that follow the number in a value.
+    #[serde(default)]
+    pub padding: u64,
+    /// The ways in which the servers differ from the protocol.
+    #[serde(default)]
+    pub dialect: Dialect,
 }
 
 impl Config {
@@ -52,7 +58,9 @@ impl Config {
     }
 
     pub(crate) fn decode(bytes: &[u8]) -> Option<Self> {
-        serde_json::from_slice(bytes.strip_prefix(MARK)?).ok().filter(|config: &Self| config.keys > 0)
+        serde_json::from_slice(bytes.strip_prefix(MARK)?)
+            .ok()
+            .filter(|config: &Self| config.keys > 0 && config.padding <= REPLY_BYTES_MAX as u64)
     }
 }
 
@@ -67,6 +75,13 @@ pub struct Plan {
     pub healed: u64,
     /// The time from then until the end of the run.
     pub settle: u64,
+}
+
+impl Plan {
+    /// The number after which the values of the client begin, and that of its first process.
+    fn first_number(&self) -> u64 {
+        u64::from(self.client.saturating_sub(1)) * RANGE
+    }
 }
 
 /// A request that waits for its reply.
@@ -101,13 +116,7 @@ struct Client<'a> {
     config: Config,
     plan: Plan,
     process: &'a mut Process,
-    chance: Chance,
-    /// The last value that was used. No value is written twice.
-    value: u64,
-    /// The value that each key had at its last reply, for compare-and-set.
-    seen: Vec<Option<u64>>,
-    /// The number of final operations that have succeeded: a read of each key, then a write.
-    finished: u32,
+    workload: Workload,
     /// The reason of the last failure.
     error: String,
 }
@@ -119,10 +128,7 @@ pub(crate) fn start(config: Config, mut plan: Plan, mut process: Process) -> Exe
         let mut seed = [0; 8];
         process.fill(&mut seed);
         let mut client = Client {
-            chance: Chance::new(u64::from_le_bytes(seed), Purpose::Program),
-            value: u64::from(plan.client.saturating_sub(1)) * RANGE,
-            seen: vec![None; config.keys as usize],
-            finished: 0,
+            workload: Workload::new(&config, u64::from_le_bytes(seed), plan.first_number()),
             error: "no server answered".into(),
             process: &mut process,
             config,
@@ -148,23 +154,26 @@ fn describe(errno: Errno) -> &'static str {
 
 impl Client<'_> {
     async fn run(&mut self) -> Answer {
-        let workers = (self.value..).zip((0..self.plan.servers.len()).cycle()).take(self.config.workers as usize);
+        let workers =
+            (self.plan.first_number()..).zip((0..self.plan.servers.len()).cycle()).take(self.config.workers as usize);
         let worker = |(process, server)| Worker { process, server, idle: None, stage: Stage::Pausing, until: 0 };
         let mut workers: Vec<Worker> = workers.map(worker).collect();
         // The reason must be printed before the run ends.
         let end = START + self.plan.healed + self.plan.settle / 100 * 99;
         loop {
+            let mut has_burst = false;
             for worker in &mut workers {
-                self.advance(worker)?;
+                has_burst |= self.advance(worker)?;
             }
-            if self.finished > self.config.keys {
-                return Ok(());
+            if has_burst {
+                let now = self.process.clock.now;
+                workers
+                    .iter_mut()
+                    .filter(|worker| matches!(worker.stage, Stage::Pausing))
+                    .for_each(|worker| worker.until = now);
             }
-            if self.process.clock.now >= end {
-                let what = if self.finished < self.config.keys { "read" } else { "write" };
-                self.process
-                    .say(&format!("no {what} succeeds at the end, without any fault; last error: {}", self.error));
-                return Err(Stop::Exit(1));
+            if self.workload.is_done() || self.process.clock.now >= end {
+                return self.finish();
             }
             let until = workers.iter().map(|worker| worker.until).fold(end, u64::min);
             self.process.suspend(until)?;
@@ -173,34 +182,59 @@ impl Client<'_> {
         }
     }
 
-    /// Does all that a worker can do without waiting.
-    fn advance(&mut self, worker: &mut Worker) -> Answer {
+    /// Prints the numbers of operations, and the reason if the servers have not worked.
+    fn finish(&mut self) -> Answer {
+        self.process.print(format!("{}\n", self.workload.counts()).as_bytes())?;
+        if let Some(mistake) = self.workload.mistake(&self.error) {
+            return self.process.print(format!("{MISTAKE}{mistake}\n").as_bytes());
+        }
+        if self.workload.is_done() {
+            return Ok(());
+        }
+        let what = self.workload.awaited();
+        self.process.say(&format!("no {what} succeeds at the end, without any fault; last error: {}", self.error));
+        Err(Stop::Exit(1))
+    }
+
+    fn is_healed(&self) -> bool {
+        self.process.clock.now >= START + self.plan.healed
+    }
+
+    /// Does all that a worker can do without waiting. Returns whether a burst begins.
+    fn advance(&mut self, worker: &mut Worker) -> Answer<bool> {
         let now = self.process.clock.now;
-        let reply = match self.poll(worker) {
+        let (reply, text) = match self.poll(worker) {
             Ok(reply) => reply,
-            Err(Stop::Failed(Errno::Again)) if now < worker.until => return Ok(()),
-            Err(Stop::Failed(errno)) => Reply::Unknown(describe(errno).into()),
+            Err(Stop::Failed(Errno::Again)) if now < worker.until => return Ok(false),
+            Err(Stop::Failed(errno)) => (Reply::Unknown, describe(errno).into()),
             Err(stop) => return Err(stop),
         };
-        worker.until = now + self.chance.within(PAUSE);
         match std::mem::replace(&mut worker.stage, Stage::Pausing) {
             Stage::Pausing => {}
             Stage::Connecting(socket) => worker.idle = Some(socket),
-            Stage::Asking(socket, request) => {
+            Stage::Asking(socket, Request { operation, last, .. }) => {
                 worker.idle = Some(socket);
-                self.complete(worker, &request, &reply)?;
+                let outcome = self.workload.complete((operation, last), &reply, &text);
+                self.print(worker, outcome.kind, operation, &outcome.value, outcome.has_error.then_some(&text))?;
+                // The write can still happen, so the worker continues as another process.
+                worker.process += if outcome.kind == "info" { u64::from(self.config.workers) } else { 0 };
             }
         }
-        if let Reply::Rejected(why) | Reply::Unknown(why) = reply {
-            self.error = format!("s{}:{}: {why}", self.plan.servers[worker.server].0, self.config.port);
+        if !matches!(reply, Reply::Value(_) | Reply::Done) {
+            self.error = format!("s{}:{}: {text}", self.plan.servers[worker.server].0, self.config.port);
+        }
+        if let Reply::Rejected | Reply::Unknown = reply {
+            self.workload.calm_down();
             worker.idle.take().into_iter().for_each(|socket| self.process.network().0.close(socket, now));
             worker.server = (worker.server + 1) % self.plan.servers.len();
         }
-        Ok(())
+        let (pause, has_burst) = self.workload.pause(self.is_healed());
+        worker.until = now + pause;
+        Ok(has_burst)
     }
 
     /// Returns the next reply of a worker, or `Again` if it must wait.
-    fn poll(&mut self, worker: &mut Worker) -> Answer<Reply> {
+    fn poll(&mut self, worker: &mut Worker) -> Answer<(Reply, String)> {
         let (number, ip) = self.plan.servers[worker.server];
         loop {
             let (network, clock) = self.process.network();
@@ -218,9 +252,11 @@ impl Client<'_> {
                 }
                 &mut Stage::Connecting(socket) => {
                     network.connected(socket)?;
-                    let (operation, last) = self.next_operation();
-                    self.print(worker, "invoke", operation, &operation.value())?;
-                    let unsent = self.config.protocol.request(operation, &format!("s{number}:{}", self.config.port));
+                    let (operation, last) = self.workload.next(self.is_healed());
+                    self.print(worker, "invoke", operation, &operation.value(), None)?;
+                    let (Config { protocol, port, dialect, .. }, text) =
+                        (&self.config, &|value| self.workload.text(value));
+                    let unsent = protocol.request(operation, text, &format!("s{number}:{port}"), dialect);
                     worker.stage = Stage::Asking(socket, Request { operation, last, unsent, received: Vec::new() });
                 }
                 Stage::Asking(socket, request) if !request.unsent.is_empty() => {
@@ -230,11 +266,16 @@ impl Client<'_> {
                 Stage::Asking(socket, request) => {
                     let bytes = network.receive(*socket, REPLY_BYTES_MAX, now)?;
                     request.received.extend(&bytes);
-                    match self.config.protocol.reply(request.operation.action, &request.received, bytes.is_empty()) {
+                    match self.config.protocol.reply(
+                        request.operation,
+                        &request.received,
+                        bytes.is_empty(),
+                        &self.config.dialect,
+                    ) {
                         Some(reply) => return Ok(reply),
                         None if bytes.is_empty() => return Err(Errno::Reset.into()),
                         None if request.received.len() > REPLY_BYTES_MAX => {
-                            return Ok(Reply::Unknown("the reply has more than 1 MiB".into()));
+                            return Ok((Reply::Unknown, "the reply has more than 1 MiB".into()));
                         }
                         None => {}
                     }
@@ -243,49 +284,19 @@ impl Client<'_> {
         }
     }
 
-    /// Returns the next operation, with its place among the final ones.
-    fn next_operation(&mut self) -> (Operation, Option<u32>) {
-        self.value += 1;
-        let (keys, write) = (self.config.keys, Action::Write(self.value));
-        if self.process.clock.now >= START + self.plan.healed {
-            let action = if self.finished < keys { Action::Read } else { write };
-            return (Operation { key: self.finished % keys, action }, Some(self.finished));
-        }
-        let key = u32::try_from(self.chance.below(keys.into())).expect("it is below a number of 32 bits");
-        let action = match (self.chance.below(4), self.seen[key as usize]) {
-            (0 | 1, _) => Action::Read,
-            (2, Some(old)) if self.config.protocol.has_cas() => Action::Cas(old, self.value),
-            _ => write,
-        };
-        (Operation { key, action }, None)
-    }
-
-    /// Prints the end of an operation.
-    fn complete(&mut self, worker: &mut Worker, request: &Request, reply: &Reply) -> Answer {
-        let operation = request.operation;
-        let (value, seen) = match (reply, operation.action) {
-            (Reply::Value(text), _) => {
-                let number = text.as_ref().and_then(|text| text.parse::<u64>().ok());
-                (number.map_or_else(|| json!(text), Value::from), number)
-            }
-            (Reply::Done, Action::Write(new) | Action::Cas(_, new)) => (operation.value(), Some(new)),
-            (Reply::Unknown(_), Action::Write(_) | Action::Cas(..)) => {
-                self.print(worker, "info", operation, &operation.value())?;
-                // The write can still happen, so the worker continues as another process.
-                worker.process += u64::from(self.config.workers);
-                return Ok(());
-            }
-            _ => return self.print(worker, "fail", operation, &operation.value()),
-        };
-        self.seen[operation.key as usize] = seen;
-        self.finished += u32::from(request.last == Some(self.finished));
-        self.print(worker, "ok", operation, &value)
-    }
-
-    fn print(&mut self, worker: &Worker, kind: &str, operation: Operation, value: &Value) -> Answer {
+    fn print(
+        &mut self,
+        worker: &Worker,
+        kind: &str,
+        operation: Operation,
+        value: &Value,
+        error: Option<&String>,
+    ) -> Answer {
         let (process, name, key) = (worker.process, operation.name(), operation.key());
-        let line =
-            format!(r#"{{"process": {process}, "type": "{kind}", "f": "{name}", "key": "{key}", "value": {value}}}"#);
+        let error = error.map_or_else(String::new, |error| format!(r#", "error": {}"#, json!(error)));
+        let line = format!(
+            r#"{{"process": {process}, "type": "{kind}", "f": "{name}", "key": "{key}", "value": {value}{error}}}"#
+        );
         self.process.print((line + "\n").as_bytes())
     }
 }

@@ -9,6 +9,7 @@ use crate::machine::{SIGKILL, SIGTERM};
 use crate::process::Process;
 use crate::program::{self, Execution, run_turn};
 use crate::simulated::{Exchange, Input, SharedExchange, Simulated};
+use crate::storage::Rules;
 use crate::{Ending, Order, Program, Schedule, Settings, client};
 use raftbox_abi::Boot;
 use raftbox_abi::boundary::status;
@@ -141,8 +142,11 @@ impl ProgramNode {
         let seed = exchange.turn.as_mut().expect("the turn has begun").random();
         let mut process = Process::new(&settings, seed, schedule(lines))
             .map_err(|stop| Abort(format!("cannot provide the files: {stop:?}")))?;
-        let mut turn = exchange.turn.take().expect("the turn has begun");
-        let own = (u32::from_be_bytes(address(node)), turn.boot());
+        let turn = exchange.turn.take().expect("the turn has begun");
+        let size = setting(lines, "disk").and_then(|size| size.parse().ok()).expect("each boot has it");
+        let rules = Rules { is_posix: setting(lines, "names") == Some("posix"), size };
+        let later = setting(lines, "later").and_then(|seconds| seconds.parse::<i64>().ok()).expect("each boot has it");
+        let own = (u32::from_be_bytes(address(node)), rules, later.saturating_mul(1_000_000_000));
         let Process { files, clock, .. } = &mut process;
         let machine = Simulated::boot(turn, self.exchange.clone(), machines, own, files, clock);
         process.machine = Some(Box::new(machine));

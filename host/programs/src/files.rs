@@ -98,6 +98,8 @@ pub(crate) struct Files {
     disk: Disk,
     /// Whether a crash can lose what was not synced.
     pub(crate) can_crash: bool,
+    /// The freed files that the disk of the machine still has.
+    freed: Vec<(u32, u64)>,
 }
 
 impl Files {
@@ -105,7 +107,7 @@ impl Files {
     pub(crate) fn new(disk: Disk, now: u64) -> Self {
         let kind = Kind::Folder { entries: BTreeMap::new(), parent: ROOT, source: None };
         let root = Node { kind, mode: 0o755, modified: now, names: 1, open: 1, unsynced: Vec::new(), disk_file: None };
-        Self { nodes: vec![root], disk, can_crash: false }
+        Self { nodes: vec![root], disk, can_crash: false, freed: Vec::new() }
     }
 
     /// Returns a node.
@@ -298,6 +300,7 @@ impl Files {
             && node.open == 0
             && let Kind::File { bytes, source } = &mut node.kind
         {
+            self.freed.extend(node.disk_file.take().map(|file| (file, bytes.len() as u64)));
             (*bytes, *source) = (Vec::new(), None);
         }
     }

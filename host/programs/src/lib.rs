@@ -15,7 +15,9 @@
 //! | `network` | the sockets of a machine |
 //! | `udp` | the UDP of a machine |
 //! | `tcp` | the TCP of a machine, as a state machine over datagrams that can be lost |
-//! | `simulated` | the machine in a simulated cluster: files, connections, turns |
+//! | `simulated` | the machine in a simulated cluster: connections, turns |
+//! | `storage` | its disk: space, and the durability of names |
+//! | [`corrections`] | the differences from the machine of earlier releases |
 //! | [`v0_1_1`] | repeats saved runs of clusters of release 0.1.1 |
 //! | `pipes` | the pipes of a program |
 //! | `schedule` | the schedules that seeds draw |
@@ -29,6 +31,7 @@ mod calls;
 mod chance;
 pub mod client;
 mod clock;
+pub mod corrections;
 pub mod engine;
 mod errno;
 mod files;
@@ -41,6 +44,7 @@ mod process;
 mod program;
 mod schedule;
 mod simulated;
+mod storage;
 mod tcp;
 mod udp;
 pub mod v0_1_1;

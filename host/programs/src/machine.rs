@@ -36,8 +36,8 @@ pub(crate) trait Machine: Send {
         Ok(false)
     }
 
-    /// Writes to a file, before it changes in memory.
-    fn write(&mut self, files: &mut Files, node: NodeId, at: u64, bytes: &[u8], clock: &mut Clock) -> Answer;
+    /// Writes to a file, before it changes in memory. Returns the number of bytes that had room.
+    fn write(&mut self, files: &mut Files, node: NodeId, at: u64, bytes: &[u8], clock: &mut Clock) -> Answer<usize>;
     /// Sets the length of a file, before it changes in memory.
     fn resize(&mut self, _files: &mut Files, _node: NodeId, _len: u64) -> Answer {
         Ok(())

@@ -147,11 +147,12 @@ impl Process {
     }
 
     /// Writes to a file, and to the disk of the machine.
-    pub(crate) fn write(&mut self, node: NodeId, at: u64, bytes: &[u8]) -> Answer {
-        if let Some(machine) = &mut self.machine {
-            machine.write(&mut self.files, node, at, bytes, &mut self.clock)?;
-        }
-        self.files.write(node, at, bytes, self.date())
+    pub(crate) fn write(&mut self, node: NodeId, at: u64, bytes: &[u8]) -> Answer<usize> {
+        let count = match &mut self.machine {
+            Some(machine) => machine.write(&mut self.files, node, at, bytes, &mut self.clock)?,
+            None => bytes.len(),
+        };
+        self.files.write(node, at, &bytes[..count], self.date()).map(|()| count)
     }
 
     /// Sets the length of a file, also on the disk of the machine.

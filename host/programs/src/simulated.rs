@@ -6,13 +6,13 @@
 use crate::Ending;
 use crate::clock::{Clock, START, Skew};
 use crate::errno::{Answer, Errno, Stop};
-use crate::files::{Files, Journal, NodeId, Rename};
+use crate::files::{Files, NodeId, Rename};
 use crate::machine::Machine;
 use crate::network::{Network, Stack};
+use crate::storage::{Rules, Storage};
 use crate::tcp;
-use raftbox_event::{Connection, NAMES_FILE};
+use raftbox_event::Connection;
 use raftbox_sim::engine::{self, Host as _};
-use raftbox_sim::world::program::Written;
 use raftbox_sim::world::turn::Turn;
 use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
@@ -80,7 +80,9 @@ pub(crate) struct Simulated {
     stack: Stack,
     /// A signal that has arrived, and that the program has not got yet.
     signal: Option<u8>,
-    journal: Journal,
+    storage: Storage,
+    /// How far its date is ahead of the usual one, in nanoseconds.
+    later: i64,
     /// The answers of the disk that the program has not taken yet.
     answers: BTreeMap<u64, bool>,
     /// The time of the alarm, as the simulator knows it.
@@ -97,15 +99,11 @@ impl Simulated {
         mut turn: Box<Turn>,
         exchange: SharedExchange,
         machines: Machines,
-        (own, boot): (u32, u32),
+        (own, rules, later): (u32, Rules, i64),
         files: &mut Files,
         clock: &mut Clock,
     ) -> Self {
-        let names = turn.read_file(NAMES_FILE);
-        let journal = Journal::read(boot, &names, files, START);
-        for (node, file) in files.on_disk() {
-            files.load(node, turn.read_file(file));
-        }
+        let (boot, storage) = (turn.boot(), Storage::open(&mut turn, files, rules));
         let mut machine = Self {
             exchange,
             turn: Some(turn),
@@ -113,7 +111,8 @@ impl Simulated {
             nobody: BTreeMap::new(),
             stack: Stack::new(own, boot),
             signal: None,
-            journal,
+            storage,
+            later,
             answers: BTreeMap::new(),
             alarm: None,
             began: 0,
@@ -131,7 +130,7 @@ impl Simulated {
     fn begin(&mut self, clock: &mut Clock) -> u64 {
         let (steady, date) = (self.turn().steady(), self.turn().now());
         let ahead = i64::try_from(i128::from(date) - i128::from(steady)).unwrap_or_default();
-        clock.skew = Skew::of_date(ahead.saturating_mul(MICROSECOND.cast_signed()));
+        clock.skew = Skew::of_date(ahead.saturating_mul(MICROSECOND.cast_signed()).saturating_add(self.later));
         self.began = clock.now.max(START + steady * MICROSECOND);
         self.began
     }
@@ -220,7 +219,11 @@ impl Simulated {
                     self.stack.udp.receive(*ip, &datagram);
                 }
             }
-            Some(Input::Synced(number, is_done)) => drop(self.answers.insert(number, is_done)),
+            Some(Input::Synced(number, is_done)) => {
+                let (storage, turn) = self.storage();
+                storage.synced(turn, number, is_done);
+                self.answers.insert(number, is_done);
+            }
             Some(Input::Signal(signal)) => self.signal = Some(signal),
             Some(Input::Wake) => self.alarm = None,
             None => {}
@@ -240,32 +243,8 @@ impl Simulated {
         self.exchange.lock().turn = self.turn.take();
     }
 
-    /// Returns the number of a file on the disk. A file that the machine had from the start gets one when it first changes.
-    fn disk_file(&mut self, files: &mut Files, node: NodeId) -> Answer<u32> {
-        if let Some(file) = files.disk_file(node) {
-            return Ok(file);
-        }
-        let file = self.journal.new_file();
-        let content = files.bytes(node)?.clone();
-        self.turn().provide_file(file, &content);
-        files.set_disk_file(node, file);
-        if let Some(path) = files.path_to(node) {
-            self.record(&Rename::File(path, file))?;
-        }
-        Ok(file)
-    }
-
-    fn record(&mut self, change: &Rename) -> Answer {
-        let (at, line) = self.journal.line(change);
-        Ok(self.turn().write_names(at, &line)?)
-    }
-}
-
-fn written(written: Written) -> Answer {
-    match written {
-        Written::Done => Ok(()),
-        Written::Failed => Err(Errno::Io.into()),
-        Written::Full => Err(Errno::NoSpace.into()),
+    fn storage(&mut self) -> (&mut Storage, &mut Turn) {
+        (&mut self.storage, self.turn.as_deref_mut().expect("it is there during a turn"))
     }
 }
 
@@ -294,35 +273,24 @@ impl Machine for Simulated {
         Ok(true)
     }
 
-    fn write(&mut self, files: &mut Files, node: NodeId, at: u64, bytes: &[u8], _: &mut Clock) -> Answer {
-        files.check_size(node, at.saturating_add(bytes.len() as u64))?;
-        let file = self.disk_file(files, node)?;
-        written(self.turn().write_file(file, at, bytes)?)
+    fn write(&mut self, files: &mut Files, node: NodeId, at: u64, bytes: &[u8], _: &mut Clock) -> Answer<usize> {
+        let (storage, turn) = self.storage();
+        storage.write(turn, files, node, at, bytes)
     }
 
     fn resize(&mut self, files: &mut Files, node: NodeId, len: u64) -> Answer {
-        files.check_size(node, len)?;
-        let file = self.disk_file(files, node)?;
-        written(self.turn().truncate_file(file, len)?)
+        let (storage, turn) = self.storage();
+        storage.resize(turn, files, node, len)
     }
 
     fn renamed(&mut self, files: &mut Files, change: Rename) -> Answer {
-        let change = match change {
-            Rename::File(path, _) => {
-                let file = self.journal.new_file();
-                let place = files.find(crate::files::ROOT, &path, false)?;
-                files.set_disk_file(place.node()?, file);
-                Rename::File(path, file)
-            }
-            other => other,
-        };
-        self.record(&change)
+        let (storage, turn) = self.storage();
+        storage.renamed(turn, files, change)
     }
 
     fn sync(&mut self, files: &mut Files, node: NodeId, _: &mut Clock) -> Answer<Option<u64>> {
-        // A folder has no content of its own, and each sync covers the names.
-        let file = files.disk_file(node).unwrap_or(NAMES_FILE);
-        Ok(Some(self.turn().sync_file(file)?))
+        let (storage, turn) = self.storage();
+        storage.sync(turn, files, node).map(Some)
     }
 
     fn synced(&mut self, number: u64) -> Option<Answer> {

@@ -6,6 +6,7 @@
 
 use crate::faults::AddedFaults;
 use crate::mistake::in_words;
+use crate::program::{AddedClient, AddedClock, AddedDisk};
 use crate::{Scenario, Setting};
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
@@ -32,17 +33,32 @@ pub struct AddedKeys {
     /// Random faults.
     #[serde(skip_serializing_if = "is_default")]
     pub faults: AddedFaults,
+    /// The disks of programs.
+    #[serde(skip_serializing_if = "is_default")]
+    pub disk: AddedDisk,
+    /// The clocks of programs.
+    #[serde(skip_serializing_if = "is_default")]
+    pub clock: AddedClock,
+    /// The built-in client.
+    #[serde(skip_serializing_if = "is_default")]
+    pub client: AddedClient,
 }
 
 /// The table and the name of each key. The top level is the table "".
 fn paths() -> impl Iterator<Item = (&'static str, &'static str)> {
-    AddedFaults::KINDS.iter().map(|kind| ("faults", *kind))
+    let tables = [
+        ("faults", AddedFaults::KINDS),
+        ("disk", AddedDisk::KEYS),
+        ("clock", AddedClock::KEYS),
+        ("client", AddedClient::KEYS),
+    ];
+    tables.into_iter().flat_map(|(table, keys)| keys.iter().map(move |key| (table, *key)))
 }
 
 /// The entry of [`Scenario::node`] that has the keys, as JSON.
 const ENTRY: &str = "added keys";
 
-fn is_default<T: Default + PartialEq>(value: &T) -> bool {
+pub(super) fn is_default<T: Default + PartialEq>(value: &T) -> bool {
     *value == T::default()
 }
 
@@ -95,7 +111,9 @@ impl Scenario {
     /// Checks the added keys. The error has the path of the wrong key, and the mistake.
     pub(super) fn check_added(&self) -> Result<(), (String, String)> {
         let unknown = |error| ("node".to_owned(), format!("a later release of raftbox wrote this scenario: {error}"));
-        self.stored().map_err(unknown)?.faults.check(self.has_programs())
+        let added = self.stored().map_err(unknown)?;
+        self.check_added_to_programs(&added)?;
+        added.faults.check(self.has_programs())
     }
 }
 
@@ -170,6 +188,17 @@ mod tests {
             let mistake = read(&KILLS.replace(old, new), None).unwrap_err();
             assert!(mistake.starts_with("a:3:1: ") && mistake.contains(why), "{mistake}");
         }
+        for (keys, why) in [
+            ("disk.names = 'xfs'", "available: ext4, posix"),
+            ("disk.size = '1KiB'", "at least 1MiB"),
+            ("clock.date = '2027-02-30'", "expected a day"),
+            ("client = { go = '.', answer = 'value' }", "only a client for http"),
+            ("client = { protocol = 'http', headers = { 'a b' = 'c' } }", "is no header"),
+        ] {
+            let mistake = read(&format!("program.go = '.'\n{keys}"), None).unwrap_err();
+            assert!(mistake.starts_with("a:2:") && mistake.contains(why), "{mistake}");
+        }
+        assert!(read("disk.names = 'ext4'", None).unwrap_err().contains("only programs"));
         let mut later = read(KILLS, None).unwrap();
         later.node.insert(ENTRY.into(), Setting::Text("{\"date\":1}".into()));
         assert!(later.check().unwrap_err().1.starts_with("a later release"));

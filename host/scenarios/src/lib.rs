@@ -49,7 +49,7 @@ pub use library::Library;
 pub use library::{LIBRARY, PROFILES, text_of};
 pub use mistake::Mistake;
 use mistake::{find, in_words, unknown};
-pub use program::Program;
+pub use program::{AddedClient, AddedClock, AddedDisk, Program};
 use raftbox_event::units::Ratio;
 use raftbox_event::units::{Size, Span, Spans};
 use raftbox_event::{Endpoint, Micros, NodeId};

@@ -29,7 +29,8 @@ impl Mistake {
     pub(crate) fn of_toml(file: &str, text: &str, error: &toml::de::Error) -> Self {
         let offset = error.span().map(|span| span.start);
         let odd = offset.and_then(|offset| odd_character(text, offset));
-        Self::at(file, text, offset, odd.map_or_else(|| in_words(error.message()), str::to_owned))
+        let usual = || offset.and_then(|offset| usual_mistake(text, offset));
+        Self::at(file, text, offset, odd.or_else(usual).map_or_else(|| in_words(error.message()), str::to_owned))
     }
 }
 
@@ -50,6 +51,28 @@ fn shown(text: &str, offset: usize) -> String {
     let column = before[start..].chars().count();
     let line = line.replace(|c: char| c.is_control(), " ");
     format!("\n{number:>4} | {line}\n     | {:column$}^", "")
+}
+
+/// The cause of an error in a line of a cluster file, if it is one that newcomers often make.
+fn usual_mistake(text: &str, offset: usize) -> Option<&'static str> {
+    let start = text[..offset.min(text.len())].rfind('\n').map_or(0, |end| end + 1);
+    let line = text[start..].lines().next()?.split('#').next()?.replace(' ', "");
+    let table = text[..start].lines().map(str::trim).rfind(|line| line.starts_with('[')).unwrap_or_default();
+    let (key, value) = line.trim().split_once('=').unwrap_or((line.trim(), ""));
+    Some(match (table, key) {
+        (_, "[[program]]") => "write [program]; tables [[program.other]] follow it if some servers run another program",
+        ("[program]" | "[client]", "nodes") if value.parse::<u32>().is_ok() => {
+            "the number of servers belongs at the top of the file, before the first table"
+        }
+        ("[clients]", "protocol" | "go" | "go_test" | "rust" | "wasm") => "the table of a client program is [client]",
+        (_, "log" | "log.built_in") if value == "false" => {
+            "to switch the built-in rules off, write log.built_in = \"off\""
+        }
+        ("[clock]", "date") | (_, "clock.date") if !value.starts_with(['"', '\'']) => {
+            "write the date in quotation marks"
+        }
+        _ => return None,
+    })
 }
 
 /// The likely cause of an error in a line, if an editor or a web page put a character there that TOML does not know.

@@ -1,6 +1,9 @@
 //! Programs: what the machines of a cluster run, if they are no Raft guests.
 
+mod added;
 mod check;
+
+pub use added::{AddedClient, AddedClock, AddedDisk};
 
 use super::mistake::nearest;
 use super::plan::Plan;
@@ -95,6 +98,9 @@ const KEYS: [&str; 16] = [
     "about", "client", "clock", "disk", "expect", "faults", "for", "name", "network", "node", "nodes", "profile",
     "program", "seed", "settle", "step",
 ];
+
+/// The key in `log` that switches the built-in rules off.
+const BUILT_IN: &str = "built_in";
 
 /// The settings of a schedule, which `[node]` can have.
 const SCHEDULE: [&str; 4] = ["interrupt", "look", "order", "oversleep"];
@@ -199,7 +205,8 @@ impl Scenario {
                 logs::KEYS.iter().filter_map(|(key, meaning)| Some((program.log.get(*key)?.clone(), *meaning))),
             );
         }
-        Logs::new(self.nodes, rules)
+        let is_off = |(_, program): (_, &Program)| program.log.get(BUILT_IN).is_some_and(|switch| switch == "off");
+        Logs::new(self.nodes, rules).with_built_in_rules(!self.programs().any(is_off))
     }
 
     /// Makes the paths of programs relative to the current folder, if the scenario is a file in this one.

@@ -122,7 +122,9 @@ impl Header {
         let (first, changes): (Vec<_>, Vec<_>) = nodes.flat_map(all).partition(|(_, boot, _)| *boot == 1);
         let machines: Vec<(u32, usize)> = first.into_iter().map(|(node, _, program)| (node, program)).collect();
         let ids: Vec<u32> = machines.iter().map(|(node, _)| *node).collect();
-        let settings = format!("{settings}seed={seed}\nfor={}\nsettle={}\n", scenario.duration.0, scenario.settle.0);
+        let machine = scenario.machine_settings(seed);
+        let settings =
+            format!("{settings}{machine}seed={seed}\nfor={}\nsettle={}\n", scenario.duration.0, scenario.settle.0);
         let boots = |(node, program): &(u32, usize)| {
             let (version, voters, learners) = (raftbox_abi::VERSION, ids.clone(), Vec::new());
             let boot = Boot { version, node: *node, voters, learners, settings: &settings };

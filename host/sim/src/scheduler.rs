@@ -410,9 +410,9 @@ impl Scheduler {
         if tracker.up && !tracker.has_exited {
             return None;
         }
-        // A program that starts again on the same machine finds all its files.
-        let survive = if tracker.has_exited { Some(Survive::All) } else { survive };
         let survivors = match survive {
+            // The machine is still on, so its unsynced writes stay in doubt.
+            _ if tracker.up => Vec::new(),
             Some(survive) => disk::chosen(&tracker.disk, survive),
             None => disk::survivors(&tracker.disk, seed, node, tracker.boot, ratio),
         };

@@ -86,6 +86,29 @@ impl Record {
         Self { trace: Trace::new(identity, keep), checkers, log: Vec::new(), trap: None }
     }
 
+    /// Judges the events of a saved run of programs, without running it.
+    #[doc(hidden)]
+    pub fn of_events<'a>(
+        (header, identity): (&Header, &[u8]),
+        events: impl Iterator<Item = (Micros, Event<'a>)>,
+        see: &mut dyn FnMut(&Observed<'_>),
+    ) -> Self {
+        let mut record = Self::with_identity(header, identity, Keep::Nothing);
+        for (index, (at, event)) in (0..).zip(events) {
+            let mut step = raftbox_event::Encoder::default();
+            match &event {
+                Event::Cause(cause) => step.cause(at.saturating_sub(record.trace.at()), cause),
+                Event::Effect(effect) => step.effect(effect),
+            }
+            record.trace.append(at, &step);
+            let observed = Observed { index, at, event: &event, note: None };
+            record.checkers.observe(&observed);
+            see(&observed);
+        }
+        record.checkers.finish();
+        record
+    }
+
     /// Why a guest trapped for the first time, if one did.
     #[must_use]
     pub fn trap(&self) -> Option<&str> {

@@ -406,8 +406,14 @@ impl<E: Engine<Turn>> World<E> {
             return Ok(Err(Moot::NodeUp));
         }
         let setup = Rc::clone(&self.setup);
+        // Release 0.1.2 made all writes durable when a program started again, and its runs have them as survivors.
+        let keeps_cache = self.slots[index].state != State::Down && survivors.is_empty();
         let context = self.context(index);
-        context.disk.recover(survivors);
+        if keeps_cache {
+            context.disk.restart_program();
+        } else {
+            context.disk.recover(survivors);
+        }
         context.start(setup.seed);
         let boot = context.boot;
         self.slots[index].run(setup.guest(node, boot));
@@ -467,20 +473,25 @@ impl<E: Engine<Turn>> World<E> {
             Ok(()) => slot.guest.call(turn, call),
             Err(line) => (turn, Ok(Ended::Trapped(line))),
         };
+        let ended = match ended {
+            Ok(ended) => ended,
+            // The engine can have lost the turn, and with it the node.
+            Err(abort) => {
+                slot.context = turn.abandon();
+                self.turn = Some(turn);
+                return Err(abort);
+            }
+        };
         let context = turn.end();
         let node = context.node;
         slot.context = Some(context);
         self.turns += 1;
         match ended {
-            Ok(Ended::Returned) => {}
-            Ok(Ended::Down) => slot.state = State::Down,
-            Ok(Ended::Trapped(text)) => {
+            Ended::Returned => {}
+            Ended::Down => slot.state = State::Down,
+            Ended::Trapped(text) => {
                 slot.state = State::Down;
                 turn.trap(node, &text);
-            }
-            Err(abort) => {
-                self.turn = Some(turn);
-                return Err(abort);
             }
         }
         self.turn = Some(turn);

@@ -116,7 +116,7 @@ fn read(file: &Path) -> Result<Source, Error> {
             }
             let time = move |place: u64| Some(seconds(*times.get(usize::try_from(place).ok()?.checked_sub(1)?)?));
             let place = Box::new(move |place| time(place).unwrap_or_default());
-            return Ok(Source { place, line: Box::new(|_| None), ..parse(file, &text)? });
+            return Ok(Source { place, line: Box::new(|_| None), ..parse(file, &text, true)? });
         }
         let mut recorder = Recorder::default();
         for (index, (at, event)) in (0..).zip(run.events()) {
@@ -126,11 +126,14 @@ fn read(file: &Path) -> Result<Source, Error> {
         let place = Box::new(move |place| seconds(recorder.time(place)));
         return Ok(Source { history, failed: Vec::new(), initial, place, line: Box::new(|_| None), warning });
     }
-    parse(file, &files::text(file, bytes, "history")?)
+    let text = files::text(file, bytes, "history")?;
+    parse(file, &text, text.starts_with(files::PRINTED_MARK))
 }
 
-fn parse(file: &Path, text: &str) -> Result<Source, Error> {
-    let mut recorded = edn::parse(text).map_err(|edn::Mistake { line, what }| {
+/// Reads a history. If the programs of a cluster printed it, its order is right, whatever their clocks say.
+fn parse(file: &Path, text: &str, is_printed: bool) -> Result<Source, Error> {
+    let recorded = if is_printed { edn::parse(text) } else { edn::parse_by_time(text) };
+    let mut recorded = recorded.map_err(|edn::Mistake { line, what }| {
         let place = format!("{}:{line}: {what}", file.display());
         wrong(format!("{place}; see `raftbox check --help` for the formats"))
     })?;
@@ -140,6 +143,18 @@ fn parse(file: &Path, text: &str) -> Result<Source, Error> {
         1 => format!("ignored line {line}, which looks like an operation: {what}"),
         _ => format!("ignored {count} lines that look like operations; the first is line {line}: {what}"),
     });
+    let sorted = match recorded.order() {
+        edn::Order::ByTime(line) => {
+            Some(format!("the time goes back in line {line}, so the entries were sorted by their time"))
+        }
+        edn::Order::Doubtful(line) => {
+            let cause = "some entries have no time, or the time of one process goes back";
+            let fix = "if the order of the entries is right, remove their times, or give each an index";
+            return Err(wrong(format!("{}:{line}: the time goes back here, but {cause}; {fix}", file.display())));
+        }
+        _ => None,
+    };
+    let warning = [warning, sorted].into_iter().flatten().reduce(|one, other| format!("{one}; {other}"));
     let (failed, recorded) = (recorded.failed().to_vec(), Rc::new(recorded));
     let lines = Rc::clone(&recorded);
     let (place, line) = (Box::new(move |place| recorded.place(place)), Box::new(move |place| lines.line(place)));

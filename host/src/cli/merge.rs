@@ -62,9 +62,8 @@ pub(super) fn run(
         let summary = merged.follow(&mut Failures(&printer, out));
         printer.summary(&summary, "", out)?;
         if summary.stopped == Some(Stop::Incomplete) {
-            let (shards, count) = merged.unfinished();
-            let shards = names(shards.iter().map(|shard| format!("{shard}/{count}")));
-            writeln!(err, "warning: {} is not complete; run the same command again for --shard {shards}", about.name)?;
+            let (name, shards) = (&about.name, names(merged.unfinished()));
+            writeln!(err, "warning: the ledgers of {name} lack seeds; run the same command again for {shards}")?;
         }
         summaries.push(summary);
     }

@@ -22,7 +22,7 @@ use crate::sim::world::turn::Turn;
 use crate::tools::run_file::{Body, PackedGuest, RunFile};
 use crate::tools::share_link::Written;
 use raftbox_abi::Note;
-use raftbox_programs::{Failure, v0_1_1};
+use raftbox_programs::{Failure, corrections, v0_1_1};
 use serde_json::{Value, json};
 use std::collections::VecDeque;
 use std::io::Write;
@@ -50,7 +50,9 @@ pub(super) fn replay(args: &Replay, environment: &Environment, out: &mut dyn Wri
     let has_own_guest = nodes.guests().is_some_and(Guests::has_own);
     let mut watch = Watch::new(header, &args.show, environment, out).with_own_guest(has_own_guest);
     watch.title(header)?;
+    let corrected = if args.current { None } else { corrected(file, &nodes)? };
     let (record, turns) = with_engine!(engine.clone(), |engine| match &now {
+        None if corrected.is_some() => watch.recorded(file),
         Some(header) => watch.live(engine, (header, &header.bytes()), Keep::All),
         None => again(&mut watch, engine, file),
     })?;
@@ -59,8 +61,10 @@ pub(super) fn replay(args: &Replay, environment: &Environment, out: &mut dyn Wri
     let report = seen.report(now.as_ref().unwrap_or(header), &record, turns);
     let release = plan::earlier(release::of(header));
     let recorded = file.head.digest;
-    let same = recorded.is_none_or(|digest| digest == report.digest);
+    let same = corrected.is_none() && recorded.is_none_or(|digest| digest == report.digest);
+    let (difference, corrections) = corrected.unzip();
     let difference = match &now {
+        None if difference.is_some() => difference,
         Some(_) => parting(&Events::of(&args.run, file.clone(), None, environment)?, &record, &engine)?,
         None if same => None,
         None => Some(first_difference(file, &record, &engine)?),
@@ -70,6 +74,7 @@ pub(super) fn replay(args: &Replay, environment: &Environment, out: &mut dyn Wri
         let mut json = report.json();
         json.insert("recorded_digest".into(), recorded.map(|digest| digest.to_string()).into());
         json.insert("recorded_release".into(), release.into());
+        json.insert("corrections".into(), corrections.unwrap_or_default().into());
         json.insert("same".into(), same.into());
         json.insert("first_difference".into(), difference.as_ref().map(Parting::json).into());
         json.insert("ok".into(), (code == code::WELL).into());
@@ -82,14 +87,16 @@ pub(super) fn replay(args: &Replay, environment: &Environment, out: &mut dyn Wri
         let (verdict, style) = match recorded {
             _ if args.current && nodes.guests().is_none() => ("(run with the current programs)", FAINT),
             _ if args.current => ("(run with the current node)", FAINT),
+            _ if corrections.is_some() => ("(these are the recorded events; this version runs them differently)", BAD),
             Some(_) if same => ("✓ as recorded", GOOD),
             Some(_) => ("✗ not as recorded", BAD),
             None => ("(no digest was recorded)", FAINT),
         };
         writeln!(out, "{FAINT}digest      {FAINT:#}{}  {style}{verdict}{style:#}", report.digest)?;
-        if let (Some(recorded), false) = (recorded, same) {
+        if let (Some(recorded), false) = (recorded, same || corrections.is_some()) {
             writeln!(out, "{FAINT}recorded    {FAINT:#}{recorded}")?;
         }
+        corrections.iter().flatten().try_for_each(|one| writeln!(out, "{FAINT}corrected   {FAINT:#}{one}"))?;
         plan::tell_release(release, args.current, out)?;
         match difference {
             Some(difference) => difference.tell(["recorded", "now"], environment, out)?,
@@ -98,6 +105,22 @@ pub(super) fn replay(args: &Replay, environment: &Environment, out: &mut dyn Wri
         }
     }
     Ok(code)
+}
+
+/// Returns the first difference and the corrections that can explain it, if an earlier machine saved a run that this one does not repeat.
+fn corrected(file: &RunFile, nodes: &Nodes) -> Result<Option<(Parting, Vec<&'static str>)>, Error> {
+    let Nodes::Programs(servers) = nodes else { return Ok(None) };
+    if servers.version >= corrections::MACHINE || file.head.body != Body::Events {
+        return Ok(None);
+    }
+    let record = nodes.replay(file, Keep::All)?;
+    if file.head.digest.is_none_or(|digest| digest == record.trace.digest()) {
+        return Ok(None);
+    }
+    let parting = first_difference(file, &record, &nodes.engine()?)?;
+    let before = (0..=parting.event).zip(file.events()).map(|(_, (_, event))| event);
+    let found = corrections::since(servers.version, before);
+    Ok(Some((parting, found)))
 }
 
 /// Runs a file of a cluster of release 0.1.1 again.

@@ -49,7 +49,7 @@ pub(super) fn run(args: &Run, environment: &Environment, out: &mut dyn Write) ->
         Some(written) => compared_with_link(written, &record, nodes, environment)?,
         None => None,
     };
-    let written = files.write(&header, &record, nodes, &disk);
+    let (private, written) = (files.private_parts(nodes, &disk), files.write(&header, &record, nodes, &disk));
     let share = || {
         if nodes.guests().is_some() {
             Ok(plan::share(&header, report.digest, recorded))
@@ -61,6 +61,7 @@ pub(super) fn run(args: &Run, environment: &Environment, out: &mut dyn Write) ->
     if args.show.format == Format::Json {
         let mut json = report.json();
         json.insert("reproduce".into(), reproduce(args, header.plan.seed).into());
+        json.extend(private.map(|private| ("saved_contains".into(), private.into())));
         json.extend(shared.map(|link| ("link".into(), link.into())));
         if let Some(opened) = opened {
             json.insert("opened".into(), opened.json());
@@ -79,6 +80,7 @@ pub(super) fn run(args: &Run, environment: &Environment, out: &mut dyn Write) ->
         if let (Some(file), Ok(Some(bytes))) = (&args.out, &written) {
             let bytes = paint::grouped(*bytes);
             writeln!(out, "{FAINT}saved       {FAINT:#}{bytes} bytes in {}", file.display())?;
+            private.iter().try_for_each(|private| writeln!(out, "{private}"))?;
         }
         if let Some(opened) = opened {
             opened.tell(out)?;
@@ -194,13 +196,21 @@ impl<'a> Files<'a> {
         };
         let (header, disk) = (built.header(seed), built.nodes.disk().recorder());
         let keep = if self.out.is_some() { Keep::All } else { Keep::Nothing };
-        self.write(&header, &built.nodes.run((&header, &header.bytes()), &disk, keep)?, &built.nodes, &disk)?;
+        let record = built.nodes.run((&header, &header.bytes()), &disk, keep)?;
+        let private = self.private_parts(&built.nodes, &disk);
+        self.write(&header, &record, &built.nodes, &disk)?;
         for file in self.paths() {
             let replay =
                 (Some(file) == self.out).then(|| format!(": raftbox replay {}", quoted(&file.to_string_lossy())));
             writeln!(out, "saved seed {seed} in {}{}", file.display(), replay.unwrap_or_default())?;
         }
-        Ok(())
+        Ok(private.iter().try_for_each(|private| writeln!(out, "{private}"))?)
+    }
+
+    /// Returns a note on the data of the user that the run file will contain.
+    fn private_parts(&self, nodes: &Nodes, disk: &Disk) -> Option<String> {
+        let (Nodes::Programs(servers), Some(_)) = (nodes, self.out) else { return None };
+        Some(format!("note: the run file contains {}", servers.private_parts(disk)?))
     }
 }
 

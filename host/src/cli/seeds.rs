@@ -40,6 +40,7 @@ pub(super) struct Execution {
     pub(super) ledger: Option<PathBuf>,
     /// Run nothing, but write the built programs to this file, for machines without Go and Rust
     #[arg(long, value_name = "FILE", value_hint = ValueHint::FilePath, help_heading = "Files to write")]
+    #[arg(conflicts_with_all = ["ledger", "shard"])]
     pub(super) pack: Option<PathBuf>,
 }
 

@@ -21,6 +21,7 @@ use crate::sim::scheduler::script::Remark;
 use crate::sim::scheduler::swarm;
 use crate::sim::simulation::{self, Record, Simulation};
 use crate::sim::world::turn::{LogLine, Turn};
+use crate::tools::run_file::RunFile;
 use std::io::{self, Write};
 use std::rc::Rc;
 use std::time::Instant;
@@ -161,6 +162,14 @@ impl<'a> Watch<'a> {
         Ok((simulation.record().clone(), turns))
     }
 
+    /// Shows the events in a run file of programs, without running them.
+    pub(super) fn recorded(&mut self, file: &RunFile) -> Result<(Record, u64), Error> {
+        let mut text = Text::new(|_: &[u8]| None);
+        let see = &mut |seen: &Observed<'_>| self.see(seen, &[], &mut text);
+        let record = Record::of_events((&file.head.header, file.identity()), file.events(), see);
+        self.check().map(|()| (record, 0))
+    }
+
     /// Replays recorded causes. The digest starts with the recorded identity.
     pub(super) fn again<E: Engine<Turn>>(
         &mut self,
@@ -244,8 +253,8 @@ impl<'a> Watch<'a> {
 
     /// Ends the output of a run, and returns the data for the report.
     pub(super) fn end(mut self, record: &Record) -> Result<Seen, Error> {
-        let wall_us = u64::try_from(self.started.elapsed().as_micros()).unwrap_or(u64::MAX);
         let verdicts = record.all_verdicts();
+        let wall_us = u64::try_from(self.started.elapsed().as_micros()).unwrap_or(u64::MAX);
         let last = (record.trace.events().saturating_sub(1), record.trace.at());
         self.summary.finish();
         let entries = std::mem::take(&mut self.summary.entries);

@@ -8,6 +8,7 @@ use crate::environment::{Environment, quoted};
 use crate::event::SERVERS_MAX;
 use crate::event::units::{Size, Span};
 use crate::pack::{self, Packed};
+use crate::scenario::Program;
 use crate::scenario::mistake::{Mistake, find};
 use crate::scenario::swarm::FAULTS_OF_GUESTS;
 use crate::scenario::{OwnFile, Scenario, Setting, node_settings};
@@ -226,6 +227,22 @@ fn ignored(scenario: &Scenario) -> Vec<&'static str> {
     kinds.chain(sites).collect()
 }
 
+/// A module sees its own folder as `/`. Adds the entries beside the cluster file that this folder lacks.
+fn add_files_beside(program: &mut Program, folder: &Path) {
+    program.other.iter_mut().for_each(|other| add_files_beside(other, folder));
+    let Some(own) = program.wasm.as_deref().and_then(Path::parent) else { return };
+    for entry in std::fs::read_dir(folder.join(".")).into_iter().flatten().flatten() {
+        let name = entry.file_name().to_string_lossy().into_owned();
+        // The machine has these folders itself.
+        if !own.join(&name).exists() && entry.path().exists() && !matches!(&*name, "dev" | "etc" | "home" | "tmp") {
+            program
+                .files
+                .entry(format!("/{name}"))
+                .or_insert_with(|| folder.join(&name).to_string_lossy().into_owned());
+        }
+    }
+}
+
 /// Makes the paths in the file of a cluster relative to the current folder, and checks that they exist.
 fn locate_programs(scenario: &mut Scenario, name: &str, text: &str) -> Result<(), Error> {
     let mistake = |key: &str, what: String| wrong(Mistake::at(name, text, find(text, key), what).to_string());
@@ -235,6 +252,9 @@ fn locate_programs(scenario: &mut Scenario, name: &str, text: &str) -> Result<()
     }
     let folder = path.parent().unwrap_or(Path::new(""));
     scenario.locate_programs(folder);
+    for program in [&mut scenario.program, &mut scenario.client].into_iter().flatten() {
+        add_files_beside(program, folder);
+    }
     let clients = (1..=scenario.client_programs()).map(|client| (SERVERS_MAX + client, client));
     let machines: Vec<_> = (1..=scenario.nodes).map(|node| (node, node)).chain(clients).collect();
     for (place, (key, program)) in scenario.programs().enumerate() {

@@ -3,11 +3,13 @@
 use super::source;
 use crate::Error;
 use crate::environment::{ENDS_SEEDS, Environment};
+use crate::event::{names, printable};
 use crate::scenario::plan::sha256;
 use crate::scenario::{CLIENTS_MAX, Scenario};
 use crate::sim::engine::programs::{Kind, Programs};
 use crate::tools::error::wrong;
 use crate::tools::run_file::{PackedGuest, RunFile};
+use raftbox_programs::corrections::MACHINE;
 use raftbox_programs::interrupt::Choice;
 use raftbox_programs::{Disk, Recording, Settings};
 use serde::{Deserialize, Serialize};
@@ -16,6 +18,9 @@ use std::io::Write;
 use std::path::PathBuf;
 use std::rc::Rc;
 use std::sync::OnceLock;
+
+/// The most bytes of the programs in a run file and of the files that they read, unpacked.
+const SAVED_BYTES_MAX: usize = 1 << 30;
 
 /// The programs of a cluster, in the order of [`Scenario::programs`].
 pub(crate) struct Servers {
@@ -27,6 +32,8 @@ pub(crate) struct Servers {
     /// The files of the machine that built them.
     pub(crate) disk: Disk,
     is_tested: bool,
+    /// The version of the machine that saved them, or the current one.
+    pub(crate) version: u32,
     /// The names of the variables that the programs get from the user's shell.
     pub(crate) inherited: BTreeSet<String>,
 }
@@ -39,6 +46,9 @@ struct Surroundings {
     settings: Vec<Settings>,
     /// Whether the client is a Go test.
     is_tested: bool,
+    /// The version of the machine.
+    #[serde(default)]
+    version: u32,
     machine: Recording,
     /// The files that the programs read, with their sizes. Their contents follow.
     files: Vec<(PathBuf, usize)>,
@@ -63,9 +73,9 @@ impl Packed {
     }
 
     pub(crate) fn compile(self, environment: &Environment) -> Result<Servers, Error> {
-        let Surroundings { settings, is_tested, machine, .. } = self.surroundings;
+        let Surroundings { settings, is_tested, version, machine, .. } = self.surroundings;
         let servers = Servers::new(self.modules.into_iter().zip(settings).collect(), is_tested, environment)?;
-        Ok(Servers { disk: Disk::replay(machine), ..servers })
+        Ok(Servers { disk: Disk::replay(machine), version, ..servers })
     }
 }
 
@@ -78,7 +88,16 @@ impl Servers {
             modules.push(module);
         }
         let (sha256, disk) = (modules.iter().map(|module| sha256(module)).collect(), Disk::default());
-        Ok(Self { kinds, modules, sha256, packed: OnceLock::new(), disk, is_tested, inherited: BTreeSet::new() })
+        Ok(Self {
+            kinds,
+            modules,
+            sha256,
+            packed: OnceLock::new(),
+            disk,
+            is_tested,
+            version: MACHINE,
+            inherited: BTreeSet::new(),
+        })
     }
 
     /// Builds the programs of a scenario.
@@ -96,7 +115,7 @@ impl Servers {
         }
         let (mut programs, mut inherited) = (Vec::new(), BTreeSet::new());
         for (_, program) in scenario.programs() {
-            programs.push(source::build(program, &mut inherited, environment, warnings)?);
+            programs.push(source::build((program, &scenario.added().client), &mut inherited, environment, warnings)?);
         }
         let is_tested = scenario.programs().any(|(_, program)| program.go_test.is_some());
         Ok(Self { inherited, ..Self::new(programs, is_tested, environment)? })
@@ -106,8 +125,11 @@ impl Servers {
     pub(super) fn recorded(file: &RunFile, environment: &Environment) -> Result<Self, Error> {
         let hashes =
             file.guests().split_last().into_iter().flat_map(|(_, modules)| modules).map(|module| &module.sha256);
-        let parts = file.guests().iter().map(PackedGuest::unpack).collect::<Option<_>>();
-        let packed = parts.filter(|_| hashes.eq(&file.head.header.guests)).and_then(Packed::read);
+        let mut room = SAVED_BYTES_MAX;
+        let unpack = |part: &PackedGuest| part.unpack_within(room).inspect(|bytes| room -= bytes.len());
+        let is_complete = hashes.eq(&file.head.header.guests)
+            && file.guests().len() <= file.head.header.plan.scenario.programs().count() + 1;
+        let packed = is_complete.then(|| file.guests().iter().map(unpack).collect()).flatten().and_then(Packed::read);
         let servers =
             packed.ok_or_else(|| wrong("this run file lacks a program; copy it again"))?.compile(environment)?;
         Ok(Self { packed: file.guests()[..servers.modules.len()].to_vec().into(), ..servers })
@@ -141,6 +163,7 @@ impl Servers {
         let surroundings = Surroundings {
             settings: self.kinds.iter().map(|kind| kind.settings.clone()).collect(),
             is_tested: self.is_tested,
+            version: MACHINE,
             machine,
             files: read.iter().map(|(path, bytes)| (path.clone(), bytes.len())).collect(),
         };
@@ -150,9 +173,30 @@ impl Servers {
         Ok(bytes)
     }
 
+    /// Names the variables and files of the user that a saved run contains, if it contains any.
+    pub(crate) fn private_parts(&self, disk: &Disk) -> Option<String> {
+        let files: Vec<_> =
+            disk.files_read().iter().map(|file| printable(&file.to_string_lossy()).into_owned()).collect();
+        let variables = self.kinds.iter().flat_map(|kind| &kind.settings.environment).map(|(name, _)| name);
+        let variables: BTreeSet<_> = variables.filter(|name| self.inherited.contains(*name)).collect();
+        let parts = [
+            (!variables.is_empty()).then(|| format!("these variables of your shell: {}", names(variables))),
+            (!files.is_empty()).then(|| format!("these files: {}", names(files))),
+        ];
+        parts.into_iter().flatten().reduce(|variables, files| format!("{variables}; and {files}"))
+    }
+
     /// Compresses the modules and their surroundings for a run file.
     pub(super) fn packed(&self, disk: &Disk) -> Result<Vec<PackedGuest>, Error> {
+        let surroundings = self.surroundings(disk)?;
+        let bytes = self.modules.iter().chain([&surroundings]).map(Vec::len).sum::<usize>();
+        if bytes > SAVED_BYTES_MAX {
+            let (has, most) = (bytes >> 20, SAVED_BYTES_MAX >> 20);
+            return Err(Error::File(format!(
+                "--out: the programs and the files that they read have {has} MiB; the maximum is {most}"
+            )));
+        }
         let modules = self.packed.get_or_init(|| self.modules.iter().map(|module| PackedGuest::new(module)).collect());
-        Ok(modules.iter().cloned().chain([PackedGuest::new(&self.surroundings(disk)?)]).collect())
+        Ok(modules.iter().cloned().chain([PackedGuest::new(&surroundings)]).collect())
     }
 }

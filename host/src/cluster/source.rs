@@ -3,12 +3,12 @@
 use crate::Error;
 use crate::environment::Environment;
 use crate::environment::variables;
-use crate::scenario;
+use crate::scenario::{self, AddedClient, Setting};
 use crate::test::build::{COMMAND, cargo, toolchain};
 use crate::tools::error::wrong;
 use crate::tools::files;
 use raftbox_programs::Settings;
-use raftbox_programs::client::{Config, Protocol};
+use raftbox_programs::client::{Config, Dialect, Protocol};
 use raftbox_toolchain::go::flags::Flags;
 use raftbox_toolchain::go::{Package, Toolchain};
 use raftbox_toolchain::surroundings::{describes_machine, move_sources, passed_on};
@@ -21,12 +21,12 @@ const PORTABLE: [&str; 2] = ["-trimpath", "-buildvcs=false"];
 
 /// Builds or reads a program, and adds the names of the variables that it gets from the user's shell to `inherited`.
 pub(super) fn build(
-    source: &scenario::Program,
+    (source, keys): (&scenario::Program, &AddedClient),
     inherited: &mut BTreeSet<String>,
     environment: &Environment,
     warnings: &mut dyn Write,
 ) -> Result<(Vec<u8>, Settings), Error> {
-    let Some((kind, path)) = source.sources().next() else { return Ok(client(source)) };
+    let Some((kind, path)) = source.sources().next() else { return Ok(client(source, keys)) };
     // A test finds its folder and its variables as in `go test`.
     let is_test = kind == "go_test";
     let mut shell = variables();
@@ -43,6 +43,14 @@ pub(super) fn build(
         let _shown = environment.spinner(&format!("compiling {}", path.display()));
         go(path, &source.flags, is_test, &shell, environment, warnings)?
     };
+    if !module.starts_with(b"\0asm") {
+        let what = if kind == "wasm" {
+            "this is no WebAssembly; build it for wasm32-wasip1"
+        } else {
+            "this is a library; expected the folder of a main package"
+        };
+        return Err(wrong(format!("{}: {what}", path.display())));
+    }
     settings.args.extend(source.args.iter().cloned());
     settings.environment.retain(|(name, _)| !source.env.contains_key(name));
     inherited.extend(passed_on(&settings, &shell).map(str::to_owned));
@@ -55,7 +63,7 @@ pub(super) fn build(
 }
 
 /// Returns the built-in client.
-fn client(source: &scenario::Program) -> (Vec<u8>, Settings) {
+fn client(source: &scenario::Program, keys: &AddedClient) -> (Vec<u8>, Settings) {
     let or = |text: &Option<String>, default: &str| text.as_deref().unwrap_or(default).to_owned();
     let scenario::Program { read, write, cas, .. } = source;
     let (protocol, port) = match source.protocol.as_deref() {
@@ -63,7 +71,17 @@ fn client(source: &scenario::Program) -> (Vec<u8>, Settings) {
         Some("redis") => (Protocol::Redis(or(read, "GET {key}"), or(write, "SET {key} {value}"), cas.clone()), 6379),
         _ => (Protocol::Http(or(read, "GET /{key}"), or(write, "PUT /{key} {value}"), cas.clone()), 80),
     };
+    let texts = |signs: &[Setting]| signs.iter().map(ToString::to_string).collect();
+    let dialect = Dialect {
+        headers: keys.headers.clone(),
+        answer: keys.answer.clone(),
+        mismatch: texts(&keys.mismatch),
+        rejected: texts(&keys.rejected),
+        unknown: texts(&keys.unknown),
+    };
     let config = Config {
+        padding: keys.padding.map_or_else(|| protocol.padding(), |padding| padding.0),
+        dialect,
         protocol,
         port: source.port.and_then(|port| port.try_into().ok()).unwrap_or(port),
         servers: source.servers.iter().map(|name| name.0.program()).collect(),

@@ -120,7 +120,7 @@ pub fn read_run(file: &Path) -> Result<RunFile, Error> {
     let bytes = read(file, "run file; `raftbox run --out` writes one")?;
     if bytes.starts_with(PACK_MARK.as_bytes()) {
         return Err(wrong(format!(
-            "{}: this is a pack, not a run; `raftbox run` or `raftbox test` runs it",
+            "{}: this is a pack, not a run; `raftbox hunt` or `raftbox test` runs it, also with --shrink",
             file.display()
         )));
     }

@@ -72,6 +72,12 @@ impl Outcome {
         Self { seed: header.plan.seed, digest, events, broken, tally: Tally::default() }
     }
 
+    /// Returns the failures of the run.
+    #[must_use]
+    pub fn failures(&self) -> &[Broken] {
+        &self.broken
+    }
+
     /// Whether the run passed.
     #[must_use]
     pub fn is_well(&self) -> bool {

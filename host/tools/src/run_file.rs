@@ -143,7 +143,14 @@ impl PackedGuest {
     /// Returns the module, or `None` if it is damaged.
     #[must_use]
     pub fn unpack(&self) -> Option<Vec<u8>> {
-        gzip::unpack(&self.gzip, GUEST_MAX).filter(|module| sha256(module) == self.sha256)
+        self.unpack_within(GUEST_MAX)
+    }
+
+    /// Does the same for a module of at most this number of bytes.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn unpack_within(&self, bytes: usize) -> Option<Vec<u8>> {
+        gzip::unpack(&self.gzip, bytes).filter(|module| sha256(module) == self.sha256)
     }
 }
 

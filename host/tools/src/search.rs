@@ -96,7 +96,7 @@ impl<'a> Search<'a> {
         self
     }
 
-    /// Runs every `count`-th seed, from the `index`-th on: `shard(2, 4)` is the share of the second of four machines.
+    /// Runs every `count`-th seed, from the `index`-th on, counted from 1: `shard(2, 4)` is the share of the second of four machines.
     ///
     /// Without it, a search finds its shard in a Slurm array, a Kubernetes Indexed Job or an AWS Batch array.
     pub fn shard(mut self, index: u64, count: u64) -> Self {

@@ -9,8 +9,11 @@
 //!
 //! `docs/histories.md` lists the formats, and the meaning of each entry.
 
-use super::{Answer, Call, History, Operation, entry, form, pairing};
+use super::{Answer, Call, History, Operation, entry, form, pairing, times};
+use std::collections::BTreeSet;
 use std::fmt::Write as _;
+
+pub use super::times::Order;
 
 /// A history, with the lines of its places.
 #[derive(Clone, Debug, Default)]
@@ -22,6 +25,7 @@ pub struct Recorded {
     /// The line of each entry, from 1; places of the history count entries, from 1.
     lines: Vec<u64>,
     is_ours: bool,
+    order: Order,
     ignored: Option<(u64, Mistake)>,
 }
 
@@ -51,6 +55,12 @@ impl Recorded {
     #[must_use]
     pub fn is_ours(&self) -> bool {
         self.is_ours
+    }
+
+    /// The order in which the entries were read.
+    #[must_use]
+    pub fn order(&self) -> Order {
+        self.order
     }
 
     /// The number of ignored lines that look like entries, and the mistake in the first of them.
@@ -94,13 +104,25 @@ pub fn value(text: &str) -> Result<Option<Vec<u8>>, String> {
     }
 }
 
-/// Reads a history.
+/// Reads a history, in the order of its entries.
 ///
 /// # Errors
 /// The first mistake.
 pub fn parse(text: &str) -> Result<Recorded, Mistake> {
+    read(text, false)
+}
+
+/// Reads a history, and sorts its entries if their times contradict their [order](Recorded::order).
+///
+/// # Errors
+/// The first mistake.
+pub fn parse_by_time(text: &str) -> Result<Recorded, Mistake> {
+    read(text, true)
+}
+
+fn read(text: &str, may_sort: bool) -> Result<Recorded, Mistake> {
     let is_ours = is_written_by_raftbox(text);
-    let entry::Entries { mut entries, ignored } = entry::entries(text)?;
+    let entry::Entries { mut entries, ignored, are_pairs } = entry::entries(text)?;
     if entries.is_empty() {
         let nothing = Mistake { line: 1, what: "found no operation of any process".into() };
         return Err(ignored.map_or(nothing, |(_, first)| first));
@@ -109,8 +131,10 @@ pub fn parse(text: &str) -> Result<Recorded, Mistake> {
         // raftbox leaves out operations without effect, so a failed compare-and-set found another value.
         entry.unequal |= is_ours;
     }
+    let order = if may_sort { times::order(&mut entries) } else { Order::AsWritten };
     let mut lines: Vec<u64> = entries.iter().map(|entry| entry.line).collect();
-    if !lines.is_sorted_by(|one, next| one < next) {
+    let has_own_lines = || BTreeSet::from_iter(&lines).len() == lines.len() >> u8::from(are_pairs);
+    if !lines.is_sorted_by(|one, next| one < next) && !has_own_lines() {
         lines.clear();
     }
     let (history, failed) = pairing::history(entries, is_ours).map_err(|mut mistake| {
@@ -119,7 +143,7 @@ pub fn parse(text: &str) -> Result<Recorded, Mistake> {
         }
         mistake
     })?;
-    Ok(Recorded { history, failed, lines, is_ours, ignored })
+    Ok(Recorded { history, failed, lines, is_ours, order, ignored })
 }
 
 /// A value as text, or nothing.

@@ -4,10 +4,12 @@
 //! |---|---|
 //! | EDN, one after the other or in a list | `{:process 0, :type :invoke, :f :write, :value 1}` |
 //! | JSON, an object a line or in an array | `{"process": 0, "type": "invoke", "f": "write", "value": 1}` |
+//! | an operation of Porcupine, which becomes two entries | `{"ClientId": 0, "Input": {"Op": "get"}, "Call": 1, ...}` |
 //! | lines of a log or of `history.txt` | `... 0  :invoke  :write  1` |
 
 use super::edn::Mistake;
 use super::form::{Form, Reader, Syntax, is_space};
+use super::times::{Time, sort};
 use std::borrow::Cow;
 use std::fmt;
 
@@ -24,6 +26,8 @@ pub(super) struct Entry<'a> {
     pub(super) value: Form<'a>,
     /// Whether a `:fail` means that a compare-and-set found another value, and not only that it had no effect.
     pub(super) unequal: bool,
+    pub(super) time: Option<Time>,
+    pub(super) index: Option<Time>,
 }
 
 /// The name or number of a process.
@@ -80,6 +84,8 @@ pub(super) struct Entries<'a> {
     pub(super) entries: Vec<Entry<'a>>,
     /// The number of ignored lines that look like entries, and the mistake in the first of them.
     pub(super) ignored: Option<(u64, Mistake)>,
+    /// Whether they come from operations of Porcupine, two from each.
+    pub(super) are_pairs: bool,
 }
 
 /// Reads all entries of a text, in any format.
@@ -127,8 +133,20 @@ fn values(text: &str, syntax: Syntax) -> Result<Entries<'_>, Mistake> {
             }
             reader.take(next);
         } else if let Some(form) = reader.read()? {
-            found.entries.extend(entry(form, line).map_err(here)?);
+            if field(&form, "Input").is_some() && field(&form, "Call").is_some() {
+                found.are_pairs = true;
+                found.entries.extend(operation(&form, line).map_err(here)?);
+            } else {
+                found.entries.extend(entry(form, line).map_err(here)?);
+            }
         }
+    }
+    if found.are_pairs {
+        // Porcupine needs no numbers of clients. Without them, each operation is a process.
+        if found.entries.windows(2).all(|two| two[0].process == two[1].process) {
+            (0..).zip(&mut found.entries).for_each(|(place, entry)| entry.process = Process::Number(place / 2));
+        }
+        sort(&mut found.entries);
     }
     match open.pop() {
         Some((_, line)) => {
@@ -140,7 +158,7 @@ fn values(text: &str, syntax: Syntax) -> Result<Entries<'_>, Mistake> {
 }
 
 /// The fields of an entry that are read; `client` is another name for `process`, and `op` for `f`.
-const FIELDS: [&str; 7] = ["process", "client", "type", "f", "op", "key", "value"];
+const FIELDS: [&str; 9] = ["process", "client", "type", "f", "op", "key", "value", "time", "index"];
 
 /// Reads a value as an entry; `None` if the entry is not a client's.
 fn entry(form: Form<'_>, line: u64) -> Result<Option<Entry<'_>>, String> {
@@ -161,7 +179,7 @@ fn entry(form: Form<'_>, line: u64) -> Result<Option<Entry<'_>>, String> {
             return Err(format!("this entry has {} twice", FIELDS[place]));
         }
     }
-    let [process, client, kind, f, op, key, value] = fields;
+    let [process, client, kind, f, op, key, value, time, index] = fields;
     let process = match process.or(client) {
         Some(Form::Number(number)) => Process::Number(
             number.parse().map_err(|_| format!("expected a process number from 0, but found {number}"))?,
@@ -180,7 +198,39 @@ fn entry(form: Form<'_>, line: u64) -> Result<Option<Entry<'_>>, String> {
     let kind =
         Kind::of(&kind).ok_or_else(|| format!("expected the type invoke, ok, fail or info, but found {kind}"))?;
     let f = word(f.or(op)).ok_or("this entry has no f, for example read or write")?;
-    Ok(Some(Entry { line, process, kind, f, key, value: value.unwrap_or(Form::Nil), unequal: false }))
+    let [time, index] = [time, index].map(|form| Time::of(&form?));
+    Ok(Some(Entry { line, process, kind, f, key, value: value.unwrap_or(Form::Nil), unequal: false, time, index }))
+}
+
+/// Returns a field of a map, in whatever case its name is.
+fn field<'a, 'b>(form: &'b Form<'a>, name: &str) -> Option<&'b Form<'a>> {
+    let Form::Map(pairs) = form else { return None };
+    pairs.iter().find(|(key, _)| key.name().is_some_and(|key| key.eq_ignore_ascii_case(name))).map(|(_, value)| value)
+}
+
+/// Reads an operation of Porcupine as its request and its answer.
+fn operation<'a>(form: &Form<'a>, line: u64) -> Result<[Entry<'a>; 2], String> {
+    let inner = |outer: &str, name: &str| field(field(form, outer)?, name).cloned();
+    let f = match inner("Input", "Op") {
+        // The numbers of Porcupine's own model of a store.
+        Some(Form::Number(number)) => {
+            number.parse().ok().and_then(|op: usize| ["get", "put", "append"].get(op)).map(|f| (*f).into())
+        }
+        op => word(op),
+    };
+    let f = f.ok_or("expected an Input with an Op such as \"get\", or with 0, 1 or 2 for get, put and append")?;
+    let process = named(field(form, "ClientId").map_or_else(|| "0".into(), ToString::to_string).into());
+    let [call, ret] = ["Call", "Return"].map(|name| Time::of(field(form, name)?));
+    if call.is_none() || ret < call {
+        return Err("expected the numbers Call and Return, and Return is not less than Call".into());
+    }
+    let read =
+        inner("Output", "Value").or_else(|| field(form, "Output").filter(|all| !matches!(all, Form::Map(_))).cloned());
+    let entry = |kind, value: Option<Form<'a>>, time| {
+        let (process, f, key, value) = (process.clone(), f.clone(), inner("Input", "Key"), value.unwrap_or(Form::Nil));
+        Entry { line, process, kind, f, key, value, unequal: false, time, index: None }
+    };
+    Ok([entry(Kind::Invoke, inner("Input", "Value"), call), entry(Kind::Ok, read, ret)])
 }
 
 fn named(name: Cow<'_, str>) -> Process<'_> {
@@ -222,7 +272,17 @@ fn lines(text: &str) -> Result<Entries<'_>, Mistake> {
                 let (value, unexplained) = result(kind, rest).map_err(|what| Mistake { line, what })?;
                 let (process, f) = (Process::Number(number), f.into());
                 let unequal = unexplained && is_old(before);
-                found.entries.push(Entry { line, process, kind, f, key: None, value, unequal });
+                found.entries.push(Entry {
+                    line,
+                    process,
+                    kind,
+                    f,
+                    key: None,
+                    value,
+                    unequal,
+                    time: None,
+                    index: None,
+                });
                 continue;
             }
             (Err(_), Some(_)) if !process.starts_with(':') => format!("expected a process number, but found {process}"),

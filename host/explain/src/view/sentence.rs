@@ -233,7 +233,9 @@ impl Scene<'_> {
                 format!("{} prints: {}", Endpoint::of_node(node), String::from_utf8_lossy(line))
             }
             Effect::Exited { node, code } => format!("{} ends with exit code {code}", Endpoint::of_node(node)),
-            Effect::SyncFile { node, file, .. } => format!("{} syncs file {file}", Endpoint::of_node(node)),
+            Effect::SyncFile { node, file, .. } => {
+                format!("{} syncs {}", Endpoint::of_node(node), raftbox_event::SyncScope::of(file))
+            }
             Effect::Connection { node, peer, port, change } => {
                 format!("{} {}", Endpoint::of_node(node), change.words(peer, port))
             }

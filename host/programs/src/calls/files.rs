@@ -293,19 +293,19 @@ fn gather(memory: &Memory<'_>, buffers: u32, count: u32) -> Answer<Vec<u8>> {
 }
 
 /// Writes to an open file or device at its place.
-fn write_file(process: &mut Process, fd: u32, bytes: &[u8]) -> Answer {
+fn write_file(process: &mut Process, fd: u32, bytes: &[u8]) -> Answer<usize> {
     let node = writable(process, fd, Errno::BadDescriptor)?;
     if let Kind::Device(device) = process.files.node(node).kind {
-        return write_device(process, device, bytes);
+        return write_device(process, device, bytes).map(|()| bytes.len());
     }
     if bytes.is_empty() && !process.is_released_0_1_1 {
-        return Ok(());
+        return Ok(0);
     }
     let open = process.descriptors.open(fd)?;
     let (node, at) = (open.node, if open.appends() { process.files.size(open.node) } else { open.at });
-    process.write(node, at, bytes)?;
-    process.descriptors.open(fd)?.at = at + bytes.len() as u64;
-    Ok(())
+    let count = process.write(node, at, bytes)?;
+    process.descriptors.open(fd)?.at = at + count as u64;
+    Ok(count)
 }
 
 pub(super) fn fd_write(
@@ -323,10 +323,7 @@ pub(super) fn fd_write(
             process.print(&bytes)?;
             bytes.len()
         }
-        Descriptor::Open(_) => {
-            write_file(process, fd, &bytes)?;
-            bytes.len()
-        }
+        Descriptor::Open(_) => write_file(process, fd, &bytes)?,
         Descriptor::Pipe(end) => end.write(&bytes)?,
         Descriptor::Socket(socket) => {
             let socket = *socket;
@@ -350,12 +347,11 @@ pub(super) fn fd_pwrite(
         writable(process, fd, Errno::BadDescriptor)?;
     }
     let node = process.descriptors.open(fd)?.node;
-    if let Kind::Device(device) = process.files.node(node).kind {
-        write_device(process, device, &bytes)?;
-    } else {
-        process.write(node, at, &bytes)?;
-    }
-    memory.put_u32(out, u32::try_from(bytes.len()).map_err(|_| Errno::Invalid)?)
+    let count = match process.files.node(node).kind {
+        Kind::Device(device) => write_device(process, device, &bytes).map(|()| bytes.len())?,
+        _ => process.write(node, at, &bytes)?,
+    };
+    memory.put_u32(out, u32::try_from(count).map_err(|_| Errno::Invalid)?)
 }
 
 pub(super) fn fd_seek(

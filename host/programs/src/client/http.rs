@@ -1,14 +1,23 @@
 //! Requests and responses of HTTP/1.1, as bytes.
 
 use httparse::Status;
+use std::collections::BTreeMap;
 
 /// The most headers of a response.
 const HEADERS_MAX: usize = 100;
 
-/// Returns a request.
-pub(super) fn request(method: &str, path: &str, body: &str, host: &str) -> Vec<u8> {
-    let kind = if body.starts_with(['{', '[', '"']) { "application/json" } else { "text/plain" };
-    let headers = format!("Host: {host}\r\nContent-Type: {kind}\r\nContent-Length: {}\r\n", body.len());
+/// Returns a request. The headers in `own` replace the usual ones.
+pub(super) fn request(method: &str, path: &str, body: &str, host: &str, own: &BTreeMap<String, String>) -> Vec<u8> {
+    let kind = match body {
+        _ if body.starts_with(['{', '[', '"']) => "application/json",
+        _ if body.contains('=') && !body.contains(' ') => "application/x-www-form-urlencoded",
+        _ => "text/plain",
+    };
+    let length = body.len().to_string();
+    let usual = [("Host", host), ("Content-Type", kind), ("Content-Length", &length)].into_iter();
+    let usual = usual.filter(|(name, _)| !own.keys().any(|own| own.eq_ignore_ascii_case(name)));
+    let all = usual.chain(own.iter().map(|(name, value)| (name.as_str(), value.as_str())));
+    let headers = all.fold(String::new(), |headers, (name, value)| headers + name + ": " + value + "\r\n");
     format!("{method} {path} HTTP/1.1\r\n{headers}\r\n{body}").into_bytes()
 }
 

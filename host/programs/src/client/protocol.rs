@@ -5,9 +5,13 @@ use base64::Engine as _;
 use base64::prelude::BASE64_STANDARD;
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
+use std::collections::BTreeMap;
 
 /// The errors by which Redis servers reject a command before they run it.
 const REJECTIONS: [&str; 7] = ["MOVED", "ASK", "READONLY", "LOADING", "CLUSTERDOWN", "NOAUTH", "ERR unknown command"];
+
+/// The most bytes that follow the number in a value. Such a value covers several sectors and packets.
+const PADDING: u64 = 2_000;
 
 /// A protocol. Its texts are the requests to read, to write and to compare-and-set, with `{key}`, `{value}` and `{old}`.
 #[derive(Clone, Debug, Serialize, Deserialize)]
@@ -18,6 +22,53 @@ pub enum Protocol {
     Redis(String, String, Option<String>),
     /// HTTP/1.1. A request is a method, a path and a body.
     Http(String, String, Option<String>),
+}
+
+/// The ways in which servers differ from the usual form of their protocol.
+#[derive(Clone, Debug, Default, Serialize, Deserialize)]
+pub struct Dialect {
+    /// Headers of each HTTP request.
+    pub headers: BTreeMap<String, String>,
+    /// The path of the value in the JSON that answers a read, with dots between its parts.
+    pub answer: Option<String>,
+    /// Statuses and texts that mean that a compare-and-set found another value.
+    pub mismatch: Vec<String>,
+    /// Statuses and texts that mean that an operation had no effect.
+    pub rejected: Vec<String>,
+    /// Statuses and texts that mean that an operation may have an effect.
+    pub unknown: Vec<String>,
+}
+
+impl Dialect {
+    /// Returns the meaning that the user has given to a reply. In HTTP, a number is a status.
+    fn meaning(&self, action: Action, status: Option<u16>, text: &str) -> Option<Reply> {
+        let has = |signs: &[String]| {
+            signs.iter().any(|sign| match (sign.parse::<u16>(), status) {
+                (Ok(sign @ 100..600), Some(status)) => sign == status,
+                _ => text.contains(sign),
+            })
+        };
+        match action {
+            _ if has(&self.unknown) => Some(Reply::Unknown),
+            _ if has(&self.rejected) => Some(Reply::Rejected),
+            Action::Cas(..) if has(&self.mismatch) => Some(Reply::Mismatch),
+            _ => None,
+        }
+    }
+
+    /// Returns the value in the body that answers a read.
+    fn value(&self, key: &str, body: &str) -> Option<String> {
+        let text = match (&self.answer, serde_json::from_str::<Value>(body)) {
+            (Some(path), Ok(json)) => {
+                match json.pointer(&format!("/{}", path.replace('.', "/").replace("{key}", key)))? {
+                    Value::String(text) => text.clone(),
+                    other => other.to_string(),
+                }
+            }
+            _ => body.trim().trim_matches('"').to_owned(),
+        };
+        Some(text).filter(|text| !["", "null"].contains(&text.as_str()))
+    }
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -66,10 +117,10 @@ pub(super) enum Reply {
     Done,
     /// A compare-and-set found another value.
     Mismatch,
-    /// The operation had no effect, for this reason.
-    Rejected(String),
+    /// The operation had no effect.
+    Rejected,
     /// The operation may have an effect, or none.
-    Unknown(String),
+    Unknown,
 }
 
 impl Protocol {
@@ -77,54 +128,97 @@ impl Protocol {
         matches!(self, Self::Etcd | Self::Redis(_, _, Some(_)) | Self::Http(_, _, Some(_)))
     }
 
-    /// Returns the request for an operation.
-    pub(super) fn request(&self, operation: Operation, host: &str) -> Vec<u8> {
-        let (Self::Redis(read, write, cas) | Self::Http(read, write, cas)) = self else {
-            return etcd_request(operation, host);
+    /// Returns the most bytes that follow the number in a value, unless the user says otherwise. A value in a path, or a bare number in
+    /// JSON, has none.
+    #[must_use]
+    pub fn padding(&self) -> u64 {
+        let Self::Http(_, write, cas) = self else { return PADDING };
+        let takes_text = |request: &String| {
+            let (path, body) = first_word(first_word(request).1);
+            let is_bare = |field: &&str| {
+                body.starts_with(['{', '['])
+                    && body != *field
+                    && body.contains(*field)
+                    && !body.contains(&format!("\"{field}\""))
+            };
+            !path.contains("{value}") && !["{value}", "{old}"].iter().any(is_bare)
         };
-        let (text, old, new) = match operation.action {
+        if std::iter::once(write).chain(cas).all(takes_text) { PADDING } else { 0 }
+    }
+
+    /// Returns the request for an operation. `text` returns the text of a value.
+    pub(super) fn request(
+        &self,
+        operation: Operation,
+        text: &dyn Fn(u64) -> String,
+        host: &str,
+        dialect: &Dialect,
+    ) -> Vec<u8> {
+        let (Self::Redis(read, write, cas) | Self::Http(read, write, cas)) = self else {
+            let (path, body) = etcd_request(operation, text);
+            return http::request("POST", path, &body.to_string(), host, &dialect.headers);
+        };
+        let (request, old, new) = match operation.action {
             Action::Read => (read.as_str(), 0, 0),
             Action::Write(new) => (write.as_str(), 0, new),
             Action::Cas(old, new) => (cas.as_deref().unwrap_or_default(), old, new),
         };
-        let text = text.replace("{key}", &operation.key());
-        let text = text.replace("{old}", &old.to_string()).replace("{value}", &new.to_string());
+        let request =
+            request.replace("{key}", &operation.key()).replace("{old}", &text(old)).replace("{value}", &text(new));
         if let Self::Redis(..) = self {
-            let words: Vec<String> =
-                text.split_whitespace().map(|word| format!("${}\r\n{word}\r\n", word.len())).collect();
+            let words: Vec<String> = words(&request).map(|word| format!("${}\r\n{word}\r\n", word.len())).collect();
             return format!("*{}\r\n{}", words.len(), words.concat()).into_bytes();
         }
-        let (method, rest) = first_word(&text);
+        let (method, rest) = first_word(&request);
         let (path, body) = first_word(rest);
-        http::request(method, path, body, host)
+        http::request(method, path, body, host, &dialect.headers)
     }
 
-    /// Returns the reply in the bytes so far, or `None` if it is incomplete.
-    pub(super) fn reply(&self, action: Action, bytes: &[u8], is_closed: bool) -> Option<Reply> {
+    /// Returns the reply in the bytes so far with its text for people, or `None` if it is incomplete.
+    pub(super) fn reply(
+        &self,
+        operation: Operation,
+        bytes: &[u8],
+        is_closed: bool,
+        dialect: &Dialect,
+    ) -> Option<(Reply, String)> {
+        let action = operation.action;
         if let Self::Redis(..) = self {
-            return redis_reply(action, bytes);
+            let (reply, text) = redis_reply(action, bytes)?;
+            return Some((dialect.meaning(action, None, &text).unwrap_or(reply), excerpt(&text)));
         }
         let Ok(response) = http::response(bytes, is_closed) else {
-            return Some(Reply::Unknown(format!("this is no HTTP: {}", excerpt(&String::from_utf8_lossy(bytes)))));
+            return Some((Reply::Unknown, format!("this is no HTTP: {}", excerpt(&String::from_utf8_lossy(bytes)))));
         };
         let (status, body) = response?;
-        let why = || format!("status {status} {}", excerpt(&body)).trim().to_owned();
-        Some(match (self, status, action) {
-            (Self::Etcd, 200, _) => etcd_reply(action, &body).unwrap_or_else(|| Reply::Unknown(why())),
-            (Self::Etcd, ..) => Reply::Unknown(why()),
-            (_, 200..300, Action::Read) => {
-                let text = body.trim().trim_matches('"');
-                Reply::Value((!["", "null"].contains(&text)).then(|| text.to_owned()))
-            }
-            (_, 404, Action::Read) => Reply::Value(None),
+        let reply = match (self, status, action) {
+            (Self::Etcd, 200, _) => etcd_reply(action, &body).unwrap_or(Reply::Unknown),
+            (Self::Etcd, ..) => Reply::Unknown,
+            _ if let Some(reply) = dialect.meaning(action, Some(status), &body) => reply,
             // These say that the server is not done yet, or has stopped waiting.
-            (_, 202 | 408 | 499, _) => Reply::Unknown(why()),
+            (_, 202 | 408 | 499, _) => Reply::Unknown,
+            (_, 200..300, Action::Read) => Reply::Value(dialect.value(&operation.key(), &body)),
+            (_, 404, Action::Read) => Reply::Value(None),
+            (_, 200..300, Action::Cas(..)) if body.trim() == "false" => Reply::Mismatch,
             (_, 200..300, _) => Reply::Done,
             (_, 409 | 412, Action::Cas(..)) => Reply::Mismatch,
-            (_, 307 | 308 | 400..500, _) => Reply::Rejected(why()),
-            _ => Reply::Unknown(why()),
-        })
+            (_, 307 | 308 | 400..500, _) => Reply::Rejected,
+            _ => Reply::Unknown,
+        };
+        Some((reply, format!("status {status} {}", excerpt(&body)).trim().to_owned()))
     }
+}
+
+/// Splits a command of Redis into its words. A text in quotation marks is one word.
+fn words(mut command: &str) -> impl Iterator<Item = &str> {
+    std::iter::from_fn(move || {
+        command = command.trim();
+        let quote = command.chars().next()?;
+        let quoted = command.strip_prefix(['"', '\'']).and_then(|rest| rest.split_once(quote));
+        let word;
+        (word, command) = quoted.unwrap_or_else(|| first_word(command));
+        Some(word)
+    })
 }
 
 /// Splits a text after its first word.
@@ -134,23 +228,22 @@ fn first_word(text: &str) -> (&str, &str) {
 }
 
 /// Returns the start of a server's text, for an error message.
-fn excerpt(text: &str) -> String {
-    text.lines().next().unwrap_or_default().chars().take(100).collect()
+pub(super) fn excerpt(text: &str) -> String {
+    text.split_whitespace().flat_map(|word| word.chars().chain([' '])).take(100).collect::<String>().trim_end().into()
 }
 
-fn etcd_request(operation: Operation, host: &str) -> Vec<u8> {
+fn etcd_request(operation: Operation, text: &dyn Fn(u64) -> String) -> (&'static str, Value) {
     let key = BASE64_STANDARD.encode(operation.key());
-    let encoded = |value: u64| BASE64_STANDARD.encode(value.to_string());
+    let encoded = |value: u64| BASE64_STANDARD.encode(text(value));
     let put = |new| json!({ "key": key, "value": encoded(new) });
-    let (path, body) = match operation.action {
+    match operation.action {
         Action::Read => ("/v3/kv/range", json!({ "key": key })),
         Action::Write(new) => ("/v3/kv/put", put(new)),
         Action::Cas(old, new) => {
             let compare = json!({ "key": key, "target": "VALUE", "value": encoded(old) });
             ("/v3/kv/txn", json!({ "compare": [compare], "success": [{ "request_put": put(new) }] }))
         }
-    };
-    http::request("POST", path, &body.to_string(), host)
+    }
 }
 
 fn etcd_reply(action: Action, body: &str) -> Option<Reply> {
@@ -165,13 +258,13 @@ fn etcd_reply(action: Action, body: &str) -> Option<Reply> {
     })
 }
 
-fn redis_reply(action: Action, bytes: &[u8]) -> Option<Reply> {
+fn redis_reply(action: Action, bytes: &[u8]) -> Option<(Reply, String)> {
     let end = memchr::memmem::find(bytes, b"\r\n")?;
     let (line, rest) = (String::from_utf8_lossy(&bytes[..end]), &bytes[end + 2..]);
-    let unknown = || Some(Reply::Unknown(excerpt(&line)));
+    let unknown = || Some((Reply::Unknown, line.to_string()));
     let value = match line.split_at_checked(1).unwrap_or_default() {
         ("-", error) if REJECTIONS.iter().any(|known| error.starts_with(known)) => {
-            return Some(Reply::Rejected(excerpt(error)));
+            return Some((Reply::Rejected, error.into()));
         }
         ("$" | "*", "-1") | ("_", "") => None,
         ("+" | ":", text) => Some(text.to_owned()),
@@ -182,11 +275,13 @@ fn redis_reply(action: Action, bytes: &[u8]) -> Option<Reply> {
         }
         _ => return unknown(),
     };
-    Some(match (action, value.as_deref()) {
+    let text = value.clone().unwrap_or_else(|| "nil".into());
+    let reply = match (action, value.as_deref()) {
         (Action::Read, _) => Reply::Value(value),
         (Action::Cas(..), None | Some("0")) => Reply::Mismatch,
         _ => Reply::Done,
-    })
+    };
+    Some((reply, text))
 }
 
 #[cfg(test)]
@@ -195,35 +290,80 @@ mod tests {
 
     const CAS: Action = Action::Cas(1, 2);
 
-    fn answered(protocol: &Protocol, action: Action, status: u16, body: &str) -> Reply {
-        protocol.reply(action, format!("HTTP/1.0 {status} X\r\n\r\n{body}").as_bytes(), true).unwrap()
+    fn http(write: &str) -> Protocol {
+        Protocol::Http(String::new(), write.into(), Some(write.into()))
+    }
+
+    fn request(protocol: &Protocol, dialect: &Dialect) -> String {
+        String::from_utf8(protocol.request(
+            Operation { key: 0, action: CAS },
+            &|value| value.to_string(),
+            "s1",
+            dialect,
+        ))
+        .unwrap()
+    }
+
+    fn answered(protocol: &Protocol, dialect: &Dialect, action: Action, status: u16, body: &str) -> Reply {
+        let bytes = format!("HTTP/1.0 {status} X\r\n\r\n{body}");
+        protocol.reply(Operation { key: 0, action }, bytes.as_bytes(), true, dialect).unwrap().0
+    }
+
+    #[test]
+    fn a_request_has_its_body_its_headers_and_its_words() {
+        let plain = Dialect::default();
+        let json = request(&http(" PUT  /{key}?if={old}  {\"v\": {value}}"), &plain);
+        assert!(json.starts_with("PUT /k0?if=1 HTTP/1.1\r\n") && json.ends_with("8\r\n\r\n{\"v\": 2}"), "{json}");
+        let form = http("PUT /{key} value={value}");
+        assert!(request(&form, &plain).contains("Content-Type: application/x-www-form-urlencoded\r\n"));
+        let own =
+            request(&form, &Dialect { headers: [("content-type".into(), "a/b".into())].into(), ..Dialect::default() });
+        assert!(own.contains("content-type: a/b\r\n") && !own.contains("form"), "{own}");
+        let redis = Protocol::Redis(String::new(), String::new(), Some("EVAL \"a 'b'\" {old} ''".into()));
+        assert_eq!(request(&redis, &plain), "*4\r\n$4\r\nEVAL\r\n$5\r\na 'b'\r\n$1\r\n1\r\n$0\r\n\r\n");
+    }
+
+    #[test]
+    fn only_a_value_that_can_be_text_has_padding() {
+        let requests = ["PUT /a {value}", "PUT /a {\"v\":\"{value}\"}", "PUT /a {\"v\":{value}}", "PUT /a?v={value}"];
+        assert_eq!(requests.map(|write| http(write).padding()), [PADDING, PADDING, 0, 0]);
     }
 
     #[test]
     fn a_status_says_whether_an_operation_happened() {
-        let http = Protocol::Http(String::new(), String::new(), Some(" PUT  /{key}?if={old}  {\"v\": {value}}".into()));
-        let request = String::from_utf8(http.request(Operation { key: 0, action: CAS }, "s1")).unwrap();
-        assert!(
-            request.starts_with("PUT /k0?if=1 HTTP/1.1\r\n") && request.ends_with("8\r\n\r\n{\"v\": 2}"),
-            "{request}"
+        let reply = |action, status, body| answered(&http(""), &Dialect::default(), action, status, body);
+        assert_eq!(reply(Action::Read, 200, "\"7\"\n"), Reply::Value(Some("7".into())));
+        assert_eq!(
+            [reply(Action::Read, 404, "no"), reply(Action::Read, 202, "7")],
+            [Reply::Value(None), Reply::Unknown]
         );
-        assert_eq!(answered(&http, Action::Read, 200, "\"7\"\n"), Reply::Value(Some("7".into())));
-        assert_eq!(answered(&http, Action::Read, 404, "no"), Reply::Value(None));
-        assert_eq!(answered(&http, CAS, 204, ""), Reply::Done);
-        assert_eq!(answered(&http, CAS, 409, ""), Reply::Mismatch);
-        assert_eq!(answered(&http, CAS, 421, "ask S2"), Reply::Rejected("status 421 ask S2".into()));
+        assert_eq!([reply(CAS, 204, ""), reply(CAS, 421, "ask S2")], [Reply::Done, Reply::Rejected]);
+        assert_eq!([reply(CAS, 409, ""), reply(CAS, 200, "false\n")], [Reply::Mismatch, Reply::Mismatch]);
         for status in [202, 303, 408, 500, 503] {
-            assert_eq!(answered(&http, CAS, status, ""), Reply::Unknown(format!("status {status}")));
+            assert_eq!(reply(CAS, status, ""), Reply::Unknown);
         }
     }
 
     #[test]
+    fn the_user_says_where_the_value_is_and_what_replies_mean() {
+        let [mismatch, rejected, unknown] = ["NO", "503", "moved"].map(|sign| vec![sign.to_owned()]);
+        let dialect = Dialect { answer: Some("all.0.{key}".into()), mismatch, rejected, unknown, ..Dialect::default() };
+        let reply = |action, status, body| answered(&http(""), &dialect, action, status, body);
+        assert_eq!(reply(Action::Read, 200, r#"{"all": [{"k0": 503}]}"#), Reply::Value(Some("503".into())));
+        assert_eq!(reply(Action::Read, 200, r#"{"all": []}"#), Reply::Value(None));
+        let replies = [reply(CAS, 200, "NO"), reply(CAS, 503, ""), reply(CAS, 421, "it moved")];
+        assert_eq!(replies, [Reply::Mismatch, Reply::Rejected, Reply::Unknown]);
+    }
+
+    #[test]
     fn etcd_leaves_out_empty_fields() {
-        let reply = |action, rest: &str| answered(&Protocol::Etcd, action, 200, &format!(r#"{{"header":{{}}{rest}}}"#));
+        let answered =
+            |action, status, body: &str| answered(&Protocol::Etcd, &Dialect::default(), action, status, body);
+        let reply = |action, rest: &str| answered(action, 200, &format!(r#"{{"header":{{}}{rest}}}"#));
         assert_eq!(reply(Action::Read, ""), Reply::Value(None));
         assert_eq!(reply(Action::Read, r#","kvs":[{"value":"Nw=="}]"#), Reply::Value(Some("7".into())));
         assert_eq!([reply(CAS, ""), reply(CAS, r#","succeeded":true"#)], [Reply::Mismatch, Reply::Done]);
-        assert!(matches!(answered(&Protocol::Etcd, Action::Read, 404, ""), Reply::Unknown(_)));
+        assert_eq!(answered(Action::Read, 404, ""), Reply::Unknown);
     }
 
     #[test]
@@ -233,12 +373,12 @@ mod tests {
             (Action::Read, "$-1\r\n", Reply::Value(None)),
             (CAS, "+OK\r\n", Reply::Done),
             (CAS, ":0\r\n", Reply::Mismatch),
-            (CAS, "-MOVED 1 s2\r\n", Reply::Rejected("MOVED 1 s2".into())),
-            (CAS, "-ERR timeout\r\n", Reply::Unknown("-ERR timeout".into())),
-            (CAS, "ü\r\n", Reply::Unknown("ü".into())),
+            (CAS, "-MOVED 1 s2\r\n", Reply::Rejected),
+            (CAS, "-ERR timeout\r\n", Reply::Unknown),
+            (CAS, "ü\r\n", Reply::Unknown),
         ] {
             (0..text.len()).for_each(|end| assert_eq!(redis_reply(action, &text.as_bytes()[..end]), None));
-            assert_eq!(redis_reply(action, text.as_bytes()), Some(reply));
+            assert_eq!(redis_reply(action, text.as_bytes()).unwrap().0, reply);
         }
     }
 }

@@ -40,6 +40,15 @@ pub struct Disk {
 }
 
 impl Disk {
+    /// Returns the paths of the files that a recorder has read.
+    #[must_use]
+    pub fn files_read(&self) -> Vec<PathBuf> {
+        let paths = |answers: &Arc<Mutex<Recording>>| {
+            answers.lock().unwrap_or_else(PoisonError::into_inner).files.keys().cloned().collect()
+        };
+        self.answers.as_ref().map(paths).unwrap_or_default()
+    }
+
     /// Returns a disk with the same files, which records its answers.
     #[must_use]
     pub fn recorder(&self) -> Self {

@@ -27,6 +27,21 @@ pub(crate) enum Rename {
     Mode(String, u16),
 }
 
+impl Rename {
+    /// Returns the paths whose names or rights change.
+    pub(crate) fn paths(&self) -> Vec<&str> {
+        match self {
+            Self::Move(old, new) => vec![old, new],
+            Self::Folder(path)
+            | Self::File(path, _)
+            | Self::Link(path, _)
+            | Self::Name(_, path)
+            | Self::Remove(path, _)
+            | Self::Mode(path, _) => vec![path],
+        }
+    }
+}
+
 /// A line of the file: the boot, the number of the line, and the change.
 type Line = (u32, u64, Rename);
 
@@ -72,6 +87,11 @@ impl Journal {
         self.lines += 1;
         self.end += line.len() as u64;
         (at, line)
+    }
+
+    /// Returns the highest number of a file.
+    pub(crate) fn last_file(&self) -> u32 {
+        self.last_file
     }
 
     /// Returns the number of a new file.
@@ -123,6 +143,11 @@ impl Files {
     /// Returns all files that are on the disk, each with its number there.
     pub(crate) fn on_disk(&self) -> Vec<(NodeId, u32)> {
         self.nodes.iter().enumerate().filter_map(|(node, about)| Some((node, about.disk_file?))).collect()
+    }
+
+    /// Returns the files that were freed since the last call, each with its number on the disk and its size.
+    pub(crate) fn take_freed(&mut self) -> Vec<(u32, u64)> {
+        std::mem::take(&mut self.freed)
     }
 
     /// Sets the content of a file after a boot.

@@ -5,7 +5,7 @@ use super::timers::{Keepalive, MILLISECOND};
 /// A setting of a socket. A listener passes its settings on to the connections that it accepts. Times are in nanoseconds.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum SocketOption {
-    /// Whether an idle connection finds out if the other end still exists. It does, unless this is set: Go wants it so.
+    /// Whether an idle connection finds out if the other end still exists. Go sets this, unless the program says no.
     Keepalive(bool),
     /// The time without a sign of life before the first probe: 15 s.
     KeepaliveIdle(u64),

@@ -231,6 +231,7 @@ fn a_program_can_change_the_settings_of_its_sockets() {
         SocketOption::WriteBuffer(65_536),
         SocketOption::NoDelay(false),
         SocketOption::UserTimeout(9 * SECOND),
+        SocketOption::Keepalive(true),
         SocketOption::KeepaliveIdle(SECOND),
         SocketOption::KeepaliveInterval(2 * SECOND),
         SocketOption::KeepaliveCount(2),

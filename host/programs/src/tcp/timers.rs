@@ -76,8 +76,8 @@ pub(super) struct Keepalive {
 }
 
 impl Default for Keepalive {
-    /// Returns what Go sets for each connection.
+    /// Returns the times that Go sets. As on Linux, a program must turn keepalive on.
     fn default() -> Self {
-        Self { is_on: true, idle: 15 * SECOND, interval: 15 * SECOND, count: 9 }
+        Self { is_on: false, idle: 15 * SECOND, interval: 15 * SECOND, count: 9 }
     }
 }

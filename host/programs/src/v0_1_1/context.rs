@@ -188,8 +188,8 @@ impl Machine for Released {
         Some(self)
     }
 
-    fn write(&mut self, _: &mut Files, _: NodeId, _: u64, _: &[u8], clock: &mut Clock) -> Answer {
-        self.before(Effect::Write, clock)
+    fn write(&mut self, _: &mut Files, _: NodeId, _: u64, bytes: &[u8], clock: &mut Clock) -> Answer<usize> {
+        self.before(Effect::Write, clock).map(|()| bytes.len())
     }
 
     fn begin_rename(&mut self, clock: &mut Clock) -> Answer {

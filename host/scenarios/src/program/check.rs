@@ -8,7 +8,7 @@ use raftbox_event::Endpoint;
 use raftbox_observe::logs;
 
 const PROTOCOLS: [&str; 3] = ["etcd", "http", "redis"];
-const FIELDS: [&str; 3] = ["index", "node", "term"];
+const FIELDS: [&str; 4] = ["group", "index", "node", "term"];
 /// The random faults that hit one machine.
 const MACHINE_FAULTS: [&str; 13] = [
     "clock",
@@ -119,6 +119,8 @@ impl Program {
             let fields = rule.split('{').skip(1).filter_map(|rest| Some(rest.split_once('}')?.0));
             let mut words = fields.filter(|field| !field.is_empty() && field.chars().all(char::is_alphabetic));
             let what = match key.as_str() {
+                super::BUILT_IN if matches!(rule.as_str(), "on" | "off") => continue,
+                super::BUILT_IN => format!("built_in is {rule:?}; expected \"on\" or \"off\""),
                 _ if let Some(word) = words.find(|word| !FIELDS.contains(word)) => {
                     unknown("placeholder", word, &FIELDS)
                 }

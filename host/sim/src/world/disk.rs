@@ -11,7 +11,7 @@
 
 use raftbox_abi::boundary::SECTOR;
 pub use raftbox_event::sectors_of;
-use raftbox_event::{NAMES_FILE, Survivor};
+use raftbox_event::{Survivor, SyncScope};
 use raftbox_observe::unsynced::Fate;
 use std::collections::VecDeque;
 use std::sync::Arc;
@@ -154,14 +154,8 @@ struct PendingSync {
     ticket: u64,
     /// The total number of operations that were issued before this sync.
     covers: u64,
-    /// The only file that it covers, in addition to the file of names; `None` for all files.
-    file: Option<u32>,
-}
-
-impl PendingSync {
-    fn covers(&self, operation: Operation) -> bool {
-        self.file.is_none_or(|file| [file, NAMES_FILE].contains(&operation.file))
-    }
+    /// The files that it covers; `None` for all files.
+    file: Option<SyncScope>,
 }
 
 /// The disk of one node.
@@ -183,6 +177,9 @@ pub struct Disk {
     lies: bool,
     /// The number of operations whose sync failed in this boot.
     lost: u64,
+    /// The bytes that a program's failed syncs gave up, each within one block, with its file and offset. Linux keeps them in its page
+    /// cache, so they reach the disk with the next write to their page.
+    given_up: Vec<(u32, u64, Vec<u8>)>,
     fate: Fate,
 }
 
@@ -266,8 +263,9 @@ impl Disk {
 
     /// Gives a file its first content. It is durable, as if it had been there from the start.
     pub fn provide(&mut self, file: u32, bytes: &[u8]) {
-        self.durable.get_mut(file).write(0, bytes);
-        self.current = None;
+        for files in self.current.iter_mut().chain([&mut self.durable]) {
+            files.get_mut(file).write(0, bytes);
+        }
     }
 
     /// Reads from `offset` on; returns how many bytes there were.
@@ -299,12 +297,12 @@ impl Disk {
         self.start_sync(ticket, None)
     }
 
-    /// Starts a sync of one file and of all file names. Returns the number of the sync in this boot, which is also its ticket.
+    /// Starts a sync of a [`SyncScope`]. Returns the number of the sync in this boot, which is also its ticket.
     pub fn sync_file(&mut self, file: u32) -> u64 {
-        self.start_sync(self.syncs_asked, Some(file))
+        self.start_sync(self.syncs_asked, Some(SyncScope::of(file)))
     }
 
-    fn start_sync(&mut self, ticket: u64, file: Option<u32>) -> u64 {
+    fn start_sync(&mut self, ticket: u64, file: Option<SyncScope>) -> u64 {
         let number = self.syncs_asked;
         self.syncs_asked += 1;
         let covers = self.settled + self.operations.len() as u64;
@@ -324,8 +322,8 @@ impl Disk {
         if ok && self.lies {
             return Some(sync.ticket);
         }
-        if sync.file.is_some() {
-            self.settle_file(sync, ok);
+        if let Some(scope) = sync.file {
+            self.settle_file(scope, sync.covers, ok);
         }
         while sync.file.is_none() && self.settled < sync.covers {
             self.settle(ok);
@@ -354,16 +352,75 @@ impl Disk {
     }
 
     /// Like `settle`, for all operations that a sync of one file covers. The others stay in doubt, in their order.
-    fn settle_file(&mut self, sync: PendingSync, ok: bool) {
-        let issued = usize::try_from(sync.covers - self.settled).expect("they are in memory");
+    fn settle_file(&mut self, scope: SyncScope, covers: u64, ok: bool) {
+        let issued = usize::try_from(covers - self.settled).expect("they are in memory");
+        assert!(issued <= self.operations.len(), "a sync covers only operations that were issued");
         for (place, operation) in std::mem::take(&mut self.operations).into_iter().enumerate() {
-            if place < issued && sync.covers(operation) {
+            if place < issued && scope.settles(operation.file, operation.truncates, ok) {
+                self.follow_pages(operation, ok);
                 self.finish(operation, ok);
             } else {
                 self.operations.push_back(operation);
             }
         }
         self.waiting.trim(self.operations.front());
+    }
+
+    /// Keeps the bytes of a write whose sync failed, or saves such bytes in the pages of a write that becomes durable.
+    fn follow_pages(&mut self, operation: Operation, ok: bool) {
+        let (Operation { file, offset, len, truncates, .. }, page) = (operation, BLOCK as u64);
+        if !ok {
+            let (mut at, mut rest) = (offset, self.waiting.of(operation));
+            while let Some(part) = rest.split_off(..rest.len().min(BLOCK - place(at).1)).filter(|part| !part.is_empty())
+            {
+                self.given_up.push((file, at, part.to_vec()));
+                at += part.len() as u64;
+            }
+        } else if truncates {
+            for (_, at, bytes) in self.given_up.iter_mut().filter(|(other, ..)| *other == file) {
+                bytes.truncate(usize::try_from(offset.saturating_sub(*at)).unwrap_or(usize::MAX));
+            }
+        } else if len > 0 {
+            let pages = offset / page..(offset + len as u64).div_ceil(page);
+            let parts = self.given_up.extract_if(.., |(other, at, _)| *other == file && pages.contains(&(*at / page)));
+            for (_, at, bytes) in parts.filter(|(.., bytes)| !bytes.is_empty()) {
+                self.durable.get_mut(file).write(at, &bytes);
+            }
+        }
+    }
+
+    /// A program starts again while its machine is on. Nobody waits for its earlier syncs, and its writes stay in doubt.
+    pub(super) fn restart_program(&mut self) {
+        self.syncs.clear();
+        self.syncs_asked = 0;
+    }
+
+    /// Frees the unsynced data of a removed file, which never reaches the disk. The operations keep their places for a crash.
+    #[cfg(any(test, feature = "wasmtime"))]
+    pub(super) fn drop_unsynced(&mut self, file: u32) {
+        for operation in self.operations.iter_mut().filter(|operation| operation.file == file) {
+            (operation.offset, operation.truncates, operation.len) = (0, false, 0);
+        }
+        if let Some(current) = &mut self.current {
+            *current.get_mut(file) = File::default();
+        }
+        if self.operations.iter().map(|operation| operation.len).sum::<usize>() < self.waiting.bytes.len() / 2 {
+            let mut kept = Waiting::default();
+            for operation in &mut self.operations {
+                let start = kept.end();
+                kept.bytes.extend_from_slice(self.waiting.of(*operation));
+                operation.start = start;
+            }
+            self.waiting = kept;
+        }
+    }
+
+    /// Frees the durable data of files that have no name, also after a crash.
+    #[cfg(any(test, feature = "wasmtime"))]
+    pub(super) fn free(&mut self, is_gone: impl Fn(u32) -> bool) {
+        for files in self.current.iter_mut().chain([&mut self.durable]) {
+            (0..).zip(&mut files.0).filter(|(file, _)| is_gone(*file)).for_each(|(_, file)| *file = File::default());
+        }
     }
 
     /// Recovers from a crash. The surviving sectors of the unsynced operations become durable, in order of issue, and the rest is
@@ -396,6 +453,7 @@ impl Disk {
         }
         self.fate = fate;
         (self.current, self.failed) = (None, false);
+        self.given_up.clear();
         self.syncs.clear();
         self.waiting = Waiting::default();
         (self.settled, self.syncs_asked) = (0, 0);
@@ -413,6 +471,38 @@ fn sectors(offset: u64, len: u64, sector: u32, count: u32) -> (usize, usize) {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use raftbox_event::NAMES_FILE;
+
+    #[test]
+    fn a_write_whose_sync_failed_is_saved_with_the_next_write_to_its_page() {
+        let mut disk = Disk::default();
+        for (offset, bytes, ok) in [(4094, &b"abcd"[..], false), (4098, b"e", true)] {
+            disk.write(1, offset, bytes);
+            let sync = disk.sync_file(1);
+            disk.synced(sync, ok);
+        }
+        assert_eq!(contents(&mut disk, 1)[4094..], *b"abcde");
+        disk.recover(&[]);
+        assert_eq!(contents(&mut disk, 1)[4094..], *b"\0\0cde");
+    }
+
+    #[test]
+    fn removed_files_need_no_memory() {
+        let mut disk = Disk::default();
+        disk.write(1, 0, b"kept");
+        for file in 2..100 {
+            disk.write(file, 0, &[7; 10_000]);
+            if file % 2 == 0 {
+                let sync = disk.sync_file(file);
+                disk.synced(sync, true);
+            }
+            disk.drop_unsynced(file);
+            disk.free(|other| other == file);
+            assert!(disk.size() < 100, "{} bytes after file {file}", disk.size());
+        }
+        disk.recover(&[0, 1].map(|operation| Survivor { operation, sector: 0, count: 20 }));
+        assert_eq!((contents(&mut disk, 1), contents(&mut disk, 3)), (b"kept".to_vec(), Vec::new()));
+    }
 
     fn contents(disk: &mut Disk, file: u32) -> Vec<u8> {
         let mut bytes = vec![0xee; 10_000];

@@ -6,7 +6,7 @@
 use super::turn::Turn;
 use crate::engine::Stop;
 use raftbox_abi::boundary::status;
-use raftbox_event::{Connection, DATAGRAM, Decision, Effect, Endpoint, NAMES_FILE, NodeId, SERVERS_MAX};
+use raftbox_event::{Connection, DATAGRAM, Decision, Effect, Endpoint, NAMES_FILE, NodeId, SERVERS_MAX, SyncScope};
 
 const ZEROS: [u8; 4096] = [0; 4096];
 
@@ -97,15 +97,36 @@ impl Turn {
         }
     }
 
+    /// Writes the part of a failed write that still had room.
+    pub fn write_part(&mut self, file: u32, offset: u64, bytes: &[u8]) -> Result<(), Stop> {
+        self.write(file, offset, offset, bytes)
+    }
+
+    /// Whether any write is not durable yet.
+    pub fn has_unsynced(&mut self) -> bool {
+        self.context().disk.unsynced().0 > 0
+    }
+
+    /// Frees the unsynced data of a removed file.
+    pub fn drop_unsynced(&mut self, file: u32) {
+        self.context().disk.drop_unsynced(file);
+    }
+
+    /// Frees the files that no crash can bring back.
+    pub fn free_files(&mut self, is_gone: &dyn Fn(u32) -> bool) {
+        self.context().disk.free(is_gone);
+    }
+
     /// Appends to the file with all names. It has room for them also on a full disk.
     pub fn write_names(&mut self, offset: u64, bytes: &[u8]) -> Result<(), Stop> {
         self.write(NAMES_FILE, offset, offset, bytes)
     }
 
-    /// Sets the length of a file.
-    pub fn truncate_file(&mut self, file: u32, len: u64) -> Result<Written, Stop> {
-        if let Err(failed) = self.place(None) {
-            return Ok(failed);
+    /// Sets the length of a file. A file can shrink on a full disk.
+    pub fn truncate_file(&mut self, file: u32, len: u64, grows: bool) -> Result<Written, Stop> {
+        match self.place(None) {
+            Err(failed) if grows || failed != Written::Full => return Ok(failed),
+            _ => {}
         }
         let node = self.node();
         self.context().disk.truncate(file, len);
@@ -113,9 +134,9 @@ impl Turn {
         Ok(Written::Done)
     }
 
-    /// Asks for the durability of a file and of all names. Returns the number that the answer has.
-    pub fn sync_file(&mut self, file: u32) -> Result<u64, Stop> {
-        let node = self.node();
+    /// Asks for the durability of some data. Returns the number that the answer has.
+    pub fn sync_file(&mut self, scope: SyncScope) -> Result<u64, Stop> {
+        let (node, file) = (self.node(), scope.number());
         let sync = self.context().disk.sync_file(file);
         self.effect(&Effect::SyncFile { node, sync, file })?;
         Ok(sync)

@@ -222,6 +222,12 @@ impl Turn {
         context
     }
 
+    /// Ends a turn whose engine has failed.
+    #[cold]
+    pub(super) fn abandon(&mut self) -> Option<Box<NodeContext>> {
+        self.context.is_some().then(|| self.end())
+    }
+
     #[inline]
     pub(super) fn context(&mut self) -> &mut NodeContext {
         self.context.as_mut().expect("imports are served within a turn only")

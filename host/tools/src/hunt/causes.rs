@@ -6,7 +6,7 @@
 
 use super::Broken;
 use raftbox_check::LINEARIZABILITY;
-use raftbox_check::programs::{ELECTION_SAFETY, PROGRAMS, parts};
+use raftbox_check::programs::{ELECTION_SAFETY, PROGRAMS, WITH_POSIX, parts};
 use serde::{Deserialize, Serialize};
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -60,6 +60,10 @@ impl Tested {
 #[doc(hidden)]
 #[must_use]
 pub fn key(property: &str, what: &str) -> String {
+    let what = what.strip_suffix(WITH_POSIX).unwrap_or(what);
+    // The operations around a wrong answer differ in each run, so only its kind counts.
+    let answer = what.split_once(", but no order").filter(|_| property == LINEARIZABILITY);
+    let what = answer.map_or(what, |(answer, _)| answer.split_once(" of ").map_or(answer, |(kind, _)| kind));
     let (_, test, what) = if property == PROGRAMS { parts(what) } else { ("", None, what) };
     format!("{property} {} {}", test.unwrap_or_default(), shape(what))
 }

@@ -10,45 +10,57 @@ use std::collections::{BTreeMap, BTreeSet};
 /// The lines of one cluster or test in all ledgers.
 #[derive(Default)]
 pub struct Merged<'a> {
-    /// The description of its last search, as if one machine had run it.
+    /// The description of its searches, as if one machine had run them.
     pub about: About,
-    /// The number of shards of that search.
-    shards: u64,
+    /// The first seed, the end of the seeds and the number of shards in the last search of each ledger.
+    searches: BTreeSet<(u64, u64, u64)>,
     /// The last line of each seed.
     lines: BTreeMap<u64, &'a str>,
     /// A line has only what its machine had not covered before, so all lines count.
     coverage: Coverage,
 }
 
-/// Reads ledgers, each with its name. Of each plan, only the build that a ledger has last counts.
+/// Reads ledgers, each with its name. Of each command, only the search that a ledger has last counts.
 ///
 /// # Errors
 /// If a line is no entry, or the ledgers have different builds of a plan, or no search at all.
 pub fn read<'a>(ledgers: &'a [(String, String)]) -> Result<Vec<Merged<'a>>, Error> {
     let mut runs: BTreeMap<String, Merged<'a>> = BTreeMap::new();
-    // The run of each plan and name, with a ledger that has it.
+    // The run of each command, and of each plan and name, with a ledger that has it.
     let mut current: BTreeMap<(String, String), (String, &str)> = BTreeMap::new();
     for (file, text) in ledgers {
         let mut last = BTreeMap::new();
         for line in lines::<Line>(text) {
             let (text, Line { entry, search, covered, .. }) =
-                line.map_err(|line| wrong(format!("{file}:{line}: this line is not a ledger entry; remove it")))?;
+                line.map_err(|line| match lines::<Line>(text).any(|line| line.is_ok()) {
+                    true => wrong(format!("{file}:{line}: this line is not a ledger entry; remove it")),
+                    false => wrong(format!("{file}: this is not a ledger; expected a file that --ledger wrote")),
+                })?;
             let merged = runs.entry(entry.run.clone()).or_default();
             merged.lines.insert(entry.seed, text);
             covered.into_iter().for_each(|covered| merged.coverage.merge(&Coverage::of(entry.seed, covered)));
-            if let Some(about) = search {
-                last.insert((about.scenario.0.clone(), plan_of(&entry.run).to_owned()), entry.run);
-                (merged.shards, merged.about) = (about.shard.1, About { shard: (1, 1), ..about });
-            }
+            last.extend(search.map(|about| {
+                (about.command.as_ref().map_or_else(|| about.name.clone(), |words| words.concat()), (entry.run, about))
+            }));
         }
-        for (plan, run) in last {
-            if let Some((_, other)) = current.insert(plan, (run.clone(), file)).filter(|(other, _)| *other != run) {
-                let remedy = "run the shards of the older one again, and build only once, with --pack";
-                return Err(wrong(format!(
-                    "{other} and {file} have different builds of {}; {remedy}",
-                    runs[&run].about.name
-                )));
+        for (command, (run, about)) in last {
+            for key in [(command, String::new()), (about.scenario.0.clone(), plan_of(&run).to_owned())] {
+                if let Some((_, other)) =
+                    current.insert(key, (run.clone(), file)).filter(|(other, at)| *other != run && at != file)
+                {
+                    let remedy = "run the shards of the older one again, and build only once, with --pack";
+                    return Err(wrong(format!(
+                        "{other} and {file} have different versions of {}; {remedy}",
+                        about.name
+                    )));
+                }
             }
+            let merged = runs.entry(run).or_default();
+            merged.searches.insert((about.seeds.start, about.seeds.end.max(about.seeds.start), about.shard.1.max(1)));
+            let (starts, ends) =
+                (merged.searches.iter().map(|search| search.0), merged.searches.iter().map(|search| search.1));
+            let seeds = starts.min().unwrap_or_default()..ends.max().unwrap_or_default();
+            merged.about = About { shard: (1, 1), seeds, ..about };
         }
     }
     let mut found: Vec<Merged<'a>> = current.into_values().filter_map(|(run, _)| runs.remove(&run)).collect();
@@ -57,44 +69,52 @@ pub fn read<'a>(ledgers: &'a [(String, String)]) -> Result<Vec<Merged<'a>>, Erro
         (false, _) => Ok(found),
         (true, true) => Err(wrong("these ledgers have no seed")),
         (true, false) => Err(wrong(
-            "raftbox 0.1.2 or older wrote these ledgers, so they do not say what ran; \
+            "these ledgers do not say what ran: raftbox 0.1.2 or older wrote them, or their first lines are missing; \
              join them with `cat`, and give the result to the same command with --ledger",
         )),
     }
 }
 
 impl Merged<'_> {
-    /// Returns the shards that lack seeds, each with the number of those that it has.
-    fn short(&self) -> BTreeMap<u64, u64> {
-        let (seeds, shards) = (&self.about.seeds, self.shards.max(1));
-        let all = seeds.end.saturating_sub(seeds.start);
-        let mut counts: BTreeMap<u64, u64> = (1..=shards.min(all)).map(|shard| (shard, 0)).collect();
-        for seed in self.lines.keys().filter(|seed| seeds.contains(seed)) {
-            *counts.entry((seed - seeds.start) % shards + 1).or_default() += 1;
+    /// Returns the flags of each shard that must run again.
+    #[must_use]
+    pub fn unfinished(&self) -> Vec<String> {
+        let mut flags = Vec::new();
+        for &(start, end, shards) in &self.searches {
+            let all = end - start;
+            let mut counts: BTreeMap<u64, u64> = (1..=shards.min(all)).map(|shard| (shard, 0)).collect();
+            for (seed, _) in self.lines.range(start..end) {
+                *counts.entry((seed - start) % shards + 1).or_default() += 1;
+            }
+            counts.retain(|shard, count| {
+                *count == 0 || !self.about.has_budget && *count < (all - (shard - 1)).div_ceil(shards)
+            });
+            let seeds = if self.searches.len() > 1 { format!("--seeds {start}..{end} ") } else { String::new() };
+            flags.extend(counts.into_keys().map(|shard| format!("{seeds}--shard {shard}/{shards}")));
         }
-        counts.retain(|shard, count| *count < (all - (shard - 1)).div_ceil(shards));
-        counts
+        flags
     }
 
-    /// Returns the shards that must run again, and the number of all shards.
-    #[must_use]
-    pub fn unfinished(&self) -> (BTreeSet<u64>, u64) {
-        let must_run = |(_, count): &(u64, u64)| *count == 0 || !self.about.has_budget;
-        (self.short().into_iter().filter(must_run).map(|(shard, _)| shard).collect(), self.shards)
+    /// Returns the number of seeds that a search wants, or that ran.
+    fn wanted(&self) -> u64 {
+        let (mut count, mut reached) = (0, 0);
+        for &(start, end, _) in &self.searches {
+            (count, reached) = (count + end.saturating_sub(start.max(reached)), end.max(reached));
+        }
+        let is_other = |seed: &&u64| !self.searches.iter().any(|(start, end, _)| (start..end).contains(seed));
+        count + self.lines.keys().filter(is_other).count() as u64
     }
 
     /// Shows the failures to an observer in the order of their seeds, and returns the summary.
     pub fn follow(&self, observer: &mut dyn Observer) -> Summary {
-        let seeds = &self.about.seeds;
-        let others = self.lines.keys().filter(|seed| !seeds.contains(seed)).count() as u64;
-        let mut summary = Summary::new(self.about.clone(), seeds.end.saturating_sub(seeds.start) + others);
+        let mut summary = Summary::new(self.about.clone(), self.wanted());
         for text in self.lines.values() {
             let outcome = serde_json::from_str::<Line>(text).expect("it was read before").outcome();
             summary.count(&outcome);
             summary.report(outcome.seed, &outcome.broken, observer);
         }
         summary.tally.coverage = self.coverage.clone();
-        summary.stopped = (summary.seeds < summary.wanted).then(|| match self.unfinished().0.is_empty() {
+        summary.stopped = (summary.seeds < summary.wanted).then(|| match self.unfinished().is_empty() {
             _ if self.about.fails_fast && !summary.is_well() => Stop::FailFast,
             true => Stop::Budget,
             false => Stop::Incomplete,

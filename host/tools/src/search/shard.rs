@@ -24,7 +24,10 @@ fn find(variable: &dyn Fn(&str) -> Option<u64>) -> Option<(&'static str, Result<
             let is_regular = max?.checked_sub(min)? / step == count?.checked_sub(1)?;
             Some(counted(id.checked_sub(min)? / step, count)).filter(|_| is_regular)
         };
-        return Some(("a Slurm array", regular().unwrap_or_else(|| Err("its numbers have gaps".into()))));
+        return Some((
+            "a Slurm array",
+            regular().unwrap_or_else(|| Err("its numbers have gaps, or its first and last one are unknown".into())),
+        ));
     }
     if let Some(index) = variable("AWS_BATCH_JOB_ARRAY_INDEX") {
         return Some(("an AWS Batch array", counted(index, variable("AWS_BATCH_JOB_ARRAY_SIZE").or(variable(SHARDS)))));
@@ -42,7 +45,7 @@ pub fn of_this_process(seeds: &Range<u64>, notes: &mut dyn Write) -> (u64, u64) 
         Ok((index, count)) => {
             writeln!(notes, "note: this is task {index} of {count} in {scheduler}, so it runs that shard")
         }
-        Err(why) => writeln!(notes, "warning: this task of {scheduler} runs all seeds: {why}, or pass --shard I/N"),
+        Err(why) => writeln!(notes, "warning: this task of {scheduler} runs all seeds: {why}. Pass --shard I/N"),
     });
     shard.unwrap_or((1, 1))
 }

@@ -80,6 +80,7 @@ fn a_reboot_is_noticed_by_writers_at_once_and_by_readers_after_15_seconds() {
     assert_eq!(network.read(1, client), failed(Errno::Reset));
 
     let [_, client, _] = network.connect();
+    network.machines[1].set(client, SocketOption::Keepalive(true)).unwrap();
     network.reboot_server();
     network.run(14 * SECOND);
     assert!(!network.machines[1].is_readable(client));
@@ -87,7 +88,6 @@ fn a_reboot_is_noticed_by_writers_at_once_and_by_readers_after_15_seconds() {
     assert_eq!(network.read(1, client), failed(Errno::Reset));
 
     let [_, client, _] = network.connect();
-    network.machines[1].set(client, SocketOption::Keepalive(false)).unwrap();
     network.reboot_server();
     network.run(60 * MINUTE);
     assert!(!network.machines[1].is_readable(client));
@@ -96,7 +96,9 @@ fn a_reboot_is_noticed_by_writers_at_once_and_by_readers_after_15_seconds() {
 #[test]
 fn an_idle_connection_notices_a_vanished_machine_after_150_seconds() {
     let mut network = Network::new(1);
-    let [_, client, _] = network.connect();
+    let [_, client, server] = network.connect();
+    network.machines[0].set(server, SocketOption::Keepalive(true)).unwrap();
+    network.machines[1].set(client, SocketOption::Keepalive(true)).unwrap();
     network.log.clear();
     network.run(151 * SECOND);
     assert_eq!(network.texts().len(), 20, "only one end probes");

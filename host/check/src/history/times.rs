@@ -1,0 +1,118 @@
+//! Puts the entries of a history in the order of their times, for example after the logs of several clients were joined.
+
+use super::entry::{Entry, Kind};
+use super::form::Form;
+use raftbox_event::sorted::SharedSort as _;
+use std::collections::BTreeMap;
+
+/// A time in any unit: its whole part, and 18 decimals.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub(super) struct Time(u128, u64);
+
+impl Time {
+    /// Reads a number from 0, or a time of UTC such as `2026-01-01T10:00:00.25Z`.
+    pub(super) fn of(form: &Form<'_>) -> Option<Self> {
+        let text = match form {
+            Form::Number(number) => number.to_string(),
+            Form::Text(text) => {
+                text.strip_suffix('Z').or(text.strip_suffix("+00:00"))?.replace(['-', ':', 'T', ' '], "")
+            }
+            _ => return None,
+        };
+        let (whole, part) = text.split_once('.').unwrap_or((&text, ""));
+        Some(Self(whole.parse().ok()?, format!("{part:0<18.18}").parse().ok()?))
+    }
+}
+
+/// The order in which the entries of a text were read.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+#[non_exhaustive]
+pub enum Order {
+    /// That of the text. No time contradicts it, or the entries have an `index` that rises.
+    #[default]
+    AsWritten,
+    /// That of their times, which differs from the text from this line on.
+    ByTime(u64),
+    /// That of the text, although a time goes back in this line. Some entries have no time, or the times of one process go back.
+    Doubtful(u64),
+}
+
+/// Sorts entries by their times if they are not in that order, and can be.
+pub(super) fn order(entries: &mut Vec<Entry<'_>>) -> Order {
+    let timed: Vec<&Entry<'_>> = entries.iter().filter(|entry| entry.time.is_some()).collect();
+    let Some(line) = timed.windows(2).find(|two| two[1].time < two[0].time).map(|two| two[1].line) else {
+        return Order::AsWritten;
+    };
+    if entries.is_sorted_by(|one, next| one.index.is_some() && one.index < next.index) {
+        return Order::AsWritten;
+    }
+    let mut last = BTreeMap::new();
+    if !entries.iter().all(|entry| entry.time.is_some() && last.insert(&entry.process, entry.time) <= Some(entry.time))
+    {
+        return Order::Doubtful(line);
+    }
+    sort(entries);
+    Order::ByTime(line)
+}
+
+/// Sorts entries by their times. Operations that touch in time overlap, unless they belong to one process.
+pub(super) fn sort(entries: &mut Vec<Entry<'_>>) {
+    let mut ranks = BTreeMap::new();
+    let mut key = |(place, entry): (usize, &Entry<'_>)| {
+        let rank: &mut u64 = ranks.entry((entry.process.to_string(), entry.time)).or_default();
+        // Requests have even ranks, and answers odd ones.
+        *rank += u64::from(rank.is_multiple_of(2) != (entry.kind == Kind::Invoke));
+        (entry.time, *rank, place)
+    };
+    let mut keys: Vec<_> = entries.iter().enumerate().map(&mut key).collect();
+    keys.shared_sort();
+    let mut old: Vec<_> = entries.drain(..).map(Some).collect();
+    entries.extend(keys.into_iter().filter_map(|(.., place)| old[place].take()));
+}
+
+#[cfg(test)]
+mod tests {
+    use super::Order;
+    use crate::history::edn::{parse, parse_by_time};
+    use crate::history::linearizability::{Options, Verdict, check};
+
+    /// One client writes 1 and reads it at 50. Another one writes 2 from `start` to `end`.
+    fn joined(start: &str, end: &str, time: impl Fn(&str) -> String) -> (bool, Order) {
+        let entries = [(1, "invoke", "write", 1, "10"), (1, "ok", "write", 1, "20"), (1, "invoke", "read", 1, "50")];
+        let later = [(1, "ok", "read", 1, "55"), (0, "invoke", "write", 2, start), (0, "ok", "write", 2, end)];
+        let line = |(process, kind, f, value, at)| {
+            format!("{{\"process\":{process},\"type\":\"{kind}\",\"f\":\"{f}\",\"value\":{value},{}}}\n", time(at))
+        };
+        let recorded = parse_by_time(&entries.into_iter().chain(later).map(line).collect::<String>()).unwrap();
+        (check(&recorded.history, Options::default()).verdict == Verdict::Linearizable, recorded.order())
+    }
+
+    #[test]
+    fn joined_logs_are_judged_by_their_times() {
+        let number = |at: &str| format!("\"time\":{at}");
+        let date = |at: &str| format!("\"time\":\"2026-01-01T10:00:{at}Z\"");
+        assert_eq!(joined("30", "49.5", number), (false, Order::ByTime(5)));
+        assert_eq!(joined("30", "49.5", date), (false, Order::ByTime(5)));
+        assert_eq!(joined("30", "50", number), (true, Order::ByTime(5)), "they touch, so they overlap");
+        assert_eq!(joined("56", "57", number), (true, Order::AsWritten));
+        assert_eq!(joined("40", "30", number), (true, Order::Doubtful(5)));
+    }
+
+    #[test]
+    fn operations_of_porcupine_are_read_in_the_order_of_their_times() {
+        for (get, put, read, is_linearizable) in
+            [("\"read\"", "\"Write\"", 1, false), ("0", "1", 1, false), ("0", "1", 2, true)]
+        {
+            let text = format!(
+                r#"[{{"ClientId":0,"Input":{{"Op":{get},"Key":"x"}},"Call":50,"Output":{{"Value":{read}}},"Return":60}},
+                {{"ClientId":0,"Input":{{"Op":{put},"Key":"x","Value":1}},"Call":10,"Output":null,"Return":20}},
+                {{"ClientId":0,"Input":{{"Op":{put},"Key":"x","Value":2}},"Call":30,"Output":{{}},"Return":40}}]"#
+            );
+            let recorded = parse(&text).unwrap();
+            assert_eq!(check(&recorded.history, Options::default()).verdict == Verdict::Linearizable, is_linearizable);
+            assert_eq!([1, 6].map(|place| recorded.line(place)), [Some(2), Some(1)]);
+        }
+        let wrong = parse(r#"{"Input":{"Op":0},"Call":5,"Return":4}"#).unwrap_err();
+        assert!(wrong.what.contains("Return is not less"), "{wrong:?}");
+    }
+}

@@ -1,0 +1,62 @@
+//! The data that a program's sync makes durable.
+
+use crate::NAMES_FILE;
+use std::fmt;
+
+/// The number in an [`Effect::SyncFile`](crate::Effect::SyncFile): a file, and in the highest bits whether the sync covers names.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct SyncScope(u32);
+
+/// The sync covers no names.
+const ALONE: u32 = 1 << 31;
+/// Its machine keeps only the names that POSIX promises.
+const POSIX: u32 = 1 << 30;
+
+impl SyncScope {
+    /// Returns the scope that a number stands for. The number of a file stands for this file and all names.
+    #[must_use]
+    pub fn of(number: u32) -> Self {
+        Self(number)
+    }
+
+    /// Returns the scope of a file without any names. `is_posix` says that ext4 might have covered them.
+    #[must_use]
+    pub fn alone(file: u32, is_posix: bool) -> Self {
+        Self(file | ALONE | if is_posix { POSIX } else { 0 })
+    }
+
+    /// Returns its number.
+    #[must_use]
+    pub fn number(self) -> u32 {
+        self.0
+    }
+
+    /// Whether the sync leaves out names that ext4 might have covered.
+    #[must_use]
+    pub fn is_posix(self) -> bool {
+        self.0 & POSIX != 0
+    }
+
+    /// Whether an operation on a file is no longer in doubt after the answer to the sync.
+    ///
+    /// A failed sync loses written data. It does not lose names and lengths, which a file system keeps in its journal.
+    #[must_use]
+    pub fn settles(self, file: u32, truncates: bool, succeeds: bool) -> bool {
+        match file {
+            NAMES_FILE => succeeds && self.0 & ALONE == 0,
+            _ => file == self.0 & !(ALONE | POSIX) && (succeeds || !truncates),
+        }
+    }
+}
+
+impl fmt::Display for SyncScope {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match (self.0 & !(ALONE | POSIX), self.0 & ALONE == 0) {
+            (NAMES_FILE, true) => f.write_str("all names"),
+            (NAMES_FILE, false) => f.write_str("a file or folder without changes"),
+            (file, true) => write!(f, "file {file} and all names"),
+            (file, false) => write!(f, "file {file}"),
+        }
+    }
+}

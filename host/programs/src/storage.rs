@@ -1,0 +1,225 @@
+//! The disk of a machine, below the files that a program has in memory: its space, and the names that a sync makes durable.
+//!
+//! All changes of names are lines of one [journal](Journal), which becomes durable in order. A sync covers either all of it or none:
+//!
+//! | sync of | as ext4 | as POSIX promises |
+//! |---|---|---|
+//! | a folder | covers it | covers it if a name in this folder is not durable |
+//! | a file | covers it if the file has changed, or was created or renamed | covers it only for new rights |
+
+use crate::clock::START;
+use crate::errno::{Answer, Errno};
+use crate::files::{Files, Journal, Kind, NodeId, ROOT, Rename};
+use raftbox_event::{NAMES_FILE, SyncScope};
+use raftbox_sim::world::program::Written;
+use raftbox_sim::world::turn::Turn;
+use std::collections::{BTreeMap, BTreeSet};
+
+/// The settings of a disk.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct Rules {
+    /// Whether names are only as durable as POSIX promises.
+    pub(crate) is_posix: bool,
+    /// The most bytes of all files that the machine has written to.
+    pub(crate) size: u64,
+}
+
+/// The disk of a machine. Changes have numbers, from 1.
+pub(crate) struct Storage {
+    rules: Rules,
+    journal: Journal,
+    /// The number of the last change.
+    changes: u64,
+    /// The last change that a sync of each file or folder must cover.
+    changed: BTreeMap<NodeId, u64>,
+    /// The last change that every sync must cover, because its place is unknown.
+    anywhere: u64,
+    /// The last change that is durable.
+    durable: u64,
+    /// The syncs that cover the journal and have no answer yet, each with its last change.
+    covering: BTreeMap<u64, u64>,
+    /// The removed files that a crash can still bring back, each with a change after its removal.
+    removed: BTreeMap<u32, u64>,
+    /// The bytes of all files.
+    used: u64,
+    /// Whether the last write found the disk full.
+    is_full: bool,
+}
+
+impl Storage {
+    /// Reads the disk after a boot into the files of the program.
+    pub(crate) fn open(turn: &mut Turn, files: &mut Files, rules: Rules) -> Self {
+        let journal = Journal::read(turn.boot(), &turn.read_file(NAMES_FILE), files, START);
+        // An earlier program on this machine can have left changes that are not durable.
+        let (changes, last) = (u64::from(turn.has_unsynced()), journal.last_file());
+        let removed: BTreeMap<u32, u64> = files.take_freed().into_iter().map(|(file, _)| (file, changes)).collect();
+        // A file whose name was lost leaves its number to a new one.
+        turn.free_files(&|file| file > last || (changes == 0 && removed.contains_key(&file)));
+        let mut used = 0;
+        for (node, file) in files.on_disk() {
+            files.load(node, turn.read_file(file));
+            used += files.size(node);
+        }
+        let (changed, covering) = (BTreeMap::new(), BTreeMap::new());
+        Self {
+            rules,
+            journal,
+            changes,
+            changed,
+            anywhere: changes,
+            durable: 0,
+            covering,
+            removed,
+            used,
+            is_full: false,
+        }
+    }
+
+    /// Notes a change that a sync of this file or folder must cover.
+    fn change(&mut self, node: NodeId) {
+        self.changes += 1;
+        self.changed.insert(node, self.changes);
+    }
+
+    /// Returns the number of a file on the disk. A file that the machine had from the start gets one when it first changes.
+    fn disk_file(&mut self, turn: &mut Turn, files: &mut Files, node: NodeId) -> Answer<u32> {
+        if let Some(file) = files.disk_file(node) {
+            return Ok(file);
+        }
+        let file = self.journal.new_file();
+        turn.provide_file(file, files.bytes(node)?);
+        files.set_disk_file(node, file);
+        self.used += files.size(node);
+        if let Some(path) = files.path_to(node) {
+            // Its name is old, so a sync of the file alone must keep the new data.
+            self.change(node);
+            self.record(turn, &Rename::File(path, file))?;
+        }
+        Ok(file)
+    }
+
+    fn record(&mut self, turn: &mut Turn, change: &Rename) -> Answer {
+        let (at, line) = self.journal.line(change);
+        Ok(turn.write_names(at, &line)?)
+    }
+
+    /// Frees the space of the files that have lost their last name and descriptor.
+    fn free(&mut self, turn: &mut Turn, files: &mut Files) {
+        for (file, size) in files.take_freed() {
+            turn.drop_unsynced(file);
+            self.removed.insert(file, self.changes);
+            self.used = self.used.checked_sub(size).expect("each byte of a file was counted");
+        }
+    }
+
+    /// Prepares a change of a file. Returns its number, and the largest size that it can have.
+    fn prepare(&mut self, turn: &mut Turn, files: &mut Files, node: NodeId, end: u64) -> Answer<(u32, u64)> {
+        files.check_size(node, end)?;
+        self.free(turn, files);
+        let file = self.disk_file(turn, files, node)?;
+        if !self.rules.is_posix {
+            self.change(node);
+        }
+        Ok((file, files.size(node) + self.rules.size.saturating_sub(self.used)))
+    }
+
+    /// Writes to a file. Returns the number of bytes that had room.
+    pub(crate) fn write(
+        &mut self,
+        turn: &mut Turn,
+        files: &mut Files,
+        node: NodeId,
+        at: u64,
+        bytes: &[u8],
+    ) -> Answer<usize> {
+        let (file, most) = self.prepare(turn, files, node, at.saturating_add(bytes.len() as u64))?;
+        let bytes = match usize::try_from(most.saturating_sub(at)).unwrap_or(usize::MAX) {
+            0 if !bytes.is_empty() => return Err(Errno::NoSpace.into()),
+            room => &bytes[..room.min(bytes.len())],
+        };
+        let written = turn.write_file(file, at, bytes)?;
+        let was_full = std::mem::replace(&mut self.is_full, written == Written::Full);
+        let count = match written {
+            // The write that fills a disk is short, and the next one fails.
+            Written::Full if !was_full && bytes.len() > 1 => {
+                turn.write_part(file, at, &bytes[..bytes.len() / 2])?;
+                bytes.len() / 2
+            }
+            _ => answer(written).map(|()| bytes.len())?,
+        };
+        self.used += (at + count as u64).saturating_sub(files.size(node));
+        Ok(count)
+    }
+
+    /// Sets the length of a file.
+    pub(crate) fn resize(&mut self, turn: &mut Turn, files: &mut Files, node: NodeId, len: u64) -> Answer {
+        let (file, most) = self.prepare(turn, files, node, len)?;
+        if len > most {
+            return Err(Errno::NoSpace.into());
+        }
+        answer(turn.truncate_file(file, len, len > files.size(node))?)?;
+        self.used = self.used + len - files.size(node);
+        Ok(())
+    }
+
+    /// Records a change of names that has happened in memory.
+    pub(crate) fn renamed(&mut self, turn: &mut Turn, files: &mut Files, mut change: Rename) -> Answer {
+        if let Rename::File(path, file) = &mut change {
+            *file = self.journal.new_file();
+            let node = files.find(ROOT, path, false)?.node()?;
+            files.set_disk_file(node, *file);
+        }
+        let is_mode = matches!(change, Rename::Mode(..));
+        for path in change.paths() {
+            match files.find(ROOT, path, false) {
+                Ok(place) => {
+                    self.change(place.folder);
+                    place
+                        .node
+                        .filter(|_| is_mode || !self.rules.is_posix)
+                        .into_iter()
+                        .for_each(|node| self.change(node));
+                }
+                // The program has no right to search the path.
+                Err(_) => (self.changes, self.anywhere) = (self.changes + 1, self.changes + 1),
+            }
+        }
+        self.free(turn, files);
+        self.record(turn, &change)
+    }
+
+    /// Begins to make a file or a folder durable. Returns the number of the answer.
+    pub(crate) fn sync(&mut self, turn: &mut Turn, files: &mut Files, node: NodeId) -> Answer<u64> {
+        self.free(turn, files);
+        let (file, is_posix) = (files.disk_file(node).unwrap_or(NAMES_FILE), self.rules.is_posix);
+        let is_folder = matches!(files.node(node).kind, Kind::Folder { .. });
+        let last = self.changed.get(&node).map_or(self.anywhere, |last| self.anywhere.max(*last));
+        if last <= self.durable && (is_posix || !is_folder) {
+            return Ok(turn.sync_file(SyncScope::alone(file, is_posix))?);
+        }
+        let number = turn.sync_file(SyncScope::of(file))?;
+        self.covering.insert(number, self.changes);
+        Ok(number)
+    }
+
+    /// Takes the answer to a sync.
+    pub(crate) fn synced(&mut self, turn: &mut Turn, number: u64, succeeds: bool) {
+        let Some(last) = self.covering.remove(&number).filter(|_| succeeds) else { return };
+        assert!(last >= self.durable, "a disk answers its syncs in order");
+        self.durable = last;
+        self.changed.retain(|_, change| *change > last);
+        let gone: BTreeSet<u32> =
+            self.removed.extract_if(.., |_, change| *change <= last).map(|(file, _)| file).collect();
+        if !gone.is_empty() {
+            turn.free_files(&|file| gone.contains(&file));
+        }
+    }
+}
+
+fn answer(written: Written) -> Answer {
+    match written {
+        Written::Done => Ok(()),
+        Written::Failed => Err(Errno::Io.into()),
+        Written::Full => Err(Errno::NoSpace.into()),
+    }
+}

@@ -1,0 +1,69 @@
+//! The rules for logs read the forms that real servers print.
+
+use crate::folder::Folder;
+use raftbox_test_support::wasi::{HEAD, with_file};
+
+/// Runs two servers that print these lines, with more keys for `[program]`. Returns the output and the exit code.
+fn run(lines: [&str; 2], keys: &str) -> (String, u8) {
+    let folder = Folder::new();
+    let prints = "(i32.store (i32.const 0) (i32.const 4096)) (i32.store (i32.const 4) (i32.const 4096))
+        (drop (call $read (local.get $fd) (i32.const 0) (i32.const 1) (i32.const 8)))
+        (call $print (i32.const 4096) (i32.load (i32.const 8))) (loop (call $sleep (i64.const 1000000000)) (br 0))";
+    folder.write("1.wasm", wat::parse_str(format!("(module {HEAD} {})", with_file("lines", 0, prints))).unwrap());
+    (1..).zip(lines).for_each(|(node, lines)| folder.write(&format!("{node}.txt"), format!("{lines}\n")));
+    folder.write("c.toml", format!("nodes = 2\n[program]\nwasm = '1.wasm'\nfiles.'/lines' = '{{node}}.txt'\n{keys}"));
+    folder.command("run @c.toml --quiet")
+}
+
+#[test]
+fn two_leaders_of_a_term_are_found_in_each_form() {
+    for (line, keys) in [
+        (r#"{"@level":"info","@message":"election won","@module":"raft","tally":2,"term":2}"#, ""),
+        ("[INFO]  nodeN: election won: term=2 tally=2", ""),
+        ("[INFO]  shard7.raft: election won: term=2 tally=2", ""),
+        ("raft2026/01/01 00:00:01 INFO: N became leader at term 2", ""),
+        ("elected \u{1b}[3mterm\u{1b}[0m\u{1b}[2m=\u{1b}[0m2", "log.leader = 'elected term={term}'"),
+        (r#"{"msg": "I lead", "range": "r1", "term": 2}"#, "log.leader = 'msg=I lead range={group} term={term}'"),
+    ] {
+        let of = |node: &str, term: &str| {
+            line.replace("N became", &format!("{node} became"))
+                .replace("nodeN", &format!("node{node}"))
+                .replace("term 2", &format!("term {term}"))
+        };
+        let (said, code) = run([&of("1", "2"), &of("2", "2")], keys);
+        assert!(
+            code == 1 && said.contains("S1 and S2 both led term 2") || said.contains("S2 and S1 both led term 2"),
+            "{line}: {said}"
+        );
+        assert_eq!(run([&of("1", "2"), "a follower"], keys).1, 0, "{line}");
+    }
+}
+
+#[test]
+fn leaders_of_different_groups_are_no_violation() {
+    let two_groups = "raft2026 newRaft 1 [peers: [], commit: 0]\nraft2026 newRaft 1 [peers: [], commit: 0]\nraft2026 1 became leader at term 2";
+    let won = "raft: election won: term=2 tally=2";
+    for (lines, keys) in [
+        (["shard1.raft: election won: term=2 tally=2", "shard2.raft: election won: term=2 tally=2"], ""),
+        (["I lead r1 in 2", "I lead r2 in 2"], "log.leader = 'I lead {group} in {term}'"),
+        ([two_groups, two_groups], ""),
+        ([won, won], "log.built_in = 'off'"),
+    ] {
+        let (said, code) = run(lines, keys);
+        assert_eq!(code, 0, "{said}");
+    }
+    let groups = |first, second| {
+        format!("RAFT [a - one] Switching to {first} state\nRAFT [a - two] Switching to {second} state")
+    };
+    let client = "[client]\nwasm = '1.wasm'\nfiles.'/lines' = '1.txt'";
+    assert!(!run([&groups("leader", "follower"), &groups("follower", "follower")], client).0.contains("✗ liveness"));
+    assert!(run([&groups("follower", "follower"), &groups("follower", "follower")], client).0.contains("✗ liveness"));
+}
+
+#[test]
+fn a_rule_that_matches_no_line_is_reported() {
+    let rules = "log = { leader = 'I lead', commit = 'safe {index}' }";
+    let (said, code) = run(["I lead", "hello"], rules);
+    assert!(code == 0 && said.contains("`log.commit`") && !said.contains("`log.leader`"), "{said}");
+    assert!(!run(["I lead", "safe 3"], rules).0.contains("log-rules"));
+}

@@ -1,0 +1,63 @@
+//! The scoreboard of small stores: the built-in client finds each of their bugs, and accuses no correct store.
+
+use crate::tools::{needs_go, output, raftbox};
+use raftbox_test_support::in_checkout;
+use serde_json::Value;
+use std::fs;
+
+/// Runs the cluster of the stores after some changes of its file. Returns the output and the exit code.
+fn run(changes: &[(&str, &str)], flags: &[&str]) -> (String, i32) {
+    needs_go();
+    let (stores, folder) = (in_checkout("tests/programs/stores"), tempfile::tempdir().unwrap());
+    let text = fs::read_to_string(stores.join("cluster.toml")).unwrap().replace("\".\"", &format!("{stores:?}"));
+    let text = changes.iter().fold(text, |text, (old, new)| text.replace(old, new));
+    fs::write(folder.path().join("c.toml"), text).unwrap();
+    output(raftbox(&[&["cluster", "c.toml"], flags].concat()).current_dir(&folder))
+}
+
+/// With `--nocapture`, this prints the first failing seed of each bug.
+#[test]
+fn each_bug_is_found_within_20_seeds() {
+    let read = |file| fs::read_to_string(in_checkout("tests/programs/stores").join(file)).unwrap();
+    let sources = ["journal.go", "proxy.go", "store.go"].map(read).concat();
+    let bugs: Vec<&str> = sources.split("has(\"").skip(1).map(|rest| rest.split('"').next().unwrap()).collect();
+    assert!(bugs.len() >= 15, "{bugs:?}");
+    let is_missed = |bug: &&str| {
+        let args = format!("\"{{node}}\", {bug:?}");
+        let (said, code) = run(&[("\"{node}\"", &args)], &["--seeds=0..20", "--fail-fast", "--format=json"]);
+        let first: Value = serde_json::from_str(said.lines().next().unwrap()).unwrap_or_else(|_| panic!("{said}"));
+        println!("{bug}: seed {}, {}", first["seed"], first["failures"][0]["property"]);
+        code != 1
+    };
+    assert_eq!(bugs.into_iter().filter(is_missed).collect::<Vec<_>>(), [""; 0]);
+}
+
+#[test]
+fn the_correct_store_passes() {
+    let (said, code) = run(&[], &["--seeds=0..6"]);
+    assert_eq!(code, 0, "{said}");
+}
+
+#[test]
+fn a_mistake_in_the_cluster_file_is_no_violation_and_no_pass() {
+    let calm = ("[faults]", "[faults]\nfrom = '1h'");
+    for (new, why) in [
+        ("read = 'GET /typo/{key}'\ncas = \"PUT", "no read found a value; last reply: status 200"),
+        ("rejected = [200]\ncas = \"PUT", "no write succeeded; last reply: status 200"),
+        ("write = 'PUT /{key} <{value}>'\ncas = \"PUT", "cannot read the value in the reply <"),
+        ("mismatch = [200]\ncas = \"PUT", "no cas succeeded; last reply: status "),
+    ] {
+        let times = [("for = \"6s\"", "for = '1s'"), ("settle = \"10s\"", "settle = '1s'")];
+        let (said, code) = run(
+            &[
+                calm,
+                times[0],
+                times[1],
+                ("cas = \"PUT", new),
+                ("{old} {value}", if why.contains('<') { "{old} <{value}>" } else { "{old} {value}" }),
+            ],
+            &[],
+        );
+        assert!(code == 3 && said.contains(why) && said.contains("C1: read: "), "{new}: {said}");
+    }
+}
