@@ -130,7 +130,7 @@ fn find<E: Engine<Turn>>(
     ends: &AtomicBool,
 ) -> Result<Option<Found>, Abort> {
     let header = Header { plan: plan.clone(), ..header.clone() };
-    let mut simulation = Simulation::new(engine, &header, Keep::Nothing)?;
+    let mut simulation = Simulation::new(Rc::clone(&engine), &header, Keep::Nothing)?;
     while simulation.step(|_| ())? {
         if ends.load(Ordering::Relaxed) {
             return Ok(None);
@@ -141,6 +141,11 @@ fn find<E: Engine<Turn>>(
         {
             return Ok(Some((name, violation.clone())));
         }
+    }
+    // Nodes that reject their settings never answer, but that is another failure.
+    if property.is_some() && !plan.scenario.has_programs() && crate::hunt::settings::refused(engine, &header)?.is_some()
+    {
+        return Ok(None);
     }
     let verdicts = simulation.record().all_verdicts().into_iter();
     let found = verdicts.filter_map(|(name, verdict)| match verdict {
