@@ -91,11 +91,7 @@ fn the_built_in_client_judges_a_server() {
     let (said, code) = raftbox(&["replay", &saved]);
     assert!(code == 1 && said.contains("✗ linearizability"), "{said}");
     let (said, code) = cluster("count = 2", "port = 1", &[]);
-    assert!(
-        code == 1
-            && said.contains("no read succeeds at the end, without any fault; last error: s1:1: connection refused"),
-        "{said}"
-    );
+    assert!(code == 3 && said.contains("no write succeeded; last error: s1:1: connection refused"), "{said}");
     let (said, code) =
         cluster("[faults]", "[[step]]\nat = \"100ms\"\ndo = \"terminate\"\nnode = \"S1\"\n[faults]", &[]);
     assert!(code == 0 && said.contains("S1 gets SIGTERM") && said.contains("S1: all writes are complete"), "{said}");
