@@ -49,6 +49,9 @@
 //! | `native` (default) | Raft nodes as native code, for debuggers: see [`Campaign`](tools::campaign::Campaign) |
 //! | none | the layers without an engine. They build for `wasm32-unknown-unknown` |
 
+// Some parts of `Cluster` and `Test` serve only the command.
+#![cfg_attr(not(feature = "cli"), allow(dead_code, unreachable_pub, unused_imports))]
+
 #[cfg(feature = "run")]
 mod cluster;
 #[cfg(feature = "run")]

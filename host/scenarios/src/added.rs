@@ -55,6 +55,9 @@ fn paths() -> impl Iterator<Item = (&'static str, &'static str)> {
     tables.into_iter().flat_map(|(table, keys)| keys.iter().map(move |key| (table, *key)))
 }
 
+/// Only programs have added keys, and a browser starts none. So the page leaves out the code for these keys.
+const IS_BROWSER: bool = cfg!(target_family = "wasm");
+
 /// The entry of [`Scenario::node`] that has the keys, as JSON.
 const ENTRY: &str = "added keys";
 
@@ -66,6 +69,9 @@ impl Scenario {
     /// Returns the keys that this type has no field for. Faults that are switched off are left out.
     #[must_use]
     pub fn added(&self) -> AddedKeys {
+        if IS_BROWSER {
+            return AddedKeys::default();
+        }
         let mut added = self.stored().unwrap_or_default();
         self.faults.without.iter().for_each(|kind| added.faults.leave_out(kind));
         added
@@ -77,7 +83,7 @@ impl Scenario {
     /// Never: every field has a JSON form.
     pub fn set_added(&mut self, added: &AddedKeys) {
         self.node.remove(ENTRY);
-        if !is_default(added) {
+        if !IS_BROWSER && !is_default(added) {
             let json = serde_json::to_string(added).expect("every field has a JSON form");
             self.node.insert(ENTRY.into(), Setting::Text(json));
         }
@@ -110,6 +116,9 @@ impl Scenario {
 
     /// Checks the added keys. The error has the path of the wrong key, and the mistake.
     pub(super) fn check_added(&self) -> Result<(), (String, String)> {
+        if IS_BROWSER {
+            return Ok(());
+        }
         let unknown = |error| ("node".to_owned(), format!("a later release of raftbox wrote this scenario: {error}"));
         let added = self.stored().map_err(unknown)?;
         self.check_added_to_programs(&added)?;
@@ -119,6 +128,9 @@ impl Scenario {
 
 /// Removes the added keys from a file that is read without its profile, so that the rest can be checked.
 pub(super) fn removed(file: &mut DeTable<'_>) {
+    if IS_BROWSER {
+        return;
+    }
     for (table, key) in paths() {
         match file.get_mut(table).map(toml::Spanned::get_mut) {
             Some(DeValue::Table(table)) => drop(table.remove(key)),
@@ -131,6 +143,9 @@ pub(super) fn removed(file: &mut DeTable<'_>) {
 /// Removes the added keys from a file, and returns them. The error has the path of the wrong key, and the mistake.
 pub(super) fn taken(file: &mut Table) -> Result<AddedKeys, (String, String)> {
     let (mut all, mut added) = (Table::new(), AddedKeys::default());
+    if IS_BROWSER {
+        return Ok(added);
+    }
     for (table, key) in paths() {
         let from = if table.is_empty() { Some(&mut *file) } else { file.get_mut(table).and_then(Value::as_table_mut) };
         let Some(value) = from.and_then(|from| from.remove(key)) else { continue };
