@@ -23,6 +23,7 @@ mod times;
 pub use text::told;
 
 use crate::hunt::causes::key;
+use crate::hunt::settings;
 use raftbox_check::programs::PROGRAMS;
 use raftbox_check::{Verdict, Violation};
 use raftbox_event::Micros;
@@ -142,11 +143,6 @@ fn find<E: Engine<Turn>>(
             return Ok(Some((name, violation.clone())));
         }
     }
-    // Nodes that reject their settings never answer, but that is another failure.
-    if property.is_some() && !plan.scenario.has_programs() && crate::hunt::settings::refused(engine, &header)?.is_some()
-    {
-        return Ok(None);
-    }
     let verdicts = simulation.record().all_verdicts().into_iter();
     let found = verdicts.filter_map(|(name, verdict)| match verdict {
         Verdict::Violated { event, at, what } if cause.is_none_or(|cause| cause == key(name, &what)) => {
@@ -154,7 +150,11 @@ fn find<E: Engine<Turn>>(
         }
         _ => None,
     });
-    Ok(found.filter(|(found, _)| property.is_none_or(|property| property == *found)).min_by_key(|(_, found)| found.at))
+    let found =
+        found.filter(|(found, _)| property.is_none_or(|property| property == *found)).min_by_key(|(_, found)| found.at);
+    // Nodes that reject their settings never answer, but that is another failure.
+    let may_be_refused = found.is_some() && property.is_some() && !plan.scenario.has_programs();
+    Ok(if may_be_refused && settings::refused(engine, &header)?.is_some() { None } else { found })
 }
 
 /// Shrinks the plan of a header, and keeps the violation of `property`. Without a property, it keeps the first
