@@ -50,7 +50,10 @@
 //! | none | the layers without an engine. They build for `wasm32-unknown-unknown` |
 
 // Some parts of `Cluster` and `Test` serve only the command.
-#![cfg_attr(not(feature = "cli"), allow(dead_code, unreachable_pub, unused_imports))]
+#![cfg_attr(
+    not(feature = "cli"),
+    allow(dead_code, unreachable_pub, unused_imports, reason = "the command uses these items")
+)]
 
 #[cfg(feature = "run")]
 mod cluster;
