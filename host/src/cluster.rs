@@ -6,10 +6,12 @@
 //! | `built` | a scenario with its compiled nodes of either kind |
 //! | `guests`, `crates` | find, build and compile Raft guests |
 //! | `servers`, `source` | the same for programs |
+//! | `pitfalls` | warnings about a cluster file |
 
 mod built;
 pub(crate) mod crates;
 pub(crate) mod guests;
+mod pitfalls;
 mod recipe;
 mod servers;
 mod source;

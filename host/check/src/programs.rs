@@ -1,7 +1,8 @@
 //! Judges a cluster of programs: by how they end, and by the history that they print.
 //!
 //! A program fails if it exits with another code than 0, or if the host has to stop it. After a disk fault an exit is no
-//! failure: until the next start if a write failed, and for the rest of the run if data was damaged.
+//! failure: until the next start if a write failed, and for the rest of the run if data was damaged. A server that expects restarts
+//! fails only if it panics, or if it does not stay up.
 
 use super::history::judgement::{Doubt, Judgement, judge};
 use super::history::linearizability::{Initial, Options, Verdict as Found, explain, in_one_line};
@@ -37,6 +38,10 @@ pub const MISTAKE: &str = "mistake in [client]: ";
 /// The end of a violation after a crash that can have lost names which ext4 keeps.
 #[doc(hidden)]
 pub const WITH_POSIX: &str = " (with disk.names = \"posix\")";
+
+/// A restarted server that runs for this time counts as one that stays up.
+#[doc(hidden)]
+pub const STABLE: Micros = 5_000_000;
 
 /// A program's last line can be the reason of its exit if at most this time lies between them.
 const LAST_WORDS: Micros = 100_000;
@@ -126,6 +131,10 @@ pub struct Programs {
     damaged: BTreeSet<NodeId>,
     /// The servers with syncs that ext4 might have answered otherwise, and the first event in which one of them crashed.
     posix: (BTreeSet<NodeId>, Option<u64>),
+    /// The servers that start again after an exit.
+    restarted: Vec<NodeId>,
+    /// Their exits with an error.
+    exits: Vec<(NodeId, Failure)>,
     /// The mistake that the built-in client has reported.
     mistake: Option<String>,
 }
@@ -144,6 +153,12 @@ impl Programs {
     #[must_use]
     pub fn new(first: Vec<usize>, logs: Logs, calm: Option<Range<Micros>>) -> Self {
         Self { first, logs, calm, ..Self::default() }
+    }
+
+    /// Sets the servers that start again after an exit.
+    #[must_use]
+    pub fn with_restarts(self, restarted: Vec<NodeId>) -> Self {
+        Self { restarted, ..self }
     }
 
     /// Processes the next event.
@@ -190,7 +205,12 @@ impl Programs {
             Event::Effect(Effect::Printed { line, .. }) => self.printed(node, &String::from_utf8_lossy(line)),
             Event::Effect(Effect::Exited { code, .. }) => {
                 let is_orderly = *code == 0 || self.running(node).signalled == Some(*code);
+                let before = self.failures.len();
                 self.ends(node, !is_orderly, &format!("ends with exit code {code}"));
+                if self.restarted.contains(&node) && !self.running(node).is_crashing {
+                    let exits = self.failures.split_off(before);
+                    self.exits.extend(exits.into_iter().map(|exit| (node, exit)));
+                }
             }
             Event::Effect(Effect::Trapped { .. }) => self.ends(node, true, "is stopped"),
             _ => {}
@@ -266,6 +286,24 @@ impl Programs {
             (running.had_disk_fault, running.printed) = (false, 0);
             self.ends(node, true, "has not ended in time");
         }
+        for node in std::mem::take(&mut self.restarted) {
+            let exits: Vec<&Failure> =
+                self.exits.iter().filter(|(own, _)| *own == node).map(|(_, exit)| exit).collect();
+            let Some(last) = exits.last() else { continue };
+            let is_looping = match &self.calm {
+                Some(calm) => last.event.1 > calm.start.midpoint(calm.end),
+                // The faults never end, so only a server that never stays up is wrong.
+                None => {
+                    let times: Vec<Micros> =
+                        [0].into_iter().chain(exits.iter().map(|exit| exit.event.1)).chain([self.last.1]).collect();
+                    let longest = times.windows(2).map(|pair| pair[1] - pair[0]).max().unwrap_or(0);
+                    exits.len() >= 3 && longest < STABLE.min(self.last.1 / 2)
+                }
+            };
+            if is_looping {
+                self.failures.push(Failure { what: format!("does not stay up: it {}", last.what), ..(*last).clone() });
+            }
+        }
     }
 
     /// The programs that failed, in order.
@@ -293,6 +331,12 @@ impl Programs {
         .into_iter()
         .flatten()
         .collect()
+    }
+
+    /// Whether a line has matched the rule for logs with this key.
+    #[must_use]
+    pub fn has_matched(&self, key: &str) -> bool {
+        self.logs.unmatched().all(|unmatched| unmatched != key)
     }
 
     /// The rules for logs that no line has matched, if there are any.

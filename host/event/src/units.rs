@@ -35,6 +35,12 @@ impl Kind {
             return Ok(0);
         }
         let wrong = || format!("is {text:?}; expected {}, for example {}", self.expected, self.likely(number, unit));
+        // Go writes a time as "1m30s".
+        if let Some(rest) = unit.find(|c: char| c.is_ascii_digit()).filter(|_| trimmed.len() < 32) {
+            let (first, rest) = trimmed.split_at(trimmed.len() - unit.len() + rest);
+            let parts = self.read(first).ok().zip(self.read(rest).ok());
+            return parts.and_then(|(first, rest)| first.checked_add(rest)).ok_or_else(wrong);
+        }
         let &(_, size) = self.units.iter().find(|(name, _)| *name == unit).ok_or_else(wrong)?;
         let (whole, fraction) = number.split_once('.').unwrap_or((number, ""));
         if whole.is_empty() || fraction.contains('.') {

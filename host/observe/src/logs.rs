@@ -317,6 +317,11 @@ impl Logs {
             (Meaning::Vote, false) => (server.role, server.vote) = (Some(Role::Follower), other),
             (Meaning::Commit, _) => server.commit = values.index.unwrap_or(server.commit),
         }
+        // A candidate wins its own term, and a restarted leader of openraft resumes it. Other changes of the role can mean a new one.
+        let keeps_term = server.role == Some(Role::Leader) && before.role != Some(Role::Follower);
+        if values.term.is_none() && server.role != before.role && !keeps_term {
+            server.term = 0;
+        }
         // These are the loggers of raft-rs, of etcd and its library, and of hashicorp/raft.
         let is_known = ["became", "raft2"].iter().any(|start| line.starts_with(start))
             || ["election won", "\"logger\":\"raft\""].iter().any(|text| line.contains(text));
@@ -352,6 +357,14 @@ mod tests {
             assert_eq!((read.server.role, read.server.term, read.is_only), (Some(role), term, is_only), "{line}");
         }
         assert_eq!(Logs::new(3, Vec::new()).read(1, "peer became active"), None);
+    }
+
+    #[test]
+    fn a_new_role_has_no_term_unless_the_log_gives_one() {
+        let mut logs = Logs::new(1, Vec::new());
+        let lines = ["candidate state: a term=2", "leader state: ", "follower state: ", "leader state: "];
+        let terms = lines.map(|line| logs.read(1, &format!("raft: entering {line}")).unwrap().server.term);
+        assert_eq!(terms, [2, 2, 0, 0]);
     }
 
     #[test]

@@ -8,6 +8,7 @@
 //! | `linux` | what Linux has and WASI lacks |
 //! | `points` | interruptions of goroutines and tasks |
 //! | `waiting` | waiting for clocks, files and connections |
+//! | `poller` | the same for Go, with many connections |
 //! | `sockets` | TCP and UDP |
 //! | `rust` | the two functions of WASI 0.2 that Rust's standard library calls |
 
@@ -15,6 +16,7 @@ mod files;
 mod linux;
 mod paths;
 mod points;
+mod poller;
 pub(crate) mod rust;
 mod sockets;
 mod system;
@@ -26,6 +28,7 @@ use crate::files::Descriptor;
 use crate::memory::Memory;
 use crate::process::Process;
 use crate::program::EndOfTurn;
+pub(crate) use poller::Poller;
 use waiting::Wait;
 use wasmtime::{Caller, Linker, WasmBacktrace};
 
@@ -161,27 +164,45 @@ pub(crate) fn define(linker: &mut Linker<Process>, in_cluster: bool) -> wasmtime
     define_waiting(linker, in_cluster)?;
     linux::define(linker)?;
     points::define(linker)?;
+    poller::define(linker)?;
     sockets::define_udp(linker)?;
     define_for_go(linker)
 }
 
-/// Waits for the first of several events. In a cluster other programs run meanwhile.
-async fn wait(caller: &mut Caller<'_, Process>, (wanted, events, count, out): (u32, u32, u32, u32)) -> Answer {
-    let (memory, process) = parts(caller);
-    let wait = Wait::new(process, &memory, wanted, count)?;
-    loop {
-        let (mut memory, process) = parts(caller);
-        let happened = wait.happened(process);
-        if !happened.is_empty() {
-            return waiting::report(&mut memory, events, out, &happened);
-        }
-        let until = wait.until();
-        if process.machine.is_none() {
-            process.sleep(until)?;
-            continue;
-        }
-        end_turn(caller, until).await?;
+/// Waits until `is_over` says so, which it must at the time `until`. In a cluster other programs run meanwhile.
+async fn wait_until(
+    caller: &mut Caller<'_, Process>,
+    until: u64,
+    mut is_over: impl FnMut(&mut Process) -> bool,
+) -> wasmtime::Result<Answer> {
+    let (before, mut answer) = (caller.data().clock.now, Ok(()));
+    while answer.is_ok() && !is_over(caller.data_mut()) {
+        let is_alone = caller.data().machine.is_none();
+        answer = if is_alone { caller.data_mut().sleep(until) } else { end_turn(caller, until).await };
     }
+    if caller.data().clock.now > before {
+        let work = caller.data_mut().work.renew();
+        caller.set_fuel(work)?;
+    }
+    Ok(answer)
+}
+
+/// Waits for the first of several events.
+async fn wait(
+    caller: &mut Caller<'_, Process>,
+    (wanted, events, count, out): (u32, u32, u32, u32),
+) -> wasmtime::Result<Answer> {
+    let (memory, process) = parts(caller);
+    let (wait, mut happened) = match Wait::new(process, &memory, wanted, count) {
+        Ok(wait) => (wait, Vec::new()),
+        Err(stop) => return Ok(Err(stop)),
+    };
+    let is_over = |process: &mut Process| {
+        happened = wait.happened(process);
+        !happened.is_empty()
+    };
+    let answer = wait_until(caller, wait.until(), is_over).await?;
+    Ok(answer.and_then(|()| waiting::report(&mut parts(caller).0, events, out, &happened)))
 }
 
 /// Lets other programs run until a time, or the next input.
@@ -206,14 +227,8 @@ async fn answered(caller: &mut Caller<'_, Process>, number: Answer<Option<u64>>)
 fn define_special(linker: &mut Linker<Process>) -> wasmtime::Result<()> {
     linker.func_wrap_async(WASI, "poll_oneoff", |mut caller: Caller<'_, Process>, args: (u32, u32, u32, u32)| {
         Box::new(async move {
-            let before = caller.data().clock.now;
-            let answer = wait(&mut caller, args).await;
-            let errno = finish(answer, caller.data_mut())?;
-            if caller.data().clock.now > before {
-                let work = caller.data_mut().work.renew();
-                caller.set_fuel(work)?;
-            }
-            Ok::<u32, wasmtime::Error>(errno)
+            let answer = wait(&mut caller, args).await?;
+            finish(answer, caller.data_mut())
         })
     })?;
     linker.func_wrap(WASI, "proc_exit", |mut caller: Caller<'_, Process>, code: u32| {

@@ -144,7 +144,9 @@ impl ProgramNode {
             .map_err(|stop| Abort(format!("cannot provide the files: {stop:?}")))?;
         let turn = exchange.turn.take().expect("the turn has begun");
         let size = setting(lines, "disk").and_then(|size| size.parse().ok()).expect("each boot has it");
-        let rules = Rules { is_posix: setting(lines, "names") == Some("posix"), size };
+        let (is_posix, has_stale_cache) =
+            (setting(lines, "names") == Some("posix"), setting(lines, "stale") == Some("true"));
+        let rules = Rules { is_posix, has_stale_cache, size };
         let later = setting(lines, "later").and_then(|seconds| seconds.parse::<i64>().ok()).expect("each boot has it");
         let own = (u32::from_be_bytes(address(node)), rules, later.saturating_mul(1_000_000_000));
         let Process { files, clock, .. } = &mut process;

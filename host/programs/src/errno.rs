@@ -9,6 +9,7 @@ pub(crate) enum Errno {
     AddressNotAvailable = 4,
     Again = 6,
     BadDescriptor = 8,
+    Busy = 10,
     Refused = 14,
     Reset = 15,
     NoDestination = 17,

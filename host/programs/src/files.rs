@@ -7,10 +7,12 @@
 mod descriptors;
 mod disk;
 mod load;
+mod lookup;
 mod names;
 
 pub(crate) use descriptors::{Descriptor, Descriptors, Open};
 pub use disk::{Disk, Recording};
+pub(crate) use lookup::{End, Last};
 pub(crate) use names::{Journal, Rename};
 
 use crate::errno::{Answer, Errno};
@@ -24,8 +26,6 @@ pub(crate) type NodeId = usize;
 /// The root folder.
 pub(crate) const ROOT: NodeId = 0;
 
-/// The most symbolic links that a path may lead through.
-const LINKS_MAX: u32 = 40;
 /// The most bytes of a file.
 const FILE_BYTES_MAX: u64 = 1 << 31;
 
@@ -154,46 +154,6 @@ impl Files {
         Ok(self.entries(folder)?.iter().map(|(name, node)| (name.clone(), *node)).collect())
     }
 
-    /// Follows a path from a folder. `follow` says whether a symbolic link at its end is followed too.
-    pub(crate) fn find(&mut self, base: NodeId, path: &str, follow: bool) -> Answer<Place> {
-        let mut rest: Vec<String> = path.split('/').rev().map(str::to_owned).collect();
-        let mut at = if path.starts_with('/') { ROOT } else { base };
-        let mut place = Place { folder: at, name: ".".into(), node: Some(at) };
-        let mut links = 0;
-        while let Some(name) = rest.pop() {
-            let Kind::Folder { parent, .. } = self.nodes[at].kind else { return Err(Errno::NotFolder.into()) };
-            match name.as_str() {
-                "" | "." => continue,
-                ".." => {
-                    at = parent;
-                    place = Place { folder: at, name: ".".into(), node: Some(at) };
-                    continue;
-                }
-                _ if name.len() > 255 => return Err(Errno::NameTooLong.into()),
-                _ => {}
-            }
-            self.allow(at, 1)?;
-            let node = self.entries(at)?.get(&name).copied();
-            let is_last = rest.iter().all(|name| name.is_empty() || name == ".");
-            place = Place { folder: at, name, node };
-            match node.map(|node| &self.nodes[node].kind) {
-                None if is_last => return Ok(place),
-                None => return Err(Errno::NoEntry.into()),
-                Some(Kind::Link(target)) if follow || !is_last => {
-                    links += 1;
-                    if links > LINKS_MAX {
-                        return Err(Errno::TooManyLinks.into());
-                    }
-                    at = if target.starts_with('/') { ROOT } else { at };
-                    rest.extend(target.split('/').rev().map(str::to_owned));
-                }
-                Some(_) if is_last => return Ok(place),
-                Some(_) => at = node.expect("it was just looked at"),
-            }
-        }
-        Ok(place)
-    }
-
     /// Gives a node a name.
     fn link(&mut self, place: &Place, node: NodeId, now: u64) -> Answer {
         self.entries(place.folder)?.insert(place.name.clone(), node);
@@ -234,8 +194,8 @@ impl Files {
     pub(crate) fn create_name(&mut self, old: &Place, new: &Place, now: u64) -> Answer {
         let node = old.node()?;
         match &self.nodes[node].kind {
-            Kind::Folder { .. } => Err(Errno::NotPermitted.into()),
             _ if new.node.is_some() => Err(Errno::Exists.into()),
+            Kind::Folder { .. } => Err(Errno::NotPermitted.into()),
             _ => self.link(new, node, now),
         }
     }
@@ -246,8 +206,10 @@ impl Files {
         self.list(node);
         match (&self.nodes[node].kind, folder) {
             (Kind::Folder { .. }, false) => return Err(Errno::IsFolder.into()),
-            (Kind::Folder { entries, .. }, true) if !entries.is_empty() => return Err(Errno::NotEmpty.into()),
             (Kind::Folder { .. }, true) if place.name == "." => return Err(Errno::Invalid.into()),
+            (Kind::Folder { entries, .. }, true) if !entries.is_empty() || place.name == ".." => {
+                return Err(Errno::NotEmpty.into());
+            }
             (Kind::Folder { .. }, true) | (_, false) => {}
             (_, true) => return Err(Errno::NotFolder.into()),
         }
@@ -258,20 +220,31 @@ impl Files {
         Ok(())
     }
 
+    pub(crate) fn is_folder(&self, node: NodeId) -> bool {
+        matches!(self.nodes[node].kind, Kind::Folder { .. })
+    }
+
+    /// Whether a folder is another node, or lies below it.
+    fn is_within(&self, folder: NodeId, other: NodeId) -> bool {
+        let parent = |node: &NodeId| match self.nodes[*node].kind {
+            Kind::Folder { parent, .. } if *node != ROOT => Some(parent),
+            _ => None,
+        };
+        std::iter::successors(Some(folder), parent).any(|above| above == other)
+    }
+
     /// Renames a node. It replaces a file or an empty folder that has the new name.
     pub(crate) fn rename(&mut self, old: &Place, new: &Place, now: u64) -> Answer {
         let node = old.node()?;
         if new.node == Some(node) {
             return Ok(());
         }
-        let is_folder = matches!(self.nodes[node].kind, Kind::Folder { .. });
-        let mut above = new.folder;
-        while is_folder && above != ROOT {
-            if above == node {
-                return Err(Errno::Invalid.into());
-            }
-            let Kind::Folder { parent, .. } = self.nodes[above].kind else { break };
-            above = parent;
+        let is_folder = self.is_folder(node);
+        if self.is_within(new.folder, node) {
+            return Err(Errno::Invalid.into());
+        }
+        if new.node.is_some_and(|replaced| self.is_within(old.folder, replaced)) {
+            return Err(Errno::NotEmpty.into());
         }
         if new.node.is_some() {
             self.remove(new, is_folder, now)?;

@@ -4,6 +4,7 @@ use crate::clock::Clock;
 use crate::errno::{Answer, Errno};
 use crate::tcp::{Address, Ip, LOCALHOST, SocketId, SocketOption, Sockets, is_loopback};
 use crate::udp::Udp;
+use std::collections::BTreeSet;
 
 /// The sockets of a machine.
 pub(crate) trait Network {
@@ -30,6 +31,10 @@ pub(crate) trait Network {
     /// Sets an option of a connection. See `host/toolchain/go/options.go` for the numbers.
     fn set_option(&mut self, _socket: SocketId, _option: u32, _value: u64) -> Answer {
         Err(Errno::NotSupported.into())
+    }
+    /// Returns the TCP sockets that may have become ready since the last call.
+    fn take_stirred(&mut self) -> BTreeSet<SocketId> {
+        BTreeSet::new()
     }
     /// Returns the UDP sockets.
     fn udp(&mut self) -> Answer<&mut Udp> {
@@ -122,6 +127,10 @@ impl Network for Stack {
     fn set_option(&mut self, socket: SocketId, option: u32, value: u64) -> Answer {
         let option = socket_option(option, value).ok_or(Errno::NotSupported)?;
         if Udp::owns(socket) { Ok(()) } else { self.tcp.set(socket, option) }
+    }
+
+    fn take_stirred(&mut self) -> BTreeSet<SocketId> {
+        std::mem::take(&mut self.tcp.stirred)
     }
 
     fn udp(&mut self) -> Answer<&mut Udp> {

@@ -1,5 +1,6 @@
 //! A running program: its clock, random numbers, files and output.
 
+use crate::calls::Poller;
 use crate::chance::{Chance, Purpose};
 use crate::clock::{Clock, START, Skew};
 use crate::errno::{Answer, Errno, Stop};
@@ -41,6 +42,7 @@ pub(crate) struct Process {
     pub(crate) is_switching: bool,
     pub(crate) files: Files,
     pub(crate) descriptors: Descriptors,
+    pub(crate) poller: Poller,
     /// The arguments, each with a final 0.
     pub(crate) args: Vec<Vec<u8>>,
     /// The environment as `NAME=VALUE`, each with a final 0.
@@ -81,6 +83,7 @@ impl Process {
             interrupter: Interrupter::new(&settings.interrupt, schedule.interrupt, seed),
             files: settings.files()?,
             descriptors: Descriptors::new(),
+            poller: Poller::default(),
             args: settings.args.iter().map(|arg| terminated(arg)).collect(),
             environment: environment.collect(),
             output: Vec::new(),

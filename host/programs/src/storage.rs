@@ -20,6 +20,8 @@ use std::collections::{BTreeMap, BTreeSet};
 pub(crate) struct Rules {
     /// Whether names are only as durable as POSIX promises.
     pub(crate) is_posix: bool,
+    /// Whether the data of a failed sync looks saved also to a program that starts later.
+    pub(crate) has_stale_cache: bool,
     /// The most bytes of all files that the machine has written to.
     pub(crate) size: u64,
 }
@@ -49,6 +51,9 @@ pub(crate) struct Storage {
 impl Storage {
     /// Reads the disk after a boot into the files of the program.
     pub(crate) fn open(turn: &mut Turn, files: &mut Files, rules: Rules) -> Self {
+        if !rules.has_stale_cache {
+            turn.retry_failed_writes();
+        }
         let journal = Journal::read(turn.boot(), &turn.read_file(NAMES_FILE), files, START);
         // An earlier program on this machine can have left changes that are not durable.
         let (changes, last) = (u64::from(turn.has_unsynced()), journal.last_file());

@@ -136,6 +136,8 @@ pub(crate) struct Sockets {
     /// Segments to other machines.
     outbox: Vec<(Ip, Vec<u8>)>,
     changes: Vec<Change>,
+    /// The sockets that may have become ready since the program last asked.
+    pub(crate) stirred: BTreeSet<SocketId>,
     /// Segments to this machine, with the addresses of their sender and receiver.
     inside: VecDeque<(Ip, Ip, Segment)>,
 }
@@ -160,6 +162,7 @@ impl Sockets {
             busy_inside: Vec::new(),
             outbox: Vec::new(),
             changes: Vec::new(),
+            stirred: BTreeSet::new(),
             inside: VecDeque::new(),
         };
         sockets.choose_first_port();
@@ -264,6 +267,7 @@ impl Sockets {
         }
         self.connection(socket)?.set(option);
         self.schedule(socket);
+        self.stirred.insert(socket);
         Ok(())
     }
 
@@ -271,6 +275,7 @@ impl Sockets {
     pub(crate) fn close(&mut self, socket: SocketId, now: u64) {
         if let Some(listener) = self.listeners.remove(&socket) {
             self.listening.remove(&listener.at);
+            self.stirred.remove(&socket);
             let is_opening =
                 |entry: &Entry| entry.listener == Some(socket) && entry.connection.stage == Stage::Answering;
             let opening: Vec<_> =

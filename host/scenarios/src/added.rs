@@ -6,7 +6,7 @@
 
 use crate::faults::AddedFaults;
 use crate::mistake::in_words;
-use crate::program::{AddedClient, AddedClock, AddedDisk};
+use crate::program::{AddedClient, AddedClock, AddedDisk, start};
 use crate::{Scenario, Setting};
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
@@ -111,6 +111,7 @@ impl Scenario {
         let form = "every field has a TOML form";
         let mut file = Table::try_from(Self { node: self.node_settings(), ..self.clone() }).expect(form);
         crate::lay(&mut file, &Table::try_from(self.added()).expect(form));
+        start::show(&mut file);
         file
     }
 
@@ -131,6 +132,7 @@ pub(super) fn removed(file: &mut DeTable<'_>) {
     if IS_BROWSER {
         return;
     }
+    start::removed(file);
     for (table, key) in paths() {
         match file.get_mut(table).map(toml::Spanned::get_mut) {
             Some(DeValue::Table(table)) => drop(table.remove(key)),
@@ -146,6 +148,7 @@ pub(super) fn taken(file: &mut Table) -> Result<AddedKeys, (String, String)> {
     if IS_BROWSER {
         return Ok(added);
     }
+    start::hide(file)?;
     for (table, key) in paths() {
         let from = if table.is_empty() { Some(&mut *file) } else { file.get_mut(table).and_then(Value::as_table_mut) };
         let Some(value) = from.and_then(|from| from.remove(key)) else { continue };

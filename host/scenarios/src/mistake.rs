@@ -27,11 +27,22 @@ impl Mistake {
 
     /// A mistake that the TOML reader found.
     pub(crate) fn of_toml(file: &str, text: &str, error: &toml::de::Error) -> Self {
-        let offset = error.span().map(|span| span.start);
+        let offset = wrong_step(text, error).or_else(|| error.span().map(|span| span.start));
         let odd = offset.and_then(|offset| odd_character(text, offset));
         let usual = || offset.and_then(|offset| usual_mistake(text, offset));
         Self::at(file, text, offset, odd.or_else(usual).map_or_else(|| in_words(error.message()), str::to_owned))
     }
+}
+
+/// The start of the step whose keys do not fit together, if that is the error. The TOML reader points at the first step.
+fn wrong_step(text: &str, error: &toml::de::Error) -> Option<usize> {
+    let file = toml::de::DeTable::parse(text).ok()?;
+    let has_error = |step: &&toml::Spanned<toml::de::DeValue<'_>>| {
+        let read =
+            <crate::step::Step as serde::Deserialize>::deserialize(toml::de::ValueDeserializer::from((*step).clone()));
+        read.is_err_and(|own| own.span().is_none() && own.message() == error.message())
+    };
+    Some(file.get_ref().get("step")?.get_ref().as_array()?.iter().find(has_error)?.span().start)
 }
 
 /// Line and column of a byte of a text, from 1.
@@ -70,6 +81,9 @@ fn usual_mistake(text: &str, offset: usize) -> Option<&'static str> {
         }
         ("[clock]", "date") | (_, "clock.date") if !value.starts_with(['"', '\'']) => {
             "write the date in quotation marks"
+        }
+        ("[[step]]", "after") if value.starts_with(['"', '\'']) => {
+            "`after` is a number of events; for a time after the previous step, write `then`"
         }
         _ => return None,
     })

@@ -37,7 +37,8 @@ pub struct Header {
 }
 
 /// The start of an identity, with the number of the scheduler's rules.
-const RULES: &[u8] = b"{\"rules\":3,";
+const RULES: &[u8] = b"{\"rules\":4,";
+const RULES_OF_FORMAT_3: &[u8] = b"{\"rules\":3,";
 
 /// The SHA-256 of a guest, in hex.
 #[must_use]
@@ -80,7 +81,7 @@ impl Header {
     /// The header in an identity of any format. `None` if the bytes are none.
     #[doc(hidden)]
     pub fn of_identity(identity: &[u8]) -> Option<Self> {
-        match identity.strip_prefix(RULES) {
+        match identity.strip_prefix(RULES).or_else(|| identity.strip_prefix(RULES_OF_FORMAT_3)) {
             Some(rest) => serde_json::from_slice(&[b"{", rest].concat()).ok(),
             None => serde_json::from_slice(identity).ok(),
         }
@@ -90,10 +91,17 @@ impl Header {
     #[must_use]
     pub fn format_of(&self, identity: &[u8]) -> u8 {
         match identity {
-            _ if identity.starts_with(RULES) => 3,
+            _ if identity.starts_with(RULES) => 4,
+            _ if identity.starts_with(RULES_OF_FORMAT_3) => 3,
             _ if identity == self.bytes_of_format_1() => 1,
             _ => 2,
         }
+    }
+
+    /// The identity in format 3, with the rules of release 0.1.2.
+    #[must_use]
+    pub fn bytes_of_format_3(&self) -> Vec<u8> {
+        [RULES_OF_FORMAT_3, &self.bytes_of_format_2()[1..]].concat()
     }
 
     /// The identity in format 2, of release 0.1.1, which does not name the rules of the scheduler.

@@ -2,6 +2,7 @@
 
 mod added;
 mod check;
+pub(crate) mod start;
 
 pub use added::{AddedClient, AddedClock, AddedDisk};
 
@@ -94,9 +95,9 @@ pub struct Program {
 }
 
 /// The keys of a scenario for programs. The others describe Raft guests, and the clients that raftbox has for them.
-const KEYS: [&str; 16] = [
+const KEYS: [&str; 17] = [
     "about", "client", "clock", "disk", "expect", "faults", "for", "name", "network", "node", "nodes", "profile",
-    "program", "seed", "settle", "step",
+    "program", "seed", "settle", "setup", "step",
 ];
 
 /// The key in `log` that switches the built-in rules off.
@@ -136,7 +137,9 @@ impl Plan {
         let first = (1..=scenario.nodes).map(|node| scenario.programs_of(node)[0].1).collect();
         let calm = scenario.duration.0..scenario.duration.0 + scenario.settle.0 / 10 * 9;
         // Without a client nothing is healed, and a person can break the cluster again.
-        Programs::new(first, scenario.logs(), (scenario.client.is_some() && interventions.is_empty()).then_some(calm))
+        let calm = (scenario.testing_clients() > 0 && interventions.is_empty()).then_some(calm);
+        let restarted = (1..=scenario.nodes).filter(|node| scenario.restart_of(*node).is_some());
+        Programs::new(first, scenario.logs(), calm).with_restarts(restarted.collect())
     }
 }
 
@@ -167,7 +170,7 @@ impl Scenario {
             all.insert(place, (key.to_owned(), program));
             all.extend(program.other.iter().enumerate().map(|(place, other)| (format!("{key}.other.{place}"), other)));
         }
-        all.into_iter()
+        all.into_iter().map(|(key, program)| (if program.is_setup() { start::SETUP.into() } else { key }, program))
     }
 
     /// Which of the [programs](Self::programs) a server or client runs, each with its first boot, in order.

@@ -16,6 +16,7 @@
 //! | [`fault_schedule`] | random faults, as steps |
 //! | [`swarm`] | the mix of faults of a seed |
 //! | [`healed_majority`] | nodes that may be damaged permanently, and nodes that are healed at the end |
+//! | `starts` | the starts and restarts of programs |
 //! | `heal` | the end of the fault window |
 //! | `ending` | the audit, which reads every key, and the end of the run |
 //! | [`script`] | steps of a scenario, and the reasons of ignored ones |
@@ -38,6 +39,7 @@ mod pauses;
 pub mod queue;
 mod results;
 pub mod script;
+mod starts;
 mod sync_overrides;
 mod sync_steps;
 pub mod workload;
@@ -59,6 +61,7 @@ use raftbox_scenario::plan::Plan;
 use raftbox_scenario::step::{Survive, Sync};
 pub use raftbox_scenario::swarm;
 use script::{Number, Remark, Script};
+use starts::Starts;
 use std::collections::VecDeque;
 use sync_overrides::SyncOverrides;
 use workload::Workload;
@@ -98,6 +101,7 @@ struct NodeTracker {
     /// For a program: whether it has ended by itself, and whether its disk failed or it got a signal since it started.
     has_exited: bool,
     had_fault: bool,
+    is_signalled: bool,
     /// The original drift of the node's clock, while the clock is slowed for another node's election.
     waits: Option<i32>,
 }
@@ -114,6 +118,7 @@ pub struct Scheduler {
     servers: u32,
     /// In a cluster of programs, the number of clients that still run.
     programs: Option<u32>,
+    starts: Starts,
     alarms: Alarms,
     network: Network,
     workload: Workload,
@@ -152,10 +157,13 @@ impl Scheduler {
         let mut script = Script::new(scenario, plan);
         let mut queue = Queue::new(seed);
         let programs = scenario.has_programs().then(|| scenario.client_programs());
-        let clients = (1..=programs.unwrap_or(0)).map(|client| SERVERS_MAX + client);
-        // Steps at the start, such as those that set the clocks, come before the programs.
-        let begins = Micros::from(programs.is_some());
-        (1..=scenario.nodes).chain(clients).for_each(|node| queue.push(begins, Item::Boot(node)));
+        // A browser opens recorded runs of programs, and begins none.
+        let starts = if programs.is_some() && !cfg!(target_family = "wasm") {
+            Starts::new(scenario, &mut queue)
+        } else {
+            (1..=scenario.nodes).for_each(|node| queue.push(0, Item::Boot(node)));
+            Starts::default()
+        };
         let times = script.times().into_iter().filter(|(at, number, _)| !script.is_deferred(*at, *number));
         times.for_each(|(at, number, hash)| queue.push(at, Item::Step(number, hash)));
         let nodes_to_heal =
@@ -163,7 +171,7 @@ impl Scheduler {
         let ending =
             Ending::new(scenario.duration.0, scenario.settle.0, nodes_to_heal.len() == scenario.nodes as usize);
         // Without client programs, there is nothing to observe after the fault window.
-        let is_unused = programs == Some(0);
+        let is_unused = programs.is_some() && scenario.testing_clients() == 0;
         if !is_unused {
             queue.push(scenario.duration.0, Item::Heal);
         }
@@ -185,7 +193,8 @@ impl Scheduler {
             disk: scenario.disk.clone(),
             nodes: vec![NodeTracker::default(); (scenario.nodes + programs.unwrap_or(0)) as usize],
             servers: scenario.nodes,
-            programs,
+            programs: programs.map(|_| scenario.testing_clients()),
+            starts,
             alarms: Alarms::new(scenario.nodes + programs.unwrap_or(0)),
             network: Network::new(seed, &scenario.network, scenario.nodes, scenario.client_count() + 1),
             workload,
@@ -223,9 +232,17 @@ impl Scheduler {
     /// by itself.
     #[must_use]
     pub fn of_0_1_1(plan: &Plan) -> Self {
-        let mut scheduler = Self { keeps_order: false, ..Self::new(plan) };
+        let mut scheduler = Self { keeps_order: false, ..Self::of_0_1_2(plan) };
         scheduler.ending.as_0_1_1();
         scheduler.script.counts_all_entries();
+        scheduler
+    }
+
+    /// The scheduler of release 0.1.2, for its links. In that release, a client followed every redirect at once.
+    #[must_use]
+    pub fn of_0_1_2(plan: &Plan) -> Self {
+        let mut scheduler = Self::new(plan);
+        scheduler.workload.follows_as_0_1_2();
         scheduler
     }
 
@@ -253,6 +270,7 @@ impl Scheduler {
                 return None;
             }
             let due = self.earliest()?;
+            assert!(due.at >= self.now, "time never goes back");
             self.now = due.at;
             if let Some(cause) = self.cause_of(due) {
                 return Some((self.now, Action::Apply(cause)));
@@ -317,6 +335,8 @@ impl Scheduler {
     #[cfg_attr(not(target_family = "wasm"), inline(always))]
     fn cause_of(&mut self, due: Due) -> Option<Cause> {
         match due.item {
+            // A machine that has crashed since its program exited stays off.
+            Item::Boot(node) if self.programs.is_some() && self.node(node).boot > 0 && !self.node(node).up => None,
             Item::Boot(node) => self.boot(node, None),
             Item::Deliver(message, copy, keep) => self.arrive(due, message, copy, keep),
             Item::Release(message, _) => self.arrive(due, message, 0, false),

@@ -243,6 +243,7 @@ impl<E: Engine<Turn>> Simulation<E> {
                 1 => Scheduler::of_0_1_0(&header.plan),
                 2 if has_first_node => Scheduler::of_0_1_0(&header.plan),
                 2 => Scheduler::of_0_1_1(&header.plan),
+                3 => Scheduler::of_0_1_2(&header.plan),
                 _ => Scheduler::new(&header.plan),
             },
             record: Record::with_identity(header, identity, keep),

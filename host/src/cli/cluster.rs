@@ -128,7 +128,7 @@ pub(super) fn run(
         .as_ref()
         .filter(|_| is_text && summary.seeds == 1 && summary.first().is_none_or(|seed| seed == seeds.start))
     {
-        Some((_, time)) => printer.single(&summary, &status(&name, summary.is_well(), *time), out)?,
+        Some((_, time)) => printer.single(&summary, (seeds.start, &status(&name, summary.is_well(), *time)), out)?,
         None => printer.summary(&summary, "", out)?,
     }
     let ended = if let Err(Error::Aborted(abort)) = ended { return Err(abort.into()) } else { ended };

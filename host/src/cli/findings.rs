@@ -107,6 +107,7 @@ pub(super) fn summary_json(summary: &Summary) -> Value {
     if about.tested != Tested::Test {
         (whole["faults"], whole["occurred"], whole["reached"]) =
             (json!(tally.drawn), json!(tally.befell), json!(tally.reached));
+        whole["ignored_steps"] = json!(tally.never_happened());
         whole["never_reached"] =
             tally.never().iter().map(|(kind, name)| json!({ "kind": kind, "name": name })).collect();
     }
@@ -201,7 +202,11 @@ impl Printer<'_> {
     }
 
     /// Prints the end of a single run whose failures the user has seen: its status, and what only the search knows.
-    pub(super) fn single(&self, summary: &Summary, status: &str, out: &mut dyn Write) -> io::Result<()> {
+    pub(super) fn single(&self, summary: &Summary, (seed, status): (u64, &str), out: &mut dyn Write) -> io::Result<()> {
+        // A round number is probably meant as a count.
+        if summary.is_well() && seed > 0 && seed.is_multiple_of(10) {
+            writeln!(out, "note: only seed {seed} ran; --seeds 0..{seed} runs {seed} seeds")?;
+        }
         writeln!(out, "{status}")?;
         for failure in summary.failed.values().flatten().filter(|failure| failure.property == DETERMINISM) {
             writeln!(out, "{}: {}", failure.property, failure.what)?;
@@ -212,7 +217,10 @@ impl Printer<'_> {
     /// Prints what no seed has done.
     fn remarks(&self, Summary { tally, seeds, .. }: &Summary, out: &mut dyn Write) -> io::Result<()> {
         let steps = tally.never_happened().into_iter().map(|remark| format!("{remark} (in every seed)"));
-        let never = |(kind, name)| format!("the guest's property {name:?} ({kind}) was never reached");
+        let never = |(kind, name)| match self.about.tested {
+            Tested::Guests => format!("the guest's property {name:?} ({kind}) was never reached"),
+            _ => format!("warning: in no seed {name}"),
+        };
         let lacks_notes = self.about.tested == Tested::Guests && tally.notes == 0 && *seeds > 0;
         let hint = next_note(&NEEDS, None).filter(|_| lacks_notes);
         let mut all = steps.chain(tally.never().into_iter().map(never)).chain(hint);

@@ -162,7 +162,11 @@ impl<'a> Session<'a> {
         match last.into_inner().expect("no thread fails with it") {
             Some(run) if is_text && shows_run && summary.seeds == 1 => {
                 tell_output(&run, !summary.is_well() || runner.binary.is_verbose, out)?;
-                printer.single(&summary, &(status(&name, summary.is_well(), run.time) + remark(&run)), out)?;
+                printer.single(
+                    &summary,
+                    (options.range().start, &(status(&name, summary.is_well(), run.time) + remark(&run))),
+                    out,
+                )?;
             }
             last => printer.summary(&summary, last.as_ref().map_or("", remark), out)?,
         }

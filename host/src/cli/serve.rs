@@ -294,6 +294,12 @@ fn site(args: &Serve, environment: &Environment, out: &mut dyn Write) -> Result<
         let has_programs = run.head.header.plan.scenario.has_programs();
         (has_programs.then(|| Nodes::recorded(file, &run, None, environment)).transpose()?, run)
     };
+    if nodes.is_some() {
+        writeln!(
+            out,
+            "note: all users of this machine can download this run, with its programs, their variables and the files that they read"
+        )?;
+    }
     let site = Site::new(site::page(environment, out)?, Some(run.write()));
     Ok(match nodes.map(|nodes| Live::new(nodes, &run)) {
         Some(live) => site.with_cluster(move |plan| live.answer(plan)),

@@ -2,7 +2,7 @@
 
 use super::guests::{Guests, declaration};
 use super::servers::Servers;
-use super::{Built, Nodes};
+use super::{Built, Nodes, pitfalls};
 use crate::Error;
 use crate::environment::{Environment, quoted};
 use crate::event::SERVERS_MAX;
@@ -201,6 +201,7 @@ impl Recipe {
     /// Builds and compiles the nodes.
     pub(crate) fn build(self, environment: &Environment, warnings: &mut dyn Write) -> Result<Built, Error> {
         let Self { name, changes, scenario, seed, origin } = self;
+        let is_packed = matches!(origin, Origin::Pack(_));
         let nodes = match origin {
             Origin::Pack(packed) => packed.compile(&scenario, environment)?,
             _ if scenario.has_programs() => Nodes::Programs(Servers::build(&scenario, environment, warnings)?),
@@ -210,6 +211,13 @@ impl Recipe {
                 environment,
             )?,
         };
+        if let Nodes::Programs(servers) = &nodes
+            && !is_packed
+        {
+            pitfalls::find(&scenario, servers.sources())
+                .iter()
+                .try_for_each(|text| writeln!(warnings, "warning: {text}"))?;
+        }
         let ignored = ignored(&scenario);
         if scenario.has_programs() && !ignored.is_empty() {
             writeln!(warnings, "ignored: {}; only Raft guests have these faults", ignored.join(", "))?;

@@ -12,6 +12,7 @@ use crate::tools::run_file::{PackedGuest, RunFile};
 use raftbox_programs::corrections::MACHINE;
 use raftbox_programs::interrupt::Choice;
 use raftbox_programs::{Disk, Recording, Settings};
+use raftbox_toolchain::go::WORK_MAX;
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeSet;
 use std::io::Write;
@@ -69,6 +70,8 @@ impl Packed {
         for (path, size) in std::mem::take(&mut surroundings.files) {
             surroundings.machine.files.insert(path, rest.split_off(..size)?.to_vec());
         }
+        // The file may come from a stranger, so it cannot allow more work than a build does.
+        surroundings.settings.iter_mut().for_each(|settings| settings.work = settings.work.min(WORK_MAX));
         (surroundings.settings.len() == modules.len()).then_some(Self { modules, surroundings })
     }
 

@@ -1,5 +1,5 @@
-// The connections of a program in a cluster of `raftbox cluster`. An overlay adds this file to Go's package net. The host
-// provides the descriptors. Go's own code for wasip1 reads, writes, accepts and waits.
+// The TCP of a program. An overlay adds this file to Go's package net. The host provides the descriptors. Go's own code for
+// wasip1 reads, writes, accepts and waits.
 
 //go:build wasip1
 
@@ -12,7 +12,7 @@ import (
 	"time"
 )
 
-// raftboxInCluster tells whether the program has a network. Otherwise Go's own network inside the process is used.
+// raftboxInCluster tells whether there are other machines.
 //
 //go:wasmimport raftbox in_cluster
 func raftboxInCluster() uint32
@@ -39,9 +39,26 @@ func raftboxConnected(fd int32) uint32
 //go:wasmimport raftbox address
 func raftboxAddress(fd int32, isRemote uint32) uint64
 
-// raftboxIsCluster tells whether a socket belongs to the network of the cluster.
-func raftboxIsCluster(family, sotype int) bool {
-	return (sotype == syscall.SOCK_STREAM || sotype == syscall.SOCK_DGRAM) && family != syscall.AF_UNIX && raftboxInCluster() != 0
+// raftboxIsHosts tells whether the host provides a socket. Go's own network inside the process has the Unix sockets, and the UDP
+// of a test at the address ::1.
+func raftboxIsHosts(family, sotype int, ends ...sockaddr) bool {
+	for _, end := range ends {
+		if at, ok := end.(*UDPAddr); ok && at != nil && at.IP.Equal(IPv6loopback) && raftboxInCluster() == 0 {
+			return false
+		}
+	}
+	return (sotype == syscall.SOCK_STREAM || sotype == syscall.SOCK_DGRAM) && family != syscall.AF_UNIX
+}
+
+// raftboxLoopback6 stands for ::1 in TCP, because the host has only IPv4. It is 127.255.255.6.
+const raftboxLoopback6 = 0x7fffff06
+
+// raftboxTCPIP returns an address of TCP as a number.
+func raftboxTCPIP(ip IP) (uint32, bool) {
+	if ip.Equal(IPv6loopback) {
+		return raftboxLoopback6, true
+	}
+	return raftboxIP(ip)
 }
 
 // raftboxIP returns an address as a number. The addresses of IPv6 stand for those of IPv4, as far as they have a counterpart.
@@ -64,10 +81,10 @@ func raftboxSocket(ctx context.Context, network string, laddr, raddr sockaddr) (
 		return raftboxUDP(network, laddr, raddr)
 	}
 	var number int32
-	call := "listen"
+	call := "bind"
 	if to, ok := raddr.(*TCPAddr); ok && to != nil {
 		call = "connect"
-		ip, ok := raftboxIP(to.IP)
+		ip, ok := raftboxTCPIP(to.IP)
 		if !ok {
 			return nil, os.NewSyscallError(call, syscall.EHOSTUNREACH)
 		}
@@ -75,13 +92,16 @@ func raftboxSocket(ctx context.Context, network string, laddr, raddr sockaddr) (
 		if from, ok := laddr.(*TCPAddr); ok && from != nil {
 			own = *from
 		}
-		ownIP, ok := raftboxIP(own.IP)
+		ownIP, ok := raftboxTCPIP(own.IP)
 		if !ok {
 			return nil, os.NewSyscallError("bind", syscall.EADDRNOTAVAIL)
 		}
+		if ip == raftboxLoopback6 && ownIP == 0 {
+			ownIP = ip
+		}
 		number = raftboxDial(ownIP, uint32(own.Port), ip, uint32(to.Port))
 	} else if at, ok := laddr.(*TCPAddr); ok && at != nil {
-		ip, ok := raftboxIP(at.IP)
+		ip, ok := raftboxTCPIP(at.IP)
 		if !ok {
 			return nil, os.NewSyscallError("bind", syscall.EADDRNOTAVAIL)
 		}
@@ -125,18 +145,17 @@ func raftboxAwait(ctx context.Context, fd *netFD) error {
 
 // raftboxNamed sets the addresses of a connection.
 func raftboxNamed(fd *netFD) *netFD {
-	if raftboxInCluster() == 0 {
-		return fd
-	}
-	fd.laddr, fd.raddr = raftboxEnd(fd, 0), raftboxEnd(fd, 1)
+	fd.setAddr(raftboxEnd(fd, 0), raftboxEnd(fd, 1))
 	return fd
 }
 
 // raftboxEnd returns the address of one end of a connection.
 func raftboxEnd(fd *netFD, isRemote uint32) *TCPAddr {
 	address := raftboxAddress(int32(fd.pfd.Sysfd), isRemote)
-	ip := IPv4(byte(address>>40), byte(address>>32), byte(address>>24), byte(address>>16))
-	if address>>16 == 0 && fd.net != "tcp4" && fd.net != "udp4" {
+	ip := IPv4(byte(address>>40), byte(address>>32), byte(address>>24), byte(address>>16)).To4()
+	if address>>16 == raftboxLoopback6 {
+		ip = IPv6loopback
+	} else if address>>16 == 0 && fd.net != "tcp4" && fd.net != "udp4" {
 		// A listener for all addresses has this one on Linux.
 		ip = IPv6unspecified
 	}

@@ -61,24 +61,6 @@ func raftboxRefused(address sockaddr) error {
 	return syscall.ECONNREFUSED
 }
 
-// raftboxListener finds the listener for an address: one at this address, or at all addresses of the machine.
-func raftboxListener(fa fakeSockAddr, to sockaddr) (any, bool) {
-	found, ok := sockets.Load(fa)
-	address, isTCP := to.(*TCPAddr)
-	if ok || !isTCP || !address.IP.IsLoopback() && !address.IP.IsUnspecified() {
-		return found, ok
-	}
-	for _, ip := range []IP{IPv4zero.To4(), IPv6unspecified, IPv4(127, 0, 0, 1).To4(), IPv6loopback} {
-		if address.IP.IsLoopback() && ip.IsLoopback() && !ip.Equal(address.IP) {
-			continue
-		}
-		if found, ok := sockets.Load(fakeAddr(&TCPAddr{IP: ip, Port: address.Port})); ok {
-			return found, ok
-		}
-	}
-	return nil, false
-}
-
 // raftboxOption sets an option of a connection, and returns an error number.
 //
 //go:wasmimport raftbox option
@@ -102,10 +84,12 @@ func raftboxSet(fd *netFD, option uint32, value uint64) error {
 	if fd.fakeNetFD != nil {
 		return fd.fakeNetFD.raftboxCheck()
 	}
-	if errno := raftboxOption(int32(fd.pfd.Sysfd), option, value); errno != 0 {
+	var errno uint32
+	err := fd.pfd.RawControl(func(number uintptr) { errno = raftboxOption(int32(number), option, value) })
+	if errno != 0 {
 		return os.NewSyscallError("setsockopt", syscall.Errno(errno))
 	}
-	return nil
+	return err
 }
 
 // raftboxCheck fails if the connection is closed.

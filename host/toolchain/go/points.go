@@ -49,6 +49,11 @@ func raftboxPoint(goroutine, site, object uint64, action *byte, size uint32, oth
 //go:noescape
 func raftboxFrame(function *byte, functionSize uint32, file *byte, fileSize, line uint32) bool
 
+// raftboxPeek returns whether a descriptor is ready.
+//
+//go:wasmimport raftbox poll_peek
+func raftboxPeek() bool
+
 //go:wasmimport raftbox resumed
 func raftboxResumed(goroutine uint64)
 
@@ -73,7 +78,7 @@ func raftboxReach(action string, object, site uintptr) {
 		return
 	}
 	pp, pc, sp := gp.m.p.ptr(), sys.GetCallerPC(), sys.GetCallerSP()
-	othersReady := !runqempty(pp) || !sched.runq.empty()
+	othersReady := !runqempty(pp) || !sched.runq.empty() || netpollAnyWaiters() && raftboxPeek()
 	for {
 		switch answer := raftboxPoint(gp.goid, uint64(site), uint64(object), unsafe.StringData(action), uint32(len(action)), othersReady, pp.timers.wakeTime()); answer {
 		case raftboxDescribe, raftboxName:

@@ -1,4 +1,4 @@
-// The UDP of a program in a cluster. An overlay adds this file to Go's package net. Its methods hide those of Go's own network
+// The UDP of a program. An overlay adds this file to Go's package net. Its methods hide those of Go's own network
 // inside the process.
 
 //go:build wasip1

@@ -296,6 +296,6 @@ fn list(flags: &Flags, place: Place<'_>, system: [&str; 2]) -> Result<Vec<Packag
 
 /// The most instructions without waiting. Tests with `testing/synctest` never wait for the host, and their timeout ends them
 /// earlier.
-const WORK_MAX: u64 = 10_000_000_000_000;
+pub const WORK_MAX: u64 = 10_000_000_000_000;
 /// The path of the time zones that come with Go.
 const ZONES: &str = "/usr/share/zoneinfo.zip";

@@ -132,7 +132,9 @@ pub fn judge_and_observe<E: Engine<Turn>>(
 /// Returns the outcome of a run that has ended.
 fn finished<E: Engine<Turn>>(simulation: &Simulation<E>, header: &Header, mut tally: Tally) -> Outcome {
     tally.finish(simulation.remarks());
-    Outcome { tally, ..Outcome::of(header, simulation.record(), Some(&simulation.expectations())) }
+    let (record, expectations) = (simulation.record(), simulation.expectations());
+    tally.count_log_rules(&header.plan.scenario, record.checkers.programs());
+    Outcome { tally, ..Outcome::of(header, record, Some(&expectations)) }
 }
 
 /// Returns the timeline of a run, like `raftbox run`.

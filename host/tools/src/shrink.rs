@@ -237,9 +237,9 @@ pub fn materialized(plan: &Plan) -> Plan {
     materialized_after(plan, 0)
 }
 
-/// Returns the time for which the random faults of a run wait for their fact.
+/// Returns the time for which the random faults of a run wait for their fact, or for the setup.
 fn fault_delay<E: Engine<Turn>>(engine: Rc<E>, header: &Header) -> Result<Micros, Abort> {
-    if header.plan.scenario.faults.once.is_none() {
+    if header.plan.scenario.faults.once.is_none() && header.plan.scenario.setup_machine().is_none() {
         return Ok(0);
     }
     let mut simulation = Simulation::new(engine, header, Keep::Nothing)?;

@@ -11,7 +11,7 @@ import (
 )
 
 // roles are the programs for a cluster, where the host has the sockets.
-var roles = map[string]func(){"datagrams": datagrams, "echo": echo, "ping": ping}
+var roles = map[string]func(){"datagrams": datagrams, "echo": echo, "fairness": func() { topic, folder = "fairness", "none"; fairness() }, "ping": ping}
 
 // datagrams shows the UDP of one machine.
 func datagrams() {

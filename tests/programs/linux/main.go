@@ -1,9 +1,10 @@
 // The command linux prints what a program can see of its machine. A test runs it in plain Go and in raftbox, and compares the
 // lines. So no line may depend on the machine, the time or the user.
 //
-//	linux             runs all topics
-//	linux exit NAME   ends in one of several ways
-//	linux ROLE        is a program of a cluster
+//	linux                 runs all topics
+//	linux exit NAME       ends in one of several ways
+//	linux ROLE            is a program of a cluster
+//	linux KIND FROM TO    makes random calls on files or sockets, for a range of seeds
 package main
 
 import (
@@ -32,6 +33,7 @@ var topics = []struct {
 	{"stack", stack},
 	{"network", network},
 	{"options", options},
+	{"fairness", fairness},
 	{"processes", processes},
 }
 
@@ -60,6 +62,10 @@ func check(err error) {
 func main() {
 	if len(os.Args) == 3 && os.Args[1] == "exit" {
 		exits[os.Args[2]]()
+		return
+	}
+	if len(os.Args) == 4 {
+		sequences(os.Args[1], os.Args[2], os.Args[3])
 		return
 	}
 	if len(os.Args) == 2 {

@@ -110,9 +110,27 @@ fn a_program_sees_linux() {
         assert_eq!(text.lines().next(), (out + &err).lines().next(), "{way}");
     }
     in_a_cluster(&both);
+    let count = std::env::var("RAFTBOX_SEEDS").map_or(2_000, |count| count.parse().unwrap());
+    ["files", "sockets"].into_iter().for_each(|kind| same_calls(&both, kind, count));
 }
 
-/// In a cluster the host has the UDP, and sends SIGTERM.
+/// Random sequences of calls have the same results.
+fn same_calls(both: &Both, kind: &str, count: usize) {
+    let all = [kind, "0", &count.to_string()];
+    let ((_, linux, errors), raftbox) = (both.on_linux(&all), String::from_utf8(both.in_raftbox(&all).output).unwrap());
+    assert_eq!([linux.lines().count(), raftbox.lines().count()], [count; 2], "{errors}");
+    let mut different = Vec::new();
+    for (seed, (linux, raftbox)) in linux.lines().zip(raftbox.lines()).enumerate() {
+        // A busy Linux can deliver a segment late, so it gets a second try.
+        let again = || both.on_linux(&[kind, &seed.to_string(), &(seed + 1).to_string()]).1;
+        if linux != raftbox && different.len() < 10 && again().trim_end() != raftbox {
+            different.push(format!("{kind}, seed {seed}\nLinux:   {linux}\nraftbox: {raftbox}\n"));
+        }
+    }
+    assert!(different.is_empty(), "{}", different.concat());
+}
+
+/// In a cluster, datagrams cross a network, syncs take time, and the host sends SIGTERM.
 fn in_a_cluster(both: &Both) {
     let (source, folder) = (in_checkout("tests/programs/linux"), tempfile::tempdir().unwrap());
     fs::write(folder.path().join("1.txt"), "bye").unwrap();
@@ -131,6 +149,7 @@ fn in_a_cluster(both: &Both) {
     let said = run("datagrams", "");
     let printed: String = said.split_inclusive('\n').filter_map(|line| Some(line.split_once(" C1: ")?.1)).collect();
     assert_eq!(printed, both.on_linux(&["datagrams"]).1);
+    assert!(run("fairness", "").contains("a loop with Gosched ends: true"));
     let said = run("ping", "step = [{ at = '3s', do = 'terminate', node = 'S1' }]");
     assert!(said.contains("lost false reordered false") && said.contains("S1: bye terminated"), "{said}");
     let said = run("ping", "network = { loss = '1/10', reorder = '1/10', reorder_delay = ['50ms', '90ms'] }");

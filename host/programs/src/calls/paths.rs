@@ -2,7 +2,7 @@
 
 use super::files::{put_status, set_times};
 use crate::errno::{Answer, Errno};
-use crate::files::{Descriptor, Kind, NodeId, Open, Place};
+use crate::files::{Descriptor, End, Kind, Last, NodeId, Open, Place};
 use crate::memory::Memory;
 use crate::process::Process;
 
@@ -25,42 +25,45 @@ mod how {
 }
 
 /// Follows a path of the program.
-fn find(process: &mut Process, memory: &Memory<'_>, fd: u32, (at, len): (u32, u32), follow: bool) -> Answer<Place> {
+fn look_up(process: &mut Process, memory: &Memory<'_>, fd: u32, (at, len): (u32, u32), last: Last) -> Answer<End> {
     let base = process.descriptors.open(fd)?.node;
     let path = memory.text(at, len)?;
     if path.is_empty() {
         return Err(Errno::NoEntry.into());
     }
-    let is_folder = path.ends_with('/') && !process.is_released_0_1_1;
-    if path.contains('\0') && !process.is_released_0_1_1 {
+    if process.is_released_0_1_1 {
+        let follows = matches!(last, Last::Node { follows: true } | Last::File { follows: true });
+        return Ok(End { place: process.files.find(base, path, follows)?, has_slash: false });
+    }
+    if path.contains('\0') {
         return Err(Errno::Invalid.into());
     }
-    let place = process.files.find(base, path, follow || is_folder)?;
-    match place.node.map(|node| &process.files.node(node).kind) {
-        Some(Kind::Folder { .. }) | None => Ok(place),
-        Some(_) if is_folder => Err(Errno::NotFolder.into()),
-        Some(_) => Ok(place),
+    process.files.look_up(base, path, last)
+}
+
+/// Returns the place of a node that must exist. `lookup` has the flags of WASI.
+fn find(process: &mut Process, memory: &Memory<'_>, fd: u32, path: (u32, u32), lookup: u32) -> Answer<Place> {
+    let place = look_up(process, memory, fd, path, Last::Node { follows: lookup & FOLLOW != 0 })?.place;
+    place.node().map(|_| place)
+}
+
+/// Returns the place of a name that the program may create.
+fn find_free(process: &mut Process, memory: &Memory<'_>, fd: u32, path: (u32, u32), is_folder: bool) -> Answer<Place> {
+    match look_up(process, memory, fd, path, Last::Name)? {
+        End { place: Place { node: Some(_), .. }, .. } => Err(Errno::Exists.into()),
+        End { has_slash: true, .. } if !is_folder => Err(Errno::NoEntry.into()),
+        End { place, .. } => process.files.allow(place.folder, WRITE).map(|()| place),
     }
 }
 
-/// Whether a path has a certain end. Release 0.1.1 never looked at that.
-fn ends_with(process: &Process, memory: &Memory<'_>, (at, len): (u32, u32), end: &str) -> Answer<bool> {
-    Ok(!process.is_released_0_1_1 && memory.text(at, len)?.ends_with(end))
-}
-
-/// Returns the place of a new or an existing name that the program may change.
-fn find_to_change(
-    process: &mut Process,
-    memory: &Memory<'_>,
-    fd: u32,
-    path: (u32, u32),
-    is_new: bool,
-) -> Answer<Place> {
-    let place = find(process, memory, fd, path, false)?;
-    if place.node.is_none() == is_new {
-        process.files.allow(place.folder, WRITE)?;
+/// Removes a name.
+fn remove(process: &mut Process, memory: &Memory<'_>, fd: u32, path: (u32, u32), is_folder: bool) -> Answer {
+    let end = look_up(process, memory, fd, path, Last::Name)?;
+    if !process.files.is_folder(end.place.node()?) && end.has_slash {
+        return Err(Errno::NotFolder.into());
     }
-    Ok(place)
+    process.files.allow(end.place.folder, WRITE)?;
+    process.remove(&end.place, is_folder)
 }
 
 /// Gives a new node the rights that the program has asked for.
@@ -78,7 +81,7 @@ pub(super) fn path_create_directory(
     at: u32,
     len: u32,
 ) -> Answer {
-    let place = find_to_change(process, memory, fd, (at, len), true)?;
+    let place = find_free(process, memory, fd, (at, len), true)?;
     let folder = process.create_folder(&place)?;
     created(process, &place, folder).map(drop)
 }
@@ -92,7 +95,7 @@ pub(super) fn path_filestat_get(
     len: u32,
     out: u32,
 ) -> Answer {
-    let node = find(process, memory, fd, (at, len), lookup & FOLLOW != 0)?.node()?;
+    let node = find(process, memory, fd, (at, len), lookup)?.node()?;
     put_status(process, memory, Ok(node), out)
 }
 
@@ -108,7 +111,7 @@ pub(super) fn path_filestat_set_times(
     modified: u64,
     flags: u32,
 ) -> Answer {
-    let node = find(process, memory, fd, (at, len), lookup & FOLLOW != 0)?.node()?;
+    let node = find(process, memory, fd, (at, len), lookup)?.node()?;
     set_times(process, node, modified, flags)
 }
 
@@ -124,8 +127,8 @@ pub(super) fn path_link(
     new_at: u32,
     new_len: u32,
 ) -> Answer {
-    let old = find(process, memory, fd, (at, len), lookup & FOLLOW != 0)?;
-    let new = find_to_change(process, memory, new_fd, (new_at, new_len), true)?;
+    let old = find(process, memory, fd, (at, len), lookup)?;
+    let new = find_free(process, memory, new_fd, (new_at, new_len), false)?;
     process.create_name(&old, &new)
 }
 
@@ -144,6 +147,9 @@ fn node_to_open(process: &mut Process, place: &Place, how: u32, [reads, writes]:
         _ if how & how::CREATE != 0 && how & how::NEW != 0 => Err(Errno::Exists.into()),
         Kind::Link(_) => Err(Errno::TooManyLinks.into()),
         Kind::File { .. } if how & how::FOLDER != 0 => Err(Errno::NotFolder.into()),
+        Kind::Folder { .. } if how & (how::CREATE | how::EMPTY) != 0 && !process.is_released_0_1_1 => {
+            Err(Errno::IsFolder.into())
+        }
         Kind::Folder { .. } if writes && how & how::FOLDER == 0 => Err(Errno::IsFolder.into()),
         _ => {
             let is_emptied = how & how::EMPTY != 0 && matches!(kind, Kind::File { .. });
@@ -171,10 +177,10 @@ pub(super) fn path_open(
     flags: u32,
     out: u32,
 ) -> Answer {
-    let place = find(process, memory, fd, (at, len), lookup & FOLLOW != 0)?;
-    if place.node.is_none() && how & how::CREATE != 0 && ends_with(process, memory, (at, len), "/")? {
-        return Err(Errno::IsFolder.into());
-    }
+    let (follows, is_exclusive) = (lookup & FOLLOW != 0, how & how::NEW != 0 && !process.is_released_0_1_1);
+    let last =
+        if how & how::CREATE == 0 { Last::Node { follows } } else { Last::File { follows: follows && !is_exclusive } };
+    let place = look_up(process, memory, fd, (at, len), last)?.place;
     let can = RIGHTS.map(|right| rights & right != 0);
     let node = node_to_open(process, &place, how, can)?;
     process.files.opened(node);
@@ -194,7 +200,7 @@ pub(super) fn path_readlink(
     room_len: u32,
     out: u32,
 ) -> Answer {
-    let node = find(process, memory, fd, (at, len), false)?.node()?;
+    let node = find(process, memory, fd, (at, len), 0)?.node()?;
     let Kind::Link(target) = &process.files.node(node).kind else { return Err(Errno::Invalid.into()) };
     let part = &target.as_bytes()[..target.len().min(room_len as usize)];
     memory.write(room, part)?;
@@ -208,11 +214,7 @@ pub(super) fn path_remove_directory(
     at: u32,
     len: u32,
 ) -> Answer {
-    let place = find_to_change(process, memory, fd, (at, len), false)?;
-    if ends_with(process, memory, (at, len), "/.")? {
-        return Err(Errno::Invalid.into());
-    }
-    process.remove(&place, true)
+    remove(process, memory, fd, (at, len), true)
 }
 
 #[allow(clippy::too_many_arguments, reason = "WASI defines the arguments")]
@@ -227,16 +229,17 @@ pub(super) fn path_rename(
     new_len: u32,
 ) -> Answer {
     process.begin_rename()?;
-    let old = find_to_change(process, memory, fd, (at, len), false)?;
-    let new = find(process, memory, new_fd, (new_at, new_len), false)?;
-    if let Some(node) = old.node {
-        process.files.allow(new.folder, WRITE)?;
-        let is_folder = matches!(process.files.node(node).kind, Kind::Folder { .. });
-        if !is_folder && ends_with(process, memory, (new_at, new_len), "/")? {
-            return Err(Errno::NotFolder.into());
-        }
+    let old = look_up(process, memory, fd, (at, len), Last::Name)?;
+    let new = look_up(process, memory, new_fd, (new_at, new_len), Last::Name)?;
+    if old.is_dots() || new.is_dots() {
+        return Err(Errno::Busy.into());
     }
-    process.rename(&old, &new)
+    if !process.files.is_folder(old.place.node()?) && (old.has_slash || new.has_slash) {
+        return Err(Errno::NotFolder.into());
+    }
+    process.files.allow(old.place.folder, WRITE)?;
+    process.files.allow(new.place.folder, WRITE)?;
+    process.rename(&old.place, &new.place)
 }
 
 pub(super) fn path_symlink(
@@ -248,13 +251,12 @@ pub(super) fn path_symlink(
     at: u32,
     len: u32,
 ) -> Answer {
-    let place = find_to_change(process, memory, fd, (at, len), true)?;
+    let place = find_free(process, memory, fd, (at, len), false)?;
     let target = memory.text(target, target_len)?;
     process.create_link(&place, target)
 }
 
 pub(super) fn path_unlink_file(process: &mut Process, memory: &mut Memory<'_>, fd: u32, at: u32, len: u32) -> Answer {
     process.begin_rename()?;
-    let place = find_to_change(process, memory, fd, (at, len), false)?;
-    process.remove(&place, false)
+    remove(process, memory, fd, (at, len), false)
 }

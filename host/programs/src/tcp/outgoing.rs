@@ -60,6 +60,17 @@ impl Outgoing {
         }
     }
 
+    /// Checks that the buffer has exactly the bytes that may have to be sent again.
+    pub(super) fn check(&self) {
+        assert!(self.confirmed <= self.next, "only sent bytes are confirmed");
+        assert!(self.next <= self.written + u64::from(self.ends), "only written bytes are sent");
+        assert_eq!(
+            self.bytes.len() as u64,
+            self.written - self.confirmed.clamp(1, self.written),
+            "no unconfirmed byte is dropped"
+        );
+    }
+
     /// Sets the size of the buffer.
     pub(super) fn set_capacity(&mut self, bytes: usize) {
         (self.capacity, self.grows) = (bytes, false);

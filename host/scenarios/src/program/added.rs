@@ -36,6 +36,8 @@ tables! {
         names: Option<String>,
         /// The most bytes of the files that a machine writes to.
         size: Option<Size>,
+        /// Whether a sync does not save the data of a failed one even after a restart of the program, as on ext4.
+        stale_cache: bool,
     }
     /// The added keys of `[clock]`.
     AddedClock {
@@ -81,12 +83,20 @@ fn days(date: &str) -> Option<i64> {
 }
 
 impl Scenario {
+    /// Whether a run starts before the end of a day, such as `2027-03-01`.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn starts_before(&self, day: &str) -> bool {
+        days(day).is_some_and(|day| self.added().clock.date.as_deref().and_then(days).unwrap_or(0) <= day)
+    }
+
     /// Returns the settings of each machine's disk and date, as lines for its boot.
     pub(crate) fn machine_settings(&self, seed: u64) -> String {
         let AddedKeys { disk, clock, .. } = self.added();
         let names = disk.names.as_deref().unwrap_or(NAMES[usize::from(seed % 2 == 1)]);
         let later = clock.date.as_deref().and_then(days).unwrap_or(0) * 86_400;
-        format!("names={names}\ndisk={}\nlater={later}\n", disk.size.unwrap_or(DISK).0)
+        let (size, stale) = (disk.size.unwrap_or(DISK).0, disk.stale_cache);
+        format!("names={names}\ndisk={size}\nstale={stale}\nlater={later}\n")
     }
 
     pub(crate) fn check_added_to_programs(&self, added: &AddedKeys) -> Result<(), (String, String)> {
@@ -99,8 +109,8 @@ impl Scenario {
         if let Some(names) = disk.names.as_deref().filter(|names| !NAMES.contains(names)) {
             return no("disk.names", unknown("rule for names", names, &NAMES));
         }
-        if let Some(size) = disk.size.filter(|size| size.0 < 1 << 20) {
-            return no("disk.size", format!("size is {size}; expected at least 1MiB"));
+        if let Some(size) = disk.size.filter(|size| !(1 << 20..=16 << 30).contains(&size.0)) {
+            return no("disk.size", format!("size is {size}; expected at least 1MiB and at most 16GiB"));
         }
         if let Some(date) = clock.date.as_deref().filter(|date| days(date).is_none()) {
             return no(

@@ -61,21 +61,25 @@ impl Program {
     /// Checks the table with this key.
     pub(super) fn check(&self, key: &str, scenario: &Scenario) -> Checked {
         let (top, is_other) = key.split_once('.').map_or((key, false), |(top, _)| (top, true));
-        let (others, is_client) = (format!("[[{top}.other]]"), top == "client");
-        only(is_client, "[client]", &[("protocol", self.protocol.is_some())])?;
+        let (others, is_client) = (format!("[[{top}.other]]"), top != "program");
+        only(top == "client", "[client]", &[("protocol", self.protocol.is_some())])?;
         if self.sources().count() + usize::from(self.protocol.is_some()) != 1 {
             let table = if is_other { others } else { format!("[{top}]") };
-            let more = if is_client { "`protocol`, " } else { "" };
+            let more = if top == "client" { "`protocol`, " } else { "" };
             return wrong(
                 "",
                 format!("{table} needs one of {more}`go`, `go_test`, `rust` and `wasm`: the program to run"),
             );
         }
-        only(is_other, &others, &[("nodes", !self.nodes.is_empty())])?;
-        only(!is_other, &format!("[{top}]"), &[("other", !self.other.is_empty())])?;
+        only(is_other || self.is_setup(), &others, &[("nodes", !self.nodes.is_empty())])?;
+        only(
+            !is_other && !self.is_setup(),
+            if is_client { "[client]" } else { "[program]" },
+            &[("other", !self.other.is_empty())],
+        )?;
         only(is_other && !is_client, "[[program.other]]", &[("boot", self.boot.is_some())])?;
         only(key == "client", "[client]", &[("count", self.count.is_some())])?;
-        only(!is_client, "a server", &[("log", !self.log.is_empty()), ("without", !self.without.is_empty())])?;
+        only(!is_client, "a server", &[("log", self.rules().next().is_some()), ("without", !self.without.is_empty())])?;
         only(
             self.wasm.is_none() && self.protocol.is_none(),
             "a program in Go or Rust",
@@ -110,12 +114,13 @@ impl Program {
             );
         }
         self.check_log()?;
+        self.check_start(is_client, scenario)?;
         self.check_client(scenario)
     }
 
     fn check_log(&self) -> Checked {
         let keys = logs::KEYS.map(|(key, _)| key);
-        for (key, rule) in &self.log {
+        for (key, rule) in self.rules() {
             let fields = rule.split('{').skip(1).filter_map(|rest| Some(rest.split_once('}')?.0));
             let mut words = fields.filter(|field| !field.is_empty() && field.chars().all(char::is_alphabetic));
             let what = match key.as_str() {

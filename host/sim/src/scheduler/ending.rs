@@ -192,6 +192,11 @@ impl Scheduler {
 
     /// Whether the run is over. If not, schedules another check.
     pub(super) fn is_over(&mut self) -> bool {
+        let proven = self.starts.unproven_until.min(self.ending.deadline);
+        if self.healed && self.now < proven {
+            self.queue.push(proven, Item::End);
+            return false;
+        }
         if self.programs.is_some() || self.ending.is_complete(self.now) {
             return true;
         }

@@ -147,6 +147,9 @@ impl Scheduler {
     }
 
     fn restart(&mut self, node: NodeId, survive: Option<Survive>) -> Done {
+        if self.programs.is_some() && self.node(node).boot == 0 {
+            return Err(format!("S{node} has not started yet"));
+        }
         self.disarm(node);
         let Some(cause) = self.boot(node, survive) else { return Err(format!("S{node} is up")) };
         self.apply(cause);
@@ -239,6 +242,9 @@ impl Scheduler {
 
     /// At the end of the run, adds remarks for steps that never took effect or are still in effect.
     pub(super) fn close(&mut self) {
+        if !cfg!(target_family = "wasm") {
+            self.script.expectations.extend(self.starts.missed());
+        }
         for step in self.script.untaken() {
             let why = self.script.waited_for(step);
             self.script.remark(step, ignored(&why));

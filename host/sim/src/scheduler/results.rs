@@ -3,7 +3,7 @@
 use super::queue::Item;
 use super::{NodeTracker, Scheduler};
 use raftbox_event::draw::{Concern, Draw};
-use raftbox_event::{AddedCause, Cause, Decision, Effect, Event, MessageName, Micros, NodeId, SERVERS_MAX};
+use raftbox_event::{AddedCause, Cause, Decision, Effect, Event, MessageName, Micros, NodeId};
 use raftbox_observe::{Observed, unsynced};
 use raftbox_scenario::step::{Sync, Target};
 
@@ -42,8 +42,12 @@ impl Scheduler {
 
     #[inline(never)]
     fn update_facts(&mut self, observed: &Observed<'_>) {
-        self.script.observe(observed, self.healed, [self.target(Target::Leader), self.target(Target::Crashed)]);
-        if self.script.faults_begin(observed.at) {
+        let targets = [self.target(Target::Leader), self.target(Target::Crashed)];
+        self.script.observe(observed, self.healed, targets);
+        if !cfg!(target_family = "wasm") {
+            self.starts.observe(observed, targets, &mut self.queue);
+        }
+        if !self.starts.awaits_setup() && self.script.faults_begin(observed.at) {
             let times = self.script.times().into_iter().filter(|(at, number, _)| self.script.is_deferred(*at, *number));
             times.for_each(|(at, number, hash)| self.queue.push(observed.at + at, Item::Step(number, hash)));
         }
@@ -75,7 +79,7 @@ impl Scheduler {
                 let tracker = self.node(node);
                 tracker.boot += 1;
                 (tracker.up, tracker.paused, tracker.syncs, tracker.answers) = (true, false, 0, 0);
-                (tracker.has_exited, tracker.had_fault) = (false, false);
+                (tracker.has_exited, tracker.had_fault, tracker.is_signalled) = (false, false, false);
                 self.set_alarm(node, None);
             }
             Cause::Crash { node } => self.down(at, node),
@@ -120,18 +124,7 @@ impl Scheduler {
 
     /// Notes that a program got a signal, so that it is restarted if it ends.
     fn signalled(&mut self, node: NodeId) {
-        (self.node(node).had_fault, self.crashed) = (true, Some(node));
-    }
-
-    /// Handles a program that exited by itself. The run ends when no client is left.
-    fn exits(&mut self, at: Micros, node: NodeId) {
-        self.node(node).has_exited = true;
-        if let Some(clients) = self.programs.as_mut().filter(|clients| node > SERVERS_MAX && **clients > 0) {
-            *clients -= 1;
-            if *clients == 0 {
-                self.queue.push(at, Item::End);
-            }
-        }
+        (self.node(node).had_fault, self.node(node).is_signalled, self.crashed) = (true, true, Some(node));
     }
 
     #[inline]
@@ -160,7 +153,7 @@ impl Scheduler {
                 }
             }
             Effect::Halted { node, .. } | Effect::Trapped { node } => self.down(at, node),
-            Effect::Exited { node, .. } => self.exits(at, node),
+            Effect::Exited { node, code } => self.exits(at, node, code),
             // `observe` has handled them.
             Effect::Sent { .. } | Effect::WakeAt { .. } => {}
             Effect::Write { .. }

@@ -102,6 +102,8 @@ pub(super) struct Script {
     awaiting_fact: Vec<Number>,
     /// The fact for which the random faults wait, and the time at which it became true.
     once: Option<Fact>,
+    /// Whether they wait for that fact, or for the setup of programs.
+    defers_faults: bool,
     pub(super) faults_began: Option<Micros>,
     /// The steps that were not performed yet.
     untaken: BTreeSet<Number>,
@@ -114,7 +116,7 @@ pub(super) struct Script {
     awaited: Vec<(Number, ClientId, Fact)>,
     /// The steps whose requests are outstanding, each with its client.
     asked: Vec<(ClientId, Number)>,
-    expectations: Vec<Expectation>,
+    pub(super) expectations: Vec<Expectation>,
 }
 
 impl Script {
@@ -146,6 +148,7 @@ impl Script {
             interventions,
             waiting,
             awaiting_fact: Vec::new(),
+            defers_faults: once.is_some() || mixed.setup_machine().is_some(),
             once,
             faults_began: None,
             untaken: (0..all).collect(),
@@ -179,12 +182,14 @@ impl Script {
 
     /// Whether a step at this time waits for the fact of the random faults. The first state of the clocks does not.
     pub(super) fn is_deferred(&self, at: Micros, number: Number) -> bool {
-        self.once.is_some() && at > 0 && self.origin(number) == Origin::Chance
+        self.defers_faults && at > 0 && self.origin(number) == Origin::Chance
     }
 
     /// Whether the random faults begin now, because their fact is true for the first time.
     pub(super) fn faults_begin(&mut self, now: Micros) -> bool {
-        let begin = self.faults_began.is_none() && self.once.as_ref().is_some_and(|fact| fact.ask(self.known()).1);
+        let begin = self.defers_faults
+            && self.faults_began.is_none()
+            && self.once.as_ref().is_none_or(|fact| fact.ask(self.known()).1);
         self.faults_began = self.faults_began.or(begin.then_some(now));
         begin
     }

@@ -12,7 +12,8 @@
 //! This file speaks the client protocol of the boundary, as any client would; it knows nothing of Raft.
 //!
 //! A client follows a redirect at once. If a node names no leader, the client tries the next node in an order of its
-//! own. Otherwise two nodes could keep it for ever: one names the other, and the other knows no leader.
+//! own. Otherwise two nodes could keep it for ever: one names the other, and the other knows no leader. During a leadership transfer
+//! two nodes name each other. So from the third redirect in a row on, the client pauses.
 
 mod operations;
 
@@ -39,6 +40,8 @@ struct Asked {
     refused: Set<u64>,
     /// The number of refusals received, including duplicates.
     refusals: u64,
+    /// The number of redirects in a row that named a node.
+    redirects: u32,
     /// Whether the last attempt still awaits its answer or its timeout.
     waiting: bool,
     /// The time at which the last attempt times out.
@@ -111,6 +114,7 @@ pub struct Workload {
     stopped: bool,
     leader: Option<NodeId>,
     as_0_1_0: bool,
+    as_0_1_2: bool,
 }
 
 /// The families of keys, in the order in which the auditor reads them.
@@ -118,6 +122,9 @@ const FAMILIES: [char; 3] = ['a', 'c', 'r'];
 
 /// How long a client waits before it retries, if the node knew no leader.
 const BACK_OFF: raftbox_event::draw::Range = raftbox_event::draw::Range { low: 20_000, high: 80_000 };
+
+/// How long a client waits if nodes redirect it in a circle. Its remaining attempts then outlast an election timeout.
+const CIRCLE_PAUSE: Micros = 55_000;
 
 impl Workload {
     /// The clients of a scenario, and the auditor.
@@ -138,7 +145,17 @@ impl Workload {
             extra: 0,
         };
         let clients = (1..=spec.count + 1).map(client).collect();
-        Self { seed, spec: spec.clone(), nodes, around: nodes, clients, stopped: false, leader: None, as_0_1_0: false }
+        Self {
+            seed,
+            spec: spec.clone(),
+            nodes,
+            around: nodes,
+            clients,
+            stopped: false,
+            leader: None,
+            as_0_1_0: false,
+            as_0_1_2: false,
+        }
     }
 
     /// Makes clients try only the first `nodes` nodes in turn. They ask another node only if a node names it.
@@ -150,6 +167,11 @@ impl Workload {
     /// Counts refusals as release 0.1.0 did: it counted replies, and compared their number with that of the next attempt.
     pub fn counts_as_0_1_0(&mut self) {
         self.as_0_1_0 = true;
+    }
+
+    /// Follows every redirect at once, as releases up to 0.1.2 did.
+    pub(super) fn follows_as_0_1_2(&mut self) {
+        self.as_0_1_2 = true;
     }
 
     /// Schedules the first operation of each client except the auditor.
@@ -285,6 +307,7 @@ impl Workload {
             sent: 0,
             refused: Set::default(),
             refusals: 0,
+            redirects: 0,
             waiting: false,
             deadline: 0,
             of,
@@ -395,9 +418,8 @@ impl Workload {
     pub fn observe_timeout(&mut self, at: Micros, id: ClientId, last: bool, queue: &mut Queue) {
         let nodes = self.around;
         let client = self.client_mut(id);
-        if client.asked.is_none() {
-            return;
-        }
+        let Some(asked) = &mut client.asked else { return };
+        asked.redirects = 0;
         client.try_next_node(nodes);
         if last { self.give_up(at, id, queue) } else { self.again(at, id, queue) }
     }
@@ -508,17 +530,19 @@ impl Workload {
 
     /// Retries at the named node at once. Without a usable hint, retries at the next node after a back-off.
     fn redirect(&mut self, at: Micros, id: ClientId, hint: NodeId, queue: &mut Queue) {
-        let (nodes, around, seed) = (self.nodes, self.around, self.seed);
+        let Self { nodes, around, seed, as_0_1_2, .. } = *self;
         let client = self.client_mut(id);
-        let Some((to, attempt)) = client.asked.as_ref().map(|asked| (asked.to, asked.attempt)) else { return };
-        let known = (1..=nodes).contains(&hint) && hint != to;
+        let Some(asked) = &mut client.asked else { return };
+        let (known, attempt) = ((1..=nodes).contains(&hint) && hint != asked.to, asked.attempt);
+        asked.redirects = if known { asked.redirects + 1 } else { 0 };
+        let circle = if asked.redirects >= 3 && !as_0_1_2 { CIRCLE_PAUSE } else { 0 };
         if known {
             client.to = hint;
         } else {
             client.try_next_node(around);
         }
         let key = [u64::from(id), client.operation, 2 + attempt];
-        let pause = if known { 0 } else { Draw::new(seed, Concern::Operation, key).within(BACK_OFF) };
+        let pause = if known { circle } else { Draw::new(seed, Concern::Operation, key).within(BACK_OFF) };
         self.again(at + pause, id, queue);
     }
 }

@@ -180,6 +180,8 @@ pub struct Disk {
     /// The bytes that a program's failed syncs gave up, each within one block, with its file and offset. Linux keeps them in its page
     /// cache, so they reach the disk with the next write to their page.
     given_up: Vec<(u32, u64, Vec<u8>)>,
+    /// The places of given-up bytes that the next sync of their file saves nevertheless.
+    retried: Vec<(u32, u64, usize)>,
     fate: Fate,
 }
 
@@ -364,6 +366,20 @@ impl Disk {
             }
         }
         self.waiting.trim(self.operations.front());
+        let retried: Vec<_> = self.retried.extract_if(.., |(file, ..)| scope.settles(*file, false, true)).collect();
+        for (file, at, len) in retried.into_iter().filter(|_| ok) {
+            let mut bytes = vec![0; len];
+            let count = self.read(file, at, &mut bytes) as usize;
+            if count > 0 {
+                self.durable.get_mut(file).write(at, &bytes[..count]);
+            }
+        }
+    }
+
+    /// Lets the next sync of each file save the bytes that failed syncs have given up.
+    #[cfg(any(test, feature = "wasmtime"))]
+    pub(super) fn retry_failed_writes(&mut self) {
+        self.retried.extend(self.given_up.drain(..).map(|(file, at, bytes)| (file, at, bytes.len())));
     }
 
     /// Keeps the bytes of a write whose sync failed, or saves such bytes in the pages of a write that becomes durable.
@@ -454,6 +470,7 @@ impl Disk {
         self.fate = fate;
         (self.current, self.failed) = (None, false);
         self.given_up.clear();
+        self.retried.clear();
         self.syncs.clear();
         self.waiting = Waiting::default();
         (self.settled, self.syncs_asked) = (0, 0);
@@ -484,6 +501,23 @@ mod tests {
         assert_eq!(contents(&mut disk, 1)[4094..], *b"abcde");
         disk.recover(&[]);
         assert_eq!(contents(&mut disk, 1)[4094..], *b"\0\0cde");
+    }
+
+    #[test]
+    fn a_retried_write_is_saved_by_the_next_sync_and_not_before() {
+        for (retries, syncs, kept) in [(true, true, &b"abcd"[..]), (true, false, b""), (false, true, b"")] {
+            let mut disk = Disk::default();
+            disk.write(1, 0, b"abcd");
+            let failed = disk.sync_file(1);
+            disk.synced(failed, false);
+            if retries {
+                disk.retry_failed_writes();
+            }
+            let sync = disk.sync_file(if syncs { 1 } else { 2 });
+            disk.synced(sync, true);
+            disk.recover(&[]);
+            assert_eq!(contents(&mut disk, 1), kept);
+        }
     }
 
     #[test]

@@ -107,6 +107,11 @@ impl Turn {
         self.context().disk.unsynced().0 > 0
     }
 
+    /// Lets the next sync of each file save the data that failed syncs have given up.
+    pub fn retry_failed_writes(&mut self) {
+        self.context().disk.retry_failed_writes();
+    }
+
     /// Frees the unsynced data of a removed file.
     pub fn drop_unsynced(&mut self, file: u32) {
         self.context().disk.drop_unsynced(file);

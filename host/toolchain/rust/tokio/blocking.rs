@@ -18,12 +18,19 @@ thread_local! {
     static MAIN: Cell<Option<Main>> = const { Cell::new(None) };
 }
 
+impl Handle {
+    /// Whether the program has asked for a runtime with several threads.
+    pub(crate) fn has_threads(&self) -> bool {
+        self.shared.has_threads
+    }
+}
+
 /// Runs the future of `block_on`, and lets [`run_others`] poll it too.
 pub(super) async fn share<F: Future>(future: F) -> F::Output {
     let (mut future, output) = (std::pin::pin!(future), Cell::new(None));
     let mut poll = |cx: &mut Context<'_>| {
         let main = MAIN.take();
-        match future.as_mut().poll(cx) {
+        match crate::raftbox::in_task(false, || future.as_mut().poll(cx)) {
             Poll::Ready(value) => {
                 output.set(Some(value));
                 cx.waker().wake_by_ref();

@@ -15,11 +15,52 @@ unsafe extern "C" {
     safe fn raftbox_park(nanoseconds: u64);
 }
 
-/// Lets the newest ready task change places with one that the host chooses.
-pub(crate) fn shuffle<T>(tasks: &mut VecDeque<T>) {
-    if let last @ 1.. = tasks.len() - 1 {
+/// Whether the next runtime is one with several threads.
+static WANTS_THREADS: AtomicBool = AtomicBool::new(false);
+/// Whether the newest task is blocking work.
+static IS_BLOCKING: AtomicBool = AtomicBool::new(false);
+/// Whether a spawned task is running.
+static IS_IN_TASK: AtomicBool = AtomicBool::new(false);
+
+/// Moves the newest ready task to a place that the host chooses. On one thread, only blocking work can overtake other tasks.
+pub(crate) fn shuffle<T>(tasks: &mut VecDeque<T>, has_threads: bool) {
+    let last @ 1.. = tasks.len() - 1 else { return };
+    if has_threads {
         tasks.swap(last, last - reorder(last));
+    } else if IS_BLOCKING.load(Ordering::Relaxed) {
+        tasks.make_contiguous()[last - reorder(last)..].rotate_right(1);
     }
+}
+
+fn with<R>(flag: &AtomicBool, value: bool, work: impl FnOnce() -> R) -> R {
+    let before = flag.swap(value, Ordering::Relaxed);
+    let result = work();
+    flag.store(before, Ordering::Relaxed);
+    result
+}
+
+pub(crate) fn spawns_blocking<R>(spawn: impl FnOnce() -> R) -> R {
+    with(&IS_BLOCKING, true, spawn)
+}
+
+/// Polls a spawned task, or the future of `block_on`.
+pub(crate) fn in_task<R>(is_spawned: bool, poll: impl FnOnce() -> R) -> R {
+    with(&IS_IN_TASK, is_spawned, poll)
+}
+
+/// Returns whether a new runtime is one with several threads. The first one adds a note to panics, which `harness.rs` looks for.
+pub(crate) fn builds_runtime() -> bool {
+    static HOOK: std::sync::Once = std::sync::Once::new();
+    HOOK.call_once(|| {
+        let before = std::panic::take_hook();
+        std::panic::set_hook(Box::new(move |panic| {
+            if IS_IN_TASK.load(Ordering::Relaxed) {
+                eprintln!("note: a spawned task panics. tokio catches that, but in raftbox it ends the program");
+            }
+            before(panic);
+        }));
+    });
+    WANTS_THREADS.swap(false, Ordering::Relaxed)
 }
 
 /// Whether tasks can be interrupted.
@@ -36,6 +77,7 @@ const ACTIONS: [(&str, &str); 6] = [
 
 /// The program asks for several threads. Only then can other tasks run in the middle of one.
 pub(crate) fn wants_threads() {
+    WANTS_THREADS.store(true, Ordering::Relaxed);
     HAS_POINTS.store(has_points() != 0, Ordering::Relaxed);
 }
 

@@ -18,12 +18,13 @@ macro_rules! text {
 }
 
 /// The edits of the standard library. Those of a file only work together. Each has the consequence if it does not fit.
-pub(super) const LIBRARY: [(&str, &str); 9] = [
+pub(super) const LIBRARY: [(&str, &str); 10] = [
     (text!("scheduler.edits"), "the order of goroutines cannot be changed"),
+    (text!("netpoll.edits"), "a busy goroutine can starve the network"),
     (text!("limits.edits"), "there is no syscall.Setrlimit"),
-    (text!("cluster.edits"), "programs cannot connect in a cluster"),
+    (text!("network.edits"), "TCP differs from that of Linux, and programs cannot connect in a cluster"),
     (text!("system.edits"), "programs see WASI instead of Linux, for example in the texts of errors"),
-    (text!("connections.edits"), "connections inside a program differ from those of Linux"),
+    (text!("connections.edits"), "connections have no options, and Unix sockets differ from those of Linux"),
     (text!("root.edits"), "os.Root does not know the rights of files"),
     (text!("files.edits"), "files cannot be mapped or locked, as databases do"),
     (text!("stack.edits"), "deep recursion can crash a program"),
@@ -41,8 +42,9 @@ pub(super) const MODULES: [(&str, &str, &str); 5] = [
     ("golang.org/x/sys", "v0.49.0", text!("modules/sys.edits")),
 ];
 
-const OURS: [(&str, &str); 11] = [
+const OURS: [(&str, &str); 12] = [
     ("files.go", text!("files.go")),
+    ("netpoll.go", text!("netpoll.go")),
     ("network.go", text!("network.go")),
     ("options.go", text!("options.go")),
     ("os.go", text!("os.go")),

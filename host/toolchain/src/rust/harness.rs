@@ -9,6 +9,8 @@ use std::collections::BTreeSet;
 const INVOKE: &str = "__RUST_TEST_INVOKE";
 /// Rust prints this after a panic, but has no backtraces on WASI.
 const BACKTRACE_HINT: &str = "note: run with `RUST_BACKTRACE=1` environment variable to display a backtrace";
+/// The changed copy of tokio prints this before a panic that would not reach the test. So it does not satisfy `should_panic`.
+const IN_TASK: &str = "note: a spawned task panics.";
 /// The exit code of the harness if the test has passed.
 const PASSED: u32 = 50;
 
@@ -88,7 +90,8 @@ impl Tests {
             settings.args.truncate(1);
             settings.environment.push((INVOKE.into(), name.clone()));
             let one = run(&settings)?;
-            let (output, has_passed) = (String::from_utf8_lossy(&one.output), one.ending == Ending::Exit(PASSED));
+            let output = String::from_utf8_lossy(&one.output);
+            let has_passed = one.ending == Ending::Exit(PASSED) && !output.contains(IN_TASK);
             results += &format!("test {name} ... {}\n", if has_passed { "ok" } else { "FAILED" });
             if !has_passed || self.shows_output && !output.is_empty() {
                 outputs += &format!("\n---- {name} stdout ----\n{}\n", output.replace(BACKTRACE_HINT, "").trim());

@@ -45,6 +45,16 @@ fn numbers(version: &str) -> Vec<u32> {
     version.split(['.', '-', '+']).map_while(|part| part.parse().ok()).collect()
 }
 
+/// Says how to get a newer version. `cargo update` keeps the first number that is not 0.
+fn upgrade(name: &str, version: &str, wanted: &str) -> String {
+    let series = |version| numbers(version).into_iter().enumerate().find(|(_, number)| *number > 0);
+    if series(version) == series(wanted) {
+        format!("cargo update {name}")
+    } else {
+        "raise the version in Cargo.toml, or that of the crate that uses it".into()
+    }
+}
+
 impl Limits {
     /// Reads the output of `cargo tree --prefix depth` for the workspace in a folder.
     pub(super) fn find(tree: &str, workspace: &Path) -> Self {
@@ -90,8 +100,10 @@ impl Limits {
                     self.errors.push(about("needs C code, which raftbox cannot build; switch its feature off"));
                     continue;
                 } else if let Some(oldest) = oldest.filter(|oldest| numbers(version) < numbers(oldest)) {
-                    self.errors
-                        .push(about(&format!("is too old; raftbox needs {oldest} or later: cargo update {name}")));
+                    self.errors.push(about(&format!(
+                        "is too old; raftbox needs {oldest} or later: {}",
+                        upgrade(name, version, oldest)
+                    )));
                 } else if name == "async-io" {
                     self.errors.push(about("needs threads and epoll; raftbox supports the runtime of tokio"));
                 } else if THREADS.contains(&name) {
@@ -132,6 +144,7 @@ mod tests {
             Limits::find(&format!("{tree}1db v1.0.0\n2rustls v0.23.1 (*)\n2tokio v1.9.0"), root);
         assert!(errors[0].starts_with("Cargo.lock:2: rustls 0.23.1, which db uses, needs C code"), "{errors:?}");
         assert!(errors.len() == 2 && errors[1].ends_with("needs 1.51.0 or later: cargo update tokio"), "{errors:?}");
+        assert!(upgrade("tonic", "0.12.3", "0.14.0").starts_with("raise the version in Cargo.toml"));
         assert_eq!(warnings, ["src/main.rs:2: the code with `thread::spawn` starts a thread, which fails in raftbox"]);
     }
 }

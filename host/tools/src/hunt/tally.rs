@@ -3,8 +3,10 @@
 use super::coverage::Coverage;
 use raftbox_abi::client::Reply;
 use raftbox_abi::note::{Body, PropertyKind, Role};
+use raftbox_check::programs::Programs;
 use raftbox_event::{Cause, Decision, DiskFault, Effect, Event, MessageName, NodeId};
 use raftbox_observe::Observed;
+use raftbox_scenario::Scenario;
 use raftbox_scenario::plan::Plan;
 use raftbox_sim::scheduler::fault_schedule;
 use raftbox_sim::scheduler::script::{Origin, Remark};
@@ -290,6 +292,15 @@ impl Tally {
         self.runs += 1;
         for remark in remarks.iter().filter(|remark| remark.origin == Origin::Scenario && remark.is_ignored()) {
             self.ignored.entry(remark.number).or_insert_with(|| (1, remark.to_string()));
+        }
+    }
+
+    /// Counts each rule for logs as a property that must be true in some run.
+    pub(super) fn count_log_rules(&mut self, scenario: &Scenario, programs: Option<&Programs>) {
+        let Some(programs) = programs else { return };
+        for key in scenario.logs().unmatched() {
+            let name = (PropertyKind::Sometimes.word().to_owned(), format!("`log.{key}` matches a line"));
+            self.properties.insert(name, [1, u64::from(programs.has_matched(key))]);
         }
     }
 

@@ -65,6 +65,8 @@ pub(super) struct Pieces {
     size: usize,
     /// The times of all answers, in order.
     pub(super) answers: Vec<u64>,
+    /// The times of the answers that depend on the value. A checkpoint moves only past those.
+    seeing: Vec<u64>,
     /// For each operation, the latest answer to it and to those before it.
     latest: Vec<u64>,
     checkpoints: Vec<Checkpoint>,
@@ -82,6 +84,9 @@ impl Pieces {
         let answered = |op: &&Op| !op.open && op.answered <= until;
         let mut answers: Vec<u64> = part.ops.iter().filter(answered).map(|op| op.answered).collect();
         answers.shared_sort();
+        let sees = |op: &&Op| answered(op) && !op.is_blind();
+        let mut seeing: Vec<u64> = part.ops.iter().filter(sees).map(|op| op.answered).collect();
+        seeing.shared_sort();
         let mut latest = 0;
         let latest = part.ops.iter().map(|op| {
             latest = if op.open { latest } else { op.answered.max(latest) };
@@ -89,7 +94,7 @@ impl Pieces {
         });
         let first = Checkpoint { now: part.first, answers: 0, rest: Vec::new(), next: 0, unanswered: Vec::new() };
         let (latest, unanswered) = (latest.collect(), Unanswered::new(&part.ops));
-        Self { size, answers, latest, checkpoints: vec![first], unanswered }
+        Self { size, answers, seeing, latest, checkpoints: vec![first], unanswered }
     }
 
     fn tip(&self) -> &Checkpoint {
@@ -99,6 +104,14 @@ impl Pieces {
     /// The time of the last answer that certainly has an order; 0 if there is none.
     pub(super) fn reached(&self) -> u64 {
         self.tip().answers.checked_sub(1).map_or(0, |last| self.answers[last])
+    }
+
+    /// The number of answers at the end of the next piece. Writes that nobody reads get no place, so each later piece would
+    /// search them again. Therefore a piece reaches beyond the next answer that depends on the value.
+    fn next_goal(&self) -> usize {
+        let next = self.seeing.get(self.seeing.partition_point(|time| *time <= self.reached()));
+        let seen = next.map_or(self.answers.len(), |next| self.answers.partition_point(|time| time <= next));
+        (self.tip().answers + self.size).max(seen + self.size / 4).min(self.answers.len())
     }
 
     /// Adds the operations without an answer that can matter, and sorts all.
@@ -190,7 +203,7 @@ impl Pieces {
             if (part.bounds.is_over)() {
                 return Outcome::Undecided;
             }
-            let goal = self.answers.len().min(self.tip().answers + self.size);
+            let goal = self.next_goal();
             if !self.advance(part, goal)
                 && let Some(outcome) = self.decide(part, goal)
             {

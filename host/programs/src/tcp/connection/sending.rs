@@ -131,6 +131,9 @@ impl Connection {
             (self.acknowledge_at, self.acknowledged) = (None, self.incoming.next);
         }
         self.schedule_repeat(now);
+        self.outgoing.check();
+        assert!(self.acknowledged <= self.incoming.next, "only received bytes are acknowledged");
+        assert!(!self.outgoing.is_in_flight() || self.repeat_at.is_some(), "a timer watches all unconfirmed bytes");
         segments
     }
 

@@ -1,0 +1,93 @@
+//! Follows paths, in the order in which Linux does. That order decides which error a wrong path gets.
+
+use super::{Files, Kind, NodeId, Place, ROOT};
+use crate::errno::{Answer, Errno};
+
+/// The most symbolic links that a path may lead through.
+const LINKS_MAX: u32 = 40;
+
+/// The use of the last part of a path.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Last {
+    /// The name itself is to change, so it is never followed.
+    Name,
+    /// It must lead to a folder if a slash follows. Otherwise `follows` says whether a symbolic link is followed.
+    Node { follows: bool },
+    /// It is opened, and becomes a file if it is missing.
+    File { follows: bool },
+}
+
+/// The end of a path.
+#[derive(Debug)]
+pub(crate) struct End {
+    pub(crate) place: Place,
+    /// Whether a slash follows the last name.
+    pub(crate) has_slash: bool,
+}
+
+impl End {
+    /// Whether the last name is `.` or `..`.
+    pub(crate) fn is_dots(&self) -> bool {
+        matches!(self.place.name.as_str(), "." | "..")
+    }
+}
+
+impl Files {
+    /// Follows a path from a folder.
+    pub(crate) fn look_up(&mut self, base: NodeId, path: &str, last: Last) -> Answer<End> {
+        let mut links = 0;
+        let end = self.walk(base, path, &mut links)?;
+        self.follow(end, last, &mut links)
+    }
+
+    /// Returns the place of a path, without regard to a slash at its end. `follows` says whether a symbolic link there is followed.
+    pub(crate) fn find(&mut self, base: NodeId, path: &str, follows: bool) -> Answer<Place> {
+        let trimmed = Some(path.trim_end_matches('/')).filter(|path| !path.is_empty());
+        Ok(self.look_up(base, trimmed.unwrap_or(path), Last::Node { follows })?.place)
+    }
+
+    /// Follows all parts of a path but the last one.
+    fn walk(&mut self, base: NodeId, path: &str, links: &mut u32) -> Answer<End> {
+        let mut folder = if path.starts_with('/') { ROOT } else { base };
+        let mut names = path.split('/').filter(|name| !name.is_empty());
+        let last = names.next_back().unwrap_or(".");
+        for name in names {
+            let end = End { place: self.child(folder, name)?, has_slash: true };
+            folder = self.follow(end, Last::Node { follows: true }, links)?.place.node()?;
+        }
+        Ok(End { place: self.child(folder, last)?, has_slash: path.ends_with('/') })
+    }
+
+    fn child(&mut self, folder: NodeId, name: &str) -> Answer<Place> {
+        let Kind::Folder { parent, .. } = self.nodes[folder].kind else { return Err(Errno::NotFolder.into()) };
+        self.allow(folder, 1)?;
+        let node = match name {
+            "." => Some(folder),
+            ".." => Some(parent),
+            _ if name.len() > 255 => return Err(Errno::NameTooLong.into()),
+            _ => self.entries(folder)?.get(name).copied(),
+        };
+        Ok(Place { folder, name: name.to_owned(), node })
+    }
+
+    fn follow(&mut self, mut end: End, last: Last, links: &mut u32) -> Answer<End> {
+        loop {
+            let follows = match last {
+                Last::Name => return Ok(end),
+                Last::File { .. } if end.has_slash && !end.is_dots() => return Err(Errno::IsFolder.into()),
+                Last::Node { follows } | Last::File { follows } => follows || end.has_slash,
+            };
+            let target = match end.place.node.map(|node| &self.nodes[node].kind) {
+                Some(Kind::Link(target)) if follows => target.clone(),
+                Some(Kind::File { .. } | Kind::Device(_)) if end.has_slash => return Err(Errno::NotFolder.into()),
+                _ => return Ok(end),
+            };
+            *links += 1;
+            if *links > LINKS_MAX {
+                return Err(Errno::TooManyLinks.into());
+            }
+            let next = self.walk(end.place.folder, &target, links)?;
+            end = End { has_slash: next.has_slash || end.has_slash, ..next };
+        }
+    }
+}

@@ -1,0 +1,75 @@
+//! Finds the parts of a valid cluster file that will probably not do what the user expects.
+
+use crate::event::printable;
+use crate::scenario::Scenario;
+use base64::Engine as _;
+use base64::engine::general_purpose::STANDARD;
+use std::collections::{BTreeSet, VecDeque};
+use std::fs;
+use std::path::{Path, PathBuf};
+
+/// The words that users try for `{node}`, in lower case.
+const PLACEHOLDERS: [&str; 9] = ["i", "id", "index", "n", "node", "node_id", "nodeid", "number", "server"];
+/// The most files and folders in which raftbox looks for certificates.
+const ENTRIES_MAX: usize = 5_000;
+/// The most bytes of a file with certificates.
+const PEM_BYTES_MAX: u64 = 1 << 20;
+
+/// Returns a warning for each pitfall. `sources` are the files and folders that the programs see.
+pub(super) fn find(scenario: &Scenario, sources: impl Iterator<Item = PathBuf>) -> Vec<String> {
+    let mut warnings = Vec::new();
+    for (key, program) in scenario.programs() {
+        let texts = program.args.iter().chain(program.env.values());
+        let words = texts.flat_map(|text| text.split('{').skip(1)).filter_map(|rest| Some(rest.split_once('}')?.0));
+        let mut wrong = words.filter(|word| *word != "node" && PLACEHOLDERS.contains(&&*word.to_ascii_lowercase()));
+        warnings.extend(
+            wrong
+                .next()
+                .map(|word| format!("{key} passes {{{word}}} on unchanged; the number of the machine is {{node}}")),
+        );
+    }
+    let days = certificates(sources).into_iter().filter_map(|file| Some((valid_from(&file)?, file)));
+    if let Some((day, file)) = days.max().filter(|(day, _)| scenario.starts_before(day)) {
+        warnings.push(format!(
+            "the certificate {} is valid only from {day}, so TLS rejects it; set clock.date to a later day",
+            printable(&file.to_string_lossy())
+        ));
+    }
+    warnings
+}
+
+/// Returns the sources that are files, and the files below the others whose names are those of certificates.
+fn certificates(sources: impl Iterator<Item = PathBuf>) -> Vec<PathBuf> {
+    let (mut folders, mut files): (VecDeque<_>, Vec<_>) = (VecDeque::new(), Vec::new());
+    for source in sources.collect::<BTreeSet<_>>() {
+        if source.is_dir() { folders.push_back(source) } else { files.push(source) }
+    }
+    let mut left = ENTRIES_MAX;
+    while let Some(folder) = folders.pop_front() {
+        for entry in fs::read_dir(folder).into_iter().flatten().flatten().take(left) {
+            left -= 1;
+            let name = entry.file_name().to_string_lossy().into_owned();
+            if !entry.file_type().is_ok_and(|kind| kind.is_dir()) {
+                files.extend(
+                    [".cer", ".cert", ".crt", ".pem"].iter().any(|end| name.ends_with(end)).then(|| entry.path()),
+                );
+            } else if !name.starts_with('.') && !matches!(&*name, "node_modules" | "target" | "vendor") {
+                folders.push_back(entry.path());
+            }
+        }
+    }
+    files
+}
+
+/// Returns the first day on which all certificates in a PEM file are valid.
+fn valid_from(file: &Path) -> Option<String> {
+    fs::metadata(file).ok().filter(|about| about.is_file() && about.len() <= PEM_BYTES_MAX)?;
+    let day = |block: &str| {
+        let der = STANDARD.decode(block.split('-').next()?.split_whitespace().collect::<String>()).ok()?;
+        // The validity is a sequence of two times. Up to 2049 the first one has the tag 0x17, and the text YYMMDDhhmmssZ.
+        let time = der.windows(10).find(|bytes| matches!(bytes, [0x30, 0x1e | 0x20, 0x17, 13, ..]))?;
+        let digits = str::from_utf8(&time[4..]).ok().filter(|text| text.bytes().all(|digit| digit.is_ascii_digit()))?;
+        (digits < "50").then(|| format!("20{}-{}-{}", &digits[..2], &digits[2..4], &digits[4..]))
+    };
+    fs::read_to_string(file).ok()?.split("-----BEGIN CERTIFICATE-----").skip(1).filter_map(day).max()
+}
