@@ -13,3 +13,4 @@ mod programs;
 mod real_logs;
 mod searches;
 mod serve;
+mod starts;

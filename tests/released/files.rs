@@ -49,7 +49,7 @@ fn engine(guest: &[u8], arena: u64) -> Rc<Wasmtime<Turn>> {
 }
 
 /// For each release a scenario whose run differs with the scheduler of a later one.
-const DIFFERENT: [&str; 2] = [
+const DIFFERENT: [&str; 3] = [
     // Clients that each node refuses, more than once, while there is no leader.
     r#"
 nodes = 3
@@ -65,6 +65,14 @@ for = "3s"
 clients = { count = 8 }
 step = [{ at = "1s", do = "pause", node = "S2" }, { then = "1s", do = "resume", node = "S2" }]
 "#,
+    // Two nodes that redirect clients to each other during a leadership transfer.
+    r#"
+nodes = 3
+for = "3s"
+clients = { count = 8 }
+network.link = [{ from = "S1", to = "S3", latency = "60ms" }]
+step = [{ at = "50ms", do = "elect", node = "S1" }, { at = "1s", do = "transfer", node = "S3" }]
+"#,
 ];
 
 #[test]
@@ -79,7 +87,8 @@ fn a_run_of_an_own_guest_is_made_again_without_its_events() {
         let [theirs, own] = [&node, &own].map(|guest| Header::new(plan.clone(), sha256(guest)));
         let identity = |header: &Header| match release.format {
             1 => header.bytes_of_format_1(),
-            _ => header.bytes_of_format_2(),
+            2 => header.bytes_of_format_2(),
+            _ => header.bytes_of_format_3(),
         };
         let events = |header: &Header, identity: &[u8]| {
             let mut run = Simulation::with_identity(Rc::clone(&engine), header, identity, Keep::All).unwrap();

@@ -2,6 +2,7 @@
 
 mod etcd;
 mod histories;
+mod reports;
 
 use std::path::PathBuf;
 

@@ -151,6 +151,34 @@ fn fails_by_another_panic() {
 #[should_panic]
 fn fails_without_a_panic() {}
 
+#[tokio::test]
+#[should_panic]
+async fn fails_because_only_a_task_panics() {
+    drop(tokio::spawn(async { panic!("in a task") }).await);
+}
+
+#[tokio::test]
+async fn fails_by_blocking_its_only_thread() {
+    block_in_place(|| {});
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_runtime_has_its_flavor() {
+    assert_eq!(tokio::runtime::Handle::current().runtime_flavor(), tokio::runtime::RuntimeFlavor::MultiThread);
+}
+
+#[tokio::test]
+async fn the_tasks_of_one_thread_start_in_order() {
+    let (sender, mut receiver) = tokio::sync::mpsc::unbounded_channel();
+    for number in 0..5 {
+        let sender = sender.clone();
+        tokio::spawn(async move { sender.send(number) });
+    }
+    for number in 0..5 {
+        assert_eq!(receiver.recv().await, Some(number));
+    }
+}
+
 #[test]
 fn fails_with_an_error() -> Result<(), String> {
     Err("no luck".into())

@@ -255,6 +255,33 @@ fn sums() -> History {
 }
 
 #[test]
+fn the_work_grows_with_the_number_of_writes_that_nobody_reads() {
+    let steps = |writes: u64, seen: u64| {
+        let operation = |number: u64, call, answer| Operation {
+            process: number % 16,
+            key: b"x".to_vec(),
+            call,
+            asked: 2 * number + 1,
+            answered: Some((2 * number + 32, answer)),
+        };
+        let text = |number: u64| number.to_string().into_bytes();
+        let puts = (0..writes).map(|number| operation(number, Call::Put(text(number)), Answer::Done));
+        let get = operation(writes + 16, Call::Get, Answer::Value(Some(text(seen))));
+        let history = History { operations: puts.chain([get]).collect(), empty_is_absent: false };
+        let bounds = Bounds { memory: 64 << 20, steps: u64::MAX, is_over: &|| false };
+        let all: Vec<usize> = (0..history.operations.len()).collect();
+        let mut part = Part::new(&history, &Initial::Absent, (&all, true), bounds);
+        (Pieces::new(&part, u64::MAX).run(&mut part), part.used.steps)
+    };
+    let [short, long] = [2_000, 20_000].map(|writes| steps(writes, writes - 1));
+    assert!(
+        (short.0, long.0) == (Outcome::Linearizable, Outcome::Linearizable) && long.1 < 12 * short.1,
+        "{short:?} {long:?}"
+    );
+    assert!(matches!(steps(2_000, 1_000).0, Outcome::Impossible(_)));
+}
+
+#[test]
 fn what_may_be_remembered_is_bounded() {
     let report = check(&sums(), Options { by_key: true, memory: 1 << 20 });
     assert_eq!(report.verdict, Verdict::Unknown(b"k".to_vec()));

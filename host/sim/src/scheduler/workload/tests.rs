@@ -59,6 +59,22 @@ fn a_client_escapes_a_redirect_loop() {
 }
 
 #[test]
+fn a_client_pauses_if_two_nodes_name_each_other() {
+    for (is_old, pause) in [(false, CIRCLE_PAUSE), (true, 0)] {
+        let (mut workload, _) = registered();
+        (workload.spec.attempts, workload.as_0_1_2) = (10, is_old);
+        workload.ask(1, 1);
+        let pauses = [(0, 3), (1, 1), (2, 3), (3, 1)].map(|(attempt, hint)| {
+            let mut queue = Queue::new(1);
+            answer(&mut workload, &mut queue, 1, attempt, Reply::Redirect(hint));
+            workload.retry(1, 1, attempt + 1).unwrap();
+            queue.pop().unwrap().at - 100
+        });
+        assert_eq!(pauses, [0, 0, pause, pause]);
+    }
+}
+
+#[test]
 fn an_unknown_outcome_ends_the_session() {
     let (mut workload, mut queue) = registered();
     workload.ask(1, 1);

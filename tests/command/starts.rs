@@ -1,0 +1,139 @@
+//! Programs that start late, after a setup, or again after an exit; and warnings about a cluster file.
+
+use crate::folder::Folder;
+use raftbox_test_support::wasi::HEAD;
+
+/// Runs a cluster file among some modules. Each sleeps for its milliseconds, prints its line, and then exits or waits.
+fn run(toml: &str, flags: &str) -> (String, u8) {
+    let folder = Folder::new();
+    for (name, sleep, line, code) in [
+        ("boss", 2000, "became leader at term 1", None),
+        ("waits", 0, "ready", None),
+        ("works", 1000, "done", Some(0)),
+        ("slow", 9000, "done", Some(0)),
+        ("quits", 1000, "no peer", Some(1)),
+        ("panics", 1000, "panic: no peer", Some(2)),
+    ] {
+        let end = code.map_or("(call $sleep (i64.const 3600000000000))".into(), |code| {
+            format!("(call $exit (i32.const {code}))")
+        });
+        let body = format!(
+            "(call $sleep (i64.const {sleep}000000)) (call $print (i32.const 500) (i32.const {})) {end}",
+            line.len() + 1
+        );
+        let text = format!(r#"(module {HEAD} (data (i32.const 500) "{line}\0a") (func (export "_start") {body}))"#);
+        folder.write(name, wat::parse_str(text).unwrap());
+    }
+    folder.write("s1.crt", CERTIFICATE.replace('\n', "\r\n"));
+    let date = if toml.contains("clock.date") { "" } else { "clock.date = '2027-01-01'\n" };
+    folder.write("c.toml", format!("for = '0m8s'\n{date}{toml}"));
+    folder.command(format!("cluster @c.toml {flags}").trim())
+}
+
+/// It is valid from 2026-12-26 on.
+const CERTIFICATE: &str = "\
+-----BEGIN CERTIFICATE-----
+MIIBbzCCARWgAwIBAgIUFzVH4+sg72eAHZ+mq5YOICEj17YwCgYIKoZIzj0EAwIw
+DTELMAkGA1UEAwwCczEwHhcNMjYxMjI2MjAyMjM3WhcNMzYxMjIzMjAyMjM3WjAN
+MQswCQYDVQQDDAJzMTBZMBMGByqGSM49AgEGCCqGSM49AwEHA0IABKkqLzhL1qFd
+MY4Qv0A/yBANZsoAEB8JrwiGx3UPbaStgLYnKBjQ4Cqk1v5gc02boMvoynnyY403
+VZvrbvmpbI2jUzBRMB0GA1UdDgQWBBRxWoCmGVRAW00UU9D/+/rxjlprKjAfBgNV
+HSMEGDAWgBRxWoCmGVRAW00UU9D/+/rxjlprKjAPBgNVHRMBAf8EBTADAQH/MAoG
+CCqGSM49BAMCA0gAMEUCIQD3LQhdnPoeQt/uIwyyyiLONePGmW+Ne4b/MEJjlxw5
+ZAIgDj1wae+/HHOu0ytxWsOcmvrOK8W34HwlzAtS0d1XblA=
+-----END CERTIFICATE-----
+";
+
+/// Returns the whole seconds of the lines with a text.
+fn seconds(said: &str, text: &str) -> Vec<u32> {
+    said.lines()
+        .filter(|line| line.contains(text))
+        .filter_map(|line| line.trim().split_once('.')?.0.parse().ok())
+        .collect()
+}
+
+const JOINS: &str =
+    "nodes = 2\nprogram = { wasm = 'waits', start = 'START', other = [{ wasm = 'boss', nodes = ['S1'] }] }\n";
+
+#[test]
+fn a_server_starts_at_its_time_or_its_fact_and_no_fault_starts_it_sooner() {
+    let early = "step = [{ at = '1s', do = 'restart', node = 'S2' }]";
+    for (start, second) in [("a leader is known", 2), ("3s", 3)] {
+        let (said, code) = run(&(JOINS.replace("START", start) + early), "");
+        assert_eq!((seconds(&said, "S2 starts"), code), (vec![second], 0), "{said}");
+        assert!(said.contains("S2 has not started yet"), "{said}");
+    }
+    let (said, code) = run(&JOINS.replace("START", "S1 has printed never"), "");
+    assert!(code == 1 && said.contains("S2 starts once S1 has printed never"), "{said}");
+}
+
+#[test]
+fn a_server_that_still_waits_when_the_faults_end_starts_with_its_fact() {
+    let down = "client.wasm = 'slow'\nclient.start = '3s'\nstep = [{ at = '1s', do = 'crash', node = 'S1' }]";
+    let (said, code) = run(&(JOINS.replace("START", "a leader is known") + down), "");
+    assert_eq!((seconds(&said, "S2 starts"), code), (vec![10], 0), "{said}");
+}
+
+#[test]
+fn clients_and_random_faults_wait_for_the_setup() {
+    let toml = "nodes = 1\nprogram.wasm = 'boss'\nsetup = { wasm = 'works', start = 'a leader is known' }\n\
+        faults.pause = { every = '100ms', lasts = '10ms' }\n";
+    let (said, code) = run(&format!("{toml}client.wasm = 'works'"), "");
+    assert_eq!((seconds(&said, "C2 starts"), seconds(&said, "C1 starts"), code), (vec![2], vec![3], 0), "{said}");
+    assert_eq!(seconds(&said, "pause").first(), Some(&3), "{said}");
+    let (said, code) = run(toml, "");
+    assert_eq!((seconds(&said, "pause").last(), code), (Some(&7), 0), "the run goes on without a client: {said}");
+    let (said, code) = run(&format!("{}client.wasm = 'works'", toml.replace("works", "quits")), "");
+    assert!(
+        code == 1 && said.contains("C2 ends with exit code 1; its last line: no peer") && !said.contains("C1"),
+        "{said}"
+    );
+}
+
+#[test]
+fn a_restarted_server_fails_only_if_it_panics_or_does_not_stay_up() {
+    let recovers = "other = [{ wasm = 'waits', nodes = ['S1'], boot = 3 }]";
+    for client in ["", "client.wasm = 'slow'"] {
+        let run = |name: &str, more: &str| {
+            run(&format!("nodes = 1\n{client}\n[program]\nwasm = '{name}'\nrestart = '1s'\n{more}"), "")
+        };
+        let (said, code) = run("quits", recovers);
+        assert_eq!((seconds(&said, "S1 restarts"), code), (vec![2, 4], 0), "{said}");
+        let (said, code) = run("quits", "");
+        assert!(
+            code == 1 && said.contains("S1 does not stay up: it ends with exit code 1; its last line: no peer"),
+            "{said}"
+        );
+        let (said, code) = run("panics", recovers);
+        assert!(code == 1 && said.contains("panic: no peer"), "{said}");
+        assert_eq!(run("works", "").1, 0);
+    }
+    let crash = "nodes = 1\nprogram = { wasm = 'works', restart = '1s' }\nstep = [{ at = '1500ms', do = 'crash', node = 'S1' }]";
+    assert_eq!(seconds(&run(crash, "").0, "S1 restarts"), [0; 0], "the machine has no power");
+}
+
+#[test]
+fn a_file_that_probably_means_something_else_gets_a_warning() {
+    let plain = "nodes = 1\nprogram.wasm = 'waits'\n";
+    for (keys, flags, text) in [
+        ("clock.date = '2026-12-26'", "", "s1.crt is valid only from 2026-12-26"),
+        ("program.args = ['/{key}', '-id={Node}']", "", "program passes {Node} on unchanged"),
+        ("program.log.vote = 'for {node}'", "--seeds 0..2", "in no seed `log.vote` matches a line"),
+        ("step = [{ at = '1s', do = 'crash', node = 'leader' }]", "--format json", "\"ignored_steps\":[\"step 1 "),
+        ("", "--seeds 100", "only seed 100 ran"),
+    ] {
+        let (said, code) = run(&format!("{plain}{keys}"), flags);
+        assert!(code == 0 && said.contains(text), "{text}: {said}");
+    }
+    let (said, _) = run(&format!("{plain}program.args = ['{{node}}']\nprogram.log.leader = 'ready'"), "--seeds 0..2");
+    assert!(said.starts_with("ok") && said.lines().count() == 1, "{said}");
+}
+
+#[test]
+fn a_mistake_in_a_later_step_has_its_own_line() {
+    let first = "program.wasm = 'waits'\n[[step]]\nat = '1s'\ndo = 'crash'\nnode = 'S1'\n[[step]]\ndo = 'restart'\nnode = 'S1'\n";
+    for (more, text) in [("", "c.toml:8:1: the step \"restart\" needs"), ("after = '1s'", "write `then`")] {
+        let (said, code) = run(&format!("{first}{more}"), "");
+        assert!(code == 2 && said.contains(text), "{said}");
+    }
+}
