@@ -63,8 +63,10 @@ fn a_server_starts_at_its_time_or_its_fact_and_no_fault_starts_it_sooner() {
         assert_eq!((seconds(&said, "S2 starts"), code), (vec![second], 0), "{said}");
         assert!(said.contains("S2 has not started yet"), "{said}");
     }
-    let (said, code) = run(&JOINS.replace("START", "S1 has printed never"), "");
-    assert!(code == 1 && said.contains("S2 starts once S1 has printed never"), "{said}");
+    for (start, more) in [("S1 has printed never", ""), ("5s", "client.wasm = 'works'")] {
+        let (said, code) = run(&(JOINS.replace("START", start) + more), "");
+        assert!(code == 1 && said.contains(&format!("S2 never starts: the run ends before \"{start}\"")), "{said}");
+    }
 }
 
 #[test]
@@ -85,15 +87,19 @@ fn clients_and_random_faults_wait_for_the_setup() {
     assert_eq!((seconds(&said, "pause").last(), code), (Some(&7), 0), "the run goes on without a client: {said}");
     let (said, code) = run(&format!("{}client.wasm = 'works'", toml.replace("works", "quits")), "");
     assert!(
-        code == 1 && said.contains("C2 ends with exit code 1; its last line: no peer") && !said.contains("C1"),
+        code == 1
+            && said.contains("C2 ends with exit code 1; its last line: no peer (it runs [setup])")
+            && !said.contains("C1"),
         "{said}"
     );
+    let (said, code) = run(&format!("{}client.wasm = 'works'", toml.replace("works", "slow")), "");
+    assert!(code == 3 && said.contains("[setup] ended at 11.000 s, after the fault window"), "{said}");
 }
 
 #[test]
 fn a_restarted_server_fails_only_if_it_panics_or_does_not_stay_up() {
     let recovers = "other = [{ wasm = 'waits', nodes = ['S1'], boot = 3 }]";
-    for client in ["", "client.wasm = 'slow'"] {
+    for client in ["", "client.wasm = 'slow'", "client.wasm = 'works'"] {
         let run = |name: &str, more: &str| {
             run(&format!("nodes = 1\n{client}\n[program]\nwasm = '{name}'\nrestart = '1s'\n{more}"), "")
         };
@@ -106,7 +112,8 @@ fn a_restarted_server_fails_only_if_it_panics_or_does_not_stay_up() {
         );
         let (said, code) = run("panics", recovers);
         assert!(code == 1 && said.contains("panic: no peer"), "{said}");
-        assert_eq!(run("works", "").1, 0);
+        let (said, code) = run("works", "");
+        assert!(code == 1 && said.contains("S1 does not stay up: it ends with exit code 0"), "{said}");
     }
     let crash = "nodes = 1\nprogram = { wasm = 'works', restart = '1s' }\nstep = [{ at = '1500ms', do = 'crash', node = 'S1' }]";
     assert_eq!(seconds(&run(crash, "").0, "S1 restarts"), [0; 0], "the machine has no power");
@@ -116,7 +123,7 @@ fn a_restarted_server_fails_only_if_it_panics_or_does_not_stay_up() {
 fn a_file_that_probably_means_something_else_gets_a_warning() {
     let plain = "nodes = 1\nprogram.wasm = 'waits'\n";
     for (keys, flags, text) in [
-        ("clock.date = '2026-12-26'", "", "s1.crt is valid only from 2026-12-26"),
+        ("clock.date = '2026-12-26'", "", "s1.crt becomes valid during 2026-12-26"),
         ("program.args = ['/{key}', '-id={Node}']", "", "program passes {Node} on unchanged"),
         ("program.log.vote = 'for {node}'", "--seeds 0..2", "in no seed `log.vote` matches a line"),
         ("step = [{ at = '1s', do = 'crash', node = 'leader' }]", "--format json", "\"ignored_steps\":[\"step 1 "),

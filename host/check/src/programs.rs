@@ -1,8 +1,12 @@
 //! Judges a cluster of programs: by how they end, and by the history that they print.
 //!
 //! A program fails if it exits with another code than 0, or if the host has to stop it. After a disk fault an exit is no
-//! failure: until the next start if a write failed, and for the rest of the run if data was damaged. A server that expects restarts
-//! fails only if it panics, or if it does not stay up.
+//! failure: until the next start if a write failed, and for the rest of the run if data was damaged. A server that got a signal
+//! fails only if it panics. So does one that expects restarts, unless it does not stay up.
+
+mod starts;
+
+pub use starts::{STABLE, Starts};
 
 use super::history::judgement::{Doubt, Judgement, judge};
 use super::history::linearizability::{Initial, Options, Verdict as Found, explain, in_one_line};
@@ -39,9 +43,8 @@ pub const MISTAKE: &str = "mistake in [client]: ";
 #[doc(hidden)]
 pub const WITH_POSIX: &str = " (with disk.names = \"posix\")";
 
-/// A restarted server that runs for this time counts as one that stays up.
-#[doc(hidden)]
-pub const STABLE: Micros = 5_000_000;
+/// The end of a failure of the machine that runs `[setup]`.
+const IN_SETUP: &str = " (it runs [setup])";
 
 /// A program's last line can be the reason of its exit if at most this time lies between them.
 const LAST_WORDS: Micros = 100_000;
@@ -131,10 +134,7 @@ pub struct Programs {
     damaged: BTreeSet<NodeId>,
     /// The servers with syncs that ext4 might have answered otherwise, and the first event in which one of them crashed.
     posix: (BTreeSet<NodeId>, Option<u64>),
-    /// The servers that start again after an exit.
-    restarted: Vec<NodeId>,
-    /// Their exits with an error.
-    exits: Vec<(NodeId, Failure)>,
+    starts: Starts,
     /// The mistake that the built-in client has reported.
     mistake: Option<String>,
 }
@@ -155,10 +155,11 @@ impl Programs {
         Self { first, logs, calm, ..Self::default() }
     }
 
-    /// Sets the servers that start again after an exit.
+    /// Sets the programs that start late, or again after an exit.
+    #[doc(hidden)]
     #[must_use]
-    pub fn with_restarts(self, restarted: Vec<NodeId>) -> Self {
-        Self { restarted, ..self }
+    pub fn with_starts(self, starts: Starts) -> Self {
+        Self { starts, ..self }
     }
 
     /// Processes the next event.
@@ -177,7 +178,10 @@ impl Programs {
             Event::Cause(cause) if cause.added() == Some(AddedCause::Kill(node)) => {
                 self.running(node).signalled = Some(KILLED);
             }
-            Event::Cause(Cause::Boot { .. }) => drop(self.running.insert(node, Running::default())),
+            Event::Cause(Cause::Boot { .. }) => {
+                self.running.insert(node, Running::default());
+                self.starts.boots(node);
+            }
             Event::Cause(
                 Cause::Synced { status: ..0, .. }
                 | Cause::Decide { decision: Decision::Misdirected { .. }, .. }
@@ -203,15 +207,7 @@ impl Programs {
                 self.running(node).had_disk_fault = true;
             }
             Event::Effect(Effect::Printed { line, .. }) => self.printed(node, &String::from_utf8_lossy(line)),
-            Event::Effect(Effect::Exited { code, .. }) => {
-                let is_orderly = *code == 0 || self.running(node).signalled == Some(*code);
-                let before = self.failures.len();
-                self.ends(node, !is_orderly, &format!("ends with exit code {code}"));
-                if self.restarted.contains(&node) && !self.running(node).is_crashing {
-                    let exits = self.failures.split_off(before);
-                    self.exits.extend(exits.into_iter().map(|exit| (node, exit)));
-                }
-            }
+            Event::Effect(Effect::Exited { code, .. }) => self.exits(node, *code),
             Event::Effect(Effect::Trapped { .. }) => self.ends(node, true, "is stopped"),
             _ => {}
         }
@@ -258,9 +254,23 @@ impl Programs {
         running.printed = event.1;
     }
 
+    fn exits(&mut self, node: NodeId, code: u32) {
+        self.starts.exits(node, self.last.1);
+        let Running { signalled, is_crashing, .. } = *self.running(node);
+        // The handler of a server can choose any exit code.
+        let is_asked = signalled == Some(code) || (signalled.is_some() && node <= SERVERS_MAX && !is_crashing);
+        let restarts = !is_crashing && self.starts.exits_of(node).is_some();
+        let before = self.failures.len();
+        self.ends(node, !is_asked && (code != 0 || restarts), &format!("ends with exit code {code}"));
+        if let Some(exits) = self.starts.exits_of(node).filter(|_| restarts) {
+            exits.extend(self.failures.drain(before..));
+        }
+    }
+
     fn ends(&mut self, node: NodeId, is_failure: bool, how: &str) {
         let (program, event) = (Endpoint::of_node(node), self.last);
         let (is_damaged, rule) = (self.damaged.contains(&node), self.names_rule(event.0));
+        let setup = if self.starts.is_setup(node) { IN_SETUP } else { "" };
         let running = self.running(node);
         running.has_ended = true;
         if is_failure && !running.had_disk_fault && !is_damaged {
@@ -268,7 +278,7 @@ impl Programs {
             self.failures.extend(all.map(|what| Failure {
                 program,
                 event,
-                what: printable(&what).into_owned() + rule,
+                what: printable(&what).into_owned() + setup + rule,
             }));
         }
     }
@@ -286,23 +296,9 @@ impl Programs {
             (running.had_disk_fault, running.printed) = (false, 0);
             self.ends(node, true, "has not ended in time");
         }
-        for node in std::mem::take(&mut self.restarted) {
-            let exits: Vec<&Failure> =
-                self.exits.iter().filter(|(own, _)| *own == node).map(|(_, exit)| exit).collect();
-            let Some(last) = exits.last() else { continue };
-            let is_looping = match &self.calm {
-                Some(calm) => last.event.1 > calm.start.midpoint(calm.end),
-                // The faults never end, so only a server that never stays up is wrong.
-                None => {
-                    let times: Vec<Micros> =
-                        [0].into_iter().chain(exits.iter().map(|exit| exit.event.1)).chain([self.last.1]).collect();
-                    let longest = times.windows(2).map(|pair| pair[1] - pair[0]).max().unwrap_or(0);
-                    exits.len() >= 3 && longest < STABLE.min(self.last.1 / 2)
-                }
-            };
-            if is_looping {
-                self.failures.push(Failure { what: format!("does not stay up: it {}", last.what), ..(*last).clone() });
-            }
+        self.failures.extend(self.starts.loops(self.calm.as_ref(), self.last.1));
+        if self.failures.is_empty() {
+            self.failures.extend(self.starts.missed(self.last, self.has_roles));
         }
     }
 
@@ -375,7 +371,8 @@ impl Programs {
     /// Whether every program has ended well.
     #[must_use]
     pub fn end(&self) -> (&'static str, Verdict) {
-        (PROGRAMS, self.violations().into_iter().next().unwrap_or(Verdict::Pass))
+        let doubt = || self.starts.doubt().map(|why| Verdict::Unknown { why });
+        (PROGRAMS, self.violations().into_iter().next().or_else(doubt).unwrap_or(Verdict::Pass))
     }
 
     /// Each different failure of each program, in order.
@@ -593,6 +590,19 @@ mod tests {
         assert_eq!(why(&[WRITE, failed, READ, &read(0)]), None);
         let what = why(&[WRITE, failed, READ, &read(1)]).unwrap();
         assert!(what.starts_with("an answer fits only if \"x\" was \"1\" at first"), "{what}");
+    }
+
+    #[test]
+    fn a_server_chooses_its_exit_code_after_a_signal_but_must_not_panic() {
+        for (is_signalled, line, failures) in [(true, "bye", 0), (false, "bye", 1), (true, "panic: closed twice", 1)] {
+            let mut programs = Programs::default();
+            let signal = is_signalled.then_some(Event::Cause(Cause::Terminate { node: 1 }));
+            let rest = [Effect::Printed { node: 1, line: line.as_bytes() }, Effect::Exited { node: 1, code: 2 }];
+            for event in &signal.into_iter().chain(rest.map(Event::Effect)).collect::<Vec<_>>() {
+                programs.observe(&Observed { index: 0, at: 0, event, note: None });
+            }
+            assert_eq!(programs.failures().len(), failures, "{line}");
+        }
     }
 
     #[test]

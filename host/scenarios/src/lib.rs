@@ -421,7 +421,7 @@ impl Scenario {
             // Real disks keep some of what was not synced, and the recovery of programs must cope with that.
             let disk = whole.entry("disk").or_insert_with(|| toml::Table::new().into());
             if let Some(disk) = disk.as_table_mut() {
-                disk.entry("survive").or_insert_with(|| "1/2".into());
+                disk.entry("survive").or_insert_with(|| Program::SURVIVE.to_string().into());
             }
         }
         switches::apply(&mut whole, &mut own).map_err(|kind| switched(String::new(), &kind))?;

@@ -12,7 +12,7 @@ use super::step::Name;
 use super::{Scenario, Setting};
 use raftbox_check::programs::Programs;
 use raftbox_event::sorted::SharedSort as _;
-use raftbox_event::units::Span;
+use raftbox_event::units::{Ratio, Span};
 use raftbox_event::{Endpoint, NodeId};
 use raftbox_observe::logs::{self, Logs};
 use serde::{Deserialize, Serialize};
@@ -129,6 +129,12 @@ impl Program {
     }
 }
 
+impl Program {
+    /// The default of `disk.survive` for programs.
+    #[doc(hidden)]
+    pub const SURVIVE: Ratio = Ratio { times: 1, of: 2 };
+}
+
 impl Plan {
     /// Returns the checks of a cluster of programs, before its first event.
     #[must_use]
@@ -138,8 +144,7 @@ impl Plan {
         let calm = scenario.duration.0..scenario.duration.0 + scenario.settle.0 / 10 * 9;
         // Without a client nothing is healed, and a person can break the cluster again.
         let calm = (scenario.testing_clients() > 0 && interventions.is_empty()).then_some(calm);
-        let restarted = (1..=scenario.nodes).filter(|node| scenario.restart_of(*node).is_some());
-        Programs::new(first, scenario.logs(), calm).with_restarts(restarted.collect())
+        Programs::new(first, scenario.logs(), calm).with_starts(scenario.start_checks())
     }
 }
 

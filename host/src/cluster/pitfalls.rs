@@ -31,7 +31,7 @@ pub(super) fn find(scenario: &Scenario, sources: impl Iterator<Item = PathBuf>) 
     let days = certificates(sources).into_iter().filter_map(|file| Some((valid_from(&file)?, file)));
     if let Some((day, file)) = days.max().filter(|(day, _)| scenario.starts_before(day)) {
         warnings.push(format!(
-            "the certificate {} is valid only from {day}, so TLS rejects it; set clock.date to a later day",
+            "the certificate {} becomes valid during {day}, after the run starts; if a program uses it, set clock.date to the next day",
             printable(&file.to_string_lossy())
         ));
     }

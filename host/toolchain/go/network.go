@@ -75,6 +75,31 @@ func raftboxIP(ip IP) (uint32, bool) {
 	return uint32(four[0])<<24 | uint32(four[1])<<16 | uint32(four[2])<<8 | uint32(four[3]), true
 }
 
+// raftboxNoSocket is the socket that a Control hook gets. It calls no function, because the host has no options to set on it.
+type raftboxNoSocket struct{}
+
+func (raftboxNoSocket) Control(func(uintptr)) error    { return nil }
+func (raftboxNoSocket) Read(func(uintptr) bool) error  { return nil }
+func (raftboxNoSocket) Write(func(uintptr) bool) error { return nil }
+
+// raftboxControl calls the Control hook of a Dialer or a ListenConfig, which can refuse the socket.
+func raftboxControl(ctx context.Context, network string, family int, laddr, raddr sockaddr,
+	hook func(context.Context, string, string, syscall.RawConn) error) error {
+	if hook == nil {
+		return nil
+	}
+	version, address := "4", ""
+	if family == syscall.AF_INET6 {
+		version = "6"
+	}
+	if raddr != nil {
+		address = raddr.String()
+	} else if laddr != nil {
+		address = laddr.String()
+	}
+	return hook(ctx, network[:len("tcp")]+version, address, raftboxNoSocket{})
+}
+
 // raftboxSocket listens at laddr, or connects to raddr if there is one.
 func raftboxSocket(ctx context.Context, network string, laddr, raddr sockaddr) (*netFD, error) {
 	if network == "udp" || network == "udp4" || network == "udp6" {

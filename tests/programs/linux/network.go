@@ -34,6 +34,9 @@ func network() {
 	show("address", port(at, at), at.Network())
 	_, err = net.Listen("tcp", at.String())
 	show("twice", port(err, at), errors.Is(err, syscall.EADDRINUSE))
+	refuse := func(network, address string, _ syscall.RawConn) error { return errors.New(network + " " + address) }
+	_, err = (&net.Dialer{Control: refuse}).Dial("tcp", at.String())
+	show("control", port(err, at))
 	accepted := make(chan net.Conn, 1)
 	go func() {
 		conn, err := listener.Accept()

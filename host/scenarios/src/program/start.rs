@@ -8,6 +8,7 @@ use crate::Scenario;
 use crate::fact::Fact;
 use crate::mistake::in_words;
 use crate::step::When;
+use raftbox_check::programs::Starts;
 use raftbox_event::units::Span;
 use raftbox_event::{NodeId, SERVERS_MAX};
 use toml::de::{DeTable, DeValue};
@@ -46,7 +47,12 @@ impl Program {
     pub(super) fn check_start(&self, is_client: bool, scenario: &Scenario) -> Result<(), Wrong> {
         let wrong = |key: &str, what: String| (format!(".{key}"), what);
         match self.log.get(START).map(|text| when(text)).transpose() {
-            Err(what) => return Err(wrong("start", format!("start {what}"))),
+            Err(what) => {
+                return Err(wrong(
+                    "start",
+                    format!("start {what}. To wait for output, write \"S1 has printed ready\""),
+                ));
+            }
             Ok(Some(_)) if self.boot.is_some_and(|boot| boot > 1) => {
                 return Err(wrong("start", "only the first program of a machine has `start`".into()));
             }
@@ -99,6 +105,14 @@ impl Scenario {
         self.programs().any(|(_, program)| program.is_setup()).then(|| SERVERS_MAX + self.client_programs())
     }
 
+    /// Returns the checks of these keys.
+    pub(super) fn start_checks(&self) -> Starts {
+        let machines = (1..=self.nodes).chain((1..=self.client_programs()).map(|client| SERVERS_MAX + client));
+        let late = machines.filter_map(|node| Some((node, self.run_by(node).next()?.log.get(START)?.clone())));
+        let restarted = (1..=self.nodes).filter(|node| self.restart_of(*node).is_some());
+        Starts::new(late.collect(), restarted.collect(), self.setup_machine().map(|node| (node, self.duration.0)))
+    }
+
     /// Returns the number of clients that are programs, without `[setup]`.
     #[doc(hidden)]
     #[must_use]
@@ -147,13 +161,21 @@ pub(crate) fn hide(file: &mut Table) -> Result<(), Wrong> {
         for (key, name) in KEYS {
             match program.remove(key) {
                 Some(text @ Value::String(_)) => keep(program, name, text),
-                Some(_) => return Err((format!("{path}.{key}"), format!("expected a text, such as {key} = \"1s\""))),
+                Some(_) => {
+                    return Err((
+                        format!("{path}.{key}"),
+                        format!("expected a time in quotation marks, such as {key} = \"1s\""),
+                    ));
+                }
                 None => {}
             }
         }
         Ok(())
     })?;
     let Some(setup) = file.remove(SETUP) else { return Ok(()) };
+    if !setup.is_table() {
+        return Err((SETUP.into(), "expected one table, [setup]".into()));
+    }
     let wrong = |error: toml::de::Error| (SETUP.to_owned(), in_words(error.message()));
     let (Program { nodes, .. }, mut setup): (_, Table) =
         (setup.clone().try_into().map_err(wrong)?, setup.try_into().map_err(wrong)?);

@@ -192,8 +192,8 @@ impl Scheduler {
 
     /// Whether the run is over. If not, schedules another check.
     pub(super) fn is_over(&mut self) -> bool {
-        let proven = self.starts.unproven_until.min(self.ending.deadline);
-        if self.healed && self.now < proven {
+        let proven = self.starts.proven().min(self.ending.deadline);
+        if self.now < proven {
             self.queue.push(proven, Item::End);
             return false;
         }

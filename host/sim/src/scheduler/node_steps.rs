@@ -242,9 +242,6 @@ impl Scheduler {
 
     /// At the end of the run, adds remarks for steps that never took effect or are still in effect.
     pub(super) fn close(&mut self) {
-        if !cfg!(target_family = "wasm") {
-            self.script.expectations.extend(self.starts.missed());
-        }
         for step in self.script.untaken() {
             let why = self.script.waited_for(step);
             self.script.remark(step, ignored(&why));

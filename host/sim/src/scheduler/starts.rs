@@ -3,10 +3,9 @@
 use super::Scheduler;
 use super::queue::{Item, Queue};
 use raftbox_check::programs::STABLE;
-use raftbox_event::{Endpoint, Micros, NodeId, SERVERS_MAX};
+use raftbox_event::{Micros, NodeId, SERVERS_MAX};
 use raftbox_observe::Observed;
 use raftbox_scenario::Scenario;
-use raftbox_scenario::expectation::Expectation;
 use raftbox_scenario::fact::Facts;
 use raftbox_scenario::step::When;
 
@@ -22,7 +21,9 @@ pub(super) struct Starts {
     /// The servers that start again after an exit, each with its pause.
     restarts: Vec<(NodeId, Micros)>,
     /// The time until which a restarted server must run to show that it stays up.
-    pub(super) unproven_until: Micros,
+    unproven_until: Micros,
+    /// Whether the run has clients, so that it goes on after the fault window.
+    settles: bool,
 }
 
 impl Starts {
@@ -34,7 +35,14 @@ impl Starts {
             waiting.iter().filter_map(|(_, when)| if let Some(When::Once(fact)) = when { Some(fact) } else { None });
         let facts = Some(Box::new(Facts::new(scenario.nodes).reading(awaited).with_logs(Some(scenario.logs()))));
         let restarts = (1..=scenario.nodes).filter_map(|node| Some((node, scenario.restart_of(node)?.0))).collect();
-        let mut starts = Self { waiting, facts, setup: scenario.setup_machine(), restarts, unproven_until: 0 };
+        let mut starts = Self {
+            waiting,
+            facts,
+            setup: scenario.setup_machine(),
+            restarts,
+            unproven_until: 0,
+            settles: scenario.testing_clients() > 0,
+        };
         // Steps at the start, such as those that set the clocks, come before the programs.
         starts.release(1, queue);
         starts
@@ -43,6 +51,11 @@ impl Starts {
     /// Whether the random faults still wait for the setup.
     pub(super) fn awaits_setup(&self) -> bool {
         self.setup.is_some()
+    }
+
+    /// Returns the time until which the run must go on, to show whether the restarted servers stay up.
+    pub(super) fn proven(&self) -> Micros {
+        if self.settles && !self.awaits_setup() { self.unproven_until } else { 0 }
     }
 
     /// Schedules the machines that need not wait any more.
@@ -70,15 +83,6 @@ impl Starts {
         facts.decide(facts.elected().unwrap_or(leader), crashed);
         self.release(observed.at, queue);
     }
-
-    /// Returns a failed expectation for each machine whose fact never came true.
-    pub(super) fn missed(&self) -> impl Iterator<Item = Expectation> {
-        self.waiting.iter().filter_map(|(node, when)| {
-            let (Some(When::Once(fact)), Some(facts)) = (when, &self.facts) else { return None };
-            let what = format!("{} starts once {fact}", Endpoint::of_node(*node));
-            (!fact.ask(facts).1).then(|| Expectation { what, is: Some(fact.actual(facts)) })
-        })
-    }
 }
 
 impl Scheduler {
@@ -89,9 +93,7 @@ impl Scheduler {
         // The fault that sent a signal decides how long the server stays down.
         if let Some(pause) = pause.filter(|_| !self.node(node).is_signalled) {
             self.queue.push(at + pause, Item::Boot(node));
-            if code != 0 {
-                self.starts.unproven_until = self.starts.unproven_until.max(at + pause + STABLE);
-            }
+            self.starts.unproven_until = self.starts.unproven_until.max(at + pause + STABLE);
         }
         let is_last = if self.starts.setup == Some(node) {
             self.starts.setup.take_if(|_| code == 0).is_none()

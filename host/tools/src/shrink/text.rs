@@ -4,7 +4,7 @@ use super::Shrunk;
 use raftbox_event::Endpoint;
 use raftbox_explain::event_lines::{names, printable};
 use raftbox_scenario::plan::Plan;
-use raftbox_scenario::{Scenario, seed};
+use raftbox_scenario::{Program, Scenario, seed};
 use raftbox_sim::scheduler::healed_majority::{Fate, core, fate};
 use toml::{Table, Value};
 
@@ -20,7 +20,10 @@ const FIRST: [&str; 7] = ["name", "about", "seed", "nodes", "voters", "for", "se
 pub fn told(shrunk: &Shrunk, title: &str) -> String {
     let Plan { scenario, seed, .. } = &shrunk.plan;
     let own = Scenario { profile: "calm".into(), about: title.to_owned(), ..scenario.clone().with_units() };
-    let calm = Scenario { name: String::new(), ..Scenario::default() };
+    let mut calm = Scenario { name: String::new(), ..Scenario::default() };
+    if scenario.has_programs() {
+        calm.disk.survive = Program::SURVIVE;
+    }
     let mut whole = Scenario { step: Vec::new(), ..own }.to_table();
     subtract(&mut whole, &calm.to_table());
     if scenario.has_programs() {
@@ -93,4 +96,19 @@ fn subtract(table: &mut Table, other: &Table) {
         }
         (value, theirs) => Some(&*value) != theirs,
     });
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_file_of_programs_has_the_scenario_that_was_shrunk() {
+        for disk in ["", "disk.survive = '0'", "disk = { survive = '1', names = 'posix' }"] {
+            let scenario = Scenario::read("a", &format!("program.wasm = 'a'\n{disk}"), None).unwrap().with_units();
+            let plan = Plan { scenario: scenario.clone(), seed: 1, interventions: Vec::new() };
+            let text = told(&Shrunk { plan, property: "p".into(), what: "w".into(), before: 1, runs: 1 }, "");
+            assert_eq!(Scenario::read("a", &text, None).unwrap().with_units(), scenario, "{text}");
+        }
+    }
 }

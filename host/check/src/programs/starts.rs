@@ -1,0 +1,92 @@
+//! Judges the starts of programs: each late one must start, and a server that is restarted after an exit must stay up.
+
+use super::Failure;
+use raftbox_event::units::seconds;
+use raftbox_event::{Endpoint, Micros, NodeId, printable};
+use std::collections::BTreeMap;
+use std::ops::Range;
+
+/// A restarted server that runs for this time counts as one that stays up.
+#[doc(hidden)]
+pub const STABLE: Micros = 5_000_000;
+
+/// The starts and exits of the programs that have the keys `start` or `restart`, or are the setup.
+#[doc(hidden)]
+#[derive(Clone, Debug, Default)]
+pub struct Starts {
+    /// The machines that have not started yet, each with its `start`.
+    late: BTreeMap<NodeId, String>,
+    /// The servers that start again after an exit, each with its own exits.
+    exits: BTreeMap<NodeId, Vec<Failure>>,
+    /// The machine of the setup, and the end of the fault window.
+    setup: Option<(NodeId, Micros)>,
+    /// The time at which the setup has ended.
+    setup_ended: Option<Micros>,
+}
+
+impl Starts {
+    /// Before the first event.
+    #[must_use]
+    pub fn new(late: BTreeMap<NodeId, String>, restarted: Vec<NodeId>, setup: Option<(NodeId, Micros)>) -> Self {
+        Self { late, exits: restarted.into_iter().map(|node| (node, Vec::new())).collect(), setup, setup_ended: None }
+    }
+
+    pub(super) fn boots(&mut self, node: NodeId) {
+        self.late.remove(&node);
+    }
+
+    pub(super) fn is_setup(&self, node: NodeId) -> bool {
+        self.setup.is_some_and(|(setup, _)| setup == node)
+    }
+
+    pub(super) fn exits(&mut self, node: NodeId, at: Micros) {
+        if self.is_setup(node) {
+            self.setup_ended = Some(at);
+        }
+    }
+
+    /// Returns the exits of a server, if it starts again after them.
+    pub(super) fn exits_of(&mut self, node: NodeId) -> Option<&mut Vec<Failure>> {
+        self.exits.get_mut(&node)
+    }
+
+    /// Returns the reason why the run has tested nothing, if the setup took the whole fault window.
+    pub(super) fn doubt(&self) -> Option<String> {
+        let ((_, window), ended) = self.setup.zip(self.setup_ended)?;
+        (ended >= window).then(|| {
+            format!("[setup] ended at {}, after the fault window of {}; raise `for`", seconds(ended), seconds(window))
+        })
+    }
+
+    /// Ends the run at its last event. Returns the servers that do not stay up.
+    pub(super) fn loops(&mut self, calm: Option<&Range<Micros>>, end: Micros) -> Vec<Failure> {
+        let failure = |exits: Vec<Failure>| {
+            let last = exits.last()?;
+            let is_looping = if let Some(calm) = calm {
+                last.event.1 > calm.start.midpoint(calm.end)
+            } else {
+                // The faults never end, so only a server that never stays up is wrong.
+                let times: Vec<Micros> =
+                    [0].into_iter().chain(exits.iter().map(|exit| exit.event.1)).chain([end]).collect();
+                exits.len() >= 3 && times.windows(2).all(|pair| pair[1] - pair[0] < STABLE.min(end / 2))
+            };
+            is_looping.then(|| Failure { what: format!("does not stay up: it {}", last.what), ..last.clone() })
+        };
+        std::mem::take(&mut self.exits).into_values().filter_map(failure).collect()
+    }
+
+    /// Returns the first machine that has never started. The others may wait for it.
+    pub(super) fn missed(&self, event: (u64, Micros), has_roles: bool) -> Option<Failure> {
+        let servers_first =
+            |(node, _): &(&NodeId, &String)| (**node > raftbox_event::SERVERS_MAX, !self.is_setup(**node));
+        let (node, start) = self.late.iter().min_by_key(servers_first)?;
+        let hint = if start.contains("a leader") && !has_roles {
+            ", and no log names roles; add a `log.leader` rule"
+        } else {
+            ""
+        };
+        let setup = if self.is_setup(*node) { super::IN_SETUP } else { "" };
+        let what = format!("never starts: the run ends before \"{}\"{hint}{setup}", printable(start));
+        Some(Failure { program: Endpoint::of_node(*node), event, what })
+    }
+}
