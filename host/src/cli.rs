@@ -354,7 +354,7 @@ struct Lint {
 
 #[derive(Args, Debug)]
 struct Serve {
-    /// Run file to open in the page, or a scenario, a cluster file or a pack to run there
+    /// Run file to open in the page, or a scenario, a lesson, a cluster file or a pack to run there
     #[arg(value_name = "FILE", value_hint = ValueHint::FilePath)]
     run: Option<PathBuf>,
     /// Port on this machine; 0 selects a free port

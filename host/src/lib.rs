@@ -55,6 +55,8 @@
     allow(dead_code, unreachable_pub, unused_imports, reason = "the command uses these items")
 )]
 
+#[cfg(feature = "cli")]
+mod checked_lesson;
 #[cfg(feature = "run")]
 mod cluster;
 #[cfg(feature = "run")]

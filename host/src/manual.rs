@@ -13,6 +13,7 @@ macro_rules! pages {
             "[checkers.md#faults-that-break-a-property-by-themselves]: crate::manual::checkers#faults-that-break-a-property-by-themselves\n",
             "[checkers.md#the-whole-run]: crate::manual::checkers#the-whole-run\n",
             "[clusters.md]: crate::manual::clusters\n",
+            "[clusters.md#limits]: crate::manual::clusters#limits\n",
             "[clusters.md#repeat-a-seed-on-another-machine]: crate::manual::clusters#repeat-a-seed-on-another-machine\n",
             "[clusters.md#what-fails-a-run]: crate::manual::clusters#what-fails-a-run\n",
             "[commands.md]: crate::manual::commands\n",
@@ -34,6 +35,7 @@ macro_rules! pages {
             "[histories.md]: crate::manual::histories\n",
             "[install.md]: crate::manual::install\n",
             "[install.md#prebuilt-binary]: crate::manual::install#prebuilt-binary\n",
+            "[lessons.md]: crate::manual::lessons\n",
             "[many-machines.md]: crate::manual::many_machines\n",
             "[page.md]: crate::manual::page\n",
             "[performance.md]: crate::manual::performance\n",
@@ -72,6 +74,7 @@ pages! {
     guests "docs/guests.md"
     histories "docs/histories.md"
     install "docs/install.md"
+    lessons "docs/lessons.md"
     many_machines "docs/many-machines.md"
     page "docs/page.md"
     performance "docs/performance.md"

@@ -8,6 +8,7 @@ mod disk_model;
 mod folder;
 mod hunt;
 mod kinds;
+mod lessons;
 mod library;
 mod programs;
 mod real_logs;

@@ -99,7 +99,7 @@ fn clients_and_random_faults_wait_for_the_setup() {
 #[test]
 fn a_restarted_server_fails_only_if_it_panics_or_does_not_stay_up() {
     let recovers = "other = [{ wasm = 'waits', nodes = ['S1'], boot = 3 }]";
-    for client in ["", "client.wasm = 'slow'", "client.wasm = 'works'"] {
+    for client in ["", "client.wasm = 'slow'", "client = { wasm = 'works', start = '500ms' }"] {
         let run = |name: &str, more: &str| {
             run(&format!("nodes = 1\n{client}\n[program]\nwasm = '{name}'\nrestart = '1s'\n{more}"), "")
         };

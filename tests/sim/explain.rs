@@ -57,10 +57,14 @@ fn play(nodes: &Engine, chapter: Chapter, acts: &[&str]) -> (Option<&'static str
 #[test]
 fn each_chapter_shows_its_answer() {
     let nodes = nodes();
-    let chapters: [(Chapter, &[&str], &str, &str); 14] = [
+    let chapters: [(Chapter, &[&str], &str, &str); 18] = [
         (Chapter::OneComputer, &[], "yes", "On one computer."),
         (Chapter::Copy, &["crash:1"], "yes", "Still on S2. One crash can’t take it away."),
         (Chapter::Leader, &["ask"], "yes", "On 3 of 5: now it can’t get lost."),
+        (Chapter::Order, &["ask"], "yes", "The same order on all five."),
+        (Chapter::Tie, &["go"], "yes", "S2 and S4 have two votes each. Nobody wins."),
+        (Chapter::Votes, &["campaign:4"], "yes", "S4 asks for votes, and has 2 of 3."),
+        (Chapter::Split, &["cut:3,4"], "two", "S4 has “new” on only 2 of 5: no “done”."),
         (Chapter::Silence, &["crash-leader"], "yes", "S1 is down, but its disk keeps the copy."),
         (Chapter::Votes, &["campaign:4"], "yes", "S1 is down, but its disk keeps the copy."),
         (Chapter::Majority, &["crash-leader"], "forgot", "leads now and never had it."),
@@ -68,10 +72,10 @@ fn each_chapter_shows_its_answer() {
         (Chapter::Majority, &["go", "go"], "kept", "On 3 of 5: now it can’t get lost."),
         (Chapter::Split, &["cut:3,4"], "two", "On both sides of the cut."),
         (Chapter::Split, &["cut:1,2"], "one", "Only S4’s side can still save new words."),
-        (Chapter::OldLog, &["vote:yes"], "yes", "Safe on the left, gone on the right."),
+        (Chapter::OldLog, &["vote:yes"], "yes", "Safe on the left, doomed on the right."),
         (Chapter::OldLog, &["vote:no"], "no", "You were told “done” on both sides."),
         (Chapter::Repair, &["start:1"], "yes", "S1 will get it later."),
-        (Chapter::Bug, &["crash:1"], "yes", "Gone on the right."),
+        (Chapter::Bug, &["crash:1"], "yes", "On the right it is doomed."),
     ];
     for (chapter, acts, answer, says) in chapters {
         let (shown, said, seconds) = play(&nodes, chapter, acts);
@@ -81,11 +85,24 @@ fn each_chapter_shows_its_answer() {
     }
 }
 
+#[test]
+fn the_larger_side_elects_a_leader_whenever_the_cable_is_cut() {
+    let nodes = nodes();
+    for frames in (0..90).step_by(15) {
+        let mut tale = Tale::new(Rc::clone(&nodes), Chapter::Split, "banana", true).unwrap();
+        (0..frames).for_each(|_| tale.frame(FRAME).unwrap());
+        tale.act("cut:3,4").unwrap();
+        (0..9 * 60).for_each(|_| tale.frame(FRAME).unwrap());
+        assert_eq!(tale.answer(), Some("two"), "{frames}");
+    }
+}
+
 /// Whatever somebody does, the correct nodes never lose a write after "done", and the sentence counts the copies that are there.
 #[test]
 fn no_act_loses_a_confirmed_write() {
     let nodes = nodes();
-    let chapters = [Chapter::Leader, Chapter::Majority, Chapter::Split, Chapter::Repair];
+    let chapters =
+        [Chapter::Leader, Chapter::Majority, Chapter::Split, Chapter::Repair, Chapter::Silence, Chapter::Votes];
     for (seed, chapter) in (0..40).zip(chapters.into_iter().cycle()) {
         let mut tale = Tale::new(Rc::clone(&nodes), chapter, "banana", true).unwrap();
         let mut draw = Draw::new(seed, Concern::Clock, [0; 3]);
@@ -106,6 +123,14 @@ fn no_act_loses_a_confirmed_write() {
             tale.frame(FRAME * 2).unwrap();
             let (cluster, (fact, _)) = (&tale.clusters[0], tale.sentence());
             assert!(!cluster.is_lost(), "seed {seed}, frame {frame}: {fact}");
+            let named = cluster.nodes.iter().find(|node| fact.starts_with(&format!("S{} ", node.node)));
+            let holds = match named {
+                Some(node) if fact.contains("asks for votes") => node.campaigns_now(),
+                Some(node) if fact.contains("leads now") || fact.contains("no “done”") => node.leads(),
+                _ => !fact.to_lowercase().contains("nobody leads") || cluster.leader().is_none(),
+            };
+            let crowns = cluster.nodes.iter().filter(|node| node.leads()).count();
+            assert!(holds && (tale.answer() != Some("two") || crowns > 1), "seed {seed}, frame {frame}: {fact}");
             let counted = fact.strip_prefix("On ").and_then(|rest| rest.split_once(" of 5")).map(|(count, _)| count);
             if let Some(counted) = counted {
                 assert_eq!(counted, cluster.copies().to_string(), "seed {seed}, frame {frame}: {fact}");

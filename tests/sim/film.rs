@@ -137,6 +137,15 @@ fn a_client_without_an_answer_is_told_with_what_it_knows() {
 }
 
 #[test]
+fn the_write_of_a_cut_off_leader_is_told_and_that_of_the_majority_is_not() {
+    let stuck = |name: &str| -> Vec<String> {
+        said(&recorded(&header(name, 1, |_| ()))).into_iter().filter(|said| said.contains("can't commit")).collect()
+    };
+    assert_eq!(stuck("two-leaders"), ["S1 can't commit x=3. It reaches no majority."]);
+    assert_eq!(stuck("snapshot-sent"), [""; 0]);
+}
+
+#[test]
 fn a_repair_is_shown_and_told() {
     let run = |steps: &str| {
         let clients = "[clients]\ncount = 1\nthink = \"24h\"\ntimeout = \"1s\"\nattempts = 9\n";
@@ -152,7 +161,7 @@ fn a_repair_is_shown_and_told() {
     let crashed = run(
         "[[step]]\nat = \"400ms\"\ndo = \"crash\"\nnode = \"S3\"\n[[step]]\nat = \"1s\"\ndo = \"restart\"\nnode = \"S3\"\n",
     );
-    assert_eq!(gets(&crashed), ["S3 gets the two entries that it missed. "]);
+    assert_eq!(gets(&crashed), ["S3 gets the entries that it missed. "]);
     let lost = run(
         "[[step]]\nat = \"400ms\"\ndo = \"cut\"\nfrom = [\"S1\"]\nto = [\"S3\"]\n[[step]]\nat = \"600ms\"\ndo = \"heal\"\n",
     );

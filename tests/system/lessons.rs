@@ -6,11 +6,12 @@ use raftbox::explain::view::Recording;
 use raftbox::explain::view::band::Fault;
 use raftbox::explain::view::message::{Message, Shape};
 use raftbox::scenario::lesson::challenge::{CHALLENGES, Challenge};
-use raftbox::scenario::lesson::{LESSONS, Lesson};
+use raftbox::scenario::lesson::{LESSONS, Lesson, LessonFile};
 use raftbox::scenario::step::Step;
 use raftbox::scenario::{Scenario, parted};
 use raftbox::sim::simulation::Simulation;
 use raftbox_abi::note::Role;
+use raftbox_test_support::command::complete_command;
 use raftbox_test_support::situations::{Ready, guests, told};
 use raftbox_test_support::{header, recorded};
 use std::collections::BTreeSet;
@@ -140,6 +141,43 @@ fn what_a_step_says_can_be_seen_when_it_asks_or_ends() {
         }
     }
     assert!(checked > 40, "{checked}");
+}
+
+#[test]
+fn each_step_has_a_closing_sentence_that_its_run_bears_out() {
+    for (name, text) in LESSONS {
+        let scenes = LessonFile::built_in(name).unwrap().scenes;
+        assert_eq!(text.matches("\nshows = ").count(), scenes.len(), "{name}");
+        let (said, code) = complete_command(&["lesson", name]);
+        let words = said.split_whitespace().collect::<Vec<_>>().join(" ");
+        assert!(code == 0 && scenes.iter().all(|scene| words.contains(&scene.says.as_ref().unwrap().0)), "{said}");
+    }
+}
+
+/// The terms of the logs in the figures of the Raft paper. The run of figure 8 has three common entries where the paper has one.
+#[test]
+fn the_boards_have_the_logs_of_figures_7_and_8() {
+    let boards = |name: &str| -> Vec<String> {
+        let (said, _) = complete_command(&["lesson", name]);
+        let rows = said
+            .split_once("Step by step")
+            .unwrap()
+            .1
+            .lines()
+            .filter(|line| line.starts_with("    S") && !line.ends_with('.'));
+        let term = |word: &str| word.trim_matches(['[', ']']).parse::<u8>().ok().map(|term| term.to_string());
+        rows.map(|row| row.split_whitespace().skip(3).filter_map(term).collect()).collect()
+    };
+    let figure_7 = ["1114455666", "111445566", "1114", "11144556666", "111445566677", "1114444", "11122233333"];
+    assert_eq!(boards("figure-7")[..7], figure_7);
+    let last: Vec<String> = boards("figure-8")
+        .chunks(5)
+        .map(|rows| rows.iter().map(|row| &row[2..]).collect::<Vec<_>>().join(" "))
+        .collect();
+    assert_eq!(
+        last,
+        ["12 12 1 1 1", "12 12 1 1 13", "12 12 12 1 13", "12 12 12 1 13", "12 13 13 13 13", "124 124 124 1 13"]
+    );
 }
 
 #[test]

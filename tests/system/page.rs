@@ -4,6 +4,7 @@
 
 #![cfg(unix)]
 
+mod boards;
 mod browser;
 mod by_hand;
 mod embedded;

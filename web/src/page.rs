@@ -28,6 +28,8 @@ mod time;
 
 use leptos::prelude::*;
 use raftbox::event::Micros;
+use raftbox::explain::view::board::Board;
+use raftbox::scenario::lesson::Focus;
 use state::{Page, address, beside, branches, library, session};
 
 /// The mark of the project: five nodes, each of which knows the others.
@@ -161,6 +163,23 @@ pub(crate) fn violated(scenario: &str, property: &str) -> Option<Micros> {
 pub(crate) fn play(scenario: &str, from: Micros, until: Micros) {
     if let Some(page) = PAGE.get() {
         library::play(page, scenario, from, until);
+    }
+}
+
+/// The board of the state that is shown, as JSON.
+pub(crate) fn board(focus: &Focus) -> Option<String> {
+    let events = PAGE.get()?.cursor.get_untracked();
+    let board = session::with(|session| {
+        let (view, recording) = session.seen(events);
+        Board::new(recording, view, focus)
+    });
+    serde_json::to_string(&board?).ok()
+}
+
+/// Sets the property whose violation stops the film.
+pub(crate) fn aim(property: String) {
+    if let Some(page) = PAGE.get() {
+        page.aim.set_value(property);
     }
 }
 

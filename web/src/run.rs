@@ -66,6 +66,19 @@ pub fn play(scenario: &str, from: u32, until: u32) {
     crate::page::play(scenario, u64::from(from) * 1000, u64::from(until) * 1000);
 }
 
+/// The subject of a lesson's step in the state that the page shows, as JSON; nothing if `shows` names no subject.
+#[wasm_bindgen]
+#[must_use]
+pub fn board(shows: &str) -> Option<String> {
+    crate::page::board(&shows.parse().ok()?)
+}
+
+/// Lets a run play on until this property is violated, whatever else breaks before. With an empty name, any violation stops it.
+#[wasm_bindgen]
+pub fn aim(property: String) {
+    crate::page::aim(property);
+}
+
 /// The time of the run that the page shows, in milliseconds.
 #[wasm_bindgen]
 #[must_use]

@@ -15,13 +15,14 @@ import { readTheme } from "./theme.js";
  * @property {number} term
  * @property {number} votes
  * @property {number} left how much of its timeout is left, in thousandths
- * @property {"" | "here" | "replaced" | "old"} word
+ * @property {("here" | "replaced" | "other")[]} log
  *
  * @typedef {object} Message
  * @property {string} name
  * @property {number} from 0 is the reader
  * @property {number} to
- * @property {"ask" | "done" | "copy" | "same" | "beat" | "ok" | "differs" | "vote" | "yes" | "no"} what
+ * @property {"ask" | "done" | "copy" | "beat" | "ok" | "vote" | "yes" | "no"} what
+ * @property {boolean} other whether it belongs to the other client
  * @property {number} part how far it is, in thousandths
  * @property {boolean} cut
  *
@@ -31,6 +32,8 @@ import { readTheme } from "./theme.js";
  * @property {number[]} side
  * @property {number} copies
  * @property {"hand" | "asked" | "done"} receipt
+ * @property {string} other the word of the other client
+ * @property {[boolean, boolean]} committed whether the two writes are committed
  * @property {boolean} lost
  * @property {boolean} kept
  * @property {boolean} numbered whether crowns show their terms
@@ -129,6 +132,9 @@ export class Computers {
     const count = picture.worlds.length;
     const { room, word } = places;
     this.hand = /** @type {Point} */ ([word.x + word.w / 2, word.y + word.h / 2]);
+    /** The place of the other client. @type {Point} */
+    this.stranger = [room.x + Math.min(90, width * 0.12), room.y + (width < 500 ? 26 : 70)];
+    if (picture.worlds[0].other === "world" && picture.worlds[0].receipt === "hand") this.block(this.stranger, [74, 30], "world", theme.color.faint, false);
     if (count === 2) pen.line([width / 2, room.y + 8], [width / 2, places.receipt.y - 14], theme.color.line, 1.5, [2, 8]);
     picture.worlds.forEach((world, n) => {
       const seen = (this.seen[n] ??= new Map());
@@ -171,13 +177,14 @@ export class Computers {
     const { radius, places } = stand(world.nodes.length, box, (this.width ?? 0) < 500, box.w < (this.width ?? 0));
     const part = still.matches ? 1 : 1 - Math.exp(-7 * seconds);
     world.nodes.forEach((node, n) => {
-      const one = seen.get(node.id) ?? { at: places[n], radius, word: node.word, since: -9 };
+      const word = node.log.join();
+      const one = seen.get(node.id) ?? { at: places[n], radius, word, since: -9 };
       one.at = between(one.at, places[n], part);
       one.radius += (radius - one.radius) * part;
-      if (one.word !== node.word) {
-        if (one.word === "here" && node.up) this.burst(one.at, this.theme.color.accent, 10);
+      if (one.word !== word) {
+        if (one.word.includes("here") && !word.includes("here") && node.up) this.burst(one.at, this.theme.color.accent, 10);
         one.since = this.clock;
-        one.word = node.word;
+        one.word = word;
       }
       seen.set(node.id, one);
     });
@@ -249,42 +256,43 @@ export class Computers {
     pen.disc([x, y], r, node.up ? color.surface : color.paper, leads ? color.crown : color.edge, leads ? 3.5 : 1.5);
     pen.context.setLineDash([]);
     const size = clamp(11, r * 0.3, 22);
-    pen.write(`S${node.id}`, [x, y - r * 0.54], `700 ${size}px ${theme.sans}`, node.up ? color.ink : color.faint);
-    if (!node.up && r >= 40) pen.write("down", [x, y + r * 0.63], `600 ${clamp(11, r * 0.22, 17)}px ${theme.sans}`, color.faint);
-    this.place(node, one, world.lost);
+    pen.write(`S${node.id}`, [x, y - r * (node.log.length > 1 ? 0.66 : 0.54)], `700 ${size}px ${theme.sans}`, node.up ? color.ink : color.faint);
+    if (!node.up && r >= 40 && node.log.length < 2) pen.write("down", [x, y + r * 0.63], `600 ${clamp(11, r * 0.22, 17)}px ${theme.sans}`, color.faint);
+    this.place(node, one, world);
     const above = /** @type {Point} */ ([x, y - r - (r < 40 ? 7 : 11)]);
     if (leads) this.crown(above, r * (world.numbered ? 0.98 : 0.78), MAJORITY, world.numbered ? String(node.term) : "");
     else if (node.role === "candidate") this.crown(above, r * 0.72, node.votes, "");
   }
 
-  /** The place of the word in a computer: full, empty, or lost. @type {(node: Computer, one: Seen, lost: boolean) => void} */
-  place(node, { at: [x, y], radius: r, since }, lost) {
+  /** The log of a computer: its writes, one below the other, or an empty place. @type {(node: Computer, one: Seen, world: World) => void} */
+  place({ log, up }, { at: [x, y], radius: r, since }, { lost, other, committed }) {
     const { pen, theme: { color } } = this;
-    const [w, h] = r < 40 ? [r * 1.76, r * 0.66] : [r * 1.58, r * 0.56];
+    const [w, h] = log.length > 1 ? [r * 1.42, r * 0.48] : r < 40 ? [r * 1.76, r * 0.66] : [r * 1.58, r * 0.56];
     const age = this.clock - since;
     const pops = still.matches || age > 0.7 ? 1 : 1 + 0.28 * Math.exp(-6 * age) * Math.cos(16 * age);
-    const at = /** @type {Point} */ ([x, y + r * (r < 40 ? 0.14 : 0.1)]);
-    if (node.word === "here") {
-      pen.faint(node.up ? 1 : 0.42, () => this.block(at, [w * pops, h * pops], this.word, color.accent, color.paper));
-      return;
-    }
-    if (node.word === "old") {
-      pen.faint(node.up ? 1 : 0.6, () => this.block(at, [w, h], "old", color.line, color.faint));
-      return;
-    }
-    const edge = node.word === "replaced" ? color.accent : lost ? color.bad : color.edge;
-    pen.context.setLineDash([4, 5]);
-    pen.faint(node.up ? 1 : 0.5, () => pen.box(at, [w, h], h * 0.26, null, edge, lost ? 2.2 : 1.5));
-    pen.context.setLineDash([]);
+    const at = (/** @type {number} */ n) => /** @type {Point} */ ([x, y + (log.length > 1 ? r * (0.55 * n - 0.16) : r * (r < 40 ? 0.14 : 0.1))]);
+    pen.faint(up ? 1 : 0.5, () => {
+      log.forEach((write, n) => {
+        const text = `${log.length > 1 || other === "world" ? `${n + 1} ` : ""}${write === "other" ? other : this.word}`;
+        if (write === "here") this.block(at(n), [w * pops, h * pops], text, color.accent, committed[0]);
+        else this.block(at(n), [w, h], text, color.faint, write === "other" && committed[1]);
+        // The disk still has this copy, but the log of the leader has replaced it.
+        if (write === "replaced") pen.line([x - w * 0.42, at(n)[1]], [x + w * 0.42, at(n)[1]], color.faint, 1.5);
+      });
+      if (log.length) return;
+      pen.context.setLineDash([4, 5]);
+      pen.box(at(0), [w, h], h * 0.26, null, lost ? color.bad : color.edge, lost ? 2.2 : 1.5);
+      pen.context.setLineDash([]);
+    });
   }
 
-  /** A word in a block. @type {(at: Point, size: Point, text: string, fill: string, ink: string) => void} */
-  block(at, [w, h], text, fill, ink) {
+  /** A word in a block, which is filled if it is committed. @type {(at: Point, size: Point, text: string, color: string, committed: boolean) => void} */
+  block(at, [w, h], text, color, committed) {
     const { pen, theme } = this;
-    pen.box(at, [w, h], h * 0.26, fill);
+    pen.box(at, [w, h], h * 0.26, committed ? color : theme.color.surface, color, h < 22 ? 1.5 : 2.5);
     pen.context.font = `700 ${h * 0.56}px ${theme.sans}`;
-    const size = Math.min(h * 0.56, (h * 0.56 * w * 0.86) / pen.context.measureText(text).width);
-    if (size >= 5.5) pen.write(text, [at[0], at[1] + size * 0.06], `700 ${size}px ${theme.sans}`, ink);
+    const size = Math.min(h * (h < 22 ? 0.7 : 0.56), (h * 0.56 * w * 0.86) / pen.context.measureText(text).width);
+    if (size >= 5.5) pen.write(text, [at[0], at[1] + size * 0.06], `700 ${size}px ${theme.sans}`, committed ? theme.color.paper : color);
   }
 
   /** Each vote lights a point of the crown. @type {(at: Point, w: number, votes: number, number: string) => void} */
@@ -307,7 +315,7 @@ export class Computers {
     const { pen, theme } = this;
     const { color } = theme;
     const radius = seen.get(1)?.radius ?? 40;
-    const at = (/** @type {number} */ id) => seen.get(id)?.at ?? this.hand ?? [0, 0];
+    const at = (/** @type {number} */ id) => seen.get(id)?.at ?? (message.other ? this.stranger : this.hand) ?? [0, 0];
     const [a, b] = [at(message.from), at(message.to)];
     const length = distance(a, b) || 1;
     const [ux, uy] = [(b[0] - a[0]) / length, (b[1] - a[1]) / length];
@@ -331,14 +339,14 @@ export class Computers {
       pen.pill(text, spot, clamp(11, radius * 0.25, 15), theme.sans, { fill, ink, edge });
     if (isBright) {
       const [w, h] = radius < 40 ? [radius * 1.66, radius * 0.62] : [radius * 1.36, radius * 0.5];
-      if (!still.matches) pen.faint(0.25, () => pen.line(between(from, to, Math.max(0, moved - 0.18)), spot, color.accent, h * 0.5));
+      const ink = message.other ? color.faint : color.accent;
+      if (!still.matches) pen.faint(0.25, () => pen.line(between(from, to, Math.max(0, moved - 0.18)), spot, ink, h * 0.5));
       pen.box(spot, [w + 5, h + 5], h * 0.32, color.paper);
-      this.block(spot, [w, h], this.word, color.accent, color.paper);
+      this.block(spot, [w, h], message.other ? world.other : this.word, ink, world.committed[Number(message.other)]);
     } else if (message.what === "done") pill("done ✓", color.paper, color.good, color.paper);
     else if (message.what === "vote") pill("vote?", color.ink, color.surface, color.faint);
     else if (message.what === "yes") pill("yes", color.paper, color.faint, color.paper);
-    else if (message.what === "no" || message.what === "differs") pill("no", color.bad, color.surface, color.bad);
-    else if (message.what === "same" && world.nodes[message.to - 1]?.up) pill("the same?", color.ink, color.surface, color.faint);
+    else if (message.what === "no") pill("no", color.bad, color.surface, color.bad);
     else pen.disc(spot, message.what === "ok" ? 2.2 : 3.6, color.edge);
   }
 

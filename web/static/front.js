@@ -1,4 +1,4 @@
-// The page that explains Raft: ten chapters beside one picture. The engine runs real nodes and says what is true; here is the scroll,
+// The page that explains Raft: short chapters beside one picture. The engine runs real nodes and says what is true; here is the scroll,
 // the buttons, and what the reader's hand does to the picture.
 
 import { Computers } from "./computers.js";
@@ -15,7 +15,7 @@ function find(id) {
 
 /** What is seen before the engine is there. @type {Picture} */
 const FIRST = {
-  worlds: [{ nodes: [{ id: 1, up: true, role: "leader", term: 1, votes: 0, left: 0, word: "" }], messages: [], side: [], copies: 0, receipt: "hand", lost: false, kept: false, numbered: false, name: null }],
+  worlds: [{ nodes: [{ id: 1, up: true, role: "leader", term: 1, votes: 0, left: 0, log: [] }], messages: [], side: [], copies: 0, receipt: "hand", other: "", committed: [false, false], lost: false, kept: false, numbered: false, name: null }],
   say: ["Still in your hand.", ""],
   acts: [],
   answer: null,
@@ -84,6 +84,8 @@ async function enter(id) {
   chapter = id;
   answered = false;
   const place = chapters.findIndex((section) => section.id === id);
+  // Here a finger draws lines in each direction, and elsewhere it scrolls.
+  canvas.classList.toggle("cuts", id === "split");
   find("chapters").querySelectorAll("a").forEach((link, n) => {
     link.classList.toggle("past", n < place);
     if (n === place) link.setAttribute("aria-current", "step");
@@ -133,7 +135,7 @@ function act(what) {
 /** The texts of two clusters. @type {(world: World, n: number) => void} */
 function name(world, n) {
   const cell = find("names").children[n];
-  const [title, fate] = [world.name ?? "", `${world.lost ? "lost · " : world.kept ? "kept · " : ""}on ${world.copies} of 5`];
+  const [title, fate] = [world.name ?? "", `${world.lost ? (world.copies ? "doomed · " : "lost · ") : world.kept ? "kept · " : ""}on ${world.copies} of 5`];
   if (cell.textContent === title + fate) return;
   const small = Object.assign(document.createElement("span"), { textContent: fate, className: world.lost ? "lost" : world.kept ? "kept" : "" });
   cell.replaceChildren(title, small);
@@ -209,7 +211,7 @@ function place() {
     button.hidden = !(picture.free && node && seen);
     if (button.hidden || !seen) continue;
     const does = votes && node.up ? "Ask for votes" : node.up ? "Crash" : "Start";
-    const title = `S${id}, ${node.up ? node.role : "down"}${node.word === "here" ? ", has your word" : ""}. ${does}`;
+    const title = `S${id}, ${node.up ? node.role : "down"}${node.log.includes("here") ? ", has your word" : ""}. ${does}`;
     if (button.title !== title) {
       button.title = title;
       button.setAttribute("aria-label", title);
@@ -297,8 +299,8 @@ chapters.forEach((section, n) => {
   const mark = Object.assign(document.createElement("a"), { href: `#${section.id}`, title });
   mark.setAttribute("aria-label", `${n + 1}. ${title}`);
   find("chapters").append(mark);
-  const next = chapters[n + 1];
-  if (next) section.querySelector(".answer")?.after(Object.assign(document.createElement("a"), { className: "on-to", href: `#${next.id}`, textContent: `${next.querySelector("h2")?.textContent} ↓` }));
+  const next = chapters[n + 1] ?? find("end");
+  section.querySelector(".answer")?.after(Object.assign(document.createElement("a"), { className: "on-to", href: `#${next.id}`, textContent: `${next.querySelector("h2")?.textContent} ↓` }));
 });
 for (let id = 1; id <= 5; id++) {
   const button = Object.assign(document.createElement("button"), { type: "button", className: "computer", value: String(id), hidden: true });
@@ -315,9 +317,11 @@ document.addEventListener("click", (event) => {
 });
 addEventListener("keydown", (event) => {
   if (event.target === field || event.metaKey || event.ctrlKey || event.altKey) return;
-  const step = { ArrowRight: 1, ArrowLeft: -1 }[event.key];
+  const step = { ArrowRight: 1, PageDown: 1, ArrowLeft: -1, PageUp: -1 }[event.key];
   const to = step && chapters[chapters.findIndex(({ id }) => id === chapter) + step];
-  if (to) go(to);
+  if (!to) return;
+  event.preventDefault();
+  go(to);
 });
 find("form").addEventListener("submit", (event) => {
   event.preventDefault();

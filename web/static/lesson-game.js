@@ -1,6 +1,7 @@
 // A challenge: nodes with a bug, few moves, and a promise to break. The checkers judge, and the address is the proof.
 
-import { moves, play, time, violated } from "./raftbox.js";
+import { aim, moves, play, time, violated } from "./raftbox.js";
+import { Board } from "./board.js";
 import { FOREVER, challenges, done, element, keep } from "./lessons.js";
 
 /** @import { Challenge } from "./lessons.js" */
@@ -21,9 +22,12 @@ export class Game {
     this.given = false;
     this.aside = element("aside", { id: "lesson", className: "challenge", ariaLabel: "Challenge", tabIndex: -1 });
     this.timer = setInterval(() => this.draw(), LOOK);
+    this.board = new Board(() => (this.state.broken ? { shows: challenge.goal.shows, says: "", name: this.name } : undefined));
   }
 
   end() {
+    aim("");
+    this.board.end();
     clearInterval(this.timer);
     this.aside.remove();
     document.body.classList.remove("trying");
@@ -32,6 +36,7 @@ export class Game {
   /** @param {boolean} begins whether the run is to be shown from its beginning */
   begin(begins) {
     document.body.classList.add("trying");
+    aim(this.challenge.goal.violates ?? "");
     this.given = !begins;
     if (begins) this.again();
     this.draw();

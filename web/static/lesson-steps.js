@@ -2,7 +2,8 @@
 // waits. After an answer it goes on, and only then the right one is marked.
 
 import { fact, moves, play, reached, time } from "./raftbox.js";
-import { FOREVER, done, element, keep, lessons } from "./lessons.js";
+import { Board } from "./board.js";
+import { FOREVER, challenges, done, element, keep, lessons } from "./lessons.js";
 
 /** @import { Lesson, Question, Step } from "./lessons.js" */
 
@@ -27,14 +28,42 @@ export class Steps {
     this.made = 0;
     this.aside = element("aside", { id: "lesson", ariaLabel: "Lesson", tabIndex: -1 });
     this.timer = setInterval(() => this.look(), LOOK);
+    this.board = new Board(() => this.subject());
     this.keys = new AbortController();
     // Before the page takes the number for a node.
     addEventListener("keydown", (event) => this.press(event), { capture: true, signal: this.keys.signal });
   }
 
-  /** Answers the question by the number of an option. @param {KeyboardEvent} event */
+  /** The subject of the board. The closing sentence of a step is true only at its end, in a run that nobody has changed. */
+  subject() {
+    const { now, lesson } = this;
+    if (this.tries && lesson.goal) return { shows: lesson.goal.shows, says: "", name: this.name };
+    const step = now ?? lesson.steps.at(-1);
+    if (!step) return undefined;
+    const isAtEnd = this.phase === "told" && time() === step.until && moves() === 0 && this.isShown(step);
+    return { shows: step.shows, says: (isAtEnd && step.says) || "", name: `${this.name}-${lesson.steps.indexOf(step) + 1}` };
+  }
+
+  /** Whether the run of a step is the one in the page. @param {Step} step */
+  isShown(step) {
+    return fact(step.scenario, "elections >= 0") !== undefined;
+  }
+
+  /** A presenter's clicker sends Page Down and Page Up. Forward, it shows the answer of a question, and then the next step. @param {boolean} forward */
+  click(forward) {
+    if (!forward) this.enter(Math.max(0, this.step - 1));
+    else if (this.phase === "ask") this.answer(-1);
+    else if (this.now && (this.phase === "told" || this.now.asks === null)) this.next();
+  }
+
+  /** Answers the question by the number of an option, or follows a clicker. @param {KeyboardEvent} event */
   press(event) {
     const isTyped = event.target instanceof HTMLInputElement || event.ctrlKey || event.metaKey || event.altKey;
+    if (!isTyped && !this.tries && ["PageDown", "PageUp"].includes(event.key)) {
+      event.preventDefault();
+      event.stopPropagation();
+      return this.click(event.key === "PageDown");
+    }
     const option = isTyped ? null : this.aside.querySelector(`.option[data-n="${Number(event.key) || 0}"]:enabled`);
     if (!(option instanceof HTMLElement)) return;
     event.preventDefault();
@@ -49,6 +78,7 @@ export class Steps {
 
   end() {
     clearInterval(this.timer);
+    this.board.end();
     this.keys.abort();
     this.aside.remove();
     document.body.classList.remove("trying", "asking");
@@ -151,7 +181,7 @@ export class Steps {
     const over = this.step === lesson.steps.length;
     this.aside.className = over ? "over" : `is-${this.phase}`;
     this.aside.replaceChildren(
-      element("p", { className: "where" }, element("a", { href: "lessons.html" }, "All lessons"), ` · ${place + 1} of ${lessons.length}`),
+      element("p", { className: "where" }, ...(lessons.length > 1 ? [element("a", { href: "lessons.html" }, "All lessons"), ` · ${place + 1} of ${lessons.length}`] : [lesson.topic])),
       element("h1", {}, lesson.title),
       ...(this.step === 0 || over ? [element("p", { className: "why-so" }, lesson.why)] : []),
       element("ol", { className: "steps" }, ...items),
@@ -179,7 +209,7 @@ export class Steps {
       return option;
     });
     const verdict = element("p", { className: "verdict", role: "status", id: "verdict" });
-    if (isTold) verdict.append(element("b", {}, this.choice === right ? "Correct. " : "Not quite. "), question.told);
+    if (isTold) verdict.append(element("b", {}, this.choice === -1 ? "" : this.choice === right ? "Correct. " : "Not quite. "), question.told);
     else if (this.phase === "wait") verdict.append("Let’s see…");
     return [...parts, element("p", { className: "asked" }, question.ask), element("div", { className: "options" }, ...options), verdict, ...(isTold ? [next] : [])];
   }
@@ -197,7 +227,7 @@ export class Steps {
     const { lesson } = this;
     const next = lessons[place + 1];
     const onward = next ? element("a", { className: "act go", href: `#lesson=${next.name}` }, `Next: ${next.title}`) : element("a", { className: "act go", href: "lessons.html#challenges" }, "Now break it");
-    const end = element("div", { className: "end" }, element("h2", {}, "Remember"), element("p", {}, lesson.learnt), element("p", { className: "faint" }, `Read more: ${lesson.read.join("; ")}.`), element("div", { className: "acts" }, onward));
+    const end = element("div", { className: "end" }, element("h2", {}, lesson.learnt ? "Remember" : "The end"), element("p", {}, lesson.learnt), element("p", { className: "faint" }, lesson.read.length ? `Read more: ${lesson.read.join("; ")}.` : ""), element("div", { className: "acts" }, ...(next || challenges.length ? [onward] : [])));
     return lesson.goal ? [end, this.drawGoal(lesson.goal)] : [end];
   }
 

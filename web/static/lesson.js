@@ -3,12 +3,15 @@
 
 import { Steps } from "./lesson-steps.js";
 import { Game } from "./lesson-game.js";
-import { challenges, element, lessons } from "./lessons.js";
+import { challenges, element, lessons, whole } from "./lessons.js";
 
-const style = element("link", { rel: "stylesheet", href: "lesson.css" });
-const styled = new Promise((resolve) => (style.onload = style.onerror = resolve));
-document.head.append(style);
-await styled;
+// A document that holds the whole page has the style already.
+if (!whole) {
+  const style = element("link", { rel: "stylesheet", href: "lesson.css" });
+  const styled = new Promise((resolve) => (style.onload = style.onerror = resolve));
+  document.head.append(style);
+  await styled;
+}
 
 /** @type {Steps | Game | undefined} */
 let shown;

@@ -1,14 +1,17 @@
 // The lessons and challenges, in their order, and what somebody has done of them: that is kept in this browser, and nowhere else.
 
 /**
- * @typedef {{ title: string, text: string, scenario: string, from: number, until: number, asks: number | null, asked: number }} Step times are milliseconds
+ * @typedef {{ title: string, text: string, scenario: string, from: number, until: number, asks: number | null, asked: number, shows: string, says: string | null }} Step times are milliseconds
  * @typedef {{ ask: string, options: [text: string, fact: string][], told: string }} Question
- * @typedef {{ what: string, scenario: string, violates: string | null, fact: string | null }} Goal
+ * @typedef {{ what: string, scenario: string, violates: string | null, fact: string | null, shows: string }} Goal
  * @typedef {{ name: string, title: string, topic: string, about: string[], why: string, learnt: string, read: string[], steps: Step[], questions: Question[], goal: Goal | null }} Lesson
  * @typedef {{ name: string, title: string, bug: string, moves: number, hints: string[], rule: string, section: string, goal: Goal }} Challenge
  */
 
-const answer = await fetch(new URL("lessons.json", document.baseURI));
+/** Where the whole page is one document, this finds its files. @type {{ file: (path: string) => Promise<Uint8Array<ArrayBuffer>> } | undefined} */
+export const whole = Reflect.get(globalThis, "raftbox");
+
+const answer = whole ? new Response(await whole.file("lessons.json")) : await fetch(new URL("lessons.json", document.baseURI));
 /** @type {{ lessons: Lesson[], challenges: Challenge[] }} */
 export const { lessons, challenges } = answer.ok ? await answer.json() : { lessons: [], challenges: [] };
 

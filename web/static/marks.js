@@ -31,7 +31,7 @@ export function block(pen, theme, [x, y], [w, h], { text, term }, full, edge) {
   }
   if (h < 18) return;
   const ink = full >= 1 ? theme.color["on-term"] : theme.color.ink;
-  const size = text.length > 4 ? 10 : 12;
+  const size = text.length > 5 ? 8 : text.length > 4 ? 10 : 12;
   if (text === NOOP) pen.polygon(CROWN.map(([dx, dy]) => [x + dx, y + dy]), ink);
   else pen.write(text, [x, y + 1], `700 ${size}px ${theme.mono}`, ink);
 }

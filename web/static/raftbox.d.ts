@@ -3,6 +3,8 @@
 export default function init(options?: { module_or_path: unknown }): Promise<unknown>;
 export function mount(): void;
 export function play(scenario: string, from: number, until: number): void;
+export function board(shows: string): string | undefined;
+export function aim(property: string): void;
 export function time(): number;
 export function moves(): number;
 export function fact(scenario: string, fact: string): boolean | undefined;

@@ -67,6 +67,13 @@ export class Stage {
     };
     matchMedia("(prefers-color-scheme: dark)").addEventListener("change", restyle);
     document.addEventListener("theme", restyle);
+    // A file of SVG gets the same strokes as the canvas.
+    canvas.addEventListener("trace", (event) => {
+      const { pen } = this;
+      this.pen = new Pen(/** @type {CustomEvent} */ (event).detail);
+      this.draw(this.now);
+      this.pen = pen;
+    });
   }
 
   /** Takes the size that the canvas has on the page. @param {boolean} [draws] */
@@ -78,7 +85,7 @@ export class Stage {
     canvas.height = height * scale;
     this.pen = new Pen(this.pen.context);
     this.pen.context.setTransform(scale, 0, 0, scale, 0, 0);
-    this.layout = new Layout(width, height, this.picture.nodes.length);
+    this.layout = new Layout(width, height, this.picture.nodes.length, Boolean(canvas.closest(".stage")?.querySelector("#board")));
     this.marks = new Marks(this.theme, this.layout.wide, scale);
     if (draws) this.draw(this.now);
     this.moved();
@@ -179,7 +186,8 @@ export class Stage {
     this.links();
     this.wall(walls);
     if (this.parted.length) this.preview();
-    for (const client of picture.clients) this.client(client);
+    // Beside a board, the clients that only made the logs of a figure would hide the nodes.
+    if (!layout.isBrief || picture.clients.length <= 6) for (const client of picture.clients) this.client(client);
     for (const node of picture.nodes) this.node(node, run);
     const flights = picture.flights.filter(({ name }) => name !== this.held.message?.name);
     const isSmall = (/** @type {Flight} */ flight) => !flight.text && ["beat", "ack"].includes(flight.shape);
@@ -399,8 +407,8 @@ export class Stage {
   label(node, down, strong) {
     const { pen, theme, layout } = this;
     const [x, y] = layout.labels[node.id - 1];
-    const is = role(node);
-    const words = node.note && !down ? (layout.roomy && is ? `${is}, ${node.note}` : node.note) : is;
+    const is = layout.isBrief ? "" : role(node);
+    const words = node.note && !down && !layout.isBrief ? (layout.roomy && is ? `${is}, ${node.note}` : node.note) : is;
     const color = node.note && !down ? theme.color.bad : strong ? theme.color.ink : theme.color.faint;
     pen.write(words, [x, y], `${strong ? 700 : 500} ${layout.roomy ? 14 : 12}px ${theme.sans}`, color);
     if (this.picture.programs) {
@@ -408,6 +416,7 @@ export class Stage {
       lines.forEach((line, place) => pen.write(line, [x, y + 18 * (place + (words ? 1 : 0))], `500 ${layout.roomy ? 13 : 11}px ${theme.sans}`, theme.color.faint));
       return;
     }
+    if (layout.isBrief) return;
     const below = y + (layout.roomy ? 24 : 15);
     // Four empty boxes would look like an empty log.
     const lacks = behind(node, this.picture.first, this.places);
@@ -444,8 +453,8 @@ export class Stage {
       pen.context.scale(size, size);
       const { followed } = this;
       if (followed === NOBODY) block(pen, theme, [0, 0], [w, h], entry, entry.copies ? Math.min(entry.copies / node.votes[1], 0.999) : 1);
-      // The write is filled wherever it is saved, so that its copies can be counted.
-      else if (entry.index === followed.index && entry.term === followed.term) block(pen, theme, [0, 0], [w, h], entry, index <= node.durable ? 1 : 0.3);
+      // The write is half full wherever it is saved, so that its copies can be counted. Only a committed entry is filled.
+      else if (entry.index === followed.index && entry.term === followed.term) block(pen, theme, [0, 0], [w, h], entry, entry.copies ? (index <= node.durable ? 0.5 : 0) : 1);
       else pale(pen, theme, [w, h], entry, !entry.copies);
       pen.context.restore();
     }

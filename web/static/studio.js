@@ -3,7 +3,8 @@
 import { readTheme } from "./theme.js";
 
 const SIZE = { width: 1280, height: 720 };
-const SECONDS = 10;
+/** The longest film. */
+const SECONDS = 120;
 
 /** @param {CanvasRenderingContext2D} context */
 function draw(context) {
@@ -67,7 +68,7 @@ export async function picture() {
 }
 
 /**
- * A film of the next seconds. `told` is told how far it is.
+ * A film from now until the run pauses. `told` is told how far it is.
  * @param {(text: string) => void} told
  */
 export async function film(told) {
@@ -86,8 +87,9 @@ export async function film(told) {
     const frame = () => {
       const passed = (performance.now() - begun) / 1000;
       draw(context);
-      told(`Filming: ${Math.max(0, Math.ceil(SECONDS - passed))} s`);
-      if (passed < SECONDS) requestAnimationFrame(frame);
+      told(`Filming: ${Math.floor(passed)} s. Pause to end the film.`);
+      const plays = document.querySelector("#play")?.getAttribute("aria-label") === "Pause";
+      if (passed < 0.5 || (plays && passed < SECONDS)) requestAnimationFrame(frame);
       else resolve();
     };
     frame();

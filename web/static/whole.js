@@ -33,7 +33,10 @@ globalThis.raftbox = { file, script, holds: (path) => Object.hasOwn(packed, path
 document.body.classList.add("whole");
 
 try {
-  if (!location.hash) {
+  if (!location.hash && Object.hasOwn(packed, "lessons.json")) {
+    const [{ name }] = JSON.parse(new TextDecoder().decode(await file("lessons.json"))).lessons;
+    history.replaceState(null, "", `#lesson=${name}`);
+  } else if (!location.hash) {
     const guest = Object.hasOwn(packed, "given.wasm") ? "&guest=given.wasm" : "";
     history.replaceState(null, "", `#run=given.run${guest}`);
   }

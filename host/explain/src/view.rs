@@ -24,6 +24,7 @@
 //! | [`causality`] | the causal past and future of an event |
 //! | [`diagram`] | the content of a space-time diagram |
 //! | [`picture`] | a picture of the cluster after an event |
+//! | [`board`] | the subject of a lesson as a table |
 //! | [`program`] | what programs print, and how they end |
 //! | [`film`] | the speed of a run on the screen, and its captions |
 //! | [`label`] | short labels for operations |
@@ -59,6 +60,7 @@
 //! guest knows the format of messages between nodes, so a recording needs a function that describes them.
 
 pub mod band;
+pub mod board;
 pub mod causality;
 pub mod client;
 pub mod diagram;

@@ -16,6 +16,11 @@
 //! ```
 
 pub mod challenge;
+mod file;
+mod focus;
+
+pub use file::{LessonFile, Scene};
+pub use focus::Focus;
 
 use crate::fact::{Fact, Facts};
 use crate::step::Step;
@@ -101,7 +106,7 @@ pub struct Lesson {
 
 /// A step of a lesson: a part of a run, with its explanation.
 #[derive(Clone, Debug, PartialEq, Eq, Deserialize)]
-#[serde(deny_unknown_fields)]
+#[serde(from = "file::ShownInFile")]
 pub struct Shown {
     /// The title of the step.
     pub title: String,
@@ -156,16 +161,7 @@ impl Lesson {
     /// # Errors
     /// If there is no lesson with this name.
     pub fn built_in(name: &str) -> Result<Self, Mistake> {
-        let mistake = |what: String| Mistake { file: name.into(), place: String::new(), what };
-        let found = LESSONS.iter().find(|(known, _)| *known == name);
-        let (_, text) =
-            found.ok_or_else(|| mistake("there is no lesson with this name; `raftbox lesson` lists them".into()))?;
-        let mut lesson: Self = toml::from_str(text).map_err(|error| mistake(error.to_string()))?;
-        if lesson.watch.is_empty() {
-            let own = lesson.step.iter().filter(|step| lesson.variant(step).is_none());
-            lesson.watch = own.map(|step| format!("{}. {}", step.title, step.text)).collect();
-        }
-        Ok(lesson)
+        LessonFile::built_in(name).map(|file| file.lesson)
     }
 
     /// The variant whose run a step shows.

@@ -4,15 +4,19 @@ use super::events::Filter;
 use super::paint::{self, BAD, BOLD, FAINT, GOOD};
 use super::watch::Watch;
 use super::{EXIT_CODES, Environment, Error, Format, Show, code, wrong};
-use crate::cluster::guests::Guests;
+use crate::checked_lesson::{Checked, Run};
+use crate::cluster::Recipe;
+use crate::environment::quoted;
+use crate::event::printable;
 use crate::event::trace::Keep;
 use crate::scenario::lesson::{LESSONS, Lesson, Question};
 use crate::scenario::mistake::nearest;
-use crate::scenario::plan::{Header, Plan};
-use crate::scenario::{Scenario, text_of, variants};
-use crate::sim::simulation::Simulation;
+use crate::scenario::{text_of, variants};
+use crate::site::html::Page;
+use clap::ValueHint;
 use std::collections::BTreeSet;
 use std::io::{self, BufRead, IsTerminal as _, Write};
+use std::path::PathBuf;
 
 const EXAMPLES: &str = "\
 Examples:
@@ -20,14 +24,22 @@ Examples:
   raftbox lesson split-vote       what to watch for, a question, the run, and the answer
   raftbox lesson prevote          list the lessons about a topic
   raftbox run split-vote:fixed    run only a variant of the lesson
+  raftbox lesson my.toml          check a lesson of your own, and print it
+  raftbox lesson my.toml --html my.html
+                                  write it as one file for a browser
   raftbox serve                   step through the same runs in a browser, and change them";
 
 #[derive(clap::Args, Debug)]
 #[command(after_help = format!("{EXAMPLES}\n\n{EXIT_CODES}"))]
 pub(super) struct Args {
-    /// Lesson or topic [default: list all lessons]
+    /// Lesson, topic, or the file of your own lesson [default: list all lessons]
     name: Option<String>,
+    /// Write a web page with the lesson to this file, instead of printing it
+    #[arg(long, value_name = "HTML", value_hint = ValueHint::FilePath, requires = "name")]
+    html: Option<PathBuf>,
 }
+
+const NEEDS_BROKEN: &str = "This needs the broken nodes.";
 
 /// The letters for the options of a question.
 const LETTERS: [char; 4] = ['a', 'b', 'c', 'd'];
@@ -35,8 +47,17 @@ const LETTERS: [char; 4] = ['a', 'b', 'c', 'd'];
 /// Prints a lesson, or lists all lessons. In a terminal, it waits for an answer to each question.
 pub(super) fn lesson(args: &Args, environment: &Environment, out: &mut dyn Write) -> Result<u8, Error> {
     let Some(name) = &args.name else { return contents(environment, out) };
-    if LESSONS.iter().all(|(known, _)| known != name) {
-        return about(name, out);
+    if LESSONS.iter().all(|(known, _)| known != name) && !Recipe::is_file(name) {
+        return match args.html {
+            Some(_) => Err(wrong(format!("there is no lesson {name:?}; `raftbox lesson` lists them"))),
+            None => about(name, out),
+        };
+    }
+    if let Some(file) = &args.html {
+        let checked = Checked::read(name, environment)?;
+        Page::find(file, environment)?.write_lesson(&checked)?;
+        writeln!(out, "saved the lesson in {}", file.display())?;
+        return Ok(code::WELL);
     }
     let stdin = io::stdin();
     let is_terminal = environment.width.is_some() && stdin.is_terminal();
@@ -51,12 +72,15 @@ fn teach(
     answers: Option<&mut dyn BufRead>,
     out: &mut dyn Write,
 ) -> Result<u8, Error> {
-    let lesson = Lesson::built_in(name).map_err(|mistake| wrong(mistake.to_string()))?;
-    let mut teller = Teller { name, environment, out };
-    let given = teller.before(&lesson, answers)?;
+    let mut checked = Checked::read_partly(name, environment)?;
+    let missing = checked.missing.take().filter(|_| checked.answers.contains(&None));
+    let checked = &checked;
+    let mut teller = Teller { name, checked, environment, out };
+    let given = teller.before(&checked.file.lesson, answers)?;
     let as_asked = teller.run()?;
-    teller.after(&lesson, &given)?;
-    Ok(if as_asked { code::WELL } else { code::VIOLATED })
+    teller.steps()?;
+    teller.after(&checked.file.lesson, &given)?;
+    missing.map_or(Ok(if as_asked { code::WELL } else { code::VIOLATED }), Err)
 }
 
 /// Returns the topics of all lessons, in alphabetical order.
@@ -108,21 +132,27 @@ fn contents(environment: &Environment, out: &mut dyn Write) -> Result<u8, Error>
     Ok(code::WELL)
 }
 
+/// Returns a text of the author on one line, without control characters.
+fn plain(text: &str) -> String {
+    printable(&text.replace('\n', " ")).into_owned()
+}
+
 /// Prints a lesson.
 struct Teller<'a> {
     name: &'a str,
+    checked: &'a Checked,
     environment: &'a Environment,
     out: &'a mut dyn Write,
 }
 
 impl Teller<'_> {
     fn paragraph(&mut self, text: &str) -> Result<(), Error> {
-        Ok(writeln!(self.out, "{}", paint::wrap(text, 0, self.environment.width))?)
+        Ok(writeln!(self.out, "{}", paint::wrap(&plain(text), 0, self.environment.width))?)
     }
 
     fn point(&mut self, mark: &str, text: &str) -> Result<(), Error> {
         let indent = mark.chars().count() + 1;
-        Ok(writeln!(self.out, "{mark} {}", paint::wrap(text, indent, self.environment.width))?)
+        Ok(writeln!(self.out, "{mark} {}", paint::wrap(&plain(text), indent, self.environment.width))?)
     }
 
     fn head(&mut self, text: &str) -> Result<(), Error> {
@@ -132,9 +162,10 @@ impl Teller<'_> {
     /// Prints the text before the run: why the lesson matters, what to watch for, and the questions. Returns the places of
     /// the options that the reader chose.
     fn before(&mut self, lesson: &Lesson, mut answers: Option<&mut dyn BufRead>) -> Result<Vec<Option<usize>>, Error> {
-        let number = LESSONS.iter().position(|(name, _)| *name == self.name).unwrap_or(0) + 1;
-        writeln!(self.out, "{FAINT}{number} of {}: {}{FAINT:#}", LESSONS.len(), lesson.topic)?;
-        writeln!(self.out, "{BOLD}{}{BOLD:#}\n", lesson.title)?;
+        let place = LESSONS.iter().position(|(name, _)| *name == self.name);
+        let number = place.map(|place| format!("{} of {}: ", place + 1, LESSONS.len())).unwrap_or_default();
+        writeln!(self.out, "{FAINT}{number}{}{FAINT:#}", plain(&lesson.topic))?;
+        writeln!(self.out, "{BOLD}{}{BOLD:#}\n", plain(&lesson.title))?;
         self.paragraph(&lesson.why)?;
         self.head("Watch for")?;
         lesson.watch.iter().try_for_each(|what| self.point("  ·", what))?;
@@ -177,21 +208,34 @@ impl Teller<'_> {
 
     /// Prints the timeline of the run. Returns whether the run is as expected.
     fn run(&mut self) -> Result<bool, Error> {
-        let (guests, header) = self.ready(self.name)?;
+        let Run { guests, header, .. } = self.checked.run_of(None);
         let engine = guests.engine(header.plan.scenario.arena.0, self.environment)?;
         let show = Show { events: false, quiet: false, format: Format::Text, filter: Filter::default() };
-        let mut watch = Watch::new(&header, &show, self.environment, self.out);
-        let (record, turns) = watch.live(engine, (&header, &header.bytes()), Keep::Nothing)?;
+        let mut watch = Watch::new(header, &show, self.environment, self.out);
+        let (record, turns) = watch.live(engine, (header, &header.bytes()), Keep::Nothing)?;
         let seen = watch.end(&record)?;
-        Ok(seen.report(&header, &record, turns).is_well())
+        Ok(seen.report(header, &record, turns).is_well())
     }
 
-    /// Returns the guests and the header for a scenario or one of its variants, with seed 1.
-    fn ready(&self, scenario: &str) -> Result<(Guests, Header), Error> {
-        let scenario = Scenario::built_in(scenario, None).map_err(|mistake| wrong(mistake.to_string()))?;
-        let guests = Guests::read(&scenario, None, self.environment)?;
-        let header = Header::by(Plan { scenario, seed: 1, interventions: Vec::new() }, guests.sha256());
-        Ok((guests, header))
+    /// Prints the subject of each step at its end.
+    fn steps(&mut self) -> Result<(), Error> {
+        let Checked { file, boards, .. } = self.checked;
+        self.head("Step by step")?;
+        if file.scenes.iter().any(|scene| scene.focus.logs) {
+            self.paragraph(
+                "Each entry of a log shows its term. It is in brackets if the node knows that it is committed.",
+            )?;
+        }
+        for (number, ((step, scene), board)) in (1..).zip(file.lesson.step.iter().zip(&file.scenes).zip(boards)) {
+            writeln!(self.out, "\n{number:>3} {} {FAINT}(at {}){FAINT:#}", plain(&step.title), step.until)?;
+            let Some(board) = board else {
+                self.point("   ", NEEDS_BROKEN)?;
+                continue;
+            };
+            board.to_string().lines().try_for_each(|line| writeln!(self.out, "    {line}"))?;
+            scene.says.iter().try_for_each(|(sentence, _)| self.point("   ", sentence))?;
+        }
+        Ok(())
     }
 
     /// Prints the text after the run: the answers, the variants, further reading, and a task for the page.
@@ -199,27 +243,24 @@ impl Teller<'_> {
         if !lesson.question.is_empty() {
             self.head("Answers")?;
         }
-        for ((number, question), given) in (1..).zip(&lesson.question).zip(given) {
-            let (guests, header) = self.ready(&question.scenario(self.name))?;
-            let engine = guests.engine(header.plan.scenario.arena.0, self.environment)?;
-            let mut simulation = Simulation::new(engine, &header, Keep::Nothing)?;
-            simulation.run()?;
-            let right = simulation.facts().and_then(|facts| question.answer(facts));
-            match right.and_then(|place| LETTERS.get(place).zip(question.options.get(place))) {
-                Some((letter, (option, fact))) => {
-                    let yours = given.and_then(|given| LETTERS.get(given));
-                    let verdict = match yours {
-                        Some(yours) if yours == letter => format!(" {GOOD}✓ as you said{GOOD:#}"),
-                        Some(yours) => format!(" {BAD}✗ you said {yours}{BAD:#}"),
-                        None => String::new(),
-                    };
-                    self.point(&format!("{number:>3}"), &format!("{letter}: {option} ({fact}){verdict}"))?;
-                    self.point("      ", &question.told)?;
-                }
-                None => writeln!(self.out, "{BAD}{number:>3} the run gives another answer{BAD:#}")?,
-            }
+        for (((number, question), given), right) in (1..).zip(&lesson.question).zip(given).zip(&self.checked.answers) {
+            let Some(right) = right else {
+                self.point(&format!("{number:>3}"), NEEDS_BROKEN)?;
+                continue;
+            };
+            let (letter, (option, fact)) = (LETTERS[*right], &question.options[*right]);
+            let verdict = match given {
+                Some(yours) if yours == right => format!(" {GOOD}✓ as you said{GOOD:#}"),
+                Some(yours) => format!(" {BAD}✗ you said {}{BAD:#}", LETTERS[*yours]),
+                None => String::new(),
+            };
+            let answer =
+                paint::wrap(&(plain(&format!("{letter}: {option} ({fact})")) + &verdict), 4, self.environment.width);
+            writeln!(self.out, "{number:>3} {answer}")?;
+            self.point("      ", &question.told)?;
         }
-        let variants = variants(self.name, text_of(self.name).unwrap_or_default());
+        let scenario = &self.checked.run_of(None).source;
+        let variants = variants(scenario, text_of(scenario).unwrap_or_default());
         if !variants.is_empty() {
             self.head("Variants")?;
         }
@@ -227,13 +268,18 @@ impl Teller<'_> {
             writeln!(self.out, "    raftbox run {}", variant.whole)?;
             self.point("      ", &variant.about)?;
         }
-        self.head("Read more")?;
+        if !lesson.read.is_empty() {
+            self.head("Read more")?;
+        }
         lesson.read.iter().try_for_each(|section| self.point("  ·", section))?;
         self.head("Try it yourself")?;
         if let Some(goal) = &lesson.goal {
             self.point("  ◆", &goal.what)?;
         }
-        writeln!(self.out, "    raftbox serve{FAINT}, then open the scenario {}{FAINT:#}", self.name)?;
+        match Recipe::is_file(self.name) {
+            true => writeln!(self.out, "    raftbox serve {}", quoted(self.name))?,
+            false => writeln!(self.out, "    raftbox serve{FAINT}, then open the scenario {}{FAINT:#}", self.name)?,
+        }
         let place = LESSONS.iter().position(|(name, _)| *name == self.name);
         if let Some((next, _)) = place.and_then(|place| LESSONS.get(place + 1)) {
             writeln!(self.out, "\n{GOOD}next{GOOD:#}  raftbox lesson {next}")?;

@@ -14,11 +14,14 @@ mod http;
 mod live;
 
 use super::{Environment, Error, Serve, code, files, wrong};
+use crate::checked_lesson::Checked;
 use crate::cluster::{Changes, Nodes, Recipe};
 use crate::event::trace::Keep;
+use crate::scenario::lesson::LessonFile;
 use crate::{pack, site};
 use http::{Request, Response};
 use live::Live;
+use std::collections::BTreeMap;
 use std::fmt;
 use std::fs;
 use std::io::{self, ErrorKind, Write};
@@ -45,6 +48,8 @@ pub struct Site {
     folder: PathBuf,
     run: Option<Vec<u8>>,
     cluster: Option<Cluster>,
+    /// The name of the user's lesson, and its files. They hide those of the folder.
+    lesson: Option<(String, BTreeMap<String, Vec<u8>>)>,
 }
 
 /// Takes a run file with a plan, and returns the one with all events, or a message for people.
@@ -112,7 +117,7 @@ impl Site {
     /// Creates a site from the files of a folder, and a run.
     #[must_use]
     pub fn new(folder: PathBuf, run: Option<Vec<u8>>) -> Self {
-        Self { folder, run, cluster: None }
+        Self { folder, run, cluster: None, lesson: None }
     }
 
     /// Lets the page run the cluster of its run again. `run` takes a run file with a plan, and returns the one with all events,
@@ -153,8 +158,9 @@ impl Site {
         if !is_plain(path) {
             return nothing();
         }
-        if let Some(run) = self.run.as_ref().filter(|_| path == self.run_path()) {
-            return Answer { status: 200, kind: kind(path), coded: None, body: run.clone() };
+        let of_lesson = self.lesson.as_ref().and_then(|(_, files)| files.get(path));
+        if let Some(body) = of_lesson.or(self.run.as_ref().filter(|_| path == self.run_path())) {
+            return Answer { status: 200, kind: kind(path), coded: None, body: body.clone() };
         }
         let has_copies = COPIES.iter().any(|(_, end)| self.folder.join(format!("{path}.{end}")).is_file());
         if let Some((coding, body)) = self.copy(path, accepted) {
@@ -242,9 +248,12 @@ impl Server {
         self.address
     }
 
-    /// Returns the address of the page. It includes the run, if there is one.
+    /// Returns the address of the page. It includes the run or the lesson, if there is one.
     #[must_use]
     pub fn url(&self) -> String {
+        if let Some((name, _)) = &self.site.lesson {
+            return format!("http://{}/sandbox.html#lesson={name}", self.address);
+        }
         let run = if self.site.run.is_some() { format!("#run={}", self.site.run_path()) } else { String::new() };
         format!("http://{}/{run}", self.address)
     }
@@ -281,7 +290,13 @@ impl Server {
 /// Returns the site with the run in the arguments, or with a run of the cluster that they name.
 fn site(args: &Serve, environment: &Environment, out: &mut dyn Write) -> Result<Site, Error> {
     let Some(file) = &args.run else { return Ok(Site::new(site::page(environment, out)?, None)) };
-    let (nodes, run) = if file.extension().is_some_and(|extension| extension == "toml") || pack::is_one(file) {
+    let is_toml = file.extension().is_some_and(|extension| extension == "toml");
+    if is_toml && LessonFile::is_one(&files::read_scenario(file)?) {
+        let checked = Checked::read(&file.to_string_lossy(), environment)?;
+        let files = site::html::lesson_files(&checked, environment).into_iter().collect();
+        return Ok(Site { lesson: Some((checked.name, files)), ..Site::new(site::page(environment, out)?, None) });
+    }
+    let (nodes, run) = if is_toml || pack::is_one(file) {
         let built = Recipe::read(&file.to_string_lossy(), true, &Changes::default())?.build(environment, out)?;
         writeln!(out, "Running the cluster with seed {}…", built.usual_seed())?;
         out.flush()?;

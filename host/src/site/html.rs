@@ -34,7 +34,7 @@ const POLICY: &str = "default-src 'none'; script-src 'unsafe-inline' 'wasm-unsaf
 
 /// The prefixes of the files that `gather` skips. The document contains them directly, or does not need them. Of the
 /// guests, it contains only those of the run.
-const APART: [&str; 18] = [
+const APART: [&str; 19] = [
     "index.html",
     "sandbox.html",
     "look.css",
@@ -50,10 +50,17 @@ const APART: [&str; 18] = [
     "raft-sandbox.js",
     "article.css",
     "guide.html",
+    "install.html",
     "course",
     "lesson",
     "guests",
 ];
+
+/// The path of the run that a document opens.
+const RUN: &str = "given.run";
+
+/// The scripts that show a lesson.
+const LESSON_SCRIPTS: [&str; 4] = ["lesson.js", "lesson-game.js", "lesson-steps.js", "lessons.js"];
 
 /// The styles of the page, in their order.
 const STYLES: [&str; 3] = ["look.css", "page.css", "panels.css"];
@@ -78,33 +85,70 @@ impl<'a> Page<'a> {
         let more = match nodes.guests() {
             Some(guests) => run_and_guests(run, guests, self.environment),
             None => vec![(
-                "given.run".to_owned(),
+                RUN.to_owned(),
                 RunFile::of(run.0.clone(), &nodes.run(run, &nodes.disk(), Keep::All)?.trace).write(),
             )],
         };
-        files::write_new("--html", self.file, document(&self.folder, run.0, more)?.as_bytes()).map(drop)
+        let title = format!("raftbox: {}, seed {}", run.0.plan.scenario.name, run.0.plan.seed);
+        files::write_new("--html", self.file, document(&self.folder, &title, &[], more)?.as_bytes()).map(drop)
+    }
+
+    /// Writes the document with a lesson.
+    #[cfg(feature = "cli")]
+    pub(crate) fn write_lesson(&self, lesson: &crate::checked_lesson::Checked) -> Result<(), Error> {
+        let mut more = lesson_files(lesson, self.environment);
+        for name in LESSON_SCRIPTS {
+            more.push((name.to_owned(), page_text(&self.folder, name)?.into()));
+        }
+        let text = document(&self.folder, &lesson.file.lesson.title, &["lesson.css"], more)?;
+        files::write_new("--html", self.file, text.as_bytes()).map(drop)
     }
 }
 
-/// Returns the page in `folder` as a document with some more files. One of them is `given.run`, which it opens.
+/// Returns the files by which the page shows a lesson in place of the built-in ones.
+#[cfg(feature = "cli")]
+pub(crate) fn lesson_files(
+    lesson: &crate::checked_lesson::Checked,
+    environment: &Environment,
+) -> Vec<(String, Vec<u8>)> {
+    let (name, list) = (&lesson.name, super::page_data::lesson(&lesson.name, &lesson.file));
+    let mut all =
+        vec![("lessons.json".into(), serde_json::json!({ "lessons": [list], "challenges": [] }).to_string().into())];
+    let mut add = |path: String, header: &Header, guests: &Guests| {
+        let files = run_and_guests((header, &header.bytes()), guests, environment).into_iter();
+        all.extend(files.map(|(own, bytes)| (if own == RUN { path.clone() } else { own }, bytes)));
+    };
+    for run in &lesson.runs {
+        add(format!("scenarios/{}.run", run.header.plan.scenario.name.replace(':', ".")), &run.header, &run.guests);
+    }
+    if let Some(goal) = &lesson.file.lesson.goal {
+        let run = lesson.run_of(goal.variant.as_deref());
+        add(format!("lessons/{name}.run"), &run.with(&goal.by), &run.guests);
+    }
+    all
+}
+
+fn page_text(folder: &Path, name: &str) -> Result<String, Error> {
+    fs::read_to_string(folder.join(name))
+        .map_err(|_| wrong("an older raftbox built the page; run `cargo web` to build it again"))
+}
+
+/// Returns the page in `folder` as a document with more styles and files. It opens the lesson or the run among these.
 fn document(
     folder: &Path,
-    header: &Header,
+    title: &str,
+    styles: &[&str],
     more: impl IntoIterator<Item = (String, Vec<u8>)>,
 ) -> Result<String, Error> {
-    let title = format!("raftbox: {}, seed {}", header.plan.scenario.name, header.plan.seed);
-    let text = |name: &str| {
-        fs::read_to_string(folder.join(name))
-            .map_err(|_| wrong("an older raftbox built the page; run `cargo web` to build it again"))
-    };
+    let text = |name: &str| page_text(folder, name);
     let mut files = Map::new();
     gather(folder, "", &mut files)
         .map_err(|error| wrong(format!("--html: cannot read the page in {}: {error}", folder.display())))?;
     for (path, bytes) in more {
         files.insert(path, packed(&bytes).into());
     }
-    let title = escaped(&title);
-    let style: String = STYLES.into_iter().map(text).collect::<Result<_, _>>()?;
+    let title = escaped(title);
+    let style: String = STYLES.into_iter().chain(styles.iter().copied()).map(text).collect::<Result<_, _>>()?;
     let (script, files) = (text("whole.js")?, Value::from(files));
     Ok(format!(
         "{MARK}: this document is complete, and needs no network -->\n<html lang=\"en\">\n<head>\n<meta charset=\"utf-8\">\n\
@@ -153,7 +197,7 @@ fn run_and_guests(
     }
     files.extend(named.into_iter().map(|(name, bytes)| (format!("guests/{name}.wasm"), bytes)));
     let run = RunFile::of(header.clone(), &Trace::new(identity, Keep::Nothing)).with_guests(held);
-    files.push(("given.run".into(), run.write()));
+    files.push((RUN.into(), run.write()));
     files
 }
 

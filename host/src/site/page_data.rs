@@ -7,7 +7,7 @@ mod opening;
 
 use crate::event::trace::{Keep, Trace};
 use crate::scenario::lesson::challenge::{CHALLENGES, Challenge};
-use crate::scenario::lesson::{Goal, LESSONS, Lesson, Question, Shown};
+use crate::scenario::lesson::{Focus, Goal, LESSONS, Lesson, LessonFile, Question, Scene, Shown};
 use crate::scenario::plan::{Header, Plan, sha256};
 use crate::scenario::release::RELEASES;
 use crate::scenario::step::Step;
@@ -114,50 +114,46 @@ fn goals(folder: &Path, header: &impl Fn(&Scenario, Vec<Step>) -> Header) -> Res
 
 /// The lessons and challenges, as `lessons.js` reads them.
 fn lessons() -> Result<Value> {
-    let ask = |Question { ask, options, told, .. }: &Question| {
-        let options: Vec<_> = options.iter().map(|(option, fact)| (option, fact.to_string())).collect();
-        json!({ "ask": ask, "options": options, "told": told })
-    };
-    let aim = |goal: &Goal, scenario: String| {
-        let fact = goal.fact.as_ref().map(ToString::to_string);
-        json!({ "what": goal.what, "scenario": scenario, "violates": goal.violates, "fact": fact })
-    };
-    let lesson = |(name, _): &(&str, &str)| {
-        let lesson = Lesson::built_in(name)?;
-        let goal = lesson.goal.as_ref().map(|goal| aim(goal, goal.scenario(name)));
-        let questions: Vec<_> = lesson.question.iter().map(ask).collect();
-        let steps = steps(name, &lesson);
-        let Lesson { title, topic, about, why, learnt, read, .. } = lesson;
-        Ok(json!({
-            "name": name, "title": title, "topic": topic, "about": about, "why": why, "learnt": learnt, "read": read,
-            "steps": steps, "questions": questions, "goal": goal,
-        }))
-    };
     let challenge = |(name, _): &(&str, &str)| {
         let challenge = Challenge::built_in(name)?;
-        let goal = aim(&challenge.goal, challenge.scenario());
+        let goal = goal(&challenge.goal, &challenge.scenario());
         let Challenge { title, bug, moves, hint, rule, section, .. } = challenge;
         Ok(json!({
             "name": name, "title": title, "bug": bug, "moves": moves, "hints": hint, "rule": rule, "section": section,
             "goal": goal,
         }))
     };
-    let lessons = LESSONS.iter().map(lesson).collect::<Result<Vec<_>, Mistake>>()?;
+    let lessons = LESSONS.iter().map(|(name, _)| Ok(lesson(name, &LessonFile::built_in(name)?)));
+    let lessons = lessons.collect::<Result<Vec<_>, Mistake>>()?;
     let challenges = CHALLENGES.iter().map(challenge).collect::<Result<Vec<_>, Mistake>>()?;
     Ok(json!({ "lessons": lessons, "challenges": challenges }))
 }
 
-/// The steps of a lesson: each begins where the one before it ended, if it does not say otherwise. Times are milliseconds.
-fn steps(name: &str, lesson: &Lesson) -> Vec<Value> {
-    let mut ended = 0;
-    let step = |step: &Shown| {
-        let from = step.from.map_or(ended, |from| from.0);
-        ended = step.until.0;
-        let scenario = lesson.scenario(step, name);
+fn goal(Goal { what, violates, fact, .. }: &Goal, scenario: &str) -> Value {
+    let (fact, shows) =
+        (fact.as_ref().map(ToString::to_string), Focus::of_violation(violates.as_deref().unwrap_or_default()));
+    json!({ "what": what, "scenario": scenario, "violates": violates, "fact": fact, "shows": shows.to_string() })
+}
+
+/// A lesson, as `lessons.js` reads it. Times are milliseconds.
+pub(super) fn lesson(name: &str, LessonFile { lesson, scenes, .. }: &LessonFile) -> Value {
+    let ask = |Question { ask, options, told, .. }: &Question| {
+        let options: Vec<_> = options.iter().map(|(option, fact)| (option, fact.to_string())).collect();
+        json!({ "ask": ask, "options": options, "told": told })
+    };
+    let step = |(step, Scene { from, focus, says, .. }): (&Shown, &Scene)| {
         json!({
-            "title": step.title, "text": step.text, "scenario": scenario, "from": from / 1000, "until": ended / 1000,
-            "asks": step.asks.map(|number| number - 1), "asked": step.asked.map_or(from, |asked| asked.0) / 1000,
+            "title": step.title, "text": step.text, "scenario": lesson.scenario(step, name), "from": from / 1000,
+            "until": step.until.0 / 1000, "asks": step.asks.map(|number| number - 1),
+            "asked": step.asked.map_or(*from, |asked| asked.0) / 1000, "shows": focus.to_string(),
+            "says": says.as_ref().map(|(sentence, _)| sentence),
         })
     };
-    lesson.step.iter().map(step).collect()
+    let steps: Vec<_> = lesson.step.iter().zip(scenes).map(step).collect();
+    let questions: Vec<_> = lesson.question.iter().map(ask).collect();
+    let Lesson { title, topic, about, why, learnt, read, .. } = lesson;
+    json!({
+        "name": name, "title": title, "topic": topic, "about": about, "why": why, "learnt": learnt, "read": read,
+        "steps": steps, "questions": questions, "goal": lesson.goal.as_ref().map(|one| goal(one, &one.scenario(name))),
+    })
 }

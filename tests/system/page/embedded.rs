@@ -78,3 +78,20 @@ fn three_clusters_in_one_page_are_loaded_when_they_are_seen() {
         page.open("");
     });
 }
+
+#[test]
+fn a_figure_opens_at_a_moment_or_at_a_chapter() {
+    with_page(|page| {
+        page.browser.open(&format!("{}embed.html", page.address)).unwrap();
+        let script = "
+            const one = $('raft-sandbox');
+            const inside = (what) => one.querySelector('iframe')?.contentDocument?.querySelector(what);
+            one.scrollIntoView();
+            one.setAttribute('at', '1.5');
+            await until('went to the moment', () => inside('#clock b')?.textContent === '1.500 s');
+            one.setAttribute('chapter', 'tie');
+            await until('showed the chapter', () => inside('#tie .acts button'));
+            return inside('#chapters [aria-current]').title;";
+        assert_eq!(page.js(script, &json!(null)), "A tie");
+    });
+}

@@ -39,7 +39,7 @@ fn a_reader_follows_a_word_through_the_chapters() {
             await hears('leads now and never had it');
             await chapter('old-log');
             await press('Yes');
-            await hears('Safe on the left, gone on the right.');
+            await hears('Safe on the left, doomed on the right.');
             const answer = () => [...document.querySelectorAll('#old-log .answer p')].find((one) => getComputedStyle(one).visibility === 'visible');
             await until('answered', answer);
             return [word, answer().textContent.split('.')[0], $('#names').textContent.includes('like you')];";
@@ -56,7 +56,7 @@ fn each_chapter_has_an_address_and_links_of_earlier_releases_lead_to_the_sandbox
         open(page, "#split");
         let script = "
             await press('Cut it here');
-            await hears('On both sides of the cut.');
+            await hears('on only 2 of 5: no “done”.');
             key('ArrowRight');
             await until('went on', () => location.hash === '#old-log');
             return location.pathname.split('/').pop();";
@@ -66,5 +66,21 @@ fn each_chapter_has_an_address_and_links_of_earlier_releases_lead_to_the_sandbox
         // As soon as the sandbox plays, it adds its time to the address.
         let address = page.js(moved, &json!(null));
         assert_eq!(address.as_str().unwrap().split("&at=").next(), Some("#scenario=tour&seed=1"));
+    });
+}
+
+#[test]
+fn a_finger_draws_a_line_downwards_without_leaving_the_chapter() {
+    with_page(|page| {
+        super::eyes::resize(page, 390);
+        open(page, "#split");
+        read(page, "await until('began', () => shown('Cut it here'))");
+        let touch = |kind: &str, points: Value| {
+            page.browser.devtools("Input.dispatchTouchEvent", &json!({ "type": kind, "touchPoints": points })).unwrap();
+        };
+        touch("touchStart", json!([{ "x": 160, "y": 50 }]));
+        (1..=10).for_each(|step| touch("touchMove", json!([{ "x": 160, "y": 50 + 28 * step }])));
+        touch("touchEnd", json!([]));
+        assert_eq!(read(page, "await until('cut', () => shown('Mend the cable')); return location.hash"), "#split");
     });
 }

@@ -4,14 +4,13 @@ use super::guests::{pick, usurper};
 use super::read::{Truth, confirm_at};
 use super::stage::{Page, with_page};
 use raftbox::check::Contradiction;
-use raftbox::cli::{Environment, main_with};
 use raftbox::event::trace::Keep;
 use raftbox::event::units::{Span, Spans};
 use raftbox::scenario::plan::Header;
 use raftbox::scenario::{Recurring, Scenario};
 use raftbox::sim::simulation::Record;
 use raftbox::tools::run_file::RunFile;
-use raftbox_test_support::{cache, in_checkout};
+use raftbox_test_support::command::complete_command;
 use raftbox_test_support::{header, recorded, run, wasmtime, wasmtime_of};
 use serde_json::json;
 use std::fs;
@@ -91,12 +90,8 @@ fn a_run_that_violates_nothing_opens_at_its_start_and_marks_nothing() {
 
 /// Has the command write a run as a document, and returns its digest.
 fn document(file: &Path, args: &[&str]) -> String {
-    let args = [&["raftbox", "run", "-q", "--html", file.to_str().unwrap()], args].concat();
-    let environment = Environment { cache: cache(), checkout: Some(in_checkout("")), ..Environment::default() };
-    let (mut out, mut err) = (Vec::new(), Vec::new());
-    let code = main_with(args, &environment, &mut out, &mut err);
-    assert!(code < 2, "{}", String::from_utf8_lossy(&err));
-    let out = String::from_utf8(out).unwrap();
+    let (out, code) = complete_command(&[&["run", "-q", "--html", file.to_str().unwrap()], args].concat());
+    assert!(code < 2, "{out}");
     let line = out.lines().find(|line| line.contains("digest ")).unwrap_or_else(|| panic!("{out}"));
     line[line.len() - 32..].to_owned()
 }

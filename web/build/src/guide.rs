@@ -1,4 +1,4 @@
-//! The scenario guide as a page.
+//! Documents as pages: the scenario guide, and the installation.
 
 use anyhow::{Context as _, Result};
 use pulldown_cmark::{CowStr, Event, HeadingLevel, Options, Parser, Tag, TagEnd, html};
@@ -12,21 +12,34 @@ fn anchor(words: &str) -> String {
     letters.split_whitespace().collect::<Vec<_>>().join("-")
 }
 
-/// The guide, with its contents.
+/// Each page: its file, its title, and its document.
+pub(crate) const PAGES: [(&str, &str, &str); 2] =
+    [("guide.html", "scenario guide", "host/scenarios/README.md"), ("install.html", "install", "docs/install.md")];
+
+/// A document as a page, with its contents.
 ///
 /// # Errors
-/// If the guide or its frame cannot be read.
-pub(crate) fn guide(workspace: &Path) -> Result<String> {
+/// If the document or its frame cannot be read.
+pub(crate) fn page(workspace: &Path, title: &str, document: &str) -> Result<String> {
     let read = |path: &str| fs::read_to_string(workspace.join(path)).with_context(|| format!("{path} cannot be read"));
-    let text = read("host/scenarios/README.md")?;
-    let (contents, body) = rendered(&text);
+    let (contents, body) = rendered(&read(document)?);
     let frame = read("web/build/src/guide.html")?;
-    Ok(frame.replace("{contents}", &contents).replace("{body}", &body))
+    Ok(frame.replace("{title}", title).replace("{contents}", &contents).replace("{body}", &body))
 }
 
 /// The list of contents, and the text, as HTML.
 fn rendered(text: &str) -> (String, String) {
-    let mut events: Vec<Event<'_>> = Parser::new_ext(text, Options::ENABLE_TABLES).collect();
+    // The other documents are not on the site, so links to them become plain text.
+    let mut is_plain = false;
+    let stays = |event: &Event<'_>| match event {
+        Event::Start(Tag::Link { dest_url, .. }) => {
+            is_plain = !dest_url.starts_with('#') && !dest_url.starts_with("https://");
+            !is_plain
+        }
+        Event::End(TagEnd::Link) => !is_plain,
+        _ => true,
+    };
+    let mut events: Vec<Event<'_>> = Parser::new_ext(text, Options::ENABLE_TABLES).filter(stays).collect();
     let mut contents = String::new();
     let mut place = 0;
     while place < events.len() {
@@ -68,5 +81,6 @@ mod tests {
         let (contents, body) = rendered("# Guide\n\n## Steps: `when`\n\n```toml\nat = \"1s\"\n```\n");
         assert_eq!(contents, "<li><a href=\"#steps-when\">Steps: when</a></li>\n");
         assert!(body.contains("<h2 id=\"steps-when\">") && body.contains("<code class=\"language-toml\">"), "{body}");
+        assert_eq!(rendered("[a](#b) [c](c.md)").1, "<p><a href=\"#b\">a</a> c</p>\n");
     }
 }

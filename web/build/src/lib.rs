@@ -6,7 +6,7 @@
 //! | file | purpose |
 //! |---|---|
 //! | [`archive`] | the page and the broken nodes as one file, for the command |
-//! | `guide` | the scenario guide as a page |
+//! | `guide` | the scenario guide and the installation as pages |
 //! | `order` | a module that packs well |
 //!
 //! Left out: `wasm-opt`. It takes an eighth off the module, but the result compresses worse, so more bytes are sent.
@@ -82,7 +82,10 @@ pub fn code(folder: &Path) -> Result<()> {
     }
     strip_scripts(folder)?;
     copy(&workspace().join("web").join("static"), folder)?;
-    Ok(fs::write(folder.join("guide.html"), guide::guide(&workspace())?)?)
+    for (file, title, document) in guide::PAGES {
+        fs::write(folder.join(file), guide::page(&workspace(), title, document)?)?;
+    }
+    Ok(())
 }
 
 /// Builds the broken nodes of these names, or all. Returns the description of each one's bug, and its module.

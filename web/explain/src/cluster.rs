@@ -31,8 +31,8 @@ pub const SECOND: Micros = 1_000_000;
 pub const ARENA: u64 = 1 << 20;
 /// The reader, as a client.
 pub const YOU: Endpoint = Endpoint::Client(1);
-/// Another client, whose write is lost.
-const OTHER: u32 = 2;
+/// Another client.
+pub const OTHER: u32 = 2;
 
 const SETTINGS: &str = "arena=1048576\nheartbeat=1500000\nelection_min=3000000000\nelection_max=3000000001\npre_vote=false\n\
                         check_quorum=false\nsticky_leader=false\ndisk_stall=0\nsnapshot_bytes=0\n";
@@ -93,7 +93,7 @@ pub struct Cluster<E: Engine<Turn>> {
     /// The hash of the request, which marks its entry in each log.
     word: u64,
     /// The same for the other client's write.
-    old: u64,
+    other: u64,
     request: Vec<u8>,
     /// The sessions of the clients.
     sessions: BTreeMap<u32, u64>,
@@ -101,6 +101,8 @@ pub struct Cluster<E: Engine<Turn>> {
     accepted: BTreeMap<(u64, u64), BTreeSet<NodeId>>,
     /// Whether no later leader can be without the write.
     pub is_safe: bool,
+    /// Whether the write of the other client is committed.
+    pub is_other_safe: bool,
     /// Whether the vote request for the reader is about to arrive.
     pub has_question: bool,
     /// The number of elections since the scene began.
@@ -149,7 +151,8 @@ impl<E: Engine<Turn>> Cluster<E> {
             asked: None,
             attempts: 0,
             word: 0,
-            old: 0,
+            other: 0,
+            is_other_safe: false,
             request: Vec::new(),
             sessions: BTreeMap::new(),
             accepted: BTreeMap::new(),
@@ -204,10 +207,16 @@ impl<E: Engine<Turn>> Cluster<E> {
         node.find(self.word)
     }
 
-    /// Whether a node has the write that nobody else got.
+    /// The index of the other client's write in a node's log.
     #[must_use]
-    pub fn has_old(&self, node: &Computer) -> bool {
-        self.old != 0 && node.find(self.old).is_some()
+    pub fn other_of(&self, node: &Computer) -> Option<u64> {
+        node.find(self.other).filter(|_| self.other != 0).map(|(index, _)| index)
+    }
+
+    /// The word of the other client.
+    #[must_use]
+    pub fn other_word(&self) -> &'static str {
+        self.scene.other
     }
 
     /// The term of the write that counts: that of the leader, or else the latest.
@@ -282,8 +291,10 @@ impl<E: Engine<Turn>> Cluster<E> {
     fn happens(&mut self, due: Due) -> Result<(), Abort> {
         match due {
             Due::Seen(name) => {
+                let is_cut = self.flights.iter().any(|flight| flight.name == name && flight.is_cut);
                 self.flights.retain(|flight| flight.name != name);
                 if let Endpoint::Node(node) = name.to
+                    && !is_cut
                     && self.computer(node).is_up
                     && !self.computer(node).leads()
                 {
@@ -319,6 +330,7 @@ impl<E: Engine<Turn>> Cluster<E> {
     fn grant(&mut self, wish: Wish) -> Result<(), Abort> {
         match wish {
             Wish::Ask => self.ask(),
+            Wish::Other(node) => self.ask_other(node),
             Wish::Crash(node) if self.computer(node).is_up => self.crash(node),
             Wish::Start(node) if !self.computer(node).is_up => self.start(node),
             Wish::Crash(_) | Wish::Start(_) => Ok(()),
@@ -376,6 +388,9 @@ impl<E: Engine<Turn>> Cluster<E> {
                 self.scene.after_election.clear();
             }
             Body::Durable { .. } => self.accept(node),
+            Body::Commit { index } => {
+                self.is_other_safe |= self.other_of(self.computer(node)).is_some_and(|other| other <= *index);
+            }
             _ => {}
         }
     }
@@ -401,7 +416,7 @@ impl<E: Engine<Turn>> Cluster<E> {
         }
         let (low, high) = match self.computer(node).campaigns {
             0 => self.scene.patience(node),
-            _ => (7 * SECOND, 9 * SECOND),
+            _ => (7 * SECOND, 12 * SECOND),
         };
         let mut draw = Draw::new(self.scene.seed, Concern::Clock, [u64::from(node), self.scheduled, 0]);
         let ends = self.now + low + draw.below(high - low);

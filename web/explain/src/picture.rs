@@ -1,8 +1,7 @@
 //! All that the page shows, as JSON. Times are seconds of the film.
 
-use crate::cluster::{Cluster, Flight, Kind, Receipt};
+use crate::cluster::{Cluster, Flight, Kind, OTHER, Receipt};
 use crate::computer::Computer;
-use crate::scene::Chapter;
 use crate::tale::{Act, Tale};
 use raftbox::event::{Endpoint, Micros, NodeId};
 use raftbox::sim::engine::Engine;
@@ -20,8 +19,8 @@ pub struct Node {
     votes: usize,
     /// How much of its timeout is left, in thousandths.
     left: u64,
-    /// The reader's write in it: `here`, `replaced` by the leader's log, an `old` write of another client, or nothing.
-    word: &'static str,
+    /// The writes in its log, in order: the reader's is `here`, or `replaced` by the leader's log. The third is `other`.
+    log: Vec<&'static str>,
 }
 
 /// A message.
@@ -32,6 +31,8 @@ pub struct Message {
     from: NodeId,
     to: NodeId,
     what: &'static str,
+    /// Whether it belongs to the other client.
+    other: bool,
     /// How far it is, in thousandths.
     part: u64,
     cut: bool,
@@ -46,6 +47,10 @@ pub struct World {
     copies: usize,
     /// The state of the reader's request: `hand`, `asked` or `done`.
     receipt: &'static str,
+    /// The word of the other client.
+    other: &'static str,
+    /// Whether the reader's write is committed, and that of the other client.
+    committed: [bool; 2],
     lost: bool,
     kept: bool,
     /// Whether the crowns show their terms, because the network was cut.
@@ -78,12 +83,11 @@ fn part(begins: Micros, now: Micros, ends: Micros) -> u64 {
 impl Node {
     fn of<E: Engine<Turn>>(cluster: &Cluster<E>, node: &Computer) -> Self {
         let ring = node.ring.filter(|_| node.is_up && !node.leads());
-        let word = match cluster.word_of(node) {
-            Some(_) if cluster.has_word(node) => "here",
-            Some(_) => "replaced",
-            None if cluster.has_old(node) => "old",
-            None => "",
-        };
+        let word =
+            cluster.word_of(node).map(|(index, _)| (index, if cluster.has_word(node) { "here" } else { "replaced" }));
+        let mut writes = [word, cluster.other_of(node).map(|index| (index, "other"))];
+        writes.sort_unstable();
+        let log = writes.into_iter().flatten().map(|(_, write)| write).collect();
         let role = match node.role {
             _ if !node.is_up => "",
             Role::Leader => "leader",
@@ -91,22 +95,19 @@ impl Node {
             _ => "follower",
         };
         let left = ring.map_or(0, |(begins, ends)| 1_000 - part(begins, cluster.now, ends));
-        Self { id: node.node, up: node.is_up, role, term: node.term, votes: node.votes.len(), left, word }
+        Self { id: node.node, up: node.is_up, role, term: node.term, votes: node.votes.len(), left, log }
     }
 }
 
 impl Message {
-    /// `talks` is whether the chapter is about how logs are compared.
-    fn of(flight: &Flight, now: Micros, talks: bool) -> Option<Self> {
+    fn of(flight: &Flight, now: Micros) -> Option<Self> {
         let what = match flight.kind {
             Kind::Refusal => return None,
             Kind::Ask => "ask",
             Kind::Done => "done",
             Kind::Append { is_bright: true, .. } => "copy",
-            Kind::Append { asks: true, .. } if talks => "same",
             Kind::Append { .. } => "beat",
-            Kind::Answer(false) if talks => "differs",
-            Kind::Answer(_) => "ok",
+            Kind::Answer => "ok",
             Kind::Vote => "vote",
             Kind::Voted(true) => "yes",
             Kind::Voted(false) => "no",
@@ -119,6 +120,8 @@ impl Message {
             from,
             to,
             what,
+            other: matches!(flight.kind, Kind::Append { is_other: true, .. })
+                || [flight.name.from, flight.name.to].contains(&Endpoint::Client(OTHER)),
             part: part(flight.leaves, now, flight.arrives),
             cut: flight.is_cut,
         })
@@ -126,7 +129,7 @@ impl Message {
 }
 
 impl World {
-    fn of<E: Engine<Turn>>(cluster: &Cluster<E>, name: Option<String>, talks: bool) -> Self {
+    fn of<E: Engine<Turn>>(cluster: &Cluster<E>, name: Option<String>) -> Self {
         let lost = cluster.is_lost();
         let receipt = match cluster.receipt {
             Receipt::Hand => "hand",
@@ -135,10 +138,12 @@ impl World {
         };
         Self {
             nodes: cluster.nodes.iter().map(|node| Node::of(cluster, node)).collect(),
-            messages: cluster.flights.iter().filter_map(|flight| Message::of(flight, cluster.now, talks)).collect(),
+            messages: cluster.flights.iter().filter_map(|flight| Message::of(flight, cluster.now)).collect(),
             side: cluster.side.clone(),
             copies: cluster.copies(),
             receipt,
+            other: cluster.other_word(),
+            committed: [cluster.is_safe && !lost, cluster.is_other_safe],
             lost,
             numbered: cluster.cuts > 0,
             kept: !lost && cluster.receipt == Receipt::Done && cluster.is_safe && cluster.leader().is_some(),
@@ -156,11 +161,7 @@ impl Picture {
             let is_own = tale.own_vote() == Some(place == 1);
             names.map(|names| format!("{}{}", names[place], if is_own { ", like you" } else { "" }))
         };
-        let worlds = tale
-            .clusters
-            .iter()
-            .enumerate()
-            .map(|(place, cluster)| World::of(cluster, name(place), tale.chapter() == Chapter::Repair));
+        let worlds = tale.clusters.iter().enumerate().map(|(place, cluster)| World::of(cluster, name(place)));
         Self {
             worlds: worlds.collect(),
             say: tale.sentence(),

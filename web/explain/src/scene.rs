@@ -12,10 +12,14 @@ pub enum Chapter {
     Copy,
     /// A leader copies the word to the others.
     Leader,
+    /// Two clients write at the same time.
+    Order,
     /// The leader crashes, and its heartbeats stop.
     Silence,
     /// The others vote.
     Votes,
+    /// Two candidates get two votes each.
+    Tie,
     /// The leader crashes before or after a majority has the word.
     Majority,
     /// The network is split.
@@ -30,12 +34,14 @@ pub enum Chapter {
 
 impl Chapter {
     /// All chapters with their names, in the order of the page.
-    pub const ALL: [(&str, Self); 10] = [
+    pub const ALL: [(&str, Self); 12] = [
         ("one-computer", Self::OneComputer),
         ("copy", Self::Copy),
         ("leader", Self::Leader),
+        ("order", Self::Order),
         ("silence", Self::Silence),
         ("votes", Self::Votes),
+        ("tie", Self::Tie),
         ("majority", Self::Majority),
         ("split", Self::Split),
         ("old-log", Self::OldLog),
@@ -49,10 +55,10 @@ impl Chapter {
         Self::ALL.iter().find(|(known, _)| *known == name).map(|(_, chapter)| *chapter)
     }
 
-    /// Whether the reader can crash nodes and cut links. Two clusters have to stay one rule apart.
+    /// Whether the reader can crash nodes and cut links. Two clusters have to stay one rule apart, and a race has to stay close.
     #[must_use]
     pub fn is_free(self) -> bool {
-        !matches!(self, Self::OldLog | Self::Bug)
+        !matches!(self, Self::Order | Self::Tie | Self::OldLog | Self::Bug)
     }
 
     /// The names of the two clusters, if the chapter has two.
@@ -85,6 +91,8 @@ pub const BROKEN: [&str; 2] = ["log_not_compared", "quorum_too_small"];
 pub enum Wish {
     /// The reader sends the word.
     Ask,
+    /// Another client sends its word to this node.
+    Other(NodeId),
     /// A node crashes.
     Crash(NodeId),
     /// A node starts.
@@ -112,6 +120,10 @@ pub struct Scene {
     pub late: Micros,
     /// See `late`.
     pub late_votes: Micros,
+    /// By how much the last two copies are later still.
+    pub last_late: Micros,
+    /// The word of the other client.
+    pub other: &'static str,
     /// The node whose vote the reader decides.
     pub asks: Option<NodeId>,
     /// Events that happen by themselves, each with its time after the start.
@@ -124,10 +136,9 @@ pub struct Scene {
 const ALL: [NodeId; 5] = [1, 2, 3, 4, 5];
 
 impl Scene {
-    /// The beginning of a chapter. `has_word` is whether the reader has typed a word before.
-    #[must_use]
-    pub fn of(chapter: Chapter, rule: Rule, has_word: bool) -> Self {
-        let five = Self {
+    /// Five nodes with empty logs, led by S1.
+    fn five(rule: Rule) -> Self {
+        Self {
             nodes: 5,
             seed: 4,
             first_leader: 1,
@@ -137,11 +148,19 @@ impl Scene {
             near: None,
             late: 0,
             late_votes: 0,
+            last_late: 0,
+            other: "",
             asks: None,
             wishes: Vec::new(),
             after_election: Vec::new(),
             rule,
-        };
+        }
+    }
+
+    /// The beginning of a chapter. `has_word` is whether the reader has typed a word before.
+    #[must_use]
+    pub fn of(chapter: Chapter, rule: Rule, has_word: bool) -> Self {
+        let five = Self::five(rule);
         let s4_first = Some((4, [5, 3, 2, 1]));
         match chapter {
             Chapter::OneComputer => {
@@ -149,7 +168,9 @@ impl Scene {
                 Self { nodes: 1, wishes, ..five }
             }
             Chapter::Copy => Self { nodes: 2, holders: vec![1, 2], ..five },
-            Chapter::Leader => five,
+            // So that the answer comes before the fourth copy.
+            Chapter::Leader => Self { last_late: SECOND, ..five },
+            Chapter::Order => Self { other: "world", ..five },
             Chapter::Silence => {
                 Self { holders: ALL.into(), patience: [(60, 70), (60, 70), (33, 35), (60, 70), (60, 70)], ..five }
             }
@@ -159,6 +180,12 @@ impl Scene {
                 patience: [(44, 62), (40, 50), (50, 60), (45, 60), (50, 70)],
                 ..five
             },
+            Chapter::Tie => Self {
+                leader: None,
+                holders: ALL.into(),
+                patience: [(44, 62), (28, 29), (44, 46), (28, 29), (75, 90)],
+                ..five
+            },
             Chapter::Majority => Self {
                 patience: [(80, 90), (80, 90), (50, 51), (33, 35), (80, 90)],
                 near: s4_first,
@@ -166,6 +193,7 @@ impl Scene {
                 ..five
             },
             Chapter::Split => Self {
+                other: "new",
                 first_leader: 4,
                 leader: Some(4),
                 holders: ALL.into(),
@@ -182,7 +210,7 @@ impl Scene {
                 after_election: vec![(4 * SECOND, Wish::Start(1))],
                 ..five
             },
-            Chapter::Repair => Self { leader: Some(3), holders: vec![2, 3, 4, 5], ..five },
+            Chapter::Repair => Self { leader: Some(3), holders: vec![2, 3, 4, 5], other: "old", ..five },
             Chapter::Bug => Self {
                 patience: [(110, 120), (110, 120), (110, 120), (33, 35), (110, 120)],
                 // So that the answer of the broken node comes before the third copy.

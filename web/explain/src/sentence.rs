@@ -83,7 +83,7 @@ fn of_safe<E: Engine<Turn>>(cluster: &Cluster<E>, on: &str, copies: usize, down:
             Some(leader) => format!("Only S{}’s side can still save new words.", leader.node),
             None => "The smaller side can’t save anything now.".into(),
         };
-        return say(fact, meaning);
+        return say(stuck(cluster).unwrap_or(fact), meaning);
     }
     let without: Vec<NodeId> = down.iter().copied().filter(|node| !cluster.has_word(cluster.computer(*node))).collect();
     let meaning = match (without.len(), down.len()) {
@@ -93,7 +93,43 @@ fn of_safe<E: Engine<Turn>>(cluster: &Cluster<E>, on: &str, copies: usize, down:
         _ if copies == 5 => "Everybody has it.".into(),
         _ => "It can’t get lost any more.".into(),
     };
-    say(format!("{on}."), meaning)
+    say(of_election(cluster).unwrap_or_else(|| format!("{on}.")), meaning)
+}
+
+/// The fact that a cut-off leader has the other client's write, and cannot commit it.
+fn stuck<E: Engine<Turn>>(cluster: &Cluster<E>) -> Option<String> {
+    let have = || cluster.nodes.iter().filter(|node| cluster.other_of(node).is_some());
+    let leader = have().find(|node| node.leads()).filter(|_| have().count() < cluster.majority())?;
+    Some(format!("S{} has “{}” on only {} of 5: no “done”.", leader.node, cluster.other_word(), have().count()))
+}
+
+/// The state of an election, from the crash of the leader to the new one.
+fn of_election<E: Engine<Turn>>(cluster: &Cluster<E>) -> Option<String> {
+    if let Some(leader) = cluster.leader() {
+        return (cluster.elections > 0).then(|| format!("S{} leads now.", leader.node));
+    }
+    let newest = cluster.nodes.iter().map(|node| node.term).max();
+    let asking: Vec<_> =
+        cluster.nodes.iter().filter(|node| node.campaigns_now() && Some(node.term) == newest).collect();
+    Some(match asking[..] {
+        [] => "Nobody leads.".into(),
+        [one] => format!("S{} asks for votes, and has {} of 3.", one.node, one.votes.len()),
+        [one, other] if one.votes.len() == 2 && other.votes.len() == 2 => {
+            format!("S{} and S{} have two votes each. Nobody wins.", one.node, other.node)
+        }
+        _ => format!("{} ask for votes.", names(&asking.iter().map(|node| node.node).collect::<Vec<_>>())),
+    })
+}
+
+/// The sentence for two writes at the same time.
+#[must_use]
+pub fn of_order<E: Engine<Turn>>(cluster: &Cluster<E>) -> Sentence {
+    match cluster.copies() {
+        _ if cluster.receipt == Receipt::Hand => say("Still in your hand.", "Somebody else has a word, too."),
+        0 => say("Two words are on their way.", "The leader takes them in the order in which they arrive."),
+        5 => say("The same order on all five.", "The other word is first, and yours is second."),
+        copies => say(format!("On {copies} of 5."), "Your word is second in each log that has it."),
+    }
 }
 
 /// The sentence for one or two computers.
@@ -119,12 +155,16 @@ pub fn of_two<E: Engine<Turn>>(correct: &Cluster<E>, broken: &Cluster<E>) -> Sen
         other if other == copies => format!("On {copies} of 5, left and right."),
         other => format!("On {copies} of 5 on the left, on {other} of 5 on the right."),
     };
+    let fate = if broken.copies() > 0 { "doomed" } else { "gone" };
     match (correct.receipt == Receipt::Done, broken.receipt == Receipt::Done, broken.is_lost()) {
-        (true, _, true) => say("Safe on the left, gone on the right.", "You were told “done” on both sides."),
-        (false, _, true) => say("Gone on the right.", "On the left you send it again."),
+        (true, _, true) => {
+            say(format!("Safe on the left, {fate} on the right."), "You were told “done” on both sides.")
+        }
+        (false, _, true) => say(format!("On the right it is {fate}."), "On the left you send it again."),
         (true, ..) => say(on, "Only one vote is different."),
         (false, true, _) => say(on, "But the right side already says “done”."),
         _ if copies > 0 => say(on, ""),
+        _ if correct.receipt == Receipt::Hand => say("Still in your hand.", ""),
         _ => say("On its way to both leaders.", ""),
     }
 }

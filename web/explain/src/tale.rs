@@ -70,7 +70,7 @@ impl<E: Engine<Turn>> Tale<E> {
         };
         let rules: &[Rule] = if chapter == Chapter::Bug { &[Rule::Kept, Rule::AnswersTooEarly] } else { &[Rule::Kept] };
         tale.begin(rules)?;
-        if chapter == Chapter::Votes {
+        if matches!(chapter, Chapter::Votes | Chapter::Tie) {
             tale.run(SECOND * 8 / 5)?;
             tale.is_held = true;
         }
@@ -203,6 +203,8 @@ impl<E: Engine<Turn>> Tale<E> {
             Chapter::Copy if first.computer(1).is_up => vec![act("Crash S1", "crash:1", "danger")],
             Chapter::Copy => vec![act("Start S1", "start:1", "quiet")],
             Chapter::Leader if first.receipt == Receipt::Hand => vec![act("Send it", "ask", "you")],
+            Chapter::Order if first.receipt == Receipt::Hand => vec![act("Send both", "ask", "you")],
+            Chapter::Tie if self.is_held => vec![act("Let them ask", "go", "next")],
             Chapter::Silence if !has_crashed => vec![CRASH],
             Chapter::Votes if self.is_held => vec![
                 act("S2", "campaign:2", ""),
@@ -214,6 +216,9 @@ impl<E: Engine<Turn>> Tale<E> {
             Chapter::Majority if !(has_crashed || first.copies() == 5 && first.receipt == Receipt::Done) => {
                 let wait = self.is_held.then_some(act("Wait", "go", ""));
                 [CRASH].into_iter().chain(wait).collect()
+            }
+            Chapter::Majority if self.answer() == Some("forgot") => {
+                vec![act("Try it with three copies", "again", "you")]
             }
             Chapter::Split if !first.side.is_empty() => vec![act("Mend the cable", "mend", "")],
             Chapter::Split if first.cuts == 0 => vec![act("Cut it here", "cut:3,4", "danger")],
@@ -234,7 +239,8 @@ impl<E: Engine<Turn>> Tale<E> {
             Chapter::OneComputer | Chapter::Leader => when(first.receipt == Receipt::Done),
             Chapter::Copy => when(!first.computer(1).is_up && first.copies() == 2),
             Chapter::Silence => when(first.copies_at_crash.is_some() && first.campaigns > 0),
-            Chapter::Votes => when(first.elections > 0),
+            Chapter::Order => when(first.copies() == 5),
+            Chapter::Votes | Chapter::Tie => when(first.elections > 0),
             Chapter::Majority => match first.copies_at_crash {
                 Some(3..) if first.elections > 0 => Some("kept"),
                 Some(_) if first.elections > 0 && first.attempts > 1 => Some("forgot"),
@@ -242,7 +248,7 @@ impl<E: Engine<Turn>> Tale<E> {
                 _ => None,
             },
             Chapter::Split if first.cuts == 0 => None,
-            Chapter::Split if first.elections > 0 => Some("two"),
+            Chapter::Split if first.nodes.iter().filter(|node| node.leads()).count() > 1 => Some("two"),
             Chapter::Split => {
                 let goes_on = !first.side.is_empty() && first.decides() && first.now > first.cut_at + 5 * SECOND / 2;
                 goes_on.then_some("one")
@@ -284,7 +290,12 @@ impl<E: Engine<Turn>> Tale<E> {
                     self.clusters[0].campaign(node)?;
                 }
             }
-            ("ask", _) => self.clusters[0].ask()?,
+            ("ask", _) => {
+                if self.chapter == Chapter::Order {
+                    self.clusters[0].ask_other(1)?;
+                }
+                self.clusters[0].ask()?;
+            }
             ("campaign", Some(node)) if self.first().computer(node).is_up => self.clusters[0].campaign(node)?,
             ("cut", Some(_)) => self.clusters[0].cut(&nodes),
             ("mend", _) => self.clusters[0].cut(&[]),
@@ -315,6 +326,7 @@ impl<E: Engine<Turn>> Tale<E> {
     pub fn sentence(&self) -> Sentence {
         match self.second() {
             Some(broken) => sentence::of_two(self.first(), broken),
+            None if self.chapter == Chapter::Order => sentence::of_order(self.first()),
             None => sentence::of(self.first()),
         }
     }

@@ -240,14 +240,28 @@ export function title(text) {
   document.title = text;
 }
 
-const studio = async () => import(whole ? await whole.script("studio.js") : new URL("studio.js", document.baseURI));
+const script = async (name) => import(whole ? await whole.script(name) : new URL(name, document.baseURI));
+const studio = () => script("studio.js");
+
+let board;
+
+// Shows the subject of a violation on the board. The script of the board is loaded with the first violation.
+export async function violation(shows) {
+  if (shows) board ??= script("board.js");
+  (await board)?.violation(shows);
+}
+
+// Lets somebody save a canvas or an element as SVG.
+export async function drawing(selector, name) {
+  (await script("studio-svg.js")).save(document.querySelector(selector), name);
+}
 
 // Lets somebody save a picture of the cluster.
 export async function picture(name) {
   save(`${name}.png`, "image/png", await (await studio()).picture());
 }
 
-// Films the cluster for ten seconds, and lets somebody save that.
+// Films the cluster until the run pauses, and lets somebody save that.
 export async function film(name, told) {
   try {
     const { bytes, kind } = await (await studio()).film(told);
@@ -276,8 +290,8 @@ export function is_whole() {
 
 // Shows a lesson beside the run, or none; what does that is loaded with the first lesson.
 export async function lesson(name, begins) {
-  if (whole || (!name && !document.body.classList.contains("taught"))) return;
-  const { show } = await import(new URL("lesson.js", document.baseURI));
+  if (!holds("lessons.json") || (!name && !document.body.classList.contains("taught"))) return;
+  const { show } = await script("lesson.js");
   show(name, begins);
 }
 

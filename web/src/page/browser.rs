@@ -35,6 +35,10 @@ mod js {
 
 #[wasm_bindgen(module = "/src/page/browser.js")]
 extern "C" {
+    /// Shows the subject of a violation on the board; none, if the text is empty.
+    pub(crate) fn violation(shows: &str);
+    /// Lets somebody save the canvas or the element that a selector finds, as SVG.
+    pub(crate) fn drawing(selector: &str, name: &str);
     /// What stands behind the `#` of the address.
     pub(crate) fn fragment() -> String;
     /// Whether the page has a file. A page that is one document has only what its run needs.
@@ -222,7 +226,7 @@ pub(crate) fn copy(then: impl FnMut(bool) + 'static) {
     done.forget();
 }
 
-/// Films the cluster for ten seconds, and lets somebody save that; `told` is told how far it is.
+/// Films the cluster until the run pauses, and lets somebody save that; `told` is told how far it is.
 pub(crate) fn film(name: &str, told: impl FnMut(String) + 'static) {
     let told = Closure::new(told);
     js::film(name, &told);

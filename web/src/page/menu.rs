@@ -210,7 +210,7 @@ fn About(shown: Shown, item: Memo<Option<(Listed, Option<Variant>)>>) -> impl In
         let Some((listed, variant)) = item.get() else { return Some(view! { {about} }.into_any()) };
         let broken = variant.as_ref().and_then(|variant| variant.broken.clone());
         let broken = broken
-            .map(|what| view! { <strong class="bad-words" id="broken">"✗ A node with a bug: "{what}". "</strong> });
+            .map(|what| view! { <strong class="bad-words" id="broken">"✗ A node with a bug: "{what}" "</strong> });
         // A variant says what is otherwise, so what it is otherwise than goes before.
         let text = if variant.is_some() { format!("{} {about}", listed.about) } else { about };
         let lesson = listed
@@ -314,7 +314,9 @@ fn Keeping() -> impl IntoView {
                 <button type="button" class="act" id="built-in" title=format!("The nodes run guest {hash}") on:click=move |_| branches::run_by(page, None)>"Use the built-in guest"</button>
             })}
             <button type="button" class="act" id="draw" on:click=move |_| browser::picture(&file_name(""))>"Save picture"</button>
-            <button type="button" class="act" id="film" on:click=film>"Save a 10 s film"</button>
+            <button type="button" class="act" id="draw-svg" on:click=move |_| browser::drawing("#cluster canvas", &file_name(""))>"Save cluster as SVG"</button>
+            <button type="button" class="act" id="draw-panel" on:click=move |_| browser::drawing("#panel", &file_name("-panel"))>"Save panel as SVG"</button>
+            <button type="button" class="act" id="film" title="Plays from here, and films until you pause" on:click=film>"Film from here"</button>
             <button type="button" class="act" id="present" title="The cluster alone, and large (F; Escape ends it)" on:click=|_| browser::present()>"Present"</button>
         </div>
     }
@@ -351,8 +353,8 @@ const LEGEND: [(&str, &str); 14] = [
     ("vote?", "asks for a vote; outlined: asks whether it would get one"),
     ("yes, no", "the answer"),
     ("x=9", "a new entry on its way; x?: a read; a2+16, c0+1: an append, an increment"),
-    ("hello", "a client opens a session"),
-    ("full colour", "the write that the sentence is about, filled on each node that has saved it"),
+    ("session", "a client opens a session, so that its retries count only once"),
+    ("full colour", "the write that the sentence is about: half full where it is saved, filled when committed"),
     ("✓", "the follower has saved it"),
     ("small dot", "a heartbeat, or its answer"),
     ("stacked squares", "a part of a snapshot"),

@@ -124,6 +124,8 @@ pub(crate) struct Page {
     pub(crate) playing: RwSignal<bool>,
     /// The time of the run at which it stops by itself, if it does.
     stops: RwSignal<Option<Micros>>,
+    /// The only property whose violation stops the film; empty if any does.
+    pub(crate) aim: StoredValue<String>,
     /// How fast the film plays, in thousandths: slower while a hand is near something.
     pub(crate) haste: RwSignal<u64>,
     /// Whether somebody wants nothing to move: the film is then a row of still pictures.
@@ -218,6 +220,7 @@ impl Page {
             speed: RwSignal::new(Speed::Detail(0)),
             playing,
             stops: RwSignal::new(None),
+            aim: StoredValue::new(String::new()),
             haste: RwSignal::new(1000),
             still,
             selected: RwSignal::new(None),
@@ -544,7 +547,11 @@ impl Page {
 
     /// Whether the first promise has been broken since then, in a run that plays as long as it goes: whoever watches it wants to see that.
     fn breaks_since(self, before: Micros) -> bool {
-        let broken = session::with(|session| rule::broken_at(session).map(|at| (at + BREAK, session.recording().at())));
+        let aim = self.aim.read_value();
+        let broken = session::with(|session| {
+            let at = if aim.is_empty() { rule::broken_at(session) } else { session.violated(&aim) };
+            at.map(|at| (at + BREAK, session.recording().at()))
+        });
         let Some(Some((at, end))) = broken else { return false };
         let is_free = self.stops.get_untracked().is_none_or(|stops| stops > end);
         is_free && before < at && self.time.get_untracked() >= at

@@ -84,6 +84,8 @@ pub struct Bands {
     waited: Map<Fault, usize>,
     /// Spans that may still change: those of the last link changes, and long waits that have not ended.
     pending: Vec<Band>,
+    /// The events that erased a disk, each with its node.
+    wipes: Vec<(u64, NodeId)>,
 }
 
 impl Bands {
@@ -104,6 +106,14 @@ impl Bands {
         let begun = self.all.partition_point(|band| band.from.at <= to);
         let pending = self.pending.iter().filter(move |band| band.from.at <= to);
         self.all[..begun].iter().chain(pending).filter(move |band| band.until.is_none_or(|until| until.at >= from))
+    }
+
+    /// Whether a node is down after an event, and its disk was erased since it went down.
+    pub(super) fn is_wiped(&self, node: NodeId, event: u64) -> bool {
+        let wipe = self.wipes.iter().rfind(|(wiped, of)| *of == node && *wiped <= event);
+        wipe.is_some_and(|(wiped, _)| {
+            self.at(event).any(|band| band.fault == Fault::Down(node) && band.from.event < *wiped)
+        })
     }
 
     fn begin(&mut self, fault: Fault, from: EventRef) {
@@ -137,6 +147,9 @@ impl Bands {
                 self.settle(&before.cuts);
                 if seen.moot.is_none() {
                     self.cause(cause, moment);
+                    if let Cause::Disk { node, fault: DiskFault::Wiped } = cause {
+                        self.wipes.push((moment.event, *node));
+                    }
                 }
             }
             Event::Effect(Effect::Halted { node, .. } | Effect::Trapped { node }) => self.down(*node, moment),

@@ -127,7 +127,7 @@ impl Entries {
         let Some(entry) = self.get(index, term) else { return "?".into() };
         match entry.kind {
             EntryKind::Noop => NOOP.into(),
-            EntryKind::Config => "nodes".into(),
+            EntryKind::Config => "members".into(),
             EntryKind::Command => self.request(entry.hash).map_or_else(|| "?".into(), Request::label),
         }
     }

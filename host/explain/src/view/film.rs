@@ -8,6 +8,7 @@
 //! | [`beat`] | turning points from notes |
 //! | [`script`] | what happens, in order: a caption for each turning point, and its time on the screen |
 //! | [`pace`] | the map between the time of the run and the time on the screen |
+//! | `truth` | the fact that a caption needs |
 //! | [`subject`] | the write that the film follows |
 //! | [`reel`] | a part of a film as data, for a page that has no engine yet |
 
@@ -16,11 +17,13 @@ pub mod pace;
 pub mod reel;
 pub mod script;
 pub mod subject;
+mod truth;
 
 use super::{Recording, View, in_order};
 use pace::Pace;
 use raftbox_event::Micros;
-use script::{Script, Told, Weight};
+use script::{Script, Told, Weight, kind};
+use subject::Subject;
 
 /// The speed of a film.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -82,16 +85,25 @@ impl Film {
     }
 
     /// The sentence at a time on the screen, as it is true in that state of the run. While time stands still, it is about the last write,
-    /// unless something has happened since.
+    /// unless something has happened since. If the fact of the caption has ended, a later sentence takes its place.
     #[must_use]
     pub fn said(&self, film: Micros, recording: &Recording, view: &View, stands: bool) -> Option<Told> {
         let caption = self.caption(film);
         let last = if stands { script::writes::last(recording, view) } else { None };
         let last = last.filter(|told| caption.is_none_or(|caption| caption.moment.event < told.moment.event));
-        let told = last.as_ref().or(caption)?;
-        let subject = told.subject.as_ref().filter(|_| told.weight == Weight::Calm);
+        let told = truth::true_part(last.as_ref().or(caption)?, recording, view);
+        let told = told.or_else(|| self.newest(recording, view)).unwrap_or_else(|| truth::state(recording, view));
+        let is_counted = |subject: &&Subject| stands || told.kind != kind::BRIEF || subject.has_ended(recording, view);
+        let subject = told.subject.as_ref().filter(|_| told.weight == Weight::Calm).filter(is_counted);
         let sentence = subject.and_then(|subject| subject.sentence(recording, view));
         Some(sentence.map_or_else(|| told.clone(), |(text, more)| Told { text, more, ..told.clone() }))
+    }
+
+    /// The last important sentence before a state, if it is true there.
+    fn newest(&self, recording: &Recording, view: &View) -> Option<Told> {
+        let now = view.after?.event;
+        let past = &self.script[..self.script.partition_point(|told| told.moment.event <= now)];
+        truth::true_part(past.iter().rfind(|told| told.weight >= Weight::Must)?, recording, view)
     }
 
     /// A good time of the run to start: the cluster works, and nothing is wrong.

@@ -10,20 +10,29 @@ const SHOWN: usize = 3;
 pub fn label(operation: &Operation<'_>) -> String {
     let two = |key: &[u8], sign: &str, value: String| format!("{}{sign}{value}", short(key));
     match operation {
-        Operation::Register => "hello".into(),
+        Operation::Register => "session".into(),
         Operation::Get(key) | Operation::Read(_, key) => two(key, "?", String::new()),
         Operation::Put(key, value) | Operation::CompareAndSet(key, _, value) => two(key, "=", short_value(value)),
         Operation::Delete(key) => two(key, "=∅", String::new()),
+        Operation::Append(_, value) if value.first().is_some_and(u8::is_ascii_alphabetic) => {
+            format!("+{}", word(value))
+        }
         Operation::Append(key, value) => two(key, "+", short_value(value)),
         Operation::Increment(key, by) => two(key, if *by < 0 { "" } else { "+" }, by.to_string()),
         Operation::Transfer(to) => format!("→S{to}"),
         Operation::Compact => "snap".into(),
-        Operation::Members { .. } => "nodes".into(),
+        Operation::Members { .. } => "members".into(),
     }
 }
 
 fn short(text: &[u8]) -> String {
     String::from_utf8_lossy(text).chars().filter(|c| !c.is_control()).take(SHOWN).collect()
+}
+
+/// Appended words differ more than their keys, so the label shows the word alone.
+fn word(value: &[u8]) -> String {
+    let text = String::from_utf8_lossy(value);
+    text.chars().take_while(|c| *c != ';' && !c.is_control()).take(2 * SHOWN - 1).collect::<String>().trim_end().into()
 }
 
 /// Generated values have a fixed form: of `2.13;....`, only the 13 changes, so the label shows that.
@@ -43,6 +52,7 @@ mod tests {
             (Operation::Put(b"r3", b"2.13;......"), "r3=13"),
             (Operation::Put(b"pi", b"3.14"), "pi=3.1"),
             (Operation::Append(b"a0", b"1.7;"), "a0+7"),
+            (Operation::Append(b"a0", b"by S1;"), "+by S1"),
             (Operation::Increment(b"c1", -4), "c1-4"),
             (Operation::Get(b"counter"), "cou?"),
             (Operation::Delete("ключ".as_bytes()), "клю=∅"),

@@ -8,6 +8,7 @@
 use super::{EventRef, Seen};
 use crate::phrases::{reply, request};
 use raftbox_abi::client::Reply;
+use raftbox_abi::note::Role;
 use raftbox_event::sorted::{Map, Set};
 use raftbox_event::{Cause, DATAGRAM, Effect, Endpoint, Event, MessageName, Micros, Moot, NodeId};
 use std::sync::Arc;
@@ -240,10 +241,27 @@ impl Messages {
     /// `event`.
     #[must_use]
     pub fn granted(&self, node: NodeId, shape: Shape, since: Micros, event: u64) -> Vec<NodeId> {
+        self.granted_by(node, since, &|message| message.shape() == shape && message.has_arrived(event))
+    }
+
+    /// The number of votes or pre-votes that a node has, with its own; 0 if it asks for none. Votes for earlier terms do not count.
+    pub(super) fn votes(&self, id: NodeId, node: &super::node::Node, event: u64) -> usize {
+        let (shape, term) = match node.noted.role {
+            Some(Role::PreCandidate) => (Shape::PreVoteReply, 0),
+            Some(Role::Candidate) => (Shape::VoteReply, node.noted.term),
+            _ => return 0,
+        };
+        let counts = |message: &Message| {
+            message.shape() == shape && message.has_arrived(event) && message.number("term").is_none_or(|of| of >= term)
+        };
+        1 + self.granted_by(id, node.changed.role.0, &counts).len()
+    }
+
+    fn granted_by(&self, node: NodeId, since: Micros, counts: &dyn Fn(&Message) -> bool) -> Vec<NodeId> {
         let grants = |link: &Link| {
             let sent = link.sent.iter().rev().map(|place| &self.all[*place as usize]);
             let mut recent = sent.take_while(|message| message.sent.at >= since);
-            recent.any(|message| message.grants == Some(true) && message.shape() == shape && message.has_arrived(event))
+            recent.any(|message| message.grants == Some(true) && counts(message))
         };
         let to = Endpoint::Node(node);
         let from = |((from, _), _): (&(Endpoint, Endpoint), &Link)| match from {

@@ -317,13 +317,7 @@ fn node(recording: &Recording, view: &View, id: NodeId, first: u64, members: Opt
     };
     let event = view.after.map_or(0, |moment| moment.event);
     let need = view.voters(id).0.len() / 2 + 1;
-    let answers = match noted.role {
-        Some(Role::PreCandidate) => Some(Shape::PreVoteReply),
-        Some(Role::Candidate) => Some(Shape::VoteReply),
-        _ => None,
-    };
-    let votes =
-        answers.map_or(0, |shape| 1 + tables.messages.granted(id, shape, node.changed.role.0, event).len()).min(need);
+    let votes = tables.messages.votes(id, node, event).min(need);
     Node {
         id,
         state: noted.state,

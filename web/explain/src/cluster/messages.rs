@@ -1,6 +1,7 @@
 //! The messages on their way: their purpose, and the time that they take.
 
-use super::{Cluster, Due, SECOND};
+use super::{Cluster, Due, OTHER, SECOND};
+use crate::scene::Wish;
 use raftbox::event::{Cause, Endpoint, MessageName, Micros, NodeId};
 use raftbox::explain::view::EventRef;
 use raftbox::explain::view::message::{Message, Shape};
@@ -17,15 +18,15 @@ pub enum Kind {
     Done,
     /// Another answer, which the page does not show.
     Refusal,
-    /// A heartbeat, or entries. `asks` if the leader does not know yet whether the logs agree.
+    /// A heartbeat, or entries.
     Append {
-        /// Whether the reader's write is in it.
+        /// Whether the write of a client is in it.
         is_bright: bool,
-        /// Whether the leader looks for the place where the logs agree.
-        asks: bool,
+        /// Whether that is only the write of the other client.
+        is_other: bool,
     },
-    /// The answer to it, and whether the logs agree.
-    Answer(bool),
+    /// The answer to it.
+    Answer,
     /// A vote request.
     Vote,
     /// The answer to it.
@@ -94,11 +95,14 @@ impl<E: Engine<Turn>> Cluster<E> {
                 let (before, entries) = (field("prev"), field("entries"));
                 let sender = &self.nodes[from as usize - 1];
                 // It may not be on the leader's own disk yet.
-                let word = (1..).zip(&sender.log).find(|(_, entry)| entry.hash == self.word).map(|(index, _)| index);
-                let is_bright = word.is_some_and(|word| (before + 1..=before + entries).contains(&word));
-                Kind::Append { is_bright, asks: entries == 0 && before < sender.log.len() as u64 }
+                let holds = |hash: u64| {
+                    let index = (1..).zip(&sender.log).find(|(_, entry)| hash != 0 && entry.hash == hash);
+                    index.is_some_and(|(index, _)| (before + 1..=before + entries).contains(&index))
+                };
+                let is_other = holds(self.other) && !holds(self.word);
+                Kind::Append { is_bright: is_other || holds(self.word), is_other }
             }
-            _ => Kind::Answer(!message.words.contains("conflict") && !message.words.contains("short")),
+            _ => Kind::Answer,
         }
     }
 
@@ -108,16 +112,21 @@ impl<E: Engine<Turn>> Cluster<E> {
             (Endpoint::Node(from), Endpoint::Node(to)) => self.scene.place(from, to),
             // It overtakes the last copies, as the leader does not wait for them.
             _ if kind == Kind::Done => return SECOND * 13 / 20,
+            // The other client is nearer, so that both writes can be seen.
+            (Endpoint::Client(OTHER), _) => return SECOND * 9 / 20,
             _ => return SECOND * 19 / 20,
         };
         let (first, next, late) = match kind {
             Kind::Append { is_bright: true, .. } => (800, 550, self.scene.late),
             Kind::Vote => (700, 320, self.scene.late_votes),
             Kind::Append { .. } => (620, 50, 0),
-            Kind::Answer(_) => (350, 0, 0),
+            Kind::Answer => (350, 0, 0),
             _ => (600, 0, 0),
         };
-        (first + next * place) * 1_000 + if place > 0 { late } else { 0 }
+        let is_last_copy = place > 1 && matches!(kind, Kind::Append { is_bright: true, .. });
+        (first + next * place) * 1_000
+            + if place > 0 { late } else { 0 }
+            + if is_last_copy { self.scene.last_late } else { 0 }
     }
 
     pub(super) fn arrive(&mut self, name: MessageName) -> Result<(), Abort> {
@@ -149,11 +158,16 @@ impl<E: Engine<Turn>> Cluster<E> {
         self.apply(&Cause::Lose { message: name, keep: false })
     }
 
-    /// Cuts these nodes off from the others, or mends the network.
+    /// Cuts these nodes off from the others, or mends the network. In the chapter about that, the other client writes to a cut-off leader.
     pub fn cut(&mut self, side: &[NodeId]) {
         self.side = side.to_vec();
         if !side.is_empty() {
             (self.cuts, self.cut_at) = (self.cuts + 1, self.now);
+        }
+        if let Some(leader) =
+            self.leader().map(|leader| leader.node).filter(|_| !self.decides() && self.scene.other == "new")
+        {
+            self.schedule(self.now + SECOND / 2, Due::Wish(Wish::Other(leader)));
         }
         let is_across = |name: MessageName| match (name.from, name.to) {
             (Endpoint::Node(from), Endpoint::Node(to)) => {

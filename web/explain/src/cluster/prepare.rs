@@ -20,10 +20,8 @@ impl<E: Engine<Turn>> Cluster<E> {
         if let Some(leader) = self.scene.leader.filter(|leader| *leader != first) {
             // The first leader writes something that nobody else gets.
             self.side = vec![first];
-            let session = self.sessions.get(&OTHER).copied().unwrap_or_default();
-            let request = Request { session, sequence: 1, operation: Operation::Put(b"old", b"old") };
-            self.old = raftbox_abi::hash(&encode(&request));
-            self.send(OTHER, first, 1, request)?;
+            self.ask_other(first)?;
+            self.settle()?;
             self.crash(first)?;
             self.side.clear();
             self.elect(leader)?;

@@ -1,10 +1,10 @@
-//! The reader's request, which is repeated until the answer is "done".
+//! The reader's request, which is repeated until the answer is "done", and that of the other client.
 
-use super::{Cluster, Due, Receipt, SECOND, YOU};
-use raftbox::event::Cause;
+use super::{Cluster, Due, OTHER, Receipt, SECOND, YOU};
+use raftbox::event::{Cause, NodeId};
 use raftbox::sim::engine::{Abort, Engine};
 use raftbox::sim::world::turn::Turn;
-use raftbox_abi::client::Request;
+use raftbox_abi::client::{Operation, Request};
 
 impl<E: Engine<Turn>> Cluster<E> {
     /// The reader sends the write, again and again until the answer is "done".
@@ -25,6 +25,21 @@ impl<E: Engine<Turn>> Cluster<E> {
         self.queue.retain(|_, due| *due != Due::Look);
         self.schedule(self.now + SECOND / 2, Due::Look);
         Ok(())
+    }
+
+    /// The other client sends its write, but only once.
+    ///
+    /// # Errors
+    /// If the engine failed.
+    pub fn ask_other(&mut self, to: NodeId) -> Result<(), Abort> {
+        if self.other != 0 {
+            return Ok(());
+        }
+        let session = self.sessions.get(&OTHER).copied().unwrap_or_default();
+        let body =
+            encode(&Request { session, sequence: 1, operation: Operation::Put(b"other", self.scene.other.as_bytes()) });
+        self.other = raftbox_abi::hash(&body);
+        self.apply(&Cause::Request { client: OTHER, operation: 1, attempt: 0, to, body })
     }
 
     /// Repeats the request, unless an answer can still come.

@@ -1,22 +1,39 @@
 //! Two worlds, one rule apart: where a promise is broken, people first decide whether the rule would have kept it. Then both runs play
 //! side by side, with what the client was told between them.
 
+use crate::page::browser;
 use crate::page::state::session::Session;
-use crate::page::state::{Page, page, rule, session};
+use crate::page::state::{Page, library, page, rule, session};
 use leptos::prelude::*;
 use raftbox::explain::view::film::subject::{Evidence, Subject};
+use raftbox::explain::view::marker::Kind;
+use raftbox::scenario::lesson::Focus;
 
-/// Asks whether the rule would have kept the promise, as soon as it is broken.
+/// As soon as a promise is broken, shows its subject on the board, and asks whether the rule would have kept it.
 #[component]
 pub(crate) fn Question() -> impl IntoView {
     let page = page();
     let lacks = rule::lacks_one(page);
-    let asks = Memo::new(move |_| {
+    let subject = Memo::new(move |_| {
         let _ = (page.run.get(), page.known.get());
-        let is_broken =
-            session::with(|session| rule::broken_at(session)).flatten().is_some_and(|at| page.time.get() >= at);
-        is_broken && lacks.get() && !page.playing.get() && page.beside.read().is_none()
+        let subject = |session: &mut Session| {
+            let tick = session.recording().tables().ticks.of(Kind::Violation).first()?;
+            Some((tick.moment.at, Focus::of_violation(tick.text.split(' ').next()?).to_string()))
+        };
+        let (at, shows) = session::with(subject).flatten()?;
+        let is_seen = page.time.get() >= at && !page.playing.get() && page.beside.read().is_none();
+        (is_seen && !page.has_programs.get()).then_some(shows)
     });
+    Effect::new(move |_| browser::violation(&subject.get().unwrap_or_default()));
+    let asks = Memo::new(move |_| subject.read().is_some() && lacks.get());
+    let library::Known { listed, settings } = expect_context();
+    let missing = move || {
+        let name = session::with(|session| session.header().plan.scenario.name.clone())?;
+        let bug = library::find(&listed.read(), &name).and_then(|(_, variant)| variant?.broken);
+        let settings = settings.get();
+        bug.map(|bug| format!("Their bug: {bug} "))
+            .or_else(|| (!settings.is_empty()).then(|| format!("Their settings: {}. ", settings.join(", "))))
+    };
     let option = move |words: &'static str, breaks: bool| {
         view! { <button type="button" class="act" on:click=move |_| rule::open(page, breaks)>{words}</button> }
     };
@@ -24,7 +41,7 @@ pub(crate) fn Question() -> impl IntoView {
         asks.get().then(|| {
             view! {
                 <div class="decide" id="decide">
-                    <p>"These nodes lack a rule of Raft. Would the same run go wrong with it?"</p>
+                    <p>"These nodes lack a rule of Raft. "{missing}"Would the same run go wrong with the rule?"</p>
                     {option("Yes, it would", true)}
                     {option("No, it wouldn't", false)}
                 </div>

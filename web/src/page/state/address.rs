@@ -164,7 +164,7 @@ fn open_run(page: Page, text: &str) {
     // A lesson shows its own run if the address asks for no other.
     let begins = ["run", "link", "at"].iter().all(|key| value(key).is_none()) && shown == value("lesson");
     browser::lesson(value("lesson").unwrap_or_default(), begins);
-    if begins && value("lesson").is_some() && !browser::is_whole() {
+    if begins && value("lesson").is_some() && browser::holds("lessons.json") {
         return;
     }
     let goal = at.map_or(Goal::Violation, Goal::At);

@@ -16,7 +16,10 @@ pub(crate) fn Caption() -> impl IntoView {
             asked.set(false);
         }
     });
+    // The caption of a paused run can be about a later write.
+    let about = StoredValue::new(None);
     let ask = move |_| {
+        about.set_value(told.get_untracked());
         page.playing.set(false);
         asked.set(true);
     };
@@ -41,7 +44,7 @@ pub(crate) fn Caption() -> impl IntoView {
         </p></div>
         {move || asked.get().then(|| view! {
             <div class="because" id="because" role="dialog" aria-label="Why?" on:keydown=close>
-                {told.get_untracked().map(|told| because(&told))}
+                {about.read_value().as_ref().map(because)}
                 <button type="button" class="act go" node_ref=on on:click=move |_| { asked.set(false); page.playing.set(!page.still); }>"Go on"</button>
             </div>
         })}

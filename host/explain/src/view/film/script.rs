@@ -59,7 +59,7 @@ pub struct Told {
     pub mark: Option<String>,
     /// Its weight.
     pub weight: Weight,
-    /// Its topic. It prevents repeated sentences of [`Weight::Once`].
+    /// Its topic. It says which fact the sentence needs, and prevents repeated sentences of [`Weight::Once`].
     pub kind: &'static str,
     /// The write that it is about, if it is about one.
     pub subject: Option<Subject>,
@@ -87,6 +87,24 @@ impl Told {
         self.kind = kind;
         self
     }
+}
+
+/// The topics of sentences. `truth.rs` has the fact of each. A sentence without one tells of an event, and stays true.
+pub(super) mod kind {
+    pub(in crate::view::film) const START: &str = "start";
+    pub(in crate::view::film) const BEAT: &str = "beat";
+    pub(in crate::view::film) const ASKS_AGAIN: &str = "asks again";
+    pub(in crate::view::film) const FAULT: &str = "fault";
+    pub(in crate::view::film) const DISK: &str = "disk";
+    pub(in crate::view::film) const CLOCK: &str = "clock";
+    pub(in crate::view::film) const LATE: &str = "late";
+    pub(in crate::view::film) const REPAIR: &str = "repair";
+    pub(in crate::view::film) const RETRY: &str = "retry";
+    pub(in crate::view::film) const STUCK: &str = "stuck";
+    /// A later write, whose copies are not counted aloud.
+    pub(in crate::view::film) const BRIEF: &str = "brief";
+    /// Its second part names the leader.
+    pub(in crate::view::film) const LEADER: &str = "leader";
 }
 
 /// Time on the screen, in microseconds.
@@ -145,6 +163,8 @@ enum Happens<'a> {
     Retries(&'a Operation, &'a Attempt, NodeId),
     /// A node gets what it missed.
     Repairs(Repair),
+    /// A leader on the smaller side of a split appends a write.
+    Stuck(&'a Operation, NodeId),
     /// A property is violated.
     Violates(&'a str),
 }
@@ -189,7 +209,7 @@ impl Script {
             "They have no leader yet.",
             "Each of them waits for a leader. The first one whose timer runs out asks the others for their votes.",
         );
-        writer.script.told.push(start.at(EventRef::default()));
+        writer.script.told.push(start.at(EventRef::default()).of(kind::START));
         for (moment, happens) in happenings(recording) {
             writer.tell(moment, happens);
         }
@@ -215,6 +235,8 @@ fn happenings(recording: &Recording) -> Vec<(EventRef, Happens<'_>)> {
             continue;
         }
         all.push((band.from, Happens::Breaks(band)));
+        let stuck = faults::stuck(recording, band);
+        all.extend(stuck.map(|(operation, (node, moment))| (moment, Happens::Stuck(operation, node))));
         if let Some(until) = band.until {
             all.push((until, Happens::Mends(band)));
         }
@@ -254,16 +276,25 @@ impl Writer<'_> {
     }
 
     fn tell(&mut self, moment: EventRef, happens: Happens<'_>) {
+        let usual = match happens {
+            Happens::Beat(_) => kind::BEAT,
+            Happens::Breaks(_) | Happens::Links(_) => kind::FAULT,
+            Happens::Mends(_) => kind::REPAIR,
+            Happens::Retries(..) => kind::RETRY,
+            Happens::Stuck(..) => kind::STUCK,
+            Happens::Repairs(_) | Happens::Violates(_) => "",
+        };
         let told = match happens {
             Happens::Beat(beat) => self.beat(beat),
             Happens::Breaks(band) => self.breaks(band),
             Happens::Mends(band) => self.mends(band),
             Happens::Links(links) => self.links(moment, &links),
             Happens::Retries(operation, attempt, to) => Some(self.retries(operation, attempt, moment.at, to)),
+            Happens::Stuck(operation, node) => Some(self.cannot_commit(operation, node, moment)),
             Happens::Repairs(repair) => Some(self.repaired(&repair)),
             Happens::Violates(text) => self.violates(moment, text),
         };
-        self.script.told.extend(told.map(|told| told.at(moment)));
+        self.script.told.extend(told.map(|told| if told.kind.is_empty() { told.of(usual) } else { told }.at(moment)));
     }
 
     fn beat(&mut self, Beat { moment, node, what }: &Beat) -> Option<Told> {

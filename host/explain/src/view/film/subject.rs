@@ -69,6 +69,12 @@ impl Subject {
         })
     }
 
+    /// Whether its client has an answer, or has given up.
+    pub(super) fn has_ended(&self, recording: &Recording, view: &View) -> bool {
+        let operation = recording.tables().operations.get(self.operation.0, self.operation.1);
+        operation.zip(view.after).is_some_and(|(operation, now)| operation.outcome(now.event).is_some())
+    }
+
     /// The sentence about the write in a state of the cluster.
     pub(super) fn sentence(&self, recording: &Recording, view: &View) -> Option<(String, String)> {
         let (client, number) = self.operation;

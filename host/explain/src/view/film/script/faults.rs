@@ -1,11 +1,13 @@
 //! Faults and repairs of nodes, links, disks and clocks.
 
-use super::{Told, Weight, Writer, count, lasts, upper};
+use super::{Told, Weight, Writer, count, kind, lasts, upper};
 use crate::phrases::names;
-use crate::view::EventRef;
 use crate::view::band::{Band, Fault};
+use crate::view::client::Operation;
+use crate::view::film::subject::{Subject, writes};
+use crate::view::{EventRef, Recording};
 use raftbox_event::sorted::SharedSort as _;
-use raftbox_event::{Endpoint, NodeId};
+use raftbox_event::{Effect, Endpoint, Event, NodeId};
 
 impl Writer<'_> {
     pub(super) fn breaks(&mut self, band: &Band) -> Option<Told> {
@@ -14,7 +16,14 @@ impl Writer<'_> {
             self.claim(at, at, lasts::TURN);
         }
         Some(match &band.fault {
-            Fault::Down(node) => self.crashes(*node),
+            Fault::Down(node) => match (self.crashes(*node), self.recording.event(band.from.event)) {
+                (told, Some((_, Event::Effect(Effect::Trapped { .. } | Effect::Halted { .. })))) => {
+                    let because =
+                        "Its code found a state that must not be, or its disk failed. It stops rather than do harm.";
+                    Told::new(Weight::Now, format!("S{node} fails."), told.more, because).mark(format!("S{node} fails"))
+                }
+                (told, _) => told,
+            },
             Fault::Paused(node) => Told::new(
                 Weight::Now,
                 format!("S{node} pauses."),
@@ -38,7 +47,7 @@ impl Writer<'_> {
                 "A node must save its term, its vote and its entries before it answers anybody. While the disk is \
                  silent, so is the node.",
             )
-            .of("disk"),
+            .of(kind::DISK),
             Fault::Clock(node, ppm) => Told::new(
                 Weight::Once,
                 format!("S{node}'s clock runs {}.", if *ppm > 0 { "fast" } else { "slow" }),
@@ -46,14 +55,14 @@ impl Writer<'_> {
                 "Raft needs clocks only for its timers, so a wrong clock costs time, but no data. Leases are the \
                  exception: they trust that clocks run at nearly the same rate.",
             )
-            .of("clock"),
+            .of(kind::CLOCK),
             Fault::Late((from, to)) => Told::new(
                 Weight::Once,
                 format!("Messages from {from} to {to} are slow."),
                 "",
                 "A late message is as good as a lost one if a timer runs out before it arrives.",
             )
-            .of("late"),
+            .of(kind::LATE),
             Fault::Cut(_) => return None,
         })
     }
@@ -90,6 +99,20 @@ impl Writer<'_> {
             )
         };
         Told::new(Weight::Now, format!("S{node} crashes."), more, because).mark(format!("S{node} crashes"))
+    }
+
+    pub(super) fn cannot_commit(&mut self, operation: &Operation, node: NodeId, moment: EventRef) -> Told {
+        self.claim(moment.at, moment.at, 2 * lasts::TURN);
+        let subject = Subject::of(&self.recording.tables().entries, operation);
+        let because = "A cut-off leader still appends writes to its log. But it commits only what a majority has, so the \
+                       client gets no answer. After the split, the newer leader replaces these entries (paper, 5.3).";
+        let told = Told::new(
+            Weight::Must,
+            format!("S{node} can't commit {}.", subject.label),
+            "It reaches no majority.",
+            because,
+        );
+        Told { subject: Some(subject), ..told }
     }
 
     pub(super) fn mends(&mut self, band: &Band) -> Option<Told> {
@@ -160,6 +183,28 @@ impl Writer<'_> {
         };
         Some(Told::new(Weight::Now, text, more, because).mark("links break"))
     }
+}
+
+/// Returns the first write that a node on a small side of a split appends, with that node and the event.
+pub(super) fn stuck<'a>(recording: &'a Recording, band: &Band) -> Option<(&'a Operation, (NodeId, EventRef))> {
+    let Fault::Split(sides) = &band.fault else { return None };
+    let (tables, nodes) = (recording.tables(), recording.start().shown().count());
+    let is_small = |node: NodeId| {
+        let name = format!("S{node}");
+        let others = sides.split(" | ").filter(|side| side.split(' ').all(|other| other != name));
+        sides.contains(&name) && 2 * others.flat_map(|side| side.matches('S')).count() >= nodes
+    };
+    let until = band.until.unwrap_or(EventRef { event: u64::MAX, at: u64::MAX });
+    let asked =
+        tables.operations.clients().flat_map(|(client, _)| tables.operations.between(client, band.from.at, until.at));
+    let appended = asked.filter(|operation| writes(operation)).filter_map(|operation| {
+        let (index, term) = tables.entries.request_of(operation.client, operation.number)?.entry?;
+        Some((operation, tables.entries.get(index, term)?.first))
+    });
+    let is_stuck =
+        |(node, moment): (NodeId, EventRef)| (band.from.event..until.event).contains(&moment.event) && is_small(node);
+    // Nodes with a bug may commit it all the same.
+    appended.filter(|(_, first)| !tables.has_bugs && is_stuck(*first)).min_by_key(|(_, (_, moment))| moment.event)
 }
 
 /// The network splits into sides. Nodes on none of them reach all others.

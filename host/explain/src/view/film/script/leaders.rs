@@ -1,6 +1,6 @@
 //! Elections, leaders that step down, and membership.
 
-use super::{Told, Weight, Writer, count, upper};
+use super::{Told, Weight, Writer, count, kind, upper};
 use crate::phrases::{self, names, node_names};
 use crate::refusals;
 use crate::view::entry::NOOP;
@@ -96,7 +96,7 @@ pub(super) fn asks_again(node: NodeId, reach: (usize, usize)) -> Told {
         if can_win { (Weight::Must, "Nobody got enough votes.".into()) } else { (Weight::Once, needs(reach)) };
     let because =
         "Each attempt is for a new term. Timeouts are random, so two nodes rarely keep asking at the same time.";
-    Told::new(weight, format!("S{node} asks again."), more, because).of("asks again")
+    Told::new(weight, format!("S{node} asks again."), more, because).of(kind::ASKS_AGAIN)
 }
 
 pub(super) fn forced_to_ask(node: NodeId, reach: (usize, usize)) -> Told {

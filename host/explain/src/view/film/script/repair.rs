@@ -128,7 +128,8 @@ impl Writer<'_> {
         } else {
             Told::new(
                 Weight::Must,
-                format!("S{node} gets {entries} that it missed."),
+                // The leader may have written more since, so a number would differ from the one at the node.
+                format!("S{node} gets the entries that it missed."),
                 "",
                 "The leader finds the last entry that both logs have, and sends all that follow (paper, 5.3).",
             )

@@ -1,6 +1,6 @@
 //! Writes that are shown in full, and important messages.
 
-use super::{Told, Weight, Writer, count, lasts, upper};
+use super::{Told, Weight, Writer, count, kind, lasts, upper};
 use crate::view::band::Fault;
 use crate::view::client::{Attempt, Operation, Outcome};
 use crate::view::film::beat::{Beat, What};
@@ -81,11 +81,12 @@ impl Writer<'_> {
                 }
             }
             self.claim(asked, ended, lasts::WRITE);
-            if slow < WRITES {
-                slow += 1;
+            let caption = super::writes::caption(self.recording, operation);
+            slow += 1;
+            if slow <= WRITES {
                 self.copies(operation, ended);
             }
-            self.script.calm.push(vec![super::writes::caption(self.recording, operation)]);
+            self.script.calm.push(vec![if slow <= WRITES || are_few { caption } else { caption.of(kind::BRIEF) }]);
         }
     }
 
@@ -110,7 +111,9 @@ impl Writer<'_> {
     fn explanation(&self, place: u32, operation: &Operation) -> Option<Told> {
         let node = operation.attempts.first().map_or(0, |attempt| attempt.to);
         let (nodes, majority) = (count(self.nodes), count(self.majority()));
-        let calm = |text: String, more: String, because: &str| Some(Told::new(Weight::Calm, text, more, because));
+        let calm = |text: String, more: String, because: &str| {
+            Some(Told::new(Weight::Calm, text, more, because).of(kind::LEADER))
+        };
         match place {
             1 => calm(
                 format!("{} computers keep the same data.", upper(&nodes)),
@@ -166,7 +169,7 @@ impl Writer<'_> {
         };
         let because = format!("{why} C{client} can't tell, so it sends the same request again. It counts only once.");
         let text = format!("C{client} gets no answer from S{from}.");
-        Told::new(Weight::Once, text, format!("It tries S{to}."), because).of("retry")
+        Told::new(Weight::Once, text, format!("It tries S{to}."), because)
     }
 }
 

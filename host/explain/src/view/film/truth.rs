@@ -1,0 +1,168 @@
+//! The fact behind each sentence of a film. A sentence is shown only while its fact holds.
+//!
+//! The [`kind`](Told::kind) of a sentence and its event name the fact: a beat, the start or the end of a fault, or an operation.
+
+use super::beat::What;
+use super::script::{Told, Weight, kind};
+use crate::view::band::{Band, Fault};
+use crate::view::{Recording, View};
+use raftbox_abi::note::Role;
+use raftbox_event::NodeId;
+
+/// How much of a sentence is true.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+enum Truth {
+    Whole,
+    /// Only its first part.
+    Text,
+    Nothing,
+}
+
+fn truth(text: bool, more: bool) -> Truth {
+    match (text, more) {
+        (true, true) => Truth::Whole,
+        (true, false) => Truth::Text,
+        (false, _) => Truth::Nothing,
+    }
+}
+
+fn role(view: &View, node: NodeId) -> Option<Role> {
+    view.node(node).filter(|node| node.noted.state.is_up())?.noted.role
+}
+
+fn is_asking(view: &View, node: NodeId) -> bool {
+    matches!(role(view, node), Some(Role::Candidate | Role::PreCandidate))
+}
+
+/// A sentence with the state of the run.
+struct Moment<'a> {
+    recording: &'a Recording,
+    view: &'a View,
+    /// The events of the sentence and of the state.
+    since: u64,
+    now: u64,
+}
+
+impl Moment<'_> {
+    fn is_between(&self, event: u64) -> bool {
+        (self.since + 1..=self.now).contains(&event)
+    }
+
+    fn bands(&self) -> impl Iterator<Item = &Band> {
+        self.recording.tables().bands.all()
+    }
+
+    /// Whether a node has been elected since the sentence.
+    fn has_election(&self) -> bool {
+        let beats = self.recording.tables().beats.all();
+        let later = beats[beats.partition_point(|beat| beat.moment.event <= self.since)..].iter();
+        later.take_while(|beat| beat.moment.event <= self.now).any(|beat| matches!(beat.what, What::Leads { .. }))
+    }
+
+    /// Whether a node or a link has failed or come back since the sentence. The links of one step change at one time.
+    fn has_other_faults(&self, at: u64) -> bool {
+        let changes = self
+            .bands()
+            .filter(|band| matches!(band.fault, Fault::Down(_) | Fault::Paused(_) | Fault::Split(_) | Fault::Cut(_)));
+        changes
+            .flat_map(|band| band.until.into_iter().chain([band.from]))
+            .any(|change| change.at > at && self.is_between(change.event))
+    }
+
+    fn of_beat(&self, told: &Told) -> Truth {
+        let Some(beat) = self.recording.tables().beats.of(self.since) else { return Truth::Whole };
+        let (view, node) = (self.view, beat.node);
+        match beat.what {
+            What::Asks { .. } => {
+                truth(is_asking(view, node), !self.has_election() && !self.has_other_faults(told.moment.at))
+            }
+            What::Denies { candidate, .. } => {
+                truth(is_asking(view, candidate) && view.is_up(node), !self.has_election())
+            }
+            What::Leads { rival, .. } => {
+                let is_unaware = |rival| role(view, rival) == Some(Role::Leader);
+                truth(view.leader() == Some(node), rival.is_none_or(is_unaware))
+            }
+            What::StepsDown(_) => truth(role(view, node).is_some_and(|role| role != Role::Leader), true),
+            What::Drops { .. } | What::Installs { .. } => truth(view.is_up(node), true),
+            What::Members { .. } => truth(view.leader() == Some(node), true),
+        }
+    }
+
+    fn of(&self, told: &Told) -> Truth {
+        let is_quiet = || !self.has_election() && !self.has_other_faults(told.moment.at);
+        match told.kind {
+            kind::START => truth(!self.has_election(), true),
+            kind::BEAT | kind::ASKS_AGAIN => self.of_beat(told),
+            kind::FAULT | kind::DISK | kind::CLOCK | kind::LATE => {
+                let lasts = |band: &Band| {
+                    band.from.event == self.since && band.until.is_none_or(|until| until.event > self.now)
+                };
+                truth(self.bands().any(lasts), is_quiet())
+            }
+            kind::REPAIR => {
+                let ended = self.bands().find(|band| band.until.is_some_and(|until| until.event == self.since));
+                let node = ended.and_then(|band| band.fault.node());
+                let is_again = |band: &Band| {
+                    let is_harsh =
+                        matches!(band.fault, Fault::Down(_) | Fault::Paused(_) | Fault::Split(_) | Fault::Cut(_));
+                    is_harsh && band.fault.node() == node && self.is_between(band.from.event)
+                };
+                truth(!self.bands().any(is_again), is_quiet())
+            }
+            kind::RETRY => {
+                let mut current = self
+                    .recording
+                    .tables()
+                    .operations
+                    .clients()
+                    .filter_map(|(client, _)| self.recording.tables().operations.current(client, self.now));
+                let is_last_try = |attempt: &crate::view::client::Attempt| attempt.asked.event == self.since;
+                truth(
+                    current.any(|one| {
+                        one.outcome(self.now).is_none() && one.attempts(self.now).last().is_some_and(is_last_try)
+                    }),
+                    true,
+                )
+            }
+            kind::STUCK => {
+                let entry = told
+                    .subject
+                    .as_ref()
+                    .and_then(|write| self.recording.tables().entries.get(write.index, write.term));
+                let node =
+                    entry.and_then(|entry| self.view.node(entry.first.0)).filter(|node| node.noted.state.is_up());
+                let waits = node.zip(told.subject.as_ref()).is_some_and(|(node, write)| {
+                    node.noted.role == Some(Role::Leader) && node.noted.commit < write.index
+                });
+                truth(waits && !self.has_other_faults(told.moment.at), true)
+            }
+            kind::LEADER => truth(true, !self.has_election() && self.view.leader().is_some()),
+            _ => Truth::Whole,
+        }
+    }
+}
+
+/// Returns the part of a sentence that is true in a state of the run.
+pub(super) fn true_part(told: &Told, recording: &Recording, view: &View) -> Option<Told> {
+    let (since, now) = (told.moment.event, view.after.map_or(0, |moment| moment.event));
+    if since > now {
+        return None;
+    }
+    match (Moment { recording, view, since, now }).of(told) {
+        Truth::Whole => Some(told.clone()),
+        Truth::Text => Some(Told { more: String::new(), ..told.clone() }),
+        Truth::Nothing => None,
+    }
+}
+
+/// Returns a sentence about the state itself, for the time in which no other one is true.
+pub(super) fn state(recording: &Recording, view: &View) -> Told {
+    let leads = view.leader().and_then(|leader| Some((leader, view.node(leader)?.noted.term)));
+    let text = match leads {
+        _ if recording.tables().programs.is_some() => String::new(),
+        Some((leader, term)) => format!("S{leader} leads term {term}."),
+        None => "Nobody leads.".into(),
+    };
+    Told { moment: view.after.unwrap_or_default(), ..Told::new(Weight::May, text, "", "") }
+}
