@@ -20,7 +20,7 @@ use std::path::Path;
 
 /// A lesson whose claims are true.
 pub(crate) struct Checked {
-    /// Its name in the page: that of a built-in lesson, or of its file.
+    /// Its name in the page: that of a built-in lesson, or one that is made from its title.
     pub(crate) name: String,
     pub(crate) file: LessonFile,
     /// The scenario itself, and the variants that the lesson shows.
@@ -61,11 +61,13 @@ impl Checked {
     /// Does the same, but leaves out the variants whose nodes are missing.
     pub(crate) fn read_partly(name: &str, environment: &Environment) -> Result<Self, Error> {
         let (path, is_file) = (Path::new(name), Recipe::is_file(name));
+        if is_file && !path.exists() {
+            return Err(wrong(format!("{name}: there is no such lesson file")));
+        }
         let file =
             if is_file { LessonFile::read(name, &files::read_scenario(path)?) } else { LessonFile::built_in(name) };
         let file = file.map_err(|mistake| wrong(mistake.to_string()))?;
-        let stem = path.file_stem().unwrap_or_default().to_string_lossy();
-        let name = stem.replace(|letter: char| !letter.is_ascii_alphanumeric(), "-");
+        let name = if is_file { slug(&file.lesson.title) } else { name.to_owned() };
         let has_own_scenario = Recipe::is_file(&file.scenario);
         let source = match path.parent().filter(|_| has_own_scenario) {
             Some(folder) => folder.join(&file.scenario).to_string_lossy().into_owned(),
@@ -133,6 +135,11 @@ impl Checked {
             }
             let view =
                 recording.event_at(until.0).map_or_else(|| recording.start().clone(), |event| recording.view(event));
+            let last = view.shown().map(|(_, node)| node.noted.log.last()).max().unwrap_or(0);
+            if let Some(index) = scene.focus.entry.filter(|index| *index > last) {
+                let what = format!("at {until}, no log has entry {index}; the longest one has {last}");
+                return Err(self.wrong(&format!("step.{place}.shows"), what));
+            }
             self.boards[place] = Some(Board::new(&recording, &view, &scene.focus));
         }
         let facts = simulation.facts().expect("the scenario expects something");
@@ -153,14 +160,26 @@ impl Checked {
             let mut simulation = Simulation::new(engine.clone(), &run.with(by), Keep::Nothing)?;
             simulation.run()?;
             let facts = simulation.facts().expect("the scenario expects something");
-            Ok::<_, Error>(goal.is_reached(facts, || simulation.record().checkers.verdicts()))
+            let value =
+                goal.fact.as_ref().map(|fact| format!("; at the end of `for`, the value is {}", fact.actual(facts)));
+            Ok::<_, Error>((
+                goal.is_reached(facts, || simulation.record().checkers.verdicts()),
+                value.unwrap_or_default(),
+            ))
         };
         match (is_reached(&[])?, is_reached(&goal.by)?) {
-            (true, _) => Err(self.wrong("goal", "the run reaches this goal by itself".into())),
-            (_, false) => Err(self.wrong("goal.by", "these steps do not reach the goal".into())),
+            ((true, _), _) => Err(self.wrong("goal", "the run reaches this goal by itself".into())),
+            (_, (false, value)) => Err(self.wrong("goal.by", format!("these steps do not reach the goal{value}"))),
             _ => Ok(()),
         }
     }
+}
+
+/// Returns a name for addresses, from which the page can make the title again.
+fn slug(title: &str) -> String {
+    let words: Vec<&str> =
+        title.split(|letter: char| !letter.is_alphanumeric()).filter(|word| !word.is_empty()).collect();
+    Some(words.join("-")).filter(|slug| slug.is_ascii() && !slug.is_empty()).unwrap_or_else(|| "lesson".into())
 }
 
 /// Explains why a run gives no single answer to a question.

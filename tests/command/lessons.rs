@@ -2,14 +2,33 @@
 
 use crate::folder::Folder;
 
+/// Returns an example of the manual: the scenario, the lesson, or its goal.
+fn block(place: usize) -> &'static str {
+    include_str!("../../docs/lessons.md").split("```toml\n").nth(place + 1).unwrap().split("```").next().unwrap()
+}
+
 /// Runs the example of the manual, with a change of the lesson.
 fn run(change: impl Fn(&str) -> Vec<u8>) -> (String, u8) {
-    let mut blocks =
-        include_str!("../../docs/lessons.md").split("```toml\n").skip(1).filter_map(|rest| rest.split("```").next());
     let folder = Folder::new();
-    folder.write("cut.toml", blocks.next().unwrap());
-    folder.write("my.toml", change(blocks.next().unwrap()));
+    folder.write("cut.toml", block(0));
+    folder.write("my.toml", change(block(1)));
     folder.command("lesson @my.toml")
+}
+
+#[test]
+fn a_file_of_the_other_kind_is_named() {
+    let folder = Folder::new();
+    folder.write("my.toml", block(1));
+    for (command, why) in [
+        ("run @my.toml", "`raftbox lesson` runs it"),
+        ("lesson @guests.toml", "`raftbox run` runs it"),
+        ("lesson @no.toml", "no such lesson"),
+    ] {
+        let (said, code) = folder.command(command);
+        assert!(code == 2 && said.contains(why), "{said}");
+    }
+    let (said, _) = run(|text| format!("{text}{}", block(2).replace("fact = ", "violates = ")).into());
+    assert!(said.contains("my.toml:30:") && said.contains("property"), "{said}");
 }
 
 #[test]
@@ -38,14 +57,22 @@ fn a_mistake_is_named_with_its_line_and_so_is_a_false_claim() {
         ("until = \"1s\"", "until = \"300ms\"", 18, "the step begins at 350ms"),
         ("until = \"1s\"", "until = \"1m\"", 18, "until is"),
         ("asks = 1", "asks = 2", 19, "there is no question 2"),
+        ("entry 3, C1", "entry 30", 21, "the longest one has 3"),
+        (
+            "says = [\"Only S1 has x=2, so C1 waits.\", \"commit of S1 = 2\"]",
+            "says = 'a'",
+            22,
+            "a sentence and its fact",
+        ),
         ("learnt", "learned", 6, "did you mean learnt"),
         ("cut.toml", "cutt.toml", 1, "cutt.toml"),
     ] {
         let (said, code) = run(|text| text.replace(old, new).into());
         assert!(code == 2 && said.contains(&format!("my.toml:{line}:")) && said.contains(why), "{new}: {said}");
     }
-    let goal = |fact: &str| format!("[goal]\ndo = 'a'\nfact = '{fact}'\nby = [{{ at = '450ms', do = 'heal' }}]");
-    for (fact, wanted, why) in [("C1 = done", 0, "◆ a"), ("C1 = none", 2, "by itself"), ("C1 = 7", 2, "do not reach")]
+    let goal = |fact: &str| block(2).replace("answer to C1 = done", fact);
+    for (fact, wanted, why) in
+        [("C1 = done", 0, "◆ Let the second"), ("C1 = none", 2, "by itself"), ("C1 = 7", 2, "the value is done")]
     {
         let (said, code) = run(|text| format!("{text}{}", goal(&format!("answer to {fact}"))).into());
         assert!(code == wanted && said.contains(why), "{fact}: {said}");

@@ -33,7 +33,7 @@ function entry({ term, label, committed }, x, y, width) {
   const box = shape("rect", { x: x + 2, y: y + 3, width: width - 4, height: ROW - 6, rx: 6 });
   const middle = y + ROW / 2 + 6;
   const isWide = width > ROW + 4;
-  const words = isWide ? [text(term, x + 9, middle, "number"), text(label === "♛" ? "no-op" : label, x + width - 8, middle - 2, "label")] : [text(term, x + width / 2, middle, "number centre")];
+  const words = isWide ? [text(term, x + 9, middle, "number"), text(label === "♛" ? "no-op" : label, x + width - 8, middle - 2, label.length > 6 ? "label long" : "label")] : [text(term, x + width / 2, middle, "number centre")];
   return shape("g", { class: `entry ${hue(term)}${committed ? " committed" : ""}` }, box, ...(term ? words : []));
 }
 
@@ -62,12 +62,12 @@ function described({ indexes, heads, rows, clients }) {
 /** @param {Table} table */
 function picture(table) {
   const { indexes, marked, heads, rows, clients } = table;
-  const width = indexes.length <= LABELLED ? 76 : ROW + 2;
+  const width = indexes.length <= LABELLED ? 84 : ROW + 2;
   const columns = [LOG + indexes.length * width + (indexes.length ? 14 : 4)];
   heads.forEach((head, place) => columns.push(columns[place] + 18 + LETTER * Math.max(head.length, ...rows.map(({ texts }) => texts[place].length))));
   const bottom = HEAD + rows.length * ROW;
   const answers = ROLE + 20 + LETTER * Math.max(0, ...clients.map(({ asks }) => asks.length));
-  const right = Math.max(columns[heads.length] - 14, ...clients.map(({ answer }) => answers + LETTER * (answer.length + 3)));
+  const right = Math.max(columns[heads.length] - 6, ...clients.map(({ answer }) => answers + 1.12 * LETTER * (answer.length + 3)));
   const place = marked === null ? -1 : indexes.indexOf(marked);
   const svg = shape("svg", { viewBox: `-4 0 ${right + 8} ${bottom + 4 + (clients.length ? 8 + clients.length * CLIENT : 0)}`, role: "img", "aria-label": described(table) },
     ...(place < 0 ? [] : [shape("rect", { class: "marked", x: LOG + place * width - 1, y: 1, width: width + 2, height: bottom + 1, rx: 8 })]),

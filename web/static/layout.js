@@ -20,7 +20,7 @@ export class Layout {
     this.wide = !isBrief && width > 620 && height > 330;
     // Long blocks have room beside few nodes only.
     this.roomy = this.wide && count <= 5;
-    const beside = this.roomy ? 140 : this.wide ? 90 : 20;
+    const beside = this.roomy ? 140 : this.wide ? 90 : isBrief && width > 620 ? 150 : 20;
     this.radius = clamp(14, Math.min(width * 0.09, height * 0.105), isBrief ? 36 : 60);
     /** @type {Point} */
     this.middle = [width / 2, height / 2];

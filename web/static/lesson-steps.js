@@ -26,6 +26,8 @@ export class Steps {
     /** How often the goal was looked for since somebody last made a move. */
     this.looks = 0;
     this.made = 0;
+    /** Whether the solution of the goal is being opened. */
+    this.solves = false;
     this.aside = element("aside", { id: "lesson", ariaLabel: "Lesson", tabIndex: -1 });
     this.timer = setInterval(() => this.look(), LOOK);
     this.board = new Board(() => this.subject());
@@ -37,7 +39,7 @@ export class Steps {
   /** The subject of the board. The closing sentence of a step is true only at its end, in a run that nobody has changed. */
   subject() {
     const { now, lesson } = this;
-    if (this.tries && lesson.goal) return { shows: lesson.goal.shows, says: "", name: this.name };
+    if ((this.tries || (!now && moves() > 0)) && lesson.goal) return { shows: lesson.goal.shows, says: "", name: this.name };
     const step = now ?? lesson.steps.at(-1);
     if (!step) return undefined;
     const isAtEnd = this.phase === "told" && time() === step.until && moves() === 0 && this.isShown(step);
@@ -89,7 +91,11 @@ export class Steps {
     this.tries = false;
     const last = this.lesson.steps.length - 1;
     if (begins) this.enter(Math.min(done(this.name).step ?? 0, last));
-    else {
+    else if (location.hash.includes("run=lessons/")) {
+      // The solution of the goal belongs to the end of the lesson, and plays by itself.
+      Object.assign(this, { step: last + 1, solves: true });
+      this.draw();
+    } else {
       // A copied address names a run and a time: the step that belongs there.
       const scenario = new URLSearchParams(location.hash.slice(1)).get("scenario");
       const at = Number(new URLSearchParams(location.hash.slice(1)).get("at") ?? 0) * 1000;
@@ -124,6 +130,10 @@ export class Steps {
   /** Whether the run has come to where the step ends, or what was to be done by hand is done. */
   look() {
     const { now, lesson } = this;
+    if (this.solves && moves() > 0) {
+      this.solves = false;
+      if (time() === 0) document.getElementById("play")?.click();
+    }
     if (this.tries && lesson.goal) {
       const { scenario, violates, fact: so } = lesson.goal;
       if (!done(this.name).reached && reached(scenario, violates ?? undefined, so ?? undefined)) {

@@ -85,7 +85,8 @@ class Tracer {
 
   /** @type {(text: string, x: number, y: number) => void} */
   fillText(text, x, y) {
-    this.add("text", { x, y, dy: "0.33em", fill: this.fillStyle, style: `font: ${this.font}`, "text-anchor": "middle" }, text);
+    const [weight, size, ...family] = this.font.split(" ");
+    this.add("text", { x, y, dy: "0.33em", fill: this.fillStyle, "font-weight": weight, "font-size": size, "font-family": family.join(" "), "text-anchor": "middle" }, text);
   }
 
   /** @param {string} text */

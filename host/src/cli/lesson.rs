@@ -173,8 +173,11 @@ impl Teller<'_> {
             self.head("What do you expect?")?;
         }
         let mut given = Vec::new();
-        for (number, Question { ask, options, .. }) in (1..).zip(&lesson.question) {
-            self.point(&format!("{number:>3}"), ask)?;
+        for (number, Question { ask, options, variant, .. }) in (1..).zip(&lesson.question) {
+            // The text of the step says how the run of a variant differs.
+            let step = lesson.step.iter().find(|step| variant.is_some() && step.asks == Some(number));
+            let premise = step.map(|step| format!("{} ", step.text)).unwrap_or_default();
+            self.point(&format!("{number:>3}"), &(premise + ask))?;
             for (letter, (option, _)) in LETTERS.iter().zip(options) {
                 self.point(&format!("      {letter}"), option)?;
             }

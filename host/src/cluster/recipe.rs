@@ -9,6 +9,7 @@ use crate::event::SERVERS_MAX;
 use crate::event::units::{Size, Span};
 use crate::pack::{self, Packed};
 use crate::scenario::Program;
+use crate::scenario::lesson::LessonFile;
 use crate::scenario::mistake::{Mistake, find};
 use crate::scenario::swarm::FAULTS_OF_GUESTS;
 use crate::scenario::{OwnFile, Scenario, Setting, node_settings};
@@ -95,7 +96,11 @@ impl Recipe {
             (scenario, seed, Origin::Pack(packed))
         } else {
             let text = files::read_scenario(Path::new(&path))?;
-            let (mut scenario, seed) = Scenario::read_seeded(&path, &text, variant, profile).map_err(mistake)?;
+            let read = Scenario::read_seeded(&path, &text, variant, profile);
+            let (mut scenario, seed) = read.map_err(|found| match LessonFile::is_one(&text) {
+                true => wrong(format!("{path}: this is a lesson, not a scenario; `raftbox lesson` runs it")),
+                false => mistake(found),
+            })?;
             if scenario.has_programs() {
                 locate_programs(&mut scenario, &path, &text)?;
             }

@@ -110,6 +110,7 @@ fn a_program_sees_linux() {
         assert_eq!(text.lines().next(), (out + &err).lines().next(), "{way}");
     }
     in_a_cluster(&both);
+    #[allow(clippy::disallowed_methods, reason = "the caller chooses the number of sequences")]
     let count = std::env::var("RAFTBOX_SEEDS").map_or(2_000, |count| count.parse().unwrap());
     ["files", "sockets"].into_iter().for_each(|kind| same_calls(&both, kind, count));
 }

@@ -92,6 +92,15 @@ fn a_challenge_plays_on_to_its_goal_and_shows_both_writes() {
 }
 
 #[test]
+fn the_solution_of_a_goal_is_shown_at_the_end_of_its_lesson_as_a_run_of_today() {
+    with_page(|page| {
+        page.open("lesson=two-leaders&run=lessons/two-leaders.run");
+        let script = "await until('played', () => $('#goal') && time() > 0); return $('#release').textContent";
+        assert_eq!(run(page, script), "");
+    });
+}
+
+#[test]
 fn views_are_saved_as_svg_and_a_film_ends_with_a_pause() {
     with_page(|page| {
         let script = "

@@ -1,5 +1,6 @@
 //! The board: the subject of a lesson's step as a table, as in the figures of the Raft paper. Each entry of a log shows its term.
 
+use super::band::Fault;
 use super::client::{Operation, Outcome};
 use super::node::{Members, Node, Vote};
 use super::{Recording, View};
@@ -18,7 +19,10 @@ const AROUND: (u64, u64) = (2, 3);
 /// The most indexes in which a board looks for a conflict.
 const SEARCHED: u64 = 10_000;
 /// The most keys of a node that a board shows, and the most letters of a value.
-const DATA: (usize, usize) = (3, 12);
+const DATA: (usize, usize) = (3, 16);
+
+/// A clock that is wrong by fewer parts per million is not worth a note.
+const CLOCK_PPM: i32 = 10_000;
 
 /// A table of the nodes, and a list of clients.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize)]
@@ -94,15 +98,24 @@ impl Board {
             _ => last.saturating_sub(COLUMNS) + 1..last.saturating_add(1),
         };
         let event = view.after.map_or(0, |moment| moment.event);
-        let heads = [("vote", focus.votes), ("data", focus.data), ("its voters", focus.members)];
+        let has_faults = view.shown().any(|(id, _)| fault(recording, id, event).is_some());
+        let heads = [("vote", focus.votes), ("data", focus.data), ("its voters", focus.members), ("fault", has_faults)];
         let row = |(id, node): (NodeId, &Node)| {
             let texts = [
                 focus.votes.then(|| vote(recording, id, node, event)),
                 focus.data.then(|| data(node)),
                 focus.members.then(|| node.members.as_ref().map(members).unwrap_or_default()),
+                has_faults.then(|| fault(recording, id, event).unwrap_or_default().into()),
             ];
             let (noted, is_wiped) = (&node.noted, recording.tables().bands.is_wiped(id, event));
             let role = match (noted.state, noted.role) {
+                (State::Up, Some(Role::Learner)) if is_outside(id, node) => {
+                    if noted.log.last() == 0 {
+                        "not reached"
+                    } else {
+                        "removed"
+                    }
+                }
                 (State::Up, Some(role)) => role.word(),
                 _ if is_wiped => "disk erased",
                 (State::Down, _) => "crashed",
@@ -144,6 +157,22 @@ fn conflict(view: &View) -> Option<u64> {
     differs.or_else(lacks)
 }
 
+/// Whether a node is no learner by its own list of members.
+fn is_outside(id: NodeId, node: &Node) -> bool {
+    node.members.as_ref().is_some_and(|members| !members.learners.contains(&id))
+}
+
+/// Returns the fault of a running node's disk or clock.
+fn fault(recording: &Recording, id: NodeId, event: u64) -> Option<&'static str> {
+    recording.tables().bands.at(event).find_map(|band| match band.fault {
+        Fault::Stalled(node) if node == id => Some("disk hangs"),
+        Fault::Clock(node, ppm) if node == id && ppm.abs() >= CLOCK_PPM => {
+            Some(if ppm > 0 { "fast clock" } else { "slow clock" })
+        }
+        _ => None,
+    })
+}
+
 fn cell(recording: &Recording, node: &Node, index: u64) -> Option<Cell> {
     let log = &node.noted.log;
     if index < log.first() {
@@ -155,15 +184,16 @@ fn cell(recording: &Recording, node: &Node, index: u64) -> Option<Cell> {
 
 fn vote(recording: &Recording, id: NodeId, node: &Node, event: u64) -> String {
     let count = |kind: &str| match recording.tables().messages.votes(id, node, event) {
-        1 => format!("has 1 {kind}"),
+        1 => format!("has only its own {kind}"),
         votes => format!("has {votes} {kind}s"),
     };
-    match (node.noted.role.filter(|_| node.noted.state.is_up()), node.vote()) {
+    match (node.noted.role, node.vote()) {
+        _ if !node.noted.state.is_up() => String::new(),
         (Some(Role::Candidate), _) => count("vote"),
         (Some(Role::PreCandidate), _) => count("pre-vote"),
         (_, Vote::Durable(voted)) if voted != id => format!("for S{voted}"),
         (_, Vote::Durable(_) | Vote::Pending) => "for itself".into(),
-        (_, Vote::None) => "–".into(),
+        (_, Vote::None) => "for nobody".into(),
     }
 }
 

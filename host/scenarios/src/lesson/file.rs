@@ -1,6 +1,7 @@
 //! The file of a lesson: its text, the scenario that it explains, and the subject and the closing sentence of each step.
 
 use super::{Focus, LESSONS, Lesson, Shown};
+use crate::expectation::Expect;
 use crate::fact::Fact;
 use crate::mistake::find;
 use crate::{Mistake, Scenario};
@@ -47,8 +48,12 @@ struct Added {
 #[derive(Deserialize)]
 struct AddedToStep {
     shows: Option<String>,
-    says: Option<(String, Fact)>,
+    says: Option<Says>,
 }
+
+#[derive(Deserialize)]
+#[serde(expecting = "a sentence and its fact, such as [\"S1 leads.\", \"role of S1 = leader\"]")]
+struct Says(String, Fact);
 
 /// The picture of a step.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -105,6 +110,10 @@ impl LessonFile {
     fn with_scenario(path: &str, text: &str, scenario: Option<&str>) -> Result<Self, Mistake> {
         let of_toml = |error| Mistake::of_toml(path, text, &error);
         let mut table = DeTable::parse(text).map_err(of_toml)?;
+        if !table.get_ref().contains_key("title") {
+            let what = "a lesson needs a `title`. If this file is a scenario, `raftbox run` runs it";
+            return Err(Mistake::at(path, text, None, what.into()));
+        }
         let added = Added::deserialize(toml::Deserializer::from(table.clone())).map_err(of_toml)?;
         table.get_mut().remove("scenario");
         let mut lesson = Lesson::deserialize(toml::Deserializer::from(table)).map_err(of_toml)?;
@@ -121,7 +130,11 @@ impl LessonFile {
         for (place, (step, AddedToStep { shows, says })) in file.lesson.step.iter().zip(added.step).enumerate() {
             let focus = shows.as_deref().unwrap_or("logs").parse();
             let focus = focus.map_err(|what| file.mistake(&format!("step.{place}.shows"), what))?;
-            file.scenes.push(Scene { from: step.from.map_or(ended, |from| from.0), focus, says });
+            file.scenes.push(Scene {
+                from: step.from.map_or(ended, |from| from.0),
+                focus,
+                says: says.map(|Says(sentence, fact)| (sentence, fact)),
+            });
             ended = step.until.0;
         }
         file.check().map_err(|(key, what)| file.mistake(&key, what))?;
@@ -150,7 +163,10 @@ impl LessonFile {
                 );
             }
             if step.from.is_none() && place > 0 && self.lesson.variant(step) != self.lesson.variant(&steps[place - 1]) {
-                return wrong("from", "this step shows another run than the previous one, so it needs `from`".into());
+                return wrong(
+                    "from",
+                    "its variant, or that of its question, differs from the previous step, so it needs `from`".into(),
+                );
             }
             if step.until.0 <= *from {
                 return wrong("until", format!("until is {}, but the step begins at {}", step.until, Span(*from)));
@@ -245,6 +261,8 @@ impl LessonFile {
             return Ok(());
         };
         goal.fact.iter().try_for_each(|fact| check(fact, "goal.fact".into()))?;
+        let violates = Expect { violates: goal.violates.iter().cloned().collect(), ..Expect::default() };
+        violates.check(scenario.nodes, clients).map_err(|what| self.mistake("goal.violates", what))?;
         scenario.check_steps("goal.by", &goal.by).map_err(|(key, what)| self.mistake(&key, what))
     }
 }

@@ -249,7 +249,9 @@ fn release(file: &RunFile) -> Option<&'static str> {
     // Broken nodes and guests of users: each of the first releases had a format of its own.
     let format = file.head.header.format_of(file.identity());
     let first = RELEASES.get(usize::from(format) - 1).filter(|_| format < FORMAT);
-    RELEASES.iter().find(by).or(first).map(|release| release.version)
+    // A release may have had the node of today.
+    let is_current = |release: &&Release| format == FORMAT && release.guest == session::built_in_hash();
+    RELEASES.iter().find(by).filter(|release| !is_current(release)).or(first).map(|release| release.version)
 }
 
 /// Runs the plan of a recorded run with the current node, or shows the recorded run again, at the same time.

@@ -99,6 +99,8 @@ pub(super) mod kind {
     pub(in crate::view::film) const CLOCK: &str = "clock";
     pub(in crate::view::film) const LATE: &str = "late";
     pub(in crate::view::film) const REPAIR: &str = "repair";
+    /// A repair whose second part says that its node leads.
+    pub(in crate::view::film) const LEADS_ON: &str = "leads on";
     pub(in crate::view::film) const RETRY: &str = "retry";
     pub(in crate::view::film) const STUCK: &str = "stuck";
     /// A later write, whose copies are not counted aloud.

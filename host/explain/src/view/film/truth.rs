@@ -100,7 +100,7 @@ impl Moment<'_> {
                 };
                 truth(self.bands().any(lasts), is_quiet())
             }
-            kind::REPAIR => {
+            kind::REPAIR | kind::LEADS_ON => {
                 let ended = self.bands().find(|band| band.until.is_some_and(|until| until.event == self.since));
                 let node = ended.and_then(|band| band.fault.node());
                 let is_again = |band: &Band| {
@@ -108,7 +108,8 @@ impl Moment<'_> {
                         matches!(band.fault, Fault::Down(_) | Fault::Paused(_) | Fault::Split(_) | Fault::Cut(_));
                     is_harsh && band.fault.node() == node && self.is_between(band.from.event)
                 };
-                truth(!self.bands().any(is_again), is_quiet())
+                let leads = node.is_some_and(|node| role(self.view, node) == Some(Role::Leader));
+                truth(!self.bands().any(is_again), is_quiet() && (leads || told.kind == kind::REPAIR))
             }
             kind::RETRY => {
                 let mut current = self

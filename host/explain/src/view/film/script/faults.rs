@@ -132,7 +132,9 @@ impl Writer<'_> {
                     if leads { "It still believes that it leads." } else { "It reads the messages that waited." };
                 let because =
                     "A paused node can't know what it missed. It finds out from the first message with a higher term.";
-                Told::new(Weight::Now, format!("S{node} resumes."), more, because).mark(format!("S{node} resumes"))
+                let told =
+                    Told::new(Weight::Now, format!("S{node} resumes."), more, because).mark(format!("S{node} resumes"));
+                if leads { told.of(kind::LEADS_ON) } else { told }
             }
             Fault::Split(_) => {
                 // A split that changes into another has not healed.
