@@ -94,8 +94,16 @@ fn a_challenge_plays_on_to_its_goal_and_shows_both_writes() {
 #[test]
 fn the_solution_of_a_goal_is_shown_at_the_end_of_its_lesson_as_a_run_of_today() {
     with_page(|page| {
-        page.open("lesson=two-leaders&run=lessons/two-leaders.run");
-        let script = "await until('played', () => $('#goal') && time() > 0); return $('#release').textContent";
+        page.open("lesson=two-leaders");
+        let script = "
+            while (!$('#goal')) {
+                await until('waited for the reader', () => $('#next-step') || $('.option:not(:disabled)') || $('#goal'));
+                if (!$('#goal')) key('PageDown');
+                await turn();
+            }
+            [...document.querySelectorAll('#lesson a')].find((link) => link.textContent === 'Show one way').click();
+            await until('played the solution', () => location.hash.includes('link=') && time() > 0 && $('#goal'));
+            return $('#release').textContent";
         assert_eq!(run(page, script), "");
     });
 }

@@ -348,8 +348,14 @@ fn the_sandbox_and_a_lesson_are_read_as_they_are() {
         assert_eq!(read(page).title, "Tour");
         page.open("lesson=first-election");
         page.js("await until('showed the lesson', () => $('#next-step'))", &json!(null));
-        page.text("#digest");
-        Truth::of(&header("first-election", 1, |_| ())).confirm(&read(page));
+        // In a lesson the board has the roles, and the nodes have only their terms.
+        let rows = "await until('showed the board', () => $('#board .row'));
+            return [...document.querySelectorAll('#board .row')].map((row) => [...row.children].map((one) => one.textContent));";
+        let (rows, read) = (page.js(rows, &json!(null)), read(page));
+        let nodes = Truth::of(&header("first-election", 1, |_| ())).picture(read.events).nodes;
+        let row = |node: &Node| json!([format!("S{}", node.id), role(node), node.term.to_string()]);
+        assert_eq!(rows, nodes.iter().map(row).collect::<Value>());
+        assert!(nodes.iter().all(|node| read.cluster[&format!("S{}", node.id)].contains(&status(node))));
     });
 }
 
