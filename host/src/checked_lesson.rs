@@ -133,8 +133,7 @@ impl Checked {
                 );
                 return Err(self.wrong(&format!("step.{place}.says"), what));
             }
-            let view =
-                recording.event_at(until.0).map_or_else(|| recording.start().clone(), |event| recording.view(event));
+            let view = recording.before(recording.events_at(until.0));
             let last = view.shown().map(|(_, node)| node.noted.log.last()).max().unwrap_or(0);
             if let Some(index) = scene.focus.entry.filter(|index| *index > last) {
                 let what = format!("at {until}, no log has entry {index}; the longest one has {last}");

@@ -68,7 +68,7 @@ export async function picture() {
 }
 
 /**
- * A film from now until the run pauses. `told` is told how far it is.
+ * Records a film from now until the run pauses. `told` receives the progress as text.
  * @param {(text: string) => void} told
  */
 export async function film(told) {

@@ -118,8 +118,7 @@ impl Header {
     fn setup_of_programs(&self, scenario: &Scenario, settings: &str) -> Setup {
         let (clients, seed) = (scenario.client_programs(), self.plan.seed);
         let all = |node| scenario.programs_of(node).into_iter().map(move |(boot, program)| (node, boot, program));
-        let nodes = (1..=scenario.nodes).chain((1..=clients).map(|client| SERVERS_MAX + client));
-        let (first, changes): (Vec<_>, Vec<_>) = nodes.flat_map(all).partition(|(_, boot, _)| *boot == 1);
+        let (first, changes): (Vec<_>, Vec<_>) = scenario.machines().flat_map(all).partition(|(_, boot, _)| *boot == 1);
         let machines: Vec<(u32, usize)> = first.into_iter().map(|(node, _, program)| (node, program)).collect();
         let ids: Vec<u32> = machines.iter().map(|(node, _)| *node).collect();
         let machine = scenario.machine_settings(seed);

@@ -283,11 +283,6 @@ export function still() {
   return matchMedia("(prefers-reduced-motion: reduce)").matches;
 }
 
-// Whether the whole page is one document.
-export function is_whole() {
-  return Boolean(whole);
-}
-
 // Shows a lesson beside the run, or none; what does that is loaded with the first lesson.
 export async function lesson(name, begins) {
   if (!holds("lessons.json") || (!name && !document.body.classList.contains("taught"))) return;

@@ -59,9 +59,6 @@ extern "C" {
     pub(crate) fn still() -> bool;
     /// Shows the lesson or challenge of that name beside the run, and whether it is to show a run of its own; none, if it is empty.
     pub(crate) fn lesson(name: &str, begins: bool);
-    /// Whether the whole page is one document, without lessons.
-    #[wasm_bindgen(js_name = is_whole)]
-    pub(crate) fn is_whole() -> bool;
     /// Tells whoever listens that a run is known to its end.
     pub(crate) fn over();
     /// Marks in the browser's own record of the page that people can use it now.
@@ -226,7 +223,7 @@ pub(crate) fn copy(then: impl FnMut(bool) + 'static) {
     done.forget();
 }
 
-/// Films the cluster until the run pauses, and lets somebody save that; `told` is told how far it is.
+/// Films the cluster until the run pauses, and saves the film. `told` receives the progress as text.
 pub(crate) fn film(name: &str, told: impl FnMut(String) + 'static) {
     let told = Closure::new(told);
     js::film(name, &told);

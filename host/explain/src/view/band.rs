@@ -147,9 +147,6 @@ impl Bands {
                 self.settle(&before.cuts);
                 if seen.moot.is_none() {
                     self.cause(cause, moment);
-                    if let Cause::Disk { node, fault: DiskFault::Wiped } = cause {
-                        self.wipes.push((moment.event, *node));
-                    }
                 }
             }
             Event::Effect(Effect::Halted { node, .. } | Effect::Trapped { node }) => self.down(*node, moment),
@@ -165,6 +162,7 @@ impl Bands {
             Cause::Disk { node, fault: DiskFault::Lies { lies: false } } => {
                 self.end(moment, |fault| *fault == Fault::Lies(node));
             }
+            Cause::Disk { node, fault: DiskFault::Wiped } => self.wipes.push((moment.event, node)),
             Cause::Pause { node } => self.begin(Fault::Paused(node), moment),
             Cause::Resume { node } => self.end(moment, |fault| *fault == Fault::Paused(node)),
             Cause::Clock { node, ppm, .. } => {

@@ -79,6 +79,12 @@ impl Program {
 }
 
 impl Scenario {
+    /// Returns the servers, and the clients that are programs.
+    #[doc(hidden)]
+    pub fn machines(&self) -> impl Iterator<Item = NodeId> + use<> {
+        (1..=self.nodes).chain((1..=self.client_programs()).map(|client| SERVERS_MAX + client))
+    }
+
     /// Returns the programs that a machine runs, in order.
     fn run_by(&self, node: NodeId) -> impl Iterator<Item = &Program> {
         self.programs_of(node).into_iter().filter_map(|(_, place)| Some(self.programs().nth(place)?.1))
@@ -107,8 +113,7 @@ impl Scenario {
 
     /// Returns the checks of these keys.
     pub(super) fn start_checks(&self) -> Starts {
-        let machines = (1..=self.nodes).chain((1..=self.client_programs()).map(|client| SERVERS_MAX + client));
-        let late = machines.filter_map(|node| Some((node, self.run_by(node).next()?.log.get(START)?.clone())));
+        let late = self.machines().filter_map(|node| Some((node, self.run_by(node).next()?.log.get(START)?.clone())));
         let restarted = (1..=self.nodes).filter(|node| self.restart_of(*node).is_some());
         Starts::new(late.collect(), restarted.collect(), self.setup_machine().map(|node| (node, self.duration.0)))
     }

@@ -29,8 +29,7 @@ pub(super) struct Starts {
 impl Starts {
     /// Schedules the first starts of a cluster of programs.
     pub(super) fn new(scenario: &Scenario, queue: &mut Queue) -> Self {
-        let machines = (1..=scenario.nodes).chain((1..=scenario.client_programs()).map(|client| SERVERS_MAX + client));
-        let waiting: Vec<_> = machines.map(|node| (node, scenario.start_of(node))).collect();
+        let waiting: Vec<_> = scenario.machines().map(|node| (node, scenario.start_of(node))).collect();
         let awaited =
             waiting.iter().filter_map(|(_, when)| if let Some(When::Once(fact)) = when { Some(fact) } else { None });
         let facts = Some(Box::new(Facts::new(scenario.nodes).reading(awaited).with_logs(Some(scenario.logs()))));

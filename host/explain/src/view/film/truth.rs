@@ -4,7 +4,9 @@
 
 use super::beat::What;
 use super::script::{Told, Weight, kind};
+use super::subject::Subject;
 use crate::view::band::{Band, Fault};
+use crate::view::client::Operation;
 use crate::view::{Recording, View};
 use raftbox_abi::note::Role;
 use raftbox_event::NodeId;
@@ -52,6 +54,31 @@ impl Moment<'_> {
         self.recording.tables().bands.all()
     }
 
+    /// The spans in which a node or a link does not work at all.
+    fn outages(&self) -> impl Iterator<Item = &Band> {
+        self.bands()
+            .filter(|band| matches!(band.fault, Fault::Down(_) | Fault::Paused(_) | Fault::Split(_) | Fault::Cut(_)))
+    }
+
+    /// Whether the attempt of the sentence is the last one of its operation, and has no outcome yet.
+    fn is_retrying(&self) -> bool {
+        let operations = &self.recording.tables().operations;
+        let waits = |one: &Operation| {
+            one.outcome(self.now).is_none()
+                && one.attempts(self.now).last().is_some_and(|last| last.asked.event == self.since)
+        };
+        operations.clients().filter_map(|(client, _)| operations.current(client, self.now)).any(waits)
+    }
+
+    /// Whether the node that appended a write still leads, and has not committed it.
+    fn is_stuck(&self, write: &Subject) -> bool {
+        self.recording.tables().entries.get(write.index, write.term).is_some_and(|entry| {
+            let (node, _) = entry.first;
+            role(self.view, node) == Some(Role::Leader)
+                && self.view.node(node).is_some_and(|node| node.noted.commit < write.index)
+        })
+    }
+
     /// Whether a node has been elected since the sentence.
     fn has_election(&self) -> bool {
         let beats = self.recording.tables().beats.all();
@@ -61,10 +88,7 @@ impl Moment<'_> {
 
     /// Whether a node or a link has failed or come back since the sentence. The links of one step change at one time.
     fn has_other_faults(&self, at: u64) -> bool {
-        let changes = self
-            .bands()
-            .filter(|band| matches!(band.fault, Fault::Down(_) | Fault::Paused(_) | Fault::Split(_) | Fault::Cut(_)));
-        changes
+        self.outages()
             .flat_map(|band| band.until.into_iter().chain([band.from]))
             .any(|change| change.at > at && self.is_between(change.event))
     }
@@ -103,39 +127,13 @@ impl Moment<'_> {
             kind::REPAIR | kind::LEADS_ON => {
                 let ended = self.bands().find(|band| band.until.is_some_and(|until| until.event == self.since));
                 let node = ended.and_then(|band| band.fault.node());
-                let is_again = |band: &Band| {
-                    let is_harsh =
-                        matches!(band.fault, Fault::Down(_) | Fault::Paused(_) | Fault::Split(_) | Fault::Cut(_));
-                    is_harsh && band.fault.node() == node && self.is_between(band.from.event)
-                };
+                let is_again = |band: &Band| band.fault.node() == node && self.is_between(band.from.event);
                 let leads = node.is_some_and(|node| role(self.view, node) == Some(Role::Leader));
-                truth(!self.bands().any(is_again), is_quiet() && (leads || told.kind == kind::REPAIR))
+                truth(!self.outages().any(is_again), is_quiet() && (leads || told.kind == kind::REPAIR))
             }
-            kind::RETRY => {
-                let mut current = self
-                    .recording
-                    .tables()
-                    .operations
-                    .clients()
-                    .filter_map(|(client, _)| self.recording.tables().operations.current(client, self.now));
-                let is_last_try = |attempt: &crate::view::client::Attempt| attempt.asked.event == self.since;
-                truth(
-                    current.any(|one| {
-                        one.outcome(self.now).is_none() && one.attempts(self.now).last().is_some_and(is_last_try)
-                    }),
-                    true,
-                )
-            }
+            kind::RETRY => truth(self.is_retrying(), true),
             kind::STUCK => {
-                let entry = told
-                    .subject
-                    .as_ref()
-                    .and_then(|write| self.recording.tables().entries.get(write.index, write.term));
-                let node =
-                    entry.and_then(|entry| self.view.node(entry.first.0)).filter(|node| node.noted.state.is_up());
-                let waits = node.zip(told.subject.as_ref()).is_some_and(|(node, write)| {
-                    node.noted.role == Some(Role::Leader) && node.noted.commit < write.index
-                });
+                let waits = told.subject.as_ref().is_some_and(|write| self.is_stuck(write));
                 truth(waits && !self.has_other_faults(told.moment.at), true)
             }
             kind::LEADER => truth(true, !self.has_election() && self.view.leader().is_some()),
