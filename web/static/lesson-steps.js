@@ -91,11 +91,9 @@ export class Steps {
     this.tries = false;
     const last = this.lesson.steps.length - 1;
     if (begins) this.enter(Math.min(done(this.name).step ?? 0, last));
-    else if (location.hash.includes("run=lessons/")) {
-      // The solution of the goal belongs to the end of the lesson, and plays by itself.
-      Object.assign(this, { step: last + 1, solves: true });
-      this.draw();
-    } else {
+    // A changed run, such as the solution of the goal, belongs to the end of the lesson.
+    else if (!this.now && (this.solves || moves() > 0)) this.draw();
+    else {
       // A copied address names a run and a time: the step that belongs there.
       const scenario = new URLSearchParams(location.hash.slice(1)).get("scenario");
       const at = Number(new URLSearchParams(location.hash.slice(1)).get("at") ?? 0) * 1000;
@@ -256,6 +254,6 @@ export class Steps {
       element("p", { className: isReached ? "right" : "faint", role: "status", id: "goal" }, isReached ? "✓ Done." : this.tries ? hint : ""),
       element("div", { className: "acts" },
         element("button", { type: "button", className: "act", onclick: tries }, this.tries ? "Start again" : "Try it"),
-        element("a", { className: "act", href: `#lesson=${this.name}&run=lessons/${this.name}.run` }, "Show one way")));
+        element("a", { className: "act", href: `#lesson=${this.name}&run=lessons/${this.name}.run`, onclick: () => (this.solves = true) }, "Show one way")));
   }
 }
