@@ -124,6 +124,7 @@ fn a_file_that_probably_means_something_else_gets_a_warning() {
     let plain = "nodes = 1\nprogram.wasm = 'waits'\n";
     for (keys, flags, text) in [
         ("clock.date = '2026-12-26'", "", "s1.crt becomes valid during 2026-12-26"),
+        ("clock.date = '2036-12-24'", "", "s1.crt expired on 2036-12-23"),
         ("program.args = ['/{key}', '-id={Node}']", "", "program passes {Node} on unchanged"),
         ("program.log.vote = 'for {node}'", "--seeds 0..2", "in no seed `log.vote` matches a line"),
         ("step = [{ at = '1s', do = 'crash', node = 'leader' }]", "--format json", "\"ignored_steps\":[\"step 1 "),

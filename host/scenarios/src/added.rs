@@ -55,6 +55,20 @@ fn paths() -> impl Iterator<Item = (&'static str, &'static str)> {
     tables.into_iter().flat_map(|(table, keys)| keys.iter().map(move |key| (table, *key)))
 }
 
+/// Returns the added keys of the table that has these fields.
+pub(super) fn beside(fields: &[&str]) -> Vec<&'static str> {
+    let of = |wanted: &str| Vec::from_iter(paths().filter(|(table, _)| *table == wanted).map(|(_, key)| key));
+    let has = |field: &str| !IS_BROWSER && fields.contains(&field);
+    match () {
+        () if has("sync_fails") => of("faults"),
+        () if has("survive") && has("node") => of("disk"),
+        () if has("ahead") => of("clock"),
+        () if has("go_test") => [start::KEYS.map(|(key, _)| key).to_vec(), of("client")].concat(),
+        () if has("program") => vec![start::SETUP],
+        () => Vec::new(),
+    }
+}
+
 /// Only programs have added keys, and a browser starts none. So the page leaves out the code for these keys.
 const IS_BROWSER: bool = cfg!(target_family = "wasm");
 
@@ -184,6 +198,21 @@ mod tests {
         assert_eq!(read(&file.to_string(), None).unwrap().added(), scenario.added());
         let json = serde_json::to_string(&scenario).unwrap();
         assert_eq!(serde_json::from_str::<Scenario>(&json).unwrap(), scenario);
+    }
+
+    #[test]
+    fn a_misspelt_key_is_answered_with_the_added_ones_too() {
+        for (line, wanted) in [
+            ("program.strat = '1s'", "did you mean start?"),
+            ("client.heders = {}", "did you mean headers?"),
+            ("faults.kil = {}", "did you mean kill?"),
+            ("disk.nams = 'ext4'", "names"),
+            ("clock.dat = ''", "date"),
+            ("settup.go = '.'", "did you mean setup?"),
+        ] {
+            let mistake = read(&format!("program.go = '.'\n{line}"), None).unwrap_err();
+            assert!(mistake.lines().next().unwrap().contains(wanted), "{mistake}");
+        }
     }
 
     #[test]

@@ -125,7 +125,8 @@ pub(super) fn in_words(message: &str) -> String {
 /// The answer to an unknown key, for the message of the TOML reader that lists all keys.
 fn unknown_key(message: &str) -> Option<String> {
     let (key, known) = message.strip_prefix("unknown field `")?.split_once("`, expected ")?;
-    let known: Vec<&str> = known.split('`').skip(1).step_by(2).collect();
+    let mut known: Vec<&str> = known.split('`').skip(1).step_by(2).collect();
+    known.extend(crate::added::beside(&known));
     Some(format!("unknown key `{key}`; {}", alternatives(key, &known)))
 }
 

@@ -28,11 +28,21 @@ pub(super) fn find(scenario: &Scenario, sources: impl Iterator<Item = PathBuf>) 
                 .map(|word| format!("{key} passes {{{word}}} on unchanged; the number of the machine is {{node}}")),
         );
     }
-    let days = certificates(sources).into_iter().filter_map(|file| Some((valid_from(&file)?, file)));
-    if let Some((day, file)) = days.max().filter(|(day, _)| scenario.starts_before(day)) {
+    let mut spans = Vec::new();
+    for file in certificates(sources) {
+        let name = printable(&file.to_string_lossy()).into_owned();
+        spans.extend(validities(&file).into_iter().map(|days| (days, name.clone())));
+    }
+    let last_start = spans.iter().map(|([from, _], file)| (from, file)).max();
+    if let Some((day, file)) = last_start.filter(|(day, _)| scenario.starts_before(day)) {
         warnings.push(format!(
-            "the certificate {} becomes valid during {day}, after the run starts; if a program uses it, set clock.date to the next day",
-            printable(&file.to_string_lossy())
+            "the certificate {file} becomes valid during {day}, after the run starts; if a program uses it, set clock.date to the next day"
+        ));
+    }
+    let first_end = spans.iter().map(|([_, until], file)| (until, file)).min();
+    if let Some((day, file)) = first_end.filter(|(day, _)| !scenario.starts_before(day)) {
+        warnings.push(format!(
+            "the certificate {file} expired on {day}, before the run starts; if a program uses it, set clock.date to an earlier day"
         ));
     }
     warnings
@@ -61,15 +71,21 @@ fn certificates(sources: impl Iterator<Item = PathBuf>) -> Vec<PathBuf> {
     files
 }
 
-/// Returns the first day on which all certificates in a PEM file are valid.
-fn valid_from(file: &Path) -> Option<String> {
-    fs::metadata(file).ok().filter(|about| about.is_file() && about.len() <= PEM_BYTES_MAX)?;
-    let day = |block: &str| {
-        let der = STANDARD.decode(block.split('-').next()?.split_whitespace().collect::<String>()).ok()?;
-        // The validity is a sequence of two times. Up to 2049 the first one has the tag 0x17, and the text YYMMDDhhmmssZ.
-        let time = der.windows(10).find(|bytes| matches!(bytes, [0x30, 0x1e | 0x20, 0x17, 13, ..]))?;
-        let digits = str::from_utf8(&time[4..]).ok().filter(|text| text.bytes().all(|digit| digit.is_ascii_digit()))?;
-        (digits < "50").then(|| format!("20{}-{}-{}", &digits[..2], &digits[2..4], &digits[4..]))
+/// Returns the first and the last day of each certificate in a PEM file. Days after 2049 count as the last one of that year.
+fn validities(file: &Path) -> Vec<[String; 2]> {
+    let day = |digits: &[u8]| {
+        let digits = str::from_utf8(digits).ok().filter(|text| text.bytes().all(|digit| digit.is_ascii_digit()))?;
+        let century = if digits < "50" { 20 } else { 19 };
+        Some(format!("{century}{}-{}-{}", &digits[..2], &digits[2..4], &digits[4..]))
     };
-    fs::read_to_string(file).ok()?.split("-----BEGIN CERTIFICATE-----").skip(1).filter_map(day).max()
+    let days = |block: &str| {
+        let der = STANDARD.decode(block.split('-').next()?.split_whitespace().collect::<String>()).ok()?;
+        // The validity is a sequence of two times. Up to 2049 each has the tag 0x17, and the text YYMMDDhhmmssZ.
+        let times = der.windows(25).find(|bytes| matches!(bytes, [0x30, 0x1e | 0x20, 0x17, 13, ..]))?;
+        let until = if times[17] == 0x17 { day(&times[19..])? } else { "2049-12-31".into() };
+        Some([day(&times[4..10])?, until])
+    };
+    let is_small = fs::metadata(file).is_ok_and(|about| about.is_file() && about.len() <= PEM_BYTES_MAX);
+    let text = is_small.then(|| fs::read_to_string(file).ok()).flatten().unwrap_or_default();
+    text.split("-----BEGIN CERTIFICATE-----").skip(1).filter_map(days).collect()
 }

@@ -15,11 +15,11 @@ use toml::de::{DeTable, DeValue};
 use toml::{Table, Value};
 
 /// Each key, with its name in [`Program::log`].
-const KEYS: [(&str, &str); 2] = [("start", START), ("restart", RESTART)];
+pub(crate) const KEYS: [(&str, &str); 2] = [("start", START), ("restart", RESTART)];
 const START: &str = "(start)";
 const RESTART: &str = "(restart)";
 const IS_SETUP: &str = "(setup)";
-pub(super) const SETUP: &str = "setup";
+pub(crate) const SETUP: &str = "setup";
 
 /// The path of a wrong key, and the mistake.
 type Wrong = (String, String);
