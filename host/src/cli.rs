@@ -9,6 +9,7 @@
 //! |---|---|
 //! | `watch`, `events`, `state` | print the timeline, the events and the states of nodes of one run |
 //! | `report` | prints the result of one run, as text or as JSON |
+//! | `account`, `kept`, `waiting` | print the account of a failure, save the files that it wrote, and show progress |
 //! | `plan` | links of runs, and warnings about a plan |
 //! | `seeds` | the options and the progress of a search |
 //! | `findings`, `junit` | print the failures and the result of a search |
@@ -18,6 +19,7 @@
 //! | `interrupts` | handles Ctrl-C and other signals |
 //! | `paint`, `patient` | colours, line lengths, and an output that may fail |
 
+mod account;
 mod cache;
 mod cargo;
 mod check;
@@ -30,6 +32,7 @@ mod go;
 mod hunt;
 mod interrupts;
 mod junit;
+mod kept;
 mod lanes;
 mod lesson;
 mod lint;
@@ -49,6 +52,7 @@ pub mod serve;
 mod shrink;
 mod state;
 mod tool_flags;
+mod waiting;
 mod watch;
 
 pub use crate::environment::Environment;
@@ -232,9 +236,15 @@ struct Run {
     #[arg(long, value_name = "FILE", value_hint = ValueHint::FilePath, help_heading = "Files to write")]
     html: Option<PathBuf>,
 
+    /// Write the run as a trace for Perfetto
+    #[arg(long, value_name = "JSON", value_hint = ValueHint::FilePath, help_heading = "Files to write")]
+    perfetto: Option<PathBuf>,
+
     /// Print a link to this run
     #[arg(long, help_heading = "Output")]
     share: bool,
+    #[command(flatten)]
+    questions: account::Questions,
     #[command(flatten)]
     show: Show,
 }
@@ -295,6 +305,11 @@ impl Show {
     /// Whether the command prints events instead of the timeline.
     fn lists_events(&self) -> bool {
         self.events || self.filter.is_given()
+    }
+
+    /// Whether the command prints the account of a failure.
+    fn has_account(&self) -> bool {
+        !self.quiet && !self.lists_events()
     }
 
     /// Whether the command prints the timeline.
@@ -360,6 +375,8 @@ struct Serve {
     /// Port on this machine; 0 selects a free port
     #[arg(long, default_value_t = 8000, value_name = "N", value_parser = port, allow_negative_numbers = true)]
     port: u16,
+    #[command(flatten)]
+    questions: account::Questions,
 }
 
 #[derive(Args, Debug)]
@@ -457,16 +474,16 @@ impl Cli {
     fn execute(self, environment: &Environment, out: &mut dyn Write, err: &mut dyn Write) -> Result<u8, Error> {
         match self.command {
             None => match Self::parse_from(["raftbox", "run"]).command {
-                Some(Command::Run(run)) => run::run(&run, environment, out),
+                Some(Command::Run(run)) => run::run(&run, environment, out, err),
                 _ => unreachable!("`raftbox run` is the command run"),
             },
-            Some(Command::Run(run)) => run::run(&run, environment, out),
+            Some(Command::Run(run)) => run::run(&run, environment, out, err),
             Some(Command::Replay(replay)) => replay::replay(&replay, environment, out),
             Some(Command::Diff(diff)) => replay::diff(&diff, environment, out),
             Some(Command::Hunt(args)) => hunt::hunt(&args, environment, out, err),
             Some(Command::Merge(args)) => merge::run(&args, environment, out, err),
             Some(Command::Conformance(args)) => conformance::run(&args, environment, out),
-            Some(Command::Shrink(args)) => shrink::run(&args, environment, out),
+            Some(Command::Shrink(args)) => shrink::run(&args, environment, out, err),
             Some(Command::Check(args)) => check::run(&args, environment, out),
             Some(Command::Test(args)) => programs::test(&args, environment, out, err),
             Some(Command::Cargo(args)) => cargo::run(&args, environment, out, err),

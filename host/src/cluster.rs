@@ -7,10 +7,14 @@
 //! | `guests`, `crates` | find, build and compile Raft guests |
 //! | `servers`, `source` | the same for programs |
 //! | `pitfalls` | warnings about a cluster file |
+//! | `account`, `inquiry` | run a seed again, to explain its failure |
 
+pub(crate) mod account;
 mod built;
 pub(crate) mod crates;
 pub(crate) mod guests;
+#[cfg(feature = "cli")]
+mod inquiry;
 mod pitfalls;
 mod recipe;
 mod servers;
@@ -22,9 +26,10 @@ pub(crate) use servers::{Packed as PackedServers, Servers};
 
 use crate::environment::Environment;
 use crate::event::trace::Keep;
+use crate::explain::failure::{self, FailureAccount};
 use crate::tools::error::wrong;
 use crate::tools::files;
-use crate::tools::hunt::{DETERMINISM, judge};
+use crate::tools::hunt::{DETERMINISM, cores, judge};
 use crate::tools::shrink::told;
 use crate::{Error, Failure, Outcome, Search, pack, site};
 use std::ops::Range;
@@ -79,6 +84,7 @@ use std::sync::atomic::AtomicBool;
 /// ```no_run
 /// let cluster = raftbox::Cluster::open("cluster.toml")?;
 /// println!("{}", cluster.story(17)?);
+/// println!("{}", cluster.account(17)?.expect("seed 17 fails")); // the server, the faults, and the events between them
 /// cluster.shrink(17, "small.toml")?; // the few faults that the failure needs
 /// cluster.save(17, "17.run")?; // for `raftbox serve 17.run`; `docs/install.md` in the repository installs that command
 /// # Ok::<(), raftbox::Error>(())
@@ -182,13 +188,21 @@ impl Cluster {
         Ok(self.built()?.story(seed)?)
     }
 
+    /// Returns the account of the first violation in a seed, or `None` if there is none. This runs the seed twice.
+    pub fn account(&self, seed: u64) -> Result<Option<FailureAccount>, Error> {
+        let (built, outcome) = (self.built()?, self.run(seed)?);
+        let Some(failure) = failure::first(&outcome.broken) else { return Ok(None) };
+        Ok(built.nodes.account(&built.header(seed), failure)?)
+    }
+
     /// Reduces a failing seed to the few faults and nodes that it needs, and writes these as a file for [`open`](Self::open). Returns
     /// its text, or `None` if the seed violates no property.
     pub fn shrink(&self, seed: u64, file: impl AsRef<Path>) -> Result<Option<String>, Error> {
         let (built, file) = (self.built()?, file.as_ref());
         files::check_new("shrink", file, "# It violates ", "shrunk scenario")?;
         let (header, ends) = (built.header(seed), AtomicBool::new(false));
-        let Some(mut shrunk) = built.nodes.shrink(&header, None, &self.environment, &ends)? else { return Ok(None) };
+        let shrunk = built.nodes.shrink(&header, None, (&self.environment, cores()), &mut |_, _| (), &ends)?;
+        let Some(mut shrunk) = shrunk else { return Ok(None) };
         shrunk.plan.scenario.place_programs(file.parent().unwrap_or(Path::new("")))?;
         let text = told(&shrunk, &format!("Shrunk from {}, seed {seed}.", self.name));
         files::write_new("shrink", file, text.as_bytes()).map(|_| Some(text))
@@ -206,7 +220,7 @@ impl Cluster {
     pub fn page(&self, seed: u64, file: impl AsRef<Path>) -> Result<(), Error> {
         let built = self.built()?;
         let (header, page) = (built.header(seed), site::html::Page::find(file.as_ref(), &self.environment)?);
-        page.write(&built.nodes, (&header, &header.bytes()))
+        page.write(&built.nodes, (&header, &header.bytes()), None)
     }
 
     /// Writes the built nodes and their files into one file. Other machines [`open`](Self::open) it, and need neither Go nor Rust.

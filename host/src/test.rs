@@ -4,8 +4,10 @@
 //! |---|---|
 //! | `build` | builds test programs |
 //! | `runner` | runs, judges and shrinks one of them |
+//! | `go` | runs each Go test alone, and finds the failed ones |
 
 pub(crate) mod build;
+mod go;
 mod runner;
 
 pub(crate) use build::{Binary, Language};
@@ -14,6 +16,7 @@ pub(crate) use runner::{Reduced, Runner, Scheduling};
 use crate::environment::{Environment, quoted, spaced};
 use crate::tools::error::wrong;
 use crate::{Error, Outcome, Search, pack};
+use raftbox_toolchain::go::SCHEDULE;
 use raftbox_toolchain::go::flags::Flags;
 use std::ops::Range;
 use std::path::{Path, PathBuf};
@@ -88,7 +91,7 @@ impl Test {
             Language::Go => {
                 let words = [vec![format!("-C={path}")], self.flags.clone()].concat();
                 let binaries = build::go_packages(&Flags::split(&words).map_err(wrong)?, environment, warnings)?;
-                (binaries, format!("go test {}", quoted(&words[0])), format!(" --schedule 2{flags}"))
+                (binaries, format!("go test {}", quoted(&words[0])), format!(" --schedule {SCHEDULE}{flags}"))
             }
             Language::Rust => {
                 let binaries = build::cargo_tests(&self.path, &self.flags, environment, warnings)?;
@@ -143,7 +146,8 @@ impl Test {
     /// Reduces a failing seed to the few interruptions that it needs, and returns the command that repeats it with these. With
     /// `--shrink`, that command prints the steps around them. Returns `None` if the seed passes.
     pub fn shrink(&self, seed: u64) -> Result<Option<String>, Error> {
-        let reduce = |runner: &Runner| runner.shrink(seed, &AtomicBool::new(false)).transpose();
+        let reduce =
+            |runner: &Runner| runner.shrink(seed, crate::tools::hunt::cores(), &AtomicBool::new(false)).transpose();
         Ok(self.built()?.iter().find_map(reduce).transpose()?.map(|reduced| reduced.command))
     }
 

@@ -1,5 +1,6 @@
 //! Tests of the command `raftbox`, which runs in the process of the test.
 
+mod accounts;
 mod builds;
 mod cli;
 mod clusters;

@@ -72,6 +72,16 @@ fn without_times(report: &str) -> String {
     words.filter(is_kept).collect::<Vec<_>>().join(" ")
 }
 
+/// Removes the accounts from a report. They need a run, and `merge` has only ledgers.
+fn without_accounts(report: &str) -> String {
+    let line = |line: &str| match serde_json::from_str::<serde_json::Map<_, _>>(line) {
+        Ok(mut object) => (object.remove("accounts"), serde_json::Value::from(object).to_string()).1,
+        Err(_) => line.to_owned(),
+    };
+    let parts = report.split("\n\n").filter(|part| !part.starts_with("Account of seed"));
+    without_times(&Vec::from_iter(Vec::from_iter(parts).join("\n\n").lines().map(line)).join("\n"))
+}
+
 #[test]
 fn merged_shards_give_the_report_of_one_machine() {
     for (search, input) in [("hunt", "guests.toml"), ("hunt", "servers.toml"), ("test", "server.wasm")] {
@@ -92,7 +102,7 @@ fn merged_shards_give_the_report_of_one_machine() {
         for flags in ["", " --verbose", " --format json"] {
             let (one, merged) =
                 (whole("a.pack", flags), folder.command(&format!("merge @3.jsonl @1.jsonl @2.jsonl{flags}")));
-            assert_eq!((without_times(&merged.0), merged.1), (without_times(&one.0), one.1), "{input}{flags}");
+            assert_eq!((without_accounts(&merged.0), merged.1), (without_accounts(&one.0), one.1), "{input}{flags}");
         }
         whole("a.pack", " --junit @one.xml");
         folder.command("merge @1.jsonl @2.jsonl @3.jsonl --junit @merged.xml");

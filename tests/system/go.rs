@@ -2,6 +2,7 @@
 
 mod clusters;
 mod linux;
+mod looking;
 mod stores;
 mod tests;
 mod versions;

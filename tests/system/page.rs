@@ -14,6 +14,7 @@ mod explained;
 mod eyes;
 mod found;
 mod guests;
+mod inspector;
 mod lessons;
 mod programs;
 mod read;

@@ -6,6 +6,7 @@
 //! | folder | concept |
 //! |---|---|
 //! | [`state`] | the run, the event and the branch that are shown |
+//! | [`inspector`] | the views that a script adds for failures and programs |
 //! | [`stage`] | the cluster, in the middle |
 //! | [`time`] | what happens now, and the timeline |
 //! | [`panels`] | what is known of the run, beside the cluster |
@@ -20,6 +21,7 @@
 
 mod actions;
 mod browser;
+mod inspector;
 mod menu;
 mod panels;
 mod stage;

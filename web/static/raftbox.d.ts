@@ -1,4 +1,4 @@
-// What the page's module has for lessons and challenges; `web/src/run.rs` has it all. Times are milliseconds.
+// What the page's module has for lessons and challenges, in `web/src/run.rs`. Times are milliseconds.
 
 export default function init(options?: { module_or_path: unknown }): Promise<unknown>;
 export function mount(): void;
@@ -10,3 +10,12 @@ export function moves(): number;
 export function fact(scenario: string, fact: string): boolean | undefined;
 export function violated(scenario: string, property: string): number | undefined;
 export function reached(scenario: string, violates?: string, fact?: string): boolean;
+
+// What it has for the inspector, in `web/src/page/inspector.rs`. Times are microseconds.
+
+export function shownRun(): Uint8Array;
+export function failure(): string[];
+export function logged(): string[];
+export function describe(message: Uint8Array): string | undefined;
+export function seek(event: bigint): void;
+export function place(at: bigint): number;

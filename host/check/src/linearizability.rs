@@ -41,6 +41,15 @@ impl Contradiction {
     }
 }
 
+impl Recorder {
+    /// Explains why the answers so far are not linearizable; `None` if they are.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn contradiction(&self) -> Option<Contradiction> {
+        contradiction(self)
+    }
+}
+
 /// The verdict on a history.
 pub(super) fn verdict(recorder: &Recorder) -> Verdict {
     let history = recorder.history();

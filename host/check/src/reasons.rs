@@ -11,7 +11,8 @@ const LIBRARY: &str = "archive bufio bytes cmp compress container context crypto
 const LOGGERS: [&str; 3] = ["go.uber.org/zap", "github.com/sirupsen/logrus", "github.com/rs/zerolog"];
 
 /// Whether a line begins the report of a crash.
-pub(crate) fn begins_crash(line: &str) -> bool {
+#[must_use]
+pub fn begins_crash(line: &str) -> bool {
     CRASHES.iter().any(|start| line.starts_with(start))
         || line.starts_with("thread '") && line.contains(" panicked at ")
 }

@@ -1,5 +1,7 @@
 //! Datagrams of programs, for people. `host/programs/src/tcp/segment.rs` and `host/programs/src/udp.rs` describe their bytes.
 
+mod content;
+
 use wire::{ACK, END, HEADER, PROBE, PROTOCOL, RESET, SYN, UDP};
 
 /// The numbers in the headers of datagrams.
@@ -23,37 +25,83 @@ pub mod wire {
     pub const PROBE: u8 = 16;
 }
 
-/// Describes a datagram, for example `connect :7000`, `12 bytes` or `ok`. Returns nothing if it is neither TCP nor UDP.
+/// The parts of a datagram that people need.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct Packet<'a> {
+    /// The ports of the sender and of the receiver.
+    pub ports: (u16, u16),
+    /// Its data.
+    pub bytes: &'a [u8],
+    /// The sequence number of TCP. Data that is sent again has the same one.
+    pub sequence: Option<u64>,
+    /// The flags of TCP. UDP has none.
+    flags: Option<u8>,
+}
+
+impl<'a> Packet<'a> {
+    /// Reads a segment of TCP, or a datagram of UDP with data.
+    #[must_use]
+    pub fn read(datagram: &'a [u8]) -> Option<Self> {
+        let (ports, bytes, flags) = match *datagram {
+            [UDP, 0, a, b, c, d, ref data @ .., _, _, _, _] => ([a, b, c, d], data, None),
+            [PROTOCOL, flags, a, b, c, d, ..] => ([a, b, c, d], datagram.get(HEADER..)?, Some(flags)),
+            _ => return None,
+        };
+        let [a, b, c, d] = ports;
+        let sequence = flags.and(datagram[6..].first_chunk()).map(|bytes| u64::from_be_bytes(*bytes));
+        Some(Self { ports: (u16::from_be_bytes([a, b]), u16::from_be_bytes([c, d])), bytes, sequence, flags })
+    }
+
+    fn has(&self, flag: u8) -> bool {
+        self.flags.is_some_and(|flags| flags & flag != 0)
+    }
+
+    /// Whether it only acknowledges data, or asks for that.
+    #[must_use]
+    pub fn is_quiet(&self) -> bool {
+        self.flags.is_some() && self.bytes.is_empty() && !self.has(SYN | END | RESET)
+    }
+
+    /// Describes its data if that is HTTP, RESP or text, for example `PUT /k1 "7"`.
+    #[must_use]
+    pub fn content(&self) -> Option<String> {
+        content::describe(self.bytes)
+    }
+
+    /// Describes it in one line.
+    #[must_use]
+    pub fn words(&self) -> String {
+        let ((from, to), count) = (self.ports, self.bytes.len());
+        let size = match count {
+            _ if self.flags.is_none() => format!("{count} B to UDP :{to}"),
+            _ if self.has(RESET) && self.has(SYN) => return format!("refuse :{from}"),
+            0 if self.has(RESET) => return "reset".into(),
+            _ if self.has(SYN) && self.has(ACK) => return format!("accept :{from}"),
+            _ if self.has(SYN) => return format!("connect :{to}"),
+            0 if self.has(END) => return "end".into(),
+            0 => return if self.has(PROBE) { "probe" } else { "ok" }.into(),
+            1 => "1 byte".into(),
+            _ => format!("{count} bytes"),
+        };
+        let end = match (self.has(RESET), self.has(END)) {
+            (true, _) => ", reset",
+            (false, true) => ", end",
+            _ => "",
+        };
+        let content = self.content().unwrap_or_else(|| format!(":{from}→:{to} {}", content::first_bytes(self.bytes)));
+        format!("{size}{end}: {content}")
+    }
+}
+
+/// Describes a datagram, for example `connect :7000`, `ok` or `61 bytes: GET /k1`. Data that is neither text, HTTP nor RESP has its
+/// ports and its first bytes. Returns nothing if the datagram is neither TCP nor UDP.
 #[must_use]
 pub fn describe(datagram: &[u8]) -> Option<String> {
     match *datagram {
-        [UDP, 1, a, b, ..] => return Some(format!("UDP :{} is closed", u16::from_be_bytes([a, b]))),
-        [UDP, 0, _, _, a, b, ref data @ .., _, _, _, _] => {
-            return Some(format!("{} B to UDP :{}", data.len(), u16::from_be_bytes([a, b])));
-        }
-        _ => {}
+        [UDP, 1, a, b, ..] => Some(format!("UDP :{} is closed", u16::from_be_bytes([a, b]))),
+        _ => Packet::read(datagram).map(|packet| packet.words()),
     }
-    let (header, bytes) = datagram.split_at_checked(HEADER).filter(|(header, _)| header[0] == PROTOCOL)?;
-    let has = |flag| header[1] & flag != 0;
-    let port = |place: usize| u16::from_be_bytes([header[place], header[place + 1]]);
-    Some(match bytes.len() {
-        _ if has(RESET) && has(SYN) => format!("refuse :{}", port(2)),
-        0 if has(RESET) => "reset".into(),
-        _ if has(SYN) && has(ACK) => format!("accept :{}", port(2)),
-        _ if has(SYN) => format!("connect :{}", port(4)),
-        0 if has(END) => "end".into(),
-        0 if has(PROBE) => "probe".into(),
-        0 => "ok".into(),
-        count => {
-            let plural = if count == 1 { "" } else { "s" };
-            let end = match (has(RESET), has(END)) {
-                (true, _) => ", reset",
-                (false, true) => ", end",
-                _ => "",
-            };
-            format!("{count} byte{plural}{end}")
-        }
-    })
 }
 
 #[cfg(test)]
@@ -72,14 +120,14 @@ mod tests {
         assert_eq!(described(SYN, b""), "connect :7000");
         assert_eq!(described(SYN | ACK, b""), "accept :40000");
         assert_eq!(described(SYN | RESET, b""), "refuse :40000");
-        assert_eq!(described(ACK, b"x"), "1 byte");
-        assert_eq!(described(ACK | END, b"xy"), "2 bytes, end");
-        assert_eq!(described(ACK | RESET, b"xy"), "2 bytes, reset");
+        assert_eq!(described(ACK, b"x"), "1 byte: \"x\"");
+        assert_eq!(described(ACK | END, b"xy"), "2 bytes, end: \"xy\"");
+        assert_eq!(described(ACK | RESET, b"\0\xff"), "2 bytes, reset: :40000→:7000 00 ff");
         assert_eq!(described(ACK | END, b""), "end");
         assert_eq!(described(RESET, b""), "reset");
         assert_eq!(described(ACK, b""), "ok");
         assert_eq!(described(ACK | PROBE, b""), "probe");
-        assert_eq!(describe(&[UDP, 0, 0, 1, 0, 53, b'x', 0, 0, 0, 0]).unwrap(), "1 B to UDP :53");
+        assert_eq!(describe(&[UDP, 0, 0, 1, 0, 53, b'x', 0, 0, 0, 0]).unwrap(), "1 B to UDP :53: \"x\"");
         assert_eq!(describe(b"GET / HTTP/1.1"), None);
     }
 }

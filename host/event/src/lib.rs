@@ -25,6 +25,7 @@ pub mod crash_point;
 pub mod datagram;
 mod disk_fault;
 pub mod draw;
+mod file_name;
 #[doc(hidden)]
 pub mod sorted;
 mod sync_scope;
@@ -35,6 +36,7 @@ pub mod units;
 pub use added::AddedCause;
 pub use codec::{Decoder, Encoder};
 pub use disk_fault::{Decision, DiskFault};
+pub use file_name::FileName;
 use raftbox_abi::boundary::SECTOR;
 use std::fmt;
 pub use sync_scope::SyncScope;

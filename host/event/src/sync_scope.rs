@@ -32,6 +32,12 @@ impl SyncScope {
         self.0
     }
 
+    /// Returns its file, which is that of the names for a folder.
+    #[must_use]
+    pub fn file(self) -> u32 {
+        self.0 & !(ALONE | POSIX)
+    }
+
     /// Whether the sync leaves out names that ext4 might have covered.
     #[must_use]
     pub fn is_posix(self) -> bool {
@@ -45,14 +51,14 @@ impl SyncScope {
     pub fn settles(self, file: u32, truncates: bool, succeeds: bool) -> bool {
         match file {
             NAMES_FILE => succeeds && self.0 & ALONE == 0,
-            _ => file == self.0 & !(ALONE | POSIX) && (succeeds || !truncates),
+            _ => file == self.file() && (succeeds || !truncates),
         }
     }
 }
 
 impl fmt::Display for SyncScope {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        match (self.0 & !(ALONE | POSIX), self.0 & ALONE == 0) {
+        match (self.file(), self.0 & ALONE == 0) {
             (NAMES_FILE, true) => f.write_str("all names"),
             (NAMES_FILE, false) => f.write_str("a file or folder without changes"),
             (file, true) => write!(f, "file {file} and all names"),

@@ -3,14 +3,16 @@
 //! The page shows such a run, but its first module leaves out what judges and tells it, since few readers need that. The second module
 //! makes the account as a text, a line for each item, with tabs between the fields.
 
+use crate::evidence::Evidence;
 use crate::signs::Tone;
 use crate::timeline::{Entry, Timeline};
 use raftbox_check::history::{Operation, REGISTER, shown};
 use raftbox_check::programs::{ELECTION_SAFETY, HISTORY, LIVENESS, LOG_RULES, PROGRAMS};
 use raftbox_check::{Contradiction, LINEARIZABILITY, Verdict};
-use raftbox_event::{ClientId, Event, Micros, printable};
+use raftbox_event::{ClientId, Event, Micros, NodeId, printable};
 use raftbox_observe::Observed;
 use raftbox_scenario::plan::Plan;
+use std::collections::BTreeMap;
 use std::fmt::Display;
 
 /// An account of a run of programs.
@@ -72,6 +74,17 @@ impl Account {
             account.contradiction = judged.contradiction;
         }
         account
+    }
+
+    /// Adds the server that answered it to the text of each operation.
+    #[must_use]
+    pub fn with_servers(mut self, evidence: &Evidence) -> Self {
+        let servers: BTreeMap<u64, NodeId> =
+            evidence.servers().filter_map(|(began, server)| Some((began, server?))).collect();
+        for Printed { asked, words, .. } in &mut self.history {
+            words.extend(servers.get(asked).map(|server| format!(" at S{server}")));
+        }
+        self
     }
 
     /// Writes the account as a text.

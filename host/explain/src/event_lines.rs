@@ -32,11 +32,11 @@ pub use super::phrases::{clock, level, log_line, milliseconds, names, operation,
 pub use super::refusals::refusal;
 pub use super::signs::Tone;
 
-use super::phrases::{attempt, members, request};
+use super::phrases::{attempt, is_about_file, members, request};
 use super::signs::sign;
 use raftbox_abi::note::Body;
 use raftbox_event::{
-    Cause, DATAGRAM, Decision, Effect, Endpoint, Event, MessageName, Micros, NodeId, Survivor, one_line,
+    Cause, DATAGRAM, Decision, Effect, Endpoint, Event, FileName, MessageName, Micros, NodeId, Survivor, one_line,
 };
 use raftbox_observe::Observed;
 use std::collections::BTreeMap;
@@ -147,12 +147,14 @@ pub struct Text<D> {
     describe: D,
     /// The messages in flight, with their descriptions.
     in_flight: BTreeMap<MessageName, String>,
+    /// The last path of each file of each program.
+    paths: BTreeMap<(NodeId, u32), String>,
 }
 
 impl<D: FnMut(&[u8]) -> Option<String>> Text<D> {
     /// At the start of a run. `describe` describes a message between nodes in one line.
     pub fn new(describe: D) -> Self {
-        Self { describe, in_flight: BTreeMap::new() }
+        Self { describe, in_flight: BTreeMap::new(), paths: BTreeMap::new() }
     }
 
     /// The line of the next event.
@@ -161,6 +163,10 @@ impl<D: FnMut(&[u8]) -> Option<String>> Text<D> {
         let detail = match observed.event {
             Event::Cause(cause) => self.cause(cause),
             Event::Effect(effect) => self.effect(effect, observed),
+        };
+        let detail = match observed.event.node().filter(|_| is_about_file(observed.event) && !self.paths.is_empty()) {
+            Some(node) => FileName::put_in(&detail, &|file| self.paths.get(&(node, file)).map(String::as_str)),
+            None => detail,
         };
         let (who, detail) = (who(observed.event), printable(&detail).into_owned());
         Line { at: observed.at, who, mark, what, detail, tone }
@@ -234,6 +240,12 @@ impl<D: FnMut(&[u8]) -> Option<String>> Text<D> {
             Effect::Write { file, offset, len, .. } => format!("{len} bytes at {offset} of file {file}"),
             Effect::Truncate { file, len, .. } => format!("file {file} to {len} bytes"),
             Effect::Sync { sync, .. } => format!("sync {sync}"),
+            _ if let Some((node, name)) = FileName::of(effect) => {
+                if let FileName::Found { file, path, .. } | FileName::Given { file, path, .. } = name {
+                    self.paths.insert((node, file), path.to_owned());
+                }
+                format!("it {}", name.words())
+            }
             Effect::Note { node, kind, body } => match observed.note {
                 Some(decoded) => note(node, &decoded.body),
                 None => format!("kind {kind:#x}, {} bytes", body.len()),

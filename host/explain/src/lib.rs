@@ -4,6 +4,9 @@
 //! |---|---|
 //! | [`account`] | all that the page needs to know of a run of programs, as a text |
 //! | [`event_lines`] | one line for each event |
+//! | [`evidence`] | the faults, operations, messages and output of a run, with the links between them |
+//! | [`failure`] | the short account of a failure, from the evidence |
+//! | [`perfetto`] | a run as a trace for Perfetto |
 //! | [`timeline`] | the story: one sentence for each important event |
 //! | [`view`] | the state after any event, its sentence, its reason, and the film |
 //! | `turning` | the turning points of a run, which the story and the film tell |
@@ -14,6 +17,9 @@
 
 pub mod account;
 pub mod event_lines;
+pub mod evidence;
+pub mod failure;
+pub mod perfetto;
 mod phrases;
 mod refusals;
 mod signs;

@@ -5,8 +5,17 @@
 use raftbox_abi::client::{Attempt, Operation, Outcome, Reason, Reply, Request};
 use raftbox_abi::note::{ReadMode, Role};
 use raftbox_event::units::Span;
-use raftbox_event::{Endpoint, Micros, NodeId, one_line};
+use raftbox_event::{Cause, Effect, Endpoint, Event, Micros, NodeId, one_line};
 pub use raftbox_event::{names, printable};
+
+/// Whether the description of an event can have the number of a file.
+pub(super) fn is_about_file(event: &Event<'_>) -> bool {
+    matches!(
+        event,
+        Event::Effect(Effect::Write { .. } | Effect::Truncate { .. } | Effect::SyncFile { .. })
+            | Event::Cause(Cause::Disk { .. })
+    )
+}
 
 /// The name of a log level.
 #[must_use]

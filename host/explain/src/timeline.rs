@@ -141,6 +141,10 @@ impl Timeline {
             let text = format!("the fault window ends: {healed} is healed; clients finish their operations");
             self.story.tell('·', Tone::Plain, text);
         }
+        // The files must know a fault's sync when it is told, and a restart comes before the first line of its program.
+        if cause.is_none() {
+            self.faults.follow_files(observed, &mut self.story);
+        }
         self.log_lines.observe(observed.event, &mut self.story);
         self.programs.observe(observed.event, &mut self.story);
         let turn = turning::of(observed, |node| self.nodes.get(node));
@@ -150,6 +154,9 @@ impl Timeline {
             self.faults.turn(*node, point, &self.nodes, &mut self.story);
         }
         self.faults.observe(observed, &self.nodes, &mut self.story);
+        if cause.is_some() {
+            self.faults.follow_files(observed, &mut self.story);
+        }
         self.disks.observe(observed, &mut self.story);
         self.clients.observe(observed, &mut self.story);
         self.nodes.observe(observed);

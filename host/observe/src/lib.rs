@@ -3,6 +3,7 @@
 //! Everything here is a fold over events: it never asks the world. So it works for a run under way and for a recorded one.
 
 pub mod builds;
+pub mod files;
 pub mod links;
 pub mod logs;
 pub mod nodes;

@@ -4,9 +4,11 @@
 //! the story, the page and the checkers all use this fold. It sees only events: the world has the
 //! real content of the disks, and `tests/sim/disks.rs` compares the two.
 
+use raftbox_abi::boundary::SECTOR;
 use raftbox_event::sorted::Map;
 use raftbox_event::{Cause, Decision, DiskFault, Effect, Event, Survivor, SyncScope, place_of, sectors_of};
 use std::collections::VecDeque;
+use std::ops::Range;
 
 /// A write or a truncate that is in doubt.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -187,6 +189,11 @@ impl Unsynced {
             Cause::Disk { fault: DiskFault::Lies { lies }, .. } => self.lies = lies,
             _ => {}
         }
+    }
+
+    /// Whether the machine has power.
+    pub(crate) fn is_up(&self) -> bool {
+        self.run.up
     }
 
     /// The number of the node's boots so far.
@@ -392,6 +399,33 @@ impl Unsynced {
     pub fn loses_confirmed(&self, survivors: &[Survivor]) -> bool {
         let confirmed = usize::try_from(self.confirmed.saturating_sub(self.settled)).unwrap_or(usize::MAX);
         self.each(survivors).take(confirmed).any(|fate| fate.saved == 0)
+    }
+
+    /// The file and the number of bytes of each operation in doubt.
+    pub(crate) fn in_doubt(&self) -> impl Iterator<Item = (u32, u64)> {
+        self.operations.iter().map(|operation| (operation.file, operation.bytes))
+    }
+
+    /// The scope of the oldest pending sync of a program.
+    pub(crate) fn syncing(&self) -> Option<SyncScope> {
+        self.pending.front()?.file.map(SyncScope::of)
+    }
+
+    /// The bytes of each file that a crash loses, if these survive it.
+    pub(crate) fn lost(&self, survivors: &[Survivor]) -> Vec<(u32, Range<u64>)> {
+        let mut lost = Vec::new();
+        for (number, write) in (0..).zip(&self.operations).filter(|(_, operation)| !operation.truncates) {
+            let (mut from, base) = (write.end - write.bytes, (write.end - write.bytes) / SECTOR);
+            let first = survivors.partition_point(|survivor| survivor.operation < number);
+            for survivor in survivors[first..].iter().take_while(|survivor| survivor.operation == number) {
+                let place = |sector: u32| (base + u64::from(sector)).saturating_mul(SECTOR).min(write.end);
+                lost.push((write.file, from..place(survivor.sector)));
+                from = place(survivor.sector.saturating_add(survivor.count));
+            }
+            lost.push((write.file, from..write.end));
+        }
+        lost.retain(|(_, bytes)| !bytes.is_empty());
+        lost
     }
 
     /// The fate of these writes after a crash, as a clause.

@@ -7,6 +7,7 @@
 //! | `system` | arguments, environment, time, random numbers |
 //! | `linux` | what Linux has and WASI lacks |
 //! | `points` | interruptions of goroutines and tasks |
+//! | `steady` | a clock and random numbers that a logger does not disturb |
 //! | `waiting` | waiting for clocks, files and connections |
 //! | `poller` | the same for Go, with many connections |
 //! | `sockets` | TCP and UDP |
@@ -19,6 +20,7 @@ mod points;
 mod poller;
 pub(crate) mod rust;
 mod sockets;
+pub(crate) mod steady;
 mod system;
 mod waiting;
 
@@ -164,6 +166,7 @@ pub(crate) fn define(linker: &mut Linker<Process>, in_cluster: bool) -> wasmtime
     define_waiting(linker, in_cluster)?;
     linux::define(linker)?;
     points::define(linker)?;
+    steady::define(linker)?;
     poller::define(linker)?;
     sockets::define_udp(linker)?;
     define_for_go(linker)

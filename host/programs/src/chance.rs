@@ -25,6 +25,12 @@ pub(crate) enum Purpose {
     Member = 8,
     /// The interruptions of goroutines.
     Interrupt = 9,
+    /// The numbers of Go's `math/rand`.
+    User = 10,
+    /// The choices of Go's `select`.
+    Select = 11,
+    /// The numbers of Go's maps.
+    Maps = 12,
 }
 
 /// A stream of random numbers.

@@ -178,7 +178,11 @@ impl Client<'_> {
             let until = workers.iter().map(|worker| worker.until).fold(end, u64::min);
             self.process.suspend(until)?;
             EndOfTurn::default().await;
+            let seed = self.process.seed();
             self.process.resume(until)?;
+            if self.process.seed() != seed {
+                self.workload.reseed(self.process.seed());
+            }
         }
     }
 

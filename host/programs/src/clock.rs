@@ -5,7 +5,9 @@ use crate::chance::{Chance, Purpose};
 /// The time at which every run starts: 2026-01-01, 00:00 UTC, in nanoseconds.
 pub(crate) const START: u64 = 1_767_225_600_000_000_000;
 /// The number of the clock that tells the date. The other clocks only measure time.
-const WALL: u32 = 0;
+pub(crate) const WALL: u32 = 0;
+/// The nanoseconds by which [reads](Clock::read) can be ahead of the clock.
+const READS: u64 = 256;
 /// The parts of a drift.
 const MILLION: i128 = 1_000_000;
 
@@ -59,6 +61,10 @@ pub(crate) struct Clock {
     /// The number of looks at the clock.
     pub(crate) looks: u64,
     pub(crate) skew: Skew,
+    /// Whether the program has reads that do not move the clock. Each look then passes all of them.
+    pub(crate) has_reads: bool,
+    /// The time of the last read.
+    read: u64,
     steps: Chance,
     sleeps: Chance,
 }
@@ -67,13 +73,30 @@ impl Clock {
     /// Creates the clock of a program that starts now.
     pub(crate) fn new(now: u64, skew: Skew, seed: u64) -> Self {
         let [steps, sleeps] = [Purpose::Clock, Purpose::Sleep].map(|purpose| Chance::new(seed, purpose));
-        Self { now, looks: 0, skew, steps, sleeps }
+        Self { now, looks: 0, skew, has_reads: false, read: 0, steps, sleeps }
+    }
+
+    /// Draws the remaining steps with another seed.
+    pub(crate) fn reseed(&mut self, seed: u64) {
+        let Self { steps, sleeps, .. } = Self::new(self.now, self.skew, seed);
+        (self.steps, self.sleeps) = (steps, sleeps);
+    }
+
+    /// Reads the clock, and does not move it. Each read shows a nanosecond more than the one before, unless it `is_free`. Returns
+    /// `None` if the program must look at the clock first, because it waits in a loop.
+    pub(crate) fn read(&mut self, is_free: bool) -> Option<u64> {
+        let next = self.now.max(self.read + u64::from(!is_free));
+        if !is_free {
+            self.read = Some(next).filter(|next| *next < self.now + READS)?;
+        }
+        Some(next)
     }
 
     /// Looks at the clock, which moves it by less than `step`.
     pub(crate) fn look(&mut self, step: u64) -> u64 {
         self.looks += 1;
-        self.now += self.steps.below(step);
+        let least = if self.has_reads { READS } else { 0 };
+        self.now += least + self.steps.below(step.saturating_sub(least));
         self.now
     }
 
@@ -111,6 +134,19 @@ mod tests {
         clock.skew.set(clock.now, 5_000, 0);
         clock.now += 1_000_000;
         assert_eq!(shown(&clock), [start + 2_500_000; 2]);
+    }
+
+    #[test]
+    fn reads_increase_and_change_no_later_look() {
+        let after = |reads: u64| {
+            let mut clock = Clock { has_reads: true, ..Clock::new(START, Skew::default(), 1) };
+            let all: Vec<_> = (0..reads).flat_map(|_| [clock.read(false), clock.read(true)]).collect();
+            (all, clock.look(2_000), clock.read(false))
+        };
+        let (none, all, more) = (after(0), after(READS), after(READS + 1));
+        assert_eq!(all.0[..4], [START, START, START + 1, START + 1].map(Some));
+        assert!((none.1, none.2) == (all.1, all.2) && all.2 > *all.0.last().unwrap());
+        assert_eq!(more.0.iter().filter(|read| read.is_none()).count(), 1, "a loop must let time pass");
     }
 
     #[test]

@@ -1,6 +1,6 @@
 //! The corrections of the machine. A run that an earlier one saved can differ from its replay.
 
-use raftbox_event::{Cause, Effect, Event, SERVERS_MAX};
+use raftbox_event::{Cause, Effect, Event, NAMES_FILE, SERVERS_MAX};
 
 /// The version of the machine, which saved runs have. Release 0.1.2 has version 0.
 pub const MACHINE: u32 = 1;
@@ -8,7 +8,7 @@ pub const MACHINE: u32 = 1;
 /// The first version with a correction, its text, and whether it can change a run from an event on.
 type Correction = (u32, &'static str, fn(&Event<'_>) -> bool);
 
-const CORRECTIONS: [Correction; 5] = [
+const CORRECTIONS: [Correction; 7] = [
     (1, "a sync of a file no longer makes all names durable", |event| {
         matches!(event, Event::Effect(Effect::SyncFile { .. }))
     }),
@@ -18,6 +18,12 @@ const CORRECTIONS: [Correction; 5] = [
     (1, "a crash loses the unsynced data of removed files", |event| matches!(event, Event::Cause(Cause::Crash { .. }))),
     (1, "keepalive is off unless a program turns it on", |event| {
         matches!(event, Event::Effect(Effect::Connection { .. }))
+    }),
+    (1, "the paths of files are events", |event| {
+        matches!(event, Event::Effect(Effect::Write { file: NAMES_FILE, .. }))
+    }),
+    (1, "a Rust program reads the date without moving its clock", |event| {
+        matches!(event, Event::Effect(Effect::WakeAt { .. }))
     }),
     (1, "the built-in client sends other requests", |event| event.node().is_some_and(|node| node > SERVERS_MAX)),
 ];

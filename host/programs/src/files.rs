@@ -6,12 +6,15 @@
 
 mod descriptors;
 mod disk;
+mod kept;
 mod load;
 mod lookup;
 mod names;
 
 pub(crate) use descriptors::{Descriptor, Descriptors, Open};
 pub use disk::{Disk, Recording};
+pub(crate) use kept::Kept;
+pub use kept::WrittenFile;
 pub(crate) use lookup::{End, Last};
 pub(crate) use names::{Journal, Rename};
 

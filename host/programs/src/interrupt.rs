@@ -6,8 +6,10 @@
 //! | file | contents |
 //! |---|---|
 //! | `strategy` | the ways to choose interruptions |
+//! | `sites` | call sites by their place in the source |
 //! | `story` | the steps around each interruption |
 
+mod sites;
 mod story;
 mod strategy;
 
@@ -16,6 +18,7 @@ pub use strategy::{Choice, PointId, Strategy};
 
 use crate::chance::{Chance, Purpose};
 use raftbox_event::covered::Covered;
+use sites::Sites;
 use std::collections::{BTreeMap, BTreeSet};
 use story::Story;
 
@@ -23,11 +26,6 @@ use story::Story;
 const GROUPS: u64 = 4;
 /// The number of points, of all goroutines, for which one keeps a low priority. Longer starvation makes correct tests time out.
 const DEMOTION: u64 = 500;
-/// The packages of Go whose own locks and channels are no points: they would only dilute the search.
-const QUIET: [&str; 16] = [
-    "crypto", "encoding", "fmt", "internal", "log", "math", "os", "reflect", "regexp", "runtime", "strings", "sync",
-    "syscall", "testing", "time", "unique",
-];
 /// The packages whose points have the line of their caller in a story.
 const HELPERS: [&str; 2] = ["context", "io"];
 
@@ -104,7 +102,8 @@ pub(crate) struct Interrupter {
     /// The interrupted goroutines.
     held: BTreeSet<u64>,
     /// Whether each known call site is ignored.
-    sites: BTreeMap<u64, bool>,
+    ignored: BTreeMap<u64, bool>,
+    pub(crate) sites: Sites,
     /// The goroutine and the call site of the last use of each object.
     objects: BTreeMap<u64, (u64, u64)>,
     /// The number of visits of each call site, or pair of them.
@@ -131,7 +130,8 @@ impl Interrupter {
             points: 0,
             tasks: BTreeMap::new(),
             held: BTreeSet::new(),
-            sites: BTreeMap::new(),
+            ignored: BTreeMap::new(),
+            sites: Sites::default(),
             objects: BTreeMap::new(),
             visits: BTreeMap::new(),
             described: None,
@@ -152,7 +152,7 @@ impl Interrupter {
 
     /// A goroutine has reached a point.
     pub(crate) fn reach(&mut self, point: Point<'_>) -> Decision {
-        let place = match (self.sites.get(&point.site), self.described.take()) {
+        let place = match (self.ignored.get(&point.site), self.described.take()) {
             (Some(true), _) => return Decision::Ignore,
             (_, Some((.., place))) => place,
             (Some(false), None) if !self.tells() => String::new(),
@@ -167,9 +167,10 @@ impl Interrupter {
     /// Takes a call on the stack of a goroutine, the innermost first. Returns whether its caller is wanted too.
     pub(crate) fn frame(&mut self, function: &str, file: &str, line: u32) -> bool {
         let Some((site, is_context, place)) = &mut self.described else { return false };
-        let package = function.split(['.', '/']).next().unwrap_or_default();
-        let is_quiet = QUIET.contains(&package);
-        let is_ignored = *self.sites.entry(*site).or_insert(is_quiet || package == "context" && !*is_context);
+        let (package, is_quiet) = (sites::package(function), sites::is_quiet(function));
+        let is_named_quiet = self.sites.is_quiet(*site);
+        let is_ignored =
+            *self.ignored.entry(*site).or_insert(is_named_quiet || is_quiet || package == "context" && !*is_context);
         if !is_quiet && self.story.is_some() {
             *place = format!("{}:{line}", file.rsplit('/').next().unwrap_or(file));
         }
@@ -184,8 +185,9 @@ impl Interrupter {
         (state.points, self.points) = (state.points + 1, self.points + 1);
         let id = (task, state.points);
         let before = (object != 0).then(|| self.objects.insert(object, (task, site))).flatten();
-        let interrupts =
-            point.is_contended && (self.wanted.contains(&id) || self.draw(&point, before.map(|(_, site)| site)));
+        let (keyed, last) =
+            (Point { site: self.sites.key(site), ..point }, before.map(|(_, site)| self.sites.key(site)));
+        let interrupts = point.is_contended && (self.wanted.contains(&id) || self.draw(&keyed, last));
         let covered = &mut self.report.covered;
         covered.extend(before.filter(|(other, _)| *other != task).map(|(_, first)| Covered::Order(first, site)));
         covered.extend(point.is_contended.then_some(Covered::Reached(site)));
@@ -226,6 +228,19 @@ impl Interrupter {
             }
             Strategy::Pairs => before.is_some_and(|before| self.chance.below(visit((before, point.site)) + 3) < 2),
         }
+    }
+
+    /// Returns the next object with a point after this one, or 0. A new object can get the address of one that is not alive.
+    pub(crate) fn next_object(&mut self, object: u64, is_alive: bool) -> u64 {
+        if !is_alive {
+            self.objects.remove(&object);
+        }
+        self.objects.range(object.saturating_add(1)..).next().map_or(0, |(next, _)| *next)
+    }
+
+    /// Makes the remaining choices with another seed.
+    pub(crate) fn reseed(&mut self, seed: u64) {
+        self.chance = Chance::new(seed, Purpose::Interrupt);
     }
 
     /// An interrupted goroutine continues.

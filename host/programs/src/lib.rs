@@ -50,7 +50,7 @@ mod udp;
 pub mod v0_1_1;
 mod work;
 
-pub use files::{Disk, Recording};
+pub use files::{Disk, Recording, WrittenFile};
 pub use program::{Compiler, Program};
 pub use schedule::{Order, Schedule};
 
@@ -62,6 +62,7 @@ use serde::{Deserialize, Serialize};
 use std::fmt;
 use std::path::PathBuf;
 use std::sync::atomic::AtomicBool;
+use std::sync::mpsc::Sender;
 
 /// The reason why a program has no result.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -114,6 +115,12 @@ pub struct Settings {
     /// Ends the program at its next call of the host when this is true. The run then has no meaningful result.
     #[serde(skip)]
     pub ends: Option<&'static AtomicBool>,
+    /// Gets the output of a program without a cluster, while it runs.
+    #[serde(skip)]
+    pub listener: Option<Sender<Vec<u8>>>,
+    /// Whether the result has the files that the program wrote. The number is the room for those that it removed, in bytes.
+    #[serde(skip)]
+    pub keeps_files: Option<usize>,
 }
 
 /// Runs that release 0.1.1 saved do not say that they are old.
@@ -164,6 +171,8 @@ impl Settings {
             interrupt: interrupt::Plan::default(),
             hashes: false,
             ends: None,
+            listener: None,
+            keeps_files: None,
         }
     }
 
@@ -252,13 +261,16 @@ pub struct Outcome {
     pub memory_bytes: u64,
     /// Its interruptions.
     pub interruptions: interrupt::Report,
+    /// The files that it wrote, if the settings ask for them.
+    pub files: Vec<WrittenFile>,
 }
 
 impl Outcome {
     /// Creates a result without memory and interruptions.
     #[must_use]
     pub fn new(ending: Ending, output: Vec<u8>, time: u64, looks: u64) -> Self {
-        Self { ending, output, time, looks, memory: 0, memory_bytes: 0, interruptions: interrupt::Report::default() }
+        let (interruptions, files) = Default::default();
+        Self { ending, output, time, looks, memory: 0, memory_bytes: 0, interruptions, files }
     }
 
     /// Returns a hash of the ending, the time and the output.

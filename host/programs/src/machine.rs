@@ -67,6 +67,10 @@ pub(crate) trait Machine: Send {
 
     /// Returns the sockets of the machine.
     fn network(&mut self) -> &mut dyn Network;
+    /// Returns the seed for the remaining choices, if it has changed since the last call.
+    fn take_seed(&mut self) -> Option<u64> {
+        None
+    }
     /// Returns the signal that has arrived since the last call.
     fn take_signal(&mut self) -> Option<u8> {
         None

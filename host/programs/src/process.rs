@@ -2,9 +2,9 @@
 
 use crate::calls::Poller;
 use crate::chance::{Chance, Purpose};
-use crate::clock::{Clock, START, Skew};
+use crate::clock::{Clock, START, Skew, WALL};
 use crate::errno::{Answer, Errno, Stop};
-use crate::files::{Descriptor, Descriptors, Files, NodeId, Place, Rename};
+use crate::files::{Descriptor, Descriptors, Files, Kept, NodeId, Place, Rename};
 use crate::interrupt::Interrupter;
 use crate::machine::Machine;
 use crate::machine::SIGTERM;
@@ -15,6 +15,7 @@ use crate::work::Work;
 use crate::{Ending, Settings};
 use std::collections::BTreeSet;
 use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::mpsc::Sender;
 
 /// The time by which `sched_yield` moves the clock, in nanoseconds. A program that waits in a loop needs few rounds then.
 const YIELD: u64 = 20_000;
@@ -35,8 +36,13 @@ pub(crate) struct Process {
     pub(crate) memory: Option<wasmtime::Memory>,
     pub(crate) clock: Clock,
     schedule: Schedule,
+    seed: u64,
     random: Chance,
     order: Chance,
+    /// The numbers of `math/rand` and of `select`.
+    streams: [Chance; 2],
+    /// Whether reads of the date do not move the clock. Loggers in Rust read it, and timers do not.
+    pub(crate) has_free_date: bool,
     pub(crate) interrupter: Interrupter,
     /// Whether the next look at the clock is due to an interruption, and so takes no time.
     pub(crate) is_switching: bool,
@@ -48,6 +54,10 @@ pub(crate) struct Process {
     /// The environment as `NAME=VALUE`, each with a final 0.
     pub(crate) environment: Vec<Vec<u8>>,
     pub(crate) output: Vec<u8>,
+    /// Gets the output while the program runs.
+    listener: Option<Sender<Vec<u8>>>,
+    /// The files that the program has written, if they are wanted.
+    pub(crate) kept: Option<Kept>,
     /// The unsupported calls that were reported.
     pub(crate) unsupported: BTreeSet<&'static str>,
     pub(crate) ending: Option<Ending>,
@@ -78,6 +88,9 @@ impl Process {
             memory: None,
             clock: Clock::new(START, Skew::default(), seed),
             schedule,
+            seed,
+            streams: Self::streams(seed),
+            has_free_date: false,
             random: Chance::new(seed, Purpose::Program),
             order: Chance::new(seed, Purpose::Order),
             interrupter: Interrupter::new(&settings.interrupt, schedule.interrupt, seed),
@@ -87,6 +100,8 @@ impl Process {
             args: settings.args.iter().map(|arg| terminated(arg)).collect(),
             environment: environment.collect(),
             output: Vec::new(),
+            listener: settings.listener.clone(),
+            kept: settings.keeps_files.map(Kept::new),
             unsupported: BTreeSet::new(),
             ending: None,
             create_mode: None,
@@ -100,6 +115,31 @@ impl Process {
             loopback: Stack::new(LOCALHOST, 1),
             on_sigterm: OnSigterm::Exit,
         })
+    }
+
+    fn streams(seed: u64) -> [Chance; 2] {
+        [Purpose::User, Purpose::Select].map(|purpose| Chance::new(seed, purpose))
+    }
+
+    /// Returns the seed of its choices.
+    pub(crate) fn seed(&self) -> u64 {
+        self.seed
+    }
+
+    /// Makes the remaining choices with another seed.
+    fn reseed(&mut self, seed: u64) {
+        [self.random, self.order] = [Purpose::Program, Purpose::Order].map(|purpose| Chance::new(seed, purpose));
+        (self.seed, self.streams) = (seed, Self::streams(seed));
+        self.clock.reseed(seed);
+        self.interrupter.reseed(seed);
+    }
+
+    /// Returns the next number of a stream of Go. Each stream after the first two has a single number.
+    pub(crate) fn draw(&mut self, stream: u64) -> u64 {
+        match usize::try_from(stream).ok().and_then(|place| self.streams.get_mut(place)) {
+            Some(chance) => chance.number(),
+            None => Chance::keyed(self.seed, Purpose::Maps, [stream, 0, 0]).number(),
+        }
     }
 
     /// Returns the sockets of the machine, and its clock.
@@ -117,6 +157,9 @@ impl Process {
 
     /// Looks at a clock, which moves it.
     pub(crate) fn look(&mut self, clock: u32) -> u64 {
+        if let Some(now) = (self.has_free_date && clock == WALL).then(|| self.clock.read(false)).flatten() {
+            return self.clock.skew.shown(clock, now);
+        }
         let now =
             if std::mem::take(&mut self.is_switching) { self.clock.now } else { self.clock.look(self.schedule.look) };
         self.clock.skew.shown(clock, now)
@@ -155,6 +198,7 @@ impl Process {
             Some(machine) => machine.write(&mut self.files, node, at, bytes, &mut self.clock)?,
             None => bytes.len(),
         };
+        self.kept.iter_mut().for_each(|kept| kept.written(node));
         self.files.write(node, at, &bytes[..count], self.date()).map(|()| count)
     }
 
@@ -163,6 +207,7 @@ impl Process {
         if let Some(machine) = &mut self.machine {
             machine.resize(&mut self.files, node, len)?;
         }
+        self.kept.iter_mut().for_each(|kept| kept.written(node));
         self.files.resize(node, len, self.date())
     }
 
@@ -223,6 +268,7 @@ impl Process {
 
     /// Removes a name. `is_folder` says whether it must be the name of a folder.
     pub(crate) fn remove(&mut self, place: &Place, is_folder: bool) -> Answer {
+        self.kept.iter_mut().for_each(|kept| kept.remove(&mut self.files, place));
         self.files.remove(place, is_folder, self.date())?;
         let path = self.files.path_of(place);
         self.renamed(|| Rename::Remove(path, is_folder))
@@ -260,7 +306,9 @@ impl Process {
             self.clock.sleep(until, self.schedule.oversleep);
         }
         self.clock.now = self.clock.now.max(now);
-        match machine.take_signal() {
+        let (seed, signal) = (machine.take_seed(), machine.take_signal());
+        seed.into_iter().for_each(|seed| self.reseed(seed));
+        match signal {
             None => Ok(()),
             Some(SIGTERM) => self.terminate(),
             Some(signal) => Err(Stop::Exit(128 + u32::from(signal))),
@@ -307,16 +355,22 @@ impl Process {
         if self.output.len() + bytes.len() > OUTPUT_BYTES_MAX {
             return Err(Stop::Ended(Ending::Output));
         }
-        self.output.extend_from_slice(bytes);
+        self.add_output(bytes);
         Ok(())
+    }
+
+    fn add_output(&mut self, bytes: &[u8]) {
+        self.output.extend_from_slice(bytes);
+        // The listener may have gone, which changes no run.
+        self.listener.iter().for_each(|listener| drop(listener.send(bytes.to_vec())));
     }
 
     /// Prints a line of the host, on a line of its own.
     pub(crate) fn say(&mut self, line: &str) {
         if !self.output.is_empty() && !self.output.ends_with(b"\n") {
-            self.output.push(b'\n');
+            self.add_output(b"\n");
         }
-        self.output.extend_from_slice(format!("raftbox: {line}\n").as_bytes());
+        self.add_output(format!("raftbox: {line}\n").as_bytes());
     }
 
     /// Reports a call that the host does not support. The call fails.

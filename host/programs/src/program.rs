@@ -111,6 +111,7 @@ impl Program {
             ending,
             time: process.clock.now - START,
             looks: process.clock.looks,
+            files: process.kept.map(|kept| kept.finish(&mut process.files)).unwrap_or_default(),
             output: process.output,
             interruptions: process.interrupter.finish(),
             memory,
@@ -127,11 +128,13 @@ impl Program {
     }
 
     /// Starts a process. [`run_turn`] runs it. `hashes` says whether its memory is hashed at the end.
-    pub(crate) fn start(&self, process: Process, hashes: bool) -> Execution {
+    pub(crate) fn start(&self, mut process: Process, hashes: bool) -> Execution {
         let Code::Module { alone, in_cluster } = &self.0 else {
             return Box::pin(async { Err(Failure("a client needs a cluster".into())) });
         };
         let ready = if process.machine.is_some() { in_cluster.clone() } else { alone.clone() };
+        process.has_free_date = calls::rust::is_rust(ready.module());
+        process.clock.has_reads = process.has_free_date || calls::steady::is_used_by(ready.module());
         let execution = async move {
             let mut store = Store::new(ready.module().engine(), process);
             let work = store.data_mut().work.renew();

@@ -306,6 +306,10 @@ impl Machine for Simulated {
         &mut self.stack
     }
 
+    fn take_seed(&mut self) -> Option<u64> {
+        self.turn().take_seed()
+    }
+
     fn take_signal(&mut self) -> Option<u8> {
         self.signal.take()
     }

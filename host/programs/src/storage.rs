@@ -10,7 +10,7 @@
 use crate::clock::START;
 use crate::errno::{Answer, Errno};
 use crate::files::{Files, Journal, Kind, NodeId, ROOT, Rename};
-use raftbox_event::{NAMES_FILE, SyncScope};
+use raftbox_event::{FileName, NAMES_FILE, SyncScope};
 use raftbox_sim::world::program::Written;
 use raftbox_sim::world::turn::Turn;
 use std::collections::{BTreeMap, BTreeSet};
@@ -65,6 +65,11 @@ impl Storage {
             files.load(node, turn.read_file(file));
             used += files.size(node);
         }
+        for (path, node) in files.paths_below(ROOT, "") {
+            if let Some(file) = files.disk_file(node) {
+                turn.name_file(&FileName::Found { file, size: files.size(node), path: &path });
+            }
+        }
         let (changed, covering) = (BTreeMap::new(), BTreeMap::new());
         Self {
             rules,
@@ -98,6 +103,7 @@ impl Storage {
         if let Some(path) = files.path_to(node) {
             // Its name is old, so a sync of the file alone must keep the new data.
             self.change(node);
+            turn.name_file(&FileName::Given { file, size: files.size(node), path: &path });
             self.record(turn, &Rename::File(path, file))?;
         }
         Ok(file)
@@ -190,6 +196,7 @@ impl Storage {
             }
         }
         self.free(turn, files);
+        tell_names(turn, files, &change);
         self.record(turn, &change)
     }
 
@@ -217,6 +224,20 @@ impl Storage {
             self.removed.extract_if(.., |_, change| *change <= last).map(|(file, _)| file).collect();
         if !gone.is_empty() {
             turn.free_files(&|file| gone.contains(&file));
+        }
+    }
+}
+
+/// Records the paths that files have after a change, so that people can read the events of the disk.
+fn tell_names(turn: &mut Turn, files: &mut Files, change: &Rename) {
+    if let Rename::Move(path, _) | Rename::Remove(path, false) = change {
+        turn.name_file(&FileName::Removed { path });
+    }
+    let (Rename::File(new, _) | Rename::Move(_, new) | Rename::Name(_, new)) = change else { return };
+    let Ok(node) = files.find(ROOT, new, false).and_then(|place| place.node()) else { return };
+    for (path, node) in files.paths_below(node, new) {
+        if let Some(file) = files.disk_file(node) {
+            turn.name_file(&FileName::Given { file, size: files.size(node), path: &path });
         }
     }
 }

@@ -54,12 +54,12 @@ use raftbox_event::clock::Clock;
 use raftbox_event::crash_point::CrashPoint;
 use raftbox_event::{Cause, Endpoint, MessageName, Micros, NodeId, SERVERS_MAX};
 use raftbox_observe::unsynced;
-use raftbox_scenario::Sites;
 use raftbox_scenario::expectation::Expectation;
 use raftbox_scenario::fact::{Facts, Quantity};
 use raftbox_scenario::plan::Plan;
-use raftbox_scenario::step::{Survive, Sync};
+use raftbox_scenario::step::{Step, Survive, Sync};
 pub use raftbox_scenario::swarm;
+use raftbox_scenario::{Scenario, Sites};
 use script::{Number, Remark, Script};
 use starts::Starts;
 use std::collections::VecDeque;
@@ -152,9 +152,24 @@ impl Scheduler {
     /// If there are 2³² steps or more.
     #[must_use]
     pub fn new(plan: &Plan) -> Self {
+        let scenario = &swarm::mix(&plan.scenario, plan.seed);
+        Self::with_faults(plan, scenario, fault_schedule::draw(scenario, plan.seed))
+    }
+
+    /// Creates the scheduler of a plan whose random faults after a time are those of another seed. The time counts from their start.
+    pub(crate) fn forked(plan: &Plan, other: u64, at: Micros) -> Self {
+        let scenario = &swarm::mix(&plan.scenario, plan.seed);
+        Self::with_faults(plan, scenario, fault_schedule::spliced(scenario, (plan.seed, other), at))
+    }
+
+    /// Draws the remaining messages, syncs, crashes and requests with another seed.
+    pub(crate) fn reseed(&mut self, seed: u64) {
+        (self.seed, self.network.seed, self.workload.seed) = (seed, seed, seed);
+    }
+
+    fn with_faults(plan: &Plan, scenario: &Scenario, faults: Vec<Step>) -> Self {
         let seed = plan.seed;
-        let scenario = &swarm::mix(&plan.scenario, seed);
-        let mut script = Script::new(scenario, plan);
+        let mut script = Script::new(scenario, plan, faults);
         let mut queue = Queue::new(seed);
         let programs = scenario.has_programs().then(|| scenario.client_programs());
         // A browser opens recorded runs of programs, and begins none.

@@ -250,6 +250,26 @@ impl<E: Engine<Turn>> Simulation<E> {
         })
     }
 
+    /// Runs a plan for a number of events, and returns a run that goes on from there with another seed. `faults_for` is the time for
+    /// which the random faults have run by then. No file can repeat such a run.
+    ///
+    /// # Errors
+    /// If the engine failed.
+    #[doc(hidden)]
+    pub fn forked(
+        engine: Rc<E>,
+        header: &Header,
+        (events, faults_for): (u64, Micros),
+        seed: u64,
+    ) -> Result<Self, Abort> {
+        let mut run = Self::new(engine, header, Keep::Nothing)?;
+        run.scheduler = Scheduler::forked(&header.plan, seed, faults_for);
+        while run.record.trace.events() < events && run.step(|_| ())? {}
+        run.scheduler.reseed(seed);
+        run.world.reseed(seed);
+        Ok(run)
+    }
+
     /// Takes the next step, and shows its events to `see`; `false` when the run is over.
     ///
     /// # Errors

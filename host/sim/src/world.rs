@@ -87,6 +87,8 @@ pub struct Image<I> {
 pub struct World<E: Engine<Turn>> {
     engine: Rc<E>,
     setup: Rc<Setup>,
+    /// The seed of the nodes' random numbers.
+    seed: u64,
     slots: Vec<Slot<E::Node>>,
     turn: Option<Box<Turn>>,
     at: Micros,
@@ -121,6 +123,7 @@ impl<E: Engine<Turn>> World<E> {
         }
         Ok(Self {
             engine,
+            seed: setup.seed,
             setup,
             slots,
             turn: Some(Box::new(Turn::new(injector))),
@@ -179,6 +182,12 @@ impl<E: Engine<Turn>> World<E> {
     /// The events and log lines of the last step.
     pub(super) fn last_turn(&self) -> &Turn {
         self.turn.as_ref().expect("the turn is over")
+    }
+
+    /// Gives all nodes the random numbers of another seed.
+    pub(super) fn reseed(&mut self, seed: u64) {
+        self.seed = seed;
+        (0..self.slots.len()).for_each(|index| self.context(index).reseed(seed));
     }
 
     /// The faults within turns.
@@ -408,13 +417,13 @@ impl<E: Engine<Turn>> World<E> {
         let setup = Rc::clone(&self.setup);
         // Release 0.1.2 made all writes durable when a program started again, and its runs have them as survivors.
         let keeps_cache = self.slots[index].state != State::Down && survivors.is_empty();
-        let context = self.context(index);
+        let (seed, context) = (self.seed, self.context(index));
         if keeps_cache {
             context.disk.restart_program();
         } else {
             context.disk.recover(survivors);
         }
-        context.start(setup.seed);
+        context.start(seed);
         let boot = context.boot;
         self.slots[index].run(setup.guest(node, boot));
         self.slots[index].guest.reset();

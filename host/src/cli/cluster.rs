@@ -1,21 +1,22 @@
 //! `cluster`: runs a cluster of programs with one seed or many. It does what `run` and `hunt` do, and prints as `go test` does.
 
+use super::account::{Explained, Inquirer, Questions};
 use super::events::Filter;
 use super::findings::{Printer, code_of};
 use super::hunt::{chosen, tell_variables, write_pack};
 use super::paint::FAINT;
 use super::patient::Patient;
 use super::programs::{Options, status};
-use super::run::{Files, link_of_programs, tell};
+use super::run::{Files, explain, link_of_programs, tell};
 use super::shrink::Reduced;
 use super::watch::Watch;
-use super::{EXIT_CODES, Environment, Error, Format, Show, What, files, notes, wrong};
+use super::{EXIT_CODES, Environment, Error, Format, Show, What, files, kept, notes, wrong};
 use crate::Outcome;
 use crate::cluster::{Built, Changes, Recipe, with_engine};
 use crate::environment::quoted;
 use crate::event::trace::Keep;
 use crate::tools::search::Worker;
-use crate::tools::shrink::told;
+use crate::tools::shrink::{Shrunk, told};
 use clap::ValueHint;
 use serde_json::json;
 use std::io::Write;
@@ -27,6 +28,8 @@ Examples:
   raftbox cluster cluster.toml --seeds 0..200      run 200 seeds, and print every failure
   raftbox cluster cluster.toml --seeds 17 --shrink small.toml
                                                    find the few faults that the failure of seed 17 needs
+  raftbox cluster cluster.toml --seeds 17 --likelihood
+                                                   find the events between which that failure became certain
   raftbox cluster cluster.toml --seeds 17 --node S2 --from 3s --to 4s
                                                    print the events of one node in one second
   raftbox cluster cluster.toml --seeds 17 --out 17.run
@@ -63,6 +66,11 @@ pub(super) struct Args {
     /// Write the history of the first failing run, for `raftbox check`; with a single seed, write it in any case
     #[arg(long, value_name = "FILE", value_hint = ValueHint::FilePath, help_heading = "Files to write")]
     history: Option<PathBuf>,
+    /// Write the first failing run as a trace for Perfetto; with a single seed, write it in any case
+    #[arg(long, value_name = "JSON", value_hint = ValueHint::FilePath, help_heading = "Files to write")]
+    perfetto: Option<PathBuf>,
+    #[command(flatten)]
+    questions: Questions,
     /// Print a link with the events of the first failing run, or of a single seed, if the run is small
     #[arg(long, help_heading = "Output")]
     share: bool,
@@ -99,7 +107,7 @@ pub(super) fn run(
     }
     let execution = execution.prepare(seeds.as_ref().unwrap_or(&(0..1)), err)?;
     args.shrink.as_ref().map_or(Ok(()), |file| files::check_new("--shrink", file, SHRUNK_MARK, "shrunk cluster"))?;
-    let files = Files::prepare(args.out.as_deref(), args.history.as_deref(), args.html.as_deref(), environment)?;
+    let files = Files::prepare([&args.out, &args.history, &args.html, &args.perfetto], environment)?;
     let show =
         Show { events: args.events, quiet: false, format: execution.reports.format, filter: args.filter.clone() };
     let is_single = seeds.as_ref().is_none_or(|seeds| seeds.end - seeds.start == 1);
@@ -112,45 +120,54 @@ pub(super) fn run(
     }
     let seeds = seeds.clone().unwrap_or(built.usual_seed()..built.usual_seed().saturating_add(1));
     let is_shown = is_single && (is_text || show.lists_events());
-    let shown = is_shown.then(|| watch(&built, seeds.start, (&show, args.quiet), environment, out)).transpose()?;
+    let mut inquirer = Inquirer { nodes: &built.nodes, threads: execution.threads(), environment, err };
+    let shown = is_shown.then(|| watch(&built, seeds.start, (&show, args), &mut inquirer, out)).transpose()?;
     let mut subject = built.subject("cluster");
-    if let Some((outcome, _)) = shown.as_ref().filter(|_| !twice && execution.ledger.is_none()) {
+    if let Some((outcome, ..)) = shown.as_ref().filter(|_| !twice && execution.ledger.is_none()) {
         // Only these two options need another run of the seed.
         subject.worker = Box::new(|_| Ok(Box::new(|_| Ok(Some(outcome.clone()))) as Worker<'_>));
     }
     let (about, preface) = (&subject.about.clone(), Default::default());
     let printer =
         Printer { about, reports: &execution.reports, preface, is_quiet: false, shows_run: is_shown, environment };
-    let (summary, ended) = execution.search((subject, seeds.clone(), *twice), &printer, out, err)?;
+    let (summary, ended) = execution.search((subject, seeds.clone(), *twice), &printer, out, inquirer.err)?;
     let summaries = std::slice::from_ref(&summary);
     let junit = execution.reports.write_junit("cluster", summaries);
-    match shown
-        .as_ref()
-        .filter(|_| is_text && summary.seeds == 1 && summary.first().is_none_or(|seed| seed == seeds.start))
-    {
-        Some((_, time)) => printer.single(&summary, (seeds.start, &status(&name, summary.is_well(), *time)), out)?,
-        None => printer.summary(&summary, "", out)?,
+    let mut accounts = match (&shown, &ended) {
+        (Some((.., accounts)), _) => accounts.clone(),
+        (_, Err(Error::Aborted(_))) => Vec::new(),
+        _ => inquirer.explain_search(&built, &summary, &args.questions)?,
+    };
+    let is_told = is_text && summary.seeds == 1 && summary.first().is_none_or(|seed| seed == seeds.start);
+    match &shown {
+        Some((_, time, _)) if is_told => {
+            printer.single(&summary, (seeds.start, &status(&name, summary.is_well(), *time)), out)?;
+        }
+        Some(_) => printer.summary(&summary, "", out)?,
+        None => printer.explained((&summary, &accounts), "", out)?,
     }
     let ended = if let Err(Error::Aborted(abort)) = ended { return Err(abort.into()) } else { ended };
     tell_variables(&built, &summary, &mut notes(is_text, out))?;
-    let shrink = |file: &PathBuf| shrink(&built, summary.first(), file, environment, &mut notes(is_text, out));
+    let shrink = |file: &PathBuf| shrink(&built, (summary.first(), &mut accounts), (file, is_text), &mut inquirer, out);
     let shrunk = args.shrink.as_ref().map_or(Ok(()), shrink);
-    let saved = files.save(&built, chosen(&summary), &mut notes(is_text, out));
+    let saved = files.save(&built, (chosen(&summary), &accounts), &mut notes(is_text, out));
+    let kept = keep(&built, &summary, &args.options, out);
     let shared = if args.share { share(&built, chosen(&summary), is_text, out) } else { Ok(()) };
-    files::all_written([ended, junit, shrunk, saved, shared, out.finish()])?;
+    files::all_written([ended, junit, shrunk, saved, kept, shared, out.finish()])?;
     Ok(code_of(summaries))
 }
 
-/// Runs a seed, and prints what happens; if it is quiet, only after a failure. Returns its outcome, and its time in nanoseconds.
+/// Runs a seed, and prints what happens; if it is quiet, only after a failure. Returns its outcome, its time in nanoseconds, and its
+/// account.
 fn watch(
     built: &Built,
     seed: u64,
-    (show, is_quiet): (&Show, bool),
-    environment: &Environment,
+    (show, args): (&Show, &Args),
+    inquirer: &mut Inquirer<'_>,
     out: &mut dyn Write,
-) -> Result<(Outcome, u64), Error> {
-    let (header, mut held) = (built.header(seed), Vec::new());
-    let mut watch = Watch::new(&header, show, environment, if is_quiet { &mut held } else { &mut *out });
+) -> Result<(Outcome, u64, Vec<Explained>), Error> {
+    let (header, environment, mut held) = (built.header(seed), inquirer.environment, Vec::new());
+    let mut watch = Watch::new(&header, show, environment, if args.quiet { &mut held } else { &mut *out });
     watch.title(&header)?;
     let run = (&header, &*header.bytes());
     let (record, turns) = with_engine!(built.nodes.engine()?, |engine| watch.live(engine, run, Keep::Nothing))?;
@@ -159,41 +176,65 @@ fn watch(
     if !report.is_well() {
         out.write_all(&held)?;
     }
+    let accounts = explain(&report, (show, &args.questions), inquirer)?;
     if show.format == Format::Json {
-        seen.write_json(&report.json().into(), out)?;
+        seen.write_json(&report.json(&accounts).into(), out)?;
     } else {
-        tell(&report, show, environment, out)?;
+        tell((&report, &accounts), show, environment, out)?;
         writeln!(out, "{FAINT}digest      {FAINT:#}{}", report.digest)?;
     }
-    Ok((report.outcome(), report.sim_us * 1_000))
+    Ok((report.outcome(), report.sim_us * 1_000, accounts))
 }
 
-/// Reduces the failing run of a seed, and writes it to a file.
+/// Saves the files of all machines at the first failure.
+fn keep(built: &Built, summary: &crate::Summary, options: &Options, out: &mut dyn Write) -> Result<(), Error> {
+    let last = |seed| summary.failed.get(&seed).and_then(|failures| failures.first()?.event).unwrap_or(u64::MAX);
+    let written = |seed| Ok(built.nodes.files(&built.header(seed), last(seed))?);
+    kept::save(options.keep.as_deref(), summary.first(), &written, options.is_text(), out)
+}
+
+/// Reduces the failing run of a seed, and writes each better result to a file. The account of the seed gets the needed faults.
 fn shrink(
     built: &Built,
-    seed: Option<u64>,
-    file: &Path,
-    environment: &Environment,
+    (seed, accounts): (Option<u64>, &mut [Explained]),
+    (file, is_text): (&Path, bool),
+    inquirer: &mut Inquirer<'_>,
     out: &mut dyn Write,
 ) -> Result<(), Error> {
     let name = file.to_string_lossy();
-    let Some(seed) = seed else { return Ok(writeln!(out, "no seed failed, so {name} was not written")?) };
-    let Some(Reduced { mut shrunk, is_interrupted, .. }) =
-        Reduced::find(&built.nodes, &built.header(seed), (None, None), environment)?
+    let Some(seed) = seed else {
+        return Ok(writeln!(notes(is_text, out), "no seed failed, so {name} was not written")?);
+    };
+    let write = |shrunk: &Shrunk| {
+        let mut shrunk = shrunk.clone();
+        shrunk.plan.scenario.place_programs(file.parent().unwrap_or(Path::new("")))?;
+        files::write_new(
+            "--shrink",
+            file,
+            told(&shrunk, &format!("Reduced from seed {seed} of {}", built.name)).as_bytes(),
+        )
+    };
+    // The last write reports an error. A pipe gets only that one.
+    let save = &mut |better: &Shrunk| drop((!files::is_device(file)).then(|| write(better)));
+    let Some(Reduced { shrunk, is_interrupted, explained, .. }) =
+        Reduced::find(inquirer, &built.header(seed), (None, None), save)?
     else {
         let why = if super::interrupts::received().is_some() {
             "interrupted".into()
         } else {
             format!("seed {seed} violates no property")
         };
-        return Ok(writeln!(out, "{why}, so {name} was not written")?);
+        return Ok(writeln!(notes(is_text, out), "{why}, so {name} was not written")?);
     };
-    shrunk.plan.scenario.place_programs(file.parent().unwrap_or(Path::new("")))?;
-    files::write_new(
-        "--shrink",
-        file,
-        told(&shrunk, &format!("Reduced from seed {seed} of {}", built.name)).as_bytes(),
-    )?;
+    write(&shrunk)?;
+    let (out, needed) = (&mut notes(is_text, out), explained.as_ref().and_then(|one| one.account.needed.as_ref()));
+    if let Some(original) = accounts.iter_mut().find(|one| one.seed == seed) {
+        original.account.needed = needed.map(|needed| format!("in the shrunk run: {needed}"));
+    }
+    if let Some(explained) = &explained {
+        explained.tell("Account of the shrunk run", inquirer.environment, out)?;
+        writeln!(out)?;
+    }
     let (before, steps, runs) = (shrunk.before, shrunk.len(), shrunk.runs);
     let rest = if is_interrupted { ", then interrupted" } else { "" };
     Ok(writeln!(out, "{before} steps shrunk to {steps} in {runs} runs{rest}: raftbox cluster {}", quoted(&name))?)

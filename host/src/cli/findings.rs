@@ -3,6 +3,7 @@
 //!
 //! One bug fails many seeds. So the text has only the first seed with each cause, unless the user wants all of them.
 
+use super::account::{self, Explained};
 use super::paint::{BAD, BOLD, DOUBT, FAINT, GOOD, grouped, wrap};
 use super::report::{exit_code, next_note};
 use super::seeds::Reports;
@@ -171,8 +172,22 @@ impl Printer<'_> {
 
     /// Prints the result. `remark` follows that of a test that has run all seeds.
     pub(super) fn summary(&self, summary: &Summary, remark: &str, out: &mut dyn Write) -> io::Result<()> {
+        self.explained((summary, &[]), remark, out)
+    }
+
+    /// The same with the accounts of some seeds.
+    pub(super) fn explained(
+        &self,
+        (summary, accounts): (&Summary, &[Explained]),
+        remark: &str,
+        out: &mut dyn Write,
+    ) -> io::Result<()> {
         if !self.reports.is_text() {
-            return writeln!(out, "{}", summary_json(summary));
+            let mut whole = summary_json(summary);
+            if !accounts.is_empty() {
+                whole["accounts"] = json!(accounts);
+            }
+            return writeln!(out, "{whole}");
         }
         for seed in &summary.mended {
             writeln!(out, "{GOOD}✓{GOOD:#} seed {seed} failed before, and passes now")?;
@@ -198,6 +213,7 @@ impl Printer<'_> {
         if let Some(coverage) = summary.tally.coverage.summary() {
             writeln!(out, "  {FAINT}{coverage}{FAINT:#}")?;
         }
+        account::tell_each(accounts, self.environment, out)?;
         if self.is_hunt() && !self.is_quiet { self.counts(&summary.tally, out) } else { Ok(()) }
     }
 

@@ -6,7 +6,7 @@ use super::{EXIT_CODES, Environment, Error, code, notes, tool_flags, wrong};
 use crate::environment::{quoted, spaced};
 use crate::test::build::{go_package, toolchain};
 use raftbox_toolchain::go::flags::Flags;
-use raftbox_toolchain::go::{LeftOut, default_flags};
+use raftbox_toolchain::go::{LeftOut, SCHEDULE, default_flags};
 use serde_json::json;
 use std::io::Write;
 
@@ -37,9 +37,10 @@ struct Test {
     packages: Vec<String>,
     #[command(flatten)]
     options: Options,
-    /// Version of the schedule: 1 interrupts no goroutine [default: 2 for several seeds, 1 for a single one]
-    #[arg(long, value_name = "VERSION", value_parser = clap::value_parser!(u8).range(1..=2), help_heading = "Schedule")]
-    schedule: Option<u8>,
+    /// Version of the schedule: 2 is that of raftbox 0.1.2, and 1 that of 0.1.1
+    #[arg(long, value_name = "VERSION", default_value_t = SCHEDULE, help_heading = "Schedule")]
+    #[arg(value_parser = clap::value_parser!(u8).range(1..=i64::from(SCHEDULE)))]
+    schedule: u8,
     #[command(flatten)]
     shrink: Shrink,
 }
@@ -58,8 +59,11 @@ pub(super) fn run(
     let mut flags = Flags::split(&[set, theirs].concat()).map_err(wrong)?;
     options.seeds = options.seeds.or_else(|| flags.count.map(|count| 0..count.max(1)));
     let mut session = Session::new("go test", (&options, &shrink), environment, err)?;
-    let (version, is_text) = (version(schedule, &options, &shrink, out)?, options.is_text());
-    flags.without_points = version == 1;
+    if schedule == 1 && (options.interrupt.is_some() || shrink.is_wanted()) {
+        return Err(wrong("--schedule 1 has no interruptions; --interrupt and --shrink need a later one"));
+    }
+    let is_text = options.is_text();
+    flags.schedule = Some(schedule);
     if flags.has_benchmarks {
         writeln!(notes(is_text, out), "{BENCHMARKS}")?;
     }
@@ -80,7 +84,7 @@ pub(super) fn run(
                     writeln!(out, "{}", json!({ "program": name, "left_out": files, "reason": reason }))?;
                 }
                 let command =
-                    [format!("go test {}", quoted(name)), format!(" --schedule {version}{}", spaced(&flags.words))];
+                    [format!("go test {}", quoted(name)), format!(" --schedule {schedule}{}", spaced(&flags.words))];
                 binary.map_or(Ok(()), |binary| session.run(binary, command, out, err))?;
             }
             Err(Error::Build(failure)) if is_text => writeln!(out, "{failure}\nFAIL\t{name} [build failed]")?,
@@ -92,26 +96,6 @@ pub(super) fn run(
         writeln!(notes(is_text, out), "FAIL")?;
     }
     session.finish(out)
-}
-
-/// Returns the version of the schedule. Earlier releases printed a single seed without a version, so that stays version 1.
-fn version(given: Option<u8>, options: &Options, shrink: &Shrink, out: &mut dyn Write) -> Result<u8, Error> {
-    match (given, options.interrupt.is_some() || shrink.is_wanted(), options.single()) {
-        (Some(1), true, _) => {
-            Err(wrong("--schedule 1 has no interruptions; --interrupt and --shrink need --schedule 2"))
-        }
-        (Some(version), ..) => Ok(version),
-        (None, false, Some(seed)) if options.execution.pack.is_none() => {
-            if seed > 0 && options.is_text() {
-                writeln!(
-                    out,
-                    "note: seed {seed} runs without interruptions; to repeat it as in a range of seeds, add --schedule 2"
-                )?;
-            }
-            Ok(1)
-        }
-        (None, ..) => Ok(2),
-    }
 }
 
 const BENCHMARKS: &str =

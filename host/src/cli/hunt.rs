@@ -1,5 +1,6 @@
 //! `hunt`: runs many seeds of a scenario, and prints every failure.
 
+use super::account::{Inquirer, Questions};
 use super::findings::{Printer, code_of};
 use super::paint::{FAINT, grouped, wrap};
 use super::patient::Patient;
@@ -65,6 +66,11 @@ pub(super) struct Args {
     /// Write the requests and replies of the first failing run, for `raftbox check`; with a single seed, write them in any case
     #[arg(long, value_name = "FILE", value_hint = ValueHint::FilePath, help_heading = "Files to write")]
     history: Option<PathBuf>,
+    /// Write the first failing run as a trace for Perfetto; with a single seed, write it in any case
+    #[arg(long, value_name = "JSON", value_hint = ValueHint::FilePath, help_heading = "Files to write")]
+    perfetto: Option<PathBuf>,
+    #[command(flatten)]
+    questions: Questions,
     /// Print only the failures and the result
     #[arg(long, short, help_heading = "Output")]
     quiet: bool,
@@ -83,7 +89,7 @@ pub(super) fn hunt(
     let (out, is_text) = (&mut Patient::new(out), args.execution.reports.is_text());
     let recipe = Recipe::read(&args.scenario, Recipe::is_file(&args.scenario), &args.what.changes())?;
     let execution = args.execution.prepare(&args.seeds, err)?;
-    let files = Files::prepare(args.out.as_deref(), args.history.as_deref(), args.html.as_deref(), environment)?;
+    let files = Files::prepare([&args.out, &args.history, &args.html, &args.perfetto], environment)?;
     let built = recipe.build(environment, &mut notes(is_text, out))?;
     built.check_settings(args.seeds.start)?;
     if let Some(file) = &execution.pack {
@@ -98,15 +104,19 @@ pub(super) fn hunt(
     let (summary, ended) = execution.search((subject, args.seeds.clone(), args.twice), &printer, out, err)?;
     let summaries = std::slice::from_ref(&summary);
     let junit = execution.reports.write_junit("hunt", summaries);
-    printer.summary(&summary, "", out)?;
+    let inquirer = &mut Inquirer { nodes: &built.nodes, threads: execution.threads(), environment, err };
+    let is_aborted = matches!(ended, Err(Error::Aborted(_)));
+    let explains = !is_aborted && (!args.quiet || args.questions.likelihood);
+    let accounts = if explains { inquirer.explain_search(&built, &summary, &args.questions)? } else { Vec::new() };
+    printer.explained((&summary, &accounts), "", out)?;
     tell_variables(&built, &summary, &mut notes(is_text, out))?;
-    if args.shrink && !matches!(ended, Err(Error::Aborted(_))) {
-        shrink(&built, &summary, is_text, environment, out)?;
+    if args.shrink && !is_aborted {
+        shrink(&built, &summary, is_text, inquirer, out)?;
     }
     if is_text && !args.quiet {
         numbers(&summary, execution.ledger.as_deref(), environment, out)?;
     }
-    let saved = files.save(&built, chosen(&summary), &mut notes(is_text, out));
+    let saved = files.save(&built, (chosen(&summary), &accounts), &mut notes(is_text, out));
     files::all_written([ended, junit, saved, out.finish()])?;
     Ok(code_of(summaries))
 }
@@ -146,7 +156,7 @@ fn shrink(
     built: &Built,
     summary: &Summary,
     is_text: bool,
-    environment: &Environment,
+    inquirer: &mut Inquirer<'_>,
     out: &mut dyn Write,
 ) -> Result<(), Error> {
     let mut firsts = BTreeMap::new();
@@ -160,7 +170,7 @@ fn shrink(
     // The result names the modules of a cluster with several.
     let guest = built.changes.guest.as_deref().filter(|_| built.scenario.modules().next().is_none());
     for (seed, property) in firsts.into_values().take_while(|_| interrupts::received().is_none()) {
-        match Reduced::find(&built.nodes, &built.header(seed), (Some(property), guest), environment)? {
+        match Reduced::find(inquirer, &built.header(seed), (Some(property), guest), &mut |_| ())? {
             Some(reduced) if is_text => writeln!(out).map_err(Error::from).and_then(|()| reduced.tell(out))?,
             Some(reduced) => writeln!(out, "{}", reduced.json())?,
             None => {}

@@ -34,6 +34,8 @@ static COUNT: AtomicU8 = AtomicU8::new(0);
 static IS_RECEIVED: AtomicBool = AtomicBool::new(false);
 /// Whether the running command handles signals.
 static IS_HANDLED: AtomicBool = AtomicBool::new(false);
+/// Whether the first signal ends the running seeds.
+static IS_IMPATIENT: AtomicBool = AtomicBool::new(false);
 
 /// Asks the command to stop, as Ctrl-C does. Returns `false` if the process must end at once.
 pub fn interrupt() -> bool {
@@ -48,7 +50,7 @@ pub fn signal(signal: Signal) -> bool {
         FIRST.store(signal.code(), Ordering::Relaxed);
         IS_RECEIVED.store(true, Ordering::Relaxed);
     }
-    if before > 0 || signal == Signal::Terminate {
+    if before > 0 || signal == Signal::Terminate || IS_IMPATIENT.load(Ordering::Relaxed) {
         ENDS_SEEDS.store(true, Ordering::Relaxed);
     }
     before < 2 && IS_HANDLED.load(Ordering::Relaxed)
@@ -56,7 +58,7 @@ pub fn signal(signal: Signal) -> bool {
 
 /// Forgets the signals of an earlier command in this process.
 pub(super) fn reset() {
-    for flag in [&IS_RECEIVED, &ENDS_SEEDS, &IS_HANDLED] {
+    for flag in [&IS_RECEIVED, &ENDS_SEEDS, &IS_HANDLED, &IS_IMPATIENT] {
         flag.store(false, Ordering::Relaxed);
     }
     for number in [&FIRST, &COUNT] {
@@ -75,6 +77,11 @@ pub(super) fn received() -> Option<Signal> {
 pub(super) fn ends_search() -> &'static AtomicBool {
     IS_HANDLED.store(true, Ordering::Relaxed);
     &IS_RECEIVED
+}
+
+/// Lets the first signal end the running seed, because there is only one.
+pub(super) fn ends_seeds_at_once() {
+    [&IS_HANDLED, &IS_IMPATIENT].into_iter().for_each(|flag| flag.store(true, Ordering::Relaxed));
 }
 
 /// Ends the running seeds.

@@ -5,11 +5,13 @@ use super::paint::grouped;
 use super::patient::Patient;
 use super::schedules::Shrink;
 use super::seeds::Execution;
-use super::{EXIT_CODES, Environment, Error, code, files, interrupts, notes, number_range, quantity, wrong};
+use super::{EXIT_CODES, Environment, Error, code, files, interrupts, kept, notes, number_range, quantity, wrong};
 use crate::environment::{quoted, spaced};
+use crate::event::printable;
 use crate::event::units::{Span, seconds};
 use crate::test::{Binary, Runner, Scheduling, build};
-use crate::{Summary, pack};
+use crate::tools::search::Worker;
+use crate::{Outcome, Summary, pack};
 use clap::{ValueEnum, ValueHint};
 use raftbox_programs::interrupt::Choice;
 use raftbox_programs::{Ending, Order, Outcome as Run};
@@ -17,6 +19,7 @@ use std::io::Write;
 use std::ops::Range;
 use std::path::PathBuf;
 use std::sync::Mutex;
+use std::sync::atomic::Ordering;
 
 const EXAMPLES: &str = "\
 Examples:
@@ -77,6 +80,10 @@ pub(super) struct Options {
     /// Where goroutines and tasks are interrupted: none, a rate such as 1/5, priorities, sites or pairs [default: from the seed]
     #[arg(long, value_name = "HOW", help_heading = "Schedule")]
     pub(super) interrupt: Option<Choice>,
+
+    /// Save the files that the first failing seed wrote, in a new folder below this one
+    #[arg(long, value_name = "FOLDER", value_hint = ValueHint::DirPath, help_heading = "Files to write")]
+    pub(super) keep: Option<PathBuf>,
 
     #[command(flatten)]
     pub(super) execution: Execution,
@@ -154,14 +161,28 @@ impl<'a> Session<'a> {
         };
         let (last, out) = (Mutex::new(None), &mut Patient::new(out));
         let keep = |run| *last.lock().expect("no thread fails with it") = Some(run);
-        let subject = Runner::subject(std::slice::from_ref(&runner), self.tool, &keep);
+        let mut subject = Runner::subject(std::slice::from_ref(&runner), self.tool, &keep);
+        let is_live = is_text && runner.binary.is_verbose && !options.twice && execution.is_plain();
+        let watched = options.single().filter(|_| is_text && !options.twice && execution.is_plain());
+        if let Some((outcome, run)) = watched.map(|seed| watch(&runner, seed, is_live, out)).transpose()? {
+            keep(run);
+            let outcome = Some(outcome).filter(|_| !interrupts::ends_seeds().load(Ordering::Relaxed));
+            subject.worker = Box::new(move |_| {
+                let outcome = outcome.clone();
+                Ok(Box::new(move |_| Ok(outcome.clone())) as Worker<'_>)
+            });
+        }
         let (about, preface, shows_run) = (&subject.about.clone(), Default::default(), options.single().is_some());
         let printer = Printer { about, reports: &execution.reports, preface, is_quiet: false, shows_run, environment };
         let (summary, ended) = execution.search((subject, options.range(), options.twice), &printer, out, err)?;
         let ended = if let Err(Error::Aborted(abort)) = ended { return Err(abort.into()) } else { ended };
         match last.into_inner().expect("no thread fails with it") {
             Some(run) if is_text && shows_run && summary.seeds == 1 => {
-                tell_output(&run, !summary.is_well() || runner.binary.is_verbose, out)?;
+                tell_output(&run, !is_live && (!summary.is_well() || runner.binary.is_verbose), is_live, out)?;
+                if let (Some(file), false, None) = (run.files.first(), summary.is_well(), &options.keep) {
+                    let path = printable(&file.path[file.path.find('/').unwrap_or(0)..]);
+                    writeln!(out, "note: the run wrote {path} only in memory; --keep FOLDER saves its files")?;
+                }
                 printer.single(
                     &summary,
                     (options.range().start, &(status(&name, summary.is_well(), run.time) + remark(&run))),
@@ -170,8 +191,10 @@ impl<'a> Session<'a> {
             }
             last => printer.summary(&summary, last.as_ref().map_or("", remark), out)?,
         }
-        let shrunk = self.shrink.run(&runner, summary.first(), is_text, out);
-        self.written.extend([ended, shrunk, out.finish()]);
+        let files = |seed| Ok(runner.files(seed)?);
+        let kept = kept::save(options.keep.as_deref(), summary.first(), &files, is_text, out);
+        let shrunk = self.shrink.run(&runner, (summary.first(), execution.threads()), is_text, out);
+        self.written.extend([ended, kept, shrunk, out.finish()]);
         self.summaries.push(summary);
         Ok(())
     }
@@ -212,13 +235,21 @@ impl<'a> Session<'a> {
     }
 }
 
+/// Runs a single seed. If it `is_live`, its output is printed while it runs.
+fn watch(runner: &Runner, seed: u64, is_live: bool, out: &mut dyn Write) -> Result<(Outcome, Run), Error> {
+    interrupts::ends_seeds_at_once();
+    // The output keeps its first error itself.
+    let print = &mut |bytes: &[u8]| drop(is_live.then(|| out.write_all(bytes).and_then(|()| out.flush())));
+    Ok(runner.watch(seed, print)?)
+}
+
 /// Prints the output of a single run if it is wanted, and its exit code, as `go test` does.
-fn tell_output(run: &Run, is_wanted: bool, out: &mut dyn Write) -> Result<(), Error> {
+fn tell_output(run: &Run, is_wanted: bool, is_printed: bool, out: &mut dyn Write) -> Result<(), Error> {
     if is_wanted {
         out.write_all(&run.output)?;
-        if !run.output.is_empty() && !run.output.ends_with(b"\n") {
-            writeln!(out)?;
-        }
+    }
+    if (is_wanted || is_printed) && !run.output.is_empty() && !run.output.ends_with(b"\n") {
+        writeln!(out)?;
     }
     // After the word FAIL at the end of a Go test everybody expects this code.
     if let Ending::Exit(code) = run.ending

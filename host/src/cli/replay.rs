@@ -1,18 +1,22 @@
 //! `replay` and `diff`: compare a run with its recording, and two recordings with each other.
 
+use super::account::Explained;
 use super::paint::{BAD, BOLD, FAINT, GOOD, cut, grouped};
 use super::programs::status;
 use super::run::tell;
 use super::watch::{Watch, describer};
 use super::{Diff, Environment, Error, Format, Replay, code, files, notes, plan, wrong};
+use crate::cluster::account::account_of;
 use crate::cluster::guests::Guests;
 use crate::cluster::{self, Nodes, Servers, with_engine};
 use crate::environment::quoted;
 use crate::event::trace::{self, CHECKPOINT_EVENTS, Keep};
 use crate::event::{Effect, Event, Micros};
 use crate::explain::event_lines::{Line, Text, printable, seconds};
+use crate::explain::failure;
 use crate::observe::Observed;
 use crate::scenario::Scenario;
+use crate::scenario::judgement::Broken;
 use crate::scenario::plan::Header;
 use crate::scenario::release;
 use crate::sim::engine::Engine;
@@ -62,6 +66,8 @@ pub(super) fn replay(args: &Replay, environment: &Environment, out: &mut dyn Wri
     let release = plan::earlier(release::of(header));
     let recorded = file.head.digest;
     let same = corrected.is_none() && recorded.is_none_or(|digest| digest == report.digest);
+    let failures = if args.show.has_account() { report.outcome().broken } else { Vec::new() };
+    let accounts = &Vec::from_iter(explain((file, corrected.is_some()), &record, &failures, &nodes)?);
     let (difference, corrections) = corrected.unzip();
     let difference = match &now {
         None if difference.is_some() => difference,
@@ -71,7 +77,7 @@ pub(super) fn replay(args: &Replay, environment: &Environment, out: &mut dyn Wri
     };
     let code = report.code(same || args.current);
     if args.show.format == Format::Json {
-        let mut json = report.json();
+        let mut json = report.json(accounts);
         json.insert("recorded_digest".into(), recorded.map(|digest| digest.to_string()).into());
         json.insert("recorded_release".into(), release.into());
         json.insert("corrections".into(), corrections.unwrap_or_default().into());
@@ -83,7 +89,7 @@ pub(super) fn replay(args: &Replay, environment: &Environment, out: &mut dyn Wri
         }
         seen.write_json(&json.into(), out)?;
     } else {
-        tell(&report, &args.show, environment, out)?;
+        tell((&report, accounts), &args.show, environment, out)?;
         let (verdict, style) = match recorded {
             _ if args.current && nodes.guests().is_none() => ("(run with the current programs)", FAINT),
             _ if args.current => ("(run with the current node)", FAINT),
@@ -105,6 +111,22 @@ pub(super) fn replay(args: &Replay, environment: &Environment, out: &mut dyn Wri
         }
     }
     Ok(code)
+}
+
+/// Returns the account of a replay's failure. If it `is_shown`, the replay has only shown the events of the file.
+fn explain(
+    (file, is_shown): (&RunFile, bool),
+    record: &Record,
+    failures: &[Broken],
+    nodes: &Nodes,
+) -> Result<Option<Explained>, Error> {
+    let (header, Some(failure)) = (&file.head.header, failure::first(failures)) else { return Ok(None) };
+    let account = match record.trace.keep() {
+        _ if is_shown => account_of(header, file.events(), failure, []),
+        Keep::All => account_of(header, record.trace.iter(), failure, []),
+        _ => account_of(header, nodes.replay(file, Keep::All)?.trace.iter(), failure, []),
+    };
+    Ok(Some(Explained::new(header, failure, account)))
 }
 
 /// Returns the first difference and the corrections that can explain it, if an earlier machine saved a run that this one does not repeat.

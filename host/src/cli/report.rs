@@ -1,5 +1,6 @@
 //! The report at the end of a run: the table of nodes, the verdicts and the statistics, as text or as JSON.
 
+use super::account::Explained;
 use super::findings::failure_json;
 use super::paint::{BAD, BOLD, DOUBT, FAINT, GOOD, grouped, term, wrap};
 use super::state::State;
@@ -149,7 +150,7 @@ impl Report<'_> {
         u64::try_from(u128::from(count) * 1_000_000 / u128::from(self.wall_us.max(1))).unwrap_or(u64::MAX)
     }
 
-    pub(super) fn json(&self) -> Map<String, Value> {
+    pub(super) fn json(&self, accounts: &[Explained]) -> Map<String, Value> {
         // Of several violations of a property, the map gets the first one.
         let verdicts = self.verdicts.iter().rev().map(|(name, verdict)| ((*name).to_owned(), json!(verdict)));
         let tested = if self.header.plan.scenario.has_programs() { Tested::Programs } else { Tested::Guests };
@@ -176,6 +177,9 @@ impl Report<'_> {
         let Value::Object(mut map) = whole else { unreachable!("it was written as one") };
         if !self.errors.is_empty() {
             map.insert("errors".into(), self.errors.clone().into());
+        }
+        if !accounts.is_empty() {
+            map.insert("accounts".into(), json!(accounts));
         }
         if !self.states.is_empty() {
             map.insert("states".into(), self.states.iter().map(State::json).collect());

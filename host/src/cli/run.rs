@@ -1,5 +1,6 @@
 //! `run`: runs a scenario, prints the results, and writes the requested files.
 
+use super::account::{self, Explained, Inquirer};
 use super::findings::summary_json;
 use super::paint::{self, FAINT};
 use super::patient::Patient;
@@ -14,20 +15,27 @@ use crate::cluster::guests::Guests;
 use crate::cluster::{Built, Nodes, with_engine};
 use crate::environment::quoted;
 use crate::event::trace::Keep;
+use crate::explain::perfetto;
 use crate::scenario::plan::Header;
 use crate::sim::simulation::Record;
 use crate::site::html::Page;
+use crate::tools::hunt::cores;
 use crate::tools::run_file::RunFile;
 use crate::tools::share_link;
 use raftbox_programs::Disk;
 use serde_json::{Map, Value};
 use std::io::Write;
-use std::path::Path;
+use std::path::{Path, PathBuf};
 
 /// Runs a scenario.
-pub(super) fn run(args: &Run, environment: &Environment, out: &mut dyn Write) -> Result<u8, Error> {
+pub(super) fn run(
+    args: &Run,
+    environment: &Environment,
+    out: &mut dyn Write,
+    err: &mut dyn Write,
+) -> Result<u8, Error> {
     let source = Source::of(args)?;
-    let files = Files::prepare(args.out.as_deref(), args.history.as_deref(), args.html.as_deref(), environment)?;
+    let files = Files::prepare([&args.out, &args.history, &args.html, &args.perfetto], environment)?;
     // A reader that stops early, or a full disk, must not prevent the files.
     let out = &mut Patient::new(out).unless(!files.is_wanted());
     let (built, header, link) = source.build(args, environment, &mut notes(args.show.format == Format::Text, out))?;
@@ -45,21 +53,19 @@ pub(super) fn run(args: &Run, environment: &Environment, out: &mut dyn Write) ->
     let report = seen.report(&header, &record, turns);
     let opened = link.as_ref().map(|link| Opened::of(link, &header, report.digest, args.current));
     let code = report.code(opened.as_ref().is_none_or(Opened::is_well));
-    let difference = match link.as_ref().filter(|_| args.current) {
-        Some(written) => compared_with_link(written, &record, nodes, environment)?,
-        None => None,
-    };
-    let (private, written) = (files.private_parts(nodes, &disk), files.write(&header, &record, nodes, &disk));
-    let share = || {
-        if nodes.guests().is_some() {
-            Ok(plan::share(&header, report.digest, recorded))
-        } else {
-            link_of_programs(nodes, &header)
-        }
+    let compare = |written| compared_with_link(written, &record, nodes, environment);
+    let difference = link.as_ref().filter(|_| args.current).map(compare).transpose()?.flatten();
+    let accounts =
+        &explain(&report, (&args.show, &args.questions), &mut Inquirer { nodes, threads: cores(), environment, err })?;
+    let (private, written) =
+        (files.private_parts(nodes, &disk), files.write((&header, accounts), &record, nodes, &disk));
+    let share = || match nodes.guests() {
+        Some(_) => Ok(plan::share(&header, report.digest, recorded)),
+        None => link_of_programs(nodes, &header),
     };
     let shared = args.share.then(share).transpose()?;
     if args.show.format == Format::Json {
-        let mut json = report.json();
+        let mut json = report.json(accounts);
         json.insert("reproduce".into(), reproduce(args, header.plan.seed).into());
         json.extend(private.map(|private| ("saved_contains".into(), private.into())));
         json.extend(shared.map(|link| ("link".into(), link.into())));
@@ -73,8 +79,7 @@ pub(super) fn run(args: &Run, environment: &Environment, out: &mut dyn Write) ->
             false => writeln!(out, "{}", as_search(json, &built, &report))?,
         }
     } else {
-        let show = &args.show;
-        tell(&report, show, environment, out)?;
+        tell((&report, accounts), &args.show, environment, out)?;
         plan::warn(&header.plan.scenario, &args.what, environment, out)?;
         writeln!(out, "{FAINT}digest      {FAINT:#}{}", report.digest)?;
         if let (Some(file), Ok(Some(bytes))) = (&args.out, &written) {
@@ -82,21 +87,28 @@ pub(super) fn run(args: &Run, environment: &Environment, out: &mut dyn Write) ->
             writeln!(out, "{FAINT}saved       {FAINT:#}{bytes} bytes in {}", file.display())?;
             private.iter().try_for_each(|private| writeln!(out, "{private}"))?;
         }
-        if let Some(opened) = opened {
-            opened.tell(out)?;
-        }
+        opened.map_or(Ok(()), |opened| opened.tell(out))?;
         match difference {
             Some(difference) => difference.tell(["shared", "now"], environment, out)?,
             None if args.current => writeln!(out, "{SAME}")?,
             None => {}
         }
         writeln!(out, "{FAINT}reproduce   {FAINT:#}{}", reproduce(args, header.plan.seed))?;
-        if let Some(link) = shared {
-            writeln!(out, "{FAINT}link        {FAINT:#}{link}")?;
-        }
+        shared.map_or(Ok(()), |link| writeln!(out, "{FAINT}link        {FAINT:#}{link}"))?;
     }
     files::all_written([written.map(drop), out.finish()])?;
     Ok(code)
+}
+
+/// Returns the account of a single run, if it fails and the output has a place for it.
+pub(super) fn explain(
+    report: &Report<'_>,
+    (show, questions): (&Show, &account::Questions),
+    inquirer: &mut Inquirer<'_>,
+) -> Result<Vec<Explained>, Error> {
+    let explains = questions.likelihood || show.has_account();
+    let failures = if explains { report.outcome().broken } else { Vec::new() };
+    Ok(Vec::from_iter(inquirer.explain(report.header, &failures, questions)?))
 }
 
 /// The events that the files and comparisons of a run need.
@@ -134,24 +146,22 @@ pub(super) struct Files<'a> {
     out: Option<&'a Path>,
     history: Option<&'a Path>,
     html: Option<Page<'a>>,
+    perfetto: Option<&'a Path>,
 }
 
 impl<'a> Files<'a> {
-    /// Checks before the run whether the files can be written.
-    pub(super) fn prepare(
-        out: Option<&'a Path>,
-        history: Option<&'a Path>,
-        html: Option<&'a Path>,
-        environment: &'a Environment,
-    ) -> Result<Self, Error> {
+    /// Checks before the run whether the files of `--out`, `--history`, `--html` and `--perfetto` can be written.
+    pub(super) fn prepare(paths: [&'a Option<PathBuf>; 4], environment: &'a Environment) -> Result<Self, Error> {
+        let [out, history, html, perfetto] = paths.map(Option::as_deref);
         out.map_or(Ok(()), files::check_out)?;
         history.map_or(Ok(()), files::check_history)?;
-        Ok(Self { out, history, html: html.map(|file| Page::find(file, environment)).transpose()? })
+        perfetto.map_or(Ok(()), |file| files::check_new("--perfetto", file, perfetto::MARK, "trace by raftbox"))?;
+        Ok(Self { out, history, html: html.map(|file| Page::find(file, environment)).transpose()?, perfetto })
     }
 
     /// Returns the paths of the files.
     fn paths(&self) -> impl Iterator<Item = &Path> {
-        [self.out, self.history, self.html.as_ref().map(|page| page.file)].into_iter().flatten()
+        [self.out, self.history, self.html.as_ref().map(|page| page.file), self.perfetto].into_iter().flatten()
     }
 
     /// Whether the user wants any file.
@@ -160,7 +170,13 @@ impl<'a> Files<'a> {
     }
 
     /// Writes the files of a run that has read from this recorder. Returns the size of the run file, if the user wants one.
-    fn write(&self, header: &Header, record: &Record, nodes: &Nodes, disk: &Disk) -> Result<Option<u64>, Error> {
+    fn write(
+        &self,
+        (header, accounts): (&Header, &[Explained]),
+        record: &Record,
+        nodes: &Nodes,
+        disk: &Disk,
+    ) -> Result<Option<u64>, Error> {
         let history = |file: &Path| {
             let recorder = record.checkers.recorder();
             let text = match record.checkers.programs().map(|programs| programs.history().0) {
@@ -179,16 +195,24 @@ impl<'a> Files<'a> {
             size = Some(files::write_run(file, &run)?);
             Ok(())
         };
+        let findings = accounts.iter().find(|one| one.seed == header.plan.seed).map(Explained::findings);
+        let trace = |file| files::write_new("--perfetto", file, nodes.perfetto(header)?.as_bytes()).map(drop);
         files::all_written([
+            self.perfetto.map_or(Ok(()), trace),
             self.history.map_or(Ok(()), history),
-            self.html.as_ref().map_or(Ok(()), |page| page.write(nodes, (header, record.trace.identity()))),
+            self.html.as_ref().map_or(Ok(()), |page| page.write(nodes, (header, record.trace.identity()), findings)),
             self.out.map_or(Ok(()), run),
         ])?;
         Ok(size)
     }
 
     /// Runs a seed of a search again, and writes its files.
-    pub(super) fn save(&self, built: &Built, seed: Option<u64>, out: &mut dyn Write) -> Result<(), Error> {
+    pub(super) fn save(
+        &self,
+        built: &Built,
+        (seed, accounts): (Option<u64>, &[Explained]),
+        out: &mut dyn Write,
+    ) -> Result<(), Error> {
         let Some(seed) = seed.filter(|_| self.is_wanted()) else {
             return Ok(self
                 .paths()
@@ -198,7 +222,7 @@ impl<'a> Files<'a> {
         let keep = if self.out.is_some() { Keep::All } else { Keep::Nothing };
         let record = built.nodes.run((&header, &header.bytes()), &disk, keep)?;
         let private = self.private_parts(&built.nodes, &disk);
-        self.write(&header, &record, &built.nodes, &disk)?;
+        self.write((&header, accounts), &record, &built.nodes, &disk)?;
         for file in self.paths() {
             let replay =
                 (Some(file) == self.out).then(|| format!(": raftbox replay {}", quoted(&file.to_string_lossy())));
@@ -216,7 +240,7 @@ impl<'a> Files<'a> {
 
 /// Prints the report as text, without the digest.
 pub(super) fn tell(
-    report: &Report<'_>,
+    (report, accounts): (&Report<'_>, &[Explained]),
     show: &Show,
     environment: &Environment,
     out: &mut dyn Write,
@@ -227,9 +251,12 @@ pub(super) fn tell(
         report.table(environment, out)?;
     }
     report.verdicts(environment, out)?;
+    account::tell_all(accounts, environment, out)?;
     if has_programs {
         return Ok(());
     }
-    writeln!(out)?;
+    if accounts.is_empty() {
+        writeln!(out)?;
+    }
     report.numbers(out)
 }

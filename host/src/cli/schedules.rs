@@ -33,7 +33,7 @@ impl Shrink {
     pub(super) fn run(
         &self,
         runner: &Runner,
-        seed: Option<u64>,
+        (seed, threads): (Option<u64>, usize),
         is_text: bool,
         out: &mut dyn Write,
     ) -> Result<(), Error> {
@@ -41,7 +41,7 @@ impl Shrink {
             writeln!(out, "no seed failed, so there is nothing to draw in {}", file.display())?;
         }
         let Some(seed) = seed.filter(|_| self.is_wanted() && interrupts::received().is_none()) else { return Ok(()) };
-        let Some(reduced) = runner.shrink(seed, interrupts::ends_search())? else { return Ok(()) };
+        let Some(reduced) = runner.shrink(seed, threads, interrupts::ends_search())? else { return Ok(()) };
         let Reduced {
             failure: Failure { property: name, what: message, .. },
             points: (before, count),

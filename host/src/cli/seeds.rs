@@ -89,9 +89,19 @@ impl Execution {
         Ok(own)
     }
 
+    /// Returns the number of threads.
+    pub(super) fn threads(&self) -> usize {
+        self.jobs.unwrap_or_else(cores)
+    }
+
+    /// Whether a single seed needs no more than one run.
+    pub(super) fn is_plain(&self) -> bool {
+        self.ledger.is_none() && self.shard.is_none_or(|(index, _)| index == 1)
+    }
+
     /// Returns the shard and the threads, as the end of a title.
     pub(super) fn describe(&self) -> String {
-        let ((shard, shards), jobs) = (self.shard.unwrap_or((1, 1)), self.jobs.unwrap_or_else(cores));
+        let ((shard, shards), jobs) = (self.shard.unwrap_or((1, 1)), self.threads());
         let shard = if shards > 1 { format!(", shard {shard} of {shards}") } else { String::new() };
         format!("{shard}, on {jobs} thread{}", if jobs == 1 { "" } else { "s" })
     }
@@ -105,7 +115,7 @@ impl Execution {
         err: &mut dyn Write,
     ) -> Result<(Summary, Result<(), Error>), Error> {
         let (index, count) = self.shard.unwrap_or((1, 1));
-        let mut search = Search::new(Ok(subject), seeds).shard(index, count).jobs(self.jobs.unwrap_or_else(cores));
+        let mut search = Search::new(Ok(subject), seeds).shard(index, count).jobs(self.threads());
         search = if twice { search.twice() } else { search };
         search = if self.fail_fast { search.fail_fast() } else { search };
         search = self.budget.iter().fold(search, |search, budget| search.budget(Duration::from_micros(budget.0)));
@@ -118,7 +128,7 @@ impl Execution {
     }
 }
 
-fn jobs(text: &str) -> Result<usize, String> {
+pub(super) fn jobs(text: &str) -> Result<usize, String> {
     let jobs = text.parse().ok().filter(|jobs| (1..=1024).contains(jobs));
     jobs.ok_or_else(|| "expected a whole number from 1 to 1024".into())
 }

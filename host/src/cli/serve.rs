@@ -13,11 +13,14 @@
 mod http;
 mod live;
 
+use super::account::{Inquirer, Questions};
 use super::{Environment, Error, Serve, code, files, wrong};
 use crate::checked_lesson::Checked;
-use crate::cluster::{Changes, Nodes, Recipe};
+use crate::cluster::{Changes, Nodes, Recipe, with_engine};
 use crate::event::trace::Keep;
 use crate::scenario::lesson::LessonFile;
+use crate::scenario::plan::Header;
+use crate::tools::hunt::{cores, judge};
 use crate::{pack, site};
 use http::{Request, Response};
 use live::Live;
@@ -48,8 +51,10 @@ pub struct Site {
     folder: PathBuf,
     run: Option<Vec<u8>>,
     cluster: Option<Cluster>,
-    /// The name of the user's lesson, and its files. They hide those of the folder.
-    lesson: Option<(String, BTreeMap<String, Vec<u8>>)>,
+    /// The name of the user's lesson.
+    lesson: Option<String>,
+    /// The files of a lesson or of findings. They hide those of the folder.
+    own: BTreeMap<String, Vec<u8>>,
 }
 
 /// Takes a run file with a plan, and returns the one with all events, or a message for people.
@@ -117,7 +122,7 @@ impl Site {
     /// Creates a site from the files of a folder, and a run.
     #[must_use]
     pub fn new(folder: PathBuf, run: Option<Vec<u8>>) -> Self {
-        Self { folder, run, cluster: None, lesson: None }
+        Self { folder, run, cluster: None, lesson: None, own: BTreeMap::new() }
     }
 
     /// Lets the page run the cluster of its run again. `run` takes a run file with a plan, and returns the one with all events,
@@ -158,8 +163,7 @@ impl Site {
         if !is_plain(path) {
             return nothing();
         }
-        let of_lesson = self.lesson.as_ref().and_then(|(_, files)| files.get(path));
-        if let Some(body) = of_lesson.or(self.run.as_ref().filter(|_| path == self.run_path())) {
+        if let Some(body) = self.own.get(path).or(self.run.as_ref().filter(|_| path == self.run_path())) {
             return Answer { status: 200, kind: kind(path), coded: None, body: body.clone() };
         }
         let has_copies = COPIES.iter().any(|(_, end)| self.folder.join(format!("{path}.{end}")).is_file());
@@ -251,7 +255,7 @@ impl Server {
     /// Returns the address of the page. It includes the run or the lesson, if there is one.
     #[must_use]
     pub fn url(&self) -> String {
-        if let Some((name, _)) = &self.site.lesson {
+        if let Some(name) = &self.site.lesson {
             return format!("http://{}/sandbox.html#lesson={name}", self.address);
         }
         let run = if self.site.run.is_some() { format!("#run={}", self.site.run_path()) } else { String::new() };
@@ -287,14 +291,30 @@ impl Server {
     }
 }
 
+/// Measures when the failure of a plan became certain, and returns that as a file for the page.
+fn findings(
+    nodes: &Nodes,
+    header: &Header,
+    environment: &Environment,
+    out: &mut dyn Write,
+) -> Result<BTreeMap<String, Vec<u8>>, Error> {
+    let failures = with_engine!(nodes.engine()?, |engine| judge(engine, header))?.broken;
+    let mut inquirer = Inquirer { nodes, threads: cores(), environment, err: out };
+    let found = inquirer.explain(header, &failures, &Questions { likelihood: true })?;
+    // From here on, Ctrl-C ends the server.
+    super::interrupts::reset();
+    let found = found.ok_or_else(|| wrong("--likelihood: this run violates no property"))?;
+    Ok([(site::html::FINDINGS.to_owned(), found.findings())].into())
+}
+
 /// Returns the site with the run in the arguments, or with a run of the cluster that they name.
 fn site(args: &Serve, environment: &Environment, out: &mut dyn Write) -> Result<Site, Error> {
     let Some(file) = &args.run else { return Ok(Site::new(site::page(environment, out)?, None)) };
     let is_toml = file.extension().is_some_and(|extension| extension == "toml");
     if is_toml && LessonFile::is_one(&files::read_scenario(file)?) {
         let checked = Checked::read(&file.to_string_lossy(), environment)?;
-        let files = site::html::lesson_files(&checked, environment).into_iter().collect();
-        return Ok(Site { lesson: Some((checked.name, files)), ..Site::new(site::page(environment, out)?, None) });
+        let own = site::html::lesson_files(&checked, environment).into_iter().collect();
+        return Ok(Site { lesson: Some(checked.name), own, ..Site::new(site::page(environment, out)?, None) });
     }
     let (nodes, run) = if is_toml || pack::is_one(file) {
         let built = Recipe::read(&file.to_string_lossy(), true, &Changes::default())?.build(environment, out)?;
@@ -303,19 +323,27 @@ fn site(args: &Serve, environment: &Environment, out: &mut dyn Write) -> Result<
         // The page runs guests by itself.
         let keep = if built.scenario.has_programs() { Keep::All } else { Keep::Nothing };
         let run = built.nodes.record(&built.header(built.usual_seed()), keep)?;
-        (Some(built.nodes).filter(|nodes| nodes.guests().is_none()), run)
+        (Some(built.nodes), run)
     } else {
         let run = files::read_run(file)?;
         let has_programs = run.head.header.plan.scenario.has_programs();
-        (has_programs.then(|| Nodes::recorded(file, &run, None, environment)).transpose()?, run)
+        (
+            (has_programs || args.questions.likelihood)
+                .then(|| Nodes::recorded(file, &run, None, environment))
+                .transpose()?,
+            run,
+        )
     };
+    let asked = nodes.as_ref().filter(|_| args.questions.likelihood);
+    let own = asked.map(|nodes| findings(nodes, &run.head.header, environment, out)).transpose()?.unwrap_or_default();
+    let nodes = nodes.filter(|nodes| nodes.guests().is_none());
     if nodes.is_some() {
         writeln!(
             out,
             "note: all users of this machine can download this run, with its programs, their variables and the files that they read"
         )?;
     }
-    let site = Site::new(site::page(environment, out)?, Some(run.write()));
+    let site = Site { own, ..Site::new(site::page(environment, out)?, Some(run.write())) };
     Ok(match nodes.map(|nodes| Live::new(nodes, &run)) {
         Some(live) => site.with_cluster(move |plan| live.answer(plan)),
         None => site,

@@ -1,14 +1,17 @@
 //! `shrink`: reduces a failing run to as few steps, nodes and clients as possible.
 
+use super::account::{Explained, Inquirer, Questions};
 use super::paint::FAINT;
+use super::waiting::Waiting;
 use super::{EXIT_CODES, Environment, Error, code, files, interrupts, plan, wrong};
 use crate::check::Verdict;
-use crate::cluster::Nodes;
+use crate::cluster::{Nodes, with_engine};
 use crate::environment::quoted;
 use crate::event::printable;
 use crate::event::trace::Keep;
 use crate::scenario::plan::Header;
 use crate::scenario::release;
+use crate::tools::hunt::{cores, judge};
 use crate::tools::shrink::{Shrunk, shrunk_header, told};
 use clap::ValueHint;
 use serde_json::{Value, json};
@@ -37,13 +40,21 @@ pub(super) struct Args {
     /// Property that the result must violate [default: the first one that the run violates]
     #[arg(long, value_name = "NAME")]
     property: Option<String>,
+    /// Number of threads [default: the number of cores]
+    #[arg(long, value_name = "N", value_parser = super::seeds::jobs)]
+    jobs: Option<usize>,
     /// Save the result as a run file
     #[arg(long, value_name = "RUN", value_hint = ValueHint::FilePath)]
     out: Option<PathBuf>,
 }
 
 /// Shrinks a run.
-pub(super) fn run(args: &Args, environment: &Environment, out: &mut dyn Write) -> Result<u8, Error> {
+pub(super) fn run(
+    args: &Args,
+    environment: &Environment,
+    out: &mut dyn Write,
+    err: &mut dyn Write,
+) -> Result<u8, Error> {
     let file = files::read_run(&args.run)?;
     if let Some(file) = &args.out {
         files::check_out(file)?;
@@ -56,7 +67,8 @@ pub(super) fn run(args: &Args, environment: &Environment, out: &mut dyn Write) -
     // The guest can come from the run file instead of --guest.
     let is_own = nodes.guests().is_some_and(|guests| guests.foreign().any(|(name, _)| name.is_none()));
     let guest = args.guest.as_deref().or((is_own && release::of(&header).is_none()).then(|| Path::new("GUEST.wasm")));
-    let Some(reduced) = Reduced::find(&nodes, &header, (args.property.as_deref(), guest), environment)? else {
+    let inquirer = &mut Inquirer { nodes: &nodes, threads: args.jobs.unwrap_or_else(cores), environment, err };
+    let Some(reduced) = Reduced::find(inquirer, &header, (args.property.as_deref(), guest), &mut |_| ())? else {
         let nothing = || wrong(format!("{name}: this run violates nothing, so there is nothing to shrink"));
         return interrupts::received().map(super::Signal::code).ok_or_else(nothing);
     };
@@ -100,24 +112,39 @@ pub(super) struct Reduced {
     release: Option<&'static str>,
     /// Whether an interrupt ended the search early.
     pub(super) is_interrupted: bool,
+    /// The account of the result, with the faults that it needs.
+    pub(super) explained: Option<Explained>,
 }
 
 impl Reduced {
     /// Shrinks a run, and keeps the violation of a property, or its first one. `guest` reproduces it. Returns `None` if the run violates
-    /// nothing, or a signal came before any result.
+    /// nothing, or a signal came before any result. `save` gets each better result.
     pub(super) fn find(
-        nodes: &Nodes,
+        inquirer: &mut Inquirer<'_>,
         header: &Header,
         (property, guest): (Option<&str>, Option<&Path>),
-        environment: &Environment,
+        save: &mut dyn FnMut(&Shrunk),
     ) -> Result<Option<Self>, Error> {
-        Ok(nodes.shrink(header, property, environment, interrupts::ends_search())?.map(|shrunk| Self {
+        let (&mut Inquirer { nodes, threads, environment, .. }, ends) = (&mut *inquirer, interrupts::ends_search());
+        let mut waiting = Waiting::new(environment, inquirer.err);
+        let progress = &mut |best: &Shrunk, is_new: bool| {
+            if is_new {
+                save(best);
+            }
+            waiting.tell(|| format!("shrinking: {} runs, {}", best.runs, size(best)));
+        };
+        let shrunk = nodes.shrink(header, property, (environment, threads), progress, ends)?;
+        drop(waiting);
+        let Some(shrunk) = shrunk else { return Ok(None) };
+        let is_interrupted = interrupts::received().is_some();
+        Ok(Some(Self {
+            explained: if is_interrupted { None } else { explain(inquirer, header, &shrunk)? },
             shrunk,
             seed: header.plan.seed,
             name: printable(&header.plan.scenario.name).into(),
             guest: guest.map(|guest| format!(" --guest {}", quoted(&guest.to_string_lossy()))).unwrap_or_default(),
             release: plan::earlier(release::of(header)),
-            is_interrupted: interrupts::received().is_some(),
+            is_interrupted,
         }))
     }
 
@@ -140,6 +167,11 @@ impl Reduced {
                 "{FAINT}# The node of raftbox {release} made this run; the current node may not have this bug.{FAINT:#}"
             )?;
         }
+        if let Some(Explained { account, .. }) = &self.explained {
+            writeln!(out, "{FAINT}#{FAINT:#}")?;
+            account.to_string().lines().try_for_each(|line| writeln!(out, "{FAINT}#{FAINT:#}{line}"))?;
+            writeln!(out, "{FAINT}#{FAINT:#}")?;
+        }
         Ok(out.write_all(self.text().as_bytes())?)
     }
 
@@ -148,9 +180,20 @@ impl Reduced {
         let Shrunk { property, before, runs, .. } = &self.shrunk;
         json!({
             "shrunk": property, "seed": self.seed, "steps": self.shrunk.len(), "before": before, "runs": runs,
-            "interrupted": self.is_interrupted, "toml": self.text(),
+            "interrupted": self.is_interrupted, "toml": self.text(), "accounts": self.explained.as_slice(),
         })
     }
+}
+
+/// Returns the account of a result, with the faults that it needs.
+fn explain(inquirer: &mut Inquirer<'_>, header: &Header, shrunk: &Shrunk) -> Result<Option<Explained>, Error> {
+    let (nodes, header) = (inquirer.nodes, &shrunk_header(header, shrunk.plan.clone()));
+    let mut failures = with_engine!(nodes.engine()?, |engine| judge(engine, header))?.broken;
+    failures.retain(|failure| failure.property == shrunk.property);
+    let Some(mut explained) = inquirer.explain(header, &failures, &Questions::default())? else { return Ok(None) };
+    explained.account.needed =
+        nodes.needed(header, inquirer.threads, interrupts::ends_search())?.map(|needed| needed.words());
+    Ok(Some(explained))
 }
 
 /// Describes the size of the result.

@@ -20,7 +20,7 @@ use crate::tools::hunt::ledger::{self, Before};
 use crate::tools::hunt::{settings, story};
 use crate::tools::run_file::{Body, PackedGuest, RunFile};
 use crate::tools::search::{About, Subject};
-use crate::tools::shrink::{Failure, Shrunk, shrink_until};
+use crate::tools::shrink::{Failure, Progress, Shrunk, shrink_on};
 use raftbox_programs::Disk;
 use std::path::Path;
 use std::rc::Rc;
@@ -145,19 +145,24 @@ impl Nodes {
         &self,
         header: &Header,
         property: Option<&str>,
-        environment: &Environment,
+        (environment, threads): (&Environment, usize),
+        progress: Progress<'_>,
         ends: &AtomicBool,
     ) -> Result<Option<Shrunk>, Error> {
-        let shown = environment.spinner("shrinking");
-        let count = &mut |runs, steps| shown.set_message(format!("{runs} runs, {steps} steps left"));
-        let reference = self.guests().map(|guests| guests.reference(header.plan.scenario.arena.0, environment));
-        let reference = reference.transpose()?.flatten();
-        let found = match self.engine()? {
-            Engine::Guests(engine) => shrink_until(engine, reference, header, property, count, ends),
-            Engine::Programs(engine) => shrink_until(engine, None, header, property, count, ends),
+        let run = (header, property);
+        let found = match self {
+            Self::Guests(guests, compiled) => {
+                let reference = guests.reference(header.plan.scenario.arena.0, environment)?;
+                let engine = |compiled| Wasmtime::new(compiled).map(Rc::new);
+                let engines = || Ok((engine(compiled)?, reference.as_ref().map(engine).transpose()?));
+                shrink_on((threads, &engines), run, progress, ends)
+            }
+            Self::Programs(servers) => {
+                shrink_on((threads, &|| Ok((servers.engine(&servers.disk), None))), run, progress, ends)
+            }
         };
         match found {
-            Err(Failure::Aborted(abort)) => Err(abort.into()),
+            Err(Failure::Aborted(abort)) if !ends.load(std::sync::atomic::Ordering::Relaxed) => Err(abort.into()),
             found => Ok(found.unwrap_or_default()),
         }
     }

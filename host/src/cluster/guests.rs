@@ -188,13 +188,12 @@ impl Guests {
         Ok(Rc::new(Wasmtime::new(&self.compiled(arena, environment)?)?))
     }
 
-    /// Creates an engine that runs the built-in guest on every node, for comparison. Returns `None` if all guests are
-    /// built in already.
-    pub(crate) fn reference(&self, arena: u64, environment: &Environment) -> Result<Option<Rc<Wasmtime<Turn>>>, Error> {
+    /// Compiles the built-in guest for every node, for comparison. Returns `None` if all guests are built in already.
+    pub(crate) fn reference(&self, arena: u64, environment: &Environment) -> Result<Option<Compiled>, Error> {
         if self.0.iter().all(|guest| guest.from.is_none()) {
             return Ok(None);
         }
-        Self(self.0.iter().map(|_| Guest::built_in()).collect()).engine(arena, environment).map(Some)
+        Self(self.0.iter().map(|_| Guest::built_in()).collect()).compiled(arena, environment).map(Some)
     }
 
     /// Whether a guest is a user's own: neither built in, nor a broken node, nor of a release.

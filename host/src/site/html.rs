@@ -59,6 +59,9 @@ const APART: [&str; 19] = [
 /// The path of the run that a document opens.
 const RUN: &str = "given.run";
 
+/// The path of the account that the command has found, with the answers that need more runs.
+pub(crate) const FINDINGS: &str = "findings.json";
+
 /// The scripts that show a lesson.
 const LESSON_SCRIPTS: [&str; 4] = ["lesson.js", "lesson-game.js", "lesson-steps.js", "lessons.js"];
 
@@ -80,15 +83,16 @@ impl<'a> Page<'a> {
         Ok(Self { file, folder: site::page(environment, &mut io::stderr())?, environment })
     }
 
-    /// Writes the document with a run, whose digest starts with this identity.
-    pub(crate) fn write(&self, nodes: &Nodes, run: (&Header, &[u8])) -> Result<(), Error> {
-        let more = match nodes.guests() {
+    /// Writes the document with a run, whose digest starts with this identity, and with the findings of more runs.
+    pub(crate) fn write(&self, nodes: &Nodes, run: (&Header, &[u8]), findings: Option<Vec<u8>>) -> Result<(), Error> {
+        let mut more = match nodes.guests() {
             Some(guests) => run_and_guests(run, guests, self.environment),
             None => vec![(
                 RUN.to_owned(),
                 RunFile::of(run.0.clone(), &nodes.run(run, &nodes.disk(), Keep::All)?.trace).write(),
             )],
         };
+        more.extend(findings.map(|findings| (FINDINGS.to_owned(), findings)));
         let title = format!("raftbox: {}, seed {}", run.0.plan.scenario.name, run.0.plan.seed);
         files::write_new("--html", self.file, document(&self.folder, &title, &[], more)?.as_bytes()).map(drop)
     }

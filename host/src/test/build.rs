@@ -63,6 +63,9 @@ pub(crate) struct Binary {
     pub(crate) settings: Settings,
     /// Whether the user wants the output of a run that passes.
     pub(crate) is_verbose: bool,
+    /// Whether each Go test runs in an instance of its own.
+    #[serde(default)]
+    pub(crate) runs_apart: bool,
 }
 
 impl Binary {
@@ -89,7 +92,7 @@ pub(crate) fn command(
         }
         let mut settings = Settings::new(name.rsplit(['/', '\\']).next().unwrap_or(&name).to_owned());
         settings.mounts = vec![("/".into(), root.to_owned())];
-        vec![Binary { name, language: Language::Wasi, module, settings, is_verbose: true }]
+        vec![Binary { name, language: Language::Wasi, module, settings, is_verbose: true, runs_apart: false }]
     };
     for Binary { settings, .. } in &mut binaries {
         settings.args.extend(args.iter().cloned());
@@ -131,7 +134,8 @@ pub(crate) fn go_package(
     }
     let binary = |module: Vec<u8>| {
         let settings = go.settings(package, &module, flags, &variables());
-        Binary { name: package.path.clone(), language: Language::Go, module, settings, is_verbose: flags.is_verbose }
+        let (is_verbose, runs_apart) = (flags.is_verbose, flags.schedule.is_none_or(|version| version > 2));
+        Binary { name: package.path.clone(), language: Language::Go, module, settings, is_verbose, runs_apart }
     };
     Ok((module.map(binary), left_out))
 }
@@ -197,7 +201,14 @@ pub(crate) fn cargo_tests(
         let mut settings = cargo.settings(&artifact, &variables());
         settings.args.extend(args.iter().cloned());
         let name = artifact.source.to_string_lossy().into_owned();
-        Binary { name, language: Language::Rust, module: artifact.module, settings, is_verbose: true }
+        Binary {
+            name,
+            language: Language::Rust,
+            module: artifact.module,
+            settings,
+            is_verbose: true,
+            runs_apart: false,
+        }
     };
     let artifacts = cargo.build(true, environment.progress).map_err(|failure| Error::Build(failure.0))?;
     Ok(artifacts.into_iter().map(binary).collect())

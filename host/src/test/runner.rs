@@ -1,29 +1,33 @@
 //! Runs a compiled test program under a seed, judges the run, and shrinks its interruptions.
 
-use super::{Binary, Language};
+use super::{Binary, Language, go};
 use crate::check::reasons;
-use crate::environment::{ENDS_SEEDS, Environment};
+use crate::environment::{ENDS_SEEDS, Environment, quoted};
 use crate::event::trace::Digest;
 use crate::event::units::Span;
 use crate::scenario::plan::sha256;
 use crate::sim::engine::Abort;
 use crate::tools::error::wrong;
 use crate::tools::hunt::DETERMINISM;
-use crate::tools::hunt::causes::{Tested, key};
+use crate::tools::hunt::causes::Tested;
 use crate::tools::hunt::coverage::Coverage;
 use crate::tools::hunt::ledger::{self, Before};
 use crate::tools::hunt::tally::Tally;
 use crate::tools::search::{About, Subject, Worker};
-use crate::tools::shrink::minimize;
+use crate::tools::shrink::{minimize, without};
+use crate::tools::trials;
 use crate::{Error, Failure, Outcome};
 use raftbox_programs::interrupt::{Choice, Plan, Step};
-use raftbox_programs::{Ending, Order, Outcome as Run, Program, Schedule, Settings};
-use raftbox_toolchain::rust::harness::{self, Tests};
-use std::path::Path;
+use raftbox_programs::{Ending, Order, Outcome as Run, Program, Schedule, Settings, WrittenFile};
+use raftbox_toolchain::rust::harness;
+use std::ops::{ControlFlow, Range};
 use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::mpsc;
 
 /// The number of runs after which shrinking keeps its best result.
 const RUNS_MAX: u32 = 1_000;
+/// The most bytes of removed files that a run keeps for the user.
+const REMOVED_BYTES_MAX: usize = 256 << 20;
 /// The most interruptions that a story and a command list.
 const SHOWN_MAX: usize = 50;
 
@@ -63,12 +67,21 @@ impl Scheduling {
     }
 }
 
+/// The tests of a program, if each runs in an instance of its own.
+enum Tests {
+    Together,
+    Go(go::Tests),
+    Rust(harness::Tests),
+}
+
+/// Runs one instance of a program under a seed.
+pub(super) type Start<'a> = &'a dyn Fn(&Settings) -> Result<Run, raftbox_programs::Failure>;
+
 /// A compiled test program.
 pub(crate) struct Runner {
     pub(crate) binary: Binary,
     program: Program,
-    /// Its tests, if each runs in an instance of its own.
-    tests: Option<Tests>,
+    tests: Tests,
     scheduling: Scheduling,
     /// The words of the command that repeats a run, before and after the seed and the schedule.
     command: [String; 2],
@@ -98,11 +111,16 @@ impl Binary {
     ) -> Result<Option<Runner>, Error> {
         let program = environment.compile(&self.name, &self.module)?;
         let only_prints = self.settings.args.iter().any(|arg| ["--list", "--help", "-h"].contains(&arg.as_str()));
-        let tests = match self.language == Language::Rust && !only_prints {
-            true => Tests::list(&program, &self.module, &self.settings).map_err(|failure| wrong(failure.0))?,
-            false => None,
+        let tests = match self.language {
+            Language::Rust if !only_prints => {
+                let tests = harness::Tests::list(&program, &self.module, &self.settings);
+                tests.map_err(|failure| wrong(failure.0))?.map(Tests::Rust)
+            }
+            Language::Go if self.runs_apart => go::Tests::list(&program, &self.settings).map(Tests::Go),
+            _ => None,
         };
-        let has_tests = !tests.as_ref().is_some_and(Tests::is_empty);
+        let tests = tests.unwrap_or(Tests::Together);
+        let has_tests = !matches!(&tests, Tests::Rust(tests) if tests.is_empty());
         Ok(has_tests.then_some(Runner { binary: self, program, tests, scheduling, command }))
     }
 }
@@ -113,6 +131,14 @@ impl Runner {
         [format!("raftbox {before} --seeds "), format!("{}{after}", scheduling.flags())]
     }
 
+    /// Returns the same program with the Go tests of another pattern.
+    fn selecting(&self, pattern: &str) -> Self {
+        let settings = raftbox_toolchain::go::harness::selecting(&self.binary.settings, pattern);
+        let tests = go::Tests::list(&self.program, &settings).map_or(Tests::Together, Tests::Go);
+        let (binary, program) = (Binary { settings, ..self.binary.clone() }, self.program.clone());
+        Self { binary, program, tests, scheduling: self.scheduling.clone(), command: self.command.clone() }
+    }
+
     /// Returns the settings of a run with the interruptions of its seed, or with those that the user chose.
     fn settings(&self, hashes: bool) -> Settings {
         let interrupt = Plan { choice: self.scheduling.interrupt.clone(), ..Plan::default() };
@@ -121,10 +147,18 @@ impl Runner {
 
     /// Runs a seed, and returns the run with its failures.
     fn run(&self, seed: u64, settings: &Settings) -> Result<(Run, Vec<Failure>), Abort> {
-        let start = |settings: &Settings| self.program.run(settings, seed, self.scheduling.of(seed));
+        let start = |settings: &Settings| {
+            let run = self.program.run(settings, seed, self.scheduling.of(seed));
+            // An empty piece tells the listener that an instance has ended.
+            settings.listener.iter().for_each(|listener| drop(listener.send(Vec::new())));
+            run
+        };
         let (run, failed) = match &self.tests {
-            Some(tests) => tests.run(settings, start)?,
-            None => start(settings).map(|run| (self.failed(&run, seed), run)).map(|(failed, run)| (run, failed))?,
+            Tests::Rust(tests) => tests.run(settings, start)?,
+            Tests::Go(tests) => tests.run(&self.program, settings, &start)?,
+            Tests::Together => start(settings)
+                .map(|run| (self.failed(&run, settings, &start), run))
+                .map(|(failed, run)| (run, failed))?,
         };
         let failures = failed.into_iter().map(|(property, what)| Failure { property, event: Some(run.looks), what });
         let failures = failures.collect();
@@ -132,67 +166,63 @@ impl Runner {
     }
 
     /// Returns the failed tests of a program that runs them all in one instance, each with its reason.
-    fn failed(&self, run: &Run, seed: u64) -> Vec<(String, String)> {
+    fn failed(&self, run: &Run, settings: &Settings, start: Start<'_>) -> go::Failed {
+        let Some(ended) = ended(run) else { return Vec::new() };
         let output = String::from_utf8_lossy(&run.output);
-        let ended = match &run.ending {
-            Ending::Exit(0) => return Vec::new(),
-            Ending::Exit(code) => exit(*code, &output),
-            ending => ending.describe().unwrap_or_default().lines().next().unwrap_or_default().to_owned(),
-        };
         let what = match self.binary.language {
             Language::Rust => harness::message(&output),
             Language::Wasi => reasons::crash(&output).filter(|reason| !reason.starts_with("raftbox: ")),
-            Language::Go => {
-                let mut failed = reasons::failed_tests(&output, &|file, line| self.is_log(file, line));
-                // `log.Fatal` and `os.Exit` end the program in the middle of a test.
-                if failed.is_empty() || !output.ends_with("FAIL\n") && reasons::crash(&output).is_none() {
-                    failed.push((self.exiting(&output, &ended, seed).unwrap_or_else(|| PROGRAM.into()), ended));
-                }
-                return failed;
-            }
+            Language::Go => return go::failed_in(run, settings, &|| go::exiting(run, settings, start)),
         };
         vec![(PROGRAM.into(), what.unwrap_or(ended))]
     }
 
-    /// Says whether a line in the package of a Go test only logs, as far as its text shows.
-    fn is_log(&self, file: &str, line: usize) -> Option<bool> {
-        let Settings { environment, disk, .. } = &self.binary.settings;
-        let (_, folder) = environment.iter().find(|(name, _)| name == "PWD")?;
-        let source = String::from_utf8(disk.read(&Path::new(folder).join(file))).ok()?;
-        let line = source.lines().nth(line.checked_sub(1)?)?;
-        let has = |calls: &[&str]| calls.iter().any(|call| line.contains(call));
-        has(&[".Log(", ".Logf("]).then_some(true).or(has(&[".Error", ".Fatal", "assert.", "require."]).then_some(false))
+    /// Runs a seed, and passes its output to `print` while it runs. The run has the files that it wrote and did not remove.
+    #[allow(clippy::disallowed_methods, reason = "the run has one thread, and the other one only prints")]
+    pub(crate) fn watch(&self, seed: u64, print: &mut dyn FnMut(&[u8])) -> Result<(Outcome, Run), Abort> {
+        let ((listener, pieces), mut held) = (mpsc::channel::<Vec<u8>>(), Vec::new());
+        let settings = Settings { listener: Some(listener), keeps_files: Some(0), ..self.settings(false) };
+        let is_split = matches!(self.tests, Tests::Go(_));
+        let ran = std::thread::scope(|scope| {
+            let running = scope.spawn(move || self.run(seed, &settings));
+            for piece in pieces {
+                held.extend(&piece);
+                // The result of a single test may turn out to be its last line.
+                let (shown, is_last) = (if is_split { go::without_result(&held) } else { &held }, piece.is_empty());
+                let end = if is_last || !is_split { shown.len() } else { go::certain(shown) };
+                print(&held[..end]);
+                held.drain(..if is_last { held.len() } else { end });
+            }
+            running.join().unwrap_or_else(|panic| std::panic::resume_unwind(panic))
+        });
+        let (run, failures) = ran?;
+        if is_split {
+            print(&run.output[go::without_result(&run.output).len()..]);
+        }
+        let mut outcome = Self::nothing(seed);
+        Self::add(&mut outcome, &run, failures);
+        Ok((outcome, run))
     }
 
-    /// Returns the Go test that has ended its program. Go names tests only with `-v`, which can change the run. So its answer counts
-    /// only if that run ends in the same way.
-    fn exiting(&self, output: &str, ended: &str, seed: u64) -> Option<String> {
-        let with = |flag: &str| {
-            let mut settings = self.settings(false);
-            settings.args.insert(1, flag.to_owned());
-            let Run { ending, output, .. } = self.program.run(&settings, seed, self.scheduling.of(seed)).ok()?;
-            Some((ending, String::from_utf8_lossy(&output).into_owned()))
-        };
-        let running = |output: &str| {
-            let line = output.lines().rfind(|line| ["=== ", "--- "].iter().any(|start| line.starts_with(start)))?;
-            Some(line.strip_prefix("=== ")?.split([' ', '/']).filter(|word| !word.is_empty()).nth(1)?.to_owned())
-        };
-        let only = || {
-            let args = &self.binary.settings.args;
-            let pattern = args.iter().rev().find_map(|arg| arg.strip_prefix("-test.run=")).unwrap_or(".");
-            let (ending, list) = with(&format!("-test.list={}", pattern.split('/').next()?))?;
-            let tests: Vec<&str> = list.lines().filter(|line| line.starts_with("Test")).collect();
-            (ending == Ending::Exit(0) && tests.len() == 1 && !output.ends_with("PASS\n")).then(|| tests[0].to_owned())
-        };
-        running(output).or_else(only).or_else(|| match with("-test.v=true")? {
-            (Ending::Exit(code), output) if key("", &exit(code, &output)) == key("", ended) => running(&output),
-            _ => None,
-        })
+    /// Returns the files that the failed tests of a seed write, with those that they remove.
+    pub(crate) fn files(&self, seed: u64) -> Result<Vec<WrittenFile>, Abort> {
+        Ok(self.run(seed, &Settings { keeps_files: Some(REMOVED_BYTES_MAX), ..self.settings(false) })?.0.files)
+    }
+
+    fn nothing(seed: u64) -> Outcome {
+        Outcome { seed, digest: Digest(0), events: 0, broken: Vec::new(), tally: Tally::default() }
+    }
+
+    fn add(outcome: &mut Outcome, run: &Run, failures: Vec<Failure>) {
+        outcome.digest = Digest(outcome.digest.0.rotate_left(1) ^ run.digest().0);
+        outcome.events += run.looks;
+        outcome.broken.extend(failures);
+        outcome.tally.coverage.merge(&Coverage::of(outcome.seed, run.interruptions.covered.iter().copied()));
     }
 
     /// Runs a seed of several programs, and judges it. With `twice`, each runs a second time.
     pub(crate) fn outcome(all: &[Self], seed: u64, twice: bool, see: See<'_>) -> Result<Outcome, Abort> {
-        let mut outcome = Outcome { seed, digest: Digest(0), events: 0, broken: Vec::new(), tally: Tally::default() };
+        let mut outcome = Self::nothing(seed);
         for runner in all {
             let settings = runner.settings(twice);
             let (run, failures) = runner.run(seed, &settings)?;
@@ -200,10 +230,7 @@ impl Runner {
                 let what = "two runs of this seed differ in their output, time or memory".to_owned();
                 outcome.broken.insert(0, Failure { property: DETERMINISM.into(), event: Some(0), what });
             }
-            outcome.digest = Digest(outcome.digest.0.rotate_left(1) ^ run.digest().0);
-            outcome.events += run.looks;
-            outcome.broken.extend(failures);
-            outcome.tally.coverage.merge(&Coverage::of(seed, run.interruptions.covered.iter().copied()));
+            Self::add(&mut outcome, &run, failures);
             see(run);
         }
         Ok(outcome)
@@ -247,25 +274,38 @@ impl Runner {
     }
 
     /// Reduces the first failure of a seed to the fewest interruptions. `ends` stops the search with its best result.
-    pub(crate) fn shrink(&self, seed: u64, ends: &AtomicBool) -> Result<Option<Reduced>, Abort> {
-        let run = |choice, tells| {
-            self.run(seed, &Settings { interrupt: Plan { choice, lists: true, tells }, ..self.settings(false) })
-        };
-        let (first, failures) = run(self.scheduling.interrupt.clone(), false)?;
+    pub(crate) fn shrink(&self, seed: u64, threads: usize, ends: &AtomicBool) -> Result<Option<Reduced>, Abort> {
+        let with = |choice, tells| Settings { interrupt: Plan { choice, lists: true, tells }, ..self.settings(false) };
+        let (first, failures) = self.run(seed, &with(self.scheduling.interrupt.clone(), false))?;
         let Some(failure) = failures.into_iter().next() else { return Ok(None) };
+        let pattern = if let Tests::Go(tests) = &self.tests { tests.pattern(&failure.property) } else { None };
+        let alone = pattern.as_ref().map(|pattern| self.selecting(pattern));
+        let run = |choice, tells| {
+            let runner = alone.as_ref().unwrap_or(self);
+            runner.run(seed, &Settings { args: runner.binary.settings.args.clone(), ..with(choice, tells) })
+        };
         let (mut points, mut runs) = (first.interruptions.points, 1);
         let before = points.len();
-        let mut fails = |points: &[_]| -> Result<bool, Option<Abort>> {
-            if runs == RUNS_MAX || ends.load(Ordering::Relaxed) {
-                return Err(None);
-            }
-            runs += 1;
-            let (_, failures) = run(Some(Choice::At(points.to_vec())), false).map_err(Some)?;
-            Ok(failures.first().is_some_and(|other| other.property == failure.property))
-        };
-        let reduced: Result<(), Option<Abort>> = fails(&[]).and_then(|needs_none| {
+        let start = || -> trials::Runner<'_, _, _> { Box::new(|points, _| run(Some(Choice::At(points)), false)) };
+        let reduced = trials::on_threads(threads, &start, |trials| {
+            let mut first = |points: &[_], gaps: &[Range<usize>]| {
+                let mut numbers = 0..;
+                let found = trials.run(gaps.iter().map(|gap| without(points, gap)), |ran| {
+                    runs += 1;
+                    match (numbers.next(), ran) {
+                        _ if runs > RUNS_MAX || ends.load(Ordering::Relaxed) => ControlFlow::Break(Err(None)),
+                        (_, Err(abort)) => ControlFlow::Break(Err(Some(abort))),
+                        (number, Ok((_, all))) if all.first().is_some_and(|one| one.property == failure.property) => {
+                            ControlFlow::Break(Ok(number))
+                        }
+                        _ => ControlFlow::Continue(()),
+                    }
+                });
+                found.unwrap_or(Ok(None))
+            };
+            let needs_none = first(&points, std::slice::from_ref(&(0..before)))?.is_some();
             points.retain(|_| !needs_none);
-            minimize(&mut points, &mut fails)
+            minimize(&mut points, first)
         });
         reduced.err().flatten().map_or(Ok(()), Err)?;
         let (after, mut scheduling) = (points.len(), self.scheduling.clone());
@@ -273,17 +313,24 @@ impl Runner {
             scheduling.interrupt = Some(Choice::At(points));
         }
         let (last, again) = run(scheduling.interrupt.clone(), after <= SHOWN_MAX)?;
-        let (failure, command) =
-            (again.into_iter().next().unwrap_or(failure), self.command(&scheduling).join(&seed.to_string()));
+        let selected = pattern.map(|pattern| format!(" -run {}", quoted(&pattern))).unwrap_or_default();
+        let command = self.command(&scheduling).join(&seed.to_string()) + &selected;
+        let failure = again.into_iter().next().unwrap_or(failure);
         Ok(Some(Reduced { failure, points: (before, after), runs, story: last.interruptions.story, command }))
     }
 }
 
 /// The name of a failure that belongs to no test.
-const PROGRAM: &str = "program";
+pub(super) const PROGRAM: &str = "program";
 
-/// Describes an exit with the line before it, which often has the reason.
-fn exit(code: u32, output: &str) -> String {
-    let line = reasons::last_line(output).map(|line| format!("; its last line: {line}"));
-    format!("exit code {code}{}", line.unwrap_or_default())
+/// Describes the end of a run that has failed. An exit has the line before it, which often has the reason.
+pub(super) fn ended(run: &Run) -> Option<String> {
+    Some(match &run.ending {
+        Ending::Exit(0) => return None,
+        Ending::Exit(code) => {
+            let line = reasons::last_line(&String::from_utf8_lossy(&run.output));
+            format!("exit code {code}{}", line.map(|line| format!("; its last line: {line}")).unwrap_or_default())
+        }
+        ending => ending.describe().unwrap_or_default().lines().next().unwrap_or_default().to_owned(),
+    })
 }

@@ -10,10 +10,12 @@
 //! | `points` | the changes by which the host can interrupt goroutines |
 //! | `modules` | files that some modules lack for WebAssembly |
 //! | `linux_tests` | tests for Linux, which Go leaves out for WASI |
+//! | [`harness`] | runs each test in an instance of its own |
 //! | [`flags`] | which flags of `go test` are for the build, and which for the test |
 
 mod edits;
 pub mod flags;
+pub mod harness;
 mod linux_tests;
 mod modules;
 mod overlay;
@@ -69,6 +71,9 @@ pub struct Toolchain {
     /// Keeps the files in the cache.
     _held: Arc<Option<File>>,
 }
+
+/// The newest version of the schedule.
+pub const SCHEDULE: u8 = 3;
 
 /// The systems for which Go can list files: that of the tests, and the one that they see.
 const WASI: [&str; 2] = ["wasip1", "wasm"];
@@ -159,7 +164,8 @@ impl Toolchain {
         let (root, workspace) = (PathBuf::from(root), workspace(file, own));
         let link = if !modules.is_empty() && root.starts_with(modules) { Some(link(&root, folder)?) } else { None };
         let root = link.clone().unwrap_or(root);
-        let Overlay { file, missing } = overlay::write(&root, folder, flags.overlay.as_deref(), !flags.without_points)?;
+        let Overlay { file, missing } =
+            overlay::write(&root, folder, flags.overlay.as_deref(), flags.schedule.unwrap_or(SCHEDULE))?;
         file.parent().into_iter().for_each(cache::mark_used);
         Ok(Self {
             root,

@@ -13,6 +13,12 @@ pub mod error;
 pub mod files;
 #[cfg(not(target_family = "wasm"))]
 pub mod hunt;
+#[cfg(not(target_family = "wasm"))]
+#[doc(hidden)]
+pub mod likelihood;
+#[cfg(not(target_family = "wasm"))]
+#[doc(hidden)]
+pub mod needed;
 pub mod run_file;
 #[cfg(not(target_family = "wasm"))]
 #[doc(hidden)]
@@ -20,3 +26,6 @@ pub mod search;
 pub mod share_link;
 #[cfg(not(target_family = "wasm"))]
 pub mod shrink;
+#[cfg(not(target_family = "wasm"))]
+#[doc(hidden)]
+pub mod trials;

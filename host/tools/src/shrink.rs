@@ -11,6 +11,8 @@
 //! If many steps are left, it also tries each change with other seeds. Busy clients send thousands of messages, and each
 //! removed step changes the random delays of all later ones. So even a step without a use can seem necessary.
 //!
+//! Several threads try the next changes at once. A trial of programs ends soon after the time of the violation, unless it shows one.
+//!
 //! It runs the plan again after each change, and keeps a change only if the run violates the same property. A reference
 //! guest can check a broken guest. If the reference passes the original run, it must also pass the result. Otherwise
 //! the result would show another problem.
@@ -19,26 +21,29 @@ mod asked;
 mod simplify;
 mod text;
 mod times;
+mod trial;
 
 pub use text::told;
 
 use crate::hunt::causes::key;
-use crate::hunt::settings;
+use crate::trials::{Trials, on_threads};
 use raftbox_check::programs::PROGRAMS;
-use raftbox_check::{Verdict, Violation};
 use raftbox_event::Micros;
 use raftbox_event::trace::Keep;
 use raftbox_event::units::Span;
 use raftbox_scenario::plan::{Header, Plan};
-use raftbox_scenario::step::{Act, Step, When};
+use raftbox_scenario::step::{Act, When};
 use raftbox_scenario::{Faults, Scenario};
 use raftbox_sim::engine::{Abort, Engine};
 use raftbox_sim::scheduler::{faults, swarm};
 use raftbox_sim::simulation::Simulation;
 use raftbox_sim::world::turn::Turn;
 use std::iter;
+use std::ops::{ControlFlow, Range};
 use std::rc::Rc;
 use std::sync::atomic::{AtomicBool, Ordering};
+pub(crate) use trial::Wanted;
+use trial::{Trial, Tried, find, runner};
 
 /// The result of [`shrink`].
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -86,23 +91,26 @@ pub enum Failure {
     Aborted(#[from] Abort),
 }
 
-/// A property with its violation.
-type Found = (&'static str, Violation);
+/// Gets the number of runs after each one, and the best result so far. The flag says whether that is new.
+#[doc(hidden)]
+pub type Progress<'a> = &'a mut dyn FnMut(&Shrunk, bool);
+
+/// The engine of a thread, and the one whose guest must not violate the property.
+#[doc(hidden)]
+pub type Engines<E> = (Rc<E>, Option<Rc<E>>);
 
 /// The state of a search for a smaller plan.
-struct Shrinker<'a, E> {
+struct Shrinker<'a, 'b, E> {
+    /// The engine of this thread.
     engine: Rc<E>,
-    /// The engine whose guest must not violate the property.
-    reference: Option<Rc<E>>,
+    trials: &'a mut Trials<'b, Trial, Tried>,
     header: &'a Header,
-    property: &'static str,
-    /// The cause that must stay. Programs end for many reasons, which all violate one property.
-    cause: Option<String>,
-    /// The violation of the best plan.
-    what: String,
-    runs: u64,
-    /// Called after each run with the number of runs and the number of steps in the plan.
-    told: &'a mut dyn FnMut(u64, usize),
+    wanted: Wanted,
+    has_reference: bool,
+    best: Shrunk,
+    /// The time of its violation.
+    at: Micros,
+    progress: Progress<'a>,
     /// Ends the search when it is true.
     ends: &'a AtomicBool,
     /// The number of other seeds to try with each change.
@@ -119,42 +127,6 @@ const OTHER_SEEDS: usize = 8;
 pub fn shrunk_header(header: &Header, plan: Plan) -> Header {
     let count = if plan.scenario.has_programs() { header.guests.len() } else { plan.scenario.guests().len() };
     Header { guests: header.guests.iter().take(count).cloned().collect(), plan, abi: header.abi }
-}
-
-/// Runs a plan until it violates `property`, or any property if that is `None`. Returns the first violation, or the first one with
-/// this [cause](key).
-fn find<E: Engine<Turn>>(
-    engine: Rc<E>,
-    header: &Header,
-    plan: &Plan,
-    (property, cause): (Option<&str>, Option<&str>),
-    ends: &AtomicBool,
-) -> Result<Option<Found>, Abort> {
-    let header = Header { plan: plan.clone(), ..header.clone() };
-    let mut simulation = Simulation::new(Rc::clone(&engine), &header, Keep::Nothing)?;
-    while simulation.step(|_| ())? {
-        if ends.load(Ordering::Relaxed) {
-            return Ok(None);
-        }
-        // Most checkers report a violation at once, so the run can end here.
-        if let Some((name, violation)) = simulation.record().checkers.first_violation()
-            && property.is_some_and(|property| property == name)
-        {
-            return Ok(Some((name, violation.clone())));
-        }
-    }
-    let verdicts = simulation.record().all_verdicts().into_iter();
-    let found = verdicts.filter_map(|(name, verdict)| match verdict {
-        Verdict::Violated { event, at, what } if cause.is_none_or(|cause| cause == key(name, &what)) => {
-            Some((name, Violation { event, at, what }))
-        }
-        _ => None,
-    });
-    let found =
-        found.filter(|(found, _)| property.is_none_or(|property| property == *found)).min_by_key(|(_, found)| found.at);
-    // Nodes that reject their settings never answer, but that is another failure.
-    let may_be_refused = found.is_some() && property.is_some() && !plan.scenario.has_programs();
-    Ok(if may_be_refused && settings::refused(engine, &header)?.is_some() { None } else { found })
 }
 
 /// Shrinks the plan of a header, and keeps the violation of `property`. Without a property, it keeps the first
@@ -185,48 +157,57 @@ pub fn shrink_until<E: Engine<Turn>>(
     told: &mut dyn FnMut(u64, usize),
     ends: &AtomicBool,
 ) -> Result<Option<Shrunk>, Failure> {
-    let plan = &header.plan;
-    let is_ended = || ends.load(Ordering::Relaxed);
-    let Some((property, first)) = find(Rc::clone(&engine), header, plan, (property, None), ends)? else {
+    let engines = (engine, reference);
+    let trials = &mut Trials::Here(runner(Ok(engines.clone()), header, ends));
+    let progress = &mut |best: &Shrunk, _| told(best.runs, best.len());
+    search(engines, trials, (header, property), progress, ends)
+}
+
+/// Does the same as [`shrink_until`] on several threads.
+///
+/// # Errors
+/// If the plan violates no property, or an engine failed.
+#[doc(hidden)]
+pub fn shrink_on<E: Engine<Turn> + 'static>(
+    (threads, engines): (usize, &(dyn Fn() -> Result<Engines<E>, Abort> + Sync)),
+    (header, property): (&Header, Option<&str>),
+    progress: Progress<'_>,
+    ends: &AtomicBool,
+) -> Result<Option<Shrunk>, Failure> {
+    let start = || runner(engines(), header, ends);
+    on_threads(threads, &start, |trials| search(engines()?, trials, (header, property), progress, ends))
+}
+
+fn search<E: Engine<Turn>>(
+    (engine, reference): Engines<E>,
+    trials: &mut Trials<'_, Trial, Tried>,
+    (header, property): (&Header, Option<&str>),
+    progress: Progress<'_>,
+    ends: &AtomicBool,
+) -> Result<Option<Shrunk>, Failure> {
+    let (plan, is_ended) = (&header.plan, || ends.load(Ordering::Relaxed));
+    let any = Wanted { property: property.map(str::to_owned), ..Wanted::default() };
+    let Some((property, first)) = find(Rc::clone(&engine), header, &any, &is_ended)? else {
         return if is_ended() { Ok(None) } else { Err(Failure::Nothing) };
     };
-    let reference = match reference {
-        Some(reference) if find(Rc::clone(&reference), header, plan, (Some(property), None), ends)?.is_none() => {
-            Some(reference)
-        }
-        _ => None,
-    };
-    let asked = asked::requests(Rc::clone(&engine), header)?.len();
-    let (cause, what) = ((property == PROGRAMS).then(|| key(property, &first.what)), first.what);
+    let mut wanted = Wanted { property: Some(property.to_owned()), ..any };
+    let passes = |reference| find(reference, header, &wanted, &is_ended).map(|found| found.is_none());
+    let has_reference = reference.map_or(Ok(false), passes)?;
+    wanted.cause = (property == PROGRAMS).then(|| key(property, &first.what));
+    let asked = if plan.scenario.has_programs() { 0 } else { asked::requests(Rc::clone(&engine), header)?.len() };
+    let explicit = materialized_after(plan, fault_delay(Rc::clone(&engine), header)?);
+    let before = explicit.scenario.step.len() + asked;
+    let best = Shrunk { plan: plan.clone(), property: property.to_owned(), what: first.what, before, runs: 0 };
+    let at = first.at;
     let mut shrinker =
-        Shrinker { engine, reference, header, property, cause, what, runs: 0, told, ends, other_seeds: 0 };
-    let mut best = materialized_after(plan, fault_delay(Rc::clone(&shrinker.engine), header)?);
-    let before = best.scenario.step.len() + asked;
-    if !shrinker.fails(&best)? {
-        if is_ended() {
-            return Ok(None);
-        }
-        // The violation depends on the order of simultaneous events, so the faults stay random.
-        best = plan.clone();
+        Shrinker { engine, trials, header, wanted, has_reference, best, at, progress, ends, other_seeds: 0 };
+    // If the violation depends on the order of simultaneous events, the faults stay random.
+    shrinker.first_failing(&mut iter::once((0, explicit)))?;
+    match shrinker.run() {
+        // A program that is ended aborts its run.
+        Err(abort) if !is_ended() => Err(abort.into()),
+        _ => Ok(Some(shrinker.best)),
     }
-    let at = shrinker.find(&best)?.map_or(first.at, |(_, found)| found.at);
-    shrinker.end_at(&mut best, at)?;
-    shrinker.simplify(&mut best)?;
-    shrinker.reduce(&mut best)?;
-    shrinker.shorten(&mut best)?;
-    shrinker.reduce_with_other_seeds(&mut best)?;
-    if shrinker.ask(&mut best)? {
-        shrinker.reduce(&mut best)?;
-        shrinker.shorten(&mut best)?;
-        shrinker.reduce_with_other_seeds(&mut best)?;
-    }
-    shrinker.round(&mut best)?;
-    let what = match shrinker.find(&best)? {
-        Some((_, last)) => last.what,
-        None if is_ended() => shrinker.what,
-        None => return Err(Failure::Nothing),
-    };
-    Ok(Some(Shrunk { plan: best, property: property.to_owned(), what, before, runs: shrinker.runs }))
 }
 
 /// Returns the plan with all random faults and interventions as steps of its scenario. The run stays the same, unless
@@ -276,144 +257,152 @@ fn materialized_after(plan: &Plan, delay: Micros) -> Plan {
     Plan { scenario, seed: plan.seed, interventions: Vec::new() }
 }
 
-impl<E: Engine<Turn>> Shrinker<'_, E> {
-    fn find(&mut self, plan: &Plan) -> Result<Option<Found>, Abort> {
-        self.runs += 1;
-        let found =
-            find(Rc::clone(&self.engine), self.header, plan, (Some(self.property), self.cause.as_deref()), self.ends)?;
-        (self.told)(self.runs, plan.scenario.step.len());
-        Ok(found)
+/// The time after the best violation at which a trial of programs gives up.
+const PATIENCE: Micros = 2_000_000;
+
+impl<E: Engine<Turn>> Shrinker<'_, '_, E> {
+    fn run(&mut self) -> Result<(), Abort> {
+        self.end_early()?;
+        self.simplify()?;
+        self.reduce()?;
+        self.shorten()?;
+        self.reduce_with_other_seeds()?;
+        if self.ask()? {
+            self.reduce()?;
+            self.shorten()?;
+            self.reduce_with_other_seeds()?;
+        }
+        self.round()
     }
 
-    /// Whether the plan is valid and violates the property, and the reference does not violate it. The engine has the guests
-    /// in the order of the original plan, so a plan that needs another order is not valid.
-    fn fails(&mut self, plan: &Plan) -> Result<bool, Abort> {
-        let has_guests = self.header.plan.scenario.guests().starts_with(&plan.scenario.guests());
-        if self.is_ended() || !has_guests || plan.scenario.check().is_err() {
-            return Ok(false);
-        }
-        let Some(found) = self.find(plan)? else { return Ok(false) };
-        if let Some(reference) = &self.reference {
-            let violates =
-                find(Rc::clone(reference), self.header, plan, (Some(self.property), None), self.ends)?.is_some();
-            if violates || self.is_ended() {
-                return Ok(false);
-            }
-        }
-        self.what = found.1.what;
-        Ok(true)
+    fn scenario(&self) -> &Scenario {
+        &self.best.plan.scenario
     }
 
-    fn is_ended(&self) -> bool {
-        self.ends.load(Ordering::Relaxed)
+    /// Keeps the first plan that is valid and violates the property, while the reference does not. Returns its number. The engine has
+    /// the guests in the order of the original plan, so a plan that needs another order is not valid.
+    fn first_failing(&mut self, plans: &mut dyn Iterator<Item = (usize, Plan)>) -> Result<Option<usize>, Abort> {
+        let Self { header, trials, best, at, progress, ends, has_reference, .. } = self;
+        let guests = header.plan.scenario.guests();
+        let until = header.plan.scenario.has_programs().then_some(*at + PATIENCE);
+        let wanted = Wanted { until, ..self.wanted.clone() };
+        let plans = plans.take_while(|_| !ends.load(Ordering::Relaxed));
+        let valid =
+            plans.filter(|(_, plan)| guests.starts_with(&plan.scenario.guests()) && plan.scenario.check().is_ok());
+        let all =
+            valid.map(|(number, plan)| Trial { number, plan, wanted: wanted.clone(), has_reference: *has_reference });
+        let found = trials.run(all, |(Trial { number, plan, .. }, found)| {
+            best.runs += 1;
+            let found = found.transpose().map(|found| {
+                let violation = found?;
+                (best.plan, best.what, *at) = (plan, violation.what, violation.at);
+                Ok(number)
+            });
+            progress(best, matches!(found, Some(Ok(_))));
+            found.map_or(ControlFlow::Continue(()), ControlFlow::Break)
+        });
+        if ends.load(Ordering::Relaxed) { Ok(found.and_then(Result::ok)) } else { found.transpose() }
     }
 
-    /// Keeps a change if the plan still violates the property.
-    fn try_out(&mut self, best: &mut Plan, change: impl FnOnce(&mut Scenario)) -> Result<bool, Abort> {
-        let mut changed = best.clone();
-        change(&mut changed.scenario);
-        if changed == *best {
-            return Ok(false);
-        }
-        let own = best.seed;
-        let others = (0..).filter(|seed| *seed != own).take(self.other_seeds);
-        for seed in iter::once(own).chain(others) {
-            changed.seed = seed;
-            if self.fails(&changed)? {
-                *best = changed;
-                return Ok(true);
-            }
-        }
-        Ok(false)
+    /// Keeps the first of some numbered changes with which the plan still violates the property, and returns its number.
+    fn try_each(&mut self, count: usize, change: &dyn Fn(usize, &mut Scenario)) -> Result<Option<usize>, Abort> {
+        let (best, other_seeds) = (&self.best.plan.clone(), self.other_seeds);
+        let changed = (0..count).map(|number| {
+            let mut plan = best.clone();
+            change(number, &mut plan.scenario);
+            (number, plan)
+        });
+        let seeds = iter::once(best.seed).chain((0..).filter(|seed| *seed != best.seed).take(other_seeds));
+        let with_seeds =
+            |(number, plan): (usize, Plan)| seeds.clone().map(move |seed| (number, Plan { seed, ..plan.clone() }));
+        self.first_failing(&mut changed.filter(|(_, plan)| plan != best).flat_map(with_seeds))
+    }
+
+    /// Does the same for a change with one of some values. Returns whether it has kept one.
+    fn try_with<T: Copy>(&mut self, values: &[T], change: impl Fn(&mut Scenario, T)) -> Result<bool, Abort> {
+        Ok(self.try_each(values.len(), &|number, scenario| change(scenario, values[number]))?.is_some())
     }
 
     /// Ends the run soon after the violation, if the violation stays.
-    fn end_at(&mut self, best: &mut Plan, at: u64) -> Result<(), Abort> {
-        for slack in [1_000, 100_000, 1_000_000] {
+    fn end_early(&mut self) -> Result<bool, Abort> {
+        let at = self.at;
+        self.try_with(&[1_000, 100_000, 1_000_000], |scenario, slack| {
             let ends = Span((at + slack).next_multiple_of(1_000));
-            let end = |scenario: &mut Scenario| {
-                scenario.duration = scenario.duration.min(ends);
-                scenario.faults.until = scenario.faults.until.min(ends);
-                let before = |step: &Step| !matches!(step.when, When::At(at) if at >= ends);
-                scenario.step.retain(before);
-            };
-            if self.try_out(best, end)? {
-                break;
-            }
-        }
-        Ok(())
+            scenario.duration = scenario.duration.min(ends);
+            scenario.faults.until = scenario.faults.until.min(ends);
+            scenario.step.retain(|step| !matches!(step.when, When::At(at) if at >= ends));
+        })
     }
 
     /// Removes steps and simplifies the scenario in turn, because each can make more of the other possible.
-    fn reduce(&mut self, best: &mut Plan) -> Result<(), Abort> {
+    fn reduce(&mut self) -> Result<(), Abort> {
         loop {
-            self.steps(best)?;
-            if !self.simplify(best)? {
+            let mut steps = self.scenario().step.clone();
+            minimize(&mut steps, |steps, gaps| {
+                self.try_each(gaps.len(), &|number, scenario| scenario.step = without(steps, &gaps[number]))
+            })?;
+            if !self.simplify()? {
                 return Ok(());
             }
         }
     }
 
     /// Reduces the plan further with other seeds, if many steps are left.
-    fn reduce_with_other_seeds(&mut self, best: &mut Plan) -> Result<(), Abort> {
-        if best.scenario.step.len() <= FEW {
+    fn reduce_with_other_seeds(&mut self) -> Result<(), Abort> {
+        if self.best.len() <= FEW {
             return Ok(());
         }
         self.other_seeds = OTHER_SEEDS;
-        self.reduce(best)?;
+        self.reduce()?;
         self.other_seeds = 0;
-        self.shorten(best)
+        self.shorten()
     }
 
     /// Simplifies everything except the steps, one value at a time. Returns whether anything changed.
-    fn simplify(&mut self, best: &mut Plan) -> Result<bool, Abort> {
-        let mut any = false;
-        for change in simplify::changes(&best.scenario) {
-            while self.try_out(best, &change)? {
-                any = true;
-            }
+    fn simplify(&mut self) -> Result<bool, Abort> {
+        let (all, mut any) = (simplify::changes(self.scenario()), false);
+        let mut changes = all.as_slice();
+        while let Some(number) = self.try_each(changes.len(), &|number, scenario| changes[number](scenario))? {
+            (changes, any) = (&changes[number..], true);
         }
         Ok(any)
     }
 
     /// Replaces random requests with steps. Returns whether the violation stays.
-    fn ask(&mut self, best: &mut Plan) -> Result<bool, Abort> {
-        if self.is_ended() {
+    fn ask(&mut self) -> Result<bool, Abort> {
+        if self.ends.load(Ordering::Relaxed) || self.scenario().has_programs() {
             return Ok(false);
         }
-        let header = Header { plan: best.clone(), ..self.header.clone() };
-        match asked::asked(Rc::clone(&self.engine), &header)? {
-            Some(explicit) => self.try_out(best, |scenario| *scenario = explicit),
-            None => Ok(false),
-        }
-    }
-
-    /// Removes steps until every step is needed.
-    fn steps(&mut self, best: &mut Plan) -> Result<(), Abort> {
-        let mut steps = best.scenario.step.clone();
-        minimize(&mut steps, |fewer| self.try_out(best, |scenario| scenario.step = fewer.to_vec()))
+        let header = Header { plan: self.best.plan.clone(), ..self.header.clone() };
+        let explicit = asked::asked(Rc::clone(&self.engine), &header)?;
+        self.try_with(explicit.as_ref().as_slice(), Scenario::clone_from)
     }
 }
 
-/// Removes items, first many at a time and then one by one, until every item is needed. `fails` says whether the failure
-/// stays with fewer items.
+/// Returns some items without a gap.
 #[doc(hidden)]
-pub fn minimize<T: Clone, E>(items: &mut Vec<T>, mut fails: impl FnMut(&[T]) -> Result<bool, E>) -> Result<(), E> {
+#[must_use]
+pub fn without<T: Clone>(items: &[T], gap: &Range<usize>) -> Vec<T> {
+    [&items[..gap.start], &items[gap.end..]].concat()
+}
+
+/// Removes items, first many at a time and then one by one, until every item is needed. `first` gets the items and some gaps. It returns
+/// the number of the first gap [without] which the failure stays.
+#[doc(hidden)]
+pub fn minimize<T: Clone, E>(
+    items: &mut Vec<T>,
+    mut first: impl FnMut(&[T], &[Range<usize>]) -> Result<Option<usize>, E>,
+) -> Result<(), E> {
     let mut chunk = items.len().div_ceil(2);
     while chunk > 0 {
-        let (mut place, mut any) = (items.len(), false);
-        while place > 0 {
-            let from = place.saturating_sub(chunk);
-            let fewer = [&items[..from], &items[place..]].concat();
-            if fails(&fewer)? {
-                (*items, any) = (fewer, true);
-            }
-            place = from;
+        let gaps = Vec::from_iter((1..=items.len()).rev().step_by(chunk).map(|end| end.saturating_sub(chunk)..end));
+        let (mut gaps, before) = (gaps.as_slice(), items.len());
+        while let Some(number) = first(items, gaps)? {
+            items.drain(gaps[number].clone());
+            gaps = &gaps[number + 1..];
         }
-        if chunk > 1 {
+        if chunk > 1 || items.len() == before {
             chunk /= 2;
-        } else if !any {
-            chunk = 0;
         }
     }
     Ok(())
@@ -425,9 +414,11 @@ mod tests {
     fn only_the_needed_items_stay() {
         for needed in [&[][..], &[0], &[999], &[3, 500, 501]] {
             let (mut items, mut runs): (Vec<u32>, _) = ((0..1000).collect(), 0);
-            let fails = |list: &[u32]| {
-                runs += 1;
-                Ok::<_, ()>(needed.iter().all(|item| list.contains(item)))
+            let fails = |list: &[u32], gaps: &[std::ops::Range<usize>]| {
+                Ok::<_, ()>(gaps.iter().position(|gap| {
+                    runs += 1;
+                    needed.iter().all(|item| super::without(list, gap).contains(item))
+                }))
             };
             super::minimize(&mut items, fails).unwrap();
             assert!(items == needed && runs < 100, "{items:?} after {runs} runs");

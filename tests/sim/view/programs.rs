@@ -120,7 +120,7 @@ fn data_stands_out_from_acknowledgements() {
     assert_eq!(labels, ["", "5 B"], "the acknowledgement is left out");
     let sentence = |event| recording.sentence(event).unwrap().text;
     assert_eq!(sentence(2), "C1 starts");
-    assert_eq!(sentence(6), "C1 sends to S1: 5 bytes (#2)");
+    assert_eq!(sentence(6), "C1 sends to S1: 5 bytes: \"seven\" (#2)");
     assert_eq!(sentence(7), "S1 gets a message from C1: connect :80 (#0, after 0.9 ms)");
 }
 

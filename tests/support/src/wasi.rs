@@ -38,3 +38,23 @@ pub fn with_file(path: &str, how: u32, then: &str) -> String {
         path.len()
     )
 }
+
+/// A server that cannot restart. It creates `wal`, writes to it without a sync, prints a line, and waits. If the file exists, it ends with
+/// exit code 20.
+#[must_use]
+pub fn fails_after_a_restart() -> String {
+    let (create_new, hour) = (5, 3_600_000_000_000_u64);
+    let serves = format!(
+        "(drop (call $sync (local.get $fd)))
+        (i32.store (i32.const 0) (i32.const 200)) (i32.store (i32.const 4) (i32.const 3))
+        (drop (call $write (local.get $fd) (i32.const 0) (i32.const 1) (i32.const 8)))
+        (call $print (i32.const 300) (i32.const 11)) (call $sleep (i64.const {hour}))"
+    );
+    format!("(module {HEAD} (data (i32.const 300) \"<b>serving\\n\") {})", with_file("wal", create_new, &serves))
+}
+
+/// A cluster of that server, in `server.wasm`. One of its three faults makes it fail.
+pub const ONE_CRASH: &str =
+    "nodes = 3\nfor = '3s'\nprogram.wasm = 'server.wasm'\ndisk = { survive = '0', names = 'ext4' }
+step = [{ at = '500ms', do = 'pause', node = 'S1' }, { at = '1s', do = 'crash', node = 'S2' },
+{ at = '1500ms', do = 'isolate', node = 'S3' }, { at = '2s', do = 'restart', node = 'S2' }]\n";

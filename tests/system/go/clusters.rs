@@ -5,6 +5,22 @@ use raftbox_test_support::in_checkout;
 use std::fs;
 
 #[test]
+fn the_manual_shows_the_account_of_the_register() {
+    needs_go();
+    let manual = fs::read_to_string(in_checkout("docs/failures.md")).unwrap();
+    let (command, account) = manual.split_once("$ raftbox ").unwrap().1.split_once("\n ...\n").unwrap();
+    let mut run = raftbox(&Vec::from_iter(command.split(' ')));
+    let (said, code) =
+        output(run.current_dir(in_checkout("tests/programs/register")).env("RAFTBOX_COMPILER", "optimizing"));
+    // With another version of Go the seed is another run, which can pass.
+    let version = output(std::process::Command::new("go").args(["env", "GOVERSION"])).0;
+    match manual.contains(&format!("With Go {}:", version.trim().trim_start_matches("go"))) {
+        true => assert!(code == 1 && said.contains(account.split_once("```").unwrap().0), "{said}"),
+        false => assert_eq!(code, i32::from(said.contains("Account of seed 1")), "{said}"),
+    }
+}
+
+#[test]
 fn go_programs_speak_tcp_and_their_history_is_checked() {
     needs_go();
     // Shrinking takes dozens of runs, so optimised machine code pays here.
@@ -25,6 +41,10 @@ fn go_programs_speak_tcp_and_their_history_is_checked() {
     // Many seeds fail. The version of Go decides which.
     let (said, code) = command(&["cluster", bad, "--seeds", "0..64", "--fail-fast", "--shrink", small]);
     assert!(code == 1 && said.contains("linearizability by event "), "{said}");
+    let account = said.split_once("Account of the shrunk run").unwrap_or_else(|| panic!("{said}")).1;
+    for fact in ["but it had to be", "alone", "has passed)"] {
+        assert!(account.contains(fact), "no {fact:?} in {said}");
+    }
     let (said, code) = command(&["cluster", small]);
     assert!(code == 1 && said.contains("C1 connects to S1:7000") && said.contains("✗ linearizability "), "{said}");
 }

@@ -15,6 +15,17 @@ fn run(changes: &[(&str, &str)], flags: &[&str]) -> (String, i32) {
     output(raftbox(&[&["cluster", "c.toml"], flags].concat()).current_dir(&folder))
 }
 
+/// The fact in the account of a bug that leads to its cause.
+const FACTS: [(&str, &str); 7] = [
+    ("no-sync", "and begun no sync of that"),
+    ("answers-before-sync", "no sync of that had succeeded yet"),
+    ("no-sync-of-the-folder", "/tmp/journal is gone"),
+    ("repeats-a-failed-sync", "its sync failed"),
+    ("retries-writes", "for the 2nd time"),
+    ("reads-from-a-cache", "\"server\":\"S1\""),
+    ("cuts-long-values", "bytes instead of"),
+];
+
 /// With `--nocapture`, this prints the first failing seed of each bug.
 #[test]
 fn each_bug_is_found_within_20_seeds() {
@@ -27,6 +38,10 @@ fn each_bug_is_found_within_20_seeds() {
         let (said, code) = run(&[("\"{node}\"", &args)], &["--seeds=0..20", "--fail-fast", "--format=json"]);
         let first: Value = serde_json::from_str(said.lines().next().unwrap()).unwrap_or_else(|_| panic!("{said}"));
         println!("{bug}: seed {}, {}", first["seed"], first["failures"][0]["property"]);
+        let last = said.lines().filter_map(|line| serde_json::from_str::<Value>(line).ok()).next_back().unwrap();
+        let account = last["accounts"][0].to_string();
+        let fact = FACTS.iter().find(|(name, _)| name == bug).map_or("S", |(_, fact)| fact);
+        assert!(code != 1 || account.contains(fact), "{bug}: no {fact:?} in {account}");
         code != 1
     };
     assert_eq!(bugs.into_iter().filter(is_missed).collect::<Vec<_>>(), [""; 0]);

@@ -39,7 +39,7 @@ fn interruptions_find_reported_bugs_and_explain_them() {
     let test = |flags: &[&str]| command(&[&["go", "test", &folder], flags].concat());
     let (said, code) = test(&["-run=Fixed", "--seeds=0..200", "--twice"]);
     assert!(code == 0 && !said.contains("warning"), "{said}");
-    let (list, _) = test(&["-list=Bug", "-v", "--schedule=2"]);
+    let (list, _) = test(&["-list=Bug", "-v"]);
     let (said, _) = test(&["-run=Bug", "--seeds=0..200", "--format=json"]);
     let bugs: Vec<&str> = list.lines().filter(|line| line.starts_with("TestBug")).collect();
     assert_eq!(bugs.len(), 13, "{list}");
@@ -59,9 +59,8 @@ fn interruptions_find_reported_bugs_and_explain_them() {
     assert!(std::fs::read_to_string(svg).unwrap().contains("interrupted before Mutex.Lock"));
     let again: Vec<&str> = last["command"].as_str().unwrap().split(' ').skip(4).take(6).collect();
     assert_eq!((again[2], lock_order(&again).1), ("--interrupt", 1));
-    let (said, code) = lock_order(&again[..2]);
-    assert!(
-        code == 0 && said.contains("add --schedule 2"),
-        "a seed of an earlier release has no interruptions: {said}"
-    );
+    assert_eq!(lock_order(&again[..2]).1, 1, "a single seed is the same run as in a range");
+    assert_eq!(lock_order(&[again[0], again[1], "--schedule=1"]).1, 0, "a seed of release 0.1.1 has no interruptions");
+    let (said, code) = lock_order(&["--seeds=0..100", "--schedule=2"]);
+    assert!(code == 1 && said.contains("--schedule 2"), "{said}");
 }

@@ -62,7 +62,8 @@ fn a_server_crashes_in_the_page_and_the_command_runs_the_cluster_again() {
         served.open(fragment);
         served.go(2.0);
         served.js("$('#tab-Log').click(); await turn()", &json!(null));
-        assert!(served.text("#output").contains("S1 ready"), "{}", served.text("#output"));
+        served
+            .js("await until('showed the output', () => $('#output').textContent.includes('S1 ready'))", &json!(null));
         let before = served.text("#digest");
         // The command makes the next run, so the page waits for it.
         let changed = "

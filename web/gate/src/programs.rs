@@ -1,6 +1,7 @@
 //! Runs of programs: the page shows what was recorded, and this judges and tells it.
 
 use raftbox::explain::account::Account;
+use raftbox::explain::evidence::Evidence;
 use raftbox::tools::run_file::RunFile;
 use wasm_bindgen::JsError;
 use wasm_bindgen::prelude::wasm_bindgen;
@@ -12,5 +13,6 @@ use wasm_bindgen::prelude::wasm_bindgen;
 #[wasm_bindgen]
 pub fn account(file: &[u8]) -> Result<String, JsError> {
     let file = RunFile::read(file)?;
-    Ok(Account::of(&file.head.header.plan, file.events()).write())
+    let plan = &file.head.header.plan;
+    Ok(Account::of(plan, file.events()).with_servers(&Evidence::of(plan, file.events(), None)).write())
 }

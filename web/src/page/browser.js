@@ -251,6 +251,20 @@ export async function violation(shows) {
   (await board)?.violation(shows);
 }
 
+let inspector;
+const findings = () => new Promise((done) => load("findings.json", done));
+
+// Shows a view of the inspector. Its script is loaded with the first one.
+export async function inspect(element, run, subject, events) {
+  inspector ??= script("inspector.js");
+  (await inspector).show(element, { run, subject, events, gate: more, findings });
+}
+
+// Lets somebody save the run as a trace for Perfetto.
+export async function perfetto(name) {
+  save(name, "application/json", (await script("inspector.js")).trace(await more()));
+}
+
 // Lets somebody save a canvas or an element as SVG.
 export async function drawing(selector, name) {
   (await script("studio-svg.js")).save(document.querySelector(selector), name);

@@ -37,6 +37,10 @@ mod js {
 extern "C" {
     /// Shows the subject of a violation on the board; none, if the text is empty.
     pub(crate) fn violation(shows: &str);
+    /// Shows the view of the inspector that the element names, for a subject, when so many events of a run have happened.
+    pub(crate) fn inspect(element: &web_sys::Element, run: f64, subject: f64, events: f64);
+    /// Lets somebody save the run as a trace for Perfetto.
+    pub(crate) fn perfetto(name: &str);
     /// Lets somebody save the canvas or the element that a selector finds, as SVG.
     pub(crate) fn drawing(selector: &str, name: &str);
     /// What stands behind the `#` of the address.

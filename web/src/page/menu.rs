@@ -87,7 +87,7 @@ pub(crate) fn Head(drawer: RwSignal<bool>) -> impl IntoView {
                 <button type="button" class="quiet wide" id="theme" aria-label="Light or dark" on:click=|_| browser::theme()>
                     <svg width="18" height="18" viewBox="0 0 18 18" aria-hidden="true"><circle cx="9" cy="9" r="7" fill="none" stroke="currentColor" stroke-width="2" /><path d="M9 2a7 7 0 0 1 0 14Z" fill="currentColor" /></svg>
                 </button>
-                <button type="button" class="quiet drawer" id="drawer" on:click=move |_| drawer.set(true)>{move || if page.has_programs.get() { "Story" } else { "Log" }}</button>
+                <button type="button" class="quiet drawer" id="drawer" on:click=move |_| drawer.set(true)>{move || if page.has_programs.get() { "Details" } else { "Log" }}</button>
                 <button type="button" class="quiet" id="menu" aria-label="Menu" aria-expanded=move || open.get().to_string() aria-controls="sheet" on:click=move |_| open.update(|open| *open = !*open)>
                     <svg width="18" height="18" viewBox="0 0 18 18" aria-hidden="true"><path d="M2 4.5h14M2 9h14M2 13.5h14" stroke="currentColor" stroke-width="2" stroke-linecap="round" /></svg>
                 </button>
@@ -316,6 +316,7 @@ fn Keeping() -> impl IntoView {
             <button type="button" class="act" id="draw" on:click=move |_| browser::picture(&file_name(""))>"Save picture"</button>
             <button type="button" class="act" id="draw-svg" on:click=move |_| browser::drawing("#cluster canvas", &file_name(""))>"Save cluster as SVG"</button>
             <button type="button" class="act" id="draw-panel" on:click=move |_| browser::drawing("#panel", &file_name("-panel"))>"Save panel as SVG"</button>
+            <button type="button" class="act" id="perfetto" title="A trace that ui.perfetto.dev opens" on:click=move |_| browser::perfetto(&file_name(".json"))>"Save for Perfetto"</button>
             <button type="button" class="act" id="film" title="Plays from here, and films until you pause" on:click=film>"Film from here"</button>
             <button type="button" class="act" id="present" title="The cluster alone, and large (F; Escape ends it)" on:click=|_| browser::present()>"Present"</button>
         </div>

@@ -3,11 +3,10 @@
 //! | file | concept |
 //! |---|---|
 //! | [`logs`] | the logs of all nodes, side by side |
-//! | [`output`] | what programs print |
 //! | [`story`] | what has happened, and what will |
 //! | [`diagram`], [`events`] | messages: who sent what when, and every event |
 //! | [`clients`] | what clients asked, and how it ended |
-//! | [`checks`] | what the checkers say |
+//! | [`checks`] | the account of a failure, and what the checkers say |
 //! | [`node`] | one node, field by field |
 
 mod checks;
@@ -16,9 +15,9 @@ mod diagram;
 pub(crate) mod events;
 mod logs;
 mod node;
-mod output;
 mod story;
 
+use super::inspector::{failed, inspected};
 use super::state::{Selected, page, session};
 use leptos::prelude::*;
 use raftbox::check::Verdict;
@@ -83,17 +82,35 @@ fn Sum(panel: RwSignal<Panel>) -> impl IntoView {
 pub(crate) fn Side(open: RwSignal<bool>) -> impl IntoView {
     let page = page();
     let panel = RwSignal::new(Panel::Log);
+    let failed = failed();
     // Programs have no log, and may print nothing.
     Effect::new(move |_| {
         if page.has_programs.get() {
             panel.set(Panel::Story);
         }
     });
+    // A run of the user's own code that opens at its failure shows the account.
+    Effect::new(move |_| {
+        page.run.track();
+        let is_own = page.has_programs.get() || session::brought().is_some();
+        if is_own && failed.get_untracked().is_some_and(|event| event + 1 == page.cursor.get_untracked()) {
+            panel.set(Panel::Checks);
+            open.set(true);
+        }
+    });
+    let title = move |tab, name| match tab {
+        Panel::Log if page.has_programs.get() => "Output",
+        Panel::Checks if failed.get().is_some() => "Cause",
+        _ => name,
+    };
     let wide = move || match panel.get() {
         // Beside many logs, an entry has little room.
         Panel::Log => {
-            page.run.get() > 0 && session::with(|session| session.header().plan.scenario.nodes > 7).unwrap_or_default()
+            page.has_programs.get()
+                || page.run.get() > 0
+                    && session::with(|session| session.header().plan.scenario.nodes > 7).unwrap_or_default()
         }
+        Panel::Checks => failed.get().is_some(),
         panel => matches!(panel, Panel::Messages | Panel::Clients | Panel::Node),
     };
     // Whoever selects a message in the diagram wants to know more about it.
@@ -103,17 +120,17 @@ pub(crate) fn Side(open: RwSignal<bool>) -> impl IntoView {
             <div class="tabs"><div role="tablist" aria-label="Panels">
                 {Panel::ALL.map(|(tab, name)| view! {
                     <button type="button" role="tab" id=format!("tab-{name}") aria-controls="panel"
-                        aria-selected=move || (panel.get() == tab).to_string() on:click=move |_| panel.set(tab)>{name}</button>
+                        aria-selected=move || (panel.get() == tab).to_string() on:click=move |_| panel.set(tab)>{move || title(tab, name)}</button>
                 }).collect_view()}
             </div><button type="button" class="quiet drawer" aria-label="Close" on:click=move |_| open.set(false)>"✕"</button></div>
             <div class="panel" id="panel" role="tabpanel" tabindex="0">
                 {move || match panel.get() {
-                    Panel::Log if page.has_programs.get() => view! { <output::Output /> }.into_any(),
+                    Panel::Log if page.has_programs.get() => inspected("output", Memo::new(|_| Some(0))),
                     Panel::Log => view! { <logs::Logs /> }.into_any(),
                     Panel::Story => view! { <story::Story /> }.into_any(),
                     Panel::Messages => view! { <Messages /> }.into_any(),
                     Panel::Clients => view! { <clients::Lanes /> }.into_any(),
-                    Panel::Checks => view! { <checks::Checks /> }.into_any(),
+                    Panel::Checks => view! { {inspected("account", failed)}<checks::Checks /> }.into_any(),
                     Panel::Node => view! { <node::NodePanel /> }.into_any(),
                 }}
             </div>

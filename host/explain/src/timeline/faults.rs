@@ -12,6 +12,7 @@ use raftbox_event::sorted::Map;
 use raftbox_event::{Cause, Decision, DiskFault, Effect, Endpoint, Event, Micros, NodeId, place_of};
 use raftbox_observe::Observed;
 use raftbox_observe::builds::Builds;
+use raftbox_observe::files::Files;
 use raftbox_observe::links::{Cuts, Link};
 use raftbox_observe::nodes::Nodes;
 use raftbox_observe::unsynced::{self, Unsynced};
@@ -72,6 +73,8 @@ const AGAIN: Micros = 1_000_000;
 pub(super) struct Faults {
     /// The disks, from S1 on.
     disks: Vec<Unsynced>,
+    /// The files of programs.
+    files: Option<Files>,
     builds: Builds,
     last: Map<NodeId, Last>,
     booting: Map<NodeId, Booting>,
@@ -89,7 +92,12 @@ pub(super) struct Faults {
 impl Faults {
     pub(super) fn new(scenario: &Scenario) -> Self {
         let disks = vec![Unsynced::default(); scenario.nodes as usize];
-        Self { disks, builds: scenario.builds(), ..Self::default() }
+        Self {
+            disks,
+            files: scenario.has_programs().then(Files::default),
+            builds: scenario.builds(),
+            ..Self::default()
+        }
     }
 
     fn disk(&self, node: NodeId) -> Option<&Unsynced> {
@@ -103,7 +111,16 @@ impl Faults {
 
     /// The writes of a node that are not on its disk, as a clause.
     fn unsynced(&self, node: NodeId) -> String {
-        self.disk(node).map(Unsynced::words).unwrap_or_default()
+        let files = self.files.as_ref().map(|files| files.in_doubt(node)).unwrap_or_default();
+        self.disk(node).map(Unsynced::words).unwrap_or_default() + &files
+    }
+
+    /// Follows the files of programs, and tells a restart as soon as its losses are known.
+    pub(super) fn follow_files(&mut self, observed: &Observed<'_>, story: &mut Story) {
+        if let Some(restart) = self.files.as_mut().and_then(|files| files.observe(observed)) {
+            let text = format!("{} restarts{}", Endpoint::of_node(restart.node), printable(&restart.words()));
+            story.tell_of(restart.event, '▲', Tone::Good, text);
+        }
     }
 
     /// Tells a turning point of a node. A halt and a trap are told with the details of their events.
@@ -148,7 +165,10 @@ impl Faults {
             }
             Cause::Synced { node, status, boot, sync } if *status != 0 => {
                 if let Some(disk) = self.disk(*node).filter(|disk| disk.awaits(*boot, *sync)) {
-                    let text = format!("S{node}'s sync {sync} fails, with status {status}{}", disk.failing());
+                    let text = match self.files.as_ref().and_then(|files| files.syncing(*node)) {
+                        Some(file) => format!("S{node}'s sync of {} fails{}", printable(&file), disk.failing()),
+                        None => format!("S{node}'s sync {sync} fails, with status {status}{}", disk.failing()),
+                    };
                     story.tell('✗', Tone::Bad, text);
                 }
             }
@@ -157,7 +177,9 @@ impl Faults {
             Cause::Disk { node, fault: DiskFault::Swapped { with } } if is_up(node) || is_up(with) => {}
             Cause::Disk { node, fault } => {
                 let (mark, tone) = if fault.mends() { ('✓', Tone::Good) } else { ('✗', Tone::Bad) };
-                story.tell(mark, tone, format!("S{node}'s disk {}", fault.words()));
+                let words =
+                    self.files.as_ref().map_or_else(|| fault.words(), |files| files.named(*node, &fault.words()));
+                story.tell(mark, tone, format!("S{node}'s disk {}", printable(&words)));
             }
             Cause::Decide { node, decision: Decision::Failed { status: status::FULL }, .. }
                 if self.full.insert(*node, story.at).is_some_and(|last| story.at - last < AGAIN) => {}

@@ -4,7 +4,7 @@ use super::Story;
 use crate::signs::Tone;
 use raftbox_abi::note::Role;
 use raftbox_check::programs::is_entry;
-use raftbox_event::sorted::Map;
+use raftbox_event::sorted::{Map, Set};
 use raftbox_event::{Cause, Connection, Effect, Endpoint, Event, Micros, NodeId, printable};
 use raftbox_observe::logs::{Logs, Meaning, Reported, Server};
 use raftbox_scenario::Scenario;
@@ -18,8 +18,7 @@ type Change = (NodeId, NodeId, u16, u8);
 #[derive(Clone, Debug, Default)]
 pub(super) struct Programs {
     is_active: bool,
-    /// The number of starts of each program.
-    starts: Map<NodeId, u32>,
+    started: Set<NodeId>,
     /// The last sentence about each change, and the number of changes since then.
     told: Map<Change, (Micros, u32)>,
     logs: Logs,
@@ -37,11 +36,9 @@ impl Programs {
             return tell(&reported, story);
         }
         match event {
-            Event::Cause(Cause::Boot { .. }) => {
-                let starts = self.starts.or_default(node);
-                *starts += 1;
-                let what = if *starts == 1 { "starts" } else { "restarts" };
-                story.tell('▲', Tone::Good, format!("{name} {what}"));
+            // A restart is told with the losses of its files.
+            Event::Cause(Cause::Boot { .. }) if self.started.insert(node) => {
+                story.tell('▲', Tone::Good, format!("{name} starts"));
             }
             Event::Effect(Effect::Printed { line, .. }) => {
                 let line = String::from_utf8_lossy(line);

@@ -3,7 +3,7 @@
 //! A client that is a program has no state in a [view](super::View), because it never crashes. The table knows when it ends.
 
 use super::{EventRef, Recording, Seen};
-use raftbox_event::{Cause, Effect, Event, Micros, NodeId, SERVERS_MAX, place_of, printable};
+use raftbox_event::{Cause, Effect, Event, FileName, Micros, NodeId, SERVERS_MAX, place_of, printable};
 use raftbox_observe::logs::{Logs, Meaning, Reported, Server};
 use raftbox_scenario::Scenario;
 
@@ -52,6 +52,8 @@ pub(super) struct Report {
 pub struct Programs {
     printed: Vec<(NodeId, EventRef)>,
     clients: Vec<Life>,
+    /// The paths that files get: the machine, the file, the event and the path.
+    paths: Vec<(NodeId, u32, u64, String)>,
     logs: Logs,
     /// The reports of each server, from S1 on.
     reports: Vec<Vec<Report>>,
@@ -63,6 +65,12 @@ impl Programs {
     /// Before the first event of a cluster of programs.
     pub(super) fn of(scenario: &Scenario) -> Self {
         Self { logs: scenario.logs(), reports: vec![Vec::new(); scenario.nodes as usize], ..Self::default() }
+    }
+
+    /// The last path that a file has got up to an event.
+    pub(super) fn path(&self, node: NodeId, file: u32, event: u64) -> Option<&str> {
+        let found = self.paths.iter().rfind(|(of, number, since, _)| (*of, *number) == (node, file) && *since <= event);
+        found.map(|(.., path)| path.as_str())
     }
 
     /// The reports of a node. A client has none.
@@ -140,6 +148,12 @@ impl Programs {
             self.add_report(node, moment, server, meaning == Meaning::Commit);
         }
         match *seen.observed.event {
+            Event::Effect(effect)
+                if let Some((node, FileName::Found { file, path, .. } | FileName::Given { file, path, .. })) =
+                    FileName::of(&effect) =>
+            {
+                self.paths.push((node, file, moment.event, path.to_owned()));
+            }
             Event::Effect(Effect::Printed { node, .. }) => self.printed.push((node, moment)),
             Event::Effect(Effect::Exited { node, code }) if node > SERVERS_MAX => {
                 self.clients.push((node, moment, Some(code)));

@@ -13,7 +13,7 @@ use crate::view::film::beat::{Reason, What};
 use raftbox_abi::client::Attempt;
 use raftbox_abi::note::{Body, PropertyKind, Role};
 use raftbox_event::{
-    Cause, DATAGRAM, Decision, Effect, Endpoint, Event, MessageName, Micros, NodeId, SERVERS_MAX, Survivor,
+    Cause, DATAGRAM, Decision, Effect, Endpoint, Event, FileName, MessageName, Micros, NodeId, SERVERS_MAX, Survivor,
 };
 
 /// An event and its surroundings.
@@ -36,6 +36,12 @@ impl Scene<'_> {
             (Event::Cause(cause), Some(moot)) => format!("{} is ignored: {}", self.subject(cause), moot.words()),
             (Event::Cause(cause), None) => self.cause(cause),
             (Event::Effect(effect), _) => self.effect(effect),
+        };
+        let text = match (&self.tables.programs, observed.event.node()) {
+            (Some(programs), Some(node)) if crate::phrases::is_about_file(observed.event) => {
+                FileName::put_in(&text, &|file| programs.path(node, file, observed.index))
+            }
+            _ => text,
         };
         // The nodes after the servers are clients.
         let text = match observed.event.node().filter(|node| *node > SERVERS_MAX) {
@@ -218,6 +224,7 @@ impl Scene<'_> {
                 let writes = if count == 1 { "write" } else { "writes" };
                 format!("S{node} syncs its last {count} {writes}, {bytes} bytes (sync {sync})")
             }
+            _ if let Some((node, name)) = FileName::of(effect) => format!("S{node} {}", name.words()),
             Effect::Note { node, kind, body } => match self.seen.observed.note {
                 Some(note) => self.note(node, &note.body),
                 None => format!("S{node} logs a custom note: kind {kind:#x}, {} bytes", body.len()),

@@ -35,10 +35,15 @@ async fn arguments(caller: &mut Caller<'_, Process>, out: u32) -> wasmtime::Resu
     write(caller, out, &list)
 }
 
+/// Whether a module is a Rust program.
+pub(crate) fn is_rust(module: &Module) -> bool {
+    module.get_export(ALLOCATE).is_some()
+}
+
 /// Defines the functions in the versions that a Rust program imports. Other unknown functions trap when they are called: the
 /// linker leaves every missing function of the C library to the host.
 pub(crate) fn define(linker: &mut Linker<Process>, module: &Module) -> wasmtime::Result<()> {
-    if module.get_export(ALLOCATE).is_none() {
+    if !is_rust(module) {
         return Ok(());
     }
     linker.allow_shadowing(true);

@@ -87,6 +87,11 @@ impl Workload {
         }
     }
 
+    /// Draws the remaining operations with another seed.
+    pub(super) fn reseed(&mut self, seed: u64) {
+        self.chance = Chance::new(seed, Purpose::User);
+    }
+
     /// Returns the text of a value. It depends on the number alone, so each client can check the values of the others.
     pub(super) fn text(&self, value: u64) -> String {
         let mut chance = Chance::new(value, Purpose::Program);
@@ -97,6 +102,14 @@ impl Workload {
     /// Returns the number of a value that is whole.
     fn number(&self, text: &str) -> Option<u64> {
         text.trim_end_matches('x').parse().ok().filter(|number| !text.ends_with('x') || self.text(*number) == text)
+    }
+
+    /// Describes a value that is not whole.
+    fn damaged(&self, text: &str) -> String {
+        match text.trim_end_matches('x').parse() {
+            Ok(number) => format!("{number} with {} bytes instead of {}", text.len(), self.text(number).len()),
+            Err(_) => excerpt(text) + "…",
+        }
     }
 
     /// Returns the pause of a worker after a reply, and whether all workers start a burst now.
@@ -171,7 +184,7 @@ impl Workload {
                 }
                 Some(number) => (number.into(), Some(number)),
                 // The client has understood these servers before, so the value is damaged.
-                None if self.tallies[0].ok > 0 => (json!(excerpt(value) + "…"), None),
+                None if self.tallies[0].ok > 0 => (json!(self.damaged(value)), None),
                 None => {
                     self.unreadable = Some(excerpt(&value.replace("xx", "")));
                     self.tallies[kind].failed += 1;

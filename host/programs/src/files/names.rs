@@ -130,6 +130,21 @@ impl Files {
         })
     }
 
+    /// Returns the files at and below a node with this path, each with its own path. It lists no folder of the machine.
+    pub(crate) fn paths_below(&self, node: NodeId, path: &str) -> Vec<(String, NodeId)> {
+        let (mut found, mut open) = (Vec::new(), vec![(path.to_owned(), node)]);
+        while let Some((path, node)) = open.pop() {
+            match &self.nodes[node].kind {
+                Kind::Folder { entries, .. } => {
+                    open.extend(entries.iter().rev().map(|(name, node)| (format!("{path}/{name}"), *node)));
+                }
+                Kind::File { .. } => found.push((path, node)),
+                Kind::Link(_) | Kind::Device(_) => {}
+            }
+        }
+        found
+    }
+
     /// Returns the number of a file on the disk of the machine.
     pub(crate) fn disk_file(&self, node: NodeId) -> Option<u32> {
         self.nodes[node].disk_file

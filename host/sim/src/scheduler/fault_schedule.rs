@@ -94,7 +94,16 @@ const AGAIN_MAX: u64 = 300_000;
 /// All faults of a scenario for a seed, and the state in which its clocks start.
 #[must_use]
 pub fn draw(scenario: &Scenario, seed: u64) -> Vec<Step> {
-    schedule(scenario, seed).steps
+    schedule(scenario, seed, seed).steps
+}
+
+/// The faults of a seed that begin up to a time, and the later ones of another seed. Each fault keeps its end.
+pub(super) fn spliced(scenario: &Scenario, (seed, other): (u64, u64), at: Micros) -> Vec<Step> {
+    let part = |own: u64, is_wanted: &dyn Fn(Micros) -> bool| {
+        let Schedule { steps, starts, .. } = schedule(scenario, own, seed);
+        Vec::from_iter(steps.into_iter().zip(starts).filter(|(_, start)| is_wanted(*start)).map(|(step, _)| step))
+    };
+    [part(seed, &|start| start <= at), part(other, &|start| start > at)].concat()
 }
 
 /// How often each kind of fault is drawn in a plan, by the key that it has in a scenario.
@@ -106,14 +115,15 @@ pub fn count(plan: &Plan) -> BTreeMap<&'static str, u64> {
     let every = scenario.faults.every().into_iter().chain(added.faults.every()).map(|(kind, _)| (kind, 0));
     let mut counts: BTreeMap<_, _> = every.collect();
     let mixed = mix(&plan.scenario, plan.seed);
-    counts.extend(schedule(&mixed, plan.seed).counts);
+    counts.extend(schedule(&mixed, plan.seed, plan.seed).counts);
     counts
 }
 
-fn schedule(scenario: &Scenario, seed: u64) -> Schedule<'_> {
-    let counts = BTreeMap::new();
-    let damaged = damaged(scenario, seed);
-    let mut schedule = Schedule { scenario, seed, damaged, bursts: Vec::new(), steps: Vec::new(), counts };
+/// Draws the faults of a seed. `first_seed` chooses the nodes that may be damaged permanently.
+fn schedule(scenario: &Scenario, seed: u64, first_seed: u64) -> Schedule<'_> {
+    let (bursts, steps, starts, counts) = Default::default();
+    let mut schedule =
+        Schedule { scenario, seed, damaged: damaged(scenario, first_seed), bursts, steps, starts, counts };
     schedule.bursts();
     schedule.clocks();
     schedule.nodes();
@@ -124,6 +134,7 @@ fn schedule(scenario: &Scenario, seed: u64) -> Schedule<'_> {
     schedule.fatal_disk_faults();
     schedule.requests();
     schedule.signals();
+    schedule.starts.resize(schedule.steps.len(), 0);
     schedule
 }
 
@@ -140,6 +151,8 @@ struct Schedule<'a> {
     damaged: Vec<NodeId>,
     bursts: Vec<Burst>,
     steps: Vec<Step>,
+    /// The time at which the fault of each step begins.
+    starts: Vec<Micros>,
     /// How often each kind was drawn.
     counts: BTreeMap<&'static str, u64>,
 }
@@ -188,10 +201,14 @@ impl Schedule<'_> {
     /// Adds the steps of a fault, unless the program of its node is exempt from this kind.
     fn add(&mut self, kind: Kind, fault: &mut dyn FnMut(&mut Self)) {
         let before = self.steps.len();
+        self.starts.resize(before, 0);
         fault(self);
         match self.steps.get(before).and_then(|step| step.act.target()) {
             Some(Target::Node(node)) if self.scenario.spares(node, kind.word()) => self.steps.truncate(before),
             _ => *self.counts.entry(kind.word()).or_default() += 1,
+        }
+        if let Some(Step { when: When::At(start), .. }) = self.steps.get(before) {
+            self.starts.resize(self.steps.len(), start.0);
         }
     }
 
@@ -579,7 +596,7 @@ mod tests {
         let mut scenario = Scenario::built_in("calm", None).unwrap();
         scenario.faults.until = scenario.duration;
         scenario.faults.lie = Some(Recurring { every: Span(1_000_000), lasts: Spans::micros(500_000, 3_000_000) });
-        let lies = |scenario: &Scenario| schedule(scenario, 1).counts.get("lie").copied();
+        let lies = |scenario: &Scenario| schedule(scenario, 1, 1).counts.get("lie").copied();
         assert!(lies(&scenario) > Some(0));
         scenario.faults.members = Some(raftbox_scenario::Rare { every: Span(4_000_000) });
         assert_eq!(lies(&scenario), None);
@@ -595,6 +612,7 @@ mod tests {
                 damaged: Vec::new(),
                 bursts: Vec::new(),
                 steps: Vec::new(),
+                starts: Vec::new(),
                 counts: BTreeMap::new(),
             };
             let mut most = 0;

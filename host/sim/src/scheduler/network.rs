@@ -26,7 +26,7 @@ struct Link {
 /// The network's policy and state.
 #[derive(Clone, Debug)]
 pub struct Network {
-    seed: u64,
+    pub(super) seed: u64,
     policy: raftbox_scenario::Network,
     nodes: u32,
     clients: u32,

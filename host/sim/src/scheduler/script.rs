@@ -3,7 +3,6 @@
 //! A step names nodes, messages and syncs. An earlier step or another guest can change the run, so that it lacks them. Then the
 //! step does nothing, and its author gets a remark.
 
-use super::faults;
 use raftbox_event::sorted::SharedSort as _;
 use raftbox_event::units::Span;
 use raftbox_event::{ClientId, Micros, NodeId};
@@ -120,12 +119,12 @@ pub(super) struct Script {
 }
 
 impl Script {
-    /// The steps of a plan, with the faults of its scenario as the seed mixes them.
-    pub(super) fn new(mixed: &Scenario, plan: &Plan) -> Self {
+    /// The steps of a plan, with its random faults. `mixed` is its scenario as the seed mixes it.
+    pub(super) fn new(mixed: &Scenario, plan: &Plan, faults: Vec<Step>) -> Self {
         let count = |steps: &[Step]| Number::try_from(steps.len()).expect("there are fewer than 2³² steps");
         let mut steps = plan.scenario.step.clone();
         let drawn = count(&steps);
-        steps.extend(faults::draw(mixed, plan.seed));
+        steps.extend(faults);
         let interventions = count(&steps);
         steps.extend_from_slice(&plan.interventions);
         let all = count(&steps);

@@ -105,7 +105,7 @@ impl Client {
 /// All clients.
 #[derive(Clone, Debug)]
 pub struct Workload {
-    seed: u64,
+    pub(super) seed: u64,
     spec: Clients,
     nodes: u32,
     /// The number of nodes, from S1 on, that clients try in turn when they get no redirect.

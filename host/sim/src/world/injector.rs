@@ -117,10 +117,15 @@ impl Injector {
 
     /// Whether the node crashes after this effect.
     pub fn crashes(&mut self, site: Site, effect: &Effect<'_>) -> bool {
+        self.crashes_as(site, Some(site.3), effect)
+    }
+
+    /// Does the same for an effect that crash points count as the `nth` one, or not at all.
+    pub(super) fn crashes_as(&mut self, site: Site, nth: Option<u32>, effect: &Effect<'_>) -> bool {
         if self.recorded.contains_key(&(Kind::Effect, site)) {
             return true;
         }
-        let crashes = self.crashes.get(&site.0).is_some_and(|point| point.is(site.3, effect));
+        let crashes = self.crashes.get(&site.0).zip(nth).is_some_and(|(point, nth)| point.is(nth, effect));
         if crashes {
             self.crashes.remove(&site.0);
         }

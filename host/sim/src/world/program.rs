@@ -6,7 +6,9 @@
 use super::turn::Turn;
 use crate::engine::Stop;
 use raftbox_abi::boundary::status;
-use raftbox_event::{Connection, DATAGRAM, Decision, Effect, Endpoint, NAMES_FILE, NodeId, SERVERS_MAX, SyncScope};
+use raftbox_event::{
+    Connection, DATAGRAM, Decision, Effect, Endpoint, FileName, NAMES_FILE, NodeId, SERVERS_MAX, SyncScope,
+};
 
 const ZEROS: [u8; 4096] = [0; 4096];
 
@@ -147,9 +149,22 @@ impl Turn {
         Ok(sync)
     }
 
+    /// Records the path of a file. That is no action of the program, so no crash follows it.
+    pub fn name_file(&mut self, name: &FileName<'_>) {
+        let (node, (kind, body)) = (self.node(), name.encode());
+        self.step.effect(&Effect::Note { node, kind, body: &body });
+    }
+
+    /// Returns the seed for the remaining choices of the program, if the run has got another one since the last call.
+    pub fn take_seed(&mut self) -> Option<u64> {
+        let context = self.context();
+        std::mem::take(&mut context.is_reseeded).then(|| context.stream.number())
+    }
+
     /// Records a printed line.
     pub fn print(&mut self, line: &[u8]) -> Result<(), Stop> {
         let node = self.node();
+        self.prints += 1;
         self.effect(&Effect::Printed { node, line })
     }
 

@@ -50,6 +50,8 @@ pub struct NodeContext {
     pub has_exited: bool,
     /// The simulated second of its last turn, and the number of events that it caused in it.
     load: (u64, u32),
+    /// For a program: whether `stream` has changed, and the program does not know it yet.
+    pub(super) is_reseeded: bool,
 }
 
 impl NodeContext {
@@ -70,6 +72,7 @@ impl NodeContext {
             steady: Clock::default(),
             has_exited: false,
             load: (0, 0),
+            is_reseeded: false,
         }
     }
 
@@ -101,8 +104,14 @@ impl NodeContext {
     /// Starts the next boot. Resets the random stream, the call counter, the alarms and `has_exited`.
     pub fn start(&mut self, seed: u64) {
         self.boot += 1;
+        self.reseed(seed);
+        (self.calls, self.alarms, self.alarm_set, self.has_exited, self.is_reseeded) = (0, 0, false, false, false);
+    }
+
+    /// Sets the random stream of this boot.
+    pub(super) fn reseed(&mut self, seed: u64) {
         self.stream = Draw::new(seed, Concern::Node, [u64::from(self.node), u64::from(self.boot), 0]);
-        (self.calls, self.alarms, self.alarm_set, self.has_exited) = (0, 0, false, false);
+        self.is_reseeded = true;
     }
 }
 
@@ -136,6 +145,8 @@ pub struct Turn {
     pub(super) at: Micros,
     now: u64,
     effects: u32,
+    /// The effects among them that are printed lines.
+    pub(super) prints: u32,
     notes: u32,
     visits: u32,
     operations: u32,
@@ -156,6 +167,7 @@ impl Turn {
             at: 0,
             now: 0,
             effects: 0,
+            prints: 0,
             notes: 0,
             visits: 0,
             operations: 0,
@@ -201,7 +213,7 @@ impl Turn {
         assert!(self.context.is_none(), "one turn ends before the next begins");
         self.context = Some(context);
         self.now = now;
-        (self.effects, self.notes, self.visits, self.operations, self.bytes) = (0, 0, 0, 0, 0);
+        (self.effects, self.prints, self.notes, self.visits, self.operations, self.bytes) = (0, 0, 0, 0, 0, 0);
     }
 
     /// Counts the turn, at the time `at`.
@@ -263,7 +275,9 @@ impl Turn {
     #[cold]
     fn crash_after(&mut self, n: u32, effect: Effect<'_>) -> Result<(), Stop> {
         let NodeContext { node, boot, calls, .. } = *self.context();
-        if self.decider.crashes((node, boot, calls, n), &effect) {
+        // Another printed line must not move a crash.
+        let nth = (!matches!(effect, Effect::Printed { .. })).then(|| n - self.prints);
+        if self.decider.crashes_as((node, boot, calls, n), nth, &effect) {
             self.step.cause(0, &Cause::Decide { node, boot, call: calls, n, decision: Decision::Crash });
             return Err(Stop::Down);
         }

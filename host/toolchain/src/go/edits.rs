@@ -31,6 +31,7 @@ pub(super) const LIBRARY: [(&str, &str); 10] = [
     (text!("name.edits"), "runtime.GOOS is wasip1"),
 ];
 pub(super) const POINTS: (&str, &str) = (text!("points.edits"), "goroutines cannot be interrupted");
+pub(super) const STEADY: (&str, &str) = (text!("steady.edits"), "printing can change a run");
 pub(super) const SEED: (&str, &str) = (text!("seed.edits"), "there is no runtime.ResetDsimSeed");
 
 /// The modules that lack a file for WebAssembly, each with a version that is known to work, and the edit that adds the file.
@@ -42,7 +43,8 @@ pub(super) const MODULES: [(&str, &str, &str); 5] = [
     ("golang.org/x/sys", "v0.49.0", text!("modules/sys.edits")),
 ];
 
-const OURS: [(&str, &str); 12] = [
+const OURS: [(&str, &str); 14] = [
+    ("collect.go", text!("collect.go")),
     ("files.go", text!("files.go")),
     ("netpoll.go", text!("netpoll.go")),
     ("network.go", text!("network.go")),
@@ -51,6 +53,7 @@ const OURS: [(&str, &str); 12] = [
     ("points.go", text!("points.go")),
     ("poll.go", text!("poll.go")),
     ("signal.go", text!("signal.go")),
+    ("steady.go", text!("steady.go")),
     ("sys.go", text!("sys.go")),
     ("syscall.go", text!("syscall.go")),
     ("udp.go", text!("udp.go")),

@@ -87,8 +87,8 @@ pub struct Flags {
     pub count: Option<u64>,
     /// Whether benchmarks run.
     pub has_benchmarks: bool,
-    /// Whether the program is built for version 1 of the schedule, which interrupts no goroutine.
-    pub without_points: bool,
+    /// The version of the schedule for which the program is built, if it is not the newest one.
+    pub schedule: Option<u8>,
 }
 
 /// Returns the name of a flag, and its value.

@@ -1,6 +1,6 @@
 //! Writes an *overlay*: the changed copies of files, and the list that shows them to Go's compiler.
 
-use super::edits::{self, LIBRARY, POINTS, SEED};
+use super::edits::{self, LIBRARY, POINTS, SEED, STEADY};
 use crate::edit::{self, Sources, files_below};
 use raftbox_programs::Failure;
 use serde_json::{Map, Value, json};
@@ -17,7 +17,7 @@ pub(super) struct Overlay {
 }
 
 /// Writes the changed copies for the Go in `root` to `folder`. `other` is an overlay of the user, which has priority.
-pub(super) fn write(root: &Path, folder: &Path, other: Option<&Path>, has_points: bool) -> Result<Overlay, Failure> {
+pub(super) fn write(root: &Path, folder: &Path, other: Option<&Path>, schedule: u8) -> Result<Overlay, Failure> {
     let mut replace = match other {
         Some(file) => replaced(file)?,
         None => Map::new(),
@@ -25,7 +25,8 @@ pub(super) fn write(root: &Path, folder: &Path, other: Option<&Path>, has_points
     let name = |file: &str| root.join(file).to_string_lossy().into_owned();
     let has_own_runtime = replace.keys().any(|file| Path::new(file).starts_with(root.join("src/runtime")));
     let (mut sources, mut missing) = (Sources::new(root), Vec::new());
-    let optional = [has_points.then_some(POINTS), (!has_own_runtime).then_some(SEED)];
+    let optional =
+        [(schedule > 1).then_some(POINTS), (schedule > 2).then_some(STEADY), (!has_own_runtime).then_some(SEED)];
     for (edits, consequence) in LIBRARY.into_iter().chain(optional.into_iter().flatten()) {
         let is_free = |changed: &Sources| changed.texts.keys().all(|file| !replace.contains_key(&name(file)));
         match edits::apply(&sources, edits).filter(is_free) {

@@ -2,7 +2,7 @@
 
 use raftbox_check::reasons::rust_panic;
 use raftbox_programs::interrupt::Report;
-use raftbox_programs::{Ending, Failure, Outcome, Program, Schedule, Settings};
+use raftbox_programs::{Ending, Failure, Outcome, Program, Schedule, Settings, WrittenFile};
 use std::collections::BTreeSet;
 
 /// The variable that lets Rust's harness run one test and exit.
@@ -80,19 +80,25 @@ impl Tests {
     ) -> Result<(Outcome, Vec<(String, String)>), Failure> {
         let mut sum = Outcome::new(Ending::Exit(0), Vec::new(), 0, 0);
         let (mut results, mut outputs, mut failures, mut passed) = (String::new(), String::new(), Vec::new(), 0);
+        let mut tell = |text: String| {
+            results += &text;
+            settings.listener.iter().for_each(|listener| drop(listener.send(text.clone().into())));
+        };
         for (name, is_ignored) in &self.all {
             if *is_ignored {
-                results += &format!("test {name} ... ignored\n");
+                tell(format!("test {name} ... ignored\n"));
                 continue;
             }
             // The run of a test does not depend on the arguments that select it.
-            let mut settings = settings.clone();
+            let mut settings = Settings { listener: None, ..settings.clone() };
             settings.args.truncate(1);
             settings.environment.push((INVOKE.into(), name.clone()));
             let one = run(&settings)?;
             let output = String::from_utf8_lossy(&one.output);
             let has_passed = one.ending == Ending::Exit(PASSED) && !output.contains(IN_TASK);
-            results += &format!("test {name} ... {}\n", if has_passed { "ok" } else { "FAILED" });
+            tell(format!("test {name} ... {}\n", if has_passed { "ok" } else { "FAILED" }));
+            let files = one.files.into_iter().filter(|_| !has_passed);
+            sum.files.extend(files.map(|file| WrittenFile { path: name.replace("::", ".") + &file.path, ..file }));
             if !has_passed || self.shows_output && !output.is_empty() {
                 outputs += &format!("\n---- {name} stdout ----\n{}\n", output.replace(BACKTRACE_HINT, "").trim());
             }
@@ -109,7 +115,8 @@ impl Tests {
         }
         let (failed, word) = (failures.len(), if failures.is_empty() { "ok" } else { "FAILED" });
         let counts = format!("{passed} passed; {failed} failed; {} ignored", self.all.len() - passed - failed);
-        sum.output = format!("{results}{outputs}\ntest result: {word}. {counts}\n").into();
+        tell(format!("{outputs}\ntest result: {word}. {counts}\n"));
+        sum.output = results.into();
         Ok((sum, failures))
     }
 }

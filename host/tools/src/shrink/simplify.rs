@@ -12,7 +12,10 @@ pub(super) fn changes(scenario: &Scenario) -> Vec<Change> {
     let mut changes = network();
     changes.extend(settings(scenario));
     changes.extend(cluster());
-    changes.extend(clients());
+    // Programs have their own clients.
+    if !scenario.has_programs() {
+        changes.extend(clients());
+    }
     changes
 }
 

@@ -2,7 +2,6 @@
 
 use raftbox_event::units::Span;
 use raftbox_scenario::Scenario;
-use raftbox_scenario::plan::Plan;
 use raftbox_scenario::step::{Step, When};
 use raftbox_sim::engine::{Abort, Engine};
 use raftbox_sim::world::turn::Turn;
@@ -51,40 +50,27 @@ fn round(step: &mut Step, unit: u64) {
     }
 }
 
-impl<E: Engine<Turn>> Shrinker<'_, E> {
+impl<E: Engine<Turn>> Shrinker<'_, '_, E> {
     /// Shortens the scenario as long as the violation stays.
-    pub(super) fn shorten(&mut self, best: &mut Plan) -> Result<(), Abort> {
-        self.try_out(best, in_time)?;
-        for first in [SECOND / 10, SECOND / 2, SECOND, 2 * SECOND, 5 * SECOND] {
-            if self.try_out(best, |scenario| earlier(scenario, first))? {
-                break;
-            }
-        }
+    pub(super) fn shorten(&mut self) -> Result<(), Abort> {
+        self.try_each(1, &|_, scenario| in_time(scenario))?;
+        self.try_with(&[SECOND / 10, SECOND / 2, SECOND, 2 * SECOND, 5 * SECOND], earlier)?;
         // The time after the last step is the least important.
-        let last = times(&best.scenario).and_then(|times| times.into_iter().max()).unwrap_or(0);
-        for slack in [MILLISECOND, SECOND / 10, SECOND, 5 * SECOND] {
-            let ends = Span((last + slack).next_multiple_of(slack));
-            if self.try_out(best, |scenario| scenario.duration = scenario.duration.min(ends))? {
-                break;
-            }
-        }
-        Ok(())
+        let last = times(self.scenario()).and_then(|times| times.into_iter().max()).unwrap_or(0);
+        let end = |scenario: &mut Scenario, slack: u64| {
+            scenario.duration = scenario.duration.min(Span((last + slack).next_multiple_of(slack)));
+        };
+        self.try_with(&[MILLISECOND, SECOND / 10, SECOND, 5 * SECOND], end).map(drop)
     }
 
     /// Rounds the times of all steps together, or of each step on its own.
-    pub(super) fn round(&mut self, best: &mut Plan) -> Result<(), Abort> {
+    pub(super) fn round(&mut self) -> Result<(), Abort> {
         let units = [SECOND, SECOND / 10, SECOND / 100, MILLISECOND];
-        for unit in units {
-            if self.try_out(best, |scenario| scenario.step.iter_mut().for_each(|step| round(step, unit)))? {
-                return Ok(());
-            }
+        if self.try_with(&units, |scenario, unit| scenario.step.iter_mut().for_each(|step| round(step, unit)))? {
+            return Ok(());
         }
-        for number in 0..best.scenario.step.len() {
-            for unit in units {
-                if self.try_out(best, |scenario| round(&mut scenario.step[number], unit))? {
-                    break;
-                }
-            }
+        for number in 0..self.best.len() {
+            self.try_with(&units, |scenario, unit| round(&mut scenario.step[number], unit))?;
         }
         Ok(())
     }

@@ -44,7 +44,9 @@ pub(crate) fn take(page: Page, place: usize) {
 
 fn offers(page: Page) -> [Offer; 3] {
     let picture = page.picture.read();
-    let is_down = |node: &&Node| !node.state.is_up();
+    // At the time 0, the nodes are about to start.
+    let has_begun = !picture.programs || page.time.get() > 0;
+    let is_down = |node: &&Node| !node.state.is_up() && has_begun;
     let down: Vec<NodeId> = picture.nodes.iter().filter(is_down).map(|node| node.id).collect();
     let frozen = picture.nodes.iter().find(|node| node.state == State::Paused).map(|node| node.id);
     let asks = |node: &&Node| matches!(node.role, Some(Role::Candidate | Role::PreCandidate)) && node.state.is_up();

@@ -1,8 +1,9 @@
 //! Lanes of clients: what each asked, from when it asked until it was answered, and how that ended. Where no order explains
 //! an answer, it is marked, with those that contradict it.
 
+use crate::page::inspector::inspected;
 use crate::page::state::session::{self, Session};
-use crate::page::state::{Page, page};
+use crate::page::state::{Page, SPANS, page};
 use crate::page::time::window::{LONGER, Window, Zoom, window};
 use leptos::prelude::*;
 use raftbox::check::Contradiction;
@@ -219,10 +220,9 @@ fn shown(session: &Session, window: Window) -> Shown {
     let found = session.contradiction();
     for (client, _) in tables.operations.clients() {
         let operations = tables.operations.between(client, window.from, window.to);
-        lanes.push((
-            format!("{letter}{client}"),
-            operations.iter().take(MOST).map(|one| bar(one, window, found)).collect(),
-        ));
+        let is_shown = |(place, one): &(usize, &Operation)| *place < MOST || stands(found, one.asked.event).is_some();
+        let bars = operations.iter().enumerate().filter(is_shown).map(|(_, one)| bar(one, window, found));
+        lanes.push((format!("{letter}{client}"), bars.collect()));
         rows.extend(operations);
     }
     let left_out = rows.len().saturating_sub(MOST);
@@ -238,14 +238,14 @@ fn percent(thousandths: u64) -> String {
     format!("{}.{}%", thousandths / 10, thousandths % 10)
 }
 
-fn bar_view(page: Page, bar: Bar) -> impl IntoView {
+fn bar_view(page: Page, chosen: RwSignal<Option<u64>>, bar: Bar) -> impl IntoView {
     let (from, width) = (bar.from, bar.to.min(1000).saturating_sub(bar.from).max(1));
     let ticks = bar.attempts.into_iter().filter(move |at| *at > from && *at < from + width);
     let tick = move |at: u64| view! { <i class="again" title="asks again" style:left=percent((at - from) * 1000 / width)></i> };
     view! {
         <button type="button" class=bar.class title=bar.title.clone() aria-label=bar.title style:left=percent(from) style:width=percent(width)
             style:top=format!("{}px", 5 + bar.row * ROW_PX)
-            on:click=move |_| go(page, bar.event)>
+            on:click=move |_| { chosen.set(Some(bar.event)); go(page, bar.event); }>
             {bar.sign}" "{bar.words}{ticks.map(tick).collect_view()}
         </button>
     }
@@ -289,10 +289,25 @@ fn row_view(page: Page, row: Row) -> impl IntoView {
     }
 }
 
+/// Returns the zoom at which the lanes show all operations of the contradiction, if the page is at its answer.
+fn zoom_of_contradiction(session: &Session, now: Micros) -> Option<usize> {
+    let (found, operations) = (session.contradiction()?, &session.recording().tables().operations);
+    let marked =
+        operations.clients().flat_map(|(_, all)| all).filter(|one| stands(Some(found), one.asked.event).is_some());
+    let span = now.checked_sub(marked.map(|one| one.asked.at).min()?)?;
+    Some(SPANS[LONGER..].iter().position(|(shown, _)| shown / 2 >= span).unwrap_or(SPANS.len() - 1 - LONGER))
+}
+
 #[component]
 pub(crate) fn Lanes() -> impl IntoView {
     let page = page();
-    let window = window(LONGER);
+    let (window, chosen) = (window(LONGER), RwSignal::new(None));
+    Effect::new(move |_| {
+        let _ = (page.run.get(), page.over.get());
+        chosen.set(None);
+        let zoom = session::with(|session| zoom_of_contradiction(session, page.time.get_untracked())).flatten();
+        page.zoom.update(|old| *old = zoom.unwrap_or(0).max(*old));
+    });
     let shown = Memo::new(move |_| {
         let (_, window) = window.get();
         page.over.track();
@@ -306,7 +321,7 @@ pub(crate) fn Lanes() -> impl IntoView {
             <div class="lane">
                 <span class="name">{name}</span>
                 <div class=class style:height=format!("{}px", 6 + rows * ROW_PX)>
-                    {bars.into_iter().map(|bar| bar_view(page, bar)).collect_view()}
+                    {bars.into_iter().map(|bar| bar_view(page, chosen, bar)).collect_view()}
                     <i class="now" style:left=now></i>
                 </div>
             </div>
@@ -324,6 +339,7 @@ pub(crate) fn Lanes() -> impl IntoView {
             </div></div>
             {move || shown.get().lanes.into_iter().map(lane).collect_view()}
         </div>
+        {inspected("operation", Memo::new(move |_| chosen.get()))}
         <table class="operations" id="operations">
             <thead><tr><th scope="col">"who"</th><th scope="col">"asks"</th><th scope="col">{move || if page.has_programs.get() { "" } else { "whom" }}</th>
                 <th scope="col">"asked"</th><th scope="col">"ended"</th><th scope="col">"outcome"</th></tr></thead>

@@ -1,5 +1,6 @@
 //! One node, field by field, with what the last event changed; and what the guest tells of itself.
 
+use crate::page::inspector::inspected;
 use crate::page::state::{Selected, page, session};
 use leptos::prelude::*;
 use raftbox::event::NodeId;
@@ -106,6 +107,7 @@ pub(crate) fn NodePanel() -> impl IntoView {
                 </tr>
             </For>
         </tbody></table>
+        {inspected("machine-files", Memo::new(move |_| page.has_programs.get().then(|| id.get().into())))}
         {move || (!page.has_programs.get()).then(|| view! {
         <button type="button" id="inspect" on:click=ask>"Show the state that the node reports"</button>
         <pre id="state">{move || said.get().filter(|(of, _)| *of == place()).map(|(_, text)| text)}</pre>

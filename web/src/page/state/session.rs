@@ -25,7 +25,7 @@ use raftbox::scenario::plan::{Header, Plan, sha256};
 use raftbox::sim::engine::{Abort, Engine as _, Node};
 use raftbox::sim::scheduler::script::{Origin, Remark};
 use raftbox::sim::simulation::Simulation;
-use raftbox::sim::world::turn::Turn;
+use raftbox::sim::world::turn::{LogLine, Turn};
 use raftbox::tools::run_file::RunFile;
 use raftbox_guest_bytes::BYTES;
 use std::cell::RefCell;
@@ -398,9 +398,20 @@ impl Session {
         Ok(run.world().inspect(node))
     }
 
+    /// The lines that guests have logged, each with its event.
+    pub(crate) fn log(&self) -> &[(u64, LogLine)] {
+        self.simulation().map_or(&[], |simulation| &simulation.record().log)
+    }
+
+    /// Describes a message between guests.
+    pub(crate) fn describe(&mut self, message: &[u8]) -> Option<String> {
+        let Source::Engine(_, describer) = &mut self.source else { return None };
+        <BrowserNode as Node<Turn>>::describe(describer, message)
+    }
+
     /// What nodes, or one of them, logged right after an event, as a sentence.
     pub(crate) fn logged(&self, event: u64, of: Option<Endpoint>) -> Option<String> {
-        let log = &self.simulation()?.record().log;
+        let log = self.log();
         let lines = log[log.partition_point(|(after, _)| *after < event)..].iter();
         let lines = lines.take_while(|(after, _)| *after == event).map(|(_, line)| line);
         let lines = lines.filter(|line| of.is_none_or(|of| of == Endpoint::Node(line.node)));

@@ -2,6 +2,7 @@
 //!
 //! The timeline is that of the film, so an election has the room that it deserves.
 
+use crate::page::inspector::{failed, inspected};
 use crate::page::state::{Page, page, session};
 use leptos::prelude::*;
 use raftbox::event::Micros;
@@ -135,6 +136,7 @@ fn Track() -> impl IntoView {
     view! {
         <div class="track" node_ref=line>
             {move || faults(&page.film.read()).into_iter().map(fault).collect_view()}
+            {inspected("likelihood", failed())}
             <i class="way"></i>
             <i class="done" style:transform=move || format!("scaleX({})", done())></i>
             <i class="head" style:left=move || format!("{}%", done() * 100.0)></i>

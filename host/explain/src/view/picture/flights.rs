@@ -74,7 +74,9 @@ fn text(recording: &Recording, message: &Message) -> String {
         (Shape::Request, Endpoint::Client(client), _) => asked(client),
         (Shape::Reply, _, Endpoint::Client(_)) => Some(answer(&message.words)),
         // Connections begin and end all the time, so only data and problems have labels.
-        (Shape::Data, ..) => Some(message.words.replace(" bytes", " B").replace(" byte", " B")),
+        (Shape::Data, ..) => {
+            Some(message.words.split(": ").next().unwrap_or_default().replace(" bytes", " B").replace(" byte", " B"))
+        }
         (Shape::Connection, ..) if message.grants == Some(false) => Some(message.kind().to_owned()),
         _ => None,
     };

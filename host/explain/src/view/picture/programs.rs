@@ -47,13 +47,24 @@ fn server(node: &mut Node, programs: &Programs, recording: &Recording, view: &Vi
     let starts = (shown.noted.boots > 1).then(|| format!("started {} times", shown.noted.boots));
     // The start of a line in the log of a Raft server is rarely more than its time and level.
     let said = program.printed.filter(|_| !programs.is_member(node.id)).map(|event| {
-        let line = line(recording, event);
+        let line = program
+            .exited
+            .and_then(|_| panic(programs, recording, node.id, event))
+            .unwrap_or_else(|| line(recording, event));
         match line.char_indices().nth(LINE) {
             Some((end, _)) => format!("{}…", &line[..end]),
             None => line,
         }
     });
     node.more = [news.or(unsynced).or(starts), said].into_iter().flatten().collect();
+}
+
+/// Returns the first line of the panic that a program has printed last, at the time of this event.
+fn panic(programs: &Programs, recording: &Recording, node: NodeId, event: u64) -> Option<String> {
+    let printed = &programs.printed()[..programs.printed().partition_point(|(_, moment)| moment.event <= event)];
+    let at = printed.last()?.1.at;
+    let last = printed.iter().rev().take_while(|(of, moment)| *of == node && moment.at == at);
+    last.map(|(_, moment)| line(recording, moment.event)).find(|line| raftbox_check::reasons::begins_crash(line))
 }
 
 /// Shows the state that a Raft server has printed. Returns its latest commit, or its vote during an election, in words.

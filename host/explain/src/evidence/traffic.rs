@@ -1,0 +1,257 @@
+//! The messages and turns of programs. A turn has one input, so the events say which message a printed answer came from.
+
+use crate::view::EventRef;
+use raftbox_check::programs::is_entry;
+use raftbox_event::datagram::Packet;
+use raftbox_event::{Cause, Effect, Event, MessageName, NAMES_FILE, NodeId, SERVERS_MAX, SyncScope};
+use raftbox_observe::Observed;
+use raftbox_observe::files::Files;
+use serde_json::Value;
+use std::collections::{BTreeMap, BTreeSet};
+use std::ops::Range;
+
+/// A packet that does more than acknowledge.
+#[derive(Clone, Debug)]
+pub(crate) struct Message {
+    pub(crate) from: NodeId,
+    pub(crate) to: NodeId,
+    ports: (u16, u16),
+    sequence: Option<u64>,
+    pub(crate) has_data: bool,
+    pub(crate) sent: EventRef,
+    pub(crate) arrived: Option<EventRef>,
+    /// Its description, and that of its data if that is readable.
+    pub(crate) words: String,
+    pub(crate) content: Option<String>,
+}
+
+/// Both ends of a connection, the lower machine first.
+type Connection = [(NodeId, u16); 2];
+
+impl Message {
+    fn connection(&self) -> Connection {
+        let (own, other) = ((self.from, self.ports.0), (self.to, self.ports.1));
+        [own.min(other), own.max(other)]
+    }
+
+    /// Whether its data has arrived in one of these events.
+    pub(crate) fn brings_data(&self, events: &Range<u64>) -> bool {
+        self.has_data && self.arrived.is_some_and(|arrived| events.contains(&arrived.event))
+    }
+}
+
+/// A line of a history that begins an operation.
+#[derive(Clone, Copy, Debug)]
+struct Invoke {
+    node: NodeId,
+    began: EventRef,
+    ended: Option<EventRef>,
+}
+
+/// A write to a file, and the first sync of the file after it.
+#[derive(Clone, Debug)]
+pub(crate) struct Write {
+    event: u64,
+    node: NodeId,
+    pub(crate) path: String,
+    /// The events in which that sync began and succeeded.
+    pub(crate) sync: (Option<u64>, Option<u64>),
+}
+
+/// The messages of an operation.
+#[derive(Clone, Debug, Default)]
+pub(crate) struct Exchange<'a> {
+    /// The request and the reply of the server that answered. If that passed on the reply of another server, theirs follow.
+    pub(crate) hops: Vec<(&'a Message, &'a Message)>,
+    /// The messages of its client that can belong to it, with their replies.
+    pub(crate) own: Vec<&'a Message>,
+}
+
+#[derive(Clone, Debug, Default)]
+pub(crate) struct Traffic {
+    /// The messages, in the order in which they were sent.
+    pub(crate) messages: Vec<Message>,
+    in_flight: BTreeMap<MessageName, usize>,
+    /// The first event of each turn, and the message that began it.
+    turns: Vec<(u64, Option<usize>)>,
+    /// The operations by their first event, and the open one of each process.
+    invokes: BTreeMap<u64, Invoke>,
+    open: BTreeMap<String, u64>,
+    writes: Vec<Write>,
+    /// The writes to each file that no sync covers yet, and those of each pending sync.
+    unsynced: BTreeMap<(NodeId, u32), Vec<usize>>,
+    syncing: BTreeMap<(NodeId, u64), Vec<usize>>,
+}
+
+impl Traffic {
+    pub(super) fn observe(&mut self, observed: &Observed<'_>, files: &Files) {
+        let (event, moment) = (observed.index, EventRef { event: observed.index, at: observed.at });
+        match *observed.event {
+            Event::Cause(Cause::Decide { .. }) => {}
+            Event::Cause(Cause::Deliver { message, .. }) => {
+                let place = self.in_flight.remove(&message);
+                place.into_iter().for_each(|place| self.messages[place].arrived = Some(moment));
+                self.turns.push((event, place));
+            }
+            Event::Cause(ref cause) => {
+                if let Cause::Synced { node, sync, status, .. } = *cause {
+                    let covered = self.syncing.remove(&(node, sync)).unwrap_or_default();
+                    covered.into_iter().for_each(|write| self.writes[write].sync.1 = (status == 0).then_some(event));
+                }
+                self.turns.push((event, None));
+            }
+            // The receiver is down.
+            Event::Effect(Effect::Moot { .. }) => {
+                if let Some((_, Some(place))) = self.turns.pop() {
+                    self.messages[place].arrived = None;
+                }
+            }
+            Event::Effect(Effect::Sent { message, bytes, .. }) => self.send(message, bytes, moment),
+            Event::Effect(Effect::Printed { node, line }) => self.print(node, &String::from_utf8_lossy(line), moment),
+            Event::Effect(Effect::Write { node, file, .. }) if file != NAMES_FILE => {
+                self.unsynced.entry((node, file)).or_default().push(self.writes.len());
+                self.writes.push(Write {
+                    event,
+                    node,
+                    path: files.named(node, &format!("file {file}")),
+                    sync: (None, None),
+                });
+            }
+            Event::Effect(Effect::SyncFile { node, sync, file }) => {
+                let covered = self.unsynced.remove(&(node, SyncScope::of(file).file())).unwrap_or_default();
+                covered.iter().for_each(|write| self.writes[*write].sync.0 = Some(event));
+                self.syncing.insert((node, sync), covered);
+            }
+            Event::Effect(_) => {}
+        }
+    }
+
+    fn send(&mut self, name: MessageName, bytes: &[u8], sent: EventRef) {
+        let Some(packet) = Packet::read(bytes).filter(|packet| !packet.is_quiet()) else { return };
+        let (Packet { ports, sequence, .. }, has_data) = (packet, !packet.bytes.is_empty());
+        let (from, to, content) = (name.from.program(), name.to.program(), packet.content().filter(|_| has_data));
+        self.in_flight.insert(name, self.messages.len());
+        self.messages.push(Message {
+            from,
+            to,
+            ports,
+            sequence,
+            has_data,
+            sent,
+            arrived: None,
+            words: packet.words(),
+            content,
+        });
+    }
+
+    fn print(&mut self, node: NodeId, line: &str, moment: EventRef) {
+        let Some(entry) = is_entry(line).then(|| serde_json::from_str::<Value>(line).ok()).flatten() else { return };
+        let process = entry["process"].to_string();
+        if entry["type"].as_str().is_some_and(|kind| kind.ends_with("invoke")) {
+            self.invokes.insert(moment.event, Invoke { node, began: moment, ended: None });
+            self.open.insert(process, moment.event);
+        } else if let Some(invoke) = self.open.remove(&process).and_then(|began| self.invokes.get_mut(&began)) {
+            invoke.ended = Some(moment);
+        }
+    }
+
+    /// Returns the first and the last line of the operation that begins in an event.
+    pub(super) fn span(&self, began: u64) -> Option<(EventRef, Option<EventRef>)> {
+        self.invokes.get(&began).map(|invoke| (invoke.began, invoke.ended))
+    }
+
+    /// Returns the machine of the operation that begins in an event.
+    pub(crate) fn client(&self, began: u64) -> Option<NodeId> {
+        self.invokes.get(&began).map(|invoke| invoke.node)
+    }
+
+    /// Returns the events of the turn with an event, and the message that began it.
+    pub(crate) fn turn(&self, event: u64) -> (Range<u64>, Option<&Message>) {
+        let next = self.turns.partition_point(|(first, _)| *first <= event);
+        let (first, message) = next.checked_sub(1).map_or((0, None), |place| self.turns[place]);
+        (first..self.turns.get(next).map_or(u64::MAX, |(first, _)| *first), message.map(|place| &self.messages[place]))
+    }
+
+    /// Returns the messages that were sent in some events.
+    pub(crate) fn sent(&self, events: &Range<u64>) -> &[Message] {
+        let [from, to] =
+            [events.start, events.end].map(|event| self.messages.partition_point(|one| one.sent.event < event));
+        &self.messages[from..to.max(from)]
+    }
+
+    /// Returns the messages that arrived in some events, in that order.
+    pub(crate) fn arrived(&self, events: &Range<u64>) -> impl DoubleEndedIterator<Item = &Message> + Clone {
+        let [from, to] =
+            [events.start, events.end].map(|event| self.turns.partition_point(|(first, _)| *first < event));
+        self.turns[from..to.max(from)].iter().filter_map(|(_, message)| Some(&self.messages[(*message)?]))
+    }
+
+    /// Returns the writes of a machine in some events.
+    pub(crate) fn writes(&self, node: NodeId, events: &Range<u64>) -> impl Iterator<Item = &Write> + Clone {
+        let [from, to] =
+            [events.start, events.end].map(|event| self.writes.partition_point(|write| write.event < event));
+        self.writes[from..to.max(from)].iter().filter(move |write| write.node == node)
+    }
+
+    /// Returns the request that a reply follows on its connection, and the start of the reply. Both arrived after an event.
+    fn pair<'a>(&'a self, last: &'a Message, since: u64) -> Option<(&'a Message, &'a Message)> {
+        let (events, connection) = (since..last.arrived?.event + 1, last.connection());
+        let data = self.arrived(&events).rev().filter(|one| one.has_data && one.connection() == connection);
+        let reply = data.clone().find(|one| one.from == last.from)?;
+        let mut earlier =
+            data.filter(|one| one.from != last.from && one.arrived.is_some_and(|at| at.event < reply.sent.event));
+        let request = earlier.next()?;
+        // Only the first part of a long reply of HTTP has its status.
+        let parts = self.sent(&(request.arrived?.event..reply.sent.event));
+        let is_start =
+            |one: &&Message| one.content.as_ref().is_some_and(|text| text.starts_with(|c: char| c.is_ascii_digit()));
+        let start = parts.iter().filter(|one| one.from == last.from && one.connection() == connection).find(is_start);
+        Some((request, start.unwrap_or(reply)))
+    }
+
+    /// Returns the messages of the operation that begins in an event.
+    pub(crate) fn exchange(&self, began: u64) -> Exchange<'_> {
+        let Some(&Invoke { node, ended: Some(ended), .. }) = self.invokes.get(&began) else {
+            return Exchange::default();
+        };
+        let events = began..ended.event;
+        let mut exchange = Exchange { hops: Vec::new(), own: self.own(node, &events) };
+        let mut last = self.turn(ended.event).1.filter(|message| message.to == node);
+        while let Some((request, reply)) =
+            last.and_then(|last| self.pair(last, began)).filter(|(_, reply)| reply.from <= SERVERS_MAX)
+        {
+            exchange.hops.push((request, reply));
+            let is_passed_on = |inner: &&Message| {
+                inner.from <= SERVERS_MAX && inner.content.is_some() && inner.content == reply.content
+            };
+            last = self.turn(reply.sent.event).1.filter(is_passed_on);
+        }
+        exchange
+    }
+
+    /// Returns the messages that a client sends in the first turn of an operation, their replies, and what it sends after these.
+    fn own(&self, node: NodeId, events: &Range<u64>) -> Vec<&Message> {
+        let (mut connections, mut own) = (BTreeSet::new(), Vec::new());
+        for message in self.sent(events) {
+            let (turn, input) = self.turn(message.sent.event);
+            let follows =
+                turn.contains(&events.start) || input.is_some_and(|input| connections.contains(&input.connection()));
+            if message.from == node && follows && (message.has_data || message.words.starts_with("connect")) {
+                connections.insert(message.connection());
+            }
+            own.extend(connections.contains(&message.connection()).then_some(message));
+        }
+        own
+    }
+
+    /// Returns the messages from one server to another with the same content as a request, without those that TCP repeats.
+    pub(crate) fn copies(&self, request: &Message, until: u64) -> Vec<&Message> {
+        let mut known = BTreeSet::new();
+        let is_copy = |one: &&Message| {
+            one.from.max(one.to) <= SERVERS_MAX && one.content.is_some() && one.content == request.content
+        };
+        let events = request.sent.event..until;
+        let copies = self.arrived(&events).filter(is_copy);
+        copies.filter(|one| one.sequence.is_none() || known.insert((one.connection(), one.sequence))).collect()
+    }
+}

@@ -1,0 +1,124 @@
+//! The account of a failure: the promise, the server that broke it, and the events that led there.
+//!
+//! Each line is a fact of the run. Rules choose the lines, and a line can be without influence on the failure. Only more runs show
+//! which faults it [needs](FailureAccount::needed), and [when it became certain](FailureAccount::certain).
+//!
+//! | file | chooses the lines for |
+//! |---|---|
+//! | `chain` | all failures: faults, elections and output |
+//! | `answers` | an answer that no order explains |
+//! | `programs` | a program that ends, and a cluster that stops working |
+//! | `raft` | a property of Raft |
+
+mod answers;
+mod chain;
+mod programs;
+mod raft;
+
+pub(crate) use raft::Subject;
+
+use crate::evidence::{Evidence, named_in};
+use crate::timeline::seconds;
+use crate::view::EventRef;
+use chain::Chain;
+use raftbox_check::programs::{LIVENESS, PROGRAMS};
+use raftbox_check::{LINEARIZABILITY, claim};
+use raftbox_event::{Endpoint, Micros, SERVERS_MAX, printable};
+use raftbox_scenario::judgement::{Broken, EXPECTATION};
+use serde::Serialize;
+use std::fmt;
+
+/// An event of an account.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize)]
+#[non_exhaustive]
+pub struct Line {
+    /// Its number in the run.
+    pub event: u64,
+    /// Its time.
+    #[serde(rename = "at_us")]
+    pub at: Micros,
+    /// A mark, as in the story.
+    pub mark: char,
+    /// The sentence.
+    pub text: String,
+}
+
+impl Line {
+    pub(crate) fn new(EventRef { event, at }: EventRef, mark: char, text: &str) -> Self {
+        Self { event, at, mark, text: printable(text).into_owned() }
+    }
+}
+
+/// The account of a failure. It prints as at most 14 lines.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize)]
+#[non_exhaustive]
+pub struct FailureAccount {
+    /// The violated property.
+    pub property: String,
+    /// Its promise.
+    pub promise: String,
+    /// The machine that showed the violation, if it is known.
+    pub server: Option<String>,
+    /// The violation.
+    pub broken: String,
+    /// The events that concern it, in order.
+    pub chain: Vec<Line>,
+    /// The faults without which a run has passed, if such runs were tried.
+    pub needed: Option<String>,
+    /// The events between which the failure became certain, if that was measured.
+    pub certain: Option<String>,
+}
+
+/// Returns the failure of a run that has an account: its first violation.
+#[must_use]
+pub fn first(failures: &[Broken]) -> Option<&Broken> {
+    failures.iter().find(|one| one.event.is_some() && ![EXPECTATION, "determinism"].contains(&one.property.as_str()))
+}
+
+impl FailureAccount {
+    /// Returns the account of a failure, from the evidence for it.
+    #[must_use]
+    pub fn of(evidence: &Evidence, Broken { property, what, .. }: &Broken) -> Self {
+        let (end, node) = evidence.failed.unwrap_or((EventRef { event: 0, at: 0 }, None));
+        let (mut chain, named) = (Chain::new(evidence, end), Vec::from_iter(named_in(what)));
+        let mut server = node.filter(|node| named.contains(node)).or(named.first().copied());
+        let mut broken = what.clone();
+        match (property.as_str(), server) {
+            (LINEARIZABILITY, _) if let Some(wrong) = answers::add(&mut chain) => (server, broken) = wrong,
+            (PROGRAMS, Some(node @ ..=SERVERS_MAX)) => programs::add_end(&mut chain, node),
+            (PROGRAMS | LIVENESS, _) if evidence.has_programs => programs::add_standstill(&mut chain),
+            _ => raft::add(&mut chain, what, &named),
+        }
+        let server = server.filter(|_| property != LIVENESS || named.len() == 1);
+        Self {
+            property: property.clone(),
+            promise: claim(property).to_owned(),
+            server: server.map(|node| Endpoint::of_node(node).to_string()),
+            broken: printable(&broken).into_owned(),
+            chain: chain.finish(),
+            needed: None,
+            certain: None,
+        }
+    }
+
+    /// Returns its lines. Each has a word or a time, a mark or a space, and a text.
+    #[must_use]
+    pub fn rows(&self) -> Vec<(String, char, String)> {
+        let row = |word: &str, text: &str| (word.to_owned(), ' ', text.to_owned());
+        let mut rows =
+            vec![row("promise", &format!("{} ({})", self.promise, self.property)), row("broken", &self.broken)];
+        rows.extend(self.chain.iter().map(|line| (seconds(line.at), line.mark, line.text.clone())));
+        rows.push(row(
+            "needed",
+            self.needed.as_deref().unwrap_or("not tried; --shrink finds the faults that this failure needs"),
+        ));
+        rows.extend(self.certain.as_deref().map(|certain| row("certain", certain)));
+        rows
+    }
+}
+
+impl fmt::Display for FailureAccount {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        self.rows().iter().try_for_each(|(word, mark, text)| writeln!(f, "{word:>10}  {mark} {text}"))
+    }
+}

@@ -1,0 +1,67 @@
+//! The lines for a server that ends, and for a cluster of programs that stops working.
+
+use super::Line;
+use super::chain::{Chain, Rank};
+use crate::evidence::Kind;
+use raftbox_check::reasons::begins_crash;
+use raftbox_event::{Endpoint, Micros, NodeId, SERVERS_MAX};
+use std::collections::BTreeMap;
+
+/// The number of a program's lines before its end.
+const LAST_LINES: usize = 3;
+/// A message that has no answer for this time is worth a line.
+const SILENCE: Micros = 2_000_000;
+
+/// Adds the life of a server since its last start.
+pub(super) fn add_end(chain: &mut Chain<'_>, node: NodeId) {
+    let (evidence, end) = (chain.evidence, chain.end.event);
+    let restart = chain.story(0).iter().rfind(|told| told.node == node && told.kind == Kind::Restart);
+    let from = restart.map_or(0, |told| told.entry.event);
+    restart.into_iter().for_each(|told| chain.tell(Rank::Essential, told));
+    chain.faults(from, &[node]);
+    chain.earlier_damage(from, node);
+    let (turn, input) = evidence.traffic.turn(end);
+    let panic = chain.output(node, &turn).find(|line| begins_crash(&line.text));
+    let before = from..panic.map_or(end, |line| line.moment.event + 1);
+    chain.output(node, &before).rev().take(LAST_LINES).for_each(|line| chain.quote(Rank::High, line));
+    if let Some((message, arrived)) = input.and_then(|message| Some((message, message.arrived?))) {
+        let text = format!("S{node} gets a message from {}: {}", Endpoint::of_node(message.from), message.words);
+        chain.add(Rank::Essential, Line::new(arrived, '●', &text));
+    }
+}
+
+/// Adds the last success of the clients, and what followed it.
+pub(super) fn add_standstill(chain: &mut Chain<'_>) {
+    let (evidence, end) = (chain.evidence, chain.end);
+    let ended = evidence.operations.iter().filter(|asked| asked.ended.is_some_and(|ended| ended <= end));
+    let success = ended.clone().filter(|asked| asked.operation.answered.is_some()).max_by_key(|asked| asked.last());
+    let last = ended.max_by_key(|asked| asked.last());
+    for (asked, words) in [(success, "the last success: "), (last, "the last operation: ")] {
+        if let Some(line) = asked.map(|asked| evidence.sentence(asked, None)) {
+            chain.add(Rank::Essential, Line { text: format!("{words}{}", line.text), ..line });
+        }
+    }
+    let (from, servers) = (success.map_or(0, |asked| asked.began.event), Vec::from_iter(1..=evidence.servers));
+    chain
+        .story(from)
+        .iter()
+        .filter(|told| told.kind != Kind::State)
+        .take(3)
+        .for_each(|told| chain.tell(Rank::High, told));
+    chain.faults(from, &servers);
+    let mut latest = BTreeMap::new();
+    let events = 0..end.event;
+    let between = evidence.traffic.arrived(&events).filter(|one| one.has_data && one.from.max(one.to) <= SERVERS_MAX);
+    latest.extend(between.map(|message| ((message.from.min(message.to), message.from.max(message.to)), message)));
+    for message in latest.into_values().filter(|message| end.at - message.sent.at > SILENCE) {
+        let (from, to, words) = (message.from, message.to, &message.words);
+        let text = format!("S{from} sends S{to} the last data that arrives between them: {words}");
+        chain.add(Rank::Essential, Line::new(message.sent, '→', &text));
+    }
+    for node in servers {
+        chain.problems(Rank::Middle, node, &(from..end.event), 1);
+        let role =
+            chain.story(0).iter().rfind(|told| told.node == node && matches!(told.kind, Kind::Leads | Kind::State));
+        role.into_iter().for_each(|told| chain.tell(Rank::Middle, told));
+    }
+}

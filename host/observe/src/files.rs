@@ -1,0 +1,393 @@
+//! The files of programs by their paths, and what each of them loses in a crash.
+
+use crate::Observed;
+use crate::unsynced::{self, Unsynced};
+use raftbox_event::units::seconds;
+use raftbox_event::{Cause, Effect, Event, FileName, Micros, NAMES_FILE, NodeId, SyncScope, names, place_of};
+use std::collections::{BTreeMap, BTreeSet};
+use std::ops::Range;
+
+/// The most files that a sentence names.
+const NAMED_MAX: usize = 3;
+/// The highest number of a machine.
+const MACHINES_MAX: usize = 128;
+
+/// A file with its name.
+#[derive(Clone, Debug, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct Listed {
+    /// Its path.
+    pub path: String,
+    /// Its number on the disk.
+    pub file: u32,
+    /// Its size in bytes.
+    pub size: u64,
+    /// The written bytes that are not on the disk yet.
+    pub unsynced: u64,
+}
+
+/// A new start of a program, with the files before and after it.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct Restart {
+    /// Its machine.
+    pub node: NodeId,
+    /// The event of the boot, and its time.
+    pub event: (u64, Micros),
+    /// The files that the last program saw.
+    pub before: Vec<Listed>,
+    /// The files that the new one finds.
+    pub after: Vec<Listed>,
+    /// Each path that lost something, with a clause that follows it.
+    pub losses: Vec<(String, String)>,
+}
+
+impl Restart {
+    /// Describes the losses, as clauses that each begin with `; `.
+    #[must_use]
+    pub fn words(&self) -> String {
+        let named = self.losses.iter().take(NAMED_MAX).map(|(path, loss)| format!("; {path} {loss}"));
+        match self.losses.len() {
+            0 if self.before.is_empty() => String::new(),
+            0 => "; its files lost nothing".into(),
+            1..=NAMED_MAX => named.collect(),
+            count => named.chain([format!("; other files with a loss: {}", count - NAMED_MAX)]).collect(),
+        }
+    }
+}
+
+/// The first change of a file that is not durable.
+#[derive(Clone, Debug)]
+struct Change {
+    at: Micros,
+    /// The path of the file at that time.
+    path: String,
+    truncates: bool,
+}
+
+#[derive(Clone, Debug, Default)]
+struct File {
+    path: String,
+    size: u64,
+    /// The first change since its last sync began.
+    changed: Option<Change>,
+    /// Its oldest sync without success, with the first change that this covers, and whether it has failed.
+    syncing: Option<(u64, Change, bool)>,
+}
+
+impl File {
+    /// Says why its last changes were not durable, as a clause in parentheses.
+    fn reason(&self) -> String {
+        let (change, why) = match (&self.syncing, &self.changed) {
+            (Some((_, change, true)), _) => (change, "its sync failed"),
+            (Some((_, change, false)), _) => (change, "its sync had not ended"),
+            (None, Some(change)) => (change, "no sync of it followed"),
+            (None, None) => return String::new(),
+        };
+        let name = if change.path == self.path { String::new() } else { format!(" as {}", change.path) };
+        let how = if change.truncates { "truncated" } else { "written" };
+        format!(" ({how}{name} at {}; {why})", seconds(change.at))
+    }
+}
+
+#[derive(Clone, Debug, Default)]
+struct Machine {
+    names: BTreeMap<String, u32>,
+    files: BTreeMap<u32, File>,
+    disk: Unsynced,
+    /// The bytes whose sync has failed. The cache keeps them until the power fails.
+    failed: Vec<(u32, Range<u64>)>,
+}
+
+/// A restart whose files are being listed.
+#[derive(Clone, Debug)]
+struct Booting {
+    restart: Restart,
+    files: BTreeMap<u32, File>,
+    lost: Vec<(u32, Range<u64>)>,
+}
+
+/// The files of all machines.
+#[derive(Clone, Debug, Default)]
+pub struct Files {
+    machines: Vec<Machine>,
+    booting: Option<Booting>,
+}
+
+impl Files {
+    /// Returns the path that a file has, or had last.
+    #[must_use]
+    pub fn path(&self, node: NodeId, file: u32) -> Option<&str> {
+        Some(&*self.machines.get(place_of(node))?.files.get(&file)?.path).filter(|path| !path.is_empty())
+    }
+
+    /// Replaces the number of a file by its path, in the description of an event.
+    #[must_use]
+    pub fn named(&self, node: NodeId, text: &str) -> String {
+        FileName::put_in(text, &|file| self.path(node, file))
+    }
+
+    /// Returns the machines that can have files.
+    pub fn machines(&self) -> impl Iterator<Item = NodeId> + use<> {
+        (1..).take(self.machines.len())
+    }
+
+    /// Returns the files of a machine, in the order of their paths.
+    #[must_use]
+    pub fn list(&self, node: NodeId) -> Vec<Listed> {
+        let Some(Machine { names, files, disk, .. }) = self.machines.get(place_of(node)) else { return Vec::new() };
+        let mut unsynced = BTreeMap::<u32, u64>::new();
+        disk.in_doubt().for_each(|(file, bytes)| *unsynced.entry(file).or_default() += bytes);
+        let listed = |(path, file): (&String, &u32)| {
+            let (size, unsynced) =
+                (files.get(file).map_or(0, |file| file.size), unsynced.get(file).map_or(0, |bytes| *bytes));
+            Listed { path: path.clone(), file: *file, size, unsynced }
+        };
+        names.iter().map(listed).collect()
+    }
+
+    /// Names the files with changes that are not on the disk, as a clause that begins with `: `. Empty if there are none.
+    #[must_use]
+    pub fn in_doubt(&self, node: NodeId) -> String {
+        let operations = self.machines.get(place_of(node)).into_iter().flat_map(|machine| machine.disk.in_doubt());
+        let files: BTreeSet<u32> = operations.map(|(file, _)| file).collect();
+        // A file that has replaced another one has the same path.
+        let mut known = BTreeSet::new();
+        let paths = files.iter().rev().map(|file| self.named(node, &format!("file {file}")));
+        let paths = Vec::from_iter(paths.filter(|path| known.insert(path.clone())));
+        let more = (paths.len() > NAMED_MAX).then(|| format!("{} more", paths.len() - NAMED_MAX));
+        if files.is_empty() {
+            String::new()
+        } else {
+            format!(": {}", names(paths.into_iter().take(NAMED_MAX).chain(more)))
+        }
+    }
+
+    /// Describes what the oldest pending sync of a machine is for.
+    #[must_use]
+    pub fn syncing(&self, node: NodeId) -> Option<String> {
+        Some(self.named(node, &self.machines.get(place_of(node))?.disk.syncing()?.to_string()))
+    }
+
+    /// Takes the next event into account. Returns the restart whose files were listed up to the event before.
+    pub fn observe(&mut self, observed: &Observed<'_>) -> Option<Restart> {
+        let name = if let Event::Effect(effect) = observed.event { FileName::of(effect) } else { None };
+        let is_listing = matches!(name, Some((_, FileName::Found { .. })));
+        let is_ignored = matches!(observed.event, Event::Effect(Effect::Moot { .. }));
+        let booting = self.booting.take_if(|_| !is_listing);
+        let restart =
+            booting.and_then(|booting| if is_ignored { self.undo(booting) } else { Some(self.compare(booting)) });
+        if let Some(node) = observed.event.node().filter(|node| place_of(*node) < MACHINES_MAX) {
+            self.machines.resize_with(self.machines.len().max(place_of(node) + 1), Machine::default);
+            if let Event::Cause(Cause::Boot { survivors, .. }) = observed.event {
+                self.boot(node, (observed.index, observed.at), survivors);
+            }
+            self.machines[place_of(node)].observe(observed, name.map(|(_, name)| name));
+        }
+        let failing = if let Event::Cause(Cause::Synced { node, status: ..0, .. }) = observed.event {
+            Some(place_of(*node))
+        } else {
+            None
+        };
+        let before = failing.and_then(|place| Some((place, self.machines.get(place)?.disk.lost(&[]))));
+        unsynced::follow(&mut self.machines, |machine| &mut machine.disk, observed.event);
+        if let Some((place, before)) = before {
+            let Machine { disk, failed, .. } = &mut self.machines[place];
+            let mut after = disk.lost(&[]).into_iter().peekable();
+            failed.extend(before.into_iter().filter(|bytes| after.next_if_eq(bytes).is_none()));
+        }
+        restart
+    }
+
+    fn boot(&mut self, node: NodeId, event: (u64, Micros), survivors: &[raftbox_event::Survivor]) {
+        let (before, machine) = (self.list(node), &mut self.machines[place_of(node)]);
+        if machine.disk.boot() > 0 {
+            let lost = if machine.disk.is_up() {
+                Vec::new()
+            } else {
+                [std::mem::take(&mut machine.failed), machine.disk.lost(survivors)].concat()
+            };
+            let restart = Restart { node, event, before, ..Restart::default() };
+            self.booting = Some(Booting { restart, files: machine.files.clone(), lost });
+            machine.names.clear();
+            if !machine.disk.is_up() {
+                machine.files.clear();
+            }
+        }
+    }
+
+    /// The machine was up already, so its boot did not happen.
+    fn undo(&mut self, Booting { restart, files, .. }: Booting) -> Option<Restart> {
+        let machine = &mut self.machines[place_of(restart.node)];
+        (machine.names, machine.files) = (restart.before.into_iter().map(|one| (one.path, one.file)).collect(), files);
+        None
+    }
+
+    fn compare(&self, Booting { mut restart, files, lost }: Booting) -> Restart {
+        restart.after = self.list(restart.node);
+        let by_path: BTreeMap<&str, &Listed> = restart.after.iter().map(|one| (&*one.path, one)).collect();
+        let by_file: BTreeMap<u32, &Listed> = restart.after.iter().map(|one| (one.file, one)).collect();
+        let loss = |old: &Listed| {
+            let reason = files.get(&old.file).map(File::reason).unwrap_or_default();
+            Some(match (by_path.get(&*old.path), by_file.get(&old.file)) {
+                (Some(new), _) if new.file == old.file => data_loss(old, new, &lost)? + &reason,
+                (Some(new), _) => {
+                    format!("is an older file again, with {} bytes: the rename onto it was lost", new.size)
+                }
+                (None, Some(new)) => format!("is {} again: its rename was lost", new.path),
+                (None, None) => format!("is gone, with its {} bytes: its name was lost", old.size),
+            })
+        };
+        let known: BTreeSet<(&str, u32)> =
+            restart.before.iter().flat_map(|one| [(&*one.path, 0), ("", one.file)]).collect();
+        let back =
+            restart.after.iter().filter(|new| !known.contains(&(&*new.path, 0)) && !known.contains(&("", new.file)));
+        let losses = restart.before.iter().filter_map(|old| Some((old.path.clone(), loss(old)?)));
+        restart.losses =
+            losses.chain(back.map(|new| (new.path.clone(), "is back: its removal was lost".into()))).collect();
+        restart
+    }
+}
+
+/// Describes the data that a file has lost, if any.
+fn data_loss(old: &Listed, new: &Listed, lost: &[(u32, Range<u64>)]) -> Option<String> {
+    let inner = lost.iter().filter(|(file, bytes)| *file == old.file && bytes.start < new.size);
+    let count: u64 = inner.clone().map(|(_, bytes)| bytes.end.min(new.size) - bytes.start).sum();
+    let inner = inner.map(|(_, bytes)| bytes.start).min().map(|first| format!("{count} bytes from offset {first} on"));
+    Some(match (old.size.checked_sub(new.size), inner) {
+        (None, _) => format!("has its earlier size again, {} bytes instead of {}", new.size, old.size),
+        (Some(0), inner) => format!("lost {}", inner?),
+        (Some(bytes), _) if new.size == 0 => format!("lost all its {bytes} bytes"),
+        (Some(bytes), None) => format!("lost its last {bytes} bytes"),
+        (Some(bytes), Some(inner)) => format!("lost its last {bytes} bytes, and {inner}"),
+    })
+}
+
+impl Machine {
+    fn observe(&mut self, observed: &Observed<'_>, name: Option<FileName<'_>>) {
+        match (observed.event, name) {
+            (_, Some(FileName::Found { file, size, path } | FileName::Given { file, size, path })) => {
+                self.names.insert(path.to_owned(), file);
+                let file = self.files.entry(file).or_default();
+                (file.path, file.size) = (path.to_owned(), size);
+            }
+            (_, Some(FileName::Removed { path })) => {
+                self.names.remove(path);
+                // The character 0 follows the slash.
+                self.names.extract_if(format!("{path}/")..format!("{path}0"), |_, _| true).for_each(drop);
+            }
+            (&Event::Effect(Effect::Write { file, offset, len, .. }), _) => {
+                self.replace(file, &(offset..offset.saturating_add(len.into())));
+                let file = self.change(file, observed.at, false);
+                file.size = file.size.max(offset.saturating_add(len.into()));
+            }
+            (&Event::Effect(Effect::Truncate { file, len, .. }), _) => {
+                self.replace(file, &(len..u64::MAX));
+                let shrinks = self.files.get(&file).is_some_and(|file| len < file.size);
+                self.change(file, observed.at, shrinks).size = len;
+            }
+            (&Event::Effect(Effect::SyncFile { sync, file, .. }), _) => {
+                if let Some(file) = self.files.get_mut(&SyncScope::of(file).file()) {
+                    let earlier = file.syncing.take().map(|(_, change, has_failed)| (change, has_failed));
+                    let first = earlier.or(file.changed.take().map(|change| (change, false)));
+                    file.syncing = first.map(|(change, has_failed)| (sync, change, has_failed));
+                }
+            }
+            (&Event::Cause(Cause::Synced { sync, status, .. }), _) => {
+                let file = self.disk.syncing().and_then(|scope| self.files.get_mut(&scope.file()));
+                match file.map(|file| &mut file.syncing) {
+                    Some(Some((_, _, has_failed))) if status != 0 => *has_failed = true,
+                    Some(syncing) => drop(syncing.take_if(|(last, _, has_failed)| *last == sync && !*has_failed)),
+                    None => {}
+                }
+            }
+            _ => {}
+        }
+    }
+
+    /// Some bytes of a file get new content, so an earlier failure of their sync no longer counts.
+    fn replace(&mut self, file: u32, new: &Range<u64>) {
+        let rest = |(own, old): (u32, Range<u64>)| {
+            let new = if own == file { new.clone() } else { 0..0 };
+            [(own, old.start..old.end.min(new.start)), (own, old.start.max(new.end)..old.end)]
+        };
+        self.failed = self.failed.drain(..).flat_map(rest).filter(|(_, bytes)| !bytes.is_empty()).collect();
+    }
+
+    fn change(&mut self, number: u32, at: Micros, truncates: bool) -> &mut File {
+        let file = self.files.entry(number).or_default();
+        if number != NAMES_FILE && file.changed.is_none() {
+            file.changed = Some(Change { at, path: file.path.clone(), truncates });
+        }
+        file
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use raftbox_event::Survivor;
+
+    /// The number of a sync that fails.
+    const FAILS: u64 = 7;
+
+    /// The losses of a machine with 1,000 durable bytes in `/a`, after these effects and a crash.
+    fn losses(effects: &[Effect<'_>], survivors: &[Survivor], found: &[(u32, u64, &str)]) -> String {
+        let given = FileName::Given { file: 1, size: 1_000, path: "/a" }.encode();
+        let found =
+            Vec::from_iter(found.iter().map(|&(file, size, path)| FileName::Found { file, size, path }.encode()));
+        let boot = |survivors: &[Survivor]| Event::Cause(Cause::Boot { node: 1, survivors: survivors.to_vec() });
+        let mut events = vec![boot(&[]), Event::Effect(note(&given))];
+        for effect in effects {
+            events.push(Event::Effect(*effect));
+            if let Effect::SyncFile { sync: sync @ FAILS, .. } = *effect {
+                events.push(Event::Cause(Cause::Synced { node: 1, boot: 1, sync, status: -1 }));
+            }
+        }
+        events.extend([Event::Cause(Cause::Crash { node: 1 }), boot(survivors)]);
+        events.extend(found.iter().map(note).chain([Effect::WakeAt { node: 1, alarm: 0, at: 0 }]).map(Event::Effect));
+        let mut files = Files::default();
+        let observe = |(index, event)| files.observe(&Observed { index, at: 2_000_000, event, note: None });
+        (0..).zip(&events).find_map(observe).unwrap().words()
+    }
+
+    fn note((kind, body): &(u32, Vec<u8>)) -> Effect<'_> {
+        Effect::Note { node: 1, kind: *kind, body }
+    }
+
+    #[test]
+    fn a_restart_says_what_each_file_lost() {
+        let write = |file, offset, len| Effect::Write { node: 1, file, offset, len, hash: 0 };
+        let sync = Effect::SyncFile { node: 1, sync: 0, file: 1 };
+        assert_eq!(losses(&[], &[], &[(1, 1_000, "/a")]), "; its files lost nothing");
+        assert_eq!(
+            losses(&[write(1, 1_000, 158), sync], &[], &[(1, 1_000, "/a")]),
+            "; /a lost its last 158 bytes (written at 2.000 s; its sync had not ended)"
+        );
+        let second_sector = [Survivor { operation: 0, sector: 1, count: 1 }];
+        assert_eq!(
+            losses(&[write(1, 500, 100)], &second_sector, &[(1, 1_000, "/a")]),
+            "; /a lost 12 bytes from offset 500 on (written at 2.000 s; no sync of it followed)"
+        );
+        let (fails, whole) =
+            (Effect::SyncFile { node: 1, sync: FAILS, file: 1 }, [Survivor { operation: 0, sector: 0, count: 1 }]);
+        let hole = losses(&[write(1, 1_000, 9), fails, write(1, 1_009, 5)], &whole, &[(1, 1_014, "/a")]);
+        assert_eq!(hole, "; /a lost 9 bytes from offset 1000 on (written at 2.000 s; its sync failed)");
+        let rewritten = losses(&[write(1, 1_000, 9), fails, write(1, 1_000, 9)], &whole, &[(1, 1_009, "/a")]);
+        assert_eq!(rewritten, "; its files lost nothing");
+        let (file, size) = (2, 9);
+        let names = [
+            FileName::Given { file, size: 0, path: "/b" },
+            FileName::Removed { path: "/b" },
+            FileName::Given { file, size, path: "/a" },
+        ];
+        let names = names.map(|name| name.encode());
+        let replaces = [note(&names[0]), write(file, 0, 9), note(&names[1]), note(&names[2])];
+        assert!(losses(&replaces, &[], &[(2, 0, "/a")]).starts_with("; /a lost all its 9 bytes (written as /b at"));
+        assert!(losses(&replaces, &[], &[(1, 1_000, "/a"), (2, 9, "/b")]).ends_with("the rename onto it was lost"));
+        assert_eq!(
+            losses(&[], &[], &[(3, 0, "/c")]),
+            "; /a is gone, with its 1000 bytes: its name was lost; /c is back: its removal was lost"
+        );
+    }
+}

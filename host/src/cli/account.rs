@@ -1,0 +1,118 @@
+//! Finds and prints the accounts of failures, with the answers that need more runs.
+
+use super::paint::{BAD, BOLD, FAINT, wrap};
+use super::waiting::Waiting;
+use super::{Environment, Error, interrupts};
+use crate::Summary;
+use crate::cluster::{Built, Nodes};
+use crate::explain::failure::{self, FailureAccount};
+use crate::scenario::judgement::Broken;
+use crate::scenario::plan::Header;
+use crate::tools::likelihood::Likelihood;
+use serde::Serialize;
+use std::io::{self, Write};
+
+/// The most causes of a search that get an account. Each needs a run.
+const CAUSES_MAX: usize = 3;
+
+/// The questions about a failure that need many runs.
+#[derive(clap::Args, Clone, Debug, Default)]
+pub(super) struct Questions {
+    /// Find the events between which the first failure became certain; this needs some hundred runs
+    #[arg(long, help_heading = "Output")]
+    pub(super) likelihood: bool,
+}
+
+/// The account of a seed.
+#[derive(Clone, Debug, Serialize)]
+pub(super) struct Explained {
+    pub(super) seed: u64,
+    /// The event of the failure.
+    event: Option<u64>,
+    #[serde(flatten)]
+    pub(super) account: FailureAccount,
+    likelihood: Option<Likelihood>,
+}
+
+/// Asks about failures.
+pub(super) struct Inquirer<'a> {
+    pub(super) nodes: &'a Nodes,
+    pub(super) threads: usize,
+    pub(super) environment: &'a Environment,
+    /// The place for progress.
+    pub(super) err: &'a mut dyn Write,
+}
+
+impl Inquirer<'_> {
+    /// Explains the first violation of a plan. Returns `None` if there is none, or after an interrupt.
+    pub(super) fn explain(
+        &mut self,
+        header: &Header,
+        failures: &[Broken],
+        questions: &Questions,
+    ) -> Result<Option<Explained>, Error> {
+        let Some(failure) = failure::first(failures) else { return Ok(None) };
+        let Some(account) = self.nodes.account(header, failure)? else { return Ok(None) };
+        let mut explained = Explained::new(header, failure, account);
+        if questions.likelihood {
+            let mut waiting = Waiting::new(self.environment, self.err);
+            let progress = &mut |runs| waiting.tell(|| format!("measuring the likelihood: {runs} runs"));
+            explained.likelihood =
+                self.nodes.likelihood((header, failure), (self.threads, progress), interrupts::ends_search())?;
+            explained.account.certain = explained.likelihood.as_ref().map(Likelihood::words);
+        }
+        Ok(Some(explained))
+    }
+
+    /// Explains the shortest run of the most frequent causes of a search. The questions are about its first failing seed.
+    pub(super) fn explain_search(
+        &mut self,
+        built: &Built,
+        summary: &Summary,
+        questions: &Questions,
+    ) -> Result<Vec<Explained>, Error> {
+        let (asked, causes) = (summary.first().filter(|_| questions.likelihood), summary.causes());
+        // The first failing seed stands for its cause, if there is no other.
+        let shortest = causes.iter().filter(|_| asked.is_none() || causes.len() > 1).map(|cause| cause.seed);
+        let mut all = Vec::new();
+        for seed in asked.into_iter().chain(shortest.filter(|seed| Some(*seed) != asked).take(CAUSES_MAX)) {
+            if interrupts::received().is_none() {
+                let questions = Questions { likelihood: Some(seed) == asked };
+                all.extend(self.explain(&built.header(seed), &summary.failed[&seed], &questions)?);
+            }
+        }
+        Ok(all)
+    }
+}
+
+impl Explained {
+    pub(super) fn new(header: &Header, failure: &Broken, account: FailureAccount) -> Self {
+        Self { seed: header.plan.seed, event: failure.event, account, likelihood: None }
+    }
+
+    /// Returns it as a file for the page.
+    pub(super) fn findings(&self) -> Vec<u8> {
+        serde_json::to_vec(self).expect("it has no maps")
+    }
+
+    /// Prints it after an empty line.
+    pub(super) fn tell(&self, title: &str, environment: &Environment, out: &mut dyn Write) -> io::Result<()> {
+        writeln!(out, "\n{BOLD}{title}{BOLD:#}")?;
+        for (word, mark, text) in self.account.rows() {
+            let style = if mark == '✗' || word == "broken" { BAD } else { anstyle::Style::new() };
+            writeln!(out, "{FAINT}{word:>10}{FAINT:#}  {style}{mark} {}{style:#}", wrap(&text, 14, environment.width))?;
+        }
+        Ok(())
+    }
+}
+
+/// Prints the accounts of some seeds.
+pub(super) fn tell_each(all: &[Explained], environment: &Environment, out: &mut dyn Write) -> io::Result<()> {
+    all.iter().try_for_each(|one| one.tell(&format!("Account of seed {}", one.seed), environment, out))
+}
+
+/// The same, with an empty line after them.
+pub(super) fn tell_all(all: &[Explained], environment: &Environment, out: &mut dyn Write) -> io::Result<()> {
+    tell_each(all, environment, out)?;
+    if all.is_empty() { Ok(()) } else { writeln!(out) }
+}

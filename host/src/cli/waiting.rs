@@ -1,0 +1,48 @@
+//! Shows the progress of work whose end is unknown: in one changing line of a terminal, and otherwise in a line from time to time.
+
+use super::Environment;
+use indicatif::ProgressBar;
+use std::io::Write;
+use std::time::{Duration, Instant};
+
+/// The time before the first line, and the longest time between two lines. Each pause is twice the last one.
+const PAUSES: [Duration; 2] = [Duration::from_secs(2), Duration::from_secs(30)];
+
+/// Work that goes on.
+pub(super) struct Waiting<'a> {
+    spinner: Option<ProgressBar>,
+    err: &'a mut dyn Write,
+    started: Instant,
+    /// The time of the next line.
+    next: Duration,
+}
+
+impl<'a> Waiting<'a> {
+    #[allow(clippy::disallowed_methods, reason = "progress is no part of a run")]
+    pub(super) fn new(environment: &Environment, err: &'a mut dyn Write) -> Self {
+        Self {
+            spinner: environment.progress.then(ProgressBar::new_spinner),
+            err,
+            started: Instant::now(),
+            next: PAUSES[0],
+        }
+    }
+
+    /// Shows the state of the work, if it is time for that.
+    pub(super) fn tell(&mut self, state: impl FnOnce() -> String) {
+        let time = self.started.elapsed();
+        if let Some(spinner) = &self.spinner {
+            spinner.set_message(state());
+            spinner.tick();
+        } else if time >= self.next {
+            self.next = time + time.min(PAUSES[1]);
+            drop(writeln!(self.err, "after {} s, {}", time.as_secs(), state()));
+        }
+    }
+}
+
+impl Drop for Waiting<'_> {
+    fn drop(&mut self) {
+        self.spinner.iter().for_each(ProgressBar::finish_and_clear);
+    }
+}

@@ -1,0 +1,56 @@
+//! Runs a failing plan again, with all its events, for the account of the failure.
+
+use super::{Nodes, with_engine};
+use crate::check::LINEARIZABILITY;
+use crate::environment::ENDS_SEEDS;
+use crate::event::trace::Keep;
+use crate::event::{Event, Micros, NodeId};
+use crate::explain::evidence::Evidence;
+use crate::explain::failure::FailureAccount;
+use crate::explain::view::EventRef;
+use crate::scenario::judgement::Broken;
+use crate::scenario::plan::Header;
+use crate::sim::engine::Abort;
+use crate::sim::simulation::{Record, Simulation};
+use std::sync::atomic::Ordering;
+
+/// The most lines of guests that an account chooses from. They are the last ones before the failure.
+const LOGGED_MAX: usize = 10_000;
+
+/// Returns the account of a failure in these events.
+pub(crate) fn account_of<'a>(
+    header: &Header,
+    events: impl Iterator<Item = (Micros, Event<'a>)>,
+    failure: &Broken,
+    logged: impl IntoIterator<Item = (EventRef, NodeId, String)>,
+) -> FailureAccount {
+    let mut evidence = Evidence::of(&header.plan, events, Some(failure));
+    logged.into_iter().for_each(|(moment, node, text)| evidence.add_logged(moment, node, text));
+    FailureAccount::of(&evidence, failure)
+}
+
+impl Nodes {
+    /// Runs a plan again, and returns the account of its failure. Returns `None` after an interrupt.
+    pub(crate) fn account(&self, header: &Header, failure: &Broken) -> Result<Option<FailureAccount>, Abort> {
+        // Later answers can show that an operation took effect.
+        let last = failure.event.filter(|_| failure.property != LINEARIZABILITY).unwrap_or(u64::MAX);
+        let mut logged = std::collections::VecDeque::new();
+        let record: Record = with_engine!(self.engine()?, |engine| {
+            let mut run = Simulation::new(engine, header, Keep::All)?;
+            while run.record().trace.events() <= last
+                && run.step_with_log(|seen, lines| {
+                    let moment = EventRef { event: seen.index, at: seen.at };
+                    let lines = lines.iter().filter(|_| Some(seen.index) <= failure.event);
+                    logged.extend(lines.map(|line| (moment, line.node, line.line.clone())));
+                    logged.drain(..logged.len().saturating_sub(LOGGED_MAX));
+                })?
+            {
+                if ENDS_SEEDS.load(Ordering::Relaxed) {
+                    return Ok(None);
+                }
+            }
+            run.record().clone()
+        });
+        Ok(Some(account_of(header, record.trace.iter(), failure, logged)))
+    }
+}

@@ -1,0 +1,86 @@
+//! Asks more of a run by running it again: the faults that its failure needs, its likelihood, a trace, and the files of its machines.
+
+use super::{Nodes, with_engine};
+use crate::event::Endpoint;
+use crate::event::trace::Keep;
+use crate::explain::evidence::Evidence;
+use crate::explain::perfetto;
+use crate::observe::files::Files;
+use crate::scenario::judgement::Broken;
+use crate::scenario::plan::Header;
+use crate::sim::engine::Abort;
+use crate::sim::engine::wasmtime::Wasmtime;
+use crate::sim::engine::{Engine as _, Node as _};
+use crate::sim::simulation::Simulation;
+use crate::tools::likelihood::{self, Likelihood};
+use crate::tools::needed::{self, Needed};
+use raftbox_programs::WrittenFile;
+use std::rc::Rc;
+use std::sync::atomic::{AtomicBool, Ordering};
+
+/// Evaluates an expression with a function that creates the engine of a thread.
+macro_rules! on_engines {
+    ($nodes:expr, |$start:ident| $then:expr) => {
+        match $nodes {
+            Nodes::Guests(_, compiled) => {
+                let $start = &|| Wasmtime::new(compiled).map(Rc::new);
+                $then
+            }
+            Nodes::Programs(servers) => {
+                let $start = &|| Ok(servers.engine(&servers.disk));
+                $then
+            }
+        }
+    };
+}
+
+/// An interrupt can end a program in the middle of its turn, which is no error.
+fn unless_ended<T>(result: Result<Option<T>, Abort>, ends: &AtomicBool) -> Result<Option<T>, Abort> {
+    if ends.load(Ordering::Relaxed) { Ok(None) } else { result }
+}
+
+impl Nodes {
+    /// Runs a failing plan without each of its faults. Returns `None` if `ends` became true.
+    pub(crate) fn needed(&self, header: &Header, threads: usize, ends: &AtomicBool) -> Result<Option<Needed>, Abort> {
+        unless_ended(on_engines!(self, |start| needed::find((threads, start), header, ends)), ends)
+    }
+
+    /// Measures when a failure became certain. `progress` gets the number of runs. Returns `None` if `ends` became true.
+    pub(crate) fn likelihood(
+        &self,
+        failure: (&Header, &Broken),
+        (threads, progress): (usize, &mut dyn FnMut(u32)),
+        ends: &AtomicBool,
+    ) -> Result<Option<Likelihood>, Abort> {
+        unless_ended(on_engines!(self, |start| likelihood::measure((threads, start), failure, progress, ends)), ends)
+    }
+
+    /// Runs a plan, and returns its trace for Perfetto.
+    pub(crate) fn perfetto(&self, header: &Header) -> Result<String, Abort> {
+        let trace = self.run((header, &header.bytes()), &self.disk(), Keep::All)?.trace;
+        let evidence = Evidence::of(&header.plan, trace.iter(), None);
+        with_engine!(self.engine()?, |engine| {
+            let mut node = engine.node(0)?;
+            Ok(perfetto::write(trace.iter(), &mut |message| node.describe(message), &evidence))
+        })
+    }
+
+    /// Runs a plan up to an event, and returns the files that the programs have written. Each path starts with its machine.
+    pub(crate) fn files(&self, header: &Header, last: u64) -> Result<Vec<WrittenFile>, Abort> {
+        let (mut names, mut all) = (Files::default(), Vec::new());
+        with_engine!(self.engine()?, |engine| {
+            let mut run = Simulation::new(engine, header, Keep::Nothing)?;
+            while run.record().trace.events() <= last && run.step(|seen| drop(names.observe(seen)))? {}
+            for node in names.machines() {
+                let Some(mut disk) = run.world().disk(node).cloned() else { continue };
+                for file in names.list(node) {
+                    let mut bytes = vec![0; usize::try_from(disk.len(file.file)).unwrap_or_default()];
+                    disk.read(file.file, 0, &mut bytes);
+                    let path = format!("{}/{}", Endpoint::of_node(node), file.path);
+                    all.push(WrittenFile { path, bytes, is_removed: false });
+                }
+            }
+        });
+        Ok(all)
+    }
+}

@@ -1,0 +1,160 @@
+//! Runs the tests of a Go program under a seed, and finds the failed ones in their output.
+
+use super::runner::{PROGRAM, Start};
+use crate::check::reasons;
+use crate::sim::engine::Abort;
+use crate::tools::hunt::causes::key;
+use raftbox_programs::interrupt::Report;
+use raftbox_programs::{Ending, Outcome as Run, Program, Schedule, Settings, WrittenFile};
+use raftbox_toolchain::go::harness::{self, Test, selecting};
+use std::path::Path;
+use std::sync::OnceLock;
+
+/// The number of seeds that must agree before a test counts as dependent on earlier ones.
+const SAMPLES: u64 = 4;
+/// The line of a run without tests.
+const NO_TESTS: &str = "testing: warning: no tests to run\n";
+
+/// The failed tests of a run, each with its reason.
+pub(super) type Failed = Vec<(String, String)>;
+
+/// The tests of a program that each run in an instance of their own.
+pub(super) struct Tests {
+    /// Each test, and whether it passes only after the earlier ones.
+    all: Vec<(Test, OnceLock<bool>)>,
+}
+
+/// Removes the last line of a test program, which the sum of all tests has only once.
+pub(super) fn without_result(output: &[u8]) -> &[u8] {
+    let is_line = |rest: &&[u8]| rest.is_empty() || rest.ends_with(b"\n");
+    let rest = output.strip_suffix(b"PASS\n").or_else(|| output.strip_suffix(b"FAIL\n")).filter(is_line);
+    rest.map_or(output, |rest| rest.strip_suffix(NO_TESTS.as_bytes()).unwrap_or(rest))
+}
+
+/// Returns the length of the output so far that cannot become a part of that result.
+pub(super) fn certain(output: &[u8]) -> usize {
+    let output = output.strip_suffix(NO_TESTS.as_bytes()).unwrap_or(output);
+    output.iter().rposition(|byte| *byte == b'\n').map_or(0, |end| end + 1)
+}
+
+impl Tests {
+    /// Lists the tests. Returns `None` if they must run together.
+    pub(super) fn list(program: &Program, settings: &Settings) -> Option<Self> {
+        Some(Self { all: harness::list(program, settings)?.into_iter().map(|test| (test, OnceLock::new())).collect() })
+    }
+
+    /// Returns the pattern with which a test runs, unless it is the only one.
+    pub(super) fn pattern(&self, name: &str) -> Option<String> {
+        let place = self.all.iter().position(|(test, _)| test.name == name).filter(|_| self.all.len() > 1)?;
+        let (test, is_dependent) = &self.all[place];
+        Some(test.pattern.clone()).filter(|_| is_dependent.get() != Some(&true))
+    }
+
+    /// Returns the pattern of a test and all before it.
+    fn up_to(&self, place: usize) -> String {
+        Vec::from_iter(self.all[..=place].iter().map(|(test, _)| test.pattern.as_str())).join("|")
+    }
+
+    /// Whether a test always fails alone, and passes after the earlier ones, as it does in `go test`.
+    fn is_dependent(&self, place: usize, program: &Program, settings: &Settings) -> bool {
+        let (test, known) = &self.all[place];
+        let plain = Settings { interrupt: Default::default(), listener: None, keeps_files: None, ..settings.clone() };
+        let passes = |pattern: &str, seed| {
+            let run = program.run(&selecting(&plain, pattern), seed, Schedule::USUAL).ok();
+            run.is_some_and(|run| {
+                let failed = failed_in(&run, &plain, &|| None);
+                failed
+                    .iter()
+                    .all(|(name, _)| *name != test.name && self.all.iter().any(|(other, _)| other.name == *name))
+            })
+        };
+        let differs = |seed| !passes(&test.pattern, seed) && passes(&self.up_to(place), seed);
+        place > 0 && *known.get_or_init(|| (0..SAMPLES).all(differs))
+    }
+
+    /// Runs the tests. Returns their sum, with an output like that of `go test`. The interruptions are those of the first failed test.
+    pub(super) fn run(&self, program: &Program, settings: &Settings, start: Start<'_>) -> Result<(Run, Failed), Abort> {
+        let (mut sum, mut failures) = (Run::new(Ending::Exit(0), Vec::new(), 0, 0), Failed::new());
+        let tell = |sum: &mut Run, text: &str| {
+            sum.output.extend(text.as_bytes());
+            settings.listener.iter().for_each(|listener| drop(listener.send(text.into())));
+        };
+        let mut has_run = false;
+        for (place, (Test { name, pattern }, _)) in self.all.iter().enumerate() {
+            let (mut run, mut is_alone) = (start(&selecting(settings, pattern))?, true);
+            if run.ending != Ending::Exit(0) && self.is_dependent(place, program, settings) {
+                tell(&mut sum, &format!("note: {name} passes only after the tests before it, so they run together\n"));
+                (run, is_alone) = (start(&selecting(settings, &self.up_to(place)))?, false);
+            }
+            let mut failed = failed_in(&run, settings, &|| Some(name.clone()));
+            failed.retain(|(test, _)| is_alone || self.all[..place].iter().all(|(other, _)| other.name != *test));
+            has_run |= !run.output.ends_with(format!("{NO_TESTS}PASS\n").as_bytes());
+            sum.output.extend(without_result(&run.output));
+            (sum.time, sum.looks) = (sum.time + run.time, sum.looks + run.looks);
+            (sum.memory, sum.memory_bytes) =
+                (sum.memory.rotate_left(1) ^ run.memory, sum.memory_bytes.max(run.memory_bytes));
+            let mut covered = std::mem::take(&mut sum.interruptions.covered);
+            covered.append(&mut run.interruptions.covered);
+            if !failed.is_empty() && failures.is_empty() {
+                (sum.ending, sum.interruptions) = (run.ending, run.interruptions);
+            }
+            sum.interruptions = Report { covered, ..sum.interruptions };
+            let files = run.files.into_iter().filter(|_| !failed.is_empty());
+            sum.files.extend(files.map(|file| WrittenFile { path: format!("{name}{}", file.path), ..file }));
+            failures.extend(failed.into_iter().map(|(_, what)| (name.clone(), what)));
+            if !failures.is_empty()
+                && settings.args.iter().any(|arg| arg.starts_with("-test.failfast") && !arg.ends_with("=false"))
+            {
+                break;
+            }
+        }
+        let none = if has_run { "" } else { NO_TESTS };
+        sum.output.extend(format!("{none}{}\n", if failures.is_empty() { "PASS" } else { "FAIL" }).as_bytes());
+        Ok((sum, failures))
+    }
+}
+
+/// Returns the failed tests of one instance. `exiting` returns the test that has ended the program, if that is known.
+pub(super) fn failed_in(run: &Run, settings: &Settings, exiting: &dyn Fn() -> Option<String>) -> Failed {
+    let output = String::from_utf8_lossy(&run.output);
+    let Some(ended) = super::runner::ended(run) else { return Vec::new() };
+    let mut failed = reasons::failed_tests(&output, &|file, line| is_log(settings, file, line));
+    // `log.Fatal` and `os.Exit` end the program in the middle of a test.
+    if failed.is_empty() || !output.ends_with("FAIL\n") && reasons::crash(&output).is_none() {
+        failed.push((exiting().unwrap_or_else(|| PROGRAM.into()), ended));
+    }
+    failed
+}
+
+/// Says whether a line in the package of a test only logs, as far as its text shows.
+fn is_log(Settings { environment, disk, .. }: &Settings, file: &str, line: usize) -> Option<bool> {
+    let (_, folder) = environment.iter().find(|(name, _)| name == "PWD")?;
+    let source = String::from_utf8(disk.read(&Path::new(folder).join(file))).ok()?;
+    let line = source.lines().nth(line.checked_sub(1)?)?;
+    let has = |calls: &[&str]| calls.iter().any(|call| line.contains(call));
+    has(&[".Log(", ".Logf("]).then_some(true).or(has(&[".Error", ".Fatal", "assert.", "require."]).then_some(false))
+}
+
+/// Returns the test that has ended a run of all tests. Go names tests only with `-v`, which can change a run of the older schedules. So
+/// its answer counts only if that run ends in the same way.
+pub(super) fn exiting(run: &Run, settings: &Settings, start: Start<'_>) -> Option<String> {
+    let running = |run: &Run| {
+        let output = String::from_utf8_lossy(&run.output);
+        let line = output.lines().rfind(|line| ["=== ", "--- "].iter().any(|start| line.starts_with(start)))?;
+        Some(line.strip_prefix("=== ")?.split([' ', '/']).filter(|word| !word.is_empty()).nth(1)?.to_owned())
+    };
+    let with = |flag: &str| {
+        let mut settings = Settings { listener: None, ..settings.clone() };
+        settings.args.insert(1, flag.to_owned());
+        start(&settings).ok()
+    };
+    let only = || {
+        let pattern = settings.args.iter().rev().find_map(|arg| arg.strip_prefix("-test.run=")).unwrap_or(".");
+        let Run { ending, output, .. } = with(&format!("-test.list={}", pattern.split('/').next()?))?;
+        let list = String::from_utf8_lossy(&output);
+        let tests: Vec<&str> = list.lines().filter(|line| line.starts_with("Test")).collect();
+        (ending == Ending::Exit(0) && tests.len() == 1 && !run.output.ends_with(b"PASS\n")).then(|| tests[0].to_owned())
+    };
+    let cause = |run: &Run| super::runner::ended(run).map(|ended| key("", &ended));
+    running(run).or_else(only).or_else(|| running(&with("-test.v=true").filter(|again| cause(again) == cause(run))?))
+}

@@ -1,0 +1,123 @@
+//! Runs a plan, and looks for one violation in it.
+
+use super::Engines;
+use crate::hunt::causes::key;
+use crate::hunt::settings;
+use crate::trials::{IsDropped, Runner};
+use raftbox_check::{Verdict, Violation};
+use raftbox_event::Micros;
+use raftbox_event::trace::Keep;
+use raftbox_scenario::plan::{Header, Plan};
+use raftbox_sim::engine::{Abort, Engine};
+use raftbox_sim::simulation::{Record, Simulation};
+use raftbox_sim::world::turn::Turn;
+use std::rc::Rc;
+use std::sync::atomic::{AtomicBool, Ordering};
+
+/// A property with its violation.
+type Found = (&'static str, Violation);
+
+/// The violation to look for. By default, that is the first one.
+#[derive(Clone, Debug, Default)]
+pub(crate) struct Wanted {
+    pub(crate) property: Option<String>,
+    /// Its [cause](key). Programs end for many reasons, which all violate one property.
+    pub(crate) cause: Option<String>,
+    /// The time by which the run must show it.
+    pub(crate) until: Option<Micros>,
+}
+
+impl Wanted {
+    /// Returns the first such violation so far.
+    pub(crate) fn in_record(&self, record: &Record) -> Option<Found> {
+        let found = record.all_verdicts().into_iter().filter_map(|(name, verdict)| match verdict {
+            Verdict::Violated { event, at, what }
+                if self.cause.as_ref().is_none_or(|cause| *cause == key(name, &what)) =>
+            {
+                Some((name, Violation { event, at, what }))
+            }
+            _ => None,
+        });
+        let found = found.filter(|(name, _)| self.property.as_ref().is_none_or(|property| property == name));
+        found.min_by_key(|(_, found)| found.at)
+    }
+
+    /// Runs on until a checker reports the violation, or up to the time for it. Returns `None` if the run has reached that time.
+    pub(crate) fn run<E: Engine<Turn>>(
+        &self,
+        simulation: &mut Simulation<E>,
+        is_ended: IsDropped<'_>,
+    ) -> Result<Option<Option<Found>>, Abort> {
+        while simulation.step(|_| ())? {
+            let record = simulation.record();
+            if is_ended() {
+                return Ok(Some(None));
+            }
+            // Most checkers report a violation at once, so the run can end here.
+            if let Some((name, violation)) = record.checkers.first_violation()
+                && self.property.as_deref() == Some(name)
+            {
+                return Ok(Some(Some((name, violation.clone()))));
+            }
+            if self.until.is_some_and(|until| record.trace.at() > until) {
+                return Ok(None);
+            }
+        }
+        Ok(Some(self.in_record(simulation.record())))
+    }
+}
+
+/// Runs the plan of a header, and returns the wanted violation.
+pub(super) fn find<E: Engine<Turn>>(
+    engine: Rc<E>,
+    header: &Header,
+    wanted: &Wanted,
+    is_ended: IsDropped<'_>,
+) -> Result<Option<Found>, Abort> {
+    let mut simulation = Simulation::new(Rc::clone(&engine), header, Keep::Nothing)?;
+    let found = match wanted.run(&mut simulation, is_ended)? {
+        Some(found) => found,
+        None if wanted.in_record(simulation.record()).is_none() => None,
+        // The end of a run can still make its verdict inconclusive.
+        None => Wanted { until: None, ..wanted.clone() }.run(&mut simulation, is_ended)?.flatten(),
+    };
+    // Nodes that reject their settings never answer, but that is another failure.
+    let is_late =
+        simulation.record().checkers.first_violation().is_none_or(|(name, _)| wanted.property.as_deref() != Some(name));
+    let may_be_refused =
+        found.is_some() && is_late && wanted.property.is_some() && !header.plan.scenario.has_programs();
+    Ok(if may_be_refused && settings::refused(engine, header)?.is_some() { None } else { found })
+}
+
+/// A changed plan, with the number of its change.
+pub(super) struct Trial {
+    pub(super) number: usize,
+    pub(super) plan: Plan,
+    pub(super) wanted: Wanted,
+    /// Whether the reference must pass it.
+    pub(super) has_reference: bool,
+}
+
+/// A trial with its violation.
+pub(super) type Tried = (Trial, Result<Option<Violation>, Abort>);
+
+/// Returns the runner of a thread with these engines.
+pub(super) fn runner<'a, E: Engine<Turn> + 'a>(
+    engines: Result<Engines<E>, Abort>,
+    header: &'a Header,
+    ends: &'a AtomicBool,
+) -> Runner<'a, Trial, Tried> {
+    let run = move |trial: &Trial, is_ended: IsDropped<'_>| {
+        let ((engine, reference), header) = (engines.clone()?, Header { plan: trial.plan.clone(), ..header.clone() });
+        let Some((_, violation)) = find(engine, &header, &trial.wanted, is_ended)? else { return Ok(None) };
+        let shares = match reference.filter(|_| trial.has_reference) {
+            Some(reference) => find(reference, &header, &trial.wanted, is_ended)?.is_some() || is_ended(),
+            None => false,
+        };
+        Ok((!shares).then_some(violation))
+    };
+    Box::new(move |trial, is_dropped| {
+        let found = run(&trial, &|| is_dropped() || ends.load(Ordering::Relaxed));
+        (trial, found)
+    })
+}

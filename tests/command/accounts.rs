@@ -1,0 +1,115 @@
+//! A failure has an account, and more runs find its faults and the moment that made it certain.
+
+use crate::folder::Folder;
+use raftbox_test_support::wasi::{ONE_CRASH, fails_after_a_restart};
+use serde_json::Value;
+
+fn folder(cluster: &str) -> Folder {
+    let folder = Folder::new();
+    folder.write("server.wasm", wat::parse_str(fails_after_a_restart()).unwrap());
+    folder.write("c.toml", cluster);
+    folder
+}
+
+/// Returns the first account in the last JSON object of an output.
+fn account(said: &str) -> Value {
+    let objects = serde_json::Deserializer::from_str(said).into_iter::<Value>().map_while(Result::ok);
+    objects.last().unwrap_or_else(|| panic!("{said}"))["accounts"][0].clone()
+}
+
+#[test]
+fn each_command_tells_the_server_the_fault_and_the_lost_bytes() {
+    let folder = folder(ONE_CRASH);
+    for command in [
+        "run @c.toml --out @c.run",
+        "replay @c.run",
+        "cluster @c.toml",
+        "cluster @c.toml --seeds 0..4",
+        "hunt @c.toml --seeds 0..4",
+    ] {
+        let (said, code) = folder.command(command);
+        let told = said.split_once("Account of seed").unwrap_or_else(|| panic!("{command}: {said}")).1;
+        let told = told.split("\n\n").next().unwrap();
+        for fact in
+            ["broken    S2 ends with exit code 20", "S2 crashes", "wal lost all its 3 bytes", "needed    not tried"]
+        {
+            assert!(code == 1 && told.contains(fact) && told.lines().count() <= 15, "{command}: no {fact:?} in {said}");
+        }
+        let json = account(&folder.command(&format!("{command} --format json")).0);
+        assert!(json["server"] == "S2" && json["needed"].is_null() && json["chain"][0]["at_us"].is_u64(), "{json}");
+    }
+    let library = raftbox::Cluster::open(folder.path("c.toml")).unwrap().account(0).unwrap().unwrap();
+    assert_eq!((library.server.as_deref(), &*library.property), (Some("S2"), "programs-end-well"));
+}
+
+#[test]
+fn a_run_that_passes_has_no_account() {
+    let folder = folder(&ONE_CRASH.replace("'crash'", "'pause'").replace("'restart'", "'resume'"));
+    let (said, code) = folder.command("cluster @c.toml --likelihood --keep @kept");
+    assert!(code == 0 && !said.contains("Account") && !said.contains("kept"), "{said}");
+    assert_eq!(raftbox::Cluster::open(folder.path("c.toml")).unwrap().account(0).unwrap(), None);
+}
+
+#[test]
+fn a_fault_is_needed_only_if_the_run_passes_without_it() {
+    let folder = folder(ONE_CRASH);
+    let (said, _) = folder.command("cluster @c.toml --shrink @small.toml");
+    let needed = said.lines().rfind(|line| line.trim().starts_with("needed")).unwrap();
+    assert!(needed.contains("crash") && needed.ends_with("a run without it has passed)"), "{said}");
+    assert!(!needed.contains("pause") && !needed.contains("isolate"), "{said}");
+    let (said, _) = folder.command("hunt @guests.toml --seeds 0 --shrink --format json");
+    assert_eq!(account(&said)["needed"], "no fault: the failure also happens without any", "{said}");
+}
+
+#[test]
+fn a_failure_becomes_certain_with_its_fault() {
+    let random = "nodes = 3\nfor = '8s'\nprogram.wasm = 'server.wasm'\ndisk.names = 'ext4'\nfaults.crash = { every = '13s', lasts = '100ms' }\n";
+    let folder = folder(random);
+    let measure = |jobs| {
+        account(&folder.command(&format!("hunt @c.toml --seeds 0..40 --likelihood --format json --jobs {jobs}")).0)
+    };
+    let found = measure(1);
+    assert!(found.is_object(), "some seed has a crash");
+    let is_crash = |line: &&Value| line["text"].as_str().unwrap().contains(" crashes");
+    let (crash, rise) = (found["chain"].as_array().unwrap().iter().find(is_crash).unwrap(), &found["likelihood"]);
+    assert!(rise["rare"]["at_us"].as_u64() < crash["at_us"].as_u64(), "{found}");
+    assert_eq!(rise["certain"]["at_us"], crash["at_us"], "{found}");
+    assert_eq!(measure(2), found, "the number of threads changes nothing");
+    // A step of the scenario is in every seed.
+    folder.write("c.toml", ONE_CRASH);
+    assert!(
+        folder.command("run @c.toml --likelihood").0.contains("certain    from the start: all 12 other seeds fail")
+    );
+}
+
+#[test]
+fn the_files_of_a_failure_and_its_trace_are_saved() {
+    let folder = folder(ONE_CRASH);
+    let (said, _) = folder.command("cluster @c.toml --keep @kept --perfetto @trace.json");
+    assert!(said.contains("kept the files of seed 0 in @kept/seed-0:"), "{said}");
+    let kept = |machine: &str| {
+        said.lines().find_map(|line| line.trim().strip_prefix('@').filter(|path| path.contains(machine)))
+    };
+    assert_eq!(["/S1/", "/S2/"].map(|machine| folder.read(kept(machine).unwrap())), ["new", ""]);
+    folder.command("run @guests.toml --perfetto @guests.json");
+    for (file, names) in [("trace.json", ["S3", "<b>serving", "down"]), ("guests.json", ["S3", "C1", "down"])] {
+        let trace: Value = serde_json::from_str(&folder.read(file)).unwrap();
+        let events = trace["traceEvents"].as_array().unwrap();
+        assert!(events.iter().all(|event| event["pid"].is_u64() && (event["ph"] == "M" || event["ts"].is_u64())));
+        let text = trace.to_string();
+        assert!(names.iter().all(|name| text.contains(name)), "{file}: {text}");
+    }
+    assert!(
+        folder.command("run @c.toml --perfetto @c.toml").0.contains("this file exists, and is not a trace by raftbox")
+    );
+}
+
+#[test]
+fn raft_guests_get_the_same_account() {
+    let folder = Folder::new();
+    folder.write("lie.toml", "nodes = 3\nfor = '2s'\ndisk.survive = '0'\nstep = [{ at = '500ms', do = 'lie', node = 'S2' }, { at = '1s', do = 'crash', node = 'S2' }, { at = '1100ms', do = 'restart', node = 'S2' }]");
+    let found = account(&folder.command("run @lie.toml --format json").0);
+    let chain = found["chain"].to_string();
+    assert!(found["server"] == "S2" && found["property"] == "durable-state-monotonic", "{found}");
+    assert!(chain.contains("S2's disk") && chain.contains("crashes") && chain.contains("S2 restarts"), "{found}");
+}

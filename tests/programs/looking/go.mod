@@ -1,0 +1,3 @@
+module example.com/looking
+
+go 1.24

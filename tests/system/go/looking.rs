@@ -1,0 +1,78 @@
+//! Looking at a Go test changes no run.
+
+use crate::tools::{command, needs_go, raftbox};
+use raftbox_test_support::in_checkout;
+use serde_json::{Value, json};
+use std::collections::BTreeMap;
+use std::fs;
+use std::io::{BufRead as _, BufReader};
+use std::process::Stdio;
+
+const FLAKY: [&str; 5] = ["TestTimers", "TestSelects", "TestMaps", "TestGarbage", "TestNetwork"];
+
+fn folder() -> String {
+    needs_go();
+    format!("-C={}", in_checkout("tests/programs/looking").display())
+}
+
+fn test(flags: &[&str]) -> (String, i32) {
+    command(&[&["go", "test", &folder()], flags].concat())
+}
+
+/// Returns the message of each failure, by its seed and test. It has a hash of the whole order of events.
+fn failures(tests: &[&str], flags: &[&str]) -> BTreeMap<(u64, String), String> {
+    let seeds = format!("--seeds=0..{}", std::env::var("LOOKING_SEEDS").as_deref().unwrap_or("10"));
+    let (said, _) = test(&[&[&seeds, "--format=json", "-run", &tests.join("|")], flags].concat());
+    let mut all = BTreeMap::new();
+    for line in said.lines().filter_map(|line| serde_json::from_str::<Value>(line).ok()) {
+        for one in line["failures"].as_array().into_iter().flatten() {
+            all.insert((line["seed"].as_u64().unwrap(), one["name"].to_string()), one["message"].to_string());
+        }
+    }
+    assert!(!all.is_empty(), "{said}");
+    all
+}
+
+#[test]
+fn a_failure_stays_with_more_output_and_in_a_test_alone() {
+    let temporary = tempfile::tempdir().unwrap();
+    let (logs, overlay) = (temporary.path().join("hot.go"), temporary.path().join("overlay.json"));
+    fs::write(&logs, "package looking\n\nimport \"log\"\n\nfunc hot(values ...any) { log.Printf(\"%v\", values) }\n")
+        .unwrap();
+    let hot = in_checkout("tests/programs/looking/hot_test.go").canonicalize().unwrap();
+    fs::write(&overlay, json!({ "Replace": { hot.to_str().unwrap(): logs } }).to_string()).unwrap();
+    let (plain, overlay) = (failures(&FLAKY, &[]), format!("-overlay={}", overlay.display()));
+    assert_eq!(failures(&FLAKY, &["-v"]), plain);
+    assert_eq!(failures(&FLAKY, &[&overlay]), plain);
+    assert_eq!(BTreeMap::from_iter(FLAKY.iter().flat_map(|name| failures(&[name], &[]))), plain);
+    assert!(test(&["-run=TestTimers", "-v", &overlay]).0.contains("2026/01/01 "), "the overlay logs");
+    // The control: in the earlier version, looking changes runs.
+    assert_ne!(failures(&FLAKY, &["--schedule=2", "-v"]), failures(&FLAKY, &["--schedule=2"]));
+}
+
+#[test]
+fn a_test_that_needs_an_earlier_one_passes_as_in_go_test() {
+    let (said, code) = test(&["-run=TestOrder", "--seeds=0..3"]);
+    assert_eq!(code, 0, "{said}");
+    assert_eq!(test(&["-run=TestOrderSecond"]).1, 1);
+}
+
+#[test]
+fn the_files_of_a_failing_test_are_kept() {
+    let kept = tempfile::tempdir().unwrap();
+    let (said, code) = test(&["-run=TestWritesFiles", "--keep", kept.path().to_str().unwrap()]);
+    let files = said.lines().map(str::trim).filter(|line| line.ends_with("/report.html"));
+    let texts = Vec::from_iter(files.map(|file| fs::read_to_string(file).unwrap()));
+    assert!(code == 1 && texts == ["<p>what happened"; 2], "{said}");
+}
+
+#[test]
+fn output_comes_while_a_test_runs() {
+    let mut test = raftbox(&["go", "test", &folder(), "-run=TestNeverEnds", "-short", "-v", "-timeout=0"]);
+    let mut child = test.stdout(Stdio::piped()).spawn().unwrap();
+    let mut lines = BufReader::new(child.stdout.take().unwrap()).lines();
+    let is_seen = lines.any(|line| line.unwrap().contains("has started"));
+    let is_running = child.try_wait().unwrap().is_none();
+    child.kill().and_then(|()| child.wait()).unwrap();
+    assert!(is_seen && is_running);
+}

@@ -1,0 +1,99 @@
+//! The page explains a failure of programs: its account, its operations, the output, the files and the likelihood.
+
+use super::eyes::{axe, resize, with_axe};
+use super::stage::{Page, with_page};
+use raftbox_test_support::command::complete_command;
+use raftbox_test_support::in_checkout;
+use raftbox_test_support::wasi::{ONE_CRASH, fails_after_a_restart};
+use serde_json::json;
+use std::fs;
+use std::path::Path;
+
+/// Opens the page that the command writes for the failure of a cluster, and waits for the account.
+fn open(page: &Page<'_>, folder: &Path, cluster: &str, flags: &[&str]) {
+    let (file, document) = (folder.join("cluster.toml"), folder.join("run.html"));
+    fs::write(&file, cluster).unwrap();
+    let (said, code) =
+        complete_command(&[&["cluster", file.to_str().unwrap(), "--html", document.to_str().unwrap()], flags].concat());
+    assert_eq!(code, 1, "{said}");
+    page.browser.open(&format!("file://{}", document.display())).unwrap();
+    page.js("await until('showed the account', () => $('#account h3')?.checkVisibility())", &json!(null));
+}
+
+#[test]
+fn a_failure_opens_at_its_account_and_leads_to_output_and_files() {
+    with_page(|page| {
+        let folder = tempfile::tempdir().unwrap();
+        fs::write(folder.path().join("server.wasm"), wat::parse_str(fails_after_a_restart()).unwrap()).unwrap();
+        let small = folder.path().join("small.toml");
+        resize(page, 390);
+        open(page, folder.path(), ONE_CRASH, &["--likelihood", "--shrink", small.to_str().unwrap()]);
+        let account = page.text("#account");
+        for fact in
+            ["S2 ends with exit code 20", "wal lost all its 3 bytes", "a run without it has passed", "from the start"]
+        {
+            assert!(account.contains(fact), "no {fact:?} in {account}");
+        }
+        let script = "
+            const seen = { curve: $('#likelihood polyline').points.length > 1, problems: await serious() };
+            [...document.querySelectorAll('#account li button')].find((one) => one.textContent.includes('S2 crashes')).click();
+            await turn();
+            seen.time = time();
+            const lines = () => [...document.querySelectorAll('#output li span')].map((one) => one.textContent);
+            $('#tab-Log').click();
+            await until('showed the output', () => lines().length);
+            seen.lines = lines().sort();
+            $('#output [name=S1]').click();
+            const search = (text) => (Object.assign($('#search'), { value: text }).dispatchEvent(new Event('input')), lines().length);
+            seen.found = [search('(none'), search('B>SERV'), $('#output mark').textContent];
+            seen.problems.push(...await serious());
+            $('[data-node=\"2\"]').click();
+            $('#tab-Node').click();
+            await until('showed the files', () => $('#machine-files table'));
+            seen.sizes = [...document.querySelectorAll('#machine-files .changed td')].slice(1).map((cell) => cell.textContent);
+            seen.problems.push(...await serious());
+            const saved = new Promise((done) => { URL.createObjectURL = (blob) => (done(blob), '#'); });
+            HTMLAnchorElement.prototype.click = () => {};
+            $('#perfetto').click();
+            seen.trace = JSON.parse(await (await saved).text()).traceEvents.length > 10;
+            return seen;";
+        let expected = json!({
+            "curve": true, "problems": [], "time": 1, "lines": ["S1 <b>serving", "S2 <b>serving", "S3 <b>serving"],
+            "found": [0, 2, "b>serv"], "sizes": ["3", "0"], "trace": true,
+        });
+        assert_eq!(with_axe(page, &axe(), script, &json!(null)), expected);
+        page.open("");
+    });
+}
+
+#[test]
+fn a_wrong_answer_shows_its_server_its_messages_and_the_write_that_it_missed() {
+    crate::tools::needs_go();
+    with_page(|page| {
+        let (folder, stores) = (tempfile::tempdir().unwrap(), in_checkout("tests/programs/stores"));
+        let text = fs::read_to_string(stores.join("cluster.toml")).unwrap().replace("\".\"", &format!("{stores:?}"));
+        open(
+            page,
+            folder.path(),
+            &text.replace("\"{node}\"", "\"{node}\", 'no-sync'"),
+            &["--seeds=0..20", "--fail-fast"],
+        );
+        let script = "
+            const wrong = $('#account > ol > li:last-child');
+            const before = wrong.querySelector('.detailed').checkVisibility();
+            wrong.querySelector('button').click();
+            const told = wrong.querySelector('.detailed').innerText;
+            $('#tab-Clients').click();
+            await until('showed the lanes', () => $('.span.culprit') && $('.span.conflict'));
+            const label = $('.span.culprit').title;
+            $('.span.culprit').click();
+            await until('showed the operation', () => $('#operation .detailed'));
+            return [before, told, $('#operation .detailed').innerText === told, label];";
+        let seen = page.js(script, &json!(null));
+        for fact in ["Server\nS1", "It contradicts", "begun no sync", "C1→S1 ", "S1→S2 ", " /k"] {
+            assert!(seen[1].as_str().unwrap().contains(fact), "no {fact:?} in {seen}");
+        }
+        assert!(seen[0] == false && seen[2] == true && seen[3].as_str().unwrap().contains(" at S1"), "{seen}");
+        page.open("");
+    });
+}

@@ -1,0 +1,114 @@
+//! The evidence of a run for `inspector.js`. All answers are JSON, and that script has their types.
+
+use raftbox::check::programs::is_entry;
+use raftbox::event::{Endpoint, printable};
+use raftbox::explain::evidence::Evidence;
+use raftbox::explain::failure::FailureAccount;
+use raftbox::explain::perfetto;
+use raftbox::explain::view::EventRef;
+use raftbox::observe::files::{Listed, Restart};
+use raftbox::scenario::judgement::Broken;
+use raftbox::tools::run_file::RunFile;
+use serde_json::{Value, json};
+use std::collections::{BTreeMap, BTreeSet};
+use wasm_bindgen::JsError;
+use wasm_bindgen::prelude::wasm_bindgen;
+
+#[wasm_bindgen]
+extern "C" {
+    /// Describes the messages of a run.
+    pub type Describer;
+    #[wasm_bindgen(method)]
+    fn describe(this: &Describer, message: &[u8]) -> Option<String>;
+}
+
+/// A run with its evidence.
+#[wasm_bindgen]
+pub struct Inquiry {
+    file: RunFile,
+    failure: Option<Broken>,
+    evidence: Evidence,
+}
+
+#[wasm_bindgen]
+impl Inquiry {
+    /// Reads a run file. `failure` starts with the event, the property and the text of its first violation, if it has one. `logged` has
+    /// the event, the node and the text of each line that guests have logged.
+    ///
+    /// # Errors
+    /// If the file is damaged.
+    #[wasm_bindgen(constructor)]
+    #[allow(clippy::needless_pass_by_value, reason = "JavaScript passes lists by value")]
+    pub fn new(file: &[u8], failure: Vec<String>, logged: Vec<String>) -> Result<Inquiry, JsError> {
+        let file = RunFile::read(file)?;
+        let broken = |[event, property, what]: &[String; 3]| Broken {
+            property: property.clone(),
+            event: event.parse().ok(),
+            what: what.clone(),
+        };
+        let failure = failure.first_chunk().map(broken);
+        let mut evidence = Evidence::of(&file.head.header.plan, file.events(), failure.as_ref());
+        let mut moments = (0..).zip(file.events()).map(|(event, (at, _))| EventRef { event, at }).peekable();
+        for [event, node, text] in logged.as_chunks().0 {
+            let (event, node) = (event.parse()?, node.parse()?);
+            while moments.next_if(|moment| moment.event < event).is_some() {}
+            moments.peek().into_iter().for_each(|moment| evidence.add_logged(*moment, node, text.clone()));
+        }
+        drop(moments);
+        Ok(Self { file, failure, evidence })
+    }
+
+    /// Returns the account of the failure, or `null`.
+    #[must_use]
+    pub fn account(&self) -> String {
+        json!(self.failure.as_ref().map(|failure| FailureAccount::of(&self.evidence, failure))).to_string()
+    }
+
+    /// Returns the details of the operation that begins or ends in an event, or `null`.
+    #[must_use]
+    pub fn operation(&self, event: u64) -> String {
+        json!(self.evidence.operation_in(event).and_then(|began| self.evidence.details(began))).to_string()
+    }
+
+    /// Returns all lines that the programs print.
+    #[must_use]
+    pub fn output(&self) -> String {
+        let lines = self.evidence.output().iter().map(|line| {
+            let (machine, text) = (Endpoint::of_node(line.node).to_string(), line.text.replace('\t', "    "));
+            json!({ "event": line.moment.event, "at_us": line.moment.at, "mark": machine, "text": printable(&text), "history": is_entry(&text) })
+        });
+        Value::from_iter(lines).to_string()
+    }
+
+    /// Returns the event and the time of each restart of a machine, and whether its files have lost something.
+    #[must_use]
+    pub fn restarts(&self, node: u32) -> String {
+        let own = self.evidence.restarts().iter().filter(|restart| restart.node == node);
+        Value::from_iter(
+            own.map(|one| json!({ "event": one.event.0, "at_us": one.event.1, "lost": !one.losses.is_empty() })),
+        )
+        .to_string()
+    }
+
+    /// Returns the files before and after the restart in an event.
+    #[must_use]
+    pub fn files(&self, event: u64) -> String {
+        let restart = self.evidence.restarts().iter().find(|restart| restart.event.0 == event);
+        restart.map(files).unwrap_or_default().to_string()
+    }
+
+    /// Returns the run as a trace for Perfetto.
+    #[must_use]
+    pub fn perfetto(&self, describer: &Describer) -> String {
+        perfetto::write(self.file.events(), &mut |message| describer.describe(message), &self.evidence)
+    }
+}
+
+/// Returns each path of a restart, with its sizes and its loss.
+fn files(Restart { before, after, losses, .. }: &Restart) -> Value {
+    let paths: BTreeSet<&String> = before.iter().chain(after).map(|file| &file.path).collect();
+    let sizes = |all: &[Listed]| all.iter().map(|file| (file.path.clone(), file.size)).collect::<BTreeMap<_, _>>();
+    let (before, after, losses) = (sizes(before), sizes(after), BTreeMap::from_iter(losses.iter().cloned()));
+    let row = |path: &String| json!({ "path": printable(path), "before": before.get(path), "after": after.get(path), "loss": losses.get(path) });
+    paths.into_iter().map(row).collect()
+}

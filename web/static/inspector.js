@@ -1,0 +1,176 @@
+// The views that explain a run: the account of its failure, the likelihood of that, an operation, and the files of a machine.
+// `web/gate/src/inquiry.rs` finds what they show, and `findings.json` has what the command has found by more runs.
+
+import { describe, failure, logged, place, shownRun } from "./raftbox.js";
+import { item, list, make, markTime, seconds } from "./inspector-lines.js";
+import { output } from "./inspector-output.js";
+import { shape } from "./studio-svg.js";
+
+/**
+ * @typedef {import("./inspector-lines.js").Line} Line
+ * @typedef {{ property: string, promise: string, broken: string, chain: Line[], needed: string | null, certain: string | null }} Account
+ * @typedef {{ events: number, at_us: number, failed: number }} Point
+ * @typedef {Account & { seed: number, event: number, likelihood: { samples: number, points: Point[] } | null }} Findings
+ * @typedef {{ line: Line, server: string | null, reply: string | null, messages: Line[], missed: Line[] }} Details
+ * @typedef {{ path: string, before: number | null, after: number | null, loss: string | null }} File
+ * @typedef {{ account(): string, operation(event: bigint): string, output(): string, restarts(node: number): string,
+ *   files(event: bigint): string, perfetto(describer: { describe: typeof describe }): string, free(): void }} Inquiry
+ * @typedef {{ Inquiry: new (file: Uint8Array, failure: string[], logged: string[]) => Inquiry }} Gate
+ * @typedef {{ run: number, subject: number, events: number, gate(): Promise<Gate>, findings(): Promise<Uint8Array | undefined> }} State
+ * @typedef {(events: number) => void} Follow
+ * @typedef {(element: HTMLElement, state: State) => Promise<Follow | void>} View
+ */
+
+/** @type {{ key: string, inquiry: Inquiry } | undefined} */
+let known;
+
+/** @param {Gate} gate */
+const inquire = (gate) => new gate.Inquiry(shownRun(), failure(), logged());
+
+/**
+ * Returns the evidence of the run. `since` tells apart the states of a run that is still being made.
+ * @param {State} state
+ */
+async function evidence({ run, gate }, since = 0) {
+  const [module, key] = [await gate(), `${run} ${run % 2 ? 0 : since}`];
+  if (known?.key !== key) known = { key, inquiry: inquire(module) };
+  return known.inquiry;
+}
+
+/**
+ * Returns the findings of the command, if they are about the failure of this run.
+ * @param {State} state
+ */
+async function findings(state) {
+  const bytes = await state.findings();
+  /** @type {Findings | null} */
+  const found = bytes ? JSON.parse(new TextDecoder().decode(bytes)) : null;
+  return found?.event === state.subject && found.seed === Number(failure()[3]) ? found : undefined;
+}
+
+/** @param {[string, string | null | undefined][]} rows */
+const facts = (rows) => make("dl", { className: "facts" }, ...rows.flatMap(([name, text]) => (text ? [make("dt", {}, name), make("dd", {}, text)] : [])));
+
+/** @param {Details} details */
+function detailed({ server, reply, messages, missed }) {
+  const part = (/** @type {string} */ title, /** @type {Line[]} */ lines) => (lines.length ? [make("h4", {}, title), list(lines)] : []);
+  const answer = facts([["Server", server ?? "None has answered."], ["Reply", reply]]);
+  return make("div", { className: "detailed" }, answer, ...part("It contradicts", missed), ...part("Its messages", messages));
+}
+
+/** @type {View} */
+async function account(element, state) {
+  const [inquiry, found] = await Promise.all([evidence(state, state.subject), findings(state)]);
+  /** @type {Account | null} */
+  const all = JSON.parse(inquiry.account());
+  if (!all) return;
+  const row = (/** @type {Line} */ line) => {
+    /** @type {Details | null} */
+    const details = JSON.parse(inquiry.operation(BigInt(line.event)));
+    const [own, more] = [item(line), details && detailed(details)];
+    const button = own.querySelector("button");
+    if (!more || !button) return own;
+    const open = (/** @type {boolean} */ is) => ([more.hidden, button.ariaExpanded] = [!is, `${is}`]);
+    button.addEventListener("click", () => open(Boolean(more.hidden)));
+    open(false);
+    own.append(more);
+    return own;
+  };
+  const chain = make("ol", { className: "story" }, ...all.chain.map(row));
+  const needed = found?.needed ?? "Not tried. The command finds the needed faults with --shrink.";
+  const certain = found?.certain ?? "Not measured. The command measures it with --likelihood.";
+  const promise = make("p", { className: "faint" }, `Promised: ${all.promise} (${all.property})`);
+  element.replaceChildren(make("h3", {}, all.broken), promise, chain, facts([["Needed", needed], ["Certain", certain]]));
+  return (events) => void markTime(chain, events);
+}
+
+/** @type {View} */
+async function likelihood(element, state) {
+  const found = await findings(state);
+  element.replaceChildren();
+  if (!found?.likelihood) return;
+  const { samples, points } = found.likelihood;
+  const [area, line] = [shape("polygon", {}), shape("polyline", {})];
+  const label = `The share of other seeds that fail from each moment on. The failure is certain ${found.certain}.`;
+  element.append(shape("svg", { viewBox: "0 0 1 1", preserveAspectRatio: "none", role: "img", "aria-label": label }, area, line));
+  return () => {
+    const corners = points.map(({ at_us, failed }) => [place(BigInt(at_us)), 1 - failed / samples]);
+    line.setAttribute("points", corners.join(" "));
+    area.setAttribute("points", [[0, 1], ...corners, [corners.at(-1)?.[0], 1]].join(" "));
+  };
+}
+
+/** @type {View} */
+async function operation(element, state) {
+  /** @type {Details | null} */
+  const details = JSON.parse((await evidence(state, state.subject)).operation(BigInt(state.subject)));
+  element.replaceChildren(...(details ? [list([details.line]), detailed(details)] : []));
+  element.scrollIntoView({ block: "nearest" });
+}
+
+/** @param {File[]} files */
+function table(files) {
+  const size = (/** @type {number | null} */ bytes) => make("td", {}, bytes?.toLocaleString("en") ?? "none");
+  const row = (/** @type {File} */ { path, before, after, loss }) =>
+    make("tr", { className: loss ? "changed" : "" }, make("td", {}, path, make("small", {}, loss ?? "")), size(before), size(after));
+  const heads = ["file", "bytes before", "bytes after"].map((name) => make("th", { scope: "col" }, name));
+  return files.length ? make("table", { className: "fields" }, make("tr", {}, ...heads), ...files.map(row)) : make("p", {}, "It has no files.");
+}
+
+/** @type {View} */
+async function files(element, state) {
+  const inquiry = await evidence(state);
+  /** @type {{ event: number, at_us: number, lost: boolean }[]} */
+  const restarts = JSON.parse(inquiry.restarts(state.subject));
+  const options = restarts.map(({ event, at_us, lost }) => new Option(`restart at ${seconds(at_us)}${lost ? ", with a loss" : ""}`, `${event}`));
+  const [choice, body] = [make("select", { ariaLabel: "Restart" }, ...options), make("div", {})];
+  const draw = () => body.replaceChildren(table(JSON.parse(inquiry.files(BigInt(choice.value)))));
+  choice.addEventListener("change", draw);
+  const none = make("p", { className: "faint" }, `S${state.subject} never restarts in this run.`);
+  element.replaceChildren(make("h3", {}, "Files before and after a restart"), ...(restarts.length ? [choice, body] : [none]));
+  let last = -1;
+  return (events) => {
+    const now = Math.max(restarts.findLastIndex(({ event }) => event < events), 0);
+    if (now === last || !restarts.length) return;
+    choice.selectedIndex = last = now;
+    draw();
+  };
+}
+
+/** @type {Record<string, View>} */
+const VIEWS = {
+  account,
+  likelihood,
+  operation,
+  "machine-files": files,
+  output: async (element, state) => output(element, JSON.parse((await evidence(state)).output())),
+};
+
+/** @type {WeakMap<HTMLElement, { key: string, follow: Promise<Follow | void> }>} */
+const drawn = new WeakMap();
+
+/**
+ * Shows the view that an element names. It is built again only for another run or subject.
+ * @param {HTMLElement} element
+ * @param {State} state
+ */
+export async function show(element, state) {
+  const [key, before] = [`${state.run} ${state.subject}`, drawn.get(element)];
+  const fail = (/** @type {unknown} */ error) => element.replaceChildren(make("p", { role: "alert" }, `This view cannot be shown: ${error}`));
+  // A view waits for the earlier one, so the last one stays.
+  const build = async () => (await before?.follow, VIEWS[element.id](element, state).catch(fail));
+  const now = before?.key === key ? before : { key, follow: build() };
+  drawn.set(element, now);
+  (await now.follow)?.(state.events);
+}
+
+/**
+ * Returns the run as a trace for Perfetto.
+ * @param {Gate} gate
+ */
+export function trace(gate) {
+  const inquiry = inquire(gate);
+  const text = inquiry.perfetto({ describe });
+  inquiry.free();
+  return new TextEncoder().encode(text);
+}
