@@ -77,7 +77,7 @@ pub(super) struct Args {
     /// Print every event of a single run with its number, one per line, instead of the timeline
     #[arg(long, conflicts_with = "quiet", help_heading = "Output")]
     events: bool,
-    /// Omit the timeline of a single run, unless it fails
+    /// Omit the timeline of a single run, unless it fails, and the accounts of several
     #[arg(long, short, help_heading = "Output")]
     quiet: bool,
     #[command(flatten)]
@@ -136,6 +136,7 @@ pub(super) fn run(
     let mut accounts = match (&shown, &ended) {
         (Some((.., accounts)), _) => accounts.clone(),
         (_, Err(Error::Aborted(_))) => Vec::new(),
+        _ if args.quiet && !args.questions.likelihood => Vec::new(),
         _ => inquirer.explain_search(&built, &summary, &args.questions)?,
     };
     let is_told = is_text && summary.seeds == 1 && summary.first().is_none_or(|seed| seed == seeds.start);

@@ -62,7 +62,7 @@ pub struct Details {
     pub reply: Option<String>,
     /// Its messages. Those of other operations that its client began in the same turn can be among them.
     pub messages: Vec<Line>,
-    /// If its answer is impossible, the operations that contradict it.
+    /// If its answer is impossible, the operations that contradict it, each after the write that it has seen.
     pub missed: Vec<Line>,
 }
 
@@ -76,6 +76,12 @@ impl Evidence {
     pub(crate) fn answerers(&self, asked: &Asked) -> Vec<NodeId> {
         let of_guests = asked.ended.and_then(|ended| self.answerers.get(&ended.event).copied());
         self.traffic.exchange(asked.began.event).hops.iter().map(|(_, reply)| reply.from).chain(of_guests).collect()
+    }
+
+    /// Returns the write whose value a read has found.
+    pub(crate) fn source(&self, read: &Asked) -> Option<&Asked> {
+        let value = read.finds().filter(|_| read.writes().is_none())?;
+        self.operations.iter().find(|one| one.operation.key == read.operation.key && one.writes() == Some(value))
     }
 
     /// Returns the name of an operation, such as `P2's put "7" of "k1"`.
@@ -290,6 +296,7 @@ impl Evidence {
         let (servers, wrong) =
             (self.answerers(asked), self.contradiction.as_ref().filter(|found| found.culprit == began));
         let conflicts = wrong.into_iter().flat_map(|found| &found.conflict).filter_map(|began| self.operation(*began));
+        let conflicts = conflicts.flat_map(|other| self.source(other).into_iter().chain([other]));
         Some(Details {
             line: Line { mark: if wrong.is_some() { '✗' } else { '·' }, ..self.sentence(asked, None) },
             server: servers.first().map(|server| format!("S{server}")),

@@ -35,10 +35,7 @@ pub(super) fn add(chain: &mut Chain<'_>) -> Option<(Option<NodeId>, String)> {
         wire.for_each(|line| chain.add(Rank::High, line));
     }
     // A read contradicts the answer by the write that it has seen.
-    let seen = conflicts
-        .iter()
-        .filter(|one| one.writes().is_none())
-        .filter_map(|read| writes.clone().find(|one| one.writes() == read.finds()));
+    let seen = conflicts.iter().filter_map(|read| evidence.source(read));
     let seen = Vec::from_iter(seen.filter(|write| source.is_none_or(|source| source.began != write.began)));
     let is_odd = |write: &&Asked| write.operation.answered.is_none() || !evidence.repeats(write, end).is_empty();
     let important = Vec::from_iter(conflicts.iter().copied().chain(seen).chain(source.filter(is_odd)));
