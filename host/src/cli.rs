@@ -182,7 +182,7 @@ enum Command {
     #[command(disable_help_flag = true)]
     Cargo(cargo::Args),
     /// Run your own programs as a cluster, on a simulated network with faults
-    Cluster(cluster::Args),
+    Cluster(Box<cluster::Args>),
     /// Create a crate with a small Raft node of your own, and its test
     New(new::Args),
     /// Check whether a module can run as a guest, and list every problem

@@ -15,6 +15,7 @@ pub(crate) mod crates;
 pub(crate) mod guests;
 #[cfg(feature = "cli")]
 mod inquiry;
+mod pace;
 mod pitfalls;
 mod recipe;
 mod servers;

@@ -1,6 +1,7 @@
 //! Tests of the command `raftbox`, which runs in the process of the test.
 
 mod accounts;
+mod aimed;
 mod builds;
 mod cli;
 mod clusters;

@@ -134,7 +134,8 @@ fn a_file_that_probably_means_something_else_gets_a_warning() {
         assert!(code == 0 && said.contains(text), "{text}: {said}");
     }
     let (said, _) = run(&format!("{plain}program.args = ['{{node}}']\nprogram.log.leader = 'ready'"), "--seeds 0..2");
-    assert!(said.starts_with("ok") && said.lines().count() == 1, "{said}");
+    let untested = "so they are untested: changes of leader, snapshots installed\n";
+    assert!(said.starts_with("ok") && said.lines().count() == 2 && said.ends_with(untested), "{said}");
 }
 
 #[test]

@@ -5,7 +5,7 @@ use raftbox::event::units::{Span, Spans};
 use raftbox::scenario::plan::{Header, Plan};
 use raftbox::scenario::{Recurring, Scenario, Setting};
 use raftbox::tools::hunt::judge;
-use raftbox::tools::shrink::{Failure, Shrunk, materialized, shrink, shrink_until, told};
+use raftbox::tools::shrink::{Failure, Shrunk, materialized, shrink, shrink_on, shrink_until, told};
 use raftbox_test_support::{first_difference, header, run, wasmtime};
 use std::sync::atomic::{AtomicBool, Ordering};
 
@@ -88,6 +88,24 @@ fn a_search_that_is_ended_returns_its_best_result() {
     assert!(shrunk.runs <= 26 && shrunk.len() < shrunk.before, "{} runs", shrunk.runs);
     assert!(violates(&of(&header, &shrunk), &property));
     assert_eq!(shrink_until(wasmtime(), None, &header, None, &mut |_, _| (), &ends), Ok(None));
+}
+
+#[test]
+fn each_better_result_is_reported_and_threads_change_none() {
+    let (header, property) = violating(lies);
+    let results = |threads| {
+        let mut better = Vec::new();
+        let progress = &mut |best: &Shrunk, is_new: bool| better.extend(is_new.then(|| best.plan.clone()));
+        let last = shrink_on((threads, &|| Ok((wasmtime(), None))), (&header, None), progress, &AtomicBool::new(false));
+        assert_eq!(Some(&last.unwrap().unwrap().plan), better.last());
+        better
+    };
+    let better = results(1);
+    assert!(
+        better.len() > 2
+            && better.iter().all(|plan| violates(&Header { plan: plan.clone(), ..header.clone() }, &property))
+    );
+    assert_eq!(results(3), better);
 }
 
 #[test]

@@ -1,8 +1,10 @@
 //! Go tests, and clusters of Go programs.
 
+mod assertions;
 mod clusters;
 mod linux;
 mod looking;
+mod replicas;
 mod stores;
 mod tests;
 mod versions;

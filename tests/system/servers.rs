@@ -1,4 +1,4 @@
-//! Two of the real servers of `raftbox new --servers` run, with each seed twice. `.ci/servers` runs all five, with more seeds.
+//! Two of the real servers of `raftbox new --servers` run. `.ci/servers` runs all five, and `.ci/scoreboard` hunts more bugs.
 
 #![cfg(unix)]
 
@@ -6,20 +6,26 @@ use crate::tools::{RAFTBOX, needs_go, output, with_caches};
 use raftbox_test_support::in_checkout;
 use std::process::Command;
 
-fn holds(servers: &str) {
-    let mut script = with_caches(Command::new("bash"));
-    script.arg(in_checkout(".ci/servers")).args(["--once", "5", servers]).env("RAFTBOX", RAFTBOX);
-    let (said, code) = output(&mut script);
-    assert!(code == 0 && said.contains("5 seeds"), "{said}");
-}
-
 #[test]
-fn hashicorp_raft_holds() {
+fn the_example_of_hashicorp_raft_finds_planted_bugs_and_its_control_passes() {
     needs_go();
-    holds("hashicorp-raft");
+    let mut script = with_caches(Command::new("bash"));
+    script.arg(in_checkout(".ci/scoreboard")).args([
+        "20",
+        "4",
+        "vote-ignores-log",
+        "conflicts-stay",
+        "one-copy",
+        "no-sync",
+    ]);
+    let (said, code) = output(script.env("RAFTBOX", RAFTBOX));
+    assert!(code == 0 && said.contains("4 seeds") && said.contains("the faults follow that pace"), "{said}");
 }
 
 #[test]
 fn openraft_holds() {
-    holds("openraft");
+    let mut script = with_caches(Command::new("bash"));
+    script.arg(in_checkout(".ci/servers")).args(["--once", "5", "openraft"]).env("RAFTBOX", RAFTBOX);
+    let (said, code) = output(&mut script);
+    assert!(code == 0 && said.contains("5 seeds"), "{said}");
 }

@@ -11,14 +11,16 @@
 //! | `edn` | histories as text, read and written |
 //! | `form` | values in EDN and JSON |
 //! | `entry` | entries of processes, in each of the formats |
+//! | `collections` | sets, lists, queues and locks, as operations on registers |
 //! | `pairing` | entries joined to operations |
 //! | `first_values` | values that keys held before the first operation |
 //! | `judgement` | whether a history shows anything, and the result of its check |
 
+mod collections;
 pub mod edn;
 mod entry;
 pub(crate) mod first_values;
-mod form;
+pub(crate) mod form;
 #[doc(hidden)]
 pub mod judgement;
 pub mod linearizability;

@@ -44,6 +44,8 @@
 //! The checkers follow only one Raft group in a guest, group 0.
 
 mod acknowledged_writes;
+#[doc(hidden)]
+pub mod assertions;
 pub mod assumptions;
 mod calm;
 mod claim;

@@ -1,23 +1,33 @@
-//! Judges a cluster of programs: by how they end, and by the history that they print.
+//! Judges a cluster of programs: by how they end, and by the logs, assertions and history that they print.
 //!
 //! A program fails if it exits with another code than 0, or if the host has to stop it. After a disk fault an exit is no
 //! failure: until the next start if a write failed, and for the rest of the run if data was damaged. A server that got a signal
 //! fails only if it panics. So does one that expects restarts, unless it does not stay up.
 
+mod history;
+mod majority;
+mod reached;
+mod replicas;
 mod starts;
 
+pub use history::Judged;
+#[doc(hidden)]
+pub use reached::{REQUEST, request_line};
+#[doc(hidden)]
+pub use replicas::{REVISIONS, TERM_MONOTONIC, WATCH, finding_line};
 pub use starts::{STABLE, Starts};
 
-use super::history::judgement::{Doubt, Judgement, judge};
-use super::history::linearizability::{Initial, Options, Verdict as Found, explain, in_one_line};
-use super::history::{Answer, Call, History, Operation, edn, shown};
-use super::{Contradiction, Verdict, Violation, reasons};
+use super::assertions::{Assertion, Counts};
+use super::{OWN_PROPERTIES, Verdict, Violation, reasons};
+use majority::Majority;
 use raftbox_event::units::seconds;
 use raftbox_event::{
     AddedCause, Cause, Decision, DiskFault, Effect, Endpoint, Event, Micros, NodeId, SERVERS_MAX, SyncScope, printable,
 };
 use raftbox_observe::Observed;
+use raftbox_observe::logs::progress::Progress;
 use raftbox_observe::logs::{Logs, Reported};
+use replicas::Replicas;
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
 
@@ -137,6 +147,12 @@ pub struct Programs {
     starts: Starts,
     /// The mistake that the built-in client has reported.
     mistake: Option<String>,
+    is_over: bool,
+    replicas: Replicas,
+    majority: Option<Majority>,
+    assertions: Counts,
+    false_assertion: Option<Violation>,
+    reached: reached::Reached,
 }
 
 /// Whether a line is an entry of a history, such as `{"process": 0, "type": "invoke", "f": "read", "key": "x"}`. Structured logs
@@ -162,11 +178,24 @@ impl Programs {
         Self { starts, ..self }
     }
 
+    /// Sets the rules for the progress of replicas. With `patience`, a connected majority must answer within this time.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn with_replicas(self, progress: Progress, patience: Option<Micros>) -> Self {
+        Self { replicas: Replicas::new(progress), majority: patience.map(Majority::new), ..self }
+    }
+
     /// Processes the next event.
     pub fn observe(&mut self, observed: &Observed<'_>) {
         self.last = (observed.index, observed.at);
+        if self.calm.as_ref().is_some_and(|calm| observed.at < calm.start) {
+            self.majority.iter_mut().for_each(|majority| majority.observe(observed));
+        }
         let Some(node) = observed.event.node() else { return };
-        if let Some(Reported { server, is_only, .. }) = self.logs.observe(observed.event) {
+        let report = self.replicas.observe(observed, self.calm.as_ref());
+        let reported = self.logs.observe(observed.event);
+        self.reached.observe(observed.event, reported.as_ref(), report.as_ref());
+        if let Some(Reported { server, is_only, .. }) = reported {
             self.has_roles |= server.role.is_some();
             if is_only {
                 self.leads(node, server.term);
@@ -240,6 +269,9 @@ impl Programs {
         if let Some(mistake) = line.strip_prefix(MISTAKE).filter(|_| node > SERVERS_MAX) {
             self.mistake.get_or_insert_with(|| printable(mistake).into_owned());
         }
+        if super::assertions::start(line).is_some() {
+            return Assertion::of(line).iter().for_each(|assertion| self.asserts(node, assertion));
+        }
         let running = self.running(node);
         if line.is_empty() && !running.is_crashing {
             return;
@@ -254,8 +286,26 @@ impl Programs {
         running.printed = event.1;
     }
 
+    /// Servers also assert that their disk works, so an assertion does not count where an exit would not.
+    fn asserts(&mut self, node: NodeId, assertion: &Assertion) {
+        assertion.count(&mut self.assertions);
+        let is_excused = self.damaged.contains(&node) || self.running(node).had_disk_fault;
+        if let Some(what) = assertion.violation().filter(|_| !is_excused) {
+            let ((event, at), rule) = (self.last, self.names_rule(self.last.0));
+            let what = format!("{} {what}{rule}", Endpoint::of_node(node));
+            self.false_assertion.get_or_insert(Violation { event, at, what });
+        }
+    }
+
     fn exits(&mut self, node: NodeId, code: u32) {
         self.starts.exits(node, self.last.1);
+        let mut clients = self.running.range(SERVERS_MAX + 1..);
+        if node > SERVERS_MAX
+            && !self.starts.is_setup(node)
+            && clients.all(|(other, client)| *other == node || client.has_ended)
+        {
+            self.replicas.fix_goal();
+        }
         let Running { signalled, is_crashing, .. } = *self.running(node);
         // The handler of a server can choose any exit code.
         let is_asked = signalled == Some(code) || (signalled.is_some() && node <= SERVERS_MAX && !is_crashing);
@@ -290,6 +340,7 @@ impl Programs {
 
     /// Ends the run. All clients must have ended by now.
     pub fn finish(&mut self) {
+        self.is_over = true;
         let waits = |(node, running): (&NodeId, &Running)| (*node > SERVERS_MAX && !running.has_ended).then_some(*node);
         for node in self.running.iter().filter_map(waits).collect::<Vec<_>>() {
             let running = self.running(node);
@@ -317,28 +368,54 @@ impl Programs {
     /// The verdict for each property.
     #[must_use]
     pub fn verdicts(&self) -> Vec<(&'static str, Verdict)> {
-        [
-            Some(self.end()),
-            self.elections(),
-            self.liveness(),
-            self.log_rules(),
-            self.judged().map(|judged| judged.verdict),
-        ]
-        .into_iter()
-        .flatten()
-        .collect()
+        let history = self.judged().map(|judged| judged.verdict);
+        [self.end()].into_iter().chain(self.of_output()).chain(self.log_rules()).chain(history).collect()
+    }
+
+    /// The verdicts that come from logs and assertions.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn of_output(&self) -> Vec<(&'static str, Verdict)> {
+        let own = self.false_assertion.as_ref().map_or(Verdict::Pass, Verdict::from);
+        let own = (!self.assertions.is_empty()).then_some((OWN_PROPERTIES, own));
+        let runs = |node: NodeId| self.running.get(&node).is_some_and(|server| !server.has_ended);
+        let replicas = self.replicas.verdicts(
+            self.calm.as_ref(),
+            (self.last, self.is_over && self.failures.is_empty()),
+            &runs,
+            &self.damaged,
+        );
+        [self.elections(), self.liveness(), own].into_iter().flatten().chain(replicas).collect()
+    }
+
+    /// The reports of the programs' own assertions.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn assertions(&self) -> &Counts {
+        &self.assertions
+    }
+
+    /// How often the cluster has done what a hunt must reach. A count is 0 only if it could be more.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn reached(&self) -> BTreeMap<String, u64> {
+        self.reached.counts(self.has_roles)
+    }
+
+    fn unmatched(&self) -> impl Iterator<Item = &'static str> {
+        self.logs.unmatched().chain(self.replicas.progress.unmatched())
     }
 
     /// Whether a line has matched the rule for logs with this key.
     #[must_use]
     pub fn has_matched(&self, key: &str) -> bool {
-        self.logs.unmatched().all(|unmatched| unmatched != key)
+        self.unmatched().all(|unmatched| unmatched != key)
     }
 
     /// The rules for logs that no line has matched, if there are any.
     #[must_use]
     pub fn log_rules(&self) -> Option<(&'static str, Verdict)> {
-        let keys: Vec<String> = self.logs.unmatched().map(|key| format!("`log.{key}`")).collect();
+        let keys: Vec<String> = self.unmatched().map(|key| format!("`log.{key}`")).collect();
         (!keys.is_empty())
             .then(|| (LOG_RULES, Verdict::Unobserved { missing: format!("a line that matches {}", keys.join(" or ")) }))
     }
@@ -355,6 +432,10 @@ impl Programs {
     pub fn liveness(&self) -> Option<(&'static str, Verdict)> {
         if self.calm.is_some() && self.logs.has_leader_rule() && !self.has_roles {
             return Some((LIVENESS, Verdict::Unknown { why: "no line of a server matches `log.leader`".into() }));
+        }
+        let stall = self.majority.as_ref().and_then(Majority::violation).filter(|_| self.has_roles);
+        if let Some(stall) = stall {
+            return Some((LIVENESS, stall.into()));
         }
         let (calm, (event, at)) = (self.calm.as_ref().filter(|_| self.has_roles)?, self.last);
         if self.has_led {
@@ -386,107 +467,6 @@ impl Programs {
         };
         self.failures.iter().filter_map(violation).collect()
     }
-
-    /// Describes the first value that was read although its only write had failed, as a clause.
-    fn rejected_write(&self, history: &History, failed: &[Operation]) -> Option<String> {
-        fn written(operation: &Operation) -> Option<(&[u8], &[u8])> {
-            let (Call::Put(value) | Call::CompareAndSet(_, value)) = &operation.call else { return None };
-            Some((&operation.key, value))
-        }
-        let mut rejected: BTreeMap<_, _> = failed.iter().filter_map(|write| Some((written(write)?, write))).collect();
-        for possible in history.operations.iter().filter_map(written) {
-            rejected.remove(&possible);
-        }
-        let (value, write) = history.operations.iter().find_map(|read| match &read.answered {
-            Some((_, Answer::Value(Some(value)))) => Some((value, rejected.get(&(&read.key[..], &value[..]))?)),
-            _ => None,
-        })?;
-        let start = format!("{{\"process\": {},", write.process);
-        let answer =
-            self.entries.iter().skip(usize::try_from(write.asked).ok()?).find(|entry| entry.line.starts_with(&start));
-        let error = answer.and_then(|entry| entry.line.split_once("\"error\": ")?.1.strip_suffix('}'));
-        let with = error.map_or_else(String::new, |error| format!(" with {}", printable(error)));
-        Some(format!("; {} comes from a write that was rejected{with}", shown(value)))
-    }
-
-    /// The event of a line in the history, from 1.
-    fn event(&self, line: u64) -> Option<(u64, Micros)> {
-        let place = usize::try_from(line).ok()?.checked_sub(1)?;
-        self.entries.get(place).map(|entry| entry.event)
-    }
-
-    /// The lines of the printed history, and the time of each.
-    #[doc(hidden)]
-    #[must_use]
-    pub fn history(&self) -> (String, Vec<Micros>) {
-        self.entries.iter().map(|entry| (format!("{}\n", entry.line), entry.event.1)).unzip()
-    }
-
-    /// The printed history with its verdict, if there is one.
-    #[must_use]
-    pub fn judged(&self) -> Option<Judged> {
-        if let Some(why) = self.mistake.clone() {
-            let verdict = (super::LINEARIZABILITY, Verdict::Unknown { why });
-            return Some(Judged { verdict, operations: Vec::new(), failed: Vec::new(), contradiction: None });
-        }
-        let (first, last) = (self.entries.first()?, self.entries.last()?);
-        let (text, _) = self.history();
-        let recorded = match edn::parse(&text) {
-            Ok(recorded) => recorded,
-            Err(mistake) => {
-                let (event, at) = self.event(mistake.line).unwrap_or(first.event);
-                let what = format!("{}: {}", seconds(at), mistake.what);
-                let verdict = (HISTORY, Verdict::Violated { event, at, what });
-                return Some(Judged { verdict, operations: Vec::new(), failed: Vec::new(), contradiction: None });
-            }
-        };
-        let place = |place: u64| self.event(place).map_or_else(|| recorded.place(place), |(_, at)| seconds(at));
-        let history = &recorded.history;
-        let Judgement { checked, doubt, .. } =
-            judge(history, recorded.failed(), &Initial::Unknown, Options::default(), &|| false);
-        let event = |place: u64| self.event(place).unwrap_or(last.event);
-        let mut contradiction = None;
-        let verdict = match (checked.report.verdict, doubt) {
-            (Found::Not(found), _) => {
-                let culprit = history.operations.get(found.culprit).and_then(|one| one.answered.as_ref());
-                let (event, at) = culprit.map_or(last.event, |(place, _)| event(*place));
-                let what = in_one_line(&explain(history, &found, place));
-                let what = what
-                    + &self.rejected_write(history, recorded.failed()).unwrap_or_default()
-                    + self.names_rule(event);
-                contradiction =
-                    Some(Contradiction::new(history, &found, |place| self.event(place).unwrap_or_default().0));
-                Verdict::Violated { event, at, what }
-            }
-            (Found::Unknown(_), _) => Verdict::Unknown { why: "the history needs too much memory to check".into() },
-            // Random faults can leave a client with few answers, but a run without any shows nothing.
-            (Found::Linearizable, None | Some(Doubt::NoValue | Doubt::OnlyFirstValues)) => Verdict::Pass,
-            (Found::Linearizable, Some(doubt)) => Verdict::Unknown { why: doubt.to_string() },
-        };
-        let with_events = |operations: &[Operation]| {
-            let mut operations = operations.to_vec();
-            for operation in &mut operations {
-                operation.asked = event(operation.asked).0;
-                operation.answered.iter_mut().for_each(|(place, _)| *place = event(*place).0);
-            }
-            operations
-        };
-        let (operations, failed) = (with_events(&history.operations), with_events(recorded.failed()));
-        Some(Judged { verdict: (super::LINEARIZABILITY, verdict), operations, failed, contradiction })
-    }
-}
-
-/// A printed history with its verdict. Its places are events.
-#[derive(Clone, Debug)]
-pub struct Judged {
-    /// The property, and whether the history has it.
-    pub verdict: (&'static str, Verdict),
-    /// The operations.
-    pub operations: Vec<Operation>,
-    /// The operations that did not happen.
-    pub failed: Vec<Operation>,
-    /// Why the history is not linearizable, if it is not.
-    pub contradiction: Option<Contradiction>,
 }
 
 #[cfg(test)]

@@ -44,7 +44,20 @@ pub struct Printed {
 }
 
 /// The properties that programs can violate.
-const PROPERTIES: [&str; 6] = [PROGRAMS, LOG_RULES, ELECTION_SAFETY, LINEARIZABILITY, HISTORY, LIVENESS];
+const PROPERTIES: [&str; 12] = [
+    PROGRAMS,
+    LOG_RULES,
+    ELECTION_SAFETY,
+    LINEARIZABILITY,
+    HISTORY,
+    LIVENESS,
+    "state-machine-safety",
+    "member-catches-up",
+    "own-properties",
+    "term-monotonic",
+    "etcd-revisions",
+    "etcd-watch",
+];
 
 /// The letters for the tones of a story. Programs have no terms.
 const TONES: [(char, Tone); 4] = [('p', Tone::Plain), ('f', Tone::Faint), ('g', Tone::Good), ('b', Tone::Bad)];
@@ -65,7 +78,7 @@ impl Account {
         account.story.sort_by_key(|entry| entry.event);
         account.verdicts.push(programs.end());
         account.verdicts.extend(programs.violations().into_iter().skip(1).map(|later| (PROGRAMS, later)));
-        account.verdicts.extend(programs.elections().into_iter().chain(programs.liveness()));
+        account.verdicts.extend(programs.of_output());
         if let Some(judged) = programs.judged() {
             account.verdicts.push(judged.verdict);
             account.history.extend(judged.operations.iter().map(|operation| printed(operation, false)));

@@ -31,6 +31,8 @@ pub(crate) enum Purpose {
     Select = 11,
     /// The numbers of Go's maps.
     Maps = 12,
+    /// The goroutines that stand still.
+    Late = 13,
 }
 
 /// A stream of random numbers.

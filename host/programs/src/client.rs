@@ -1,10 +1,22 @@
-//! A built-in client: it writes, reads and compare-and-sets some keys, and prints the history.
+//! A built-in client: it uses registers, a set, a log, a queue or a lock, and prints the history.
 //!
 //! It runs on a machine of the cluster and uses its TCP, like any program. When the faults have ended, it reads every key, and
 //! then uses each kind of operation once more. It fails if the servers do not answer these operations.
+//!
+//! | file | contents |
+//! |---|---|
+//! | `workload`, `registers`, `collections` | the choice of operations, and the meaning of their replies |
+//! | `protocol`, `http` | requests and replies as bytes |
+//! | `errands`, `call` | administration, and the state of each server |
+//! | `etcd` | revisions and watches |
 
+mod call;
+mod collections;
+mod errands;
+mod etcd;
 mod http;
 mod protocol;
+mod registers;
 mod workload;
 
 use crate::Ending;
@@ -18,7 +30,9 @@ use protocol::{Operation, Reply};
 use raftbox_check::programs::MISTAKE;
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
+pub use workload::Kind;
 use workload::Workload;
+use {collections::Collections, errands::Errands, etcd::Etcd, registers::Registers};
 
 /// The start of an encoded client. Run files contain it. A change of its behaviour is one of the [corrections](crate::corrections).
 const MARK: &[u8] = b"raftbox client 1\n";
@@ -26,6 +40,8 @@ const MARK: &[u8] = b"raftbox client 1\n";
 const REPLY_BYTES_MAX: usize = 1 << 20;
 /// The values and the process numbers of a client begin at its number times this, so that no two clients share one.
 const RANGE: u64 = 1_000_000;
+/// The number of such ranges.
+const SERVED_MAX: u64 = raftbox_scenario::CLIENTS_MAX as u64;
 
 /// The settings of a client.
 #[derive(Clone, Debug, Serialize, Deserialize)]
@@ -48,6 +64,18 @@ pub struct Config {
     /// The ways in which the servers differ from the protocol.
     #[serde(default)]
     pub dialect: Dialect,
+    /// The kind of data.
+    #[serde(default)]
+    pub kind: Kind,
+    /// The requests that administer the servers, each with the mean time between two of them.
+    #[serde(default)]
+    pub admin: Vec<(String, u64)>,
+    /// The request for the state of a server.
+    #[serde(default)]
+    pub state: Option<String>,
+    /// The rule that finds the index in that state.
+    #[serde(default)]
+    pub applied: Option<String>,
 }
 
 impl Config {
@@ -89,6 +117,8 @@ struct Request {
     operation: Operation,
     /// Its place among the final operations, if it is one of them.
     last: Option<u32>,
+    /// The highest revision of etcd at its start.
+    floor: u64,
     unsent: Vec<u8>,
     received: Vec<u8>,
 }
@@ -116,7 +146,9 @@ struct Client<'a> {
     config: Config,
     plan: Plan,
     process: &'a mut Process,
-    workload: Workload,
+    workload: Box<dyn Workload>,
+    errands: Errands,
+    etcd: Option<Etcd>,
     /// The reason of the last failure.
     error: String,
 }
@@ -127,8 +159,14 @@ pub(crate) fn start(config: Config, mut plan: Plan, mut process: Process) -> Exe
         plan.servers.retain(|(number, _)| config.servers.is_empty() || config.servers.contains(number));
         let mut seed = [0; 8];
         process.fill(&mut seed);
+        let seed = u64::from_le_bytes(seed);
         let mut client = Client {
-            workload: Workload::new(&config, u64::from_le_bytes(seed), plan.first_number()),
+            workload: match config.kind {
+                Kind::Register | Kind::None => Box::new(Registers::new(&config, seed, plan.first_number())),
+                kind => Box::new(Collections::new(kind, seed, plan.first_number())),
+            },
+            errands: Errands::new(&config, &plan, seed, process.clock.now),
+            etcd: (matches!(config.protocol, Protocol::Etcd) && config.kind != Kind::None).then(Etcd::default),
             error: "no server answered".into(),
             process: &mut process,
             config,
@@ -154,12 +192,14 @@ fn describe(errno: Errno) -> &'static str {
 
 impl Client<'_> {
     async fn run(&mut self) -> Answer {
-        let workers =
-            (self.plan.first_number()..).zip((0..self.plan.servers.len()).cycle()).take(self.config.workers as usize);
+        let count = if self.config.kind == Kind::None { 0 } else { self.config.workers as usize };
+        let workers = (self.plan.first_number()..).zip((0..self.plan.servers.len()).cycle()).take(count);
         let worker = |(process, server)| Worker { process, server, idle: None, stage: Stage::Pausing, until: 0 };
         let mut workers: Vec<Worker> = workers.map(worker).collect();
         // The reason must be printed before the run ends.
         let end = START + self.plan.healed + self.plan.settle / 100 * 99;
+        // The time at which the operations have ended.
+        let mut idle = None;
         loop {
             let mut has_burst = false;
             for worker in &mut workers {
@@ -172,27 +212,47 @@ impl Client<'_> {
                     .filter(|worker| matches!(worker.stage, Stage::Pausing))
                     .for_each(|worker| worker.until = now);
             }
-            if self.workload.is_done() || self.process.clock.now >= end {
-                return self.finish();
+            let now = self.process.clock.now;
+            if self.workload.is_done() || count == 0 && self.is_healed() {
+                // An operation that is under way is left without a result.
+                workers.clear();
+                idle.get_or_insert(now);
             }
-            let until = workers.iter().map(|worker| worker.until).fold(end, u64::min);
+            let revision = self.etcd.as_ref().map_or(0, Etcd::revision);
+            self.errands.advance(self.process, (&self.config, &self.plan), idle.is_some(), revision)?;
+            self.etcd.iter_mut().try_for_each(|etcd| etcd.advance(self.process, &self.config, &self.plan))?;
+            let is_wrong = idle.is_some() && count > 0 && self.workload.mistake(&self.error).is_some();
+            let is_done = idle.is_some() && self.errands.is_done(&self.config) && self.etcd.iter().all(Etcd::is_done);
+            if is_wrong || is_done || now >= end {
+                return self.finish(idle.is_some_and(|since| now - since >= self.plan.settle / 2));
+            }
+            let healed = Some(START + self.plan.healed).filter(|healed| count == 0 && now < *healed);
+            let others = self.etcd.iter().map(Etcd::until).chain([self.errands.until()]).chain(healed);
+            let until = workers.iter().map(|worker| worker.until).chain(others).fold(end, u64::min);
             self.process.suspend(until)?;
             EndOfTurn::default().await;
             let seed = self.process.seed();
             self.process.resume(until)?;
             if self.process.seed() != seed {
                 self.workload.reseed(self.process.seed());
+                self.errands.reseed(self.process.seed());
             }
         }
     }
 
-    /// Prints the numbers of operations, and the reason if the servers have not worked.
-    fn finish(&mut self) -> Answer {
-        self.process.print(format!("{}\n", self.workload.counts()).as_bytes())?;
-        if let Some(mistake) = self.workload.mistake(&self.error) {
+    /// Prints the numbers of operations, and the reason if the servers have not worked. `has_waited` says whether the last operation was
+    /// long ago.
+    fn finish(&mut self, has_waited: bool) -> Answer {
+        let has_operations = self.config.kind != Kind::None;
+        if has_operations {
+            self.process.print(format!("{}\n", self.workload.counts()).as_bytes())?;
+        }
+        let mistake = self.workload.mistake(&self.error).filter(|_| has_operations);
+        if let Some(mistake) = mistake.or_else(|| self.errands.mistake(&self.config)) {
             return self.process.print(format!("{MISTAKE}{mistake}\n").as_bytes());
         }
-        if self.workload.is_done() {
+        self.etcd.iter_mut().try_for_each(|etcd| etcd.finish(self.process, has_waited))?;
+        if self.workload.is_done() || !has_operations {
             return Ok(());
         }
         let what = self.workload.awaited();
@@ -216,8 +276,10 @@ impl Client<'_> {
         match std::mem::replace(&mut worker.stage, Stage::Pausing) {
             Stage::Pausing => {}
             Stage::Connecting(socket) => worker.idle = Some(socket),
-            Stage::Asking(socket, Request { operation, last, .. }) => {
+            Stage::Asking(socket, Request { operation, last, floor, received, .. }) => {
                 worker.idle = Some(socket);
+                let server = self.plan.servers[worker.server].0;
+                self.etcd.iter_mut().for_each(|etcd| etcd.reply(server, operation, floor, &received));
                 let outcome = self.workload.complete((operation, last), &reply, &text);
                 self.print(worker, outcome.kind, operation, &outcome.value, outcome.has_error.then_some(&text))?;
                 // The write can still happen, so the worker continues as another process.
@@ -257,11 +319,13 @@ impl Client<'_> {
                 &mut Stage::Connecting(socket) => {
                     network.connected(socket)?;
                     let (operation, last) = self.workload.next(self.is_healed());
-                    self.print(worker, "invoke", operation, &operation.value(), None)?;
+                    self.print(worker, "invoke", operation, &self.workload.entry(operation).1, None)?;
                     let (Config { protocol, port, dialect, .. }, text) =
                         (&self.config, &|value| self.workload.text(value));
                     let unsent = protocol.request(operation, text, &format!("s{number}:{port}"), dialect);
-                    worker.stage = Stage::Asking(socket, Request { operation, last, unsent, received: Vec::new() });
+                    let floor = self.etcd.as_ref().map_or(0, Etcd::revision);
+                    worker.stage =
+                        Stage::Asking(socket, Request { operation, last, floor, unsent, received: Vec::new() });
                 }
                 Stage::Asking(socket, request) if !request.unsent.is_empty() => {
                     let sent = network.send(*socket, &request.unsent, clock)?;
@@ -296,7 +360,7 @@ impl Client<'_> {
         value: &Value,
         error: Option<&String>,
     ) -> Answer {
-        let (process, name, key) = (worker.process, operation.name(), operation.key());
+        let (process, name, key) = (worker.process, self.workload.entry(operation).0, operation.key());
         let error = error.map_or_else(String::new, |error| format!(r#", "error": {}"#, json!(error)));
         let line = format!(
             r#"{{"process": {process}, "type": "{kind}", "f": "{name}", "key": "{key}", "value": {value}{error}}}"#

@@ -87,6 +87,7 @@ fn schedule(settings: &str) -> Schedule {
     Schedule {
         look: time(settings, "look").unwrap_or(drawn.look),
         oversleep: time(settings, "oversleep").unwrap_or(drawn.oversleep),
+        late: time(settings, "late").unwrap_or(drawn.late),
         order: match setting(settings, "order") {
             Some("queue") => Order::Queue,
             Some("shuffled") => Order::Shuffled,
@@ -122,7 +123,11 @@ impl ProgramNode {
             self.kinds.get(self.kind).ok_or_else(|| Abort("a node without a program boots".into()))?;
         let name = |node: NodeId| Endpoint::of_node(node).to_string().to_lowercase();
         let (Endpoint::Node(number) | Endpoint::Client(number)) = Endpoint::of_node(node);
-        let filled = |text: &String| text.replace("{node}", &number.to_string());
+        let own = lines.lines().filter(|line| line.starts_with('{')).filter_map(|line| line.split_once('='));
+        let filled = |text: &String| {
+            own.clone()
+                .fold(text.replace("{node}", &number.to_string()), |text, (name, value)| text.replace(name, value))
+        };
         let mut settings = settings.clone();
         settings.args = settings.args.iter().map(filled).collect();
         settings.environment.iter_mut().for_each(|(_, value)| *value = filled(value));

@@ -1,14 +1,16 @@
 //! Interrupts goroutines, and tasks of tokio, at *points*: before they use a lock, a channel, an atomic value or the like.
 //!
-//! An interrupted goroutine continues when all others wait. A program without data races has no behaviour that needs an
+//! An interrupted goroutine continues when all others wait, unless it is late. A program without data races has no behaviour that needs an
 //! interruption at another place.
 //!
 //! | file | contents |
 //! |---|---|
 //! | `strategy` | the ways to choose interruptions |
+//! | `late` | interruptions during which time passes |
 //! | `sites` | call sites by their place in the source |
 //! | `story` | the steps around each interruption |
 
+mod late;
 mod sites;
 mod story;
 mod strategy;
@@ -17,6 +19,7 @@ pub use story::{Step, StepKind};
 pub use strategy::{Choice, PointId, Strategy};
 
 use crate::chance::{Chance, Purpose};
+use late::Late;
 use raftbox_event::covered::Covered;
 use sites::Sites;
 use std::collections::{BTreeMap, BTreeSet};
@@ -64,6 +67,8 @@ pub(crate) struct Point<'a> {
     pub(crate) others_are_ready: bool,
     /// Whether an interruption would let anything else run.
     pub(crate) is_contended: bool,
+    /// The time, if the goroutine can be late.
+    pub(crate) now: Option<u64>,
 }
 
 /// The answer to a goroutine at a point. `host/toolchain/go/points.go` has the same numbers.
@@ -110,12 +115,15 @@ pub(crate) struct Interrupter {
     visits: BTreeMap<(u64, u64), u64>,
     /// The call site that the program describes, whether its object is a context, and the line for the story.
     described: Option<(u64, bool, String)>,
+    late: Late,
+    /// The nanoseconds for which the last interrupted goroutine stands still.
+    pub(crate) delay: u64,
     story: Option<Story>,
     report: Report,
 }
 
 impl Interrupter {
-    pub(crate) fn new(plan: &Plan, drawn: Strategy, seed: u64) -> Self {
+    pub(crate) fn new(plan: &Plan, (drawn, late): (Strategy, u64), seed: u64) -> Self {
         let (strategy, wanted) = match &plan.choice {
             None => (drawn, BTreeSet::new()),
             Some(Choice::Drawn(strategy)) => (*strategy, BTreeSet::new()),
@@ -135,6 +143,8 @@ impl Interrupter {
             objects: BTreeMap::new(),
             visits: BTreeMap::new(),
             described: None,
+            late: Late::new(late, seed),
+            delay: 0,
             story: plan.tells.then(Story::default),
             report: Report::default(),
         }
@@ -187,18 +197,23 @@ impl Interrupter {
         let before = (object != 0).then(|| self.objects.insert(object, (task, site))).flatten();
         let (keyed, last) =
             (Point { site: self.sites.key(site), ..point }, before.map(|(_, site)| self.sites.key(site)));
-        let interrupts = point.is_contended && (self.wanted.contains(&id) || self.draw(&keyed, last));
+        let is_wanted = self.wanted.contains(&id);
+        let now = point.now.filter(|_| is_wanted || self.wanted.is_empty());
+        let late = now.and_then(|now| Some((now, self.late.draw(id, keyed.site, now)?)));
+        late.into_iter().for_each(|(now, delay)| self.late.spend(keyed.site, now, delay));
+        self.delay = late.map_or(0, |(_, delay)| delay);
+        let interrupts = late.is_some() || point.is_contended && (is_wanted || self.draw(&keyed, last));
         let covered = &mut self.report.covered;
         covered.extend(before.filter(|(other, _)| *other != task).map(|(_, first)| Covered::Order(first, site)));
-        covered.extend(point.is_contended.then_some(Covered::Reached(site)));
+        covered.extend((point.is_contended || interrupts).then_some(Covered::Reached(site)));
         if let Some(story) = &mut self.story {
-            story.add(&point, place, interrupts);
+            story.add(&point, place, interrupts.then_some(self.delay));
         }
         if !interrupts {
             return Decision::Continue;
         }
         covered.insert(Covered::Interrupted(site));
-        self.held.insert(task);
+        self.held.extend(late.is_none().then_some(task));
         self.report.points.extend(self.lists.then_some(id));
         Decision::Interrupt
     }
@@ -241,6 +256,7 @@ impl Interrupter {
     /// Makes the remaining choices with another seed.
     pub(crate) fn reseed(&mut self, seed: u64) {
         self.chance = Chance::new(seed, Purpose::Interrupt);
+        self.late.reseed(seed);
     }
 
     /// An interrupted goroutine continues.
@@ -261,10 +277,17 @@ mod tests {
     /// The interruptions of one goroutine that passes 40 call sites, each with the object that `object` gives it.
     fn interrupted(choice: &str, seed: u64, is_contended: bool, object: fn(u64) -> u64) -> Vec<u64> {
         let plan = Plan { choice: choice.parse().ok(), lists: true, tells: false };
-        let mut interrupter = Interrupter::new(&plan, Strategy::of(seed), seed);
+        let mut interrupter = Interrupter::new(&plan, (Strategy::of(seed), 0), seed);
         for site in 1..=40 {
-            let point =
-                Point { task: 7, site, object: object(site), action: b"", others_are_ready: true, is_contended };
+            let point = Point {
+                task: 7,
+                site,
+                object: object(site),
+                action: b"",
+                others_are_ready: true,
+                is_contended,
+                now: None,
+            };
             interrupter.decide(point, String::new());
         }
         interrupter.finish().points.into_iter().map(|(_, number)| number).collect()

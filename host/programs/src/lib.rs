@@ -263,14 +263,16 @@ pub struct Outcome {
     pub interruptions: interrupt::Report,
     /// The files that it wrote, if the settings ask for them.
     pub files: Vec<WrittenFile>,
+    /// The reports of its own assertions, once they are taken out of its output.
+    pub assertions: raftbox_check::assertions::Counts,
 }
 
 impl Outcome {
     /// Creates a result without memory and interruptions.
     #[must_use]
     pub fn new(ending: Ending, output: Vec<u8>, time: u64, looks: u64) -> Self {
-        let (interruptions, files) = Default::default();
-        Self { ending, output, time, looks, memory: 0, memory_bytes: 0, interruptions, files }
+        let (interruptions, files, assertions) = Default::default();
+        Self { ending, output, time, looks, memory: 0, memory_bytes: 0, interruptions, files, assertions }
     }
 
     /// Returns a hash of the ending, the time and the output.

@@ -93,7 +93,7 @@ impl Process {
             has_free_date: false,
             random: Chance::new(seed, Purpose::Program),
             order: Chance::new(seed, Purpose::Order),
-            interrupter: Interrupter::new(&settings.interrupt, schedule.interrupt, seed),
+            interrupter: Interrupter::new(&settings.interrupt, (schedule.interrupt, schedule.late), seed),
             files: settings.files()?,
             descriptors: Descriptors::new(),
             poller: Poller::default(),

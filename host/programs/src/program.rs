@@ -30,7 +30,7 @@ enum Code {
         alone: InstancePre<Process>,
         in_cluster: InstancePre<Process>,
     },
-    Client(client::Config),
+    Client(Box<client::Config>),
 }
 
 /// The compiler that makes the machine code of a program. A seed gives the same run with each, except at the limits: they count
@@ -74,7 +74,7 @@ impl Program {
     /// If the module is not a command for WASI preview 1, or the compiler does not support it or this processor.
     pub fn with_compiler(bytes: &[u8], cache: Option<&Path>, compiler: Compiler) -> Result<Self, Failure> {
         if let Some(client) = client::Config::decode(bytes) {
-            return Ok(Self(Code::Client(client)));
+            return Ok(Self(Code::Client(client.into())));
         }
         let failure = |error: wasmtime::Error| Failure(format!("{error:#}"));
         let engine = Engine::new(&config(compiler)).map_err(failure)?;
@@ -108,6 +108,7 @@ impl Program {
             process.say(&text);
         }
         Ok(Outcome {
+            assertions: Default::default(),
             ending,
             time: process.clock.now - START,
             looks: process.clock.looks,
@@ -122,7 +123,7 @@ impl Program {
     /// Starts a process on a machine of a cluster.
     pub(crate) fn start_in_cluster(&self, process: Process, plan: &client::Plan) -> Execution {
         match &self.0 {
-            Code::Client(config) => client::start(config.clone(), plan.clone(), process),
+            Code::Client(config) => client::start((**config).clone(), plan.clone(), process),
             Code::Module { .. } => self.start(process, false),
         }
     }

@@ -35,6 +35,9 @@ pub struct Schedule {
     /// The choice of interruptions. Only programs that were built with points have any.
     #[serde(skip)]
     pub interrupt: Strategy,
+    /// The most nanoseconds for which a goroutine stands still while time goes on. Only schedule 3 has this.
+    #[serde(skip)]
+    pub late: u64,
 }
 
 /// The steps of a clock on an idle machine.
@@ -42,7 +45,7 @@ const LOOK: u64 = 2 * MICROSECOND;
 
 impl Schedule {
     /// The usual schedule.
-    pub const USUAL: Self = Self { look: LOOK, oversleep: 0, order: Order::Queue, interrupt: Strategy::None };
+    pub const USUAL: Self = Self { look: LOOK, oversleep: 0, order: Order::Queue, interrupt: Strategy::None, late: 0 };
 
     /// Returns the schedule that a seed draws.
     #[must_use]
@@ -59,7 +62,8 @@ impl Schedule {
         let look = one_of(&[LOOK, 20 * MICROSECOND, 20 * MICROSECOND]);
         let oversleep = one_of(&[0, 50 * MICROSECOND, 1_000 * MICROSECOND]);
         let order = if one_of(&[0, 1, 2, 3]) == 0 { Order::Queue } else { Order::Shuffled };
-        Self { look, oversleep, order, interrupt: Strategy::of(seed) }
+        let late = one_of(&[0, 0, 20_000 * MICROSECOND]);
+        Self { look, oversleep, order, interrupt: Strategy::of(seed), late }
     }
 }
 

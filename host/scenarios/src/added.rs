@@ -103,6 +103,11 @@ impl Scenario {
         }
     }
 
+    /// Whether an added key with this name is set. A browser can ask that too.
+    pub(super) fn has_added(&self, key: &str) -> bool {
+        self.node.get(ENTRY).is_some_and(|json| json.to_string().contains(&format!("\"{key}\":")))
+    }
+
     fn stored(&self) -> serde_json::Result<AddedKeys> {
         self.node.get(ENTRY).map_or_else(|| Ok(AddedKeys::default()), |json| serde_json::from_str(&json.to_string()))
     }

@@ -33,6 +33,8 @@ enum Relation {
     Has,
     /// The program has printed a line with this text.
     HasPrinted,
+    /// It has done so in the last turn of the run.
+    Prints,
 }
 
 /// The text of each relation. Those with two characters come first, since their first character alone is a relation
@@ -49,6 +51,7 @@ const RELATIONS: &[(&str, Relation)] = &[
 /// The words of the relations that are no comparisons: between two nodes, and between a program and a text.
 const HAS: &str = " has the log of ";
 const HAS_PRINTED: &str = " has printed ";
+const PRINTS: &str = " prints ";
 
 /// A statement about a run, true or false at a given time.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -121,7 +124,7 @@ impl Fact {
             Relation::Less => is < *other,
             Relation::More => is > *other,
             Relation::Has => self.has_log(facts),
-            Relation::HasPrinted => self.has_printed(facts),
+            Relation::HasPrinted | Relation::Prints => self.has_printed(facts),
         };
         (is, so)
     }
@@ -141,14 +144,18 @@ impl Fact {
     /// The text that a program has to print.
     pub(crate) fn printed(&self) -> Option<&str> {
         match &self.value {
-            Operand::Value(Value::Text(text)) if self.relation == Relation::HasPrinted => Some(text),
+            Operand::Value(Value::Text(text)) if matches!(self.relation, Relation::HasPrinted | Relation::Prints) => {
+                Some(text)
+            }
             _ => None,
         }
     }
 
     fn has_printed(&self, facts: &Facts) -> bool {
         match (self.subject.quantity(facts), self.printed()) {
-            (Quantity::Lines(program), Some(text)) => facts.has_printed(program, text),
+            (Quantity::Lines(program), Some(text)) => {
+                facts.has_printed(program, text, self.relation == Relation::Prints)
+            }
             _ => false,
         }
     }
@@ -157,7 +164,7 @@ impl Fact {
     #[must_use]
     pub fn actual(&self, facts: &Facts) -> String {
         let (is, _) = self.ask(facts);
-        if self.relation == Relation::HasPrinted {
+        if self.printed().is_some() {
             return format!("output without this text (lines: {is})");
         }
         match &self.value {
@@ -199,7 +206,8 @@ impl fmt::Display for Fact {
             return write!(f, "{}{HAS}{}", self.subject.node(), other.node());
         }
         if let Some(text) = self.printed() {
-            return write!(f, "{}{HAS_PRINTED}{text}", self.subject.node());
+            let verb = if self.relation == Relation::Prints { PRINTS } else { HAS_PRINTED };
+            return write!(f, "{}{verb}{text}", self.subject.node());
         }
         let (sign, _) = RELATIONS.iter().find(|(_, known)| *known == self.relation).expect("the table has all");
         write!(f, "{} {sign} {}", self.subject, self.value)
@@ -214,10 +222,11 @@ impl FromStr for Fact {
         if text.trim() == "a leader is known" {
             return Ok(Self::new(Quantity::Elections, Relation::AtLeast, Value::Number(1)));
         }
-        if let Some((program, printed)) = text.split_once(HAS_PRINTED) {
+        let now = text.split_once(PRINTS).filter(|(program, _)| Subject::lines_of(program.trim()).is_ok());
+        if let Some((program, printed)) = now.or_else(|| text.split_once(HAS_PRINTED)) {
             let subject = Subject::lines_of(program.trim()).map_err(wrong)?;
             let value = Operand::Value(Value::Text(printed.trim().into()));
-            return Ok(Self::of(subject, Relation::HasPrinted, value));
+            return Ok(Self::of(subject, if now.is_some() { Relation::Prints } else { Relation::HasPrinted }, value));
         }
         let at = text.find(['=', '!', '<', '>']);
         if let (None, Some((one, other))) = (at, text.split_once(HAS)) {
@@ -276,6 +285,7 @@ mod tests {
             "lines printed by C1 >= 2",
             "S2 has printed term=3, I lead",
             "crashed has printed ready",
+            "S1 prints it has printed it",
         ];
         for text in written {
             assert_eq!(text.parse::<Fact>().unwrap().to_string(), text);

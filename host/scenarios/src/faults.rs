@@ -4,6 +4,9 @@
 //! |---|---|
 //! | `crash` | a node crashes, perhaps within a turn, and restarts, perhaps to crash again soon |
 //! | `kill`, `terminate` | a program gets SIGKILL or SIGTERM, and restarts |
+//! | `blackout` | most or all machines of programs crash at once |
+//! | `leader`, `after` | the leader, or a program that has just printed a line, crashes, pauses or is cut off |
+//! | `bridge` | two groups of programs are connected only through one server |
 //! | `pause` | a node takes no turns for a while |
 //! | `slow` | all messages from and to a node take longer |
 //! | `partition` | nodes are split into groups |
@@ -173,16 +176,54 @@ pub struct AddedFaults {
     /// A program gets SIGTERM, and restarts. If it still runs then, it gets SIGKILL first.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub terminate: Option<Recurring>,
+    /// A majority of the machines, or more, crash at once.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub blackout: Option<Recurring>,
+    /// Two groups are connected only through one server.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub bridge: Option<Recurring>,
+    /// The leader crashes, pauses or is cut off.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub leader: Option<Recurring>,
+    /// A server crashes, pauses or is cut off right after it has printed a line.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub after: Option<AfterLines>,
 }
 
-list_kinds!(AddedFaults: kill terminate);
+/// Faults that wait for a line.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+#[non_exhaustive]
+pub struct AfterLines {
+    /// The mean time between two faults that begin to wait.
+    pub every: Span,
+    /// The duration.
+    pub lasts: Spans,
+    /// The texts of the lines.
+    pub lines: Vec<String>,
+}
+
+impl Kind for AfterLines {
+    fn every(&mut self) -> Option<&mut Span> {
+        Some(&mut self.every)
+    }
+}
+
+list_kinds!(AddedFaults: kill terminate blackout bridge leader after);
 
 impl AddedFaults {
     /// Checks the faults. The error has the wrong key, and the mistake.
     pub(super) fn check(mut self, has_programs: bool) -> Result<(), (String, String)> {
+        let is_wrong = |line: &String| line.trim().is_empty() || line.contains(char::is_control);
+        if self.after.as_ref().is_some_and(|after| after.lines.is_empty() || after.lines.iter().any(is_wrong)) {
+            return Err(("faults.after".into(), "expected parts of lines, such as lines = [\"election won\"]".into()));
+        }
         let every = self.every();
         match every.first().filter(|_| !has_programs) {
-            Some((kind, _)) => Err((format!("faults.{kind}"), "only programs get signals; use crash".into())),
+            Some((kind @ ("kill" | "terminate"), _)) => {
+                Err((format!("faults.{kind}"), "only programs get signals; use crash".into()))
+            }
+            Some((kind, _)) => Err((format!("faults.{kind}"), format!("only programs have the fault {kind}"))),
             None => check_intervals(every),
         }
     }

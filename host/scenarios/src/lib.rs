@@ -42,14 +42,16 @@ pub use declaration::Declaration;
 #[doc(hidden)]
 pub use declaration::OwnFile;
 use faults::DRIFT_MAX;
-pub use faults::{AddedFaults, ClockFaults, Crashes, Faults, Flaps, Partitions, Rare, Recurring, Sites, Slows};
+pub use faults::{
+    AddedFaults, AfterLines, ClockFaults, Crashes, Faults, Flaps, Partitions, Rare, Recurring, Sites, Slows,
+};
 pub use guide::GUIDE;
 #[doc(hidden)]
 pub use library::Library;
 pub use library::{LIBRARY, PROFILES, text_of};
 pub use mistake::Mistake;
 use mistake::{find, in_words, unknown};
-pub use program::{AddedClient, AddedClock, AddedDisk, Program};
+pub use program::{AddedClient, AddedClock, AddedDisk, Admin, Program};
 use raftbox_event::units::Ratio;
 use raftbox_event::units::{Size, Span, Spans};
 use raftbox_event::{Endpoint, Micros, NodeId};

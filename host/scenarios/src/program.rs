@@ -2,18 +2,21 @@
 
 mod added;
 mod check;
+#[cfg(not(target_family = "wasm"))]
+mod pace;
 pub(crate) mod start;
 
-pub use added::{AddedClient, AddedClock, AddedDisk};
+pub use added::{AddedClient, AddedClock, AddedDisk, Admin};
 
 use super::mistake::nearest;
 use super::plan::Plan;
-use super::step::Name;
+use super::step::{Act, Name};
 use super::{Scenario, Setting};
 use raftbox_check::programs::Programs;
 use raftbox_event::sorted::SharedSort as _;
 use raftbox_event::units::{Ratio, Span};
 use raftbox_event::{Endpoint, NodeId};
+use raftbox_observe::logs::progress::{self, Progress};
 use raftbox_observe::logs::{self, Logs};
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
@@ -95,16 +98,16 @@ pub struct Program {
 }
 
 /// The keys of a scenario for programs. The others describe Raft guests, and the clients that raftbox has for them.
-const KEYS: [&str; 17] = [
-    "about", "client", "clock", "disk", "expect", "faults", "for", "name", "network", "node", "nodes", "profile",
-    "program", "seed", "settle", "setup", "step",
+const KEYS: [&str; 18] = [
+    "about", "client", "clock", "disk", "draw", "expect", "faults", "for", "name", "network", "node", "nodes",
+    "profile", "program", "seed", "settle", "setup", "step",
 ];
 
 /// The key in `log` that switches the built-in rules off.
 const BUILT_IN: &str = "built_in";
 
 /// The settings of a schedule, which `[node]` can have.
-const SCHEDULE: [&str; 4] = ["interrupt", "look", "order", "oversleep"];
+const SCHEDULE: [&str; 5] = ["interrupt", "late", "look", "order", "oversleep"];
 
 impl Program {
     /// The sources, each with its key.
@@ -144,7 +147,9 @@ impl Plan {
         let calm = scenario.duration.0..scenario.duration.0 + scenario.settle.0 / 10 * 9;
         // Without a client nothing is healed, and a person can break the cluster again.
         let calm = (scenario.testing_clients() > 0 && interventions.is_empty()).then_some(calm);
-        Programs::new(first, scenario.logs(), calm).with_starts(scenario.start_checks())
+        let patience = calm.as_ref().filter(|_| scenario.shows_all_faults()).map(|calm| calm.end - calm.start);
+        let programs = Programs::new(first, scenario.logs(), calm).with_starts(scenario.start_checks());
+        programs.with_replicas(scenario.progress(), patience)
     }
 }
 
@@ -213,8 +218,58 @@ impl Scenario {
                 logs::KEYS.iter().filter_map(|(key, meaning)| Some((program.log.get(*key)?.clone(), *meaning))),
             );
         }
-        let is_off = |(_, program): (_, &Program)| program.log.get(BUILT_IN).is_some_and(|switch| switch == "off");
-        Logs::new(self.nodes, rules).with_built_in_rules(!self.programs().any(is_off))
+        Logs::new(self.nodes, rules).with_built_in_rules(self.has_built_in_rules())
+    }
+
+    fn has_built_in_rules(&self) -> bool {
+        self.programs().all(|(_, program)| program.log.get(BUILT_IN).is_none_or(|switch| switch != "off"))
+    }
+
+    /// Returns a reader for the progress of the servers, with the rules of this file.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn progress(&self) -> Progress {
+        let own = |program: &Program| progress::KEYS.map(|key| Some((key, program.log.get(key)?.clone())));
+        let rules = self.programs().flat_map(|(_, program)| own(program)).flatten().collect();
+        let asker = self.programs().find(|(_, program)| program.protocol.is_some()).filter(|_| self.has_added("state"));
+        let is_member = |node: &NodeId| match &asker {
+            Some((_, client)) => client.servers.is_empty() || client.servers.contains(&Name(Endpoint::Node(*node))),
+            None => self.run_by(*node).any(|program| program.log.contains_key(progress::APPLIED)),
+        };
+        Progress::new(rules, self.has_built_in_rules(), (1..=self.nodes).filter(is_member).collect())
+    }
+
+    /// Whether the client tries all servers, and events show each fault. No event shows that a message or a sync waits.
+    fn shows_all_faults(&self) -> bool {
+        let is_hidden = |act: &Act| matches!(act, Act::Hold(_) | Act::Delay(..) | Act::Stall(_) | Act::Disk(..));
+        self.programs().any(|(_, program)| program.protocol.is_some() && program.servers.is_empty())
+            && !["jam", "clog", "swizzle", "slow", "stall"].iter().any(|kind| self.faults.has(kind))
+            && !self.step.iter().any(|step| is_hidden(&step.act))
+    }
+
+    /// Whether a program has `{name}` in its arguments, variables or files.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn passes_on(&self, name: &str) -> bool {
+        let texts =
+            self.programs().flat_map(|(_, one)| one.args.iter().chain(one.env.values()).chain(one.files.values()));
+        let placeholder = format!("{{{name}}}");
+        name != "node" && texts.into_iter().any(|text| text.contains(&placeholder))
+    }
+
+    /// Returns each text that a seed can make of one with placeholders for settings.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn fillings(&self, text: &str) -> Vec<String> {
+        let set = self.node_settings().into_iter().map(|(name, value)| (name, vec![value]));
+        set.chain(self.draw.clone()).fold(vec![text.to_owned()], |texts, (name, values)| {
+            let name = format!("{{{name}}}");
+            let fill = |text: &String| match text.contains(&name) {
+                true => values.iter().map(|value| text.replace(&name, &value.to_string())).collect(),
+                false => vec![text.clone()],
+            };
+            texts.iter().flat_map(fill).collect()
+        })
     }
 
     /// Makes the paths of programs relative to the current folder, if the scenario is a file in this one.
@@ -264,9 +319,15 @@ impl Scenario {
         for (key, program) in self.programs() {
             program.check(&key, self).map_err(|(part, what)| (format!("{key}{part}"), what))?;
         }
-        if let Some(key) = self.node_settings().keys().find(|key| !SCHEDULE.contains(&key.as_str())) {
-            let what = format!("programs have no setting `{key}`; they have {}", SCHEDULE.join(", "));
-            return Err((format!("node.{key}"), what));
+        let is_unknown = |key: &&String| !SCHEDULE.contains(&key.as_str()) && !self.passes_on(key);
+        for (table, key) in
+            [("node", self.node_settings().keys().find(is_unknown)), ("draw", self.draw.keys().find(is_unknown))]
+        {
+            if let Some(key) = key {
+                let own = format!("and those that `args`, `env` or `files` name as {{{key}}}");
+                let what = format!("programs have no setting `{key}`; they have {}, {own}", SCHEDULE.join(", "));
+                return Err((format!("{table}.{key}"), what));
+            }
         }
         Ok(())
     }

@@ -121,7 +121,11 @@ impl Header {
         let (first, changes): (Vec<_>, Vec<_>) = scenario.machines().flat_map(all).partition(|(_, boot, _)| *boot == 1);
         let machines: Vec<(u32, usize)> = first.into_iter().map(|(node, _, program)| (node, program)).collect();
         let ids: Vec<u32> = machines.iter().map(|(node, _)| *node).collect();
-        let machine = scenario.machine_settings(seed);
+        // A program gets its own settings as the user wrote them, with their units.
+        let own = scenario.node_settings().into_iter().filter(|(name, _)| scenario.passes_on(name));
+        let (own, machine) =
+            (own.map(|(name, value)| format!("{{{name}}}={value}\n")), scenario.machine_settings(seed));
+        let machine = machine + &own.collect::<String>();
         let settings =
             format!("{settings}{machine}seed={seed}\nfor={}\nsettle={}\n", scenario.duration.0, scenario.settle.0);
         let boots = |(node, program): &(u32, usize)| {

@@ -16,6 +16,7 @@
 //! | [`fault_schedule`] | random faults, as steps |
 //! | [`swarm`] | the mix of faults of a seed |
 //! | [`healed_majority`] | nodes that may be damaged permanently, and nodes that are healed at the end |
+//! | `replicas` | whether programs have caught up, and their files |
 //! | `starts` | the starts and restarts of programs |
 //! | `heal` | the end of the fault window |
 //! | `ending` | the audit, which reads every key, and the end of the run |
@@ -37,6 +38,7 @@ pub mod network;
 mod node_steps;
 mod pauses;
 pub mod queue;
+mod replicas;
 mod results;
 pub mod script;
 mod starts;
@@ -119,6 +121,7 @@ pub struct Scheduler {
     /// In a cluster of programs, the number of clients that still run.
     programs: Option<u32>,
     starts: Starts,
+    replicas: Option<Box<replicas::Replicas>>,
     alarms: Alarms,
     network: Network,
     workload: Workload,
@@ -210,6 +213,9 @@ impl Scheduler {
             servers: scenario.nodes,
             programs: programs.map(|_| scenario.testing_clients()),
             starts,
+            replicas: programs
+                .filter(|_| !cfg!(target_family = "wasm"))
+                .and_then(|_| replicas::Replicas::new(scenario)),
             alarms: Alarms::new(scenario.nodes + programs.unwrap_or(0)),
             network: Network::new(seed, &scenario.network, scenario.nodes, scenario.client_count() + 1),
             workload,

@@ -32,6 +32,7 @@ Examples:
 Formats: EDN (history.edn), JSON, JSON lines, history.txt, and the logs of Jepsen and Maelstrom.
 An entry has a process, a type (invoke, ok, fail or info), an f, a value, and a key if there are several.
 f is read or get, write or put, cas, append, delete, increment or add, or decrement.
+Sets have add and read, lists append and read, queues enqueue, dequeue and drain, and locks acquire and release.
 An operation without a reply, or with info, may take effect at any later time, or never.
 docs/histories.md has the details and the limits.
 
@@ -138,7 +139,7 @@ fn parse(file: &Path, text: &str, is_printed: bool) -> Result<Source, Error> {
         wrong(format!("{place}; see `raftbox check --help` for the formats"))
     })?;
     let history = std::mem::take(&mut recorded.history);
-    let initial = if recorded.is_ours() { Initial::Absent } else { Initial::Unknown };
+    let initial = recorded.initial().clone();
     let warning = recorded.ignored().map(|(count, edn::Mistake { line, what })| match count {
         1 => format!("ignored line {line}, which looks like an operation: {what}"),
         _ => format!("ignored {count} lines that look like operations; the first is line {line}: {what}"),

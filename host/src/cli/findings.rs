@@ -213,6 +213,11 @@ impl Printer<'_> {
         if let Some(coverage) = summary.tally.coverage.summary() {
             writeln!(out, "  {FAINT}{coverage}{FAINT:#}")?;
         }
+        let reached = summary.tally.reached.iter().filter(|(_, count)| **count > 0 && !self.is_hunt());
+        let reached = Vec::from_iter(reached.map(|(name, count)| format!("{name} {}", grouped(*count))));
+        if !reached.is_empty() {
+            writeln!(out, "  {FAINT}{}{FAINT:#}", self.wrapped(&format!("reached: {}", reached.join(", ")), 2))?;
+        }
         account::tell_each(accounts, self.environment, out)?;
         if self.is_hunt() && !self.is_quiet { self.counts(&summary.tally, out) } else { Ok(()) }
     }
@@ -233,13 +238,18 @@ impl Printer<'_> {
     /// Prints what no seed has done.
     fn remarks(&self, Summary { tally, seeds, .. }: &Summary, out: &mut dyn Write) -> io::Result<()> {
         let steps = tally.never_happened().into_iter().map(|remark| format!("{remark} (in every seed)"));
-        let never = |(kind, name)| match self.about.tested {
+        let never = |(kind, name): (&str, &str)| match self.about.tested {
             Tested::Guests => format!("the guest's property {name:?} ({kind}) was never reached"),
-            _ => format!("warning: in no seed {name}"),
+            _ if name.starts_with("`log.") => format!("warning: in no seed {name}"),
+            _ => format!("warning: the assertion \"{name}\" ({kind}) was never true"),
         };
         let lacks_notes = self.about.tested == Tested::Guests && tally.notes == 0 && *seeds > 0;
         let hint = next_note(&NEEDS, None).filter(|_| lacks_notes);
-        let mut all = steps.chain(tally.never().into_iter().map(never)).chain(hint);
+        let none =
+            Vec::from_iter(tally.reached.iter().filter(|(_, count)| **count == 0).map(|(name, _)| name.as_str()));
+        let untested = (self.about.tested == Tested::Programs && !none.is_empty())
+            .then(|| format!("warning: no seed has reached these, so they are untested: {}", none.join(", ")));
+        let mut all = steps.chain(tally.never().into_iter().map(never)).chain(untested).chain(hint);
         all.try_for_each(|text| writeln!(out, "{DOUBT}·{DOUBT:#} {}", self.wrapped(&text, 2)))
     }
 

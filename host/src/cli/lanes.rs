@@ -16,6 +16,9 @@ const STYLE: &str = "text{font:13px monospace;fill:#1c2330}.place{fill:#667085}.
 fn describe(step: &Step) -> String {
     let start = match step.kind {
         StepKind::Runs => "",
+        StepKind::Interrupted if let Some(late) = step.late_us => {
+            &format!("{}.{} ms late for ", late / 1_000, late / 100 % 10)
+        }
         StepKind::Interrupted => "interrupted before ",
         StepKind::Continues => "continues: ",
     };

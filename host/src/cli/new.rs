@@ -62,7 +62,7 @@ impl Servers {
     fn files(self) -> &'static [(&'static str, &'static str)] {
         match self {
             Self::Etcd => cluster!("etcd": "go.mod" "go.sum" "server/main.go"),
-            Self::HashicorpRaft => cluster!("hashicorp-raft": "go.mod" "go.sum" "server/main.go" "client/main.go"),
+            Self::HashicorpRaft => cluster!("hashicorp-raft": "go.mod" "go.sum" "server/main.go" "server/store.go"),
             Self::Nats => cluster!("nats": "go.mod" "go.sum" "server/main.go" "client/main.go"),
             Self::Openraft => {
                 cluster!("openraft": "manifest.toml" "manifest.lock" "src/main.rs" "src/network.rs" "src/store.rs")

@@ -74,6 +74,9 @@ pub(super) struct Options {
     /// Longest time by which a sleep is late, such as 50us [default: from the seed]
     #[arg(long, value_name = "DURATION", value_parser = quantity::<Span>, help_heading = "Schedule")]
     oversleep: Option<Span>,
+    /// Longest time for which a goroutine stands still while time goes on [default: from the seed]
+    #[arg(long, value_name = "DURATION", value_parser = quantity::<Span>, help_heading = "Schedule")]
+    late: Option<Span>,
     /// Order in which ready goroutines run [default: from the seed]
     #[arg(long, value_enum, value_name = "ORDER", help_heading = "Schedule")]
     order: Option<GoroutineOrder>,
@@ -109,7 +112,13 @@ impl Options {
     /// Returns the parts of the schedule that the user has chosen.
     pub(super) fn scheduling(&self) -> Scheduling {
         let order = self.order.map(|order| if order == GoroutineOrder::Queue { Order::Queue } else { Order::Shuffled });
-        Scheduling { look: self.look, oversleep: self.oversleep, order, interrupt: self.interrupt.clone() }
+        Scheduling {
+            look: self.look,
+            oversleep: self.oversleep,
+            late: self.late,
+            order,
+            interrupt: self.interrupt.clone(),
+        }
     }
 }
 

@@ -21,7 +21,12 @@ pub(super) fn find(scenario: &Scenario, sources: impl Iterator<Item = PathBuf>) 
     for (key, program) in scenario.programs() {
         let texts = program.args.iter().chain(program.env.values());
         let words = texts.flat_map(|text| text.split('{').skip(1)).filter_map(|rest| Some(rest.split_once('}')?.0));
-        let mut wrong = words.filter(|word| *word != "node" && PLACEHOLDERS.contains(&&*word.to_ascii_lowercase()));
+        let mut wrong = words.filter(|word| {
+            *word != "node"
+                && !scenario.draw.contains_key(*word)
+                && !scenario.node.contains_key(*word)
+                && PLACEHOLDERS.contains(&&*word.to_ascii_lowercase())
+        });
         warnings.extend(
             wrong
                 .next()

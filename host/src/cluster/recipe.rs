@@ -1,6 +1,7 @@
 //! Reads the scenario of a cluster, and applies the user's changes.
 
 use super::guests::{Guests, declaration};
+use super::pace;
 use super::servers::Servers;
 use super::{Built, Nodes, pitfalls};
 use crate::Error;
@@ -207,6 +208,11 @@ impl Recipe {
     pub(crate) fn build(self, environment: &Environment, warnings: &mut dyn Write) -> Result<Built, Error> {
         let Self { name, changes, scenario, seed, origin } = self;
         let is_packed = matches!(origin, Origin::Pack(_));
+        let file = if let Origin::File(path, text, variant) = &origin {
+            Some((path.clone(), text.clone(), variant.clone()))
+        } else {
+            None
+        };
         let nodes = match origin {
             Origin::Pack(packed) => packed.compile(&scenario, environment)?,
             _ if scenario.has_programs() => Nodes::Programs(Servers::build(&scenario, environment, warnings)?),
@@ -224,10 +230,22 @@ impl Recipe {
                 .try_for_each(|text| writeln!(warnings, "warning: {text}"))?;
         }
         let ignored = ignored(&scenario);
-        if scenario.has_programs() && !ignored.is_empty() {
+        if scenario.has_programs() && !scenario.wants_pace() && !ignored.is_empty() {
             writeln!(warnings, "ignored: {}; only Raft guests have these faults", ignored.join(", "))?;
         }
-        Ok(Built { name, changes, scenario, seed, nodes })
+        let mut built = Built { name, changes, scenario, seed, nodes };
+        if let Some((path, text, variant)) = file.filter(|_| built.scenario.wants_pace())
+            && let Some(pace) = pace::measure(&built, warnings)?
+        {
+            let paced = Scenario::read_paced(&path, &text, variant.as_deref(), pace);
+            let mut scenario = paced.map_err(|mistake| wrong(mistake.to_string()))?;
+            locate_programs(&mut scenario, &path, &text)?;
+            let (name, changes) = (built.name.clone(), built.changes.clone());
+            let mut recipe = Self { name, changes, scenario, seed, origin: Origin::File(path, text, variant) };
+            recipe.change()?;
+            built.scenario = recipe.scenario;
+        }
+        Ok(built)
     }
 }
 
@@ -274,7 +292,8 @@ fn locate_programs(scenario: &mut Scenario, name: &str, text: &str) -> Result<()
         let own =
             machines.iter().filter(|(node, _)| scenario.programs_of(*node).iter().any(|(_, runs)| *runs == place));
         let mut files = own.flat_map(|(_, number)| {
-            program.files.values().map(move |file| file.replace("{node}", &number.to_string()))
+            let files = program.files.values().flat_map(|file| scenario.fillings(file));
+            files.map(move |file| file.replace("{node}", &number.to_string()))
         });
         if let Some(file) = files.find(|file| !Path::new(file).exists()) {
             return Err(mistake(

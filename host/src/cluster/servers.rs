@@ -118,7 +118,7 @@ impl Servers {
         }
         let (mut programs, mut inherited) = (Vec::new(), BTreeSet::new());
         for (_, program) in scenario.programs() {
-            programs.push(source::build((program, &scenario.added().client), &mut inherited, environment, warnings)?);
+            programs.push(source::build((program, scenario), &mut inherited, environment, warnings)?);
         }
         let is_tested = scenario.programs().any(|(_, program)| program.go_test.is_some());
         Ok(Self { inherited, ..Self::new(programs, is_tested, environment)? })

@@ -3,7 +3,8 @@
 use crate::Error;
 use crate::environment::Environment;
 use crate::environment::variables;
-use crate::scenario::{self, AddedClient, Setting};
+use crate::observe::logs::progress::APPLIED;
+use crate::scenario::{self, Scenario, Setting};
 use crate::test::build::{COMMAND, cargo, toolchain};
 use crate::tools::error::wrong;
 use crate::tools::files;
@@ -21,12 +22,12 @@ const PORTABLE: [&str; 2] = ["-trimpath", "-buildvcs=false"];
 
 /// Builds or reads a program, and adds the names of the variables that it gets from the user's shell to `inherited`.
 pub(super) fn build(
-    (source, keys): (&scenario::Program, &AddedClient),
+    (source, scenario): (&scenario::Program, &Scenario),
     inherited: &mut BTreeSet<String>,
     environment: &Environment,
     warnings: &mut dyn Write,
 ) -> Result<(Vec<u8>, Settings), Error> {
-    let Some((kind, path)) = source.sources().next() else { return Ok(client(source, keys)) };
+    let Some((kind, path)) = source.sources().next() else { return Ok(client(source, scenario)) };
     // A test finds its folder and its variables as in `go test`.
     let is_test = kind == "go_test";
     let mut shell = variables();
@@ -63,9 +64,11 @@ pub(super) fn build(
 }
 
 /// Returns the built-in client.
-fn client(source: &scenario::Program, keys: &AddedClient) -> (Vec<u8>, Settings) {
+fn client(source: &scenario::Program, scenario: &Scenario) -> (Vec<u8>, Settings) {
+    let keys = scenario.added().client;
     let or = |text: &Option<String>, default: &str| text.as_deref().unwrap_or(default).to_owned();
-    let scenario::Program { read, write, cas, .. } = source;
+    let scenario::Program { read, write, .. } = source;
+    let cas = &keys.release.clone().or_else(|| source.cas.clone());
     let (protocol, port) = match source.protocol.as_deref() {
         Some("etcd") => (Protocol::Etcd, 2379),
         Some("redis") => (Protocol::Redis(or(read, "GET {key}"), or(write, "SET {key} {value}"), cas.clone()), 6379),
@@ -81,6 +84,10 @@ fn client(source: &scenario::Program, keys: &AddedClient) -> (Vec<u8>, Settings)
     };
     let config = Config {
         padding: keys.padding.map_or_else(|| protocol.padding(), |padding| padding.0),
+        kind: keys.workload.as_deref().and_then(|name| serde_json::from_value(name.into()).ok()).unwrap_or_default(),
+        admin: keys.admin.iter().map(|admin| (admin.request.clone(), admin.every.0.saturating_mul(1_000))).collect(),
+        state: keys.state.clone(),
+        applied: scenario.programs().find_map(|(_, program)| program.log.get(APPLIED).cloned()),
         dialect,
         protocol,
         port: source.port.and_then(|port| port.try_into().ok()).unwrap_or(port),

@@ -1,6 +1,6 @@
 //! Runs a compiled test program under a seed, judges the run, and shrinks its interruptions.
 
-use super::{Binary, Language, go};
+use super::{Binary, Language, assertions, go};
 use crate::check::reasons;
 use crate::environment::{ENDS_SEEDS, Environment, quoted};
 use crate::event::trace::Digest;
@@ -36,6 +36,7 @@ const SHOWN_MAX: usize = 50;
 pub(crate) struct Scheduling {
     pub(crate) look: Option<Span>,
     pub(crate) oversleep: Option<Span>,
+    pub(crate) late: Option<Span>,
     pub(crate) order: Option<Order>,
     pub(crate) interrupt: Option<Choice>,
 }
@@ -43,10 +44,12 @@ pub(crate) struct Scheduling {
 impl Scheduling {
     /// Returns the names and the values of these parts.
     pub(crate) fn chosen(&self) -> Vec<(&'static str, String)> {
-        let [look, oversleep] = [self.look, self.oversleep].map(|span| span.map(|span| span.to_string()));
+        let [look, oversleep, late] =
+            [self.look, self.oversleep, self.late].map(|span| span.map(|span| span.to_string()));
         let order = self.order.map(|order| if order == Order::Queue { "queue".into() } else { "shuffled".into() });
         let interrupt = self.interrupt.as_ref().map(Choice::to_string);
-        let all = [("look", look), ("oversleep", oversleep), ("order", order), ("interrupt", interrupt)];
+        let all =
+            [("look", look), ("oversleep", oversleep), ("late", late), ("order", order), ("interrupt", interrupt)];
         all.into_iter().filter_map(|(name, value)| Some((name, value?))).collect()
     }
 
@@ -61,6 +64,7 @@ impl Scheduling {
         Schedule {
             look: nanoseconds(self.look, drawn.look),
             oversleep: nanoseconds(self.oversleep, drawn.oversleep),
+            late: nanoseconds(self.late, drawn.late),
             order: self.order.unwrap_or(drawn.order),
             ..drawn
         }
@@ -153,13 +157,14 @@ impl Runner {
             settings.listener.iter().for_each(|listener| drop(listener.send(Vec::new())));
             run
         };
-        let (run, failed) = match &self.tests {
+        let (mut run, mut failed) = match &self.tests {
             Tests::Rust(tests) => tests.run(settings, start)?,
             Tests::Go(tests) => tests.run(&self.program, settings, &start)?,
             Tests::Together => start(settings)
                 .map(|run| (self.failed(&run, settings, &start), run))
                 .map(|(failed, run)| (run, failed))?,
         };
+        failed.extend(assertions::judge(&mut run));
         let failures = failed.into_iter().map(|(property, what)| Failure { property, event: Some(run.looks), what });
         let failures = failures.collect();
         Ok((run, failures))
@@ -186,7 +191,7 @@ impl Runner {
         let ran = std::thread::scope(|scope| {
             let running = scope.spawn(move || self.run(seed, &settings));
             for piece in pieces {
-                held.extend(&piece);
+                held.extend(assertions::shown(&piece).as_ref());
                 // The result of a single test may turn out to be its last line.
                 let (shown, is_last) = (if is_split { go::without_result(&held) } else { &held }, piece.is_empty());
                 let end = if is_last || !is_split { shown.len() } else { go::certain(shown) };
@@ -217,6 +222,10 @@ impl Runner {
         outcome.digest = Digest(outcome.digest.0.rotate_left(1) ^ run.digest().0);
         outcome.events += run.looks;
         outcome.broken.extend(failures);
+        for (name, counts) in &run.assertions {
+            let sum = outcome.tally.properties.entry(name.clone()).or_default();
+            *sum = [sum[0] + counts[0], sum[1] + counts[1]];
+        }
         outcome.tally.coverage.merge(&Coverage::of(outcome.seed, run.interruptions.covered.iter().copied()));
     }
 

@@ -45,6 +45,20 @@ func raftboxRead(site uint64, times *[2]int64) uint32
 //go:noescape
 func raftboxSite(site uint64, function *byte, size, line uint32)
 
+// raftboxDelay returns the time for which the goroutine that is being interrupted stands still.
+//
+//go:wasmimport raftbox delay
+func raftboxDelay() int64
+
+// raftboxInterruptNow interrupts a goroutine. The clock of a synctest bubble must not move for that.
+func raftboxInterruptNow(gp *g) {
+	if delay := raftboxDelay(); delay > 0 && gp.bubble == nil {
+		timeSleep(delay)
+	} else {
+		mcall(raftboxHold)
+	}
+}
+
 // raftboxDescribeSite names a call site as in the source, also if the compiler has inlined its function.
 func raftboxDescribeSite(site uintptr) {
 	function, line := "", int32(0)

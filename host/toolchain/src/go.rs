@@ -8,11 +8,13 @@
 //! | `overlay` | writes the changed copies |
 //! | `edits` | the list of the changes |
 //! | `points` | the changes by which the host can interrupt goroutines |
+//! | `assertions` | switches on the SDK of Antithesis |
 //! | `modules` | files that some modules lack for WebAssembly |
 //! | `linux_tests` | tests for Linux, which Go leaves out for WASI |
 //! | [`harness`] | runs each test in an instance of its own |
 //! | [`flags`] | which flags of `go test` are for the build, and which for the test |
 
+mod assertions;
 mod edits;
 pub mod flags;
 pub mod harness;
@@ -233,6 +235,7 @@ impl Toolchain {
         flags: &Flags,
         overlay_file: &Path,
     ) -> Result<Vec<u8>, Failure> {
+        let flags = &self.with_assertions(package, flags);
         let overlay_file = &self.complete(package, flags, overlay_file, verb[0] == "test")?;
         // Go does not link a program again if the file is up to date, so each build has a file of its own.
         let (folder, overlay) = (package.folder.display(), overlay_file.display());
@@ -278,6 +281,9 @@ impl Toolchain {
             // On wasm the addresses of functions look like addresses of the heap, once that has grown.
             ("GODEBUG".into(), debug.unwrap_or_default() + "invalidptr=0"),
         ]);
+        if flags.schedule.is_none_or(|version| version > 2) {
+            surroundings::ask_for_assertions(&mut settings, module);
+        }
         surroundings::pass_on(&mut settings, environment, module);
         settings
     }

@@ -42,6 +42,14 @@ pub fn pass_on(settings: &mut Settings, environment: &[(String, String)], module
     }
 }
 
+/// Lets a program with the SDK of Antithesis print its assertions.
+pub fn ask_for_assertions(settings: &mut Settings, module: &[u8]) {
+    const NAME: &str = "ANTITHESIS_SDK_LOCAL_OUTPUT";
+    if memmem::find(module, NAME.as_bytes()).is_some() {
+        settings.environment.push((NAME.into(), "/dev/stdout".into()));
+    }
+}
+
 /// Returns the names of the variables that the program got from this environment.
 pub fn passed_on<'a>(settings: &'a Settings, environment: &'a [(String, String)]) -> impl Iterator<Item = &'a str> {
     // raftbox adds a setting of its own to the user's `GODEBUG`.

@@ -133,7 +133,7 @@ pub fn judge_and_observe<E: Engine<Turn>>(
 fn finished<E: Engine<Turn>>(simulation: &Simulation<E>, header: &Header, mut tally: Tally) -> Outcome {
     tally.finish(simulation.remarks());
     let (record, expectations) = (simulation.record(), simulation.expectations());
-    tally.count_log_rules(&header.plan.scenario, record.checkers.programs());
+    tally.count_programs(&header.plan.scenario, record.checkers.programs());
     Outcome { tally, ..Outcome::of(header, record, Some(&expectations)) }
 }
 

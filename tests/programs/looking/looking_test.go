@@ -118,6 +118,16 @@ func TestNetwork(t *testing.T) {
 	})
 }
 
+// TestLate fails only if a goroutine stands still while a timer runs out.
+func TestLate(t *testing.T) {
+	order := make(chan string, 2)
+	go func() { order <- "at once" }()
+	time.AfterFunc(2*time.Millisecond, func() { order <- "later" })
+	if first := <-order; first != "at once" {
+		t.Error("the timer has overtaken the goroutine")
+	}
+}
+
 var isPrepared bool
 
 func TestOrderFirst(*testing.T) { isPrepared = true }

@@ -4,9 +4,6 @@ use crate::tools::{needs_go, output, raftbox};
 use raftbox_test_support::in_checkout;
 use std::fs;
 
-/// These need checks that raftbox does not have: of sets, of lists, and of Antithesis' assertions.
-const UNSUPPORTED: [&str; 3] = ["-set.edn", "-list.edn", "antithesis"];
-
 fn run(args: &[&str]) -> (String, i32) {
     needs_go();
     let folder = in_checkout("../shared/reports");
@@ -19,7 +16,7 @@ fn run(args: &[&str]) -> (String, i32) {
 fn each_listed_input_has_its_exit_code() {
     let list = fs::read_to_string(in_checkout("../shared/reports/verdicts.txt")).unwrap();
     let mut count = 0;
-    for line in list.lines().filter(|line| !UNSUPPORTED.iter().any(|part| line.contains(part))) {
+    for line in list.lines() {
         let words: Vec<&str> = line.split(' ').collect();
         let (expected, words) = words.split_last().unwrap();
         let tool: &[&str] = match line.split_once('/').unwrap().0 {
@@ -32,7 +29,7 @@ fn each_listed_input_has_its_exit_code() {
         assert_eq!(code.to_string(), *expected, "{line}: {said}");
         count += 1;
     }
-    assert!(count >= 14, "only {count} inputs");
+    assert!(count >= 17, "only {count} inputs");
 }
 
 #[test]

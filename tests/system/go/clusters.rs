@@ -16,7 +16,7 @@ fn the_manual_shows_the_account_of_the_register() {
     let version = output(std::process::Command::new("go").args(["env", "GOVERSION"])).0;
     match manual.contains(&format!("With Go {}:", version.trim().trim_start_matches("go"))) {
         true => assert!(code == 1 && said.contains(account.split_once("```").unwrap().0), "{said}"),
-        false => assert_eq!(code, i32::from(said.contains("Account of seed 1")), "{said}"),
+        false => assert_eq!(code, i32::from(said.contains("Account of seed 6")), "{said}"),
     }
 }
 

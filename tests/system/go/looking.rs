@@ -51,6 +51,15 @@ fn a_failure_stays_with_more_output_and_in_a_test_alone() {
 }
 
 #[test]
+fn a_timer_overtakes_a_late_goroutine() {
+    let (said, code) = test(&["-run=TestLate", "--seeds=0..600", "--shrink"]);
+    assert!(code == 1 && said.contains(" ms late for send"), "{said}");
+    let command = said.lines().rfind(|line| line.contains("--interrupt")).unwrap();
+    assert_eq!(test(&Vec::from_iter(command.split_whitespace().skip(3))).1, 1, "{command}");
+    assert_eq!(test(&["-run=TestLate", "--seeds=0..600", "--late=0s"]).1, 0);
+}
+
+#[test]
 fn a_test_that_needs_an_earlier_one_passes_as_in_go_test() {
     let (said, code) = test(&["-run=TestOrder", "--seeds=0..3"]);
     assert_eq!(code, 0, "{said}");

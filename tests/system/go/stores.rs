@@ -19,7 +19,7 @@ fn run(changes: &[(&str, &str)], flags: &[&str]) -> (String, i32) {
 const FACTS: [(&str, &str); 7] = [
     ("no-sync", "and begun no sync of that"),
     ("answers-before-sync", "no sync of that had succeeded yet"),
-    ("no-sync-of-the-folder", "/tmp/journal is gone"),
+    ("no-sync-of-the-folder", "restarts; /tmp/journal is "),
     ("repeats-a-failed-sync", "its sync failed"),
     ("retries-writes", "for the 2nd time"),
     ("reads-from-a-cache", "\"server\":\"S1\""),

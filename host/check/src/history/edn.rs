@@ -9,7 +9,8 @@
 //!
 //! `docs/histories.md` lists the formats, and the meaning of each entry.
 
-use super::{Answer, Call, History, Operation, entry, form, pairing, times};
+use super::linearizability::Initial;
+use super::{Answer, Call, History, Operation, collections, entry, form, pairing, times};
 use std::collections::BTreeSet;
 use std::fmt::Write as _;
 
@@ -25,6 +26,7 @@ pub struct Recorded {
     /// The line of each entry, from 1; places of the history count entries, from 1.
     lines: Vec<u64>,
     is_ours: bool,
+    initial: Initial,
     order: Order,
     ignored: Option<(u64, Mistake)>,
 }
@@ -55,6 +57,12 @@ impl Recorded {
     #[must_use]
     pub fn is_ours(&self) -> bool {
         self.is_ours
+    }
+
+    /// The value of each key before the first operation, as far as the history shows it. Collections are empty at first.
+    #[must_use]
+    pub fn initial(&self) -> &Initial {
+        &self.initial
     }
 
     /// The order in which the entries were read.
@@ -137,13 +145,15 @@ fn read(text: &str, may_sort: bool) -> Result<Recorded, Mistake> {
     if !lines.is_sorted_by(|one, next| one < next) && !has_own_lines() {
         lines.clear();
     }
+    let initial =
+        collections::rewrite(&mut entries)?.unwrap_or(if is_ours { Initial::Absent } else { Initial::Unknown });
     let (history, failed) = pairing::history(entries, is_ours).map_err(|mut mistake| {
         if let Some((_, first)) = ignored.as_ref().filter(|(_, first)| first.line < mistake.line) {
             mistake.what = format!("{}; line {} was ignored: {}", mistake.what, first.line, first.what);
         }
         mistake
     })?;
-    Ok(Recorded { history, failed, lines, is_ours, order, ignored })
+    Ok(Recorded { history, failed, lines, is_ours, initial, order, ignored })
 }
 
 /// A value as text, or nothing.

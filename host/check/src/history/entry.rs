@@ -133,7 +133,7 @@ fn values(text: &str, syntax: Syntax) -> Result<Entries<'_>, Mistake> {
             }
             reader.take(next);
         } else if let Some(form) = reader.read()? {
-            if field(&form, "Input").is_some() && field(&form, "Call").is_some() {
+            if form.field("Input").is_some() && form.field("Call").is_some() {
                 found.are_pairs = true;
                 found.entries.extend(operation(&form, line).map_err(here)?);
             } else {
@@ -202,15 +202,9 @@ fn entry(form: Form<'_>, line: u64) -> Result<Option<Entry<'_>>, String> {
     Ok(Some(Entry { line, process, kind, f, key, value: value.unwrap_or(Form::Nil), unequal: false, time, index }))
 }
 
-/// Returns a field of a map, in whatever case its name is.
-fn field<'a, 'b>(form: &'b Form<'a>, name: &str) -> Option<&'b Form<'a>> {
-    let Form::Map(pairs) = form else { return None };
-    pairs.iter().find(|(key, _)| key.name().is_some_and(|key| key.eq_ignore_ascii_case(name))).map(|(_, value)| value)
-}
-
 /// Reads an operation of Porcupine as its request and its answer.
 fn operation<'a>(form: &Form<'a>, line: u64) -> Result<[Entry<'a>; 2], String> {
-    let inner = |outer: &str, name: &str| field(field(form, outer)?, name).cloned();
+    let inner = |outer: &str, name: &str| form.field(outer)?.field(name).cloned();
     let f = match inner("Input", "Op") {
         // The numbers of Porcupine's own model of a store.
         Some(Form::Number(number)) => {
@@ -219,13 +213,13 @@ fn operation<'a>(form: &Form<'a>, line: u64) -> Result<[Entry<'a>; 2], String> {
         op => word(op),
     };
     let f = f.ok_or("expected an Input with an Op such as \"get\", or with 0, 1 or 2 for get, put and append")?;
-    let process = named(field(form, "ClientId").map_or_else(|| "0".into(), ToString::to_string).into());
-    let [call, ret] = ["Call", "Return"].map(|name| Time::of(field(form, name)?));
+    let process = named(form.field("ClientId").map_or_else(|| "0".into(), ToString::to_string).into());
+    let [call, ret] = ["Call", "Return"].map(|name| Time::of(form.field(name)?));
     if call.is_none() || ret < call {
         return Err("expected the numbers Call and Return, and Return is not less than Call".into());
     }
     let read =
-        inner("Output", "Value").or_else(|| field(form, "Output").filter(|all| !matches!(all, Form::Map(_))).cloned());
+        inner("Output", "Value").or_else(|| form.field("Output").filter(|all| !matches!(all, Form::Map(_))).cloned());
     let entry = |kind, value: Option<Form<'a>>, time| {
         let (process, f, key, value) = (process.clone(), f.clone(), inner("Input", "Key"), value.unwrap_or(Form::Nil));
         Entry { line, process, kind, f, key, value, unequal: false, time, index: None }

@@ -13,7 +13,7 @@ pub(super) const DEPTH_MAX: u32 = 100;
 
 /// One value, without its tags: `#inst "2026-01-01"` becomes the text, and a record becomes its map.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub(super) enum Form<'a> {
+pub(crate) enum Form<'a> {
     Nil,
     /// A keyword, without its colon.
     Keyword(&'a str),
@@ -29,13 +29,13 @@ pub(super) enum Form<'a> {
 
 /// The syntax of values.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum Syntax {
+pub(crate) enum Syntax {
     Edn,
     Json,
 }
 
 /// Reads values one by one.
-pub(super) struct Reader<'a> {
+pub(crate) struct Reader<'a> {
     text: &'a str,
     syntax: Syntax,
     at: usize,
@@ -88,7 +88,7 @@ fn line_ends(text: &str, from: usize, to: usize) -> u64 {
 }
 
 impl<'a> Reader<'a> {
-    pub(super) fn new(text: &'a str, syntax: Syntax) -> Self {
+    pub(crate) fn new(text: &'a str, syntax: Syntax) -> Self {
         Self { text, syntax, at: 0, line: 1, counted: 0 }
     }
 
@@ -135,7 +135,7 @@ impl<'a> Reader<'a> {
     }
 
     /// The next value; `None` before a closing bracket and at the end.
-    pub(super) fn read(&mut self) -> Result<Option<Form<'a>>, Mistake> {
+    pub(crate) fn read(&mut self) -> Result<Option<Form<'a>>, Mistake> {
         self.form(0)
     }
 
@@ -384,12 +384,21 @@ const SHOWN: usize = 60;
 
 impl Form<'_> {
     /// The name in a keyword or a text.
-    pub(super) fn name(&self) -> Option<&str> {
+    pub(crate) fn name(&self) -> Option<&str> {
         match self {
             Self::Keyword(name) => Some(name),
             Self::Text(name) => Some(name),
             _ => None,
         }
+    }
+
+    /// Returns a field of a map, in whatever case its name is.
+    pub(crate) fn field(&self, name: &str) -> Option<&Self> {
+        let Self::Map(pairs) = self else { return None };
+        pairs
+            .iter()
+            .find(|(key, _)| key.name().is_some_and(|key| key.eq_ignore_ascii_case(name)))
+            .map(|(_, value)| value)
     }
 
     /// The beginning of the value, for a message.

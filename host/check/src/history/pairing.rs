@@ -6,7 +6,7 @@ use super::form::Form;
 use super::{Answer, Call, History, Operation, REGISTER};
 use std::collections::{BTreeMap, BTreeSet};
 
-const KNOWN: &str = "read, get, write, put, cas, append, delete, increment, add, decrement";
+const KNOWN: &str = "read, get, write, put, cas, append, delete, increment, add, decrement, enqueue, dequeue, drain, acquire, release, txn";
 
 /// Joins entries. The numbers of the entries, from 1, are the places of the history. Also returns the operations that
 /// did not happen.
@@ -35,7 +35,7 @@ pub(super) fn history(entries: Vec<Entry<'_>>, answers_sums: bool) -> Result<(Hi
 }
 
 /// Whether the value of an entry is a pair of a key and a value, as those of Jepsen's independent keys are.
-fn is_pair(entry: &Entry<'_>) -> bool {
+pub(super) fn is_pair(entry: &Entry<'_>) -> bool {
     let of_two = |form: &Form<'_>| matches!(form, Form::List(forms) if forms.len() == 2);
     let value = match (&*entry.f, &entry.value) {
         ("cas", Form::List(forms)) => forms.get(1).unwrap_or(&Form::Nil),
@@ -145,7 +145,7 @@ impl Pairing {
 
 /// The bytes that a store has for a value: numbers and texts that look alike are equal. `None` for no value, and for
 /// collections.
-fn bytes(form: &Form<'_>) -> Option<Vec<u8>> {
+pub(super) fn bytes(form: &Form<'_>) -> Option<Vec<u8>> {
     match form {
         Form::Text(text) => Some(text.as_bytes().to_vec()),
         Form::Number(_) | Form::Keyword(_) | Form::Word(_) => Some(form.to_string().into_bytes()),

@@ -81,7 +81,8 @@ impl Evidence {
     /// Returns the write whose value a read has found.
     pub(crate) fn source(&self, read: &Asked) -> Option<&Asked> {
         let value = read.finds().filter(|_| read.writes().is_none())?;
-        self.operations.iter().find(|one| one.operation.key == read.operation.key && one.writes() == Some(value))
+        let mut earlier = self.operations.iter().rev().filter(|one| one.began < read.last());
+        earlier.find(|one| one.operation.key == read.operation.key && one.writes() == Some(value))
     }
 
     /// Returns the name of an operation, such as `P2's put "7" of "k1"`.

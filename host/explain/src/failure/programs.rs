@@ -1,14 +1,17 @@
-//! The lines for a server that ends, and for a cluster of programs that stops working.
+//! The lines for a server that ends or reports a wrong state, and for a cluster of programs that stops working.
 
 use super::Line;
 use super::chain::{Chain, Rank};
-use crate::evidence::Kind;
+use crate::evidence::{Kind, Output};
+use raftbox_check::assertions;
 use raftbox_check::reasons::begins_crash;
 use raftbox_event::{Endpoint, Micros, NodeId, SERVERS_MAX};
 use std::collections::BTreeMap;
 
 /// The number of a program's lines before its end.
 const LAST_LINES: usize = 3;
+/// The time before a wrong report whose faults its account has.
+const RECENT: Micros = 1_000_000;
 /// A message that has no answer for this time is worth a line.
 const SILENCE: Micros = 2_000_000;
 
@@ -27,6 +30,25 @@ pub(super) fn add_end(chain: &mut Chain<'_>, node: NodeId) {
     if let Some((message, arrived)) = input.and_then(|message| Some((message, message.arrived?))) {
         let text = format!("S{node} gets a message from {}: {}", Endpoint::of_node(message.from), message.words);
         chain.add(Rank::Essential, Line::new(arrived, '●', &text));
+    }
+}
+
+/// Adds the lines for a violation in the output of these machines: their lines about its index, and their recent life.
+pub(super) fn add_report(chain: &mut Chain<'_>, what: &str, named: &[NodeId]) {
+    let (end, index) = (chain.end, what.split_once("index ").and_then(|(_, rest)| rest.split([' ', ',']).next()));
+    let names_index =
+        |line: &&Output| line.text.split(|letter: char| !letter.is_alphanumeric()).any(|word| Some(word) == index);
+    let all = 0..end.event + 1;
+    let lines = Vec::from_iter(named.iter().filter_map(|node| chain.output(*node, &all).rfind(names_index)));
+    let first = lines.iter().map(|line| line.moment.at).fold(end.at, Micros::min).saturating_sub(RECENT);
+    let from = chain.story(0).iter().find(|told| told.entry.at >= first).map_or(end.event, |told| told.entry.event);
+    lines.into_iter().for_each(|line| chain.quote(Rank::Essential, line));
+    chain.faults(from, named);
+    for node in named {
+        chain.earlier_damage(from, *node);
+        chain.problems(Rank::High, *node, &(from..end.event), 2);
+        let last = chain.output(*node, &all).rev().filter(|line| assertions::start(&line.text).is_none());
+        last.take(2).for_each(|line| chain.quote(Rank::Middle, line));
     }
 }
 

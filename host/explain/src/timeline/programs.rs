@@ -3,9 +3,11 @@
 use super::Story;
 use crate::signs::Tone;
 use raftbox_abi::note::Role;
+use raftbox_check::assertions::{self, Assertion};
 use raftbox_check::programs::is_entry;
 use raftbox_event::sorted::{Map, Set};
 use raftbox_event::{Cause, Connection, Effect, Endpoint, Event, Micros, NodeId, printable};
+use raftbox_observe::logs::progress::{Progress, Report};
 use raftbox_observe::logs::{Logs, Meaning, Reported, Server};
 use raftbox_scenario::Scenario;
 
@@ -22,11 +24,17 @@ pub(super) struct Programs {
     /// The last sentence about each change, and the number of changes since then.
     told: Map<Change, (Micros, u32)>,
     logs: Logs,
+    progress: Progress,
 }
 
 impl Programs {
     pub(super) fn new(scenario: &Scenario) -> Self {
-        Self { is_active: scenario.has_programs(), logs: scenario.logs(), ..Self::default() }
+        Self {
+            is_active: scenario.has_programs(),
+            logs: scenario.logs(),
+            progress: scenario.progress(),
+            ..Self::default()
+        }
     }
 
     pub(super) fn observe(&mut self, event: &Event<'_>, story: &mut Story) {
@@ -42,7 +50,9 @@ impl Programs {
             }
             Event::Effect(Effect::Printed { line, .. }) => {
                 let line = String::from_utf8_lossy(line);
-                if !is_entry(&line) {
+                if let Some(what) = Assertion::of(&line).and_then(|assertion| assertion.violation()) {
+                    story.tell('✗', Tone::Bad, format!("{name} {what}"));
+                } else if !is_entry(&line) && assertions::start(&line) != Some(0) && !self.is_progress(event) {
                     story.tell('·', Tone::Plain, format!("{name}: {}", printable(&line)));
                 }
             }
@@ -55,6 +65,11 @@ impl Programs {
             }
             _ => {}
         }
+    }
+
+    /// Whether a line reports an applied entry or a term. These are too frequent for the story.
+    fn is_progress(&mut self, event: &Event<'_>) -> bool {
+        self.progress.observe(event).is_some_and(|(_, report)| report != Report::Snapshot)
     }
 
     fn connection(&mut self, key: Change, change: Connection, story: &mut Story) {

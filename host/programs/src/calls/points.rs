@@ -30,8 +30,9 @@ pub(super) fn define(linker: &mut Linker<Process>) -> wasmtime::Result<()> {
             let (action, others_are_ready) = (memory.read(at, len).unwrap_or_default(), ready != 0);
             let is_due = timer != 0 && process.may_be_due(timer);
             let is_contended = others_are_ready || is_due;
+            let now = process.clock.has_reads.then_some(process.clock.now);
             let decision =
-                process.interrupter.reach(Point { task, site, object, action, others_are_ready, is_contended });
+                process.interrupter.reach(Point { task, site, object, action, others_are_ready, is_contended, now });
             // The scheduler looks at the clock at each switch. Many interruptions must not make the machine slow.
             process.is_switching = decision == Decision::Interrupt && !is_due;
             decision as u32
@@ -49,12 +50,13 @@ pub(super) fn define(linker: &mut Linker<Process>) -> wasmtime::Result<()> {
     )?;
     linker
         .func_wrap(RAFTBOX, "resumed", |mut caller: Call<'_>, task: u64| caller.data_mut().interrupter.resumed(task))?;
+    linker.func_wrap(RAFTBOX, "delay", |caller: Call<'_>| caller.data().interrupter.delay)?;
     linker.func_wrap(RAFTBOX, "task_point", |mut caller: Call<'_>, task: u64, at: u32, len: u32, can_yield: u32| {
         let place = if caller.data().interrupter.tells() { function(&caller) } else { String::new() };
         let (memory, process) = parts(&mut caller);
         // Tokio knows neither the line nor the object, so the action stands for the call site.
         let (action, site, is_contended) = (memory.read(at, len).unwrap_or_default(), at.into(), can_yield != 0);
-        let point = Point { task, site, object: 0, action, others_are_ready: is_contended, is_contended };
+        let point = Point { task, site, object: 0, action, others_are_ready: is_contended, is_contended, now: None };
         process.interrupter.decide(point, place) as u32
     })?;
     Ok(())

@@ -48,6 +48,19 @@ pub(super) fn response(mut bytes: &[u8], is_closed: bool) -> Result<Option<(u16,
     }
 }
 
+/// Removes the complete chunks at the start of a body that does not end, and returns their bytes. Returns `None` after its last one.
+pub(super) fn take_chunks(bytes: &mut Vec<u8>) -> Option<Vec<u8>> {
+    let mut body = Vec::new();
+    while let Status::Complete((start, size)) = httparse::parse_chunk_size(bytes).ok()? {
+        let end = usize::try_from(size).ok().filter(|size| *size > 0).and_then(|size| size.checked_add(start));
+        let Some(end) = end else { return Some(body).filter(|body| !body.is_empty()) };
+        let Some([chunk @ .., _, _]) = bytes.get(start..end.saturating_add(2)) else { break };
+        body.extend(chunk);
+        bytes.drain(..end + 2);
+    }
+    Some(body)
+}
+
 /// Joins the chunks of a body, if all are there.
 fn chunks(mut bytes: &[u8]) -> Result<Option<Vec<u8>>, Invalid> {
     let mut body = Vec::new();

@@ -51,7 +51,7 @@ impl Dialect {
         match action {
             _ if has(&self.unknown) => Some(Reply::Unknown),
             _ if has(&self.rejected) => Some(Reply::Rejected),
-            Action::Cas(..) if has(&self.mismatch) => Some(Reply::Mismatch),
+            _ if action.is_conditional() && has(&self.mismatch) => Some(Reply::Mismatch),
             _ => None,
         }
     }
@@ -77,6 +77,15 @@ pub(super) enum Action {
     Write(u64),
     /// Replaces the first value by the second one.
     Cas(u64, u64),
+    /// Takes a lock for this owner. A compare-and-set releases it.
+    Acquire(u64),
+}
+
+impl Action {
+    /// Whether a server can answer it with no.
+    fn is_conditional(self) -> bool {
+        matches!(self, Self::Cas(..) | Self::Acquire(_))
+    }
 }
 
 #[derive(Clone, Copy, Debug)]
@@ -94,7 +103,7 @@ impl Operation {
     pub(super) fn name(self) -> &'static str {
         match self.action {
             Action::Read => "read",
-            Action::Write(_) => "write",
+            Action::Write(_) | Action::Acquire(_) => "write",
             Action::Cas(..) => "cas",
         }
     }
@@ -103,7 +112,7 @@ impl Operation {
     pub(super) fn value(self) -> Value {
         match self.action {
             Action::Read => Value::Null,
-            Action::Write(new) => json!(new),
+            Action::Write(new) | Action::Acquire(new) => json!(new),
             Action::Cas(old, new) => json!([old, new]),
         }
     }
@@ -160,18 +169,35 @@ impl Protocol {
         };
         let (request, old, new) = match operation.action {
             Action::Read => (read.as_str(), 0, 0),
-            Action::Write(new) => (write.as_str(), 0, new),
+            Action::Write(new) | Action::Acquire(new) => (write.as_str(), 0, new),
             Action::Cas(old, new) => (cas.as_deref().unwrap_or_default(), old, new),
         };
         let request =
             request.replace("{key}", &operation.key()).replace("{old}", &text(old)).replace("{value}", &text(new));
+        self.encode(&request, host, dialect)
+    }
+
+    /// Returns a request as the cluster file has it, without placeholders.
+    pub(super) fn encode(&self, request: &str, host: &str, dialect: &Dialect) -> Vec<u8> {
         if let Self::Redis(..) = self {
-            let words: Vec<String> = words(&request).map(|word| format!("${}\r\n{word}\r\n", word.len())).collect();
+            let words: Vec<String> = words(request).map(|word| format!("${}\r\n{word}\r\n", word.len())).collect();
             return format!("*{}\r\n{}", words.len(), words.concat()).into_bytes();
         }
-        let (method, rest) = first_word(&request);
+        let (method, rest) = first_word(request);
         let (path, body) = first_word(rest);
         http::request(method, path, body, host, &dialect.headers)
+    }
+
+    /// Returns whether the reply to such a request reports success, and its whole text. Returns `None` if it is incomplete.
+    pub(super) fn decode(&self, bytes: &[u8], is_closed: bool) -> Option<(bool, String)> {
+        if let Self::Redis(..) = self {
+            return redis_reply(Action::Read, bytes).map(|(reply, text)| (matches!(reply, Reply::Value(_)), text));
+        }
+        Some(match http::response(bytes, is_closed).transpose()? {
+            Ok((200..300, body)) => (true, body),
+            Ok((status, body)) => (false, format!("status {status} {body}")),
+            Err(_) => (false, "this is no HTTP".into()),
+        })
     }
 
     /// Returns the reply in the bytes so far with its text for people, or `None` if it is incomplete.
@@ -199,9 +225,9 @@ impl Protocol {
             (_, 202 | 408 | 499, _) => Reply::Unknown,
             (_, 200..300, Action::Read) => Reply::Value(dialect.value(&operation.key(), &body)),
             (_, 404, Action::Read) => Reply::Value(None),
-            (_, 200..300, Action::Cas(..)) if body.trim() == "false" => Reply::Mismatch,
+            (_, 200..300, _) if action.is_conditional() && body.trim() == "false" => Reply::Mismatch,
             (_, 200..300, _) => Reply::Done,
-            (_, 409 | 412, Action::Cas(..)) => Reply::Mismatch,
+            (_, 409 | 412, _) if action.is_conditional() => Reply::Mismatch,
             (_, 307 | 308 | 400..500, _) => Reply::Rejected,
             _ => Reply::Unknown,
         };
@@ -238,7 +264,7 @@ fn etcd_request(operation: Operation, text: &dyn Fn(u64) -> String) -> (&'static
     let put = |new| json!({ "key": key, "value": encoded(new) });
     match operation.action {
         Action::Read => ("/v3/kv/range", json!({ "key": key })),
-        Action::Write(new) => ("/v3/kv/put", put(new)),
+        Action::Write(new) | Action::Acquire(new) => ("/v3/kv/put", put(new)),
         Action::Cas(old, new) => {
             let compare = json!({ "key": key, "target": "VALUE", "value": encoded(old) });
             ("/v3/kv/txn", json!({ "compare": [compare], "success": [{ "request_put": put(new) }] }))
@@ -258,27 +284,48 @@ fn etcd_reply(action: Action, body: &str) -> Option<Reply> {
     })
 }
 
-fn redis_reply(action: Action, bytes: &[u8]) -> Option<(Reply, String)> {
+/// Reads a value of Redis, and leaves the bytes after it. The elements of an array get spaces between them. An error is its line.
+fn redis_value(bytes: &mut &[u8], is_inner: bool) -> Option<Result<Option<String>, String>> {
     let end = memchr::memmem::find(bytes, b"\r\n")?;
-    let (line, rest) = (String::from_utf8_lossy(&bytes[..end]), &bytes[end + 2..]);
-    let unknown = || Some((Reply::Unknown, line.to_string()));
-    let value = match line.split_at_checked(1).unwrap_or_default() {
-        ("-", error) if REJECTIONS.iter().any(|known| error.starts_with(known)) => {
-            return Some((Reply::Rejected, error.into()));
-        }
+    let line = String::from_utf8_lossy(&bytes[..end]).into_owned();
+    *bytes = &bytes[end + 2..];
+    Some(Ok(match line.split_at_checked(1).unwrap_or_default() {
         ("$" | "*", "-1") | ("_", "") => None,
         ("+" | ":", text) => Some(text.to_owned()),
-        ("$", length) => {
-            let Ok(length) = length.parse() else { return unknown() };
-            let (text, _) = rest.split_at_checked(length).filter(|(_, end)| end.len() >= 2)?;
+        ("$", length) if let Ok(length) = length.parse() => {
+            let (text, rest) = bytes.split_at_checked(length)?;
+            *bytes = rest.get(2..)?;
             Some(String::from_utf8_lossy(text).into_owned())
         }
-        _ => return unknown(),
+        ("*" | "~", count) if let (Ok(count), false) = (count.parse::<u32>(), is_inner) => {
+            let mut all = Vec::new();
+            for _ in 0..count {
+                match redis_value(bytes, true)? {
+                    Ok(element) => all.extend(element),
+                    error => return Some(error),
+                }
+            }
+            Some(all.join(" "))
+        }
+        _ => return Some(Err(line)),
+    }))
+}
+
+fn redis_reply(action: Action, mut bytes: &[u8]) -> Option<(Reply, String)> {
+    let value = match redis_value(&mut bytes, false)? {
+        Ok(value) => value,
+        Err(line) => {
+            let rejection =
+                line.strip_prefix('-').filter(|error| REJECTIONS.iter().any(|known| error.starts_with(known)));
+            return Some(
+                rejection.map_or_else(|| (Reply::Unknown, line.clone()), |error| (Reply::Rejected, error.into())),
+            );
+        }
     };
     let text = value.clone().unwrap_or_else(|| "nil".into());
     let reply = match (action, value.as_deref()) {
         (Action::Read, _) => Reply::Value(value),
-        (Action::Cas(..), None | Some("0")) => Reply::Mismatch,
+        (_, None | Some("0")) if action.is_conditional() => Reply::Mismatch,
         _ => Reply::Done,
     };
     Some((reply, text))
@@ -371,6 +418,8 @@ mod tests {
         for (action, text, reply) in [
             (Action::Read, "$2\r\n17\r\n", Reply::Value(Some("17".into()))),
             (Action::Read, "$-1\r\n", Reply::Value(None)),
+            (Action::Read, "*2\r\n$1\r\n7\r\n:8\r\n", Reply::Value(Some("7 8".into()))),
+            (Action::Acquire(1), "$-1\r\n", Reply::Mismatch),
             (CAS, "+OK\r\n", Reply::Done),
             (CAS, ":0\r\n", Reply::Mismatch),
             (CAS, "-MOVED 1 s2\r\n", Reply::Rejected),

@@ -35,6 +35,9 @@ pub struct Step {
     pub object: Option<u64>,
     /// The file and the line, or the function.
     pub place: String,
+    /// The time for which it stands still, if time passes during its interruption.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub late_us: Option<u64>,
 }
 
 #[derive(Debug, Default)]
@@ -50,7 +53,10 @@ pub(super) struct Story {
 }
 
 impl Story {
-    pub(super) fn add(&mut self, point: &Point<'_>, place: String, interrupts: bool) {
+    /// Adds a step. If it is interrupted, it has a `delay` in nanoseconds, which can be 0.
+    pub(super) fn add(&mut self, point: &Point<'_>, place: String, delay: Option<u64>) {
+        let (interrupts, late_us) =
+            (delay.is_some(), delay.filter(|delay| *delay > 0).map(|delay| delay.div_ceil(1_000)));
         // A task of tokio reaches its point again after an interruption.
         let kind = match (self.pending.remove(&point.task), interrupts) {
             (_, true) => StepKind::Interrupted,
@@ -58,7 +64,7 @@ impl Story {
             (None, false) => StepKind::Runs,
         };
         let (action, object) = (String::from_utf8_lossy(point.action).into(), Some(point.object).filter(|at| *at != 0));
-        let step = Step { skipped: 0, task: point.task, kind, action, object, place };
+        let step = Step { skipped: 0, task: point.task, kind, action, object, place, late_us };
         // One await of tokio can pass several points.
         let is_same = |last: &Step| (last.task, &last.action, &last.place) == (step.task, &step.action, &step.place);
         if kind == StepKind::Runs && object.is_none() && self.recent.back().or(self.kept.last()).is_some_and(is_same) {
@@ -70,7 +76,7 @@ impl Story {
 
     pub(super) fn resume(&mut self, task: u64) {
         if let Some(step) = self.pending.remove(&task) {
-            self.push(Step { kind: StepKind::Continues, ..step });
+            self.push(Step { kind: StepKind::Continues, late_us: None, ..step });
         }
     }
 

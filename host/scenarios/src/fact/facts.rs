@@ -56,8 +56,8 @@ pub struct Facts {
     decided: [NodeId; 2],
     /// The number of lines of each program.
     lines: Map<Endpoint, u64>,
-    /// The texts that facts ask for, each with the programs that have printed it.
-    printed: Vec<(String, Vec<Endpoint>)>,
+    /// The texts that facts ask for, each with the programs that have printed it, and the one that has just done so.
+    printed: Vec<(String, Vec<Endpoint>, Option<Endpoint>)>,
     /// The logs of programs, which take the place of notes.
     logs: Option<Logs>,
     /// The node that last became the leader.
@@ -92,8 +92,14 @@ impl Facts {
     #[must_use]
     #[doc(hidden)]
     pub fn reading<'a>(self, facts: impl Iterator<Item = &'a Fact>) -> Self {
-        let texts = facts.filter_map(Fact::printed).map(|text| (text.to_owned(), Vec::new()));
-        Self { printed: texts.collect(), ..self }
+        let texts = facts.filter_map(Fact::printed).map(|text| (text.to_owned(), Vec::new(), None));
+        let mut printed = Vec::new();
+        texts.for_each(|text| {
+            if !printed.contains(&text) {
+                printed.push(text);
+            }
+        });
+        Self { printed, ..self }
     }
 
     /// Reads the state of programs from their logs.
@@ -167,6 +173,9 @@ impl Facts {
     pub fn observe(&mut self, observed: &Observed<'_>) {
         self.at = observed.at;
         if self.logs.is_some() {
+            if matches!(observed.event, Event::Cause(cause) if !matches!(cause, Cause::Decide { .. })) {
+                self.end_turn();
+            }
             self.translate(observed);
         }
         self.notes.observe(observed);
@@ -199,19 +208,27 @@ impl Facts {
         }
     }
 
+    /// Makes the lines so far too old for a fact with `prints`.
+    #[doc(hidden)]
+    pub fn end_turn(&mut self) {
+        self.printed.iter_mut().for_each(|(.., now)| *now = None);
+    }
+
     fn prints(&mut self, program: Endpoint, line: &[u8]) {
         *self.lines.or_default(program) += 1;
         let line = String::from_utf8_lossy(line);
-        for (text, programs) in &mut self.printed {
-            if !programs.contains(&program) && line.contains(text.as_str()) {
+        for (_, programs, now) in self.printed.iter_mut().filter(|(text, ..)| line.contains(text.as_str())) {
+            *now = Some(program);
+            if !programs.contains(&program) {
                 programs.push(program);
             }
         }
     }
 
     /// Whether a program has printed a line with a text that a fact asks for.
-    pub(super) fn has_printed(&self, program: Endpoint, text: &str) -> bool {
-        self.printed.iter().any(|(of, programs)| of == text && programs.contains(&program))
+    pub(super) fn has_printed(&self, program: Endpoint, text: &str, is_now: bool) -> bool {
+        let has = |programs: &[Endpoint], now| if is_now { now == Some(program) } else { programs.contains(&program) };
+        self.printed.iter().any(|(of, programs, now)| of == text && has(programs, *now))
     }
 
     #[inline]

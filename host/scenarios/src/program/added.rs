@@ -3,7 +3,7 @@
 use crate::added::is_default;
 use crate::mistake::unknown;
 use crate::{AddedKeys, Scenario, Setting};
-use raftbox_event::units::Size;
+use raftbox_event::units::{Size, Span};
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
 
@@ -38,6 +38,8 @@ tables! {
         size: Option<Size>,
         /// Whether a sync does not save the data of a failed one even after a restart of the program, as on ext4.
         stale_cache: bool,
+        /// The files in which `rot` changes a byte, such as `*.blk`.
+        rot: Vec<String>,
     }
     /// The added keys of `[clock]`.
     AddedClock {
@@ -58,8 +60,29 @@ tables! {
         unknown: Vec<Setting>,
         /// The most bytes that follow the number in a value.
         padding: Option<Size>,
+        /// The kind of data: `register`, `set`, `log`, `queue`, `lock`, or `none`.
+        workload: Option<String>,
+        /// The request that releases a lock.
+        release: Option<String>,
+        /// The request with which each server tells its own state.
+        state: Option<String>,
+        /// Requests that administer the cluster during the faults.
+        admin: Vec<Admin>,
     }
 }
+
+/// A request that the built-in client sends now and then, to one server after the other until one accepts it.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+#[non_exhaustive]
+pub struct Admin {
+    /// The request. `{node}` becomes the number of a random server, and `{revision}` a recent revision of etcd.
+    pub request: String,
+    /// The mean time between two of them.
+    pub every: Span,
+}
+
+const WORKLOADS: [&str; 6] = ["register", "set", "log", "queue", "lock", "none"];
 
 const NAMES: [&str; 2] = ["ext4", "posix"];
 /// The size of a disk, unless the scenario has one.
@@ -123,7 +146,7 @@ impl Scenario {
             let protocols: &[&str] = match key {
                 "answer" => &["http"],
                 "headers" => &["http", "etcd"],
-                "padding" => &["http", "redis", "etcd"],
+                "padding" | "state" | "admin" | "workload" => &["http", "redis", "etcd"],
                 _ => &["http", "redis"],
             };
             if !protocols.iter().any(|protocol| speaks(protocol)) {
@@ -133,6 +156,7 @@ impl Scenario {
                 );
             }
         }
+        self.check_workload(client)?;
         let is_name = |name: &str| !name.is_empty() && name.bytes().all(|byte| byte.is_ascii_graphic() && byte != b':');
         if let Some((name, value)) =
             client.headers.iter().find(|(name, value)| !is_name(name) || value.contains(['\r', '\n']))
@@ -141,6 +165,49 @@ impl Scenario {
         }
         match client.padding.filter(|padding| padding.0 > 256 << 10) {
             Some(padding) => no("client.padding", format!("padding is {padding}; expected at most 256KiB")),
+            None => Ok(()),
+        }
+    }
+
+    fn check_workload(&self, client: &AddedClient) -> Result<(), (String, String)> {
+        let no = |key: &str, what: String| Err((format!("client.{key}"), what));
+        let Some((_, own)) = self.programs().find(|(_, program)| program.protocol.is_some()) else { return Ok(()) };
+        let (workload, protocol) = (client.workload.as_deref().unwrap_or(WORKLOADS[0]), own.protocol.as_deref());
+        let has_requests =
+            own.write.is_some() && if workload == "lock" { client.release.is_some() } else { own.read.is_some() };
+        match workload {
+            _ if !WORKLOADS.contains(&workload) => return no("workload", unknown("workload", workload, &WORKLOADS)),
+            _ if client.release.is_some() && workload != "lock" => {
+                return no("release", "only a lock has `release`".into());
+            }
+            "register" | "none" => {}
+            _ if protocol == Some("etcd") => return no("workload", "the client for etcd uses registers".into()),
+            _ if own.cas.is_some() => return no("cas", "only registers have `cas`".into()),
+            _ if has_requests => {}
+            "lock" => {
+                return no("workload", "a lock needs the requests `write`, which acquires it, and `release`".into());
+            }
+            _ => {
+                return no(
+                    "workload",
+                    format!("a {workload} needs the requests `write`, which adds {{value}}, and `read`"),
+                );
+            }
+        }
+        if let Some(Admin { every, .. }) = client.admin.iter().find(|admin| admin.every < Span(10_000)) {
+            return no("admin", format!("every is {every}; expected at least 10ms"));
+        }
+        let admin = client.admin.iter().map(|admin| ("admin", &admin.request));
+        let others =
+            client.state.iter().map(|state| ("state", state)).chain(client.release.iter().map(|one| ("release", one)));
+        let is_wrong = |request: &str| match protocol {
+            Some("redis") => request.trim().is_empty(),
+            _ => !request.split_whitespace().nth(1).is_some_and(|path| path.starts_with('/')),
+        };
+        match admin.chain(others).find(|(_, request)| is_wrong(request)) {
+            Some((key, request)) => {
+                no(key, format!("{request:?} is no request; expected for example \"POST /compact\""))
+            }
             None => Ok(()),
         }
     }

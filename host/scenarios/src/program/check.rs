@@ -8,13 +8,16 @@ use raftbox_event::Endpoint;
 use raftbox_observe::logs;
 
 const PROTOCOLS: [&str; 3] = ["etcd", "http", "redis"];
-const FIELDS: [&str; 4] = ["group", "index", "node", "term"];
+const FIELDS: [&str; 5] = ["group", "hash", "index", "node", "term"];
 /// The random faults that hit one machine.
-const MACHINE_FAULTS: [&str; 13] = [
+const MACHINE_FAULTS: [&str; 16] = [
+    "after",
+    "blackout",
     "clock",
     "crash",
     "full",
     "kill",
+    "leader",
     "lie",
     "misdirect",
     "pause",
@@ -119,7 +122,7 @@ impl Program {
     }
 
     fn check_log(&self) -> Checked {
-        let keys = logs::KEYS.map(|(key, _)| key);
+        let keys = [&logs::KEYS.map(|(key, _)| key)[..], &logs::progress::KEYS].concat();
         for (key, rule) in self.rules() {
             let fields = rule.split('{').skip(1).filter_map(|rest| Some(rest.split_once('}')?.0));
             let mut words = fields.filter(|field| !field.is_empty() && field.chars().all(char::is_alphabetic));
@@ -133,6 +136,10 @@ impl Program {
                 _ if rule.trim_matches([' ', '*']).is_empty() => format!("{key} would match every line"),
                 "vote" if !rule.contains("{node}") => "vote needs {node}: the server that gets the vote".into(),
                 "commit" if !rule.contains("{index}") => "commit needs {index}: the last committed entry".into(),
+                "applied" if !rule.contains("{index}") => {
+                    "applied needs {index}, and should have the {hash} of the state".into()
+                }
+                "term" if !rule.contains("{term}") => "term needs {term}: the new term of the server".into(),
                 "follower" | "candidate" if !self.log.contains_key("leader") => {
                     format!("{key} needs a rule for leader too")
                 }
@@ -164,11 +171,14 @@ impl Program {
         if self.timeout.is_some_and(|timeout| timeout.0 == 0) {
             return wrong("timeout", "timeout is 0s; expected a longer time");
         }
+        let is_collection = scenario.added().client.workload.is_some_and(|workload| workload != "register");
         for (key, request, count) in [("read", &self.read, 1), ("write", &self.write, 2), ("cas", &self.cas, 3)] {
             let Some(request) = request else { continue };
             only(matches!(protocol, Some("http" | "redis")), "a client for http or redis", &[(key, true)])?;
-            let mut needed =
-                ["{key}", "{value}", "{old}"].into_iter().take(count).skip(usize::from(self.keys == Some(1)));
+            let mut needed = ["{key}", "{value}", "{old}"]
+                .into_iter()
+                .take(count)
+                .skip(usize::from(self.keys == Some(1) || is_collection));
             if let Some(field) = needed.find(|field| !request.contains(field)) {
                 let hint = if field == "{key}" { "; for a single value, set keys = 1" } else { "" };
                 return wrong(key, format!("{key} lacks {field}{hint}"));

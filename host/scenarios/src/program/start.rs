@@ -86,7 +86,7 @@ impl Scenario {
     }
 
     /// Returns the programs that a machine runs, in order.
-    fn run_by(&self, node: NodeId) -> impl Iterator<Item = &Program> {
+    pub(super) fn run_by(&self, node: NodeId) -> impl Iterator<Item = &Program> {
         self.programs_of(node).into_iter().filter_map(|(_, place)| Some(self.programs().nth(place)?.1))
     }
 

@@ -1,9 +1,9 @@
-// Server keeps some numbers with hashicorp/raft. It has its log in a bolt database, and answers HTTP.
+// Server keeps some texts with hashicorp/raft. It has its log in a bolt database, and answers HTTP.
 package main
 
 import (
-	"bytes"
 	"encoding/json"
+	"errors"
 	"flag"
 	"fmt"
 	"io"
@@ -11,7 +11,6 @@ import (
 	"net"
 	"net/http"
 	"os"
-	"strconv"
 	"sync"
 	"time"
 
@@ -19,50 +18,76 @@ import (
 	boltdb "github.com/hashicorp/raft-boltdb/v2"
 )
 
-// Each server has a machine of its own, so all can use the same path. Its files survive a crash.
-const folder = "/tmp/raft"
+const (
+	// Each server has a machine of its own, so all can use the same path. Its files survive a crash.
+	folder = "/tmp/raft"
+	// With short timeouts, each second of a run has more elections.
+	timeout = 100 * time.Millisecond
+)
 
 func main() {
+	config := raft.DefaultConfig()
+	config.HeartbeatTimeout, config.ElectionTimeout, config.LeaderLeaseTimeout = timeout, timeout, timeout
+	config.SnapshotInterval, config.LogLevel = 2*timeout, "INFO"
+	flag.Uint64Var(&config.TrailingLogs, "trailing", 20, "the number of entries that stay after a snapshot")
+	flag.Uint64Var(&config.SnapshotThreshold, "threshold", 50, "the number of entries between two snapshots")
+	flag.IntVar(&config.MaxAppendEntries, "batch", 64, "the most entries in one message")
 	id := flag.Int("id", 1, "the number of this server")
+	hasPreVote := flag.Bool("pre-vote", true, "ask for votes before a new term")
 	flag.Parse()
-	store := &store{values: map[string]int{}}
-	node, err := start(*id, store)
+	config.LocalID, config.PreVoteDisabled = raft.ServerID(fmt.Sprint(*id)), !*hasPreVote
+	store := &store{state: state{Values: map[string]string{}}}
+	node, err := start(*id, config, store)
 	if err != nil {
 		log.Fatal(err)
 	}
 	http.HandleFunc("GET /{key}", func(w http.ResponseWriter, r *http.Request) {
 		// After a barrier, this server has everything that was written before.
-		if err := node.Barrier(time.Second).Error(); err != nil {
-			http.Error(w, err.Error(), http.StatusServiceUnavailable)
-			return
+		if succeeds(w, node.Barrier(timeout).Error()) {
+			fmt.Fprint(w, store.get(r.PathValue("key")))
 		}
-		fmt.Fprint(w, store.get(r.PathValue("key")))
 	})
-	http.HandleFunc("PUT /{key}/{value}", func(w http.ResponseWriter, r *http.Request) {
-		value, err := strconv.Atoi(r.PathValue("value"))
-		if err != nil {
-			http.Error(w, err.Error(), http.StatusBadRequest)
+	http.HandleFunc("PUT /{key}", func(w http.ResponseWriter, r *http.Request) {
+		value, err := io.ReadAll(r.Body)
+		if !succeeds(w, err) {
 			return
 		}
-		entry, err := json.Marshal(write{r.PathValue("key"), value})
-		if err == nil {
-			err = node.Apply(entry, time.Second).Error()
+		entry, err := json.Marshal(write{r.PathValue("key"), r.URL.Query().Get("old"), string(value)})
+		if !succeeds(w, err) {
+			return
 		}
-		if err != nil {
-			http.Error(w, err.Error(), http.StatusServiceUnavailable)
+		if result := node.Apply(entry, timeout); succeeds(w, result.Error()) {
+			fmt.Fprint(w, result.Response())
 		}
+	})
+	http.HandleFunc("POST /transfer", func(w http.ResponseWriter, _ *http.Request) {
+		succeeds(w, node.LeadershipTransfer().Error())
 	})
 	log.Fatal(http.ListenAndServe(":7000", nil))
 }
 
+// succeeds answers an error, if there is one. Its status says whether the request can still have an effect.
+func succeeds(w http.ResponseWriter, err error) bool {
+	if errors.Is(err, raft.ErrNotLeader) || errors.Is(err, raft.ErrLeadershipTransferInProgress) {
+		http.Error(w, err.Error(), http.StatusMisdirectedRequest)
+	} else if err != nil {
+		http.Error(w, err.Error(), http.StatusServiceUnavailable)
+	}
+	return err == nil
+}
+
 // start joins the cluster, or begins it.
-func start(id int, store raft.FSM) (*raft.Raft, error) {
+func start(id int, config *raft.Config, store raft.FSM) (*raft.Raft, error) {
 	address := func(id int) string { return fmt.Sprintf("10.0.0.%d:7001", id) }
 	if err := os.MkdirAll(folder, 0o700); err != nil {
 		return nil, err
 	}
 	logs, err := boltdb.NewBoltStore(folder + "/raft.db")
 	if err != nil {
+		return nil, err
+	}
+	// bolt does not make the name of a new database durable.
+	if err := syncFolders(folder, "/tmp"); err != nil {
 		return nil, err
 	}
 	snapshots, err := raft.NewFileSnapshotStore(folder, 2, io.Discard)
@@ -73,93 +98,47 @@ func start(id int, store raft.FSM) (*raft.Raft, error) {
 	if err != nil {
 		return nil, err
 	}
-	transport, err := raft.NewTCPTransport(own.String(), own, 3, 2*time.Second, io.Discard)
+	transport, err := raft.NewTCPTransport(own.String(), own, 3, 5*timeout, os.Stderr)
 	if err != nil {
 		return nil, err
 	}
-	config := raft.DefaultConfig()
-	config.LocalID = raft.ServerID(fmt.Sprint(id))
-	config.LogOutput = roles{}
-	config.SnapshotThreshold, config.SnapshotInterval, config.TrailingLogs = 50, 2*time.Second, 20
 	var all raft.Configuration
 	for id := range 3 {
 		server := raft.Server{ID: raft.ServerID(fmt.Sprint(id + 1)), Address: raft.ServerAddress(address(id + 1))}
 		all.Servers = append(all.Servers, server)
 	}
 	err = raft.BootstrapCluster(config, logs, logs, snapshots, transport, all)
-	if err != nil && err != raft.ErrCantBootstrap {
+	if err != nil && !errors.Is(err, raft.ErrCantBootstrap) {
 		return nil, err
 	}
-	return raft.NewRaft(config, store, logs, logs, snapshots, transport)
+	return raft.NewRaft(config, store, logs, &terms{StableStore: logs}, snapshots, transport)
 }
 
-// roles prints Raft's lines about elections. raftbox reads them, and checks that each term has one leader.
-type roles struct{}
-
-func (roles) Write(line []byte) (int, error) {
-	if bytes.Contains(line, []byte("election won")) || bytes.Contains(line, []byte("raft: entering ")) {
-		return os.Stdout.Write(line)
+func syncFolders(paths ...string) error {
+	for _, path := range paths {
+		file, err := os.Open(path)
+		if err != nil {
+			return err
+		}
+		if err := errors.Join(file.Sync(), file.Close()); err != nil {
+			return err
+		}
 	}
-	return len(line), nil
-}
-
-// write is an entry of the log.
-type write struct {
-	Key   string
-	Value int
-}
-
-// store has the numbers by their keys.
-type store struct {
-	mutex  sync.Mutex
-	values map[string]int
-}
-
-func (s *store) get(key string) int {
-	s.mutex.Lock()
-	defer s.mutex.Unlock()
-	return s.values[key]
-}
-
-// Apply takes an entry of the log, which only this program writes.
-func (s *store) Apply(entry *raft.Log) any {
-	var change write
-	if err := json.Unmarshal(entry.Data, &change); err != nil {
-		panic(err)
-	}
-	s.mutex.Lock()
-	defer s.mutex.Unlock()
-	s.values[change.Key] = change.Value
 	return nil
 }
 
-func (s *store) Snapshot() (raft.FSMSnapshot, error) {
-	s.mutex.Lock()
-	defer s.mutex.Unlock()
-	bytes, err := json.Marshal(s.values)
-	return snapshot(bytes), err
+// terms prints each term that Raft saves. raftbox checks that it never falls.
+type terms struct {
+	raft.StableStore
+	mutex sync.Mutex
 }
 
-func (s *store) Restore(from io.ReadCloser) error {
-	defer from.Close()
-	values := map[string]int{}
-	if err := json.NewDecoder(from).Decode(&values); err != nil {
-		return err
+func (t *terms) SetUint64(key []byte, value uint64) error {
+	t.mutex.Lock()
+	defer t.mutex.Unlock()
+	err := t.StableStore.SetUint64(key, value)
+	if err == nil && string(key) == "CurrentTerm" {
+		fmt.Println("saved term", value)
 	}
-	s.mutex.Lock()
-	defer s.mutex.Unlock()
-	s.values = values
-	return nil
+	return err
 }
-
-type snapshot []byte
-
-func (s snapshot) Persist(sink raft.SnapshotSink) error {
-	if _, err := sink.Write(s); err != nil {
-		sink.Cancel()
-		return err
-	}
-	return sink.Close()
-}
-
-func (s snapshot) Release() {}

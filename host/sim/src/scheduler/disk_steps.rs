@@ -85,7 +85,9 @@ impl Scheduler {
     /// Picks a byte whose corruption the node can detect: a later write shows that the byte was already durable.
     fn rot(&mut self, node: NodeId) -> Result<DiskFault, String> {
         let mut draw = self.draws_damage(node);
-        let mut places = self.node(node).disk.provable();
+        let replicas = self.replicas.as_ref().filter(|_| !cfg!(target_family = "wasm"));
+        let named = replicas.and_then(|replicas| replicas.rotting(node, &mut draw));
+        let mut places = named.unwrap_or_else(|| self.node(node).disk.provable());
         // File systems check their own data.
         places.retain(|(file, _)| self.programs.is_none() || *file != NAMES_FILE);
         let bytes: u64 = places.iter().map(|(_, bytes)| bytes).sum();

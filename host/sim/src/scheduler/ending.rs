@@ -197,6 +197,11 @@ impl Scheduler {
             self.queue.push(proven, Item::End);
             return false;
         }
+        let can_wait = !cfg!(target_family = "wasm") && self.now < self.ending.deadline && !self.starts.awaits_setup();
+        if can_wait && self.has_lagging_replica() {
+            self.queue.push((self.now + super::replicas::LOOK).min(self.ending.deadline), Item::End);
+            return false;
+        }
         if self.programs.is_some() || self.ending.is_complete(self.now) {
             return true;
         }

@@ -1,5 +1,6 @@
 //! Random faults, as steps. They are drawn from the seed before the run, so each can be printed, kept or removed separately.
 
+mod aimed;
 mod bursts;
 mod requests;
 
@@ -46,6 +47,10 @@ enum Kind {
     Burst = 27,
     Kill = 28,
     Terminate = 29,
+    Blackout = 30,
+    Bridge = 31,
+    Leader = 32,
+    After = 33,
 }
 
 impl Kind {
@@ -81,6 +86,10 @@ impl Kind {
             Self::Burst => "burst",
             Self::Kill => "kill",
             Self::Terminate => "terminate",
+            Self::Blackout => "blackout",
+            Self::Bridge => "bridge",
+            Self::Leader => "leader",
+            Self::After => "after",
         }
     }
 }
@@ -133,7 +142,11 @@ fn schedule(scenario: &Scenario, seed: u64, first_seed: u64) -> Schedule<'_> {
     schedule.clock_faults();
     schedule.fatal_disk_faults();
     schedule.requests();
-    schedule.signals();
+    // Only programs have these, and a browser runs none.
+    if !cfg!(target_family = "wasm") {
+        schedule.signals();
+        schedule.aimed();
+    }
     schedule.starts.resize(schedule.steps.len(), 0);
     schedule
 }

@@ -216,6 +216,7 @@ impl Script {
             When::Then(span) => Some((span.0, next, xxh3_64(step.to_string().as_bytes()))),
             When::Once(_) => {
                 self.awaiting_fact.push(next);
+                self.facts.iter_mut().for_each(|facts| facts.end_turn());
                 None
             }
             When::At(_) | When::After(_) => None,

@@ -155,13 +155,13 @@ impl Tally {
         Self { drawn: drawn.collect(), befell: zero(&BEFELL), reached: zero(&REACHED), ..Self::default() }
     }
 
-    /// Returns the counts of one run of a cluster for a ledger.
+    /// Returns the counts of one run of a cluster, or of a test with assertions, for a ledger.
     pub(crate) fn saved(&self) -> Option<Saved> {
         let numbered = |names: &[&str], counts: &Counts| {
             let mut others = counts.clone();
             (names.iter().map_while(|name| others.remove(*name)).collect(), others)
         };
-        (self.runs == 1).then(|| Saved {
+        (self.runs == 1 || !self.properties.is_empty()).then(|| Saved {
             faults: self.drawn.clone(),
             notes: self.notes,
             occurred: numbered(&BEFELL, &self.befell),
@@ -295,13 +295,15 @@ impl Tally {
         }
     }
 
-    /// Counts each rule for logs as a property that must be true in some run.
-    pub(super) fn count_log_rules(&mut self, scenario: &Scenario, programs: Option<&Programs>) {
+    /// Counts what the output of programs shows. Each rule for logs is a property that must be true in some run.
+    pub(super) fn count_programs(&mut self, scenario: &Scenario, programs: Option<&Programs>) {
         let Some(programs) = programs else { return };
-        for key in scenario.logs().unmatched() {
+        for key in scenario.logs().unmatched().chain(scenario.progress().unmatched()) {
             let name = (PropertyKind::Sometimes.word().to_owned(), format!("`log.{key}` matches a line"));
             self.properties.insert(name, [1, u64::from(programs.has_matched(key))]);
         }
+        self.properties.extend(programs.assertions().clone());
+        self.reached.extend(programs.reached());
     }
 
     /// Returns a remark about each step of the scenario that did nothing in any run.

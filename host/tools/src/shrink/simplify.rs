@@ -57,13 +57,12 @@ fn settings(scenario: &Scenario) -> Vec<Change> {
             scenario.draw.remove(&name);
         })
     };
-    let mut changes: Vec<Change> = vec![Box::new(|scenario| {
-        let added = scenario.added();
-        scenario.node.clear();
-        scenario.set_added(&added);
-        scenario.draw.clear();
-    })];
-    changes.extend(scenario.node_settings().keys().chain(scenario.draw.keys()).map(one));
+    // A program needs a value for each of its placeholders.
+    let (node, draw) = (scenario.node_settings(), &scenario.draw);
+    let names = Vec::from_iter(node.keys().chain(draw.keys()).filter(|name| !scenario.passes_on(name)));
+    let each = Vec::from_iter(names.iter().copied().map(one));
+    let mut changes: Vec<Change> = vec![Box::new(move |scenario| each.iter().for_each(|change| change(scenario)))];
+    changes.extend(names.into_iter().map(one));
     changes
 }
 

@@ -1,0 +1,117 @@
+//! Demands progress during the faults: if nothing changes for a long time, and a majority is connected, an operation must succeed.
+
+use super::history::word;
+use super::is_entry;
+use crate::Violation;
+use raftbox_event::units::seconds;
+use raftbox_event::{Cause, Effect, Endpoint, Event, Micros, NodeId, SERVERS_MAX, names};
+use raftbox_observe::Observed;
+use std::collections::{BTreeMap, BTreeSet};
+
+#[derive(Clone, Debug)]
+pub(super) struct Majority {
+    /// The time in which it must answer.
+    patience: Micros,
+    /// Whether each server that has started works.
+    servers: BTreeMap<NodeId, bool>,
+    /// The servers that a fault of their disk may still hinder.
+    hindered: BTreeSet<NodeId>,
+    cuts: BTreeSet<(Endpoint, Endpoint)>,
+    /// The time of the last change or success, once an operation has succeeded.
+    since: Option<Micros>,
+    violation: Option<Violation>,
+}
+
+impl Majority {
+    pub(super) fn new(patience: Micros) -> Self {
+        let (servers, hindered, cuts) = Default::default();
+        Self { patience, servers, hindered, cuts, since: None, violation: None }
+    }
+
+    pub(super) fn violation(&self) -> Option<&Violation> {
+        self.violation.as_ref()
+    }
+
+    pub(super) fn observe(&mut self, observed: &Observed<'_>) {
+        let node = observed.event.node().unwrap_or_default();
+        match *observed.event {
+            Event::Effect(Effect::Printed { line, .. }) => {
+                return self.printed(observed, &String::from_utf8_lossy(line));
+            }
+            Event::Cause(Cause::Link { from, to, up: true }) => drop(self.cuts.remove(&(from, to))),
+            Event::Cause(Cause::Link { from, to, up: false }) => drop(self.cuts.insert((from, to))),
+            _ if node > SERVERS_MAX => return,
+            Event::Cause(Cause::Boot { .. } | Cause::Resume { .. }) => drop(self.servers.insert(node, true)),
+            Event::Cause(
+                Cause::Crash { .. } | Cause::Pause { .. } | Cause::Terminate { .. } | Cause::Decide { .. },
+            )
+            | Event::Effect(Effect::Exited { .. } | Effect::Trapped { .. }) => drop(self.servers.insert(node, false)),
+            Event::Cause(Cause::Disk { .. } | Cause::Synced { status: ..0, .. }) => drop(self.hindered.insert(node)),
+            Event::Cause(Cause::Clock { .. }) => {}
+            _ => return,
+        }
+        self.since = self.since.map(|_| observed.at);
+    }
+
+    fn printed(&mut self, &Observed { index: event, at, .. }: &Observed<'_>, line: &str) {
+        match (is_entry(line).then(|| word(line, "type")).flatten(), self.since) {
+            (Some("ok"), _) => self.since = Some(at),
+            (Some(_), Some(since)) if at - since > self.patience && self.violation.is_none() => {
+                let what = |all: Vec<NodeId>| {
+                    let all = names(all.into_iter().map(Endpoint::Node));
+                    format!(
+                        "no operation has succeeded for {}, although {all} are a connected majority",
+                        seconds(at - since)
+                    )
+                };
+                self.violation = self.connected().map(|all| Violation { event, at, what: what(all) });
+            }
+            _ => {}
+        }
+    }
+
+    /// Returns a majority of working servers with all links between them and to the clients.
+    fn connected(&self) -> Option<Vec<NodeId>> {
+        let works = self.servers.iter().filter(|(node, works)| **works && !self.hindered.contains(node));
+        let works = Vec::from_iter(works.map(|(node, _)| *node));
+        let subset = |mask: u32| {
+            Vec::from_iter((0..).zip(&works).filter(|(bit, _)| mask >> bit & 1 == 1).map(|(_, node)| *node))
+        };
+        (0..1 << works.len()).map(subset).find(|all| {
+            let is_needed = |end: &Endpoint| end.program() > SERVERS_MAX || all.contains(&end.program());
+            all.len() * 2 > self.servers.len() && !self.cuts.iter().any(|(from, to)| is_needed(from) && is_needed(to))
+        })
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    /// Whether three servers with these cuts at the time 2 fail, if the next operation ends at a time in this way.
+    fn fails(cuts: &[(NodeId, NodeId)], at: Micros, result: &str) -> bool {
+        let entries = ["ok", result].map(|kind| format!(r#"{{"process": 0, "type": "{kind}", "f": "read"}}"#));
+        let [first, last] = [0, 1]
+            .map(|place| Event::Effect(Effect::Printed { node: SERVERS_MAX + 1, line: entries[place].as_bytes() }));
+        let boots = (1..=3).map(|node| (0, Event::Cause(Cause::Boot { node, survivors: Vec::new() })));
+        let cut = |&(from, to): &(NodeId, NodeId)| Cause::Link {
+            from: Endpoint::Node(from),
+            to: Endpoint::Node(to),
+            up: false,
+        };
+        let mut majority = Majority::new(10);
+        for (at, event) in
+            boots.chain([(1, first)]).chain(cuts.iter().map(|link| (2, Event::Cause(cut(link))))).chain([(at, last)])
+        {
+            majority.observe(&Observed { index: at, at, event: &event, note: None });
+        }
+        majority.violation().is_some()
+    }
+
+    #[test]
+    fn only_a_connected_majority_must_answer() {
+        assert!(fails(&[(1, 2), (2, 1)], 13, "fail"));
+        assert!(!fails(&[(1, 2), (2, 1)], 12, "fail") && !fails(&[(1, 2), (2, 1)], 13, "ok"));
+        assert!(!fails(&[(1, 2), (2, 3), (3, 1)], 13, "fail"));
+    }
+}

@@ -1,0 +1,77 @@
+//! Counts what a cluster of programs has done. A run that passes has tested only that.
+
+use super::history::word;
+use super::is_entry;
+use raftbox_abi::note::Role;
+use raftbox_event::{Cause, Effect, Event, NodeId, SERVERS_MAX, printable};
+use raftbox_observe::logs::Reported;
+use raftbox_observe::logs::progress::Report;
+use std::collections::{BTreeMap, BTreeSet};
+
+/// The start of the line in which the built-in client reports an administrative request.
+pub const REQUEST: &str = "request ";
+const SUCCEEDS: &str = " succeeds at ";
+const FAILS: &str = " fails at ";
+/// The most names. A broken history could have a new one in each line.
+const NAMES_MAX: usize = 32;
+
+/// Returns that line.
+#[must_use]
+pub fn request_line(name: &str, succeeds: bool, server: NodeId, reply: &str) -> String {
+    format!("{REQUEST}{name}{}S{server}: {reply}", if succeeds { SUCCEEDS } else { FAILS })
+}
+
+#[derive(Clone, Debug, Default)]
+pub(super) struct Reached {
+    counts: BTreeMap<String, u64>,
+    started: BTreeSet<NodeId>,
+    /// The servers that lead, and the last one that was elected.
+    leaders: (BTreeSet<NodeId>, Option<NodeId>),
+    changes: u64,
+    snapshots: u64,
+}
+
+impl Reached {
+    fn add(&mut self, name: &str, count: bool) {
+        if self.counts.len() < NAMES_MAX || self.counts.contains_key(name) {
+            *self.counts.entry(printable(name).into_owned()).or_default() += u64::from(count);
+        }
+    }
+
+    /// Processes the next event, with its meaning in the log.
+    pub(super) fn observe(&mut self, event: &Event<'_>, reported: Option<&Reported>, report: Option<&Report>) {
+        self.snapshots += u64::from(report == Some(&Report::Snapshot));
+        if let Some(Reported { node, server, .. }) = reported {
+            if server.role != Some(Role::Leader) {
+                self.leaders.0.remove(node);
+            } else if self.leaders.0.insert(*node) {
+                self.changes += u64::from(self.leaders.1.replace(*node).is_some());
+            }
+        }
+        match *event {
+            Event::Cause(Cause::Boot { node: node @ ..=SERVERS_MAX, .. }) if !self.started.insert(node) => {
+                self.leaders.0.remove(&node);
+                self.add("recoveries", true);
+            }
+            Event::Effect(Effect::Printed { node, line }) => self.printed(node, &String::from_utf8_lossy(line)),
+            _ => {}
+        }
+    }
+
+    fn printed(&mut self, node: NodeId, line: &str) {
+        if let Some(f) = is_entry(line).then(|| word(line, "f")).flatten() {
+            self.add(&format!("{f} operations"), word(line, "type") == Some("ok"));
+        } else if let Some(rest) = line.strip_prefix(REQUEST).filter(|_| node > SERVERS_MAX) {
+            let ends = [SUCCEEDS, FAILS].into_iter().filter_map(|result| Some((rest.find(result)?, result)));
+            ends.min().into_iter().for_each(|(end, result)| self.add(&rest[..end], result == SUCCEEDS));
+        }
+    }
+
+    /// Returns the counts. Only Raft servers can have leaders and snapshots.
+    pub(super) fn counts(&self, is_raft: bool) -> BTreeMap<String, u64> {
+        let raft = [("changes of leader", self.changes), ("snapshots installed", self.snapshots)];
+        let raft =
+            raft.into_iter().filter(|(_, count)| is_raft || *count > 0).map(|(name, count)| (name.to_owned(), count));
+        self.counts.clone().into_iter().chain(raft).collect()
+    }
+}

@@ -1,0 +1,197 @@
+//! The progress of replicas, as their logs report it: applied entries, terms and installed snapshots.
+//!
+//! The built-in client can ask each server for its state. It prints the replies, and the rule `applied` sees them as lines of that server.
+
+use super::rule::{fields, find, without_colours};
+use raftbox_event::{Effect, Endpoint, Event, NodeId, SERVERS_MAX};
+use std::collections::BTreeMap;
+
+/// The keys of these rules in a cluster file.
+pub const KEYS: [&str; 3] = [APPLIED, SNAPSHOT, TERM];
+/// The key of the rule for applied entries.
+pub const APPLIED: &str = "applied";
+const SNAPSHOT: &str = "snapshot";
+const TERM: &str = "term";
+
+/// The lines with which etcd, raft-rs and hashicorp/raft report a snapshot from the leader.
+const INSTALLS: [&str; 2] = ["restored snapshot", "Installed remote snapshot"];
+
+/// The start of the line in which a client prints the state of a server.
+const STATE: &str = "state of ";
+
+/// The highest applied index of each group.
+pub type Goal = BTreeMap<String, u64>;
+
+/// The meaning of a line.
+#[derive(Clone, Debug, PartialEq, Eq)]
+#[non_exhaustive]
+#[allow(missing_docs, reason = "the fields are the placeholders of the rule")]
+pub enum Report {
+    /// The server has applied the entries up to an index.
+    Applied { group: String, index: u64, hash: Option<String> },
+    /// The server has this term now.
+    Term { group: String, term: u64 },
+    /// The server has installed a snapshot of another one.
+    Snapshot,
+}
+
+/// A server that lacks entries.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Lag {
+    /// The server.
+    pub node: NodeId,
+    /// The group, or "".
+    pub group: String,
+    /// Its highest applied index, if it has reported any.
+    pub has: Option<u64>,
+    /// The index of the goal.
+    pub wanted: u64,
+}
+
+/// Follows the progress of all servers.
+#[derive(Clone, Debug, Default)]
+pub struct Progress {
+    /// The rules of the cluster file, each with its key, and whether a line has matched it.
+    rules: Vec<(&'static str, String, bool)>,
+    has_built_in_rules: bool,
+    /// The servers that must report their progress. Others must do so only in the groups that they have named.
+    members: Vec<NodeId>,
+    applied: BTreeMap<(String, NodeId), u64>,
+    states: BTreeMap<NodeId, String>,
+}
+
+/// Returns the line in which a client prints the state of a server.
+#[must_use]
+pub fn state_line(node: NodeId, state: &str) -> String {
+    format!("{STATE}S{node}: {state}")
+}
+
+impl Progress {
+    /// Creates the state before the first line.
+    #[must_use]
+    pub fn new(rules: Vec<(&'static str, String)>, has_built_in_rules: bool, members: Vec<NodeId>) -> Self {
+        let rules = rules.into_iter().map(|(key, rule)| (key, rule, false)).collect();
+        Self { rules, has_built_in_rules, members, ..Self::default() }
+    }
+
+    /// Whether the cluster file has a rule with this key.
+    #[must_use]
+    pub fn has_rule(&self, key: &str) -> bool {
+        self.rules.iter().any(|(own, ..)| *own == key)
+    }
+
+    /// Returns the keys of the cluster file's rules that no line has matched.
+    pub fn unmatched(&self) -> impl Iterator<Item = &'static str> {
+        let matches = |key| self.rules.iter().filter(move |(own, ..)| *own == key).map(|(.., has)| *has);
+        KEYS.into_iter().filter(move |key| matches(*key).max() == Some(false))
+    }
+
+    /// Returns the servers that must report their progress.
+    #[must_use]
+    pub fn members(&self) -> &[NodeId] {
+        &self.members
+    }
+
+    /// Returns the last reply of each server to the request for its state.
+    #[must_use]
+    pub fn states(&self) -> &BTreeMap<NodeId, String> {
+        &self.states
+    }
+
+    /// Processes the next event. Returns the server and the meaning if it is a line that matches a rule.
+    pub fn observe(&mut self, event: &Event<'_>) -> Option<(NodeId, Report)> {
+        let Event::Effect(Effect::Printed { node, line }) = *event else { return None };
+        let line = String::from_utf8_lossy(line);
+        if node <= SERVERS_MAX {
+            return Some((node, self.read(node, &line, &KEYS)?));
+        }
+        let (server, state) = line.strip_prefix(STATE)?.split_once(": ")?;
+        let node = Some(Endpoint::parse(server)?.program()).filter(|node| self.members.contains(node))?;
+        Some((node, self.read_state(node, state)?))
+    }
+
+    /// Processes the reply of a server to the request for its state.
+    pub fn read_state(&mut self, node: NodeId, state: &str) -> Option<Report> {
+        self.states.insert(node, state.to_owned());
+        self.read(node, state, &[APPLIED])
+    }
+
+    fn read(&mut self, node: NodeId, line: &str, keys: &[&str]) -> Option<Report> {
+        let is_built_in = self.has_built_in_rules && keys.contains(&SNAPSHOT);
+        if is_built_in && INSTALLS.iter().any(|text| line.contains(text)) {
+            return Some(Report::Snapshot);
+        }
+        self.rules.first()?;
+        let line = without_colours(line);
+        let fields = fields(&line);
+        let mut rules = self.rules.iter_mut().filter(|(key, ..)| keys.contains(key));
+        let (key, values) = rules.find_map(|(key, rule, has_matched)| {
+            let values = find(rule, &line).or_else(|| find(rule, fields.as_deref()?))?;
+            *has_matched = true;
+            Some((*key, values))
+        })?;
+        let group = values.group.unwrap_or_default().to_owned();
+        Some(match key {
+            TERM => Report::Term { group, term: values.term? },
+            APPLIED => {
+                let (index, known) = (values.index?, self.applied.entry((group.clone(), node)).or_default());
+                *known = index.max(*known);
+                Report::Applied { group, index, hash: values.hash.map(str::to_owned) }
+            }
+            _ => Report::Snapshot,
+        })
+    }
+
+    /// Returns the highest index that any server has applied so far.
+    #[must_use]
+    pub fn goal(&self) -> Goal {
+        let mut goal = Goal::new();
+        for ((group, _), index) in &self.applied {
+            goal.entry(group.clone()).and_modify(|most| *most = (*most).max(*index)).or_insert(*index);
+        }
+        goal
+    }
+
+    /// Returns the servers that have not reached a goal.
+    pub fn lags<'a>(&'a self, goal: &'a Goal) -> impl Iterator<Item = Lag> + 'a {
+        goal.iter().flat_map(move |(group, wanted)| {
+            (1..=SERVERS_MAX).filter_map(move |node| {
+                let has = self.applied.get(&(group.clone(), node)).copied();
+                let is_member = has.is_some() || group.is_empty() && self.members.contains(&node);
+                (is_member && has < Some(*wanted)).then(|| Lag { node, group: group.clone(), has, wanted: *wanted })
+            })
+        })
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn read(rule: &str, node: NodeId, line: &str) -> Option<(NodeId, Report)> {
+        let mut progress = Progress::new(vec![(APPLIED, rule.into())], true, vec![1, 2]);
+        progress.observe(&Event::Effect(Effect::Printed { node, line: line.as_bytes() }))
+    }
+
+    #[test]
+    fn a_line_and_a_reply_have_an_index_and_a_hash() {
+        let applied =
+            |node| Some((node, Report::Applied { group: String::new(), index: 7, hash: Some("a+b=".into()) }));
+        assert_eq!(read("applied {index} {hash}", 1, "12:00 applied 7 a+b=."), applied(1));
+        assert_eq!(read("applied {index} {hash}", 1, "applied 7 "), None);
+        let reply = state_line(2, r#"{"revision":"7","hash":"a+b="}"#);
+        assert_eq!(read("revision={index} *hash={hash}", SERVERS_MAX + 1, &reply), applied(2));
+        assert_eq!(read("applied {index}", SERVERS_MAX + 1, "applied 7"), None, "a client is no replica");
+        assert_eq!(read("x", 1, "[INFO] raft: Installed remote snapshot"), Some((1, Report::Snapshot)));
+    }
+
+    #[test]
+    fn a_server_lags_only_in_its_own_groups() {
+        let mut progress = Progress::new(vec![(APPLIED, "<{group}> {index}".into())], false, vec![1, 2, 3]);
+        for (node, line) in [(1, "<a> 5"), (2, "<a> 4"), (2, "<a> 1"), (1, "<> 2"), (2, "<> 2")] {
+            progress.read(node, line, &KEYS);
+        }
+        let goal = progress.goal();
+        assert_eq!(Vec::from_iter(progress.lags(&goal).map(|lag| (lag.node, lag.has))), [(3, None), (2, Some(4))]);
+    }
+}

@@ -1,0 +1,71 @@
+//! A request on a connection of its own, beside the operations of the history.
+
+use super::{Config, REPLY_BYTES_MAX, describe};
+use crate::errno::{Answer, Errno, Stop};
+use crate::process::Process;
+use crate::tcp::{Address, SocketId};
+
+pub(super) struct Call {
+    /// The number of the server.
+    pub(super) server: u32,
+    /// The time at which it is given up.
+    pub(super) until: u64,
+    /// The bytes of the reply so far.
+    pub(super) received: Vec<u8>,
+    socket: SocketId,
+    unsent: Vec<u8>,
+}
+
+impl Call {
+    /// Connects to a server, which has its number and its address.
+    pub(super) fn start(
+        process: &mut Process,
+        config: &Config,
+        (server, ip): (u32, u32),
+        request: &str,
+    ) -> Answer<Self> {
+        let (network, clock) = process.network();
+        let socket = network.dial(Address::default(), Address { ip, port: config.port }, clock.now)?;
+        let unsent = config.protocol.encode(request, &format!("s{server}:{}", config.port), &config.dialect);
+        Ok(Self { server, until: clock.now.saturating_add(config.timeout), received: Vec::new(), socket, unsent })
+    }
+
+    /// Sends and receives until the connection ends, or its time. Returns the reason then.
+    pub(super) fn advance(&mut self, process: &mut Process) -> Answer<Option<&'static str>> {
+        match self.transfer(process) {
+            Ok(()) => Ok(Some(describe(Errno::Reset))),
+            Err(Stop::Failed(Errno::Again)) if process.clock.now < self.until => Ok(None),
+            Err(Stop::Failed(errno)) => Ok(Some(describe(errno))),
+            Err(stop) => Err(stop),
+        }
+    }
+
+    fn transfer(&mut self, process: &mut Process) -> Answer {
+        let (network, clock) = process.network();
+        network.connected(self.socket)?;
+        while !self.unsent.is_empty() {
+            let sent = network.send(self.socket, &self.unsent, clock)?;
+            self.unsent.drain(..sent);
+        }
+        while self.received.len() <= REPLY_BYTES_MAX {
+            let bytes = network.receive(self.socket, REPLY_BYTES_MAX, clock.now)?;
+            if bytes.is_empty() {
+                break;
+            }
+            self.received.extend(bytes);
+        }
+        Ok(())
+    }
+
+    /// Returns whether the request has succeeded, and the reply or the error. Returns `None` if it must wait.
+    pub(super) fn reply(&mut self, process: &mut Process, config: &Config) -> Answer<Option<(bool, String)>> {
+        let end = self.advance(process)?;
+        let reply = config.protocol.decode(&self.received, end == Some(describe(Errno::Reset)));
+        Ok(reply.or(end.map(|why| (false, why.to_owned()))))
+    }
+
+    pub(super) fn close(self, process: &mut Process) {
+        let (network, clock) = process.network();
+        network.close(self.socket, clock.now);
+    }
+}

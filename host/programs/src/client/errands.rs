@@ -1,0 +1,204 @@
+//! The requests of the built-in client that are in no history: administration, and the question for the state of each server.
+
+use super::call::Call;
+use super::protocol::excerpt;
+use super::{Config, Plan};
+use crate::chance::{Chance, Purpose};
+use crate::clock::START;
+use crate::errno::Answer;
+use crate::process::Process;
+use raftbox_check::programs::request_line;
+use raftbox_observe::logs::progress::{APPLIED, Goal, Progress, state_line};
+use std::collections::BTreeSet;
+
+/// The time between two questions for the state of a server, in nanoseconds.
+const ASK_EVERY: u64 = 200_000_000;
+/// The most bytes of a state that are printed.
+const STATE_MAX: usize = 1_000;
+/// The most revisions by which `{revision}` is behind the newest one.
+const REVISIONS_BACK: u64 = 8;
+
+enum Job {
+    /// The request at this place in the settings, with the number of servers that have refused it.
+    Admin(usize, usize),
+    State,
+}
+
+struct Errand {
+    job: Job,
+    /// Its server, as a place in the plan.
+    server: usize,
+    /// The time of its next request.
+    next: u64,
+    /// Its request, with whether it was sent after the last operation.
+    call: Option<(Call, bool)>,
+}
+
+pub(super) struct Errands {
+    all: Vec<Errand>,
+    chance: Chance,
+    progress: Progress,
+    /// The servers that have told their state after the last operation, and the entries that all must reach.
+    fresh: BTreeSet<u32>,
+    goal: Option<Goal>,
+    /// The last failure of the question for the state.
+    error: String,
+}
+
+/// Returns a reply as one line. Only a hash remains of a long one.
+fn state(reply: &str) -> String {
+    match reply.len() {
+        0..=STATE_MAX => Vec::from_iter(reply.split_whitespace()).join(" "),
+        bytes => format!("{bytes} bytes with the hash {:016x}", raftbox_abi::hash(reply.as_bytes())),
+    }
+}
+
+impl Errands {
+    pub(super) fn new(config: &Config, plan: &Plan, seed: u64, now: u64) -> Self {
+        let mut chance = Chance::new(seed, Purpose::Member);
+        let admin = config
+            .admin
+            .iter()
+            .enumerate()
+            .map(|(place, (_, every))| (Job::Admin(place, 0), 0, pause(&mut chance, *every)));
+        let asked = (0..plan.servers.len()).filter(|_| config.state.is_some());
+        let all = admin.chain(asked.map(|server| (Job::State, server, 0)));
+        let all = all
+            .map(|(job, server, pause)| Errand { job, server, next: now.saturating_add(pause), call: None })
+            .collect();
+        let rules = config.applied.iter().map(|rule| (APPLIED, rule.clone())).collect();
+        let progress = Progress::new(rules, false, plan.servers.iter().map(|(number, _)| *number).collect());
+        Self { all, chance, progress, fresh: BTreeSet::new(), goal: None, error: String::new() }
+    }
+
+    /// Draws the remaining requests with another seed.
+    pub(super) fn reseed(&mut self, seed: u64) {
+        self.chance = Chance::new(seed, Purpose::Member);
+    }
+
+    /// Returns the next time at which it has something to do.
+    pub(super) fn until(&self) -> u64 {
+        self.all
+            .iter()
+            .map(|errand| errand.call.as_ref().map_or(errand.next, |(call, _)| call.until))
+            .fold(u64::MAX, u64::min)
+    }
+
+    /// Does all that it can do without waiting. `is_idle` says whether the operations have ended, and `revision` is that of etcd.
+    pub(super) fn advance(
+        &mut self,
+        process: &mut Process,
+        setup: (&Config, &Plan),
+        is_idle: bool,
+        revision: u64,
+    ) -> Answer {
+        let mut all = std::mem::take(&mut self.all);
+        for errand in &mut all {
+            if errand.call.is_none() && process.clock.now >= errand.next {
+                errand.call = self.begin(errand, process, setup, (is_idle, revision))?.map(|call| (call, is_idle));
+            }
+            let Some((call, _)) = &mut errand.call else { continue };
+            let Some(reply) = call.reply(process, setup.0)? else { continue };
+            if let Some((call, is_fresh)) = errand.call.take() {
+                self.fresh.extend((is_fresh && reply.0 && matches!(errand.job, Job::State)).then_some(call.server));
+                call.close(process);
+            }
+            self.end(errand, process, setup, &reply)?;
+        }
+        self.all = all;
+        Ok(())
+    }
+
+    fn begin(
+        &mut self,
+        errand: &mut Errand,
+        process: &mut Process,
+        (config, plan): (&Config, &Plan),
+        (is_idle, revision): (bool, u64),
+    ) -> Answer<Option<Call>> {
+        let now = process.clock.now;
+        let request = match errand.job {
+            Job::Admin(..) if now >= START + plan.healed => {
+                errand.next = u64::MAX;
+                return Ok(None);
+            }
+            Job::Admin(place, refusals) => {
+                let mut any =
+                    || usize::try_from(self.chance.below(plan.servers.len() as u64)).expect("there are few servers");
+                errand.server = if refusals == 0 { any() } else { (errand.server + 1) % plan.servers.len() };
+                let request = config.admin[place].0.replace("{node}", &plan.servers[any()].0.to_string());
+                request.replace(
+                    "{revision}",
+                    &revision.saturating_sub(self.chance.below(REVISIONS_BACK)).max(1).to_string(),
+                )
+            }
+            // Replies without an index can be compared only when nothing changes any more.
+            Job::State if !is_idle && config.applied.is_none() => {
+                errand.next = now + ASK_EVERY;
+                return Ok(None);
+            }
+            Job::State => config.state.clone().unwrap_or_default(),
+        };
+        Call::start(process, config, plan.servers[errand.server], &request).map(Some)
+    }
+
+    fn end(
+        &mut self,
+        errand: &mut Errand,
+        process: &mut Process,
+        (config, plan): (&Config, &Plan),
+        (is_ok, text): &(bool, String),
+    ) -> Answer {
+        let (now, server) = (process.clock.now, plan.servers[errand.server].0);
+        errand.next = now + ASK_EVERY;
+        let line = match &mut errand.job {
+            Job::Admin(_, refusals) if !is_ok && *refusals + 1 < plan.servers.len() => {
+                (*refusals, errand.next) = (*refusals + 1, now + 1);
+                return Ok(());
+            }
+            Job::Admin(place, refusals) => {
+                let (request, every) = &config.admin[*place];
+                (*refusals, errand.next) = (0, now.saturating_add(pause(&mut self.chance, *every)));
+                request_line(
+                    &Vec::from_iter(request.split_whitespace().take(2)).join(" "),
+                    *is_ok,
+                    server,
+                    &excerpt(text),
+                )
+            }
+            Job::State if !is_ok => {
+                self.error = format!("s{server}: {}", excerpt(text));
+                return Ok(());
+            }
+            Job::State if self.progress.states().get(&server) == Some(&state(text)) => return Ok(()),
+            Job::State => {
+                self.progress.read_state(server, &state(text));
+                state_line(server, &state(text))
+            }
+        };
+        process.print((line + "\n").as_bytes())
+    }
+
+    /// Whether all servers have the same state, or have reached the same index, since the last operation.
+    pub(super) fn is_done(&mut self, config: &Config) -> bool {
+        if config.state.is_none() || self.fresh.len() < self.progress.members().len() {
+            return config.state.is_none();
+        }
+        let goal = self.goal.get_or_insert_with(|| self.progress.goal());
+        match config.applied {
+            Some(_) => self.progress.lags(goal).next().is_none(),
+            None => BTreeSet::from_iter(self.progress.states().values()).len() == 1,
+        }
+    }
+
+    /// Returns the mistake in the cluster file that the replies show.
+    pub(super) fn mistake(&self, config: &Config) -> Option<String> {
+        (config.state.is_some() && self.progress.states().is_empty() && !self.error.is_empty())
+            .then(|| format!("no server has answered `state`; last error: {}", self.error))
+    }
+}
+
+/// Draws the time until the next request.
+fn pause(chance: &mut Chance, every: u64) -> u64 {
+    (every / 2).saturating_add(chance.below(every.max(1)))
+}

@@ -1,0 +1,260 @@
+//! Chooses the operations on registers, and decides what their replies show.
+//!
+//! A value is a number that no other write has, and often some padding. A reply that the client cannot understand must not become a
+//! violation, and an operation that never works must not pass. So both are mistakes in the cluster file.
+
+use super::Config;
+use super::protocol::{Action, Operation, Reply, excerpt};
+use super::workload::{Outcome, PAUSE, Workload};
+use crate::chance::{Chance, Purpose};
+use serde_json::{Value, json};
+use std::collections::BTreeSet;
+
+/// The pause between two operations of a worker during a burst, in nanoseconds.
+const BURST_PAUSE: (u64, u64) = (0, 200_000);
+/// A burst begins after one of this number of replies.
+const BURST_EVERY: u64 = 40;
+/// The number of operations in a burst, for each worker.
+const BURST: u32 = 4;
+/// The number of replies with each kind of value that must differ before the difference counts.
+const SAMPLES: usize = 3;
+
+/// The names of the kinds of operations.
+const KINDS: [&str; 3] = ["read", "write", "cas"];
+
+/// The results of one kind of operation.
+#[derive(Clone, Default)]
+struct Tally {
+    ok: u64,
+    /// Reads of a missing key, or compare-and-sets that found another value.
+    empty: u64,
+    failed: u64,
+    unknown: u64,
+    /// The last reply.
+    last: Option<String>,
+}
+
+pub(super) struct Registers {
+    chance: Chance,
+    keys: u32,
+    workers: u32,
+    has_cas: bool,
+    padding: u64,
+    /// The last number that was used.
+    value: u64,
+    /// The last two values of each key, the newest first.
+    seen: Vec<[Option<u64>; 2]>,
+    /// The key of the current burst, and the number of its remaining operations.
+    burst: (u32, u32),
+    /// The number of final steps that have succeeded: a read of each key, a write, a read of it, and a compare-and-set.
+    finished: u32,
+    tallies: [Tally; 3],
+    /// The numbers that compare-and-sets expect although nobody writes them.
+    impossible: BTreeSet<u64>,
+    /// The replies that claim success for those compare-and-sets, and for the others, without their digits.
+    successes: [Vec<String>; 2],
+    /// The last value that the client could not read.
+    unreadable: Option<String>,
+    mistake: Option<String>,
+}
+
+impl Registers {
+    /// Creates a workload whose values follow `value`.
+    pub(super) fn new(config: &Config, seed: u64, value: u64) -> Self {
+        Self {
+            chance: Chance::new(seed, Purpose::Program),
+            keys: config.keys,
+            workers: config.workers,
+            has_cas: config.protocol.has_cas(),
+            padding: config.padding,
+            value,
+            seen: vec![[None; 2]; config.keys as usize],
+            burst: (0, 0),
+            finished: 0,
+            tallies: Default::default(),
+            impossible: BTreeSet::new(),
+            successes: Default::default(),
+            unreadable: None,
+            mistake: None,
+        }
+    }
+
+    /// Returns the number of a value that is whole.
+    fn number(&self, text: &str) -> Option<u64> {
+        text.trim_end_matches('x').parse().ok().filter(|number| !text.ends_with('x') || self.text(*number) == text)
+    }
+
+    /// Describes a value that is not whole.
+    fn damaged(&self, text: &str) -> String {
+        match text.trim_end_matches('x').parse() {
+            Ok(number) => format!("{number} with {} bytes instead of {}", text.len(), self.text(number).len()),
+            Err(_) => excerpt(text) + "…",
+        }
+    }
+
+    fn key(&mut self) -> u32 {
+        u32::try_from(self.chance.below(self.keys.into())).expect("it is below a number of 32 bits")
+    }
+}
+
+impl Workload for Registers {
+    fn reseed(&mut self, seed: u64) {
+        self.chance = Chance::new(seed, Purpose::User);
+    }
+
+    /// The text depends on the number alone, so each client can check the values of the others.
+    fn text(&self, value: u64) -> String {
+        let mut chance = Chance::new(value, Purpose::Program);
+        let most = if value.is_multiple_of(2) { 0 } else { self.padding >> (3 * chance.below(3)) };
+        format!("{value}{}", "x".repeat(usize::try_from(chance.below(most + 1)).expect("padding is small")))
+    }
+
+    fn pause(&mut self, is_healed: bool) -> (u64, bool) {
+        let starts = self.burst.1 == 0 && !is_healed && self.chance.below(BURST_EVERY) == 0;
+        if starts {
+            self.burst = (self.key(), BURST * self.workers);
+        }
+        (self.chance.within(if self.burst.1 > 0 && !is_healed { BURST_PAUSE } else { PAUSE }), starts)
+    }
+
+    fn calm_down(&mut self) {
+        self.burst.1 = 0;
+    }
+
+    fn next(&mut self, is_healed: bool) -> (Operation, Option<u32>) {
+        self.value += 1;
+        if is_healed {
+            // An even number has no padding.
+            self.value += self.value % 2;
+            let action = match (self.finished.checked_sub(self.keys), self.seen[0][0]) {
+                (Some(0), _) => Action::Write(self.value),
+                (Some(2), Some(old)) if self.chance.below(2) == 0 => Action::Cas(old, self.value),
+                _ => Action::Read,
+            };
+            let key = if self.finished < self.keys { self.finished } else { 0 };
+            return (Operation { key, action }, Some(self.finished));
+        }
+        let is_burst = self.burst.1 > 0;
+        self.burst.1 = self.burst.1.saturating_sub(1);
+        let key = if is_burst { self.burst.0 } else { self.key() };
+        let [newest, stale] = self.seen[key as usize].map(|value| value.filter(|_| self.has_cas));
+        let action = match (self.chance.below(16), newest) {
+            (0..4, _) => Action::Read,
+            (4..8, Some(old)) if is_burst => Action::Cas(old, self.value),
+            (4..8, _) => Action::Read,
+            (8..11, Some(old)) => Action::Cas(old, self.value),
+            (11, Some(old)) => Action::Cas(stale.unwrap_or(old), self.value),
+            (12, Some(_)) => {
+                self.impossible.insert(self.value);
+                self.value += 1;
+                Action::Cas(self.value - 1, self.value)
+            }
+            _ => Action::Write(self.value),
+        };
+        (Operation { key, action }, None)
+    }
+
+    fn entry(&self, operation: Operation) -> (&'static str, Value) {
+        (operation.name(), operation.value())
+    }
+
+    fn complete(&mut self, (operation, last): (Operation, Option<u32>), reply: &Reply, text: &str) -> Outcome {
+        let kind = KINDS.iter().position(|name| *name == operation.name()).expect("each action has a name");
+        self.tallies[kind].last = Some(text.to_owned());
+        let ended = |kind, has_error| Outcome { kind, value: operation.value(), has_error };
+        let (value, seen) = match (reply, operation.action) {
+            (Reply::Value(None), _) => (Value::Null, None),
+            (Reply::Value(Some(value)), _) => match self.number(value) {
+                Some(0) if self.padding > 0 && self.seen[operation.key as usize][0].is_some() => {
+                    let fix = "if the servers store only numbers, set padding = \"0B\"";
+                    self.mistake = Some(format!("a read returned 0, which no client wrote; {fix}"));
+                    return ended("fail", true);
+                }
+                Some(number) => (number.into(), Some(number)),
+                // The client has understood these servers before, so the value is damaged.
+                None if self.tallies[0].ok > 0 => (json!(self.damaged(value)), None),
+                None => {
+                    self.unreadable = Some(excerpt(&value.replace("xx", "")));
+                    self.tallies[kind].failed += 1;
+                    return ended("fail", true);
+                }
+            },
+            (Reply::Done, Action::Write(new) | Action::Cas(_, new)) => (operation.value(), Some(new)),
+            (Reply::Mismatch, _) => {
+                self.tallies[kind].empty += 1;
+                return ended("fail", true);
+            }
+            (Reply::Unknown, Action::Write(_) | Action::Cas(..)) => {
+                self.tallies[kind].unknown += 1;
+                return ended("info", true);
+            }
+            _ => {
+                self.tallies[kind].failed += 1;
+                return ended("fail", true);
+            }
+        };
+        if let Action::Cas(old, _) = operation.action {
+            let is_possible = usize::from(!self.impossible.contains(&old));
+            self.successes[is_possible]
+                .push(text.chars().filter(|letter| !letter.is_ascii_digit() && *letter != 'x').collect());
+        }
+        // A number 0 is what some servers answer for a missing key.
+        let tally = &mut self.tallies[kind];
+        *(if value.is_null() || seen == Some(0) { &mut tally.empty } else { &mut tally.ok }) += 1;
+        let values = &mut self.seen[operation.key as usize];
+        if values[0] != seen {
+            *values = [seen.filter(|number| *number > 0), values[0]];
+        }
+        let is_step = self.finished != self.keys + 2 || matches!(operation.action, Action::Cas(..));
+        self.finished += u32::from(last == Some(self.finished) && is_step);
+        Outcome { kind: "ok", value, has_error: false }
+    }
+
+    fn is_done(&self) -> bool {
+        let can_cas = self.has_cas && self.seen[0][0].is_some();
+        self.mistake.is_some() || self.finished >= self.keys + 2 + u32::from(can_cas)
+    }
+
+    fn awaited(&self) -> &'static str {
+        KINDS[match self.finished.checked_sub(self.keys) {
+            Some(0) => 1,
+            Some(2) => 2,
+            _ => 0,
+        }]
+    }
+
+    fn mistake(&self, error: &str) -> Option<String> {
+        let [read, write, cas] = &self.tallies;
+        let last = |tally: &Tally| {
+            tally.last.as_ref().map_or_else(|| format!("last error: {error}"), |last| format!("last reply: {last}"))
+        };
+        let [impossible, possible] = &self.successes;
+        // A reply that only wrong expectations get is the server's way to say no.
+        let says_no = impossible
+            .first()
+            .filter(|_| impossible.len() >= SAMPLES && possible.iter().any(|text| !impossible.contains(text)));
+        Some(match self.unreadable.as_ref().filter(|_| read.ok == 0) {
+            _ if self.mistake.is_some() => return self.mistake.clone(),
+            Some(value) => format!("cannot read the value in the reply {value}; `answer` says where it is in JSON"),
+            None if write.ok == 0 && write.last.is_some() || read.last.is_none() => {
+                format!("no write succeeded; {}", last(write))
+            }
+            None if read.ok == 0 => format!("no read found a value; {}", last(read)),
+            None if cas.ok == 0 && cas.last.is_some() => format!("no cas succeeded; {}", last(cas)),
+            None => {
+                let reply = says_no?.trim_start_matches("status").trim();
+                format!("a cas with a wrong old value gets the reply {reply:?}; if that means no, add it to `mismatch`")
+            }
+        })
+    }
+
+    fn counts(&self) -> String {
+        let kind = |(name, tally): (&&str, &Tally)| {
+            let empty = if *name == "read" { "missing" } else { "mismatched" };
+            let others = [(tally.empty, empty), (tally.failed, "failed"), (tally.unknown, "unknown")];
+            let others = others.into_iter().filter(|(count, _)| *count > 0);
+            others.fold(format!("{name}: {} ok", tally.ok), |text, (count, word)| format!("{text}, {count} {word}"))
+        };
+        KINDS.iter().zip(&self.tallies).take(2 + usize::from(self.has_cas)).map(kind).collect::<Vec<_>>().join("; ")
+    }
+}

@@ -1,0 +1,73 @@
+//! Lets goroutines stand still for milliseconds, while timers, syncs and messages go on. A busy machine does that too.
+
+use super::PointId;
+use crate::chance::{Chance, Purpose};
+use std::collections::BTreeMap;
+
+/// A call site is late for at most one of this many parts of the time, and all of them together for one of that many.
+const SITE_SHARE: u64 = 16;
+const TOTAL_SHARE: u64 = 4;
+/// The number of longest delays that a program can have in a row.
+const BURST: u64 = 2;
+
+#[derive(Debug, Default)]
+pub(super) struct Late {
+    /// The longest delay, in nanoseconds.
+    most: u64,
+    seed: u64,
+    /// The time until which each call site is punctual.
+    rested: BTreeMap<u64, u64>,
+    /// The time at which all delays so far are paid for.
+    paid: u64,
+}
+
+impl Late {
+    pub(super) fn new(most: u64, seed: u64) -> Self {
+        Self { most, seed, ..Self::default() }
+    }
+
+    pub(super) fn reseed(&mut self, seed: u64) {
+        self.seed = seed;
+    }
+
+    /// Returns the delay that a point would have. Each seed has its own call sites: half of them, an eighth, or fewer.
+    pub(super) fn draw(&self, (task, number): PointId, site: u64, now: u64) -> Option<u64> {
+        let chance = |key| Chance::keyed(self.seed, Purpose::Late, key);
+        if self.most == 0
+            || self.paid > now.saturating_add(self.most.saturating_mul(BURST * TOTAL_SHARE))
+            || chance([0, site, 0]).below(2 << (2 * chance([0; 3]).below(3))) != 0
+            || self.rested.get(&site).is_some_and(|until| now < *until)
+        {
+            return None;
+        }
+        let mut own = chance([1, task, number]);
+        let most = self.most >> own.below(4);
+        (own.below(2) == 0).then(|| 1 + own.below(most.max(1)))
+    }
+
+    /// A goroutine is late at a call site.
+    pub(super) fn spend(&mut self, site: u64, now: u64, delay: u64) {
+        self.rested.insert(site, now.saturating_add(delay.saturating_mul(SITE_SHARE)));
+        self.paid = self.paid.max(now).saturating_add(delay.saturating_mul(TOTAL_SHARE));
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_busy_program_is_late_for_about_a_quarter_of_the_time_at_most() {
+        let total = |most, seed| {
+            let (mut late, mut total) = (Late::new(most, seed), 0);
+            for now in 0..20_000 {
+                let Some(delay) = late.draw((1, now), now % 997, now) else { continue };
+                assert!(delay <= most);
+                late.spend(now % 997, now, delay);
+                total += delay;
+            }
+            total
+        };
+        assert!((0..8).all(|seed| (1..5_100).contains(&total(20, seed)) && total(0, seed) == 0));
+    }
+}

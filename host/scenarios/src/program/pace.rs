@@ -1,0 +1,79 @@
+//! Fits the profile `chaos` to the elections of real servers.
+
+use crate::library::PROFILES;
+use crate::mistake::Mistake;
+use crate::{Scenario, lay};
+use raftbox_event::Micros;
+use raftbox_event::units::Span;
+use toml::{Table, Value};
+
+const CHAOS: &str = "chaos";
+const CHANGES: &str = include_str!("../../profiles/chaos-of-programs.toml");
+/// The time of an election for which these changes are written.
+const ELECTION: Micros = 300_000;
+/// The share of packets that are lost. TCP waits 200 ms for each, however quick the servers are.
+const LOSS: &str = "1/200";
+
+fn rounded(time: Micros) -> String {
+    Span(time.div_ceil(1_000) * 1_000).to_string()
+}
+
+/// Changes each time in a value.
+fn change(value: &mut Value, new: &dyn Fn(Micros) -> Micros) {
+    match value {
+        Value::String(text) => *text = text.parse().map_or_else(|_| text.clone(), |Span(time)| rounded(new(time))),
+        Value::Array(all) => all.iter_mut().for_each(|value| change(value, new)),
+        Value::Table(all) => all.iter_mut().for_each(|(_, value)| change(value, new)),
+        _ => {}
+    }
+}
+
+impl Scenario {
+    /// Whether this is a cluster of programs whose faults should be [fitted](Self::read_paced) to its elections.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn wants_pace(&self) -> bool {
+        self.has_programs() && self.profile == CHAOS
+    }
+
+    /// Reads a cluster with the profile `chaos`. Its servers need the time `start` for their first leader, and `election` for the next.
+    ///
+    /// # Errors
+    /// The first mistake, with its place.
+    ///
+    /// # Panics
+    /// Never: tests read the profiles.
+    #[doc(hidden)]
+    pub fn read_paced(
+        file: &str,
+        text: &str,
+        variant: Option<&str>,
+        [start, election]: [Micros; 2],
+    ) -> Result<Self, Mistake> {
+        let usual = PROFILES.iter().find(|(name, _)| *name == CHAOS).map_or("", |(_, text)| text);
+        let [mut profile, mut changes] = [usual, CHANGES].map(|text| text.parse::<Table>().expect("a profile is TOML"));
+        changes.iter_mut().for_each(|(_, value)| change(value, &|time| time * election / ELECTION));
+        change(&mut changes["for"], &|time| time + start);
+        let fixed = format!("network.loss = '{LOSS}'\nfaults.from = '{}'\nfaults.until = '0s'", rounded(start));
+        lay(&mut profile, &changes);
+        lay(&mut profile, &fixed.parse().expect("this is TOML"));
+        Self::read_over(&[(CHAOS, &profile.to_string())], file, text, variant, Some(CHAOS))
+            .map(|(scenario, _)| scenario)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_times_of_the_profile_follow_the_elections_and_those_of_the_file_stay() {
+        let text =
+            "program.go = '.'\nprofile = 'chaos'\nfaults.pause = { every = '7s', lasts = '1s' }\nfaults.kill = false";
+        let paced = Scenario::read_paced("a", text, None, [1_000_000, 2 * ELECTION]).unwrap();
+        let (added, faults) = (paced.added().faults, &paced.faults);
+        let times = [paced.duration, faults.from, added.leader.unwrap().every, faults.pause.as_ref().unwrap().every];
+        assert_eq!(times.map(|time| time.to_string()), ["17s", "1s", "3s", "7s"]);
+        assert!(added.kill.is_none() && faults.crash.as_ref().unwrap().within_turn.to_string() == "1/2");
+    }
+}

@@ -1,0 +1,83 @@
+//! Faults of programs that are aimed: at the leader, at the moment after a line, at a majority, and at all links but those of one server.
+
+use super::{EFFECTS_MAX, Kind, Schedule};
+use raftbox_event::draw::Draw;
+use raftbox_event::units::{Ratio, Span};
+use raftbox_event::{Micros, NodeId};
+use raftbox_scenario::step::{Act, CrashPoint, Step, Target, When};
+use raftbox_scenario::{AddedFaults, AfterLines, Recurring};
+
+const HALF: Ratio = Ratio { times: 1, of: 2 };
+
+impl Schedule<'_> {
+    pub(super) fn aimed(&mut self) {
+        let AddedFaults { blackout, bridge, leader, after, .. } = self.scenario.added().faults;
+        let mut each = |kind, fault: Option<Recurring>, steps: fn(&mut Self, [Micros; 2], &mut Draw)| {
+            let Some(Recurring { every, lasts }) = fault else { return };
+            self.recur(kind, every, |schedule, at, draw| steps(schedule, [at, at + draw.within(lasts.range())], draw));
+        };
+        each(Kind::Blackout, blackout, Self::blackout);
+        each(Kind::Bridge, bridge, Self::bridge);
+        each(Kind::Leader, leader, Self::leader);
+        if let Some(after) = after {
+            self.recur(Kind::After, after.every, |schedule, at, draw| schedule.after(at, &after, draw));
+        }
+    }
+
+    /// Returns the servers that can have a fault, if it is of both kinds.
+    fn exposed(&self, kinds: [&str; 2]) -> Vec<NodeId> {
+        (1..=self.scenario.nodes).filter(|node| !kinds.iter().any(|kind| self.scenario.spares(*node, kind))).collect()
+    }
+
+    fn blackout(&mut self, [at, end]: [Micros; 2], draw: &mut Draw) {
+        let mut nodes = self.exposed(["blackout", "crash"]);
+        for _ in 0..draw.below(nodes.len().div_ceil(2).max(1) as u64) {
+            nodes.remove(usize::try_from(draw.below(nodes.len() as u64)).expect("there are few nodes"));
+        }
+        for node in nodes.into_iter().map(Target::Node) {
+            self.step(at, Act::Crash(node, None));
+            // The machines come back one by one.
+            self.end(at + (end - at) * (4 + draw.below(5)) / 8, Act::Restart(node, None));
+        }
+    }
+
+    fn bridge(&mut self, [at, end]: [Micros; 2], draw: &mut Draw) {
+        let (_, mut one) = self.one_and_others(self.number(draw));
+        let turns = usize::try_from(draw.below(one.len().max(1) as u64)).expect("there are few nodes");
+        one.rotate_left(turns);
+        let other = one.split_off(one.len() / 2);
+        for (from, to) in [(&one, &other), (&other, &one)].into_iter().filter(|_| !one.is_empty()) {
+            self.step(at, Act::Cut(from.clone(), to.clone()));
+            self.end(end, Act::Heal(from.clone(), to.clone()));
+        }
+    }
+
+    /// The leader is not known before the run, so the end of its fault is one for all servers.
+    fn leader(&mut self, [at, end]: [Micros; 2], draw: &mut Draw) {
+        let can = |kind| self.exposed(["leader", kind]).len() == self.scenario.nodes as usize;
+        let all = (1..=self.scenario.nodes).map(Target::Node);
+        let (fault, ends) = match draw.below(3) {
+            0 if can("crash") => (Act::Crash(Target::Leader, None), all.map(|node| Act::Restart(node, None)).collect()),
+            1 if can("pause") => (Act::Pause(Target::Leader), all.map(Act::Resume).collect()),
+            _ => (Act::Isolate(Target::Leader, 0), vec![Act::Heal(Vec::new(), Vec::new())]),
+        };
+        self.step(at, fault);
+        ends.into_iter().for_each(|act| self.end(end, act));
+    }
+
+    fn after(&mut self, at: Micros, AfterLines { lasts, lines, .. }: &AfterLines, draw: &mut Draw) {
+        let (number, lasts) = (self.number(draw), Span(draw.within(lasts.range())));
+        let line = &lines[usize::try_from(draw.below(lines.len() as u64)).expect("there are few lines")];
+        let Ok(fact) = format!("S{number} prints {line}").parse() else { return };
+        let (node, can) = (Target::Node(number), |kind| !self.scenario.spares(number, kind));
+        let effect = CrashPoint::Nth(u32::try_from(draw.below(EFFECTS_MAX)).expect("it is below the bound"));
+        let (fault, end) = match draw.below(3) {
+            0 if can("crash") => (Act::Crash(node, draw.happens(HALF).then_some(effect)), Act::Restart(node, None)),
+            1 if can("pause") => (Act::Pause(node), Act::Resume(node)),
+            _ => (Act::Isolate(node, 0), Act::Heal(Vec::new(), Vec::new())),
+        };
+        // A step waits for a fact only after the step before it.
+        self.step(at, Act::Resume(node));
+        self.steps.extend([Step { when: When::Once(fact), act: fault }, Step { when: When::Then(lasts), act: end }]);
+    }
+}

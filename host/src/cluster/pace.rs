@@ -1,0 +1,76 @@
+//! Measures how quickly servers elect a leader, so that the profile `chaos` can fit its faults to that.
+
+use super::{Built, Engine};
+use crate::Error;
+use crate::event::trace::Keep;
+use crate::event::units::{Span, seconds};
+use crate::event::{Cause, Event, Micros};
+use crate::scenario::plan::Plan;
+use crate::scenario::step::{Act, Step, Target, When};
+use crate::scenario::{AddedFaults, Faults, Network, Scenario};
+use crate::sim::simulation::Simulation;
+use raftbox_abi::note::Role;
+use std::io::Write;
+
+/// The number of runs. Timeouts are random, so the median counts.
+const RUNS: u64 = 3;
+/// The longest time for each of the two elections.
+const PATIENCE: Micros = 20_000_000;
+/// The time for which the first leader leads.
+const REIGN: Micros = 500_000;
+/// The shortest election that counts. Quicker faults would outrun TCP and restarts.
+const QUICKEST: Micros = 100_000;
+
+/// Returns the cluster without faults, except a crash of its first leader.
+fn probe(scenario: &Scenario) -> Result<Scenario, Error> {
+    let step = vec![
+        Step { when: When::Once("a leader is known".parse().map_err(Error::Input)?), act: Act::Resume(Target::Leader) },
+        Step { when: When::Then(Span(REIGN)), act: Act::Crash(Target::Leader, None) },
+    ];
+    let (network, duration) = (Network { latency: scenario.network.latency, ..Network::default() }, Span(3 * PATIENCE));
+    let mut probe = Scenario { step, network, duration, faults: Faults::default(), expect: None, ..scenario.clone() };
+    let mut added = scenario.added();
+    added.faults = AddedFaults::default();
+    probe.set_added(&added);
+    Ok(probe)
+}
+
+/// Returns the time of the first leader, and the time from its crash to the next one.
+fn elections(built: &Built, scenario: &Scenario, seed: u64) -> Result<Option<[Micros; 2]>, Error> {
+    let Engine::Programs(engine) = built.nodes.engine()? else { return Ok(None) };
+    let header = built.nodes.header(Plan { scenario: scenario.clone(), seed, interventions: Vec::new() });
+    let (mut run, mut logs) = (Simulation::new(engine, &header, Keep::Nothing)?, scenario.logs());
+    let (mut first, mut crash, mut second) = (None, None, None);
+    while second.is_none()
+        && run.record().trace.at() < crash.or(first).unwrap_or_default() + PATIENCE
+        && run.step(|seen| {
+            let leads =
+                logs.observe(seen.event).is_some_and(|line| line.is_new && line.server.role == Some(Role::Leader));
+            crash = crash.or(matches!(seen.event, Event::Cause(Cause::Crash { .. })).then_some(seen.at));
+            first = first.or(leads.then_some(seen.at));
+            second = second.or(crash.filter(|_| leads).map(|crash| seen.at - crash));
+        })?
+    {}
+    Ok(first.zip(second).map(Into::into))
+}
+
+/// Returns the medians of these times, if the logs show elections, and says what follows from that.
+pub(super) fn measure(built: &Built, notes: &mut dyn Write) -> Result<Option<[Micros; 2]>, Error> {
+    let (probe, mut all) = (probe(&built.scenario)?, Vec::new());
+    for seed in 0..RUNS {
+        let Some(times) = elections(built, &probe, seed)? else { break };
+        all.push(times);
+    }
+    let median = |place: usize| {
+        let mut times = Vec::from_iter(all.iter().map(|times| times[place]));
+        times.sort_unstable();
+        times.get(times.len() / 2).copied()
+    };
+    let Some((start, election)) = median(0).zip(median(1)) else {
+        let why =
+            "no log shows a new leader after a crash, so the faults of chaos keep their usual times, from 10 s to 50 s";
+        return Ok(writeln!(notes, "warning: {why}").map(|()| None)?);
+    };
+    writeln!(notes, "chaos: the servers replace a leader in {}, and the faults follow that pace", seconds(election))?;
+    Ok(Some([start, election.max(QUICKEST)]))
+}

@@ -1,0 +1,54 @@
+//! The built-in client judges sets, logs, queues and locks, and raftbox compares the replicas.
+
+use crate::tools::{needs_go, output, raftbox};
+use raftbox_test_support::in_checkout;
+
+const SET: &str = "workload = 'set'\nwrite = 'POST /add/{value}'\nread = 'GET /all'\n";
+const LOG: &str = "workload = 'log'\nwrite = 'POST /add/{value}'\nread = 'GET /all'\n";
+const QUEUE: &str = "workload = 'queue'\nwrite = 'POST /add/{value}'\nread = 'POST /take'\n";
+const LOCK: &str = "workload = 'lock'\nwrite = 'POST /acquire/{value}'\nrelease = 'POST /release/{value}'\n";
+const RULE: &str = "log.applied = 'applied {index} {hash}'";
+
+/// Runs two seeds with more keys for the program and the client. The seeds draw the bug from a list of one.
+fn run(bug: &str, program: &str, client: &str) -> (String, i32) {
+    needs_go();
+    let (source, folder) = (in_checkout("tests/programs/replicas"), tempfile::tempdir().unwrap());
+    let text = format!(
+        "nodes = 3\nfor = '3s'\nsettle = '5s'\ndraw.bug = ['{bug}']\nfaults.bridge = {{ every = '1s', lasts = '300ms' }}\n\
+         [program]\ngo = {source:?}\nargs = ['{{node}}', '{{bug}}']\n{program}\n[client]\nprotocol = 'http'\n{client}"
+    );
+    std::fs::write(folder.path().join("c.toml"), text).unwrap();
+    output(raftbox(&["cluster", "c.toml", "--seeds=0..2"]).current_dir(&folder))
+}
+
+#[test]
+fn each_bug_is_found_and_the_correct_servers_pass() {
+    let asks = format!("{SET}state = 'GET /state'");
+    for (program, client, bugs) in [
+        ("", SET, &[("loses", "get of \"element 1")][..]),
+        ("", LOG, &[("reorders", "linearizability")]),
+        ("", QUEUE, &[("repeats", "\"taken\""), ("loses", "→ nothing")]),
+        ("", LOCK, &[("shares", "held by")]),
+        (RULE, SET, &[("differs", "applied index 10 with the hash"), ("stops", "has applied only up to index 9")]),
+        ("", &asks, &[("differs", "the states differ"), ("stops", "the states differ")]),
+    ] {
+        let (said, code) = run("none", program, client);
+        assert!(code == 0 && said.contains("reached: "), "{client}: {said}");
+        for (bug, fact) in bugs {
+            let (said, code) = run(bug, program, client);
+            assert!(code == 1 && said.contains(fact), "{bug}: {said}");
+        }
+    }
+}
+
+#[test]
+fn a_request_that_never_succeeds_is_reported() {
+    let admin = "admin = [{ request = 'POST /ping/{node}', every = '1s' }, { request = 'POST /typo', every = '1s' }]";
+    let (said, code) = run("none", "", &format!("workload = 'none'\n{admin}"));
+    assert!(
+        code == 0 && said.contains("untested: POST /typo") && said.contains("reached: POST /ping/{node} "),
+        "{said}"
+    );
+    let (said, code) = run("none", "", &format!("{SET}state = 'GET /typo'"));
+    assert!(code == 3 && said.contains("no server has answered `state`"), "{said}");
+}
