@@ -75,7 +75,7 @@ fn without_times(report: &str) -> String {
 /// Removes the accounts from a report. They need a run, and `merge` has only ledgers.
 fn without_accounts(report: &str) -> String {
     let line = |line: &str| match serde_json::from_str::<serde_json::Map<_, _>>(line) {
-        Ok(mut object) => (object.remove("accounts"), serde_json::Value::from(object).to_string()).1,
+        Ok(mut object) => (object.remove("accounts"), Value::from(object).to_string()).1,
         Err(_) => line.to_owned(),
     };
     let parts = report.split("\n\n").filter(|part| !part.starts_with("Account of seed"));

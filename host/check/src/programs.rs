@@ -369,13 +369,19 @@ impl Programs {
     #[must_use]
     pub fn verdicts(&self) -> Vec<(&'static str, Verdict)> {
         let history = self.judged().map(|judged| judged.verdict);
-        [self.end()].into_iter().chain(self.of_output()).chain(self.log_rules()).chain(history).collect()
+        [self.end()]
+            .into_iter()
+            .chain(self.of_output(history.as_ref()))
+            .chain(self.log_rules())
+            .chain(history)
+            .collect()
     }
 
-    /// The verdicts that come from logs and assertions.
+    /// The verdicts that come from logs and assertions. A wrong answer in the `history` also spoils the revisions and watches of etcd, so
+    /// these are left out then.
     #[doc(hidden)]
     #[must_use]
-    pub fn of_output(&self) -> Vec<(&'static str, Verdict)> {
+    pub fn of_output(&self, history: Option<&(&'static str, Verdict)>) -> Vec<(&'static str, Verdict)> {
         let own = self.false_assertion.as_ref().map_or(Verdict::Pass, Verdict::from);
         let own = (!self.assertions.is_empty()).then_some((OWN_PROPERTIES, own));
         let runs = |node: NodeId| self.running.get(&node).is_some_and(|server| !server.has_ended);
@@ -385,6 +391,8 @@ impl Programs {
             &runs,
             &self.damaged,
         );
+        let is_wrong = history.is_some_and(|(_, verdict)| verdict.is_violated());
+        let replicas = replicas.into_iter().filter(|(property, _)| !is_wrong || ![REVISIONS, WATCH].contains(property));
         [self.elections(), self.liveness(), own].into_iter().flatten().chain(replicas).collect()
     }
 

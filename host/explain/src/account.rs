@@ -78,8 +78,9 @@ impl Account {
         account.story.sort_by_key(|entry| entry.event);
         account.verdicts.push(programs.end());
         account.verdicts.extend(programs.violations().into_iter().skip(1).map(|later| (PROGRAMS, later)));
-        account.verdicts.extend(programs.of_output());
-        if let Some(judged) = programs.judged() {
+        let judged = programs.judged();
+        account.verdicts.extend(programs.of_output(judged.as_ref().map(|judged| &judged.verdict)));
+        if let Some(judged) = judged {
             account.verdicts.push(judged.verdict);
             account.history.extend(judged.operations.iter().map(|operation| printed(operation, false)));
             account.history.extend(judged.failed.iter().map(|operation| printed(operation, true)));

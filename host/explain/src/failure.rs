@@ -21,7 +21,7 @@ use crate::evidence::{Evidence, named_in};
 use crate::timeline::seconds;
 use crate::view::EventRef;
 use chain::Chain;
-use raftbox_check::programs::{ELECTION_SAFETY, LIVENESS, PROGRAMS, REVISIONS, WATCH};
+use raftbox_check::programs::{ELECTION_SAFETY, LIVENESS, PROGRAMS};
 use raftbox_check::{LINEARIZABILITY, claim};
 use raftbox_event::{Endpoint, Micros, SERVERS_MAX, printable};
 use raftbox_scenario::judgement::{Broken, EXPECTATION};
@@ -72,10 +72,7 @@ pub struct FailureAccount {
 /// Returns the failure of a run that has an account: its first violation.
 #[must_use]
 pub fn first(failures: &[Broken]) -> Option<&Broken> {
-    let mut all =
-        failures.iter().filter(|one| one.event.is_some() && ![EXPECTATION, "determinism"].contains(&&*one.property));
-    // A wrong answer has the better account.
-    all.clone().find(|one| ![REVISIONS, WATCH].contains(&&*one.property)).or_else(|| all.next())
+    failures.iter().find(|one| one.event.is_some() && ![EXPECTATION, "determinism"].contains(&one.property.as_str()))
 }
 
 impl FailureAccount {
@@ -91,7 +88,7 @@ impl FailureAccount {
             (PROGRAMS, Some(node @ ..=SERVERS_MAX)) => programs::add_end(&mut chain, node),
             (PROGRAMS | LIVENESS, _) if evidence.has_programs => programs::add_standstill(&mut chain),
             (_, Some(_)) if evidence.has_programs && property != ELECTION_SAFETY => {
-                programs::add_report(&mut chain, what, &named)
+                programs::add_report(&mut chain, what, &named);
             }
             _ => raft::add(&mut chain, what, &named),
         }

@@ -10,6 +10,7 @@ use crate::scenario::judgement::Broken;
 use crate::scenario::plan::Header;
 use crate::tools::likelihood::Likelihood;
 use serde::Serialize;
+use std::collections::BTreeSet;
 use std::io::{self, Write};
 
 /// The most causes of a search that get an account. Each needs a run.
@@ -74,8 +75,9 @@ impl Inquirer<'_> {
         let (asked, causes) = (summary.first().filter(|_| questions.likelihood), summary.causes());
         // The first failing seed stands for its cause, if there is no other.
         let shortest = causes.iter().filter(|_| asked.is_none() || causes.len() > 1).map(|cause| cause.seed);
-        let mut all = Vec::new();
-        for seed in asked.into_iter().chain(shortest.filter(|seed| Some(*seed) != asked).take(CAUSES_MAX)) {
+        // One seed can be the shortest run of several causes.
+        let (mut all, mut seen) = (Vec::new(), BTreeSet::from_iter(asked));
+        for seed in asked.into_iter().chain(shortest.filter(|seed| seen.insert(*seed)).take(CAUSES_MAX)) {
             if interrupts::received().is_none() {
                 let questions = Questions { likelihood: Some(seed) == asked };
                 all.extend(self.explain(&built.header(seed), &summary.failed[&seed], &questions)?);

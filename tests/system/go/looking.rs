@@ -20,6 +20,7 @@ fn test(flags: &[&str]) -> (String, i32) {
 }
 
 /// Returns the message of each failure, by its seed and test. It has a hash of the whole order of events.
+#[allow(clippy::disallowed_methods, reason = "a longer trial asks for more seeds")]
 fn failures(tests: &[&str], flags: &[&str]) -> BTreeMap<(u64, String), String> {
     let seeds = format!("--seeds=0..{}", std::env::var("LOOKING_SEEDS").as_deref().unwrap_or("10"));
     let (said, _) = test(&[&[&seeds, "--format=json", "-run", &tests.join("|")], flags].concat());

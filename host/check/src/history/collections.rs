@@ -254,7 +254,7 @@ impl<'a> Object<'a, '_> {
                     self.replace(*pair, ("cas", Some(element)), Form::List([QUEUED, "taken"].map(form).into()));
                 }
                 (Some(element), ..) => {
-                    self.replace(*pair, ("read", Some(element)), form("taken more often than queued"))
+                    self.replace(*pair, ("read", Some(element)), form("taken more often than queued"));
                 }
                 (None, Some((_, element)), _) => self.replace(*pair, ("read", Some(element)), Form::Nil),
                 (None, None, _) => {}
