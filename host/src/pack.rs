@@ -84,7 +84,7 @@ pub(crate) fn write_cluster(file: &Path, built: &Built) -> Result<u64, Error> {
     match &built.nodes {
         Nodes::Guests(guests, _) => write(file, &head, &guests.modules()),
         Nodes::Programs(servers) => {
-            let surroundings = servers.surroundings(&everything(&servers.disk, servers.sources())?)?;
+            let surroundings = servers.surroundings(&everything(&servers.disk, servers.sources(&built.scenario))?)?;
             let parts: Vec<&[u8]> = servers.modules.iter().chain([&surroundings]).map(Vec::as_slice).collect();
             write(file, &head, &parts)
         }

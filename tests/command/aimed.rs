@@ -80,6 +80,22 @@ fn the_cluster_file_of_the_manual_is_valid() {
 }
 
 #[test]
+fn a_pack_has_the_file_of_each_drawn_value() {
+    let folder = Folder::new();
+    // The program ends with an error unless it finds the file.
+    folder.write("server.wasm", wat::parse_str(format!("(module {HEAD} {})", with_file("etc/conf", 0, ""))).unwrap());
+    let sources = tempfile::tempdir().unwrap();
+    ["a", "b"].into_iter().for_each(|mode| std::fs::write(sources.path().join(mode), "").unwrap());
+    let files = format!("{{ '/etc/conf' = {:?} }}", sources.path().join("{mode}"));
+    folder.write("c.toml", format!("draw.mode = ['a', 'b']\nprogram = {{ wasm = 'server.wasm', files = {files} }}"));
+    assert_eq!(folder.command("hunt @c.toml --pack @c.pack").1, 0);
+    drop(sources);
+    let (said, code) = folder.command("hunt @c.pack --seeds 0..8");
+    assert_eq!(code, 0, "{said}");
+    assert!(folder.command("hunt @c.toml").0.contains("there is no "));
+}
+
+#[test]
 fn rot_changes_only_the_named_files() {
     for (pattern, rots) in [("*.blk", true), ("*.db", false)] {
         let all = stories(&format!("faults.rot.every = '2s'\ndisk.rot = ['{pattern}']"));

@@ -225,7 +225,7 @@ impl Recipe {
         if let Nodes::Programs(servers) = &nodes
             && !is_packed
         {
-            pitfalls::find(&scenario, servers.sources())
+            pitfalls::find(&scenario, servers.sources(&scenario))
                 .iter()
                 .try_for_each(|text| writeln!(warnings, "warning: {text}"))?;
         }

@@ -153,9 +153,9 @@ impl Servers {
     }
 
     /// Returns the files and folders that any machine can see.
-    pub(crate) fn sources(&self) -> impl Iterator<Item = PathBuf> {
-        let sources =
-            self.kinds.iter().flat_map(|kind| &kind.settings.mounts).map(|(_, source)| source.to_string_lossy());
+    pub(crate) fn sources<'a>(&'a self, scenario: &'a Scenario) -> impl Iterator<Item = PathBuf> {
+        let mounts = self.kinds.iter().flat_map(|kind| &kind.settings.mounts);
+        let sources = mounts.flat_map(|(_, source)| scenario.fillings(&source.to_string_lossy()));
         sources.flat_map(|source| (1..=CLIENTS_MAX).map(move |node| source.replace("{node}", &node.to_string()).into()))
     }
 
