@@ -12,7 +12,7 @@ mod starts;
 
 pub use history::Judged;
 #[doc(hidden)]
-pub use reached::{REQUEST, request_line};
+pub use reached::request_line;
 #[doc(hidden)]
 pub use replicas::{REVISIONS, TERM_MONOTONIC, WATCH, finding_line};
 pub use starts::{STABLE, Starts};

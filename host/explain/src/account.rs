@@ -7,7 +7,9 @@ use crate::evidence::Evidence;
 use crate::signs::Tone;
 use crate::timeline::{Entry, Timeline};
 use raftbox_check::history::{Operation, REGISTER, shown};
-use raftbox_check::programs::{ELECTION_SAFETY, HISTORY, LIVENESS, LOG_RULES, PROGRAMS};
+use raftbox_check::programs::{
+    ELECTION_SAFETY, HISTORY, LIVENESS, LOG_RULES, PROGRAMS, REVISIONS, TERM_MONOTONIC, WATCH,
+};
 use raftbox_check::{Contradiction, LINEARIZABILITY, Verdict};
 use raftbox_event::{ClientId, Event, Micros, NodeId, printable};
 use raftbox_observe::Observed;
@@ -54,9 +56,9 @@ const PROPERTIES: [&str; 12] = [
     "state-machine-safety",
     "member-catches-up",
     "own-properties",
-    "term-monotonic",
-    "etcd-revisions",
-    "etcd-watch",
+    TERM_MONOTONIC,
+    REVISIONS,
+    WATCH,
 ];
 
 /// The letters for the tones of a story. Programs have no terms.

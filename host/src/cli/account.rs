@@ -66,12 +66,17 @@ impl Inquirer<'_> {
     }
 
     /// Explains the shortest run of the most frequent causes of a search. The questions are about its first failing seed.
+    /// An aborted search gets no account, and a quiet one only if there are questions.
     pub(super) fn explain_search(
         &mut self,
         built: &Built,
-        summary: &Summary,
+        (summary, ended): (&Summary, &Result<(), Error>),
+        is_quiet: bool,
         questions: &Questions,
     ) -> Result<Vec<Explained>, Error> {
+        if matches!(ended, Err(Error::Aborted(_))) || is_quiet && !questions.likelihood {
+            return Ok(Vec::new());
+        }
         let (asked, causes) = (summary.first().filter(|_| questions.likelihood), summary.causes());
         // The first failing seed stands for its cause, if there is no other.
         let shortest = causes.iter().filter(|_| asked.is_none() || causes.len() > 1).map(|cause| cause.seed);

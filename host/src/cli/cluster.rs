@@ -133,11 +133,9 @@ pub(super) fn run(
     let (summary, ended) = execution.search((subject, seeds.clone(), *twice), &printer, out, inquirer.err)?;
     let summaries = std::slice::from_ref(&summary);
     let junit = execution.reports.write_junit("cluster", summaries);
-    let mut accounts = match (&shown, &ended) {
-        (Some((.., accounts)), _) => accounts.clone(),
-        (_, Err(Error::Aborted(_))) => Vec::new(),
-        _ if args.quiet && !args.questions.likelihood => Vec::new(),
-        _ => inquirer.explain_search(&built, &summary, &args.questions)?,
+    let mut accounts = match &shown {
+        Some((.., accounts)) => accounts.clone(),
+        None => inquirer.explain_search(&built, (&summary, &ended), args.quiet, &args.questions)?,
     };
     let is_told = is_text && summary.seeds == 1 && summary.first().is_none_or(|seed| seed == seeds.start);
     match &shown {

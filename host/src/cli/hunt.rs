@@ -105,12 +105,10 @@ pub(super) fn hunt(
     let summaries = std::slice::from_ref(&summary);
     let junit = execution.reports.write_junit("hunt", summaries);
     let inquirer = &mut Inquirer { nodes: &built.nodes, threads: execution.threads(), environment, err };
-    let is_aborted = matches!(ended, Err(Error::Aborted(_)));
-    let explains = !is_aborted && (!args.quiet || args.questions.likelihood);
-    let accounts = if explains { inquirer.explain_search(&built, &summary, &args.questions)? } else { Vec::new() };
+    let accounts = inquirer.explain_search(&built, (&summary, &ended), args.quiet, &args.questions)?;
     printer.explained((&summary, &accounts), "", out)?;
     tell_variables(&built, &summary, &mut notes(is_text, out))?;
-    if args.shrink && !is_aborted {
+    if args.shrink && !matches!(ended, Err(Error::Aborted(_))) {
         shrink(&built, &summary, is_text, inquirer, out)?;
     }
     if is_text && !args.quiet {

@@ -134,7 +134,7 @@ pub(crate) fn go_package(
     }
     let binary = |module: Vec<u8>| {
         let settings = go.settings(package, &module, flags, &variables());
-        let (is_verbose, runs_apart) = (flags.is_verbose, flags.schedule.is_none_or(|version| version > 2));
+        let (is_verbose, runs_apart) = (flags.is_verbose, flags.is_steady());
         Binary { name: package.path.clone(), language: Language::Go, module, settings, is_verbose, runs_apart }
     };
     Ok((module.map(binary), left_out))

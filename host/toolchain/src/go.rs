@@ -281,7 +281,7 @@ impl Toolchain {
             // On wasm the addresses of functions look like addresses of the heap, once that has grown.
             ("GODEBUG".into(), debug.unwrap_or_default() + "invalidptr=0"),
         ]);
-        if flags.schedule.is_none_or(|version| version > 2) {
+        if flags.is_steady() {
             surroundings::ask_for_assertions(&mut settings, module);
         }
         surroundings::pass_on(&mut settings, environment, module);

@@ -37,7 +37,7 @@ mod js {
 extern "C" {
     /// Shows the subject of a violation on the board; none, if the text is empty.
     pub(crate) fn violation(shows: &str);
-    /// Shows the view of the inspector that the element names, for a subject, when so many events of a run have happened.
+    /// Shows the inspector's view that the element names. The view describes a subject after the given number of events.
     pub(crate) fn inspect(element: &web_sys::Element, run: f64, subject: f64, events: f64);
     /// Lets somebody save the run as a trace for Perfetto.
     pub(crate) fn perfetto(name: &str);

@@ -9,7 +9,7 @@ use raftbox_observe::logs::progress::Report;
 use std::collections::{BTreeMap, BTreeSet};
 
 /// The start of the line in which the built-in client reports an administrative request.
-pub const REQUEST: &str = "request ";
+const REQUEST: &str = "request ";
 const SUCCEEDS: &str = " succeeds at ";
 const FAILS: &str = " fails at ";
 /// The most names. A broken history could have a new one in each line.

@@ -44,7 +44,7 @@ impl Programs {
             return tell(&reported, story);
         }
         match event {
-            // A restart is told with the losses of its files.
+            // The sentence about a restart comes later, when the losses of its files are known.
             Event::Cause(Cause::Boot { .. }) if self.started.insert(node) => {
                 story.tell('▲', Tone::Good, format!("{name} starts"));
             }

@@ -15,6 +15,8 @@ pub(super) struct Late {
     /// The longest delay, in nanoseconds.
     most: u64,
     seed: u64,
+    /// One of this many call sites can be late.
+    sites: u64,
     /// The time until which each call site is punctual.
     rested: BTreeMap<u64, u64>,
     /// The time at which all delays so far are paid for.
@@ -23,11 +25,14 @@ pub(super) struct Late {
 
 impl Late {
     pub(super) fn new(most: u64, seed: u64) -> Self {
-        Self { most, seed, ..Self::default() }
+        let mut late = Self { most, ..Self::default() };
+        late.reseed(seed);
+        late
     }
 
     pub(super) fn reseed(&mut self, seed: u64) {
         self.seed = seed;
+        self.sites = 2 << (2 * Chance::keyed(seed, Purpose::Late, [0; 3]).below(3));
     }
 
     /// Returns the delay that a point would have. Each seed has its own call sites: half of them, an eighth, or fewer.
@@ -35,7 +40,7 @@ impl Late {
         let chance = |key| Chance::keyed(self.seed, Purpose::Late, key);
         if self.most == 0
             || self.paid > now.saturating_add(self.most.saturating_mul(BURST * TOTAL_SHARE))
-            || chance([0, site, 0]).below(2 << (2 * chance([0; 3]).below(3))) != 0
+            || chance([0, site, 0]).below(self.sites) != 0
             || self.rested.get(&site).is_some_and(|until| now < *until)
         {
             return None;

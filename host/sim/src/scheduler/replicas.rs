@@ -1,4 +1,4 @@
-//! What the scheduler must know of programs beyond their events: whether they have caught up, and which files they have.
+//! Follows the progress and the files of programs. The scheduler waits for replicas that lag, and chooses files for `rot`.
 
 use super::Scheduler;
 use raftbox_event::draw::Draw;

@@ -17,7 +17,7 @@ impl Toolchain {
     pub(super) fn with_assertions(&self, package: &Package, flags: &Flags) -> Flags {
         let mut flags = flags.clone();
         let uses = std::fs::read_to_string(package.module.join("go.mod")).is_ok_and(|text| text.contains(MODULE));
-        if uses && flags.schedule.is_none_or(|version| version > 2) {
+        if uses && flags.is_steady() {
             let usual = printed(&["env".into(), "GOFLAGS".into()], self.place(&flags), WASI).unwrap_or_default();
             let own = tags(usual.split_whitespace().chain(flags.build.iter().map(String::as_str))).unwrap_or_default();
             let all = Vec::from_iter(own.split([',', ' ']).filter(|tag| !tag.is_empty()).chain([TAGS[0]])).join(",");

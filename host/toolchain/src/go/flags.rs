@@ -109,6 +109,12 @@ pub(super) fn is_for_build(flag: &str) -> bool {
 }
 
 impl Flags {
+    /// Whether the program is built for schedule 3 or a later one.
+    #[must_use]
+    pub fn is_steady(&self) -> bool {
+        self.schedule.is_none_or(|version| version > 2)
+    }
+
     /// Splits the arguments of `go test`.
     ///
     /// # Errors
