@@ -1,7 +1,7 @@
 //! A plain sentence for each property.
 
 /// Each property, and its sentence.
-const CLAIMS: [(&str, &str); 29] = [
+const CLAIMS: [(&str, &str); 30] = [
     ("election-safety", "A term has at most one leader"),
     ("leader-append-only", "A leader never removes entries from its log"),
     ("log-matching", "Logs that share an entry are equal up to it"),
@@ -31,6 +31,7 @@ const CLAIMS: [(&str, &str); 29] = [
     ("term-monotonic", "The term of a running server never falls"),
     ("etcd-revisions", "Each write has its own revision, and revisions never fall"),
     ("etcd-watch", "A watch delivers each change once, in order"),
+    ("etcd-transactions", "Each transaction is atomic, and sees the one before it"),
 ];
 
 /// The sentence for a property. A property that is not built in has only its name.
@@ -50,7 +51,8 @@ mod tests {
         let missing: Vec<_> = verdicts.iter().filter(|(name, _)| claim(name) == *name).collect();
         assert!(missing.is_empty(), "{missing:?}");
         // A node's own properties are judged once it has asserted something.
-        let of_programs = ["programs-end-well", "history", "term-monotonic", "etcd-revisions", "etcd-watch"];
+        let of_programs =
+            ["programs-end-well", "history", "term-monotonic", "etcd-revisions", "etcd-watch", "etcd-transactions"];
         let is_known = |name: &str| {
             name == OWN_PROPERTIES || of_programs.contains(&name) || verdicts.iter().any(|(known, _)| *known == name)
         };

@@ -14,7 +14,7 @@ pub use history::Judged;
 #[doc(hidden)]
 pub use reached::request_line;
 #[doc(hidden)]
-pub use replicas::{REVISIONS, TERM_MONOTONIC, WATCH, finding_line};
+pub use replicas::{REVISIONS, TERM_MONOTONIC, TRANSACTIONS, WATCH, finding_line};
 pub use starts::{STABLE, Starts};
 
 use super::assertions::{Assertion, Counts};
@@ -27,7 +27,7 @@ use raftbox_event::{
 use raftbox_observe::Observed;
 use raftbox_observe::logs::progress::Progress;
 use raftbox_observe::logs::{Logs, Reported};
-use replicas::Replicas;
+use replicas::{OF_ETCD, Replicas};
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
 
@@ -377,7 +377,7 @@ impl Programs {
             .collect()
     }
 
-    /// The verdicts that come from logs and assertions. A wrong answer in the `history` also spoils the revisions and watches of etcd, so
+    /// The verdicts that come from logs and assertions. A wrong answer in the `history` also spoils the checks of etcd, so
     /// these are left out then.
     #[doc(hidden)]
     #[must_use]
@@ -392,7 +392,7 @@ impl Programs {
             &self.damaged,
         );
         let is_wrong = history.is_some_and(|(_, verdict)| verdict.is_violated());
-        let replicas = replicas.into_iter().filter(|(property, _)| !is_wrong || ![REVISIONS, WATCH].contains(property));
+        let replicas = replicas.into_iter().filter(|(property, _)| !is_wrong || !OF_ETCD.contains(property));
         [self.elections(), self.liveness(), own].into_iter().flatten().chain(replicas).collect()
     }
 

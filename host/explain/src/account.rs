@@ -8,7 +8,7 @@ use crate::signs::Tone;
 use crate::timeline::{Entry, Timeline};
 use raftbox_check::history::{Operation, REGISTER, shown};
 use raftbox_check::programs::{
-    ELECTION_SAFETY, HISTORY, LIVENESS, LOG_RULES, PROGRAMS, REVISIONS, TERM_MONOTONIC, WATCH,
+    ELECTION_SAFETY, HISTORY, LIVENESS, LOG_RULES, PROGRAMS, REVISIONS, TERM_MONOTONIC, TRANSACTIONS, WATCH,
 };
 use raftbox_check::{Contradiction, LINEARIZABILITY, Verdict};
 use raftbox_event::{ClientId, Event, Micros, NodeId, printable};
@@ -46,7 +46,7 @@ pub struct Printed {
 }
 
 /// The properties that programs can violate.
-const PROPERTIES: [&str; 12] = [
+const PROPERTIES: [&str; 13] = [
     PROGRAMS,
     LOG_RULES,
     ELECTION_SAFETY,
@@ -59,6 +59,7 @@ const PROPERTIES: [&str; 12] = [
     TERM_MONOTONIC,
     REVISIONS,
     WATCH,
+    TRANSACTIONS,
 ];
 
 /// The letters for the tones of a story. Programs have no terms.

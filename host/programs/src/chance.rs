@@ -33,6 +33,10 @@ pub(crate) enum Purpose {
     Maps = 12,
     /// The goroutines that stand still.
     Late = 13,
+    /// The times of failpoints.
+    Failpoint = 14,
+    /// The watches and transactions of the built-in client.
+    Etcd = 15,
 }
 
 /// A stream of random numbers.

@@ -8,7 +8,7 @@
 //! | `workload`, `registers`, `collections` | the choice of operations, and the meaning of their replies |
 //! | `protocol`, `http` | requests and replies as bytes |
 //! | `errands`, `call` | administration, and the state of each server |
-//! | `etcd` | revisions and watches |
+//! | `etcd` | revisions, watches and transactions |
 
 mod call;
 mod collections;
@@ -20,6 +20,7 @@ mod registers;
 mod workload;
 
 use crate::Ending;
+use crate::chance::Chance;
 use crate::clock::START;
 use crate::errno::{Answer, Errno, Stop};
 use crate::process::Process;
@@ -110,6 +111,15 @@ impl Plan {
     fn first_number(&self) -> u64 {
         u64::from(self.client.saturating_sub(1)) * RANGE
     }
+
+    /// Draws a server, as a place in the plan.
+    fn any_place(&self, chance: &mut Chance) -> usize {
+        usize::try_from(chance.below(self.servers.len() as u64)).expect("there are few servers")
+    }
+
+    fn any_server(&self, chance: &mut Chance) -> (u32, u32) {
+        self.servers[self.any_place(chance)]
+    }
 }
 
 /// A request that waits for its reply.
@@ -166,7 +176,8 @@ pub(crate) fn start(config: Config, mut plan: Plan, mut process: Process) -> Exe
                 kind => Box::new(Collections::new(kind, seed, plan.first_number())),
             },
             errands: Errands::new(&config, &plan, seed, process.clock.now),
-            etcd: (matches!(config.protocol, Protocol::Etcd) && config.kind != Kind::None).then(Etcd::default),
+            etcd: (matches!(config.protocol, Protocol::Etcd) && config.kind != Kind::None)
+                .then(|| Etcd::new(&plan, seed)),
             error: "no server answered".into(),
             process: &mut process,
             config,
@@ -220,7 +231,9 @@ impl Client<'_> {
             }
             let revision = self.etcd.as_ref().map_or(0, Etcd::revision);
             self.errands.advance(self.process, (&self.config, &self.plan), idle.is_some(), revision)?;
-            self.etcd.iter_mut().try_for_each(|etcd| etcd.advance(self.process, &self.config, &self.plan))?;
+            self.etcd
+                .iter_mut()
+                .try_for_each(|etcd| etcd.advance(self.process, (&self.config, &self.plan), idle.is_some()))?;
             let is_wrong = idle.is_some() && count > 0 && self.workload.mistake(&self.error).is_some();
             let is_done = idle.is_some() && self.errands.is_done(&self.config) && self.etcd.iter().all(Etcd::is_done);
             if is_wrong || is_done || now >= end {
@@ -236,6 +249,7 @@ impl Client<'_> {
             if self.process.seed() != seed {
                 self.workload.reseed(self.process.seed());
                 self.errands.reseed(self.process.seed());
+                self.etcd.iter_mut().for_each(|etcd| etcd.reseed(self.process.seed()));
             }
         }
     }

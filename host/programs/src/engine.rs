@@ -157,6 +157,7 @@ impl ProgramNode {
         let Process { files, clock, .. } = &mut process;
         let machine = Simulated::boot(turn, self.exchange.clone(), machines, own, files, clock);
         process.machine = Some(Box::new(machine));
+        process.interrupter.covers = false;
         self.state = State::Runs(program.start_in_cluster(process, &plan));
         Ok(())
     }

@@ -109,8 +109,10 @@ pub(crate) struct Interrupter {
     /// Whether each known call site is ignored.
     ignored: BTreeMap<u64, bool>,
     pub(crate) sites: Sites,
-    /// The goroutine and the call site of the last use of each object.
-    objects: BTreeMap<u64, (u64, u64)>,
+    /// The goroutine, the call site and its key, of the last use of each object.
+    objects: BTreeMap<u64, (u64, u64, u64)>,
+    /// Whether the report has the coverage.
+    pub(crate) covers: bool,
     /// The number of visits of each call site, or pair of them.
     visits: BTreeMap<(u64, u64), u64>,
     /// The call site that the program describes, whether its object is a context, and the line for the story.
@@ -141,6 +143,7 @@ impl Interrupter {
             ignored: BTreeMap::new(),
             sites: Sites::default(),
             objects: BTreeMap::new(),
+            covers: true,
             visits: BTreeMap::new(),
             described: None,
             late: Late::new(late, seed),
@@ -194,25 +197,28 @@ impl Interrupter {
         let state = self.tasks.entry(task).or_default();
         (state.points, self.points) = (state.points + 1, self.points + 1);
         let id = (task, state.points);
-        let before = (object != 0).then(|| self.objects.insert(object, (task, site))).flatten();
-        let (keyed, last) =
-            (Point { site: self.sites.key(site), ..point }, before.map(|(_, site)| self.sites.key(site)));
+        let keyed = Point { site: self.sites.key(site), ..point };
+        let before = (object != 0).then(|| self.objects.insert(object, (task, site, keyed.site))).flatten();
+        let last = before.map(|(.., key)| key);
         let is_wanted = self.wanted.contains(&id);
         let now = point.now.filter(|_| is_wanted || self.wanted.is_empty());
         let late = now.and_then(|now| Some((now, self.late.draw(id, keyed.site, now)?)));
         late.into_iter().for_each(|(now, delay)| self.late.spend(keyed.site, now, delay));
         self.delay = late.map_or(0, |(_, delay)| delay);
         let interrupts = late.is_some() || point.is_contended && (is_wanted || self.draw(&keyed, last));
-        let covered = &mut self.report.covered;
-        covered.extend(before.filter(|(other, _)| *other != task).map(|(_, first)| Covered::Order(first, site)));
-        covered.extend((point.is_contended || interrupts).then_some(Covered::Reached(site)));
+        if self.covers {
+            let covered = &mut self.report.covered;
+            covered
+                .extend(before.filter(|(other, ..)| *other != task).map(|(_, first, _)| Covered::Order(first, site)));
+            covered.extend((point.is_contended || interrupts).then_some(Covered::Reached(site)));
+            covered.extend(interrupts.then_some(Covered::Interrupted(site)));
+        }
         if let Some(story) = &mut self.story {
             story.add(&point, place, interrupts.then_some(self.delay));
         }
         if !interrupts {
             return Decision::Continue;
         }
-        covered.insert(Covered::Interrupted(site));
         self.held.extend(late.is_none().then_some(task));
         self.report.points.extend(self.lists.then_some(id));
         Decision::Interrupt

@@ -22,6 +22,8 @@
 //! | `pipes` | the pipes of a program |
 //! | `schedule` | the schedules that seeds draw |
 //! | [`interrupt`] | interrupts goroutines and tasks |
+//! | `failpoints` | the failpoints of gofail |
+//! | `jumps` | makes the jumps of Go programs direct |
 //! | [`client`] | built-in clients for etcd, Redis and HTTP |
 //! | `work` | limits the work of a program that never waits |
 //! | `chance` | random numbers |
@@ -34,8 +36,10 @@ mod clock;
 pub mod corrections;
 pub mod engine;
 mod errno;
+mod failpoints;
 mod files;
 pub mod interrupt;
+mod jumps;
 mod machine;
 mod memory;
 mod network;
@@ -50,6 +54,8 @@ mod udp;
 pub mod v0_1_1;
 mod work;
 
+#[doc(hidden)]
+pub use failpoints::has_failpoints;
 pub use files::{Disk, Recording, WrittenFile};
 pub use program::{Compiler, Program};
 pub use schedule::{Order, Schedule};

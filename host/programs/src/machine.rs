@@ -71,6 +71,10 @@ pub(crate) trait Machine: Send {
     fn take_seed(&mut self) -> Option<u64> {
         None
     }
+    /// Whether a failpoint fires now.
+    fn fires(&mut self, _site: u32) -> bool {
+        false
+    }
     /// Returns the signal that has arrived since the last call.
     fn take_signal(&mut self) -> Option<u8> {
         None

@@ -4,6 +4,7 @@ use crate::calls::Poller;
 use crate::chance::{Chance, Purpose};
 use crate::clock::{Clock, START, Skew, WALL};
 use crate::errno::{Answer, Errno, Stop};
+use crate::failpoints::Rests;
 use crate::files::{Descriptor, Descriptors, Files, Kept, NodeId, Place, Rename};
 use crate::interrupt::Interrupter;
 use crate::machine::Machine;
@@ -44,6 +45,7 @@ pub(crate) struct Process {
     /// Whether reads of the date do not move the clock. Loggers in Rust read it, and timers do not.
     pub(crate) has_free_date: bool,
     pub(crate) interrupter: Interrupter,
+    pub(crate) rests: Rests,
     /// Whether the next look at the clock is due to an interruption, and so takes no time.
     pub(crate) is_switching: bool,
     pub(crate) files: Files,
@@ -94,6 +96,7 @@ impl Process {
             random: Chance::new(seed, Purpose::Program),
             order: Chance::new(seed, Purpose::Order),
             interrupter: Interrupter::new(&settings.interrupt, (schedule.interrupt, schedule.late), seed),
+            rests: Rests::new(),
             files: settings.files()?,
             descriptors: Descriptors::new(),
             poller: Poller::default(),

@@ -3,7 +3,7 @@
 use crate::clock::START;
 use crate::process::Process;
 use crate::schedule::Schedule;
-use crate::{Ending, Failure, Outcome, Settings, calls, client};
+use crate::{Ending, Failure, Outcome, Settings, calls, client, jumps};
 use raftbox_sim::cache;
 use std::path::Path;
 use std::pin::Pin;
@@ -78,7 +78,7 @@ impl Program {
         }
         let failure = |error: wasmtime::Error| Failure(format!("{error:#}"));
         let engine = Engine::new(&config(compiler)).map_err(failure)?;
-        let module = cache::module(&engine, bytes, cache).map_err(failure)?;
+        let module = cache::changed_module(&engine, bytes, cache, ("direct jumps", jumps::direct)).map_err(failure)?;
         if module.get_export("_start").is_none() || module.get_export("memory").is_none() {
             return Err(Failure("the module is not a WASI command: it does not export `_start` and `memory`".into()));
         }

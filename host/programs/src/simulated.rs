@@ -310,6 +310,10 @@ impl Machine for Simulated {
         self.turn().take_seed()
     }
 
+    fn fires(&mut self, site: u32) -> bool {
+        self.turn().fires(site)
+    }
+
     fn take_signal(&mut self) -> Option<u8> {
         self.signal.take()
     }

@@ -35,7 +35,6 @@ pub fn mix(scenario: &Scenario, seed: u64) -> Scenario {
     mixed.faults.leave_out_switched_off();
     if mixed.has_programs() {
         FAULTS_OF_GUESTS.into_iter().for_each(|kind| mixed.faults.leave_out(kind));
-        mixed.faults.sites = None;
     }
     if mixed.faults.members.is_some() {
         // Both at once could leave committed entries without a majority that has them.

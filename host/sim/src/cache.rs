@@ -27,16 +27,26 @@ use wasmtime::{Engine, Module};
 /// # Errors
 /// If wasmtime cannot compile the module.
 pub fn module(engine: &Engine, bytes: &[u8], cache: Option<&Path>) -> wasmtime::Result<Module> {
-    let Some(folder) = cache else { return Module::new(engine, bytes) };
+    changed_module(engine, bytes, cache, ("", <[u8]>::to_vec))
+}
+
+/// A change of a module before it is compiled. Its name is a part of the key in the cache.
+type Change = (&'static str, fn(&[u8]) -> Vec<u8>);
+
+/// Does the same as [`module`], with a change.
+#[doc(hidden)]
+pub fn changed_module(engine: &Engine, bytes: &[u8], cache: Option<&Path>, change: Change) -> wasmtime::Result<Module> {
+    let compile = || Module::new(engine, change.1(bytes));
+    let Some(folder) = cache else { return compile() };
     let mut settings = DefaultHasher::new();
-    engine.precompile_compatibility_hash().hash(&mut settings);
+    (engine.precompile_compatibility_hash(), change.0).hash(&mut settings);
     let name = format!("{:032x}-{:016x}.cwasm", xxhash_rust::xxh3::xxh3_128(bytes), settings.finish());
     let file = folder.join(name);
     if let Some(found) = load(engine, &file) {
         mark_used(&file);
         return Ok(found);
     }
-    let module = Module::new(engine, bytes)?;
+    let module = compile()?;
     if let Ok(code) = module.serialize() {
         // Other processes must never read an incomplete file, so it gets its name last.
         let aside = file.with_extension(format!("{}.tmp", std::process::id()));

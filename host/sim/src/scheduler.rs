@@ -17,6 +17,7 @@
 //! | [`swarm`] | the mix of faults of a seed |
 //! | [`healed_majority`] | nodes that may be damaged permanently, and nodes that are healed at the end |
 //! | `replicas` | whether programs have caught up, and their files |
+//! | `failpoints` | the fault `sites` for programs |
 //! | `starts` | the starts and restarts of programs |
 //! | `heal` | the end of the fault window |
 //! | `ending` | the audit, which reads every key, and the end of the run |
@@ -29,6 +30,7 @@ pub mod disk;
 mod disk_steps;
 mod election_steps;
 mod ending;
+mod failpoints;
 pub mod fault_schedule;
 mod heal;
 pub mod healed_majority;
@@ -121,6 +123,7 @@ pub struct Scheduler {
     /// In a cluster of programs, the number of clients that still run.
     programs: Option<u32>,
     starts: Starts,
+    failpoints: failpoints::Failpoints,
     replicas: Option<Box<replicas::Replicas>>,
     alarms: Alarms,
     network: Network,
@@ -201,10 +204,9 @@ impl Scheduler {
         }
         let links = scenario.network.link.iter().map(|link| link.latency);
         let latency = links.chain([scenario.network.latency]).map(|spans| spans.high.0).max().unwrap_or(0);
-        let sites = scenario.faults.sites.as_ref().map(|spec| {
-            let Sites { active, fires } = *spec;
-            Action::Order(Injection::Sites(injector::Sites { seed, active, fires }))
-        });
+        let mut sites =
+            scenario.faults.sites.as_ref().map(|&Sites { active, fires }| injector::Sites { seed, active, fires });
+        let of_programs = sites.take_if(|_| programs.is_some()).filter(|_| !cfg!(target_family = "wasm"));
         let mut scheduler = Self {
             seed,
             nodes_to_heal,
@@ -213,6 +215,7 @@ impl Scheduler {
             servers: scenario.nodes,
             programs: programs.map(|_| scenario.testing_clients()),
             starts,
+            failpoints: of_programs.map(|sites| failpoints::Failpoints::new(scenario, sites)).unwrap_or_default(),
             replicas: programs
                 .filter(|_| !cfg!(target_family = "wasm"))
                 .and_then(|_| replicas::Replicas::new(scenario)),
@@ -224,7 +227,7 @@ impl Scheduler {
             message_overrides: MessageOverrides::default(),
             sync_overrides: SyncOverrides::default(),
             queue,
-            ready: sites.into_iter().collect(),
+            ready: sites.map(|sites| Action::Order(Injection::Sites(sites))).into_iter().collect(),
             urgent: VecDeque::new(),
             due: VecDeque::new(),
             now: 0,

@@ -63,12 +63,14 @@ impl Servers {
         match self {
             Self::Etcd => cluster!("etcd": "go.mod" "go.sum" "server/main.go"),
             Self::HashicorpRaft => cluster!("hashicorp-raft": "go.mod" "go.sum" "server/main.go" "server/store.go"),
-            Self::Nats => cluster!("nats": "go.mod" "go.sum" "server/main.go" "client/main.go"),
+            Self::Nats => {
+                cluster!("nats": "go.mod" "go.sum" "server/main.go" "server/set.go" "server/timeouts.go" "bucket.toml" "client/main.go")
+            }
             Self::Openraft => {
-                cluster!("openraft": "manifest.toml" "manifest.lock" "src/main.rs" "src/network.rs" "src/store.rs")
+                cluster!("openraft": "manifest.toml" "manifest.lock" "src/main.rs" "src/network.rs" "src/records.rs" "src/store.rs")
             }
             Self::RaftRs => {
-                cluster!("raft-rs": "manifest.toml" "manifest.lock" "src/main.rs" "src/network.rs" "src/store.rs")
+                cluster!("raft-rs": "manifest.toml" "manifest.lock" "src/main.rs" "src/network.rs" "src/records.rs" "src/store.rs")
             }
         }
     }

@@ -229,7 +229,8 @@ impl Recipe {
                 .iter()
                 .try_for_each(|text| writeln!(warnings, "warning: {text}"))?;
         }
-        let ignored = ignored(&scenario);
+        let has_failpoints = matches!(&nodes, Nodes::Programs(servers) if servers.has_failpoints());
+        let ignored = ignored(&scenario, has_failpoints);
         if scenario.has_programs() && !scenario.wants_pace() && !ignored.is_empty() {
             writeln!(warnings, "ignored: {}; only Raft guests have these faults", ignored.join(", "))?;
         }
@@ -249,11 +250,11 @@ impl Recipe {
     }
 }
 
-/// Returns the kinds of random faults in a scenario that only Raft guests can have.
-fn ignored(scenario: &Scenario) -> Vec<&'static str> {
+/// Returns the kinds of random faults in a scenario that its programs cannot have.
+fn ignored(scenario: &Scenario, has_failpoints: bool) -> Vec<&'static str> {
     let mut faults = scenario.faults.clone();
     faults.leave_out_switched_off();
-    let sites = faults.sites.take().map(|_| "sites");
+    let sites = faults.sites.take().filter(|_| !has_failpoints).map(|_| "sites");
     let kinds = faults.every().into_iter().map(|(kind, _)| kind).filter(|kind| FAULTS_OF_GUESTS.contains(kind));
     kinds.chain(sites).collect()
 }

@@ -103,6 +103,11 @@ impl Servers {
         })
     }
 
+    /// Whether a program has failpoints of gofail.
+    pub(super) fn has_failpoints(&self) -> bool {
+        self.modules.iter().any(|module| raftbox_programs::has_failpoints(module))
+    }
+
     /// Builds the programs of a scenario.
     pub(crate) fn build(
         scenario: &Scenario,

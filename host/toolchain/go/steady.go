@@ -59,6 +59,17 @@ func raftboxInterruptNow(gp *g) {
 	}
 }
 
+// raftboxFailpoint returns the time for which a goroutine stands still at a failpoint.
+//
+//go:wasmimport raftbox failpoint
+//go:noescape
+func raftboxFailpoint(name *byte, size uint32) int64
+
+// RaftboxFailpoint stands in the place of a comment of gofail.
+func RaftboxFailpoint(name string) {
+	timeSleep(raftboxFailpoint(unsafe.StringData(name), uint32(len(name))))
+}
+
 // raftboxDescribeSite names a call site as in the source, also if the compiler has inlined its function.
 func raftboxDescribeSite(site uintptr) {
 	function, line := "", int32(0)

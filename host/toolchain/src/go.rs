@@ -9,13 +9,17 @@
 //! | `edits` | the list of the changes |
 //! | `points` | the changes by which the host can interrupt goroutines |
 //! | `assertions` | switches on the SDK of Antithesis |
-//! | `modules` | files that some modules lack for WebAssembly |
+//! | `failpoints` | turns the comments of gofail into calls |
+//! | `modules` | changes files of modules: for these two, and for WebAssembly |
 //! | `linux_tests` | tests for Linux, which Go leaves out for WASI |
+//! | `code` | tells code from comments and strings |
 //! | [`harness`] | runs each test in an instance of its own |
 //! | [`flags`] | which flags of `go test` are for the build, and which for the test |
 
 mod assertions;
+mod code;
 mod edits;
+mod failpoints;
 pub mod flags;
 pub mod harness;
 mod linux_tests;

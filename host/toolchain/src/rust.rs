@@ -36,11 +36,14 @@ const LIBC: [(&str, &str); 4] = [
     ("waiting.rs", include_str!("../rust/waiting.rs")),
 ];
 /// The sources of the wrapper, the first one with `main`, and the files that it reads.
-const WRAPPER: [(&str, &str); 9] = [
+const WRAPPER: [(&str, &str); 12] = [
     ("main.rs", "mod edit;\nmod wrapper;\nfn main() -> std::process::ExitCode { wrapper::main() }\n"),
     ("edit.rs", include_str!("edit.rs")),
     ("wrapper.rs", include_str!("wrapper.rs")),
     ("no-browser.edits", include_str!("../rust/no-browser.edits")),
+    ("antithesis.edits", include_str!("../rust/antithesis.edits")),
+    ("antithesis/catalog.rs", include_str!("../rust/antithesis/catalog.rs")),
+    ("antithesis/handler.rs", include_str!("../rust/antithesis/handler.rs")),
     ("tonic.edits", include_str!("../rust/tonic.edits")),
     ("tokio.edits", include_str!("../rust/tokio.edits")),
     ("tokio/blocking.rs", include_str!("../rust/tokio/blocking.rs")),
@@ -283,6 +286,7 @@ impl Cargo {
     pub fn settings(&self, artifact: &Artifact, environment: &[(String, String)]) -> Settings {
         let mut settings = Settings::new(artifact.name.clone());
         settings.mounts = vec![(self.workspace.to_string_lossy().into(), self.workspace.clone())];
+        surroundings::ask_for_assertions(&mut settings, &artifact.module);
         surroundings::pass_on(&mut settings, environment, &artifact.module);
         // Every program reads this variable, and WASI has no backtraces.
         settings.environment.retain(|(name, _)| name != "RUST_BACKTRACE" && !name.starts_with("CARGO"));

@@ -43,11 +43,12 @@ pub(crate) struct Patch {
     edits: &'static str,
 }
 
-pub(crate) const PATCHES: [Patch; 4] = [
+pub(crate) const PATCHES: [Patch; 5] = [
     Patch { package: "tokio", versions: ["1.51.0", "1.55.0"], edits: "tokio.edits" },
     Patch { package: "hyper-util", versions: ["0.1.0", "0.1.22"], edits: "no-browser.edits" },
     Patch { package: "reqwest", versions: ["0.12.0", "0.13.5"], edits: "no-browser.edits" },
     Patch { package: "tonic", versions: ["0.14.0", "0.14.11"], edits: "tonic.edits" },
+    Patch { package: "antithesis_sdk", versions: ["0.2.0", "0.4.0"], edits: "antithesis.edits" },
 ];
 
 impl Patch {

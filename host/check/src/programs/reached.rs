@@ -3,7 +3,7 @@
 use super::history::word;
 use super::is_entry;
 use raftbox_abi::note::Role;
-use raftbox_event::{Cause, Effect, Event, NodeId, SERVERS_MAX, printable};
+use raftbox_event::{Cause, Decision, Effect, Event, NodeId, SERVERS_MAX, printable};
 use raftbox_observe::logs::Reported;
 use raftbox_observe::logs::progress::Report;
 use std::collections::{BTreeMap, BTreeSet};
@@ -53,6 +53,7 @@ impl Reached {
                 self.leaders.0.remove(&node);
                 self.add("recoveries", true);
             }
+            Event::Cause(Cause::Decide { decision: Decision::Chance { .. }, .. }) => self.add("failpoints fired", true),
             Event::Effect(Effect::Printed { node, line }) => self.printed(node, &String::from_utf8_lossy(line)),
             _ => {}
         }

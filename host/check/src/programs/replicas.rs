@@ -15,6 +15,10 @@ pub const TERM_MONOTONIC: &str = "term-monotonic";
 pub const REVISIONS: &str = "etcd-revisions";
 /// The property that a watch of etcd delivers each change once, in order.
 pub const WATCH: &str = "etcd-watch";
+/// The property that the transactions of etcd are atomic, and follow each other.
+pub const TRANSACTIONS: &str = "etcd-transactions";
+/// The properties that the built-in client checks for etcd.
+pub(super) const OF_ETCD: [&str; 3] = [REVISIONS, WATCH, TRANSACTIONS];
 
 const HOLDS: &str = " holds: ";
 const IS_VIOLATED: &str = " is violated: ";
@@ -88,7 +92,7 @@ impl Replicas {
     }
 
     fn finding(&mut self, observed: &Observed<'_>, line: &str) {
-        for property in [REVISIONS, WATCH] {
+        for property in OF_ETCD {
             let Some(rest) = line.strip_prefix(property) else { continue };
             let what = rest.strip_prefix(IS_VIOLATED).map(|what| printable(what).into_owned());
             if what.is_some() || rest.starts_with(HOLDS) {

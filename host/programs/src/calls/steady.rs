@@ -1,6 +1,7 @@
 //! The functions of schedule 3 for Go: reads of the clock and random numbers that change no later choice of the seed.
 
 use super::{RAFTBOX, finish, parts};
+use crate::failpoints;
 use crate::process::Process;
 use wasmtime::{Caller, Linker, Module};
 
@@ -32,6 +33,13 @@ pub(super) fn define(linker: &mut Linker<Process>) -> wasmtime::Result<()> {
     linker.func_wrap(RAFTBOX, "site", |mut caller: Call<'_>, site: u64, name: u32, len: u32, line: u32| {
         let (memory, process) = parts(&mut caller);
         process.interrupter.sites.name(site, memory.text(name, len).unwrap_or_default(), line);
+    })?;
+    linker.func_wrap(RAFTBOX, "failpoint", |mut caller: Call<'_>, name: u32, len: u32| {
+        let (memory, process) = parts(&mut caller);
+        match failpoints::reach(process, memory.text(name, len).unwrap_or_default()) {
+            Ok(delay) => Ok(delay),
+            Err(stop) => finish(Err(stop), process).map(|_| 0),
+        }
     })?;
     linker.func_wrap(RAFTBOX, "next_object", |mut caller: Call<'_>, object: u64, is_alive: u32| {
         caller.data_mut().interrupter.next_object(object, is_alive != 0)

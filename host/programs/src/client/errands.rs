@@ -123,8 +123,7 @@ impl Errands {
                 return Ok(None);
             }
             Job::Admin(place, refusals) => {
-                let mut any =
-                    || usize::try_from(self.chance.below(plan.servers.len() as u64)).expect("there are few servers");
+                let mut any = || plan.any_place(&mut self.chance);
                 errand.server = if refusals == 0 { any() } else { (errand.server + 1) % plan.servers.len() };
                 let request = config.admin[place].0.replace("{node}", &plan.servers[any()].0.to_string());
                 request.replace(

@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"io"
 	"log"
+	"math/rand/v2"
 	"net"
 	"net/http"
 	"os"
@@ -63,7 +64,25 @@ func main() {
 	http.HandleFunc("POST /transfer", func(w http.ResponseWriter, _ *http.Request) {
 		succeeds(w, node.LeadershipTransfer().Error())
 	})
+	http.HandleFunc("POST /load/{key}", func(w http.ResponseWriter, r *http.Request) {
+		succeeds(w, load(node, r.PathValue("key")))
+	})
 	log.Fatal(http.ListenAndServe(":7000", nil))
+}
+
+// load writes a key many times without waiting. So a leader that is cut off gets a long log that others lack.
+func load(node *raft.Raft, key string) error {
+	if node.State() != raft.Leader {
+		return raft.ErrNotLeader
+	}
+	for range rand.IntN(12) {
+		entry, err := json.Marshal(write{Key: key, Value: fmt.Sprint(rand.Uint32())})
+		if err != nil {
+			return err
+		}
+		node.Apply(entry, timeout)
+	}
+	return nil
 }
 
 // succeeds answers an error, if there is one. Its status says whether the request can still have an effect.

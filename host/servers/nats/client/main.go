@@ -19,7 +19,7 @@ import (
 
 const (
 	workers = 4
-	// The time "for" in cluster.toml is the same.
+	// The time "for" in bucket.toml is the same.
 	duration = 60 * time.Second
 )
 

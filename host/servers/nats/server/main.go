@@ -13,14 +13,19 @@ import (
 func main() {
 	id := flag.Int("id", 1, "the number of this server")
 	verbose := flag.Bool("log", false, "print the messages of NATS")
+	hasSet := flag.Bool("set", false, "keep a set in a stream, answer HTTP, and use short timeouts")
+	syncAlways := flag.Bool("sync-always", true, "sync each write before it is acknowledged")
 	flag.Parse()
+	if *hasSet {
+		shortenTimeouts()
+	}
 	options := &server.Options{
 		ServerName: fmt.Sprint("s", *id),
 		Host:       "0.0.0.0",
 		Port:       4222,
 		JetStream:  true,
 		StoreDir:   "/tmp/nats",
-		SyncAlways: true,
+		SyncAlways: *syncAlways,
 		NoSigs:     true,
 		NoLog:      !*verbose,
 		Debug:      *verbose,
@@ -37,5 +42,8 @@ func main() {
 		nats.ConfigureLogger()
 	}
 	nats.Start()
+	if *hasSet {
+		go func() { log.Fatal(serveSet(nats)) }()
+	}
 	nats.WaitForShutdown()
 }

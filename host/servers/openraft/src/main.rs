@@ -1,6 +1,7 @@
 //! A linearizable key/value store on openraft. It answers clients and peers over HTTP.
 
 mod network;
+mod records;
 mod store;
 
 use std::collections::BTreeMap;
@@ -11,7 +12,7 @@ use std::time::Duration;
 
 use axum::extract::{Path, Query, State};
 use axum::http::StatusCode;
-use axum::routing::get;
+use axum::routing::{get, post};
 use openraft::{BasicNode, Config, SnapshotPolicy};
 use serde::Deserialize;
 use tokio::net::TcpListener;
@@ -23,45 +24,55 @@ use network::Network;
 use store::{Command, Log, Reply, StateMachine};
 
 const NODES: [u64; 3] = [1, 2, 3];
-const FOLDER: &str = "/tmp/data";
-const TIMEOUT: Duration = Duration::from_secs(1);
+const TIMEOUT: Duration = Duration::from_millis(300);
 
 openraft::declare_raft_types!(pub Types: D = Command, R = Reply);
 type Raft = openraft::Raft<Types>;
 
 #[tokio::main]
 async fn main() -> Result<(), Box<dyn Error>> {
-    let id = std::env::args().nth(1).and_then(|id| id.parse().ok()).filter(|id| NODES.contains(id));
-    let id = id.ok_or("expected the node id as the argument: 1, 2 or 3")?;
+    let numbers = std::env::args().skip(1).map(|word| word.parse()).collect::<Result<Vec<u64>, _>>()?;
+    let [id, threshold, batch] = numbers[..] else { return Err("expected the arguments of cluster.toml".into()) };
 
-    // Print only openraft's lines about roles and votes.
+    // openraft prints many lines for each request. Its warnings remain, and its lines about roles and votes.
     let filter = Targets::new()
+        .with_default(LevelFilter::WARN)
         .with_target("openraft::engine::handler::server_state_handler", LevelFilter::INFO)
         .with_target("openraft::engine::handler::vote_handler", LevelFilter::INFO);
     let format = tracing_subscriber::fmt::layer().without_time().with_ansi(false);
     tracing_subscriber::registry().with(filter).with(format).init();
 
     let config = Config {
-        heartbeat_interval: 100,
-        election_timeout_min: 250,
-        election_timeout_max: 500,
-        snapshot_policy: SnapshotPolicy::Never,
+        heartbeat_interval: 50,
+        election_timeout_min: 120,
+        election_timeout_max: 240,
+        max_payload_entries: batch,
+        snapshot_policy: SnapshotPolicy::LogsSinceLast(threshold),
+        max_in_snapshot_log_to_keep: threshold / 4,
         ..Config::default()
     };
-    let log = Log::open(FOLDER.as_ref())?;
-    let raft = Raft::new(id, Arc::new(config.validate()?), Network::new()?, log, StateMachine::default()).await?;
+    let log = Log::open()?;
+    let raft =
+        Raft::new(id, Arc::new(config.validate()?), Network::new()?, log.clone(), StateMachine::new(log)).await?;
     if !raft.is_initialized().await? {
         // Every node may do this, because all of them name the same members.
         raft.initialize(BTreeMap::from(NODES.map(|id| (id, BasicNode::new(format!("s{id}:7000")))))).await?;
     }
 
-    let app = network::routes().route("/kv/{key}", get(read).put(write)).with_state(raft.clone());
+    let app = network::routes()
+        .route("/kv/{key}", get(read).put(write))
+        .route("/elect", post(elect))
+        .with_state(raft.clone());
     let listener = TcpListener::bind("0.0.0.0:7000").await?;
     tokio::spawn(axum::serve(listener, app).into_future());
 
     // Exit if openraft stops, for example after a disk error.
     let metrics = raft.wait(None).metrics(|metrics| metrics.running_state.is_err(), "fatal error").await?;
     Ok(metrics.running_state?)
+}
+
+async fn elect(State(raft): State<Raft>) -> Result<(), StatusCode> {
+    raft.trigger().elect().await.map_err(|_| StatusCode::SERVICE_UNAVAILABLE)
 }
 
 #[derive(Deserialize)]

@@ -1,5 +1,7 @@
 //! Sends and receives Raft's requests as JSON over HTTP.
 
+use std::error::Error;
+
 use axum::extract::{DefaultBodyLimit, State};
 use axum::http::StatusCode;
 use axum::routing::post;
@@ -15,7 +17,6 @@ use reqwest::Client;
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 
-use crate::store::no_snapshots;
 use crate::{Raft, TIMEOUT, Types};
 
 /// The routes that peers call.
@@ -26,7 +27,14 @@ pub fn routes() -> Router<Raft> {
     let vote = |State(raft): State<Raft>, Json(request)| async move {
         raft.vote(request).await.map(Json).map_err(|_| StatusCode::SERVICE_UNAVAILABLE)
     };
-    Router::new().route("/raft/append", post(append)).route("/raft/vote", post(vote)).layer(DefaultBodyLimit::disable())
+    let snapshot = |State(raft): State<Raft>, Json(request)| async move {
+        raft.install_snapshot(request).await.map(Json).map_err(|_| StatusCode::SERVICE_UNAVAILABLE)
+    };
+    Router::new()
+        .route("/raft/append", post(append))
+        .route("/raft/vote", post(vote))
+        .route("/raft/snapshot", post(snapshot))
+        .layer(DefaultBodyLimit::disable())
 }
 
 pub struct Network(Client);
@@ -53,7 +61,7 @@ pub struct Peer {
 type RpcResult<T, E = Infallible> = Result<T, RPCError<u64, BasicNode, RaftError<u64, E>>>;
 
 impl Peer {
-    async fn call<T: DeserializeOwned>(&self, name: &str, body: impl Serialize) -> RpcResult<T> {
+    async fn call<T: DeserializeOwned, E: Error>(&self, name: &str, body: impl Serialize) -> RpcResult<T, E> {
         let request = self.client.post(format!("http://{}/raft/{name}", self.address)).json(&body);
         let response = async { request.send().await?.error_for_status()?.json().await };
         response.await.map_err(|error| Unreachable::new(&error).into())
@@ -75,9 +83,9 @@ impl RaftNetwork<Types> for Peer {
 
     async fn install_snapshot(
         &mut self,
-        _: InstallSnapshotRequest<Types>,
+        request: InstallSnapshotRequest<Types>,
         _: RPCOption,
     ) -> RpcResult<InstallSnapshotResponse<u64>, InstallSnapshotError> {
-        Err(Unreachable::new(&no_snapshots()).into())
+        self.call("snapshot", request).await
     }
 }

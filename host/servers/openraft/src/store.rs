@@ -1,22 +1,22 @@
-//! Keeps the vote and the log in one file, and the values in memory. After a restart, openraft applies the log again.
+//! Keeps the vote, the log and a snapshot in one file, and the values in memory.
 
 use std::collections::BTreeMap;
-use std::fs::{self, File};
-use std::io::{self, Cursor, Seek, SeekFrom, Write};
+use std::io::{self, Cursor};
 use std::ops::RangeBounds;
-use std::path::Path;
 use std::sync::{Arc, Mutex};
 
 use openraft::storage::{LogFlushed, RaftLogStorage, RaftStateMachine};
 use openraft::{
-    AnyError, BasicNode, Entry, EntryPayload, LogId, LogState, RaftLogReader, RaftSnapshotBuilder, Snapshot,
-    SnapshotMeta, StorageError, StorageIOError, StoredMembership, Vote,
+    BasicNode, Entry, EntryPayload, LogId, LogState, RaftLogReader, RaftSnapshotBuilder, Snapshot, SnapshotMeta,
+    StorageError, StorageIOError, StoredMembership, Vote,
 };
 use serde::{Deserialize, Serialize};
 
 use crate::Types;
+use crate::records::Records;
 
 type StorageResult<T> = Result<T, StorageError<u64>>;
+type Meta = SnapshotMeta<u64, BasicNode>;
 type SnapshotData = Box<Cursor<Vec<u8>>>;
 
 /// A client's request. Reads also go through the log, which makes them linearizable.
@@ -35,98 +35,131 @@ pub enum Reply {
     Conflict,
 }
 
-impl Command {
-    pub fn apply(self, values: &mut BTreeMap<String, String>) -> Reply {
-        match self {
-            Self::Get { key } => values.get(&key).cloned().map_or(Reply::NotFound, Reply::Value),
-            Self::Put { key, from: Some(old), .. } if values.get(&key) != Some(&old) => Reply::Conflict,
-            Self::Put { key, value, .. } => {
-                values.insert(key, value);
+/// The values by their keys, and a hash of all commands so far.
+#[derive(Clone, Default, Serialize, Deserialize)]
+struct Values {
+    by_key: BTreeMap<String, String>,
+    hash: u32,
+}
+
+impl Values {
+    fn apply(&mut self, command: Command) -> Reply {
+        self.hash = crc32fast::hash(format!("{} {command:?}", self.hash).as_bytes());
+        match command {
+            Command::Get { key } => self.by_key.get(&key).cloned().map_or(Reply::NotFound, Reply::Value),
+            Command::Put { key, from: Some(old), .. } if self.by_key.get(&key) != Some(&old) => Reply::Conflict,
+            Command::Put { key, value, .. } => {
+                self.by_key.insert(key, value);
                 Reply::Written
             }
         }
     }
+
+    /// Prints the line by which raftbox compares the replicas.
+    fn report(&self, index: u64) {
+        println!("applied {index} {:08x}", self.hash);
+    }
 }
 
-#[derive(Default)]
+#[derive(Clone)]
 pub struct StateMachine {
-    applied: Option<LogId<u64>>,
-    membership: StoredMembership<u64, BasicNode>,
-    values: BTreeMap<String, String>,
+    log: Log,
+    /// The last applied entry, and the members at that time.
+    meta: Meta,
+    values: Values,
+}
+
+impl StateMachine {
+    /// Begins with the saved snapshot. openraft applies the later entries again.
+    pub fn new(log: Log) -> Self {
+        let (meta, values) = log.0.lock().unwrap().1.snapshot.clone().unwrap_or_default();
+        values.report(meta.last_log_id.map_or(0, |last| last.index));
+        Self { log, meta, values }
+    }
 }
 
 impl RaftStateMachine<Types> for StateMachine {
-    type SnapshotBuilder = NoSnapshots;
+    type SnapshotBuilder = Self;
 
     async fn applied_state(&mut self) -> StorageResult<(Option<LogId<u64>>, StoredMembership<u64, BasicNode>)> {
-        Ok((self.applied, self.membership.clone()))
+        Ok((self.meta.last_log_id, self.meta.last_membership.clone()))
     }
 
     async fn apply<I: IntoIterator<Item = Entry<Types>>>(&mut self, entries: I) -> StorageResult<Vec<Reply>> {
         let mut replies = Vec::new();
         for entry in entries {
-            self.applied = Some(entry.log_id);
-            let reply = match entry.payload {
-                EntryPayload::Normal(command) => command.apply(&mut self.values),
+            self.meta.last_log_id = Some(entry.log_id);
+            replies.push(match entry.payload {
+                EntryPayload::Normal(command) => self.values.apply(command),
                 EntryPayload::Blank => Reply::Written,
                 EntryPayload::Membership(membership) => {
-                    self.membership = StoredMembership::new(self.applied, membership);
+                    self.meta.last_membership = StoredMembership::new(Some(entry.log_id), membership);
                     Reply::Written
                 }
-            };
-            replies.push(reply);
+            });
+            self.values.report(entry.log_id.index);
         }
         Ok(replies)
     }
 
-    async fn get_snapshot_builder(&mut self) -> NoSnapshots {
-        NoSnapshots
+    async fn get_snapshot_builder(&mut self) -> Self {
+        self.clone()
     }
 
     async fn begin_receiving_snapshot(&mut self) -> StorageResult<SnapshotData> {
-        Err(no_snapshots())
+        Ok(Box::default())
     }
 
-    async fn install_snapshot(&mut self, _: &SnapshotMeta<u64, BasicNode>, _: SnapshotData) -> StorageResult<()> {
-        Err(no_snapshots())
+    async fn install_snapshot(&mut self, meta: &Meta, data: SnapshotData) -> StorageResult<()> {
+        let values = serde_json::from_slice(data.get_ref()).map_err(json_error)?;
+        self.log.save(Record::Snapshot(meta.clone(), values));
+        println!("installed a snapshot");
+        *self = Self::new(self.log.clone());
+        Ok(())
     }
 
     async fn get_current_snapshot(&mut self) -> StorageResult<Option<Snapshot<Types>>> {
-        Ok(None)
+        let saved = self.log.0.lock().unwrap().1.snapshot.clone();
+        saved.map(|(meta, values)| snapshot(meta, &values)).transpose()
     }
 }
 
-pub struct NoSnapshots;
-
-impl RaftSnapshotBuilder<Types> for NoSnapshots {
+impl RaftSnapshotBuilder<Types> for StateMachine {
     async fn build_snapshot(&mut self) -> StorageResult<Snapshot<Types>> {
-        Err(no_snapshots())
+        self.meta.snapshot_id = format!("{:?}", self.meta.last_log_id);
+        self.log.save(Record::Snapshot(self.meta.clone(), self.values.clone()));
+        snapshot(self.meta.clone(), &self.values)
     }
 }
 
-pub fn no_snapshots() -> StorageError<u64> {
-    StorageIOError::write(AnyError::error("this server keeps its whole log and has no snapshots")).into()
+fn snapshot(meta: Meta, values: &Values) -> StorageResult<Snapshot<Types>> {
+    let bytes = serde_json::to_vec(values).map_err(json_error)?;
+    Ok(Snapshot { meta, snapshot: Box::new(Cursor::new(bytes)) })
 }
 
-fn write_error(error: io::Error) -> StorageError<u64> {
+fn json_error(error: serde_json::Error) -> StorageError<u64> {
     StorageIOError::write(&error).into()
 }
 
-/// A change of the vote or of the log.
+/// A change of the vote, of the log or of the snapshot.
 #[derive(Serialize, Deserialize)]
 enum Record {
     Vote(Vote<u64>),
     Append(Vec<Entry<Types>>),
     Truncate { from: u64 },
+    Purge(LogId<u64>),
+    Snapshot(Meta, Values),
 }
 
-struct LogFile {
-    file: File,
+#[derive(Default)]
+struct Saved {
     vote: Option<Vote<u64>>,
     entries: BTreeMap<u64, Entry<Types>>,
+    purged: Option<LogId<u64>>,
+    snapshot: Option<(Meta, Values)>,
 }
 
-impl LogFile {
+impl Saved {
     fn update(&mut self, record: Record) {
         match record {
             Record::Vote(vote) => self.vote = Some(vote),
@@ -134,34 +167,53 @@ impl LogFile {
                 self.entries.extend(entries.into_iter().map(|entry| (entry.log_id.index, entry)))
             }
             Record::Truncate { from } => self.entries.retain(|&index, _| index < from),
+            Record::Purge(last) => {
+                self.entries.retain(|&index, _| index > last.index);
+                self.purged = Some(last);
+            }
+            // A snapshot of this node can get ready after a newer one from the leader.
+            Record::Snapshot(meta, _)
+                if self.snapshot.as_ref().is_some_and(|(own, _)| own.last_log_id > meta.last_log_id) => {}
+            Record::Snapshot(meta, values) => self.snapshot = Some((meta, values)),
         }
+    }
+
+    fn records(&self) -> Vec<Record> {
+        let snapshot = self.snapshot.clone().map(|(meta, values)| Record::Snapshot(meta, values));
+        let entries = Record::Append(self.entries.values().cloned().collect());
+        [self.vote.map(Record::Vote), snapshot, self.purged.map(Record::Purge), Some(entries)]
+            .into_iter()
+            .flatten()
+            .collect()
     }
 }
 
 #[derive(Clone)]
-pub struct Log(Arc<Mutex<LogFile>>);
+pub struct Log(Arc<Mutex<(Records, Saved)>>);
 
 impl Log {
-    pub fn open(folder: &Path) -> io::Result<Self> {
-        let (file, records) = recover(folder)?;
-        let mut log = LogFile { file, vote: None, entries: BTreeMap::new() };
-        records.into_iter().for_each(|record| log.update(record));
-        Ok(Self(Arc::new(Mutex::new(log))))
+    pub fn open() -> io::Result<Self> {
+        let mut saved = Saved::default();
+        Records::read()?.into_iter().for_each(|record| saved.update(record));
+        // A new file drops the old records. After a failed sync, the old one can also show data that the disk lacks.
+        Ok(Self(Arc::new(Mutex::new((Records::replace(&saved.records())?, saved)))))
     }
 
     /// Blocks until the record is durable.
-    fn save(&self, record: Record) -> io::Result<()> {
-        let mut log = self.0.lock().unwrap();
-        log.file.write_all(encode(&record)?.as_bytes())?;
-        log.file.sync_all()?;
-        log.update(record);
-        Ok(())
+    fn save(&self, record: Record) {
+        let (file, saved) = &mut *self.0.lock().unwrap();
+        if let Err(error) = file.append(&[&record]) {
+            // No other task may write after a part of a record.
+            eprintln!("Error: {error}");
+            std::process::exit(1);
+        }
+        saved.update(record);
     }
 }
 
 impl RaftLogReader<Types> for Log {
     async fn try_get_log_entries<R: RangeBounds<u64>>(&mut self, range: R) -> StorageResult<Vec<Entry<Types>>> {
-        Ok(self.0.lock().unwrap().entries.range(range).map(|(_, entry)| entry.clone()).collect())
+        Ok(self.0.lock().unwrap().1.entries.range(range).map(|(_, entry)| entry.clone()).collect())
     }
 }
 
@@ -169,8 +221,9 @@ impl RaftLogStorage<Types> for Log {
     type LogReader = Self;
 
     async fn get_log_state(&mut self) -> StorageResult<LogState<Types>> {
-        let last_log_id = self.0.lock().unwrap().entries.last_key_value().map(|(_, entry)| entry.log_id);
-        Ok(LogState { last_purged_log_id: None, last_log_id })
+        let (_, saved) = &*self.0.lock().unwrap();
+        let last_log_id = saved.entries.last_key_value().map(|(_, entry)| entry.log_id).or(saved.purged);
+        Ok(LogState { last_purged_log_id: saved.purged, last_log_id })
     }
 
     async fn get_log_reader(&mut self) -> Self {
@@ -178,59 +231,31 @@ impl RaftLogStorage<Types> for Log {
     }
 
     async fn read_vote(&mut self) -> StorageResult<Option<Vote<u64>>> {
-        Ok(self.0.lock().unwrap().vote)
+        Ok(self.0.lock().unwrap().1.vote)
     }
 
     async fn save_vote(&mut self, vote: &Vote<u64>) -> StorageResult<()> {
-        self.save(Record::Vote(*vote)).map_err(write_error)
+        self.save(Record::Vote(*vote));
+        println!("saved term {}", vote.leader_id.term);
+        Ok(())
     }
 
     async fn append<I>(&mut self, entries: I, callback: LogFlushed<Types>) -> StorageResult<()>
     where
         I: IntoIterator<Item = Entry<Types>>,
     {
-        self.save(Record::Append(entries.into_iter().collect())).map_err(write_error)?;
+        self.save(Record::Append(entries.into_iter().collect()));
         callback.log_io_completed(Ok(()));
         Ok(())
     }
 
     async fn truncate(&mut self, from: LogId<u64>) -> StorageResult<()> {
-        self.save(Record::Truncate { from: from.index }).map_err(write_error)
+        self.save(Record::Truncate { from: from.index });
+        Ok(())
     }
 
-    async fn purge(&mut self, _: LogId<u64>) -> StorageResult<()> {
-        Err(no_snapshots())
+    async fn purge(&mut self, last: LogId<u64>) -> StorageResult<()> {
+        self.save(Record::Purge(last));
+        Ok(())
     }
-}
-
-/// Opens the log file and returns its records. Cuts off the last record if a crash tore it.
-fn recover(folder: &Path) -> io::Result<(File, Vec<Record>)> {
-    fs::create_dir_all(folder)?;
-    let path = folder.join("log");
-    let mut file = File::options().write(true).create(true).truncate(false).open(&path)?;
-    let (mut records, mut length) = (Vec::new(), 0);
-    for line in fs::read(&path)?.split_inclusive(|&byte| byte == b'\n') {
-        let Some(record) = decode(line) else { break };
-        records.push(record);
-        length += line.len() as u64;
-    }
-    file.set_len(length)?;
-    file.seek(SeekFrom::Start(length))?;
-    file.sync_all()?;
-    // The names of the file and of its folder must be durable too.
-    for parent in folder.ancestors().take(2) {
-        File::open(parent)?.sync_all()?;
-    }
-    Ok((file, records))
-}
-
-/// Each record is one line: a checksum, a space and JSON.
-fn encode(record: &Record) -> io::Result<String> {
-    let json = serde_json::to_string(record)?;
-    Ok(format!("{} {json}\n", crc32fast::hash(json.as_bytes())))
-}
-
-fn decode(line: &[u8]) -> Option<Record> {
-    let (checksum, json) = std::str::from_utf8(line).ok()?.strip_suffix('\n')?.split_once(' ')?;
-    serde_json::from_str(json).ok().filter(|_| checksum.parse() == Ok(crc32fast::hash(json.as_bytes())))
 }

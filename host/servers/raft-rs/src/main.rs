@@ -1,6 +1,7 @@
 //! A linearizable key/value store on raft-rs. It answers clients and peers over HTTP.
 
 mod network;
+mod records;
 mod store;
 
 use std::collections::BTreeMap;
@@ -9,25 +10,24 @@ use std::time::Duration;
 
 use axum::extract::{Path, Query, State};
 use axum::http::StatusCode;
-use axum::routing::get;
-use raft::eraftpb::{Entry, Message};
-use raft::storage::MemStorage;
-use raft::{Config, RawNode, StateRole};
+use axum::routing::{get, post};
+use raft::eraftpb::{Entry, Message, MessageType, Snapshot};
+use raft::{Config, GetEntriesContext, RawNode, SnapshotStatus, StateRole, Storage};
 use serde::Deserialize;
 use tokio::net::TcpListener;
 use tokio::sync::{mpsc, oneshot};
 use tokio::time::{MissedTickBehavior, interval, timeout};
 
 use network::Network;
-use store::{Command, Log, Reply};
+use store::{Command, Log, Reply, Values};
 
 const NODES: [u64; 3] = [1, 2, 3];
-const FOLDER: &str = "/tmp/data";
-const TIMEOUT: Duration = Duration::from_secs(1);
+const TIMEOUT: Duration = Duration::from_millis(300);
 
 enum Event {
     Message(Message),
     Request(Command, Responder),
+    Transfer(u64),
 }
 
 type Events = mpsc::UnboundedSender<Event>;
@@ -35,28 +35,31 @@ type Responder = oneshot::Sender<Result<Reply, StatusCode>>;
 
 #[tokio::main]
 async fn main() -> Result<(), Box<dyn Error>> {
-    let id = std::env::args().nth(1).and_then(|id| id.parse().ok()).filter(|id| NODES.contains(id));
-    let id = id.ok_or("expected the node id as the argument: 1, 2 or 3")?;
+    let numbers = std::env::args().skip(1).map(|word| word.parse()).collect::<Result<Vec<u64>, _>>()?;
+    let [id, threshold, batch] = numbers[..] else { return Err("expected the arguments of cluster.toml".into()) };
 
     let config = Config {
         heartbeat_tick: 2,
         election_tick: 10,
         check_quorum: true,
         pre_vote: true,
-        max_size_per_msg: 64 * 1024,
+        max_size_per_msg: batch,
         ..Config::new(id)
     };
-    let log = Log::open(FOLDER.as_ref())?;
-    let node = RawNode::new(&config, log.memory.clone(), &slog::Logger::root(RoleChanges, slog::o!()))?;
-    let mut server =
-        Server { node, log, network: Network::new(id)?, values: BTreeMap::new(), pending: BTreeMap::new() };
+    let log = Log::open()?;
+    let values = restored(&log.snapshot)?;
+    let node = RawNode::new(&config, log, &slog::Logger::root(Printer, slog::o!()))?;
+    let mut server = Server { node, network: Network::new(id)?, values, threshold, pending: BTreeMap::new() };
 
     let (sender, mut events) = mpsc::unbounded_channel();
-    let app = network::routes().route("/kv/{key}", get(read).put(write)).with_state(sender);
+    let app = network::routes()
+        .route("/kv/{key}", get(read).put(write))
+        .route("/transfer/{node}", post(transfer))
+        .with_state(sender);
     let listener = TcpListener::bind("0.0.0.0:7000").await?;
     tokio::spawn(axum::serve(listener, app).into_future());
 
-    let mut ticks = interval(Duration::from_millis(50));
+    let mut ticks = interval(Duration::from_millis(15));
     ticks.set_missed_tick_behavior(MissedTickBehavior::Delay);
     loop {
         tokio::select! {
@@ -70,10 +73,11 @@ async fn main() -> Result<(), Box<dyn Error>> {
 }
 
 struct Server {
-    node: RawNode<MemStorage>,
-    log: Log,
+    node: RawNode<Log>,
     network: Network,
-    values: BTreeMap<String, String>,
+    values: Values,
+    /// The number of entries between two snapshots.
+    threshold: u64,
     /// The waiting clients, by the index and term of their entry. Another leader can reuse the index.
     pending: BTreeMap<(u64, u64), Responder>,
 }
@@ -88,6 +92,7 @@ impl Server {
         match event {
             // An error only means that raft-rs ignored the message.
             Event::Message(message) => _ = self.node.step(message),
+            Event::Transfer(to) => self.node.transfer_leader(to),
             Event::Request(command, responder) => {
                 let data = serde_json::to_vec(&command)?;
                 if self.node.raft.state == StateRole::Leader && self.node.propose(Vec::new(), data).is_ok() {
@@ -103,31 +108,67 @@ impl Server {
 
     /// Saves the vote and new entries first. Then sends messages and applies committed entries.
     fn advance(&mut self) -> Result<(), Box<dyn Error>> {
-        let mut ready = self.node.ready();
-        if ready.must_sync() {
-            self.log.save(self.node.raft.term, self.node.raft.vote, ready.entries())?;
+        let (mut ready, state) = (self.node.ready(), self.node.raft.hard_state());
+        let about = ready.snapshot().get_metadata();
+        if about.index > 0 {
+            self.values = restored(ready.snapshot())?;
+            self.node.mut_store().restart((about.index, about.term), &self.values, &state, ready.entries())?;
+        } else if ready.must_sync() {
+            self.node.mut_store().save(&state, ready.entries())?;
         }
-        self.network.send(ready.take_messages())?;
-        self.network.send(ready.take_persisted_messages())?;
+        if ready.hs().is_some() && ready.must_sync() {
+            println!("saved term {}", state.term);
+        }
+        let mut messages = [ready.take_messages(), ready.take_persisted_messages()].concat();
         self.apply(ready.committed_entries())?;
 
         let mut rest = self.node.advance(ready);
-        self.network.send(rest.take_messages())?;
+        messages.extend(rest.take_messages());
         self.apply(rest.committed_entries())?;
         self.node.advance_apply();
-        Ok(())
+        // If a snapshot gets lost, the follower rejects the next entries, and gets it again.
+        for snapshot in messages.iter().filter(|message| message.msg_type == MessageType::MsgSnapshot) {
+            self.node.report_snapshot(snapshot.to, SnapshotStatus::Finish);
+        }
+        self.network.send(messages)?;
+        Ok(self.compact()?)
     }
 
     fn apply(&mut self, entries: &[Entry]) -> serde_json::Result<()> {
-        // Each new leader appends an empty entry.
-        for entry in entries.iter().filter(|entry| !entry.data.is_empty()) {
-            let reply = serde_json::from_slice::<Command>(&entry.data)?.apply(&mut self.values);
-            if let Some(responder) = self.pending.remove(&(entry.index, entry.term)) {
-                let _ = responder.send(Ok(reply));
+        for entry in entries {
+            // Each new leader appends an empty entry.
+            if !entry.data.is_empty() {
+                let reply = self.values.apply(serde_json::from_slice(&entry.data)?);
+                if let Some(responder) = self.pending.remove(&(entry.index, entry.term)) {
+                    let _ = responder.send(Ok(reply));
+                }
             }
+            self.values.report(entry.index);
         }
         Ok(())
     }
+
+    /// Replaces the applied entries by a snapshot, if there are enough.
+    fn compact(&mut self) -> raft::Result<()> {
+        let (applied, state) = (self.node.raft.raft_log.applied, self.node.raft.hard_state());
+        let log = self.node.mut_store();
+        if applied < log.first_index()? + self.threshold {
+            return Ok(());
+        }
+        let entries = log.entries(applied, log.last_index()? + 1, None, GetEntriesContext::empty(false))?;
+        log.restart((applied, entries[0].term), &self.values, &state, &entries[1..])
+    }
+}
+
+/// Returns the values in a snapshot.
+fn restored(snapshot: &Snapshot) -> serde_json::Result<Values> {
+    let values = if snapshot.is_empty() { Values::default() } else { serde_json::from_slice(&snapshot.data)? };
+    values.report(snapshot.get_metadata().index);
+    Ok(values)
+}
+
+async fn transfer(State(events): State<Events>, Path(node): Path<u64>) -> Result<(), StatusCode> {
+    events.send(Event::Transfer(node)).map_err(|_| StatusCode::SERVICE_UNAVAILABLE)
 }
 
 #[derive(Deserialize)]
@@ -164,17 +205,16 @@ async fn execute(events: &Events, command: Command) -> Result<String, StatusCode
     }
 }
 
-/// Prints only the lines of raft-rs about roles, such as "became leader at term 3".
-struct RoleChanges;
+/// Prints the log of raft-rs, without its lines for debugging.
+struct Printer;
 
-impl slog::Drain for RoleChanges {
+impl slog::Drain for Printer {
     type Ok = ();
     type Err = slog::Never;
 
     fn log(&self, record: &slog::Record, _: &slog::OwnedKVList) -> Result<(), slog::Never> {
-        let line = record.msg().to_string();
-        if line.starts_with("became ") {
-            println!("{line}");
+        if record.level().is_at_least(slog::Level::Info) {
+            println!("{}", record.msg());
         }
         Ok(())
     }

@@ -1,18 +1,18 @@
-//! Keeps the vote and the log in one file, and the values in memory. After a restart, the server applies the log again.
+//! Keeps the vote, the log and a snapshot in one file, and the values in memory.
 
 use std::collections::BTreeMap;
-use std::fs::{self, File};
-use std::io::{self, Seek, SeekFrom, Write};
-use std::path::Path;
+use std::io;
 
-use raft::eraftpb::{Entry, HardState};
+use raft::eraftpb::{Entry, HardState, Snapshot};
 use raft::storage::MemStorage;
+use raft::{GetEntriesContext, RaftState, Storage};
 use serde::{Deserialize, Serialize};
 
 use crate::NODES;
+use crate::records::Records;
 
 /// A client's request. Reads also go through the log, which makes them linearizable.
-#[derive(Serialize, Deserialize)]
+#[derive(Debug, Serialize, Deserialize)]
 pub enum Command {
     Get { key: String },
     Put { key: String, value: String, from: Option<String> },
@@ -26,90 +26,138 @@ pub enum Reply {
     Conflict,
 }
 
-impl Command {
-    pub fn apply(self, values: &mut BTreeMap<String, String>) -> Reply {
-        match self {
-            Self::Get { key } => values.get(&key).cloned().map_or(Reply::NotFound, Reply::Value),
-            Self::Put { key, from: Some(old), .. } if values.get(&key) != Some(&old) => Reply::Conflict,
-            Self::Put { key, value, .. } => {
-                values.insert(key, value);
+/// The values by their keys, and a hash of all commands so far.
+#[derive(Clone, Default, Serialize, Deserialize)]
+pub struct Values {
+    by_key: BTreeMap<String, String>,
+    hash: u32,
+}
+
+impl Values {
+    pub fn apply(&mut self, command: Command) -> Reply {
+        self.hash = crc32fast::hash(format!("{} {command:?}", self.hash).as_bytes());
+        match command {
+            Command::Get { key } => self.by_key.get(&key).cloned().map_or(Reply::NotFound, Reply::Value),
+            Command::Put { key, from: Some(old), .. } if self.by_key.get(&key) != Some(&old) => Reply::Conflict,
+            Command::Put { key, value, .. } => {
+                self.by_key.insert(key, value);
                 Reply::Written
             }
         }
     }
+
+    /// Prints the line by which raftbox compares the replicas.
+    pub fn report(&self, index: u64) {
+        println!("applied {index} {:08x}", self.hash);
+    }
 }
 
-/// The current vote and the new entries. The commit index is not saved: a restarted node learns it again.
+/// The commit index is not saved: a restarted node learns it again.
 #[derive(Serialize, Deserialize)]
-struct Record {
-    term: u64,
-    vote: u64,
-    /// The index, term and command of each entry. An entry replaces the log from its index on.
-    entries: Vec<(u64, u64, String)>,
+enum Record {
+    /// The index and the term of a snapshot, with its values as JSON. It replaces the log.
+    Snapshot(u64, u64, String),
+    /// The current vote, and the index, term and command of each new entry. An entry replaces the log from its index on.
+    Entries { term: u64, vote: u64, entries: Vec<(u64, u64, String)> },
+}
+
+impl Record {
+    fn of(state: &HardState, entries: &[Entry]) -> Self {
+        let entries =
+            entries.iter().map(|entry| (entry.index, entry.term, String::from_utf8_lossy(&entry.data).into()));
+        Self::Entries { term: state.term, vote: state.vote, entries: entries.collect() }
+    }
 }
 
 pub struct Log {
-    file: File,
+    file: Records,
     /// raft-rs reads this copy of the file's content.
-    pub memory: MemStorage,
+    memory: MemStorage,
+    pub snapshot: Snapshot,
 }
 
 impl Log {
-    pub fn open(folder: &Path) -> raft::Result<Self> {
-        let (file, records) = recover(folder)?;
-        let log = Self { file, memory: MemStorage::new_with_conf_state((NODES, [])) };
+    pub fn open() -> raft::Result<Self> {
+        // After a failed sync, the old file can show data that the disk lacks.
+        Self::create(Records::read()?)
+    }
+
+    fn create(records: Vec<Record>) -> raft::Result<Self> {
+        let (file, memory) = (Records::replace(&records)?, MemStorage::new_with_conf_state((NODES, [])));
+        let mut log = Self { file, memory, snapshot: Snapshot::default() };
         records.into_iter().try_for_each(|record| log.update(record))?;
         Ok(log)
     }
 
     /// Blocks until the vote and the entries are durable.
-    pub fn save(&mut self, term: u64, vote: u64, entries: &[Entry]) -> raft::Result<()> {
-        let entries =
-            entries.iter().map(|entry| (entry.index, entry.term, String::from_utf8_lossy(&entry.data).into()));
-        let record = Record { term, vote, entries: entries.collect() };
-        self.file.write_all(encode(&record)?.as_bytes())?;
-        self.file.sync_all()?;
+    pub fn save(&mut self, state: &HardState, entries: &[Entry]) -> raft::Result<()> {
+        let record = Record::of(state, entries);
+        self.file.append(&[&record])?;
         self.update(record)
     }
 
-    fn update(&self, Record { term, vote, entries }: Record) -> raft::Result<()> {
-        let mut memory = self.memory.wl();
-        memory.set_hardstate(HardState { term, vote, ..HardState::default() });
-        for (index, term, command) in entries {
-            memory.append(&[Entry { index, term, data: command.into(), ..Entry::default() }])?;
-        }
+    /// Replaces the log by the values up to an index and term, and the entries after them.
+    pub fn restart(
+        &mut self,
+        (index, term): (u64, u64),
+        values: &Values,
+        state: &HardState,
+        entries: &[Entry],
+    ) -> raft::Result<()> {
+        let snapshot = Record::Snapshot(index, term, serde_json::to_string(values).map_err(io::Error::from)?);
+        *self = Self::create(vec![snapshot, Record::of(state, entries)])?;
         Ok(())
     }
-}
 
-/// Opens the log file and returns its records. Cuts off the last record if a crash tore it.
-fn recover(folder: &Path) -> io::Result<(File, Vec<Record>)> {
-    fs::create_dir_all(folder)?;
-    let path = folder.join("log");
-    let mut file = File::options().write(true).create(true).truncate(false).open(&path)?;
-    let (mut records, mut length) = (Vec::new(), 0);
-    for line in fs::read(&path)?.split_inclusive(|&byte| byte == b'\n') {
-        let Some(record) = decode(line) else { break };
-        records.push(record);
-        length += line.len() as u64;
+    fn update(&mut self, record: Record) -> raft::Result<()> {
+        let mut memory = self.memory.wl();
+        match record {
+            Record::Snapshot(index, term, values) => {
+                let about = self.snapshot.mut_metadata();
+                (about.index, about.term) = (index, term);
+                about.set_conf_state((NODES, []).into());
+                self.snapshot.data = values.into();
+                memory.apply_snapshot(self.snapshot.clone())
+            }
+            Record::Entries { term, vote, entries } => {
+                let commit = self.snapshot.get_metadata().index;
+                memory.set_hardstate(HardState { term, vote, commit, ..HardState::default() });
+                let entry =
+                    |(index, term, data): (_, _, String)| Entry { index, term, data: data.into(), ..Entry::default() };
+                memory.append(&Vec::from_iter(entries.into_iter().map(entry)))
+            }
+        }
     }
-    file.set_len(length)?;
-    file.seek(SeekFrom::Start(length))?;
-    file.sync_all()?;
-    // The names of the file and of its folder must be durable too.
-    for parent in folder.ancestors().take(2) {
-        File::open(parent)?.sync_all()?;
+}
+
+impl Storage for Log {
+    fn initial_state(&self) -> raft::Result<RaftState> {
+        self.memory.initial_state()
     }
-    Ok((file, records))
-}
 
-/// Each record is one line: a checksum, a space and JSON.
-fn encode(record: &Record) -> io::Result<String> {
-    let json = serde_json::to_string(record)?;
-    Ok(format!("{} {json}\n", crc32fast::hash(json.as_bytes())))
-}
+    fn entries(
+        &self,
+        low: u64,
+        high: u64,
+        most: impl Into<Option<u64>>,
+        context: GetEntriesContext,
+    ) -> raft::Result<Vec<Entry>> {
+        self.memory.entries(low, high, most, context)
+    }
 
-fn decode(line: &[u8]) -> Option<Record> {
-    let (checksum, json) = std::str::from_utf8(line).ok()?.strip_suffix('\n')?.split_once(' ')?;
-    serde_json::from_str(json).ok().filter(|_| checksum.parse() == Ok(crc32fast::hash(json.as_bytes())))
+    fn term(&self, index: u64) -> raft::Result<u64> {
+        self.memory.term(index)
+    }
+
+    fn first_index(&self) -> raft::Result<u64> {
+        self.memory.first_index()
+    }
+
+    fn last_index(&self) -> raft::Result<u64> {
+        self.memory.last_index()
+    }
+
+    fn snapshot(&self, _: u64, _: u64) -> raft::Result<Snapshot> {
+        Ok(self.snapshot.clone())
+    }
 }

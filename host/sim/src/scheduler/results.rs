@@ -47,6 +47,7 @@ impl Scheduler {
         if !cfg!(target_family = "wasm") {
             self.starts.observe(observed, targets, &mut self.queue);
             self.replicas.iter_mut().for_each(|replicas| replicas.observe(observed));
+            self.follow_failpoints(observed);
         }
         if !self.starts.awaits_setup() && self.script.faults_begin(observed.at) {
             let times = self.script.times().into_iter().filter(|(at, number, _)| self.script.is_deferred(*at, *number));

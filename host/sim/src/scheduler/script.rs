@@ -193,6 +193,11 @@ impl Script {
         begin
     }
 
+    /// Returns the time from which the times of random faults count, once it is known.
+    pub(super) fn start_of_faults(&self) -> Option<Micros> {
+        if self.defers_faults { self.faults_began } else { Some(0) }
+    }
+
     /// The steps that run together with this one, itself first.
     pub(super) fn together(&self, first: Number) -> Vec<Number> {
         let When::At(Span(at)) = self.step(first).when else { return vec![first] };

@@ -4,7 +4,7 @@
 //! the program.
 
 use super::turn::Turn;
-use crate::engine::Stop;
+use crate::engine::{Host as _, Stop};
 use raftbox_abi::boundary::status;
 use raftbox_event::{
     Connection, DATAGRAM, Decision, Effect, Endpoint, FileName, NAMES_FILE, NodeId, SERVERS_MAX, SyncScope,
@@ -159,6 +159,11 @@ impl Turn {
     pub fn take_seed(&mut self) -> Option<u64> {
         let context = self.context();
         std::mem::take(&mut context.is_reseeded).then(|| context.stream.number())
+    }
+
+    /// Whether a failpoint fires. Clients have no faults.
+    pub fn fires(&mut self, site: u32) -> bool {
+        self.node() <= SERVERS_MAX && self.chance(site)
     }
 
     /// Records a printed line.

@@ -1,7 +1,8 @@
-//! Switches on the SDK of Antithesis, so that a program reports its assertions.
+//! Switches on the SDK of Antithesis, so that a program reports its assertions, and declares those that it may never reach.
 
 use super::flags::Flags;
-use super::{Package, Toolchain, WASI, printed};
+use super::{Package, Toolchain, WASI, code, printed};
+use serde_json::json;
 
 const MODULE: &str = "github.com/antithesishq/antithesis-sdk-go";
 /// Some versions of the SDK need the first tag, and the others have the second one to switch it off.
@@ -10,6 +11,58 @@ const TAGS: [&str; 2] = ["enable_antithesis_sdk", "no_antithesis_sdk"];
 /// Returns the last list of tags among some flags.
 fn tags<'a>(words: impl Iterator<Item = &'a str>) -> Option<&'a str> {
     words.filter_map(|word| word.trim_start_matches('-').strip_prefix("tags=")).last()
+}
+
+/// Whether the flags switch the SDK on.
+pub(super) fn are_on(flags: &Flags) -> bool {
+    tags(flags.build.iter().map(String::as_str)).is_some_and(|tags| tags.contains(TAGS[0]))
+}
+
+/// Returns the first argument of a call that is a string. Both texts begin after the opening parenthesis.
+fn message(source: &str, masked: &str) -> Option<String> {
+    let (mut depth, mut start) = (0, 0);
+    for (place, byte) in masked.bytes().enumerate() {
+        if depth == 0 && matches!(byte, b',' | b')') {
+            let argument = source[start..place].trim();
+            let raw =
+                argument.strip_prefix('`').and_then(|rest| rest.strip_suffix('`')).filter(|raw| !raw.contains('`'));
+            match raw.map(str::to_owned).or_else(|| serde_json::from_str(argument).ok()) {
+                None if byte == b',' => start = place + 1,
+                found => return found,
+            }
+        }
+        depth += i32::from(b"([{".contains(&byte)) - i32::from(b")]}".contains(&byte));
+    }
+    None
+}
+
+/// Returns the lines by which the SDK would declare the assertions of a file that must come true.
+pub(super) fn declarations(source: &str) -> String {
+    let Some((before, _)) = source.split_once(&format!("\"{MODULE}/assert\"")) else { return String::new() };
+    let alias = before.rsplit('\n').next().and_then(|line| line.split_whitespace().last());
+    let (name, masked) = (alias.filter(|alias| *alias != "import").unwrap_or("assert"), code::masked(source));
+    let mut lines = String::new();
+    for (function, kind) in [("Sometimes", "sometimes"), ("Reachable", "reachability")] {
+        for (place, _) in masked.match_indices(&format!("{name}.{function}")) {
+            let start = masked[place..].find('(').map_or(masked.len(), |offset| place + offset + 1);
+            let line = |message: String| {
+                let fields = json!({ "assert_type": kind, "message": message, "hit": false, "must_hit": true });
+                format!("{}\n", json!({ "antithesis_assert": fields }))
+            };
+            lines.extend(message(&source[start..], &masked[start..]).map(line));
+        }
+    }
+    lines
+}
+
+/// Returns a file that prints these lines when the program starts. `sibling` is another file of its package.
+pub(super) fn declaring(sibling: &str, lines: &str) -> Option<String> {
+    let masked = code::masked(sibling);
+    let (_, name) = code::package(&masked).filter(|_| !lines.is_empty())?;
+    let lines = json!(lines);
+    Some(format!(
+        "package {name}\n\nimport raftboxOS \"os\"\n\nfunc init() {{ raftboxOS.Stdout.WriteString({lines}) }}\n"
+    ))
 }
 
 impl Toolchain {
@@ -24,5 +77,24 @@ impl Toolchain {
             flags.build.extend((!own.contains(TAGS[1])).then(|| format!("-tags={all}")));
         }
         flags
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_assertions_that_must_come_true_are_declared() {
+        let calls = r#"
+            sdk.Sometimes(f("a", 1) == "b", "a \"retry\"", nil); sdk.Always(true, "always", nil) // sdk.Reachable("no", nil)
+            sdk.SometimesGreaterThan(a, b, `more`, map[string]any{"c": 1}); sdk.Reachable(constant, nil); g("other")
+            sdk.Reachable(
+                "the end", nil)"#;
+        assert_eq!(declarations(calls), "");
+        let lines = declarations(&format!("import (\n\tsdk \"{MODULE}/assert\"\n){calls}"));
+        let read =
+            |line| serde_json::from_str::<serde_json::Value>(line).unwrap()["antithesis_assert"]["message"].clone();
+        assert_eq!(Vec::from_iter(lines.lines().map(read)), ["a \"retry\"", "more", "the end"]);
     }
 }

@@ -1,14 +1,14 @@
-//! Modules that lack a file for WebAssembly, although the rest of them works there.
+//! Changes the modules of a program. Some lack a file for WebAssembly, and others have failpoints or assertions.
 //!
-//! Go accepts no changed copies inside its cache of modules. So such a module is copied, with one more file, and the compiler sees a `go.mod`
+//! Go accepts no changed copies inside its cache of modules. So such a module is copied with its changes, and the compiler sees a `go.mod`
 //! of the user that names the copy. Go writes that name into the program, so a server with `-trimpath` sees the copy beside its `go.mod`.
 
-use super::edits::{self, MODULES};
-use super::{Package, Toolchain, WASI, flags::Flags, overlay, printed};
+use super::edits::{self, MODULES, STEADY};
+use super::{Package, Toolchain, WASI, assertions, failpoints, flags::Flags, overlay, printed};
 use crate::edit::Sources;
 use raftbox_programs::Failure;
 use raftbox_sim::cache;
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::fs;
 use std::path::{Path, PathBuf};
 
@@ -28,19 +28,52 @@ struct Used {
     path: String,
     version: String,
     folder: PathBuf,
+    /// The sources that the program has of it.
+    files: BTreeSet<PathBuf>,
 }
 
-/// Reads the output of `go list`: for each package its import path, its folder, and its module with version and folder.
+impl Used {
+    fn sources(&self) -> impl Iterator<Item = (&Path, String)> {
+        self.files.iter().filter_map(|file| Some((file.as_path(), fs::read_to_string(file).ok()?)))
+    }
+
+    /// Returns its changed and added files by their paths below its folder.
+    fn changes(&self, has_failpoints: bool) -> BTreeMap<String, String> {
+        let adds = MODULES.iter().find(|(module, ..)| *module == self.path);
+        let added = adds.and_then(|(.., adds)| edits::apply(&Sources::new(&self.folder), adds));
+        let enabled = has_failpoints.then(|| self.sources()).into_iter().flatten().filter_map(|(file, text)| {
+            Some((file.strip_prefix(&self.folder).ok()?.to_string_lossy().into_owned(), failpoints::enable(&text)?))
+        });
+        added.and_then(|mut added| added.texts.pop_first()).into_iter().chain(enabled).collect()
+    }
+}
+
+/// Returns a file for a package that declares assertions, with its path. A test has only those of its own package.
+fn declaring(all: &[Used], package: &Package, is_test: bool) -> Option<(String, String)> {
+    let is_own = |file: &Path| file.parent() == Some(&package.folder);
+    let (mut sibling, mut lines) = (None, String::new());
+    let modules = all.iter().filter(|used| !is_test || used.folder == package.module);
+    for (file, text) in modules.flat_map(Used::sources).filter(|(file, _)| !is_test || is_own(file)) {
+        lines += &assertions::declarations(&text);
+        sibling = sibling.or(is_own(file).then_some(text));
+    }
+    let name = if is_test { "raftbox_assertions_test.go" } else { "raftbox_assertions.go" };
+    Some((package.folder.join(name).to_string_lossy().into_owned(), assertions::declaring(&sibling?, &lines)?))
+}
+
+/// Reads the output of `go list`: for each package its import path, its folder, its module with version and folder, and its files.
 fn used(lines: &str) -> Vec<Used> {
     let mut all = BTreeMap::new();
     for line in lines.lines() {
         let parts: Vec<&str> = line.split('\t').collect();
-        let [package, folder, path, version, module] = parts[..] else { continue };
+        let [package, folder, path, version, module, ref files @ ..] = parts[..] else { continue };
+        let files = files.iter().filter(|_| !path.is_empty()).map(|file| Path::new(folder).join(file));
         // A `vendor` folder has no folders of modules.
         let inner = package.strip_prefix(path).unwrap_or_default().trim_start_matches('/');
         let vendored = || folder.strip_suffix(inner).unwrap_or(folder).trim_end_matches(['/', '\\']);
         let folder = if module.is_empty() { vendored() } else { module }.into();
-        all.entry(path.to_owned()).or_insert_with(|| Used { path: path.into(), version: version.into(), folder });
+        let new = || Used { path: path.into(), version: version.into(), folder, files: BTreeSet::new() };
+        all.entry(path.to_owned()).or_insert_with(new).files.extend(files);
     }
     all.into_values().collect()
 }
@@ -65,7 +98,7 @@ fn copy(from: &Path, to: &Path) -> std::io::Result<()> {
 }
 
 impl Toolchain {
-    /// Adds what the modules of a package lack to an overlay. Returns the new one.
+    /// Adds the changes of the modules of a package to an overlay. Returns the new one.
     pub(super) fn complete(
         &self,
         package: &Package,
@@ -73,22 +106,21 @@ impl Toolchain {
         overlay: &Path,
         is_test: bool,
     ) -> Result<PathBuf, Failure> {
-        const FORMAT: &str =
-            "{{.ImportPath}}\t{{.Dir}}\t{{with .Module}}{{.Path}}\t{{.Version}}\t{{.Dir}}{{else}}\t\t{{end}}";
+        const FORMAT: &str = "{{.ImportPath}}\t{{.Dir}}\t{{with .Module}}{{.Path}}\t{{.Version}}\t{{.Dir}}{{else}}\t\t{{end}}\t{{join .GoFiles \"\t\"}}";
         let names = fs::read_to_string(package.module.join("go.mod")).unwrap_or_default();
-        if !MODULES.iter().any(|(module, ..)| names.contains(module)) {
+        let has_failpoints = !is_test && flags.is_steady() && !self.missing.contains(&STEADY.1);
+        if !has_failpoints && !assertions::are_on(flags) && !MODULES.iter().any(|(module, ..)| names.contains(module)) {
             return Ok(overlay.to_owned());
         }
         let build = flags.build.iter().filter(|flag| !flag.starts_with("-vet=")).cloned().collect();
-        let list = ["list", "-e", "-deps", "-test", "-f", FORMAT].map(str::to_owned).to_vec();
-        let lines = printed(&[list, build, vec![package.path.clone()]].concat(), self.place(flags), WASI)?;
+        let list = ["list", "-e", "-deps", &format!("-test={is_test}"), "-f", FORMAT].map(str::to_owned).to_vec();
+        let all = used(&printed(&[list, build, vec![package.path.clone()]].concat(), self.place(flags), WASI)?);
         let (mut files, mut edits, mut overlay) = (Vec::new(), Vec::new(), overlay.to_owned());
-        for Used { path, version, folder } in used(&lines) {
-            let Some((.., adds)) = MODULES.iter().find(|(module, ..)| *module == path) else { continue };
-            let added = edits::apply(&Sources::new(&folder), adds).and_then(|mut added| added.texts.pop_first());
-            let Some((file, text)) = added else { continue };
-            if folder.starts_with(&self.modules) {
-                let mut copy = self.completed(&path, &folder, &file, &text)?;
+        files.extend(assertions::are_on(flags).then(|| declaring(&all, package, is_test)).flatten());
+        for used @ Used { path, version, folder, .. } in &all {
+            let changes = used.changes(has_failpoints);
+            if folder.starts_with(&self.modules) && !changes.is_empty() {
+                let mut copy = self.completed(path, folder, &changes)?;
                 // `go test` runs `go vet` in the folder of each package, so that must exist.
                 if !is_test && flags.build.iter().any(|flag| flag == "-trimpath") {
                     let (name, beside) = (format!(".raftbox/{path}"), self.work.as_deref().and_then(Path::parent));
@@ -97,7 +129,8 @@ impl Toolchain {
                 }
                 edits.push(format!("-replace={path}@{version}={}", copy.display()));
             } else {
-                files.push((folder.join(file).to_string_lossy().into_owned(), text));
+                files
+                    .extend(changes.into_iter().map(|(file, text)| (folder.join(file).to_string_lossy().into(), text)));
             }
         }
         if !edits.is_empty() {
@@ -106,9 +139,9 @@ impl Toolchain {
         if files.is_empty() { Ok(overlay) } else { overlay::extend(&overlay, &files) }
     }
 
-    /// Returns a copy of a module that has one more file.
-    fn completed(&self, module: &str, folder: &Path, file: &str, text: &str) -> Result<PathBuf, Failure> {
-        let key = format!("{}\0{text}", folder.display());
+    /// Returns a copy of a module with these files.
+    fn completed(&self, module: &str, folder: &Path, files: &BTreeMap<String, String>) -> Result<PathBuf, Failure> {
+        let key = files.values().fold(folder.display().to_string(), |key, text| key + "\0" + text);
         let name = module.rsplit('/').next().unwrap_or(module);
         let name = format!("{name}-{:016x}", xxhash_rust::xxh3::xxh3_64(key.as_bytes()));
         let done = self.binaries.with_file_name("modules").join(&name);
@@ -119,7 +152,7 @@ impl Toolchain {
                 if !begun.join("go.mod").exists() {
                     fs::write(begun.join("go.mod"), format!("module {module}\n"))?;
                 }
-                fs::write(begun.join(file), text)?;
+                files.iter().try_for_each(|(file, text)| fs::write(begun.join(file), text))?;
                 // Another process may have made it meanwhile.
                 fs::rename(&begun, &done).or_else(|error| if done.exists() { Ok(()) } else { Err(error) })
             };
@@ -166,6 +199,7 @@ mod tests {
             path: path.into(),
             version: version.into(),
             folder: folder.into(),
+            files: BTreeSet::new(),
         };
         let expected = [
             found("", "", "/go/src/fmt"),

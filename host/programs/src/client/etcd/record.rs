@@ -1,0 +1,139 @@
+//! The change that each revision of etcd has made. All replies and all watches must agree on it.
+
+use base64::Engine as _;
+use base64::prelude::BASE64_STANDARD;
+use raftbox_check::programs::{REVISIONS, WATCH};
+use serde_json::Value;
+use std::collections::BTreeMap;
+use std::ops::Range;
+
+/// The most revisions that are kept of one gap in a watch. A wrong revision can be huge.
+const GAP_MAX: usize = 1_000;
+
+/// A key with the number in its value. A deleted key has no number.
+pub(super) type Change = (String, String);
+
+#[derive(Debug, Default)]
+pub(super) struct Record {
+    /// The highest revision in a reply.
+    pub(super) revision: u64,
+    /// The first change of each revision, with whether only a watch has shown it.
+    changes: BTreeMap<u64, (Change, bool)>,
+    /// The revisions that a watch has passed without an event, each with its violation if there was a change.
+    gaps: BTreeMap<u64, String>,
+    /// The violations that are not printed yet.
+    pub(super) found: Vec<(&'static str, String)>,
+}
+
+/// Returns a number of 64 bits, which JSON has as a text.
+pub(super) fn number(value: &Value) -> Option<u64> {
+    value.as_str().and_then(|text| text.parse().ok()).or_else(|| value.as_u64())
+}
+
+/// Returns the revision and the change of a key with its value.
+pub(super) fn change(pair: &Value) -> Option<(u64, Change)> {
+    let text =
+        |name: &str| String::from_utf8(BASE64_STANDARD.decode(pair[name].as_str().unwrap_or_default()).ok()?).ok();
+    Some((number(&pair["mod_revision"])?, (text("key")?, text("value")?.trim_end_matches('x').to_owned())))
+}
+
+pub(super) fn words((key, value): &Change) -> String {
+    if value.is_empty() { format!("the deletion of {key}") } else { format!("{key} = {value}") }
+}
+
+impl Record {
+    /// Returns the number of known changes.
+    pub(super) fn changes(&self) -> usize {
+        self.changes.len()
+    }
+
+    /// Returns the revision of the last known change, or 0.
+    pub(super) fn last_change(&self) -> u64 {
+        self.changes.last_key_value().map_or(0, |(revision, _)| *revision)
+    }
+
+    /// Takes the reply to a request that began when `floor` was the highest revision. The request has read a pair of a key and its
+    /// value, and may have made a change.
+    pub(super) fn reply(
+        &mut self,
+        (server, request): (u32, &str),
+        floor: u64,
+        body: &Value,
+        (read, written): (&Value, Option<Change>),
+    ) {
+        let Some(revision) = number(&body["header"]["revision"]) else { return };
+        if revision < floor + u64::from(written.is_some()) {
+            let what = format!("S{server} answers a {request} with revision {revision}, after a reply with {floor}");
+            self.found.push((REVISIONS, what));
+        }
+        self.revision = self.revision.max(revision);
+        for (revision, change) in change(read).into_iter().chain(written.map(|change| (revision, change))) {
+            self.learn((&format!("S{server}"), false), revision, change);
+        }
+    }
+
+    /// A server or a watch shows the change of a revision.
+    pub(super) fn learn(&mut self, (who, is_watch): (&str, bool), revision: u64, change: Change) {
+        self.found.extend(self.gaps.remove(&revision).map(|what| (WATCH, format!("{what}, {}", words(&change)))));
+        let (known, is_of_watch) = self.changes.entry(revision).or_insert_with(|| (change.clone(), is_watch));
+        if *known != change {
+            let (source, property) = match (*is_of_watch, is_watch) {
+                (true, _) => ("a watch", WATCH),
+                (false, true) => ("a reply", WATCH),
+                (false, false) => ("an earlier reply", REVISIONS),
+            };
+            let what =
+                format!("{who} has {} for revision {revision}, but {source} has {}", words(&change), words(known));
+            self.found.push((property, what));
+        }
+    }
+
+    /// A watch has passed revisions without an event. `how` follows its name.
+    pub(super) fn skip(&mut self, who: &str, revisions: Range<u64>, how: &str) {
+        for revision in revisions.take(GAP_MAX) {
+            let what = format!("{who} {how} revision {revision} without its change");
+            match self.changes.get(&revision) {
+                Some((change, _)) => self.found.push((WATCH, format!("{what}, {}", words(change)))),
+                None => drop(self.gaps.entry(revision).or_insert(what)),
+            }
+        }
+    }
+
+    /// Returns the violated properties.
+    #[cfg(test)]
+    pub(super) fn violated(&self) -> Vec<&'static str> {
+        let mut all = Vec::from_iter(self.found.iter().map(|(property, _)| *property));
+        all.dedup();
+        all
+    }
+
+    /// Takes the replies to writes of the values 1, 2 and so on.
+    #[cfg(test)]
+    pub(super) fn write(&mut self, revisions: &[u64]) {
+        for (value, revision) in (1..).zip(revisions) {
+            let body = serde_json::json!({ "header": { "revision": revision.to_string() } });
+            self.reply((1, "write"), self.revision, &body, (&Value::Null, Some(("k0".into(), format!("{value}")))));
+        }
+    }
+}
+
+/// Returns a key with its value, as etcd has it.
+#[cfg(test)]
+pub(super) fn pair(key: &str, value: &str, revision: u64) -> Value {
+    let [key, value] = [key, value].map(|text| BASE64_STANDARD.encode(text));
+    serde_json::json!({ "key": key, "value": value, "mod_revision": revision.to_string() })
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn each_write_has_a_higher_revision() {
+        for (revisions, violated) in [([2, 5], &[][..]), ([5, 2], &[REVISIONS]), ([2, 2], &[REVISIONS])] {
+            let mut record = Record::default();
+            record.write(&revisions);
+            assert_eq!(record.violated(), violated);
+        }
+    }
+}

@@ -1,0 +1,153 @@
+//! Sends one transaction of etcd after the other. Each reads a pair of keys, and then sets both, deletes both, or leaves them.
+
+use super::record::{Change, Record, change, words};
+use crate::chance::Chance;
+use crate::client::call::Call;
+use crate::client::{Config, Plan};
+use crate::errno::Answer;
+use crate::process::Process;
+use base64::Engine as _;
+use base64::prelude::BASE64_STANDARD;
+use raftbox_check::programs::TRANSACTIONS;
+use serde_json::{Value, json};
+
+/// The start of the keys of all pairs.
+const PREFIX: &str = "kt";
+/// The pause between two transactions, in nanoseconds.
+const PAUSE: (u64, u64) = (20_000_000, 300_000_000);
+
+/// Whether a key belongs to a pair.
+pub(super) fn is_own(key: &str) -> bool {
+    key.strip_prefix(PREFIX)
+        .and_then(|rest| rest.strip_suffix(['a', 'b']))
+        .is_some_and(|rest| rest.parse::<u32>().is_ok())
+}
+
+/// Whether these are both keys of a pair, with the same revision and value.
+pub(super) fn is_whole(changes: &[(u64, Change)]) -> bool {
+    matches!(changes, [(one, (_, first)), (other, (_, second))] if one == other && first == second)
+}
+
+#[derive(Default)]
+pub(super) struct Transactions {
+    /// The two keys, and the end of their range.
+    keys: [String; 3],
+    /// The request, with the value that it sets and the highest revision at its start. The empty value deletes.
+    call: Option<(Call, Option<String>, u64)>,
+    /// The time of the next request.
+    due: u64,
+    sent: usize,
+    pub(super) answered: usize,
+    /// The value after the last reply, and those of the transactions without a reply.
+    value: String,
+    unknown: Vec<String>,
+}
+
+impl Transactions {
+    pub(super) fn new(client: u32) -> Self {
+        Self { keys: ['a', 'b', 'c'].map(|end| format!("{PREFIX}{client}{end}")), ..Self::default() }
+    }
+
+    /// Returns the next time at which it has something to do.
+    pub(super) fn until(&self) -> u64 {
+        self.call.as_ref().map_or(self.due, |(call, ..)| call.until)
+    }
+
+    /// Does all that it can do without waiting. No transaction begins once the client `is_idle`.
+    pub(super) fn advance(
+        &mut self,
+        process: &mut Process,
+        (config, plan): (&Config, &Plan),
+        (record, chance): (&mut Record, &mut Chance),
+        is_idle: bool,
+    ) -> Answer {
+        let now = process.clock.now;
+        if is_idle {
+            self.due = u64::MAX;
+        }
+        if self.call.is_none() && now >= self.due {
+            self.sent += 1;
+            let new = match chance.below(4) {
+                0 => None,
+                1 if !self.value.is_empty() => Some(String::new()),
+                _ => Some(self.sent.to_string()),
+            };
+            let call = Call::start(process, config, plan.any_server(chance), &self.request(new.as_deref()))?;
+            self.call = Some((call, new, record.revision));
+        }
+        let Some((call, ..)) = &mut self.call else { return Ok(()) };
+        let Some((_, text)) = call.reply(process, config)? else { return Ok(()) };
+        if let Some((call, new, floor)) = self.call.take() {
+            self.take((call.server, floor), new, &serde_json::from_str(&text).unwrap_or_default(), record);
+            call.close(process);
+        }
+        self.due = now + chance.within(PAUSE);
+        Ok(())
+    }
+
+    fn request(&self, new: Option<&str>) -> String {
+        let [first, second, end] = self.keys.each_ref().map(|key| BASE64_STANDARD.encode(key));
+        let both = json!({ "key": first, "range_end": end });
+        let mut steps = vec![json!({ "request_range": both })];
+        match new.map(|value| BASE64_STANDARD.encode(value)).as_deref() {
+            None => {}
+            Some("") => steps.push(json!({ "request_delete_range": both })),
+            Some(value) => {
+                steps.extend([first, second].map(|key| json!({ "request_put": { "key": key, "value": value } })))
+            }
+        }
+        format!("POST /v3/kv/txn {}", json!({ "success": steps }))
+    }
+
+    /// Takes the reply to a transaction that sets a new value, or none.
+    fn take(&mut self, (server, floor): (u32, u64), new: Option<String>, body: &Value, record: &mut Record) {
+        let range = &body["responses"][0]["response_range"];
+        if !range.is_object() {
+            return self.unknown.extend(new);
+        }
+        let read = Vec::from_iter(range["kvs"].as_array().into_iter().flatten().filter_map(change));
+        let seen = read.first().map(|(_, (_, value))| value.clone()).unwrap_or_default();
+        let state = |value: &str| words(&(self.keys[0].clone(), value.to_owned()));
+        let mistake = match self.unknown.iter().position(|value| *value == seen) {
+            _ if !read.is_empty() && !is_whole(&read) => {
+                let all = read.iter().map(|(revision, change)| format!("{} of revision {revision}", words(change)));
+                Some(format!("a part of another one: {}", Vec::from_iter(all).join(" and ")))
+            }
+            _ if seen == self.value => None,
+            Some(place) => {
+                self.unknown.swap_remove(place);
+                None
+            }
+            None => Some(format!("{}, but the last one left {}", state(&seen), state(&self.value))),
+        };
+        record.found.extend(mistake.map(|what| (TRANSACTIONS, format!("a transaction at S{server} sees {what}"))));
+        let written = new.clone().filter(|new| *new != seen).map(|new| (self.keys[0].clone(), new));
+        record.reply((server, "transaction"), floor, body, (&range["kvs"][0], written));
+        (self.value, self.answered) = (new.unwrap_or(seen), self.answered + 1);
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::super::record::pair;
+    use super::*;
+
+    #[test]
+    fn a_transaction_sees_the_whole_last_one_or_one_without_a_reply() {
+        let whole = |value| vec![pair("kt1a", value, 2), pair("kt1b", value, 2)];
+        for (reads, holds) in [
+            (vec![whole("1"), whole("2"), whole("2")], true),
+            (vec![whole("2"), whole("1")], false),
+            (vec![Vec::new()], false),
+            (vec![whole("1")[..1].to_vec()], false),
+            (vec![vec![pair("kt1a", "2", 3), pair("kt1b", "1", 2)]], false),
+        ] {
+            let (mut transactions, mut record) = (Transactions::new(1), Record::default());
+            let reply = |read: &[Value]| json!({ "responses": [{ "response_range": { "kvs": read } }] });
+            transactions.take((1, 0), Some("1".into()), &reply(&[]), &mut record);
+            transactions.take((1, 0), Some("2".into()), &Value::Null, &mut record);
+            reads.iter().for_each(|read| transactions.take((1, 0), None, &reply(read), &mut record));
+            assert_eq!(record.violated(), [TRANSACTIONS][..usize::from(!holds)], "{reads:?}");
+        }
+    }
+}

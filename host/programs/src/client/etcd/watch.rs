@@ -1,0 +1,183 @@
+//! Watches the keys of the client, at one member of etcd after the other.
+
+use super::record::{Record, change, number, words};
+use super::transactions;
+use crate::chance::Chance;
+use crate::client::call::Call;
+use crate::client::{Config, Plan, http};
+use crate::errno::Answer;
+use crate::process::Process;
+use base64::Engine as _;
+use base64::prelude::BASE64_STANDARD;
+use raftbox_check::programs::{TRANSACTIONS, WATCH};
+use serde_json::{Value, json};
+
+/// The time for which a watch stays at one member, and the pause after it, in nanoseconds.
+const STAY: (u64, u64) = (500_000_000, 3_000_000_000);
+const PAUSE: u64 = 100_000_000;
+/// The first key of the client, and the end of its keys.
+const KEYS: [&str; 2] = ["k", "l"];
+/// The most revisions between the newest one and the start of a watch that begins anew.
+const NEAR: u64 = 12;
+/// One of this many such watches asks for its progress at once.
+const ASKS_EVERY: u64 = 8;
+
+#[derive(Default)]
+pub(super) struct Watch {
+    begins_anew: bool,
+    /// The request, with the text of its unfinished message once its head has come.
+    call: Option<(Call, Option<Vec<u8>>)>,
+    /// The time of the next request.
+    due: u64,
+    /// The first revision of the request, and the first one that the watch has not passed.
+    start: u64,
+    pub(super) next: u64,
+    pub(super) events: usize,
+    pub(super) has_worked: bool,
+}
+
+impl Watch {
+    pub(super) fn new(begins_anew: bool) -> Self {
+        Self { begins_anew, next: 1, ..Self::default() }
+    }
+
+    /// Returns the next time at which it has something to do.
+    pub(super) fn until(&self) -> u64 {
+        self.call.as_ref().map_or(self.due, |(call, _)| call.until)
+    }
+
+    /// Does all that it can do without waiting.
+    pub(super) fn advance(
+        &mut self,
+        process: &mut Process,
+        (config, plan): (&Config, &Plan),
+        (record, chance): (&mut Record, &mut Chance),
+    ) -> Answer {
+        let now = process.clock.now;
+        if self.call.is_none() && now >= self.due {
+            let request = self.request(record.revision, chance);
+            let mut call = Call::start(process, config, plan.any_server(chance), &request)?;
+            call.until = now + chance.within(STAY);
+            self.call = Some((call, None));
+        }
+        let Some((mut call, mut text)) = self.call.take() else { return Ok(()) };
+        let has_ended = call.advance(process)?.is_some();
+        let goes_on = messages(&mut call.received, &mut text)
+            .is_some_and(|all| all.iter().all(|message| self.take(call.server, &message["result"], record)));
+        if goes_on && !has_ended {
+            self.call = Some((call, text));
+        } else {
+            call.close(process);
+            self.due = now + PAUSE;
+        }
+        Ok(())
+    }
+
+    fn request(&mut self, newest: u64, chance: &mut Chance) -> String {
+        if self.begins_anew {
+            self.next = (newest + chance.below(2 * NEAR)).saturating_sub(NEAR).max(1);
+        }
+        self.start = self.next;
+        let [key, end] = KEYS.map(|key| BASE64_STANDARD.encode(key));
+        let wish = json!({ "key": key, "range_end": end, "start_revision": self.start, "progress_notify": true });
+        let asks = self.begins_anew && chance.below(ASKS_EVERY) == 0;
+        let question = if asks { r#"{"progress_request":{}}"# } else { "" };
+        format!("POST /v3/watch {}{question}", json!({ "create_request": wish }))
+    }
+
+    /// Takes a message. Returns whether the watch goes on.
+    fn take(&mut self, server: u32, message: &Value, record: &mut Record) -> bool {
+        self.has_worked |= message["created"] == true;
+        self.next = self.next.max(number(&message["compact_revision"]).unwrap_or_default());
+        if message["canceled"] == true || !message.is_object() {
+            return false;
+        }
+        let who = format!("the watch at S{server}");
+        let events = message["events"].as_array().into_iter().flatten();
+        let events = Vec::from_iter(events.filter_map(|event| change(&event["kv"])));
+        // A message without events says that the watch has sent all up to its revision.
+        let progress =
+            number(&message["header"]["revision"]).filter(|_| events.is_empty() && message["created"] != true);
+        for group in events.chunk_by(|one, other| one.0 == other.0) {
+            let (revision, first) = group[0].clone();
+            let mistake = match revision {
+                _ if revision < self.start => Some(format!("before its start at {}", self.start)),
+                _ if revision < self.next => Some(format!("after revision {}", self.next - 1)),
+                _ => None,
+            };
+            record.found.extend(mistake.map(|how| (WATCH, format!("{who} delivers revision {revision} {how}"))));
+            record.skip(&who, self.next..revision, "passes");
+            if transactions::is_own(&first.0) && !transactions::is_whole(group) {
+                let what = format!("{who} delivers only a part of a transaction, {}", words(&first));
+                record.found.push((TRANSACTIONS, what));
+            } else {
+                record.learn((&who, true), revision, first);
+            }
+            (self.next, self.events) = (self.next.max(revision.saturating_add(1)), self.events + group.len());
+        }
+        if let Some(end) = progress.map(|revision| revision.saturating_add(1)) {
+            record.skip(&who, self.next..end, "reports progress past");
+            self.next = self.next.max(end);
+        }
+        true
+    }
+}
+
+/// Takes the complete messages out of a reply. Returns `None` if it is no stream of messages.
+fn messages(received: &mut Vec<u8>, text: &mut Option<Vec<u8>>) -> Option<Vec<Value>> {
+    if let (None, Some(end)) = (&text, memchr::memmem::find(received, b"\r\n\r\n")) {
+        received.drain(..end + 4).as_slice().strip_prefix(b"HTTP/1.1 200")?;
+        *text = Some(Vec::new());
+    }
+    let Some(text) = text else { return Some(Vec::new()) };
+    text.extend(http::take_chunks(received)?);
+    let end = text.iter().rposition(|byte| *byte == b'\n').map_or(0, |end| end + 1);
+    let whole = text.drain(..end);
+    let lines = whole.as_slice().split(|byte| *byte == b'\n').filter(|line| !line.is_empty());
+    Some(lines.map(|line| serde_json::from_slice(line).unwrap_or_default()).collect())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::super::record::pair;
+    use super::*;
+
+    fn event(revision: u64, value: &str) -> Value {
+        json!({ "events": [{ "kv": pair("k0", value, revision) }] })
+    }
+
+    #[test]
+    fn a_watch_has_each_change_once_unless_it_was_compacted() {
+        let (progress, compacted) =
+            (json!({ "header": { "revision": "3" } }), json!({ "compact_revision": "3", "canceled": true }));
+        for (start, messages, holds) in [
+            (1, vec![event(2, "1xx"), event(3, "2"), progress.clone()], true),
+            (1, vec![compacted, event(3, "2")], true),
+            (3, vec![event(3, "2")], true),
+            (9, vec![progress.clone()], true),
+            (9, vec![event(3, "2")], false),
+            (1, vec![event(3, "2")], false),
+            (1, vec![event(2, "1"), progress], false),
+            (1, vec![event(2, "1"), event(2, "1")], false),
+            (1, vec![event(2, "2")], false),
+        ] {
+            for (before, after) in [(&[2, 3][..], &[][..]), (&[], &[2, 3])] {
+                let (mut record, mut watch) = (Record::default(), Watch { start, next: start, ..Watch::default() });
+                record.write(before);
+                messages.iter().for_each(|message| _ = watch.take(1, message, &mut record));
+                record.write(after);
+                assert_eq!(record.violated(), [WATCH][..usize::from(!holds)], "{messages:?}");
+            }
+        }
+    }
+
+    #[test]
+    fn a_transaction_arrives_in_one_message() {
+        let events = ["kt1a", "kt1b"].map(|key| json!({ "kv": pair(key, "", 1) }));
+        for (count, violated) in [(2, &[][..]), (1, &[TRANSACTIONS])] {
+            let mut record = Record::default();
+            Watch::new(false).take(1, &json!({ "events": events[..count] }), &mut record);
+            assert_eq!(record.violated(), violated);
+        }
+    }
+}

@@ -1,0 +1,43 @@
+//! The failpoints of gofail in a server. A goroutine stands still at one that fires, and the scheduler may then kill the program.
+
+use crate::chance::{Chance, Purpose};
+use crate::errno::Answer;
+use crate::process::Process;
+use raftbox_event::units::seconds;
+use std::collections::BTreeMap;
+
+/// The longest time between two draws of a failpoint, in nanoseconds. So one in a busy loop does not crowd out the rare ones.
+const REST: u64 = 4_000_000_000;
+/// The longest time for which a goroutine stands still.
+const DELAY: u64 = 800_000_000;
+
+/// The import of a module that has failpoints.
+const IMPORT: &[u8] = b"\x07raftbox\x09failpoint";
+
+/// Whether a module has failpoints.
+#[must_use]
+pub fn has_failpoints(module: &[u8]) -> bool {
+    memchr::memmem::find(module, IMPORT).is_some()
+}
+
+/// The time of the next draw of each failpoint.
+pub(crate) type Rests = BTreeMap<u32, u64>;
+
+/// A goroutine has reached a failpoint. Returns the time for which it stands still.
+pub(crate) fn reach(process: &mut Process, name: &str) -> Answer<u64> {
+    let (site, now) = ((raftbox_abi::hash(name.as_bytes()) >> 32) as u32, process.clock.now);
+    if process.rests.get(&site).is_some_and(|until| now < *until) {
+        return Ok(0);
+    }
+    let mut chance = Chance::keyed(process.seed(), Purpose::Failpoint, [site.into(), now, 0]);
+    process.rests.insert(site, now + chance.below(REST));
+    if !process.machine.as_mut().is_some_and(|machine| machine.fires(site)) {
+        return Ok(0);
+    }
+    let most = DELAY >> (2 * chance.below(4));
+    let delay = chance.within((most / 4, most));
+    process.print(
+        format!("raftbox: a goroutine stands at the failpoint {name} for {}\n", seconds(delay / 1_000)).as_bytes(),
+    )?;
+    Ok(delay)
+}
