@@ -6,7 +6,6 @@
 //! | `runner` | runs, judges and shrinks one of them |
 //! | `go` | runs each Go test alone, and finds the failed ones |
 
-mod assertions;
 pub(crate) mod build;
 mod go;
 mod runner;

@@ -2,6 +2,7 @@
 
 mod assertions;
 mod clusters;
+mod failpoints;
 mod linux;
 mod looking;
 mod replicas;

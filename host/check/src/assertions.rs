@@ -3,6 +3,7 @@
 use crate::history::form::{Form, Reader, Syntax};
 use raftbox_abi::note::PropertyKind;
 use raftbox_event::printable;
+use std::borrow::Cow;
 use std::collections::BTreeMap;
 
 /// The start of each line of the SDK, except those of a program's own events.
@@ -29,6 +30,30 @@ pub struct Assertion {
 #[must_use]
 pub fn start(line: &str) -> Option<usize> {
     line.find(START)
+}
+
+/// Returns a line of a test for people. Of the SDK's lines, only violations remain.
+#[must_use]
+pub fn shown(line: &[u8]) -> Cow<'_, [u8]> {
+    let Some((text, place)) = str::from_utf8(line).ok().and_then(|text| Some((text, start(text)?))) else {
+        return line.into();
+    };
+    let violation = Assertion::of(text).and_then(|one| one.violation()).map(|what| format!("the program {what}\n"));
+    format!("{}{}", &text[..place], violation.unwrap_or_default()).into_bytes().into()
+}
+
+/// Takes the SDK's lines out of the output of a test, and counts them. Returns the first violation.
+pub fn take(output: &mut Vec<u8>, counts: &mut Counts) -> Option<String> {
+    start(&String::from_utf8_lossy(output))?;
+    let mut first = None;
+    for line in std::mem::take(output).split_inclusive(|byte| *byte == b'\n') {
+        if let Some(assertion) = Assertion::of(&String::from_utf8_lossy(line)) {
+            assertion.count(counts);
+            first = first.or_else(|| assertion.violation());
+        }
+        output.extend(shown(line).as_ref());
+    }
+    first.map(|what| format!("the program {what}"))
 }
 
 impl Assertion {

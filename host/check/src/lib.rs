@@ -215,7 +215,8 @@ const MEMBER_CATCHES_UP: &str = "member-catches-up";
 const LIVENESS: &str = "liveness";
 
 /// The common name of all assertions in guests.
-const OWN_PROPERTIES: &str = "own-properties";
+#[doc(hidden)]
+pub const OWN_PROPERTIES: &str = "own-properties";
 
 /// All checkers of a run. A clone continues at the same event, so a run is saved and forked together with its checkers.
 #[derive(Clone, Debug)]

@@ -235,7 +235,9 @@ impl Client<'_> {
                 .iter_mut()
                 .try_for_each(|etcd| etcd.advance(self.process, (&self.config, &self.plan), idle.is_some()))?;
             let is_wrong = idle.is_some() && count > 0 && self.workload.mistake(&self.error).is_some();
-            let is_done = idle.is_some() && self.errands.is_done(&self.config) && self.etcd.iter().all(Etcd::is_done);
+            let is_done = idle.is_some()
+                && self.errands.is_done((&self.config, &self.plan), now)
+                && self.etcd.iter().all(Etcd::is_done);
             if is_wrong || is_done || now >= end {
                 return self.finish(idle.is_some_and(|since| now - since >= self.plan.settle / 2));
             }

@@ -1,7 +1,8 @@
 //! Runs a compiled test program under a seed, judges the run, and shrinks its interruptions.
 
-use super::{Binary, Language, assertions, go};
+use super::{Binary, Language, go};
 use crate::check::reasons;
+use crate::check::{OWN_PROPERTIES, assertions};
 use crate::environment::{ENDS_SEEDS, Environment, quoted};
 use crate::event::trace::Digest;
 use crate::event::units::Span;
@@ -164,7 +165,12 @@ impl Runner {
                 .map(|run| (self.failed(&run, settings, &start), run))
                 .map(|(failed, run)| (run, failed))?,
         };
-        failed.extend(assertions::judge(&mut run));
+        if let Some(what) = assertions::take(&mut run.output, &mut run.assertions) {
+            failed.push((OWN_PROPERTIES.into(), what));
+            if run.output.ends_with(b"\nPASS\n") {
+                run.output.splice(run.output.len() - b"PASS\n".len().., *b"FAIL\n");
+            }
+        }
         let failures = failed.into_iter().map(|(property, what)| Failure { property, event: Some(run.looks), what });
         let failures = failures.collect();
         Ok((run, failures))

@@ -143,10 +143,16 @@ impl Replicas {
     /// Describes a running server that has not caught up.
     fn behind(&self, runs: &dyn Fn(NodeId) -> bool) -> Option<String> {
         if self.progress.has_rule(APPLIED) {
-            let Lag { node, group, has, wanted } =
-                self.progress.lags(self.goal.as_ref()?).find(|lag| runs(lag.node))?;
-            let has = has.map_or_else(|| "nothing".into(), |index| format!("only up to index {index}"));
-            return Some(format!("S{node} has applied {has}{}, and others up to {wanted}", of(&group)));
+            let lags = Vec::from_iter(self.progress.lags(self.goal.as_ref()?));
+            let Lag { node, group, has, wanted } = lags.iter().find(|lag| runs(lag.node))?;
+            let index = has.map_or_else(|| "nothing".into(), |index| format!("only up to index {index}"));
+            // If most servers agree, the one that is ahead can be the wrong one.
+            let has_all = |other: &&NodeId| lags.iter().all(|lag| lag.node != **other || lag.group != *group);
+            let others = match Vec::from_iter(self.progress.members().iter().filter(has_all))[..] {
+                [one] => format!("S{one} alone"),
+                _ => "others".into(),
+            };
+            return Some(format!("S{node} has applied {index}{}, and {others} up to {wanted}", of(group)));
         }
         let state = |node: &NodeId| {
             let reply = self

@@ -179,11 +179,15 @@ impl Errands {
     }
 
     /// Whether all servers have the same state, or have reached the same index, since the last operation.
-    pub(super) fn is_done(&mut self, config: &Config) -> bool {
+    ///
+    /// The checker fixes that index when the clients end, or in the middle of `settle`. Until then it follows each reply, and so must this.
+    pub(super) fn is_done(&mut self, (config, plan): (&Config, &Plan), now: u64) -> bool {
         if config.state.is_none() || self.fresh.len() < self.progress.members().len() {
             return config.state.is_none();
         }
-        let goal = self.goal.get_or_insert_with(|| self.progress.goal());
+        let newest = self.progress.goal();
+        let is_fixed = now > START + plan.healed + plan.settle / 2;
+        let goal = if is_fixed { self.goal.get_or_insert(newest) } else { &newest };
         match config.applied {
             Some(_) => self.progress.lags(goal).next().is_none(),
             None => BTreeSet::from_iter(self.progress.states().values()).len() == 1,

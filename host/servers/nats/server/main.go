@@ -44,6 +44,7 @@ func main() {
 	nats.Start()
 	if *hasSet {
 		go func() { log.Fatal(serveSet(nats)) }()
+		go func() { log.Fatal(awaitDiskError(nats)) }()
 	}
 	nats.WaitForShutdown()
 }

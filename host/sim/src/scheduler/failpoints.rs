@@ -26,7 +26,7 @@ impl Failpoints {
     pub(super) fn new(scenario: &Scenario, sites: Sites) -> Self {
         let (from, until) = (scenario.faults.from.0, scenario.faults.until.0);
         let end = (until > 0).then_some((until, Sites { active: Ratio::NEVER, ..sites }));
-        let is_exposed = |node: &NodeId| ["sites", "kill"].iter().all(|kind| !scenario.spares(*node, kind));
+        let is_exposed = |node: &NodeId| !scenario.spares(*node, "kill");
         Self {
             changes: end.into_iter().chain([(from, sites)]).collect(),
             exposed: (1..=scenario.nodes).filter(is_exposed).collect(),

@@ -417,6 +417,7 @@ impl Schedule<'_> {
             self.recur(Kind::Rot, rot.every, |schedule, at, draw| {
                 if let Some(node) = schedule.victim(draw) {
                     schedule.step(at, Act::Disk(node, Damage::Rot(None)));
+                    schedule.empty_cache(at, node, draw);
                 }
             });
         }

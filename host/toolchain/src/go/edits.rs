@@ -35,15 +35,17 @@ pub(super) const STEADY: (&str, &str) = (text!("steady.edits"), "printing can ch
 pub(super) const SEED: (&str, &str) = (text!("seed.edits"), "there is no runtime.ResetDsimSeed");
 
 /// The modules that lack a file for WebAssembly, each with a version that is known to work, and the edit that adds the file.
-pub(super) const MODULES: [(&str, &str, &str); 5] = [
+pub(super) const MODULES: [(&str, &str, &str); 6] = [
     ("go.etcd.io/bbolt", "v1.5.0", text!("modules/bbolt.edits")),
+    (super::assertions::MODULE, "v0.9.0", text!("modules/antithesis.edits")),
     ("github.com/boltdb/bolt", "v1.3.1", text!("modules/bolt.edits")),
     ("github.com/hashicorp/go-sockaddr", "v1.0.7", text!("modules/go-sockaddr.edits")),
     ("github.com/sirupsen/logrus", "v1.7.0", text!("modules/logrus.edits")),
     ("golang.org/x/sys", "v0.49.0", text!("modules/sys.edits")),
 ];
 
-const OURS: [(&str, &str); 14] = [
+const OURS: [(&str, &str); 15] = [
+    ("antithesis.go", text!("antithesis.go")),
     ("collect.go", text!("collect.go")),
     ("files.go", text!("files.go")),
     ("netpoll.go", text!("netpoll.go")),

@@ -1,5 +1,6 @@
 //! Runs each test of a Rust test program in an instance of its own, because a panic ends the instance.
 
+use raftbox_check::assertions;
 use raftbox_check::reasons::rust_panic;
 use raftbox_programs::interrupt::Report;
 use raftbox_programs::{Ending, Failure, Outcome, Program, Schedule, Settings, WrittenFile};
@@ -93,9 +94,10 @@ impl Tests {
             let mut settings = Settings { listener: None, ..settings.clone() };
             settings.args.truncate(1);
             settings.environment.push((INVOKE.into(), name.clone()));
-            let one = run(&settings)?;
+            let mut one = run(&settings)?;
+            let violation = assertions::take(&mut one.output, &mut sum.assertions);
             let output = String::from_utf8_lossy(&one.output);
-            let has_passed = one.ending == Ending::Exit(PASSED) && !output.contains(IN_TASK);
+            let has_passed = one.ending == Ending::Exit(PASSED) && !output.contains(IN_TASK) && violation.is_none();
             tell(format!("test {name} ... {}\n", if has_passed { "ok" } else { "FAILED" }));
             let files = one.files.into_iter().filter(|_| !has_passed);
             sum.files.extend(files.map(|file| WrittenFile { path: name.replace("::", ".") + &file.path, ..file }));
@@ -105,10 +107,9 @@ impl Tests {
             if !has_passed && failures.is_empty() {
                 sum.interruptions = Report { covered: BTreeSet::new(), ..one.interruptions };
             }
-            match has_passed {
-                true => passed += 1,
-                false => failures.push((name.clone(), message(&output).unwrap_or_else(|| "the test exits".into()))),
-            }
+            let why = || violation.or_else(|| message(&output)).unwrap_or_else(|| "the test exits".into());
+            failures.extend((!has_passed).then(|| (name.clone(), why())));
+            passed += usize::from(has_passed);
             (sum.time, sum.looks) = (sum.time + one.time, sum.looks + one.looks);
             sum.memory = sum.memory.rotate_left(1) ^ one.memory;
             sum.memory_bytes = sum.memory_bytes.max(one.memory_bytes);

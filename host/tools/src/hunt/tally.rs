@@ -8,6 +8,7 @@ use raftbox_event::{Cause, Decision, DiskFault, Effect, Event, MessageName, Node
 use raftbox_observe::Observed;
 use raftbox_scenario::Scenario;
 use raftbox_scenario::plan::Plan;
+use raftbox_scenario::swarm::FAULTS_OF_GUESTS;
 use raftbox_sim::scheduler::fault_schedule;
 use raftbox_sim::scheduler::script::{Origin, Remark};
 use serde::{Deserialize, Serialize};
@@ -151,7 +152,9 @@ impl Tally {
         let zero = |names: &[&str]| {
             names.iter().filter(|_| !plan.scenario.has_programs()).map(|name| ((*name).to_owned(), 0)).collect()
         };
-        let drawn = fault_schedule::count(plan).into_iter().map(|(kind, count)| (kind.to_owned(), count));
+        let is_possible = |(kind, _): &(&str, u64)| !plan.scenario.has_programs() || !FAULTS_OF_GUESTS.contains(kind);
+        let drawn =
+            fault_schedule::count(plan).into_iter().filter(is_possible).map(|(kind, count)| (kind.to_owned(), count));
         Self { drawn: drawn.collect(), befell: zero(&BEFELL), reached: zero(&REACHED), ..Self::default() }
     }
 

@@ -29,6 +29,15 @@ impl Schedule<'_> {
         (1..=self.scenario.nodes).filter(|node| !kinds.iter().any(|kind| self.scenario.spares(*node, kind))).collect()
     }
 
+    /// A program reads its files from memory, so it notices a changed byte only after a crash. Half of the changes get one.
+    pub(super) fn empty_cache(&mut self, at: Micros, node: Target, draw: &mut Draw) {
+        let can_crash = matches!(node, Target::Node(number) if !self.scenario.spares(number, "crash"));
+        if self.scenario.has_programs() && self.scenario.faults.crash.is_some() && can_crash && draw.happens(HALF) {
+            self.step(at + 1, Act::Crash(node, None));
+            self.end(at + 2, Act::Restart(node, None));
+        }
+    }
+
     fn blackout(&mut self, [at, end]: [Micros; 2], draw: &mut Draw) {
         let mut nodes = self.exposed(["blackout", "crash"]);
         for _ in 0..draw.below(nodes.len().div_ceil(2).max(1) as u64) {

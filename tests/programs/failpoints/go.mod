@@ -1,0 +1,3 @@
+module example.com/failpoints
+
+go 1.25
