@@ -19,7 +19,7 @@ fn the_example_of_hashicorp_raft_finds_planted_bugs_and_its_control_passes() {
         "no-sync",
     ]);
     let (said, code) = output(script.env("RAFTBOX", RAFTBOX));
-    assert!(code == 0 && said.contains("4 seeds") && said.contains("the faults follow that pace"), "{said}");
+    assert!(code == 0 && said.matches("passes 4 seeds").count() == 4, "{said}");
 }
 
 #[test]

@@ -384,7 +384,9 @@ impl Programs {
     pub fn of_output(&self, history: Option<&(&'static str, Verdict)>) -> Vec<(&'static str, Verdict)> {
         let own = self.false_assertion.as_ref().map_or(Verdict::Pass, Verdict::from);
         let own = (!self.assertions.is_empty()).then_some((OWN_PROPERTIES, own));
-        let runs = |node: NodeId| self.running.get(&node).is_some_and(|server| !server.has_ended);
+        // A server that may exit may also stop its work.
+        let is_well = |server: &Running| !server.has_ended && !server.had_disk_fault;
+        let runs = |node: NodeId| !self.damaged.contains(&node) && self.running.get(&node).is_some_and(is_well);
         let replicas = self.replicas.verdicts(
             self.calm.as_ref(),
             (self.last, self.is_over && self.failures.is_empty()),
@@ -568,6 +570,22 @@ mod tests {
         let silent =
             Programs::new(vec![0], Logs::new(1, vec![("boss".into(), raftbox_observe::logs::KEYS[0].1)]), Some(10..20));
         assert!(matches!(silent.liveness(), Some((_, Verdict::Unknown { .. }))));
+    }
+
+    #[test]
+    fn a_server_with_a_disk_fault_need_not_catch_up() {
+        let rot = Cause::Disk { node: 2, fault: DiskFault::Rot { file: 0, offset: 0, xor: 1 } };
+        let failed = Cause::Decide { node: 2, boot: 1, call: 0, n: 0, decision: Decision::Failed { status: -1 } };
+        for (fault, is_violated) in [(Cause::Pause { node: 2 }, true), (rot, false), (failed, false)] {
+            let progress = Progress::new(vec![("applied", "at {index}".into())], true, vec![1, 2]);
+            let mut programs = Programs::new(vec![0; 2], Logs::default(), Some(10..20)).with_replicas(progress, None);
+            let prints = |node, line: &'static str| Event::Effect(Effect::Printed { node, line: line.as_bytes() });
+            let events = [prints(1, "at 5"), prints(2, "at 4"), Event::Cause(fault), prints(1, "."), prints(1, ".")];
+            for (at, event) in [1, 2, 3, 16, 25].into_iter().zip(&events) {
+                programs.observe(&Observed { index: at, at, event, note: None });
+            }
+            assert_eq!(programs.verdicts().iter().any(|(_, verdict)| verdict.is_violated()), is_violated);
+        }
     }
 
     #[test]

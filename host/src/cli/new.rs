@@ -116,7 +116,7 @@ fn write(folder: &Path, path: &str, text: &str) -> io::Result<()> {
 /// Creates the crate.
 pub(super) fn run(args: &Args, out: &mut dyn Write) -> Result<u8, Error> {
     let folder = &args.folder;
-    let name = crate_name(folder)?;
+    let name = if args.servers.is_some() { "" } else { crate_name(folder)? };
     let failed = |error: io::Error| wrong(format!("{}: cannot create this folder: {error}", folder.display()));
     fs::create_dir_all(folder.parent().unwrap_or(Path::new(""))).map_err(failed)?;
     fs::create_dir(folder).map_err(|error| match error.kind() {

@@ -138,7 +138,12 @@ impl Outgoing {
         let left = self.written.saturating_sub(self.next);
         let room = self.limit.saturating_sub(self.next);
         let is_short = left < SHORT && !self.ends;
-        if !self.is_waiting() || room < left.min(SHORT) || (!hurries && is_short && self.is_in_flight()) {
+        // Nothing can precede the `SYN`.
+        if self.next == 0
+            || !self.is_waiting()
+            || room < left.min(SHORT)
+            || (!hurries && is_short && self.is_in_flight())
+        {
             return None;
         }
         let chunk = self.chunk(self.next, room);

@@ -6,9 +6,21 @@ import (
 	"fmt"
 	"log"
 	"net/url"
+	"strings"
 
 	"github.com/nats-io/nats-server/v2/server"
 )
+
+// supervisor ends the process when NATS gives up its disk. NATS itself would wait for a restart.
+type supervisor struct{ server.Logger }
+
+func (s supervisor) Errorf(format string, values ...any) {
+	line := fmt.Sprintf(format, values...)
+	if strings.Contains(line, "write error") || strings.Contains(line, "DISABLED") {
+		log.Fatal(line)
+	}
+	s.Logger.Errorf("%s", line)
+}
 
 func main() {
 	id := flag.Int("id", 1, "the number of this server")
@@ -40,11 +52,11 @@ func main() {
 	}
 	if *verbose {
 		nats.ConfigureLogger()
+		nats.SetLogger(supervisor{nats.Logger()}, true, false)
 	}
 	nats.Start()
 	if *hasSet {
 		go func() { log.Fatal(serveSet(nats)) }()
-		go func() { log.Fatal(awaitDiskError(nats)) }()
 	}
 	nats.WaitForShutdown()
 }

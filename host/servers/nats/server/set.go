@@ -6,9 +6,7 @@ import (
 	"fmt"
 	"maps"
 	"net/http"
-	"net/http/httptest"
 	"slices"
-	"strings"
 	"sync/atomic"
 	"time"
 
@@ -55,21 +53,6 @@ func serveSet(own *server.Server) error {
 		return "", own.JetStreamSnapshotStream(server.DEFAULT_GLOBAL_ACCOUNT, streamName)
 	})
 	return http.ListenAndServe(":7000", nil)
-}
-
-// awaitDiskError returns when NATS has given up its disk. It then waits for a supervisor to restart it.
-func awaitDiskError(own *server.Server) error {
-	for {
-		time.Sleep(timeout)
-		if !own.JetStreamEnabled() {
-			return errors.New("JetStream has stopped")
-		}
-		health := httptest.NewRecorder()
-		own.HandleHealthz(health, httptest.NewRequest(http.MethodGet, "/healthz", nil))
-		if answer := health.Body.String(); strings.Contains(answer, "write error") {
-			return errors.New(answer)
-		}
-	}
 }
 
 func handle(pattern string, answer func(*http.Request) (any, error)) {

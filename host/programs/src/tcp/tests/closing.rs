@@ -152,3 +152,16 @@ fn the_last_words_arrive_before_a_reset() {
     network.run(10 * MILLISECOND);
     assert_eq!(network.read(1, client), failed(Errno::Reset));
 }
+
+#[test]
+fn a_listener_that_closes_in_the_turn_of_a_dial_refuses_it() {
+    let mut network = Network::new(1);
+    let listener = network.machines[0].listen(at(0, 7000)).unwrap();
+    let client = network.machines[1].dial(None, at(SERVER, 7000), network.now).unwrap();
+    for (_, datagram) in network.machines[1].take_datagrams(network.now) {
+        network.machines[0].receive(CLIENT, &datagram, network.now);
+    }
+    network.machines[0].close(listener, network.now);
+    network.run(5 * MILLISECOND);
+    assert_eq!(network.machines[1].connected(client), failed(Errno::Refused));
+}
