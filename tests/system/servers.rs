@@ -23,9 +23,9 @@ fn the_example_of_hashicorp_raft_finds_planted_bugs_and_its_control_passes() {
 }
 
 #[test]
-fn openraft_holds() {
+fn the_example_of_openraft_installs_snapshots_and_repeats_its_runs() {
     let mut script = with_caches(Command::new("bash"));
     script.arg(in_checkout(".ci/servers")).args(["--once", "5", "openraft"]).env("RAFTBOX", RAFTBOX);
     let (said, code) = output(&mut script);
-    assert!(code == 0 && said.contains("5 seeds"), "{said}");
+    assert!(code == 0 && said.contains("ok  \tcluster.toml\t5 seeds") && !said.contains("warning"), "{said}");
 }
