@@ -78,7 +78,8 @@ impl Program {
         }
         let failure = |error: wasmtime::Error| Failure(format!("{error:#}"));
         let engine = Engine::new(&config(compiler)).map_err(failure)?;
-        let module = cache::changed_module(&engine, bytes, cache, ("direct jumps", jumps::direct)).map_err(failure)?;
+        let module =
+            cache::changed_module(&engine, bytes, cache, ("direct jumps 2", jumps::direct)).map_err(failure)?;
         if module.get_export("_start").is_none() || module.get_export("memory").is_none() {
             return Err(Failure("the module is not a WASI command: it does not export `_start` and `memory`".into()));
         }

@@ -61,8 +61,9 @@ func main() {
 			fmt.Fprint(w, result.Response())
 		}
 	})
-	http.HandleFunc("POST /transfer", func(w http.ResponseWriter, _ *http.Request) {
-		succeeds(w, node.LeadershipTransfer().Error())
+	http.HandleFunc("POST /transfer/{id}", func(w http.ResponseWriter, r *http.Request) {
+		to := r.PathValue("id")
+		succeeds(w, node.LeadershipTransferToServer(raft.ServerID(to), address(to)).Error())
 	})
 	http.HandleFunc("POST /load/{key}", func(w http.ResponseWriter, r *http.Request) {
 		succeeds(w, load(node, r.PathValue("key")))
@@ -95,9 +96,12 @@ func succeeds(w http.ResponseWriter, err error) bool {
 	return err == nil
 }
 
+func address(id any) raft.ServerAddress {
+	return raft.ServerAddress(fmt.Sprintf("10.0.0.%v:7001", id))
+}
+
 // start joins the cluster, or begins it.
 func start(id int, config *raft.Config, store raft.FSM) (*raft.Raft, error) {
-	address := func(id int) string { return fmt.Sprintf("10.0.0.%d:7001", id) }
 	if err := os.MkdirAll(folder, 0o700); err != nil {
 		return nil, err
 	}
@@ -113,7 +117,7 @@ func start(id int, config *raft.Config, store raft.FSM) (*raft.Raft, error) {
 	if err != nil {
 		return nil, err
 	}
-	own, err := net.ResolveTCPAddr("tcp", address(id))
+	own, err := net.ResolveTCPAddr("tcp", string(address(id)))
 	if err != nil {
 		return nil, err
 	}
@@ -123,7 +127,7 @@ func start(id int, config *raft.Config, store raft.FSM) (*raft.Raft, error) {
 	}
 	var all raft.Configuration
 	for id := range 3 {
-		server := raft.Server{ID: raft.ServerID(fmt.Sprint(id + 1)), Address: raft.ServerAddress(address(id + 1))}
+		server := raft.Server{ID: raft.ServerID(fmt.Sprint(id + 1)), Address: address(id + 1)}
 		all.Servers = append(all.Servers, server)
 	}
 	err = raft.BootstrapCluster(config, logs, logs, snapshots, transport, all)

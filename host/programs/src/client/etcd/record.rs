@@ -68,22 +68,22 @@ impl Record {
         }
         self.revision = self.revision.max(revision);
         for (revision, change) in change(read).into_iter().chain(written.map(|change| (revision, change))) {
-            self.learn((&format!("S{server}"), false), revision, change);
+            self.learn((&format!("S{server}"), false), revision, &change);
         }
     }
 
     /// A server or a watch shows the change of a revision.
-    pub(super) fn learn(&mut self, (who, is_watch): (&str, bool), revision: u64, change: Change) {
-        self.found.extend(self.gaps.remove(&revision).map(|what| (WATCH, format!("{what}, {}", words(&change)))));
+    pub(super) fn learn(&mut self, (who, is_watch): (&str, bool), revision: u64, change: &Change) {
+        self.found.extend(self.gaps.remove(&revision).map(|what| (WATCH, format!("{what}, {}", words(change)))));
         let (known, is_of_watch) = self.changes.entry(revision).or_insert_with(|| (change.clone(), is_watch));
-        if *known != change {
+        if known != change {
             let (source, property) = match (*is_of_watch, is_watch) {
                 (true, _) => ("a watch", WATCH),
                 (false, true) => ("a reply", WATCH),
                 (false, false) => ("an earlier reply", REVISIONS),
             };
             let what =
-                format!("{who} has {} for revision {revision}, but {source} has {}", words(&change), words(known));
+                format!("{who} has {} for revision {revision}, but {source} has {}", words(change), words(known));
             self.found.push((property, what));
         }
     }

@@ -93,7 +93,7 @@ impl Transactions {
             None => {}
             Some("") => steps.push(json!({ "request_delete_range": both })),
             Some(value) => {
-                steps.extend([first, second].map(|key| json!({ "request_put": { "key": key, "value": value } })))
+                steps.extend([first, second].map(|key| json!({ "request_put": { "key": key, "value": value } })));
             }
         }
         format!("POST /v3/kv/txn {}", json!({ "success": steps }))

@@ -99,7 +99,7 @@ impl Watch {
         let progress =
             number(&message["header"]["revision"]).filter(|_| events.is_empty() && message["created"] != true);
         for group in events.chunk_by(|one, other| one.0 == other.0) {
-            let (revision, first) = group[0].clone();
+            let (revision, ref first) = group[0];
             let mistake = match revision {
                 _ if revision < self.start => Some(format!("before its start at {}", self.start)),
                 _ if revision < self.next => Some(format!("after revision {}", self.next - 1)),
@@ -108,7 +108,7 @@ impl Watch {
             record.found.extend(mistake.map(|how| (WATCH, format!("{who} delivers revision {revision} {how}"))));
             record.skip(&who, self.next..revision, "passes");
             if transactions::is_own(&first.0) && !transactions::is_whole(group) {
-                let what = format!("{who} delivers only a part of a transaction, {}", words(&first));
+                let what = format!("{who} delivers only a part of a transaction, {}", words(first));
                 record.found.push((TRANSACTIONS, what));
             } else {
                 record.learn((&who, true), revision, first);
