@@ -168,15 +168,9 @@ impl Toolchain {
             Some(work) => ("work", work.clone()),
             None => ("mod", package.module.join("go.mod")),
         };
-        let failed = |error| Failure(format!("{}: cannot copy this file: {error}", file.display()));
-        let text = fs::read_to_string(&file).map_err(failed)?;
-        let name = format!("{:016x}.{verb}", xxhash_rust::xxh3::xxh3_64(format!("{text}{edits:?}").as_bytes()));
-        let copy = self.binaries.join(name);
-        fs::create_dir_all(&self.binaries).and_then(|()| fs::write(&copy, text)).map_err(failed)?;
-        let target = copy.to_string_lossy().into_owned();
-        printed(&[vec![verb.to_owned(), "edit".into()], edits, vec![target]].concat(), self.place(flags), WASI)?;
-        let text = fs::read_to_string(&copy).map_err(failed)?;
-        Ok((file.to_string_lossy().into_owned(), text))
+        let file = file.to_string_lossy().into_owned();
+        let args = [vec![verb.to_owned(), "edit".into(), "-print".into()], edits, vec![file.clone()]].concat();
+        Ok((file, printed(&args, self.place(flags), WASI)?))
     }
 }
 
