@@ -31,6 +31,7 @@ use protocol::{Operation, Reply};
 use raftbox_check::programs::MISTAKE;
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
+use std::collections::BTreeMap;
 pub use workload::Kind;
 use workload::Workload;
 use {collections::Collections, errands::Errands, etcd::Etcd, registers::Registers};
@@ -161,6 +162,8 @@ struct Client<'a> {
     etcd: Option<Etcd>,
     /// The reason of the last failure.
     error: String,
+    /// That of each server, since the faults have ended.
+    errors: BTreeMap<u32, String>,
 }
 
 /// Starts a client.
@@ -179,6 +182,7 @@ pub(crate) fn start(config: Config, mut plan: Plan, mut process: Process) -> Exe
             etcd: (matches!(config.protocol, Protocol::Etcd) && config.kind != Kind::None)
                 .then(|| Etcd::new(&plan, seed)),
             error: "no server answered".into(),
+            errors: BTreeMap::new(),
             process: &mut process,
             config,
             plan,
@@ -272,7 +276,10 @@ impl Client<'_> {
             return Ok(());
         }
         let what = self.workload.awaited();
-        self.process.say(&format!("no {what} succeeds at the end, without any fault; last error: {}", self.error));
+        // Followers only refuse, so the reason is often that of another server.
+        let others = self.errors.iter().filter(|(_, text)| !self.error.ends_with(*text));
+        let errors = others.fold(self.error.clone(), |all, (server, text)| format!("{all}; s{server}: {text}"));
+        self.process.say(&format!("no {what} succeeds at the end, without any fault; last error: {errors}"));
         Err(Stop::Exit(1))
     }
 
@@ -303,7 +310,9 @@ impl Client<'_> {
             }
         }
         if !matches!(reply, Reply::Value(_) | Reply::Done) {
-            self.error = format!("s{}:{}: {text}", self.plan.servers[worker.server].0, self.config.port);
+            let server = self.plan.servers[worker.server].0;
+            self.error = format!("s{server}:{}: {text}", self.config.port);
+            self.errors.extend(self.is_healed().then_some((server, text)));
         }
         if let Reply::Rejected | Reply::Unknown = reply {
             self.workload.calm_down();
