@@ -36,8 +36,6 @@ pub(crate) fn reach(process: &mut Process, name: &str) -> Answer<u64> {
     }
     let most = DELAY >> (2 * chance.below(4));
     let delay = chance.within((most / 4, most));
-    process.print(
-        format!("raftbox: a goroutine stands at the failpoint {name} for {}\n", seconds(delay / 1_000)).as_bytes(),
-    )?;
+    process.print(format!("the failpoint {name} pauses a goroutine for {}\n", seconds(delay / 1_000)).as_bytes())?;
     Ok(delay)
 }

@@ -1,4 +1,4 @@
-// Failpoints counts in two files. With the argument "trusts", it expects at its start that they agree.
+// Failpoints counts in two files. With the argument "trusts", it expects at its start that they agree. With "panics", it panics after a while.
 package main
 
 import (
@@ -26,6 +26,9 @@ func main() {
 		save("/tmp/first", count)
 		// gofail: var betweenFiles struct{}
 		save("/tmp/second", count)
+		if os.Args[1] == "panics" && count == 100 {
+			panic("it is late")
+		}
 		time.Sleep(100 * time.Millisecond)
 	}
 }

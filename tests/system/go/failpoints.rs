@@ -18,7 +18,7 @@ fn run((argument, program): (&str, &str), faults: &str, seeds: &str) -> (String,
 #[test]
 fn a_failpoint_kills_a_server_between_two_writes() {
     let (said, code) = run(("trusts", ""), "", "1");
-    let facts = ["a goroutine stands at the failpoint betweenFiles", "SIGKILL", "the files differ"];
+    let facts = ["the failpoint betweenFiles pauses", "SIGKILL", "the files differ"];
     assert!(code == 1 && facts.iter().all(|fact| said.contains(fact)) && !said.contains("ignored"), "{said}");
     let (said, code) = run(("checks", ""), "", "0..4");
     assert!(code == 0 && said.contains("failpoints fired") && said.contains("recoveries"), "{said}");
@@ -28,6 +28,11 @@ fn a_failpoint_kills_a_server_between_two_writes() {
 fn failpoints_keep_to_the_fault_window_and_spare_programs() {
     let (said, code) = run(("trusts", "without = ['kill']"), "", "0..4");
     assert!(code == 0 && said.contains("failpoints fired"), "{said}");
+    let (said, code) = run(("panics", "without = ['kill']"), "", "0..2");
+    assert!(
+        code == 1 && said.contains("exit code 2: panic: it is late"),
+        "the line of a failpoint is no reason: {said}"
+    );
     for faults in ["from = '30s'", "from = '1ms'\nuntil = '2ms'"] {
         let (said, code) = run(("trusts", ""), faults, "0..4");
         assert!(code == 0 && !said.contains("failpoints fired"), "{faults}: {said}");
