@@ -30,12 +30,13 @@ fn change_module(bytes: &[u8]) -> Option<Vec<u8>> {
             Payload::Version { encoding: Encoding::Component, .. } => return None,
             Payload::CodeSectionStart { count, .. } => functions = count,
             Payload::CodeSectionEntry(body) => {
-                if code.raw(&change_function(&body, bytes).ok()?).len() == functions {
+                code.raw(&change_function(&body, bytes).ok()?);
+                if code.len() == functions {
                     module.section(&code);
                 }
             }
             other if let Some((id, range)) = other.as_section() => {
-                _ = module.section(&RawSection { id, data: &bytes[range] })
+                module.section(&RawSection { id, data: &bytes[range] });
             }
             _ => {}
         }
