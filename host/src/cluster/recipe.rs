@@ -229,9 +229,11 @@ impl Recipe {
                 .iter()
                 .try_for_each(|text| writeln!(warnings, "warning: {text}"))?;
         }
-        let has_failpoints = matches!(&nodes, Nodes::Programs(servers) if servers.has_failpoints());
-        let ignored = ignored(&scenario, has_failpoints);
-        if scenario.has_programs() && !scenario.wants_pace() && !ignored.is_empty() {
+        if let Nodes::Programs(servers) = &nodes
+            && !scenario.wants_pace()
+            && let ignored = ignored(&scenario, servers)
+            && !ignored.is_empty()
+        {
             writeln!(warnings, "ignored: {}; only Raft guests have these faults", ignored.join(", "))?;
         }
         let mut built = Built { name, changes, scenario, seed, nodes };
@@ -251,10 +253,10 @@ impl Recipe {
 }
 
 /// Returns the kinds of random faults in a scenario that its programs cannot have.
-fn ignored(scenario: &Scenario, has_failpoints: bool) -> Vec<&'static str> {
+fn ignored(scenario: &Scenario, servers: &Servers) -> Vec<&'static str> {
     let mut faults = scenario.faults.clone();
     faults.leave_out_switched_off();
-    let sites = faults.sites.take().filter(|_| !has_failpoints).map(|_| "sites");
+    let sites = faults.sites.take().filter(|_| !servers.has_failpoints()).map(|_| "sites");
     let kinds = faults.every().into_iter().map(|(kind, _)| kind).filter(|kind| FAULTS_OF_GUESTS.contains(kind));
     kinds.chain(sites).collect()
 }

@@ -24,10 +24,15 @@ pub(super) fn masked(source: &str) -> String {
     masked + rest
 }
 
+/// Returns the identifier that a text begins with.
+pub(super) fn identifier(text: &str) -> Option<&str> {
+    text.split(|letter: char| !letter.is_alphanumeric() && letter != '_').next().filter(|name| !name.is_empty())
+}
+
 /// Returns the offset after the name in the line `package NAME` of a masked file, and that name.
 pub(super) fn package(masked: &str) -> Option<(usize, &str)> {
     let rest = masked[masked.find("package")? + "package".len()..].trim_start();
-    let name = rest.split(|letter: char| !letter.is_alphanumeric() && letter != '_').next()?;
+    let name = identifier(rest)?;
     Some((masked.len() - rest.len() + name.len(), name))
 }
 

@@ -15,7 +15,7 @@ fn name<'a>(line: &'a str, masked: &str) -> Option<&'a str> {
         code if code.starts_with("if ") && code.contains(ENABLED) => line.split_once(ENABLED)?.1,
         _ => return None,
     };
-    rest.split(|letter: char| !letter.is_alphanumeric() && letter != '_').next().filter(|name| !name.is_empty())
+    code::identifier(rest)
 }
 
 /// Returns a file with a call at each of its failpoints, if it has any.
