@@ -26,6 +26,7 @@ mod check;
 mod cluster;
 mod completions;
 mod conformance;
+mod course;
 mod events;
 mod findings;
 mod go;

@@ -5,12 +5,15 @@
 //! | `build` | builds test programs |
 //! | `runner` | runs, judges and shrinks one of them |
 //! | `go` | runs each Go test alone, and finds the failed ones |
+//! | `course` | the Raft lab of a course |
 
 pub(crate) mod build;
+mod course;
 mod go;
 mod runner;
 
 pub(crate) use build::{Binary, Language};
+pub(crate) use course::{Fewest, Steps};
 pub(crate) use runner::{Reduced, Runner, Scheduling};
 
 use crate::environment::{Environment, quoted, spaced};

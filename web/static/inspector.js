@@ -8,7 +8,8 @@ import { shape } from "./studio-svg.js";
 
 /**
  * @typedef {import("./inspector-lines.js").Line} Line
- * @typedef {{ property: string, promise: string, broken: string, chain: Line[], needed: string | null, certain: string | null }} Account
+ * @typedef {{ property: string, promise: string, broken: string, chain: Line[], needed: string | null, certain: string | null,
+ *   place?: string, lesson?: string }} Account
  * @typedef {{ events: number, at_us: number, failed: number }} Point
  * @typedef {Account & { seed: number, event: number, likelihood: { samples: number, points: Point[] } | null }} Findings
  * @typedef {{ line: Line, server: string | null, reply: string | null, messages: Line[], missed: Line[] }} Details
@@ -80,7 +81,12 @@ async function account(element, state) {
   const needed = found?.needed ?? "Not tried. The command finds the needed faults with --shrink.";
   const certain = found?.certain ?? "Not measured. The command measures it with --likelihood.";
   const promise = make("p", { className: "faint" }, `Promised: ${all.promise} (${all.property})`);
-  element.replaceChildren(make("h3", {}, all.broken), promise, chain, facts([["Needed", needed], ["Certain", certain]]));
+  const lesson = all.lesson ? [make("a", { className: "act go", id: "rule-lesson", href: `#lesson=${all.lesson}`, target: "_blank" }, "Open the lesson on this rule")] : [];
+  // The lab of a course has a place in the sources, and no more runs.
+  const parts = all.place === undefined
+    ? [chain, facts([["Needed", needed], ["Certain", certain]])]
+    : [facts([["Seen at", all.place], ["Servers", "S1 has me = 0, S2 has me = 1, and so on."]]), ...lesson, chain];
+  element.replaceChildren(make("h3", {}, all.broken), promise, ...parts);
   return (events) => void markTime(chain, events);
 }
 

@@ -33,7 +33,7 @@ globalThis.raftbox = { file, script, holds: (path) => Object.hasOwn(packed, path
 document.body.classList.add("whole");
 
 try {
-  if (!location.hash && Object.hasOwn(packed, "lessons.json")) {
+  if (!location.hash && !Object.hasOwn(packed, "given.run")) {
     const [{ name }] = JSON.parse(new TextDecoder().decode(await file("lessons.json"))).lessons;
     history.replaceState(null, "", `#lesson=${name}`);
   } else if (!location.hash) {

@@ -89,6 +89,8 @@ pub use acknowledged_writes::family;
 use assumptions::Assumptions;
 use calm::Calm;
 pub use claim::claim;
+#[doc(hidden)]
+pub use claim::known;
 use election_ends::ElectionEnds;
 pub use linearizability::Contradiction;
 pub use liveness::Expected;
@@ -132,6 +134,10 @@ macro_rules! checkers {
                 let findings: &[(&'static str, &Finding)] = &[$(($name, &self.$field.finding),)+];
                 let (name, finding) = findings.get(place)?;
                 Some((*name, finding.violation()?))
+            }
+
+            fn violation_of(&self, property: &str) -> Option<&Violation> {
+                match property { $($name => self.$field.finding.violation(),)+ _ => None }
             }
 
             fn verdicts(&self, model: &Model) -> Vec<(&'static str, Verdict)> {
@@ -479,6 +485,13 @@ impl Checkers {
     #[must_use]
     pub fn recorder(&self) -> &Recorder {
         &self.recorder
+    }
+
+    /// The violation so far of one property of the nodes' notes.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn violation_of(&self, property: &str) -> Option<&Violation> {
+        self.properties.violation_of(property)
     }
 
     /// The first violation so far, with its property. `acknowledged-writes`, `linearizability` and `liveness` depend on

@@ -48,7 +48,7 @@ const fn is_cause(tag: u8) -> bool {
 }
 
 /// Writes events, one behind the other, and remembers where each ends.
-#[derive(Clone, Debug, Default)]
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Encoder {
     bytes: Vec<u8>,
     ends: Vec<u32>,
@@ -57,7 +57,7 @@ pub struct Encoder {
 }
 
 /// An event as a value.
-#[derive(Clone, Copy, Debug)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Value {
     /// A cause. Few steps have more than one, so it is decoded when it is needed.
     Cause,

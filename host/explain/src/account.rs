@@ -4,14 +4,14 @@
 //! makes the account as a text, a line for each item, with tabs between the fields.
 
 use crate::evidence::Evidence;
+use crate::recorded::{self, Finding};
 use crate::signs::Tone;
 use crate::timeline::{Entry, Timeline};
+use raftbox_abi::Note;
 use raftbox_check::history::{Operation, REGISTER, shown};
-use raftbox_check::programs::{
-    ELECTION_SAFETY, HISTORY, LIVENESS, LOG_RULES, PROGRAMS, REVISIONS, TERM_MONOTONIC, TRANSACTIONS, WATCH,
-};
-use raftbox_check::{Contradiction, LINEARIZABILITY, Verdict};
-use raftbox_event::{ClientId, Event, Micros, NodeId, printable};
+use raftbox_check::programs::{LOG_RULES, PROGRAMS};
+use raftbox_check::{Contradiction, Verdict};
+use raftbox_event::{ClientId, Effect, Event, Micros, NodeId, printable};
 use raftbox_observe::Observed;
 use raftbox_scenario::plan::Plan;
 use std::collections::BTreeMap;
@@ -45,22 +45,10 @@ pub struct Printed {
     pub answer: String,
 }
 
-/// The properties that programs can violate.
-const PROPERTIES: [&str; 13] = [
-    PROGRAMS,
-    LOG_RULES,
-    ELECTION_SAFETY,
-    LINEARIZABILITY,
-    HISTORY,
-    LIVENESS,
-    "state-machine-safety",
-    "member-catches-up",
-    "own-properties",
-    TERM_MONOTONIC,
-    REVISIONS,
-    WATCH,
-    TRANSACTIONS,
-];
+/// Returns the built-in property with a name.
+fn property(name: &str) -> &'static str {
+    raftbox_check::known(name).or((name == LOG_RULES).then_some(LOG_RULES)).unwrap_or(PROGRAMS)
+}
 
 /// The letters for the tones of a story. Programs have no terms.
 const TONES: [(char, Tone); 4] = [('p', Tone::Plain), ('f', Tone::Faint), ('g', Tone::Good), ('b', Tone::Bad)];
@@ -91,6 +79,31 @@ impl Account {
             account.contradiction = judged.contradiction;
         }
         account
+    }
+
+    /// Reads the events of a [watched run](recorded), which has its result in them.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn of_recorded<'a>(plan: &Plan, events: impl Iterator<Item = (Micros, Event<'a>)>) -> Self {
+        let (mut timeline, mut last) = (Timeline::new(&plan.scenario), None);
+        for (index, (at, event)) in (0..).zip(events) {
+            let note = if let Event::Effect(Effect::Note { kind, body, .. }) = event {
+                Note::decode(kind, body)
+            } else {
+                None
+            };
+            timeline.observe(&Observed { index, at, event: &event, note: note.as_ref() });
+            last = Some((at, event));
+        }
+        timeline.finish();
+        let ((checked, finding), mut story) = (recorded::result(last.into_iter()).unwrap_or_default(), timeline.take());
+        story.sort_by_key(|entry| entry.event);
+        let held = checked.iter().filter(|name| finding.as_ref().is_none_or(|finding| finding.property != **name));
+        let mut verdicts = Vec::from_iter(held.map(|name| (property(name), Verdict::Pass)));
+        if let Some(Finding { property: name, event, time: at, broken: what, .. }) = finding {
+            verdicts.insert(0, (property(&name), Verdict::Violated { event, at, what }));
+        }
+        Self { story, verdicts, ..Self::default() }
     }
 
     /// Adds the server that answered it to the text of each operation.
@@ -154,7 +167,7 @@ impl Account {
         let number = |place: usize| fields.get(place).and_then(|text| text.parse::<u64>().ok()).unwrap_or_default();
         let text = |place: usize| fields.get(place).copied().unwrap_or_default();
         let letter = |place: usize| text(place).chars().next().unwrap_or('·');
-        let property = || PROPERTIES.into_iter().find(|name| *name == text(1)).unwrap_or(PROGRAMS);
+        let property = || property(text(1));
         let (event, at) = (number(1), number(2));
         match text(0) {
             "s" => {
@@ -203,6 +216,8 @@ fn printed(Operation { process, key, call, asked, answered }: &Operation, has_fa
 #[cfg(test)]
 mod tests {
     use super::*;
+    use raftbox_check::LINEARIZABILITY;
+    use raftbox_check::programs::HISTORY;
 
     #[test]
     fn an_account_survives_its_text() {

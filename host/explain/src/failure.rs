@@ -25,11 +25,11 @@ use raftbox_check::programs::{ELECTION_SAFETY, LIVENESS, PROGRAMS};
 use raftbox_check::{LINEARIZABILITY, claim};
 use raftbox_event::{Endpoint, Micros, SERVERS_MAX, printable};
 use raftbox_scenario::judgement::{Broken, EXPECTATION};
-use serde::Serialize;
+use serde::{Deserialize, Serialize};
 use std::fmt;
 
 /// An event of an account.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[non_exhaustive]
 pub struct Line {
     /// Its number in the run.
@@ -44,7 +44,9 @@ pub struct Line {
 }
 
 impl Line {
-    pub(crate) fn new(EventRef { event, at }: EventRef, mark: char, text: &str) -> Self {
+    #[doc(hidden)]
+    #[must_use]
+    pub fn new(EventRef { event, at }: EventRef, mark: char, text: &str) -> Self {
         Self { event, at, mark, text: printable(text).into_owned() }
     }
 }

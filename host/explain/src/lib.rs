@@ -21,6 +21,8 @@ pub mod evidence;
 pub mod failure;
 pub mod perfetto;
 mod phrases;
+#[doc(hidden)]
+pub mod recorded;
 mod refusals;
 mod signs;
 #[doc(hidden)]

@@ -10,9 +10,13 @@
 //! | `steady` | a clock and random numbers that a logger does not disturb |
 //! | `waiting` | waiting for clocks, files and connections |
 //! | `poller` | the same for Go, with many connections |
-//! | `sockets` | TCP and UDP |
+//! | `sockets` | TCP, UDP and Unix sockets |
+//! | `children` | programs that a test starts |
+//! | `course` | the watcher of a course's Raft |
 //! | `rust` | the two functions of WASI 0.2 that Rust's standard library calls |
 
+mod children;
+mod course;
 mod files;
 mod linux;
 mod paths;
@@ -30,6 +34,7 @@ use crate::files::Descriptor;
 use crate::memory::Memory;
 use crate::process::Process;
 use crate::program::EndOfTurn;
+pub(crate) use files::close;
 pub(crate) use poller::Poller;
 use waiting::Wait;
 use wasmtime::{Caller, Linker, WasmBacktrace};
@@ -168,11 +173,14 @@ pub(crate) fn define(linker: &mut Linker<Process>, in_cluster: bool) -> wasmtime
     points::define(linker)?;
     steady::define(linker)?;
     poller::define(linker)?;
+    children::define(linker)?;
+    course::define(linker)?;
+    sockets::define_unix(linker)?;
     sockets::define_udp(linker)?;
     define_for_go(linker)
 }
 
-/// Waits until `is_over` says so, which it must at the time `until`. In a cluster other programs run meanwhile.
+/// Waits until `is_over` says so, which it must at the time `until`. Other programs run meanwhile.
 async fn wait_until(
     caller: &mut Caller<'_, Process>,
     until: u64,
@@ -180,9 +188,18 @@ async fn wait_until(
 ) -> wasmtime::Result<Answer> {
     let (before, mut answer) = (caller.data().clock.now, Ok(()));
     while answer.is_ok() && !is_over(caller.data_mut()) {
-        let is_alone = caller.data().machine.is_none();
-        answer = if is_alone { caller.data_mut().sleep(until) } else { end_turn(caller, until).await };
+        let process = caller.data_mut();
+        answer = if process.machine.is_some() {
+            end_turn(caller, until).await
+        } else if process.family.is_crowded() {
+            process.leave(until);
+            EndOfTurn::default().await;
+            caller.data_mut().enter()
+        } else {
+            process.sleep(until)
+        };
     }
+    caller.data_mut().family.stir();
     if caller.data().clock.now > before {
         let work = caller.data_mut().work.renew();
         caller.set_fuel(work)?;

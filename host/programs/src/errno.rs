@@ -10,6 +10,7 @@ pub(crate) enum Errno {
     Again = 6,
     BadDescriptor = 8,
     Busy = 10,
+    NoChild = 12,
     Refused = 14,
     Reset = 15,
     NoDestination = 17,
@@ -32,6 +33,7 @@ pub(crate) enum Errno {
     NotPermitted = 63,
     BrokenPipe = 64,
     IllegalSeek = 70,
+    NoProcess = 71,
     TimedOut = 73,
 }
 

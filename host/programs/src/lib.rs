@@ -7,6 +7,7 @@
 //! |---|---|
 //! | `program` | compiles a program, and runs it |
 //! | `process` | the state of a running program: random numbers, files, output |
+//! | `family` | a test and the programs that it starts |
 //! | `clock` | the virtual clock |
 //! | `calls` | the functions of WASI preview 1 |
 //! | `files` | files of the machine, with all changes in memory |
@@ -37,6 +38,7 @@ pub mod corrections;
 pub mod engine;
 mod errno;
 mod failpoints;
+mod family;
 mod files;
 pub mod interrupt;
 mod jumps;
@@ -56,6 +58,8 @@ mod work;
 
 #[doc(hidden)]
 pub use failpoints::has_failpoints;
+#[doc(hidden)]
+pub use family::add_program;
 pub use files::{Disk, Recording, WrittenFile};
 pub use program::{Compiler, Program};
 pub use schedule::{Order, Schedule};
@@ -127,6 +131,9 @@ pub struct Settings {
     /// Whether the result has the files that the program wrote. The number is the room for those that it removed, in bytes.
     #[serde(skip)]
     pub keeps_files: Option<usize>,
+    /// The options for the watcher, if the program is the lab of a course.
+    #[serde(skip)]
+    pub watch: raftbox_course::Options,
 }
 
 /// Runs that release 0.1.1 saved do not say that they are old.
@@ -179,6 +186,7 @@ impl Settings {
             ends: None,
             listener: None,
             keeps_files: None,
+            watch: raftbox_course::Options::default(),
         }
     }
 
@@ -231,6 +239,8 @@ pub enum Ending {
     Interrupted,
     /// It did something that WebAssembly forbids. The text says what, with the stack.
     Trap(String),
+    /// The watcher has seen a wrong step of a course's Raft.
+    WrongStep,
 }
 
 impl Ending {
@@ -238,7 +248,7 @@ impl Ending {
     #[must_use]
     pub fn describe(&self) -> Option<String> {
         Some(match self {
-            Self::Exit(_) => return None,
+            Self::Exit(_) | Self::WrongStep => return None,
             Self::Deadlock => "deadlock: the program waits for ever".into(),
             Self::Timeout => "timeout: the program still runs after its virtual time is over".into(),
             Self::Endless(stack) => format!("endless loop: the program does not stop working{stack}"),
@@ -271,14 +281,16 @@ pub struct Outcome {
     pub files: Vec<WrittenFile>,
     /// The reports of its own assertions, once they are taken out of its output.
     pub assertions: raftbox_check::assertions::Counts,
+    /// The report of the watcher.
+    pub course: raftbox_course::Report,
 }
 
 impl Outcome {
     /// Creates a result without memory and interruptions.
     #[must_use]
     pub fn new(ending: Ending, output: Vec<u8>, time: u64, looks: u64) -> Self {
-        let (interruptions, files, assertions) = Default::default();
-        Self { ending, output, time, looks, memory: 0, memory_bytes: 0, interruptions, files, assertions }
+        let (interruptions, files, assertions, course) = Default::default();
+        Self { ending, output, time, looks, memory: 0, memory_bytes: 0, interruptions, files, assertions, course }
     }
 
     /// Returns a hash of the ending, the time and the output.

@@ -5,15 +5,17 @@ use crate::chance::{Chance, Purpose};
 use crate::clock::{Clock, START, Skew, WALL};
 use crate::errno::{Answer, Errno, Stop};
 use crate::failpoints::Rests;
+use crate::family::{FIRST, Family, Rest};
 use crate::files::{Descriptor, Descriptors, Files, Kept, NodeId, Place, Rename};
 use crate::interrupt::Interrupter;
 use crate::machine::Machine;
-use crate::machine::SIGTERM;
+use crate::machine::{SIGKILL, SIGTERM};
 use crate::network::{Network, Stack};
 use crate::schedule::{Order, Schedule};
 use crate::tcp::LOCALHOST;
 use crate::work::Work;
 use crate::{Ending, Settings};
+use raftbox_course::Watcher;
 use std::collections::BTreeSet;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::mpsc::Sender;
@@ -79,6 +81,17 @@ pub(crate) struct Process {
     /// The sockets of a program without a cluster.
     loopback: Stack,
     pub(crate) on_sigterm: OnSigterm,
+    /// The pipe that wants a byte for each other signal.
+    pub(crate) on_signals: Option<u32>,
+    pub(crate) pid: u32,
+    /// The number of its program among those of the test, which has 0 itself.
+    pub(crate) program: u64,
+    pub(crate) family: Family,
+    pub(crate) rest: Rest,
+    /// Judges the Raft of a course.
+    pub(crate) watcher: Box<Watcher>,
+    /// The server of that Raft whose goroutine prints next.
+    pub(crate) printer: Option<u64>,
 }
 
 impl Process {
@@ -117,7 +130,42 @@ impl Process {
             machine: None,
             loopback: Stack::new(LOCALHOST, 1),
             on_sigterm: OnSigterm::Exit,
+            on_signals: None,
+            pid: FIRST,
+            program: 0,
+            family: Family::default(),
+            rest: Rest::default(),
+            watcher: Box::new(Watcher::new(settings.watch.clone())),
+            printer: None,
         })
+    }
+
+    /// Exchanges all that the processes of a test share.
+    pub(crate) fn swap_machine(&mut self, other: &mut Self) {
+        macro_rules! swap {
+            ($($field:ident)+) => { $(std::mem::swap(&mut self.$field, &mut other.$field);)+ };
+        }
+        swap!(clock interrupter files output listener kept unsupported loopback family watcher);
+    }
+
+    /// Lets it sleep as the test does.
+    pub(crate) fn adopt(&mut self, settings: &Settings, schedule: Schedule) {
+        (self.deadline, self.schedule) = (START.saturating_add(settings.timeout), schedule);
+    }
+
+    /// Returns the bits that tell its goroutines and addresses from those of other processes.
+    pub(crate) fn mark(&self) -> u64 {
+        u64::from(self.pid - FIRST) << 40
+    }
+
+    /// Returns a call site with the bits of its program.
+    pub(crate) fn site(&self, site: u64) -> u64 {
+        self.program << 48 | site
+    }
+
+    /// Returns the microseconds since the start of a test.
+    pub(crate) fn micros(&self) -> u64 {
+        (self.clock.now - START) / 1_000
     }
 
     fn streams(seed: u64) -> [Chance; 2] {
@@ -311,22 +359,23 @@ impl Process {
         self.clock.now = self.clock.now.max(now);
         let (seed, signal) = (machine.take_seed(), machine.take_signal());
         seed.into_iter().for_each(|seed| self.reseed(seed));
-        match signal {
-            None => Ok(()),
-            Some(SIGTERM) => self.terminate(),
-            Some(signal) => Err(Stop::Exit(128 + u32::from(signal))),
-        }
+        signal.map_or(Ok(()), |signal| self.deliver(signal))
     }
 
-    /// Delivers SIGTERM.
-    fn terminate(&mut self) -> Answer {
-        match self.on_sigterm {
-            OnSigterm::Exit => return Err(Stop::Exit(128 + u32::from(SIGTERM))),
+    /// Delivers a signal.
+    pub(crate) fn deliver(&mut self, signal: u8) -> Answer {
+        let reaction = match signal {
+            SIGTERM => self.on_sigterm,
+            SIGKILL => OnSigterm::Exit,
+            _ => self.on_signals.map_or(OnSigterm::Exit, OnSigterm::Write),
+        };
+        match reaction {
+            OnSigterm::Exit => return Err(Stop::Exit(128 + u32::from(signal))),
             OnSigterm::Ignore => {}
             OnSigterm::Write(fd) => {
                 if let Ok(Descriptor::Pipe(end)) = self.descriptors.get(fd) {
                     // If the pipe is full, the program has a signal to read already.
-                    drop(end.write(&[SIGTERM]));
+                    drop(end.write(&[signal]));
                 }
             }
         }
@@ -358,6 +407,8 @@ impl Process {
         if self.output.len() + bytes.len() > OUTPUT_BYTES_MAX {
             return Err(Stop::Ended(Ending::Output));
         }
+        let (at, server) = (self.micros(), self.printer.take().map(|server| (self.pid, server)));
+        self.watcher.printed(at, server, bytes);
         self.add_output(bytes);
         Ok(())
     }

@@ -1,12 +1,14 @@
 //! A compiled program, and its runs.
 
 use crate::clock::START;
+use crate::family::{self, FIRST, Programs};
 use crate::process::Process;
 use crate::schedule::Schedule;
 use crate::{Ending, Failure, Outcome, Settings, calls, client, jumps};
 use raftbox_sim::cache;
 use std::path::Path;
 use std::pin::Pin;
+use std::sync::Arc;
 use std::task::{Context, Poll, Waker};
 use wasmtime::{Config, Engine, InstancePre, Linker, Store, Strategy, Trap, WasmBacktrace};
 
@@ -29,6 +31,7 @@ enum Code {
     Module {
         alone: InstancePre<Process>,
         in_cluster: InstancePre<Process>,
+        children: Arc<Programs>,
     },
     Client(Box<client::Config>),
 }
@@ -77,6 +80,12 @@ impl Program {
             return Ok(Self(Code::Client(client.into())));
         }
         let failure = |error: wasmtime::Error| Failure(format!("{error:#}"));
+        let (bytes, children) = family::split(bytes);
+        let child = |(name, bytes): (&str, &[u8])| match bytes.starts_with(b"\0asm") {
+            true => Ok((name.to_owned(), Ok(Self::with_compiler(bytes, cache, compiler)?))),
+            false => Ok((name.to_owned(), Err(String::from_utf8_lossy(bytes).into_owned()))),
+        };
+        let children = Arc::new(children.into_iter().map(child).collect::<Result<Programs, Failure>>()?);
         let engine = Engine::new(&config(compiler)).map_err(failure)?;
         let module =
             cache::changed_module(&engine, bytes, cache, ("direct jumps 2", jumps::direct)).map_err(failure)?;
@@ -90,7 +99,18 @@ impl Program {
             linker.instantiate_pre(&module)
         };
         let (alone, in_cluster) = (ready(false).map_err(failure)?, ready(true).map_err(failure)?);
-        Ok(Self(Code::Module { alone, in_cluster }))
+        Ok(Self(Code::Module { alone, in_cluster, children }))
+    }
+
+    /// Returns the programs that it can start.
+    pub(crate) fn children(&self) -> Arc<Programs> {
+        if let Code::Module { children, .. } = &self.0 { Arc::clone(children) } else { Arc::default() }
+    }
+
+    /// Whether it is the lab of a course, with the watcher.
+    #[must_use]
+    pub fn is_watched(&self) -> bool {
+        matches!(&self.0, Code::Module { alone, .. } if alone.module().imports().any(|import| import.name() == "watch"))
     }
 
     /// Runs the program from its start to its end.
@@ -100,16 +120,14 @@ impl Program {
     pub fn run(&self, settings: &Settings, seed: u64, schedule: Schedule) -> Result<Outcome, Failure> {
         let process = Process::new(settings, seed, schedule)
             .map_err(|stop| Failure(format!("cannot provide the files of the program: {stop:?}")))?;
-        let mut execution = self.start(process, settings.hashes);
-        let Poll::Ready(ended) = run_turn(&mut execution) else {
-            return Err(Failure("the program waits for a cluster, but has none".into()));
-        };
-        let Ended { ending, mut process, memory, memory_bytes } = ended?;
+        let Ended { ending, mut process, memory, memory_bytes } = family::run(self, process, settings, schedule)?;
+        let course = process.watcher.finish(process.micros(), ending != Ending::Exit(0));
         if let Some(text) = ending.describe() {
             process.say(&text);
         }
         Ok(Outcome {
             assertions: Default::default(),
+            course,
             ending,
             time: process.clock.now - START,
             looks: process.clock.looks,
@@ -131,13 +149,16 @@ impl Program {
 
     /// Starts a process. [`run_turn`] runs it. `hashes` says whether its memory is hashed at the end.
     pub(crate) fn start(&self, mut process: Process, hashes: bool) -> Execution {
-        let Code::Module { alone, in_cluster } = &self.0 else {
+        let Code::Module { alone, in_cluster, .. } = &self.0 else {
             return Box::pin(async { Err(Failure("a client needs a cluster".into())) });
         };
         let ready = if process.machine.is_some() { in_cluster.clone() } else { alone.clone() };
         process.has_free_date = calls::rust::is_rust(ready.module());
         process.clock.has_reads = process.has_free_date || calls::steady::is_used_by(ready.module());
         let execution = async move {
+            if process.pid != FIRST {
+                process.trade();
+            }
             let mut store = Store::new(ready.module().engine(), process);
             let work = store.data_mut().work.renew();
             store.set_fuel(work)?;

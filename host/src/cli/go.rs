@@ -1,5 +1,6 @@
 //! `go test`: builds the tests of Go packages with the user's Go, and runs them.
 
+use super::course::Course;
 use super::programs::{Options, Session};
 use super::schedules::Shrink;
 use super::{EXIT_CODES, Environment, Error, code, notes, tool_flags, wrong};
@@ -17,6 +18,7 @@ Examples:
   raftbox go test ./queue --seeds 0..1000 --shrink
                                               also print the steps that lead to the first failure
   raftbox go test ./queue -run TestPop -v     the flags of `go test` work as usual
+  raftbox go test --faults --seeds 0..200     in the Raft lab of a course: run raftbox's own faults
 
 `-count N` runs N seeds. The exit code is 1 if a test fails or does not compile.";
 
@@ -43,6 +45,8 @@ struct Test {
     schedule: u8,
     #[command(flatten)]
     shrink: Shrink,
+    #[command(flatten)]
+    course: Course,
 }
 
 /// Runs the tests of Go packages.
@@ -52,13 +56,16 @@ pub(super) fn run(
     out: &mut dyn Write,
     err: &mut dyn Write,
 ) -> Result<u8, Error> {
-    let Some((Test { mut options, schedule, shrink, .. }, theirs)) = tool_flags::parse(&args.words, out)? else {
+    let Some((Test { mut options, schedule, shrink, course, .. }, theirs)) = tool_flags::parse(&args.words, out)?
+    else {
         return Ok(code::WELL);
     };
     let set = default_flags().map_err(|failure| wrong(failure.to_string()))?;
     let mut flags = Flags::split(&[set, theirs].concat()).map_err(wrong)?;
     options.seeds = options.seeds.or_else(|| flags.count.map(|count| 0..count.max(1)));
     let mut session = Session::new("go test", (&options, &shrink), environment, err)?;
+    course.check(environment)?;
+    (flags.is_unwatched, session.course) = (course.no_watch, course);
     if schedule == 1 && (options.interrupt.is_some() || shrink.is_wanted()) {
         return Err(wrong("--schedule 1 has no interruptions; --interrupt and --shrink need a later one"));
     }
@@ -83,8 +90,8 @@ pub(super) fn run(
                 if let Some(LeftOut { files, reason }) = left_out.filter(|_| !is_text) {
                     writeln!(out, "{}", json!({ "program": name, "left_out": files, "reason": reason }))?;
                 }
-                let command =
-                    [format!("go test {}", quoted(name)), format!(" --schedule {schedule}{}", spaced(&flags.words))];
+                let own = format!(" --schedule {schedule}{}", if flags.is_unwatched { " --no-watch" } else { "" });
+                let command = [format!("go test {}", quoted(&package.pattern())), own + &spaced(&flags.words)];
                 binary.map_or(Ok(()), |binary| session.run(binary, command, out, err))?;
             }
             Err(Error::Build(failure)) if is_text => writeln!(out, "{failure}\nFAIL\t{name} [build failed]")?,

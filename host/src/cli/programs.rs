@@ -1,5 +1,6 @@
 //! `test`: runs a WASI command under one seed or many. `go test` and `cargo test` use the same code.
 
+use super::course::{self, Course};
 use super::findings::{Printer, code_of};
 use super::paint::grouped;
 use super::patient::Patient;
@@ -13,6 +14,7 @@ use crate::test::{Binary, Runner, Scheduling, build};
 use crate::tools::search::Worker;
 use crate::{Outcome, Summary, pack};
 use clap::{ValueEnum, ValueHint};
+use raftbox_course::Report;
 use raftbox_programs::interrupt::Choice;
 use raftbox_programs::{Ending, Order, Outcome as Run};
 use std::io::Write;
@@ -118,6 +120,7 @@ impl Options {
             late: self.late,
             order,
             interrupt: self.interrupt.clone(),
+            steps: None,
         }
     }
 }
@@ -135,6 +138,7 @@ pub(super) struct Session<'a> {
     written: Vec<Result<(), Error>>,
     /// Whether a program does not build.
     pub(super) has_broken_build: bool,
+    pub(super) course: Course,
 }
 
 impl<'a> Session<'a> {
@@ -147,8 +151,8 @@ impl<'a> Session<'a> {
     ) -> Result<Self, Error> {
         let options = Options { execution: options.execution.prepare(&options.range(), err)?, ..options.clone() };
         shrink.check()?;
-        let (summaries, packed, written) = Default::default();
-        Ok(Self { tool, options, shrink, environment, summaries, packed, written, has_broken_build: false })
+        let (summaries, packed, written, course) = Default::default();
+        Ok(Self { tool, options, shrink, environment, summaries, packed, written, has_broken_build: false, course })
     }
 
     /// Runs the seeds of a program, and prints the results. `command` has the words that repeat a run, before and after its seed.
@@ -165,11 +169,18 @@ impl<'a> Session<'a> {
             self.packed.push(binary);
             return Ok(());
         }
-        let Some(runner) = binary.compile(command, options.scheduling(), environment)? else {
+        let Some(runner) =
+            binary.compile(command, Scheduling { steps: self.course.steps(), ..options.scheduling() }, environment)?
+        else {
             return Ok(writeln!(notes(is_text, out), "?   \t{name}\t[no tests to run]")?);
         };
-        let (last, out) = (Mutex::new(None), &mut Patient::new(out));
-        let keep = |run| *last.lock().expect("no thread fails with it") = Some(run);
+        self.course.admit(&runner)?;
+        let (last, out) = (Mutex::new((None, Report::default())), &mut Patient::new(out));
+        let keep = |mut run: Run| {
+            let (last, watched) = &mut *last.lock().expect("no thread fails with it");
+            watched.add(std::mem::take(&mut run.course));
+            *last = Some(run);
+        };
         let mut subject = Runner::subject(std::slice::from_ref(&runner), self.tool, &keep);
         let is_live = is_text && runner.binary.is_verbose && !options.twice && execution.is_plain();
         let watched = options.single().filter(|_| is_text && !options.twice && execution.is_plain());
@@ -185,7 +196,8 @@ impl<'a> Session<'a> {
         let printer = Printer { about, reports: &execution.reports, preface, is_quiet: false, shows_run, environment };
         let (summary, ended) = execution.search((subject, options.range(), options.twice), &printer, out, err)?;
         let ended = if let Err(Error::Aborted(abort)) = ended { return Err(abort.into()) } else { ended };
-        match last.into_inner().expect("no thread fails with it") {
+        let (last, watched) = last.into_inner().expect("no thread fails with it");
+        match last {
             Some(run) if is_text && shows_run && summary.seeds == 1 => {
                 tell_output(&run, !is_live && (!summary.is_well() || runner.binary.is_verbose), is_live, out)?;
                 if let (Some(file), false, None) = (run.files.first(), summary.is_well(), &options.keep) {
@@ -202,10 +214,19 @@ impl<'a> Session<'a> {
         }
         let files = |seed| Ok(runner.files(seed)?);
         let kept = kept::save(options.keep.as_deref(), summary.first(), &files, is_text, out);
-        let shrunk = self.shrink.run(&runner, (summary.first(), execution.threads()), is_text, out);
-        self.written.extend([ended, kept, shrunk, out.finish()]);
+        let told = if runner.is_watched() { course::tell(&watched, is_text, out) } else { Ok(()) };
+        let explained = self.explain(&runner, summary.first(), out);
+        self.written.extend([ended, kept, told, explained, out.finish()]);
         self.summaries.push(summary);
         Ok(())
+    }
+
+    /// Shrinks the first failure and writes its page, as far as the user wants that.
+    fn explain(&self, runner: &Runner, failed: Option<u64>, out: &mut dyn Write) -> Result<(), Error> {
+        let is_text = self.options.is_text();
+        let shrunk = self.shrink.run(runner, (failed, self.options.execution.threads()), is_text, out)?;
+        let shown = (shrunk.as_ref().unwrap_or(runner), failed.unwrap_or(self.options.range().start));
+        self.course.write(shown, self.environment, &mut notes(is_text, out))
     }
 
     /// Returns the exit code so far. A failure counts more than an interrupt.

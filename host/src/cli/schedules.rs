@@ -29,19 +29,22 @@ impl Shrink {
         self.svg.as_ref().map_or(Ok(()), |file| files::check_new("--svg", file, lanes::MARK, "picture by raftbox"))
     }
 
-    /// Shrinks the failure of a seed, if the user wants that.
+    /// Shrinks the failure of a seed, if the user wants that. Under raftbox's own faults, it returns the program with fewer steps.
     pub(super) fn run(
         &self,
         runner: &Runner,
         (seed, threads): (Option<u64>, usize),
         is_text: bool,
         out: &mut dyn Write,
-    ) -> Result<(), Error> {
+    ) -> Result<Option<Runner>, Error> {
         if let (None, Some(file), true) = (seed, &self.svg, is_text) {
             writeln!(out, "no seed failed, so there is nothing to draw in {}", file.display())?;
         }
-        let Some(seed) = seed.filter(|_| self.is_wanted() && interrupts::received().is_none()) else { return Ok(()) };
-        let Some(reduced) = runner.shrink(seed, threads, interrupts::ends_search())? else { return Ok(()) };
+        let Some(seed) = seed.filter(|_| self.is_wanted() && interrupts::received().is_none()) else { return Ok(None) };
+        if let Some(fewest) = runner.fewest_steps(seed, threads, interrupts::ends_search())? {
+            return super::course::tell_steps(seed, &fewest, is_text, out).map(|()| Some(fewest.runner));
+        }
+        let Some(reduced) = runner.shrink(seed, threads, interrupts::ends_search())? else { return Ok(None) };
         let Reduced {
             failure: Failure { property: name, what: message, .. },
             points: (before, count),
@@ -65,6 +68,6 @@ impl Shrink {
         let draw = |file: &PathBuf| {
             files::write_new("--svg", file, lanes::svg(&story, word, &format!("{name}: {message}")).as_bytes())
         };
-        self.svg.as_ref().map(draw).transpose().map(drop)
+        self.svg.as_ref().map(draw).transpose().map(|_| None)
     }
 }

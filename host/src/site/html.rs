@@ -100,12 +100,32 @@ impl<'a> Page<'a> {
     /// Writes the document with a lesson.
     #[cfg(feature = "cli")]
     pub(crate) fn write_lesson(&self, lesson: &crate::checked_lesson::Checked) -> Result<(), Error> {
-        let mut more = lesson_files(lesson, self.environment);
-        for name in LESSON_SCRIPTS {
-            more.push((name.to_owned(), page_text(&self.folder, name)?.into()));
-        }
-        let text = document(&self.folder, &lesson.file.lesson.title, &["lesson.css"], more)?;
+        let text = document(&self.folder, &lesson.file.lesson.title, &["lesson.css"], self.lesson(lesson)?)?;
         files::write_new("--html", self.file, text.as_bytes()).map(drop)
+    }
+
+    /// Writes the document with a run that cannot run again, and with the lesson on its failure.
+    #[cfg(feature = "cli")]
+    pub(crate) fn write_recorded(
+        &self,
+        run: &RunFile,
+        lesson: Option<&crate::checked_lesson::Checked>,
+    ) -> Result<(), Error> {
+        let mut more = lesson.map(|lesson| self.lesson(lesson)).transpose()?.unwrap_or_default();
+        more.push((RUN.to_owned(), run.write()));
+        let title = format!("raftbox: {}, seed {}", run.head.header.plan.scenario.name, run.head.header.plan.seed);
+        files::write_new("--html", self.file, document(&self.folder, &title, &["lesson.css"], more)?.as_bytes())
+            .map(drop)
+    }
+
+    /// Returns the files and the scripts of a lesson.
+    #[cfg(feature = "cli")]
+    fn lesson(&self, lesson: &crate::checked_lesson::Checked) -> Result<Vec<(String, Vec<u8>)>, Error> {
+        let mut all = lesson_files(lesson, self.environment);
+        for name in LESSON_SCRIPTS {
+            all.push((name.to_owned(), page_text(&self.folder, name)?.into()));
+        }
+        Ok(all)
     }
 }
 

@@ -82,7 +82,7 @@ impl Tests {
         let mut has_run = false;
         for (place, (Test { name, pattern }, _)) in self.all.iter().enumerate() {
             let (mut run, mut is_alone) = (start(&selecting(settings, pattern))?, true);
-            if run.ending != Ending::Exit(0) && self.is_dependent(place, program, settings) {
+            if run.ending != Ending::Exit(0) && !program.is_watched() && self.is_dependent(place, program, settings) {
                 tell(&mut sum, &format!("note: {name} passes only after the tests before it, so they run together\n"));
                 (run, is_alone) = (start(&selecting(settings, &self.up_to(place)))?, false);
             }
@@ -90,6 +90,14 @@ impl Tests {
             failed.retain(|(test, _)| is_alone || self.all[..place].iter().all(|(other, _)| other.name != *test));
             has_run |= !run.output.ends_with(format!("{NO_TESTS}PASS\n").as_bytes());
             sum.output.extend(without_result(&run.output));
+            let account = super::course::explain(&run, name, &mut failed);
+            if !account.is_empty() {
+                tell(&mut sum, &account);
+            }
+            if failures.is_empty() && !failed.is_empty() {
+                sum.course.film = None;
+            }
+            sum.course.add(std::mem::take(&mut run.course));
             (sum.time, sum.looks) = (sum.time + run.time, sum.looks + run.looks);
             (sum.memory, sum.memory_bytes) =
                 (sum.memory.rotate_left(1) ^ run.memory, sum.memory_bytes.max(run.memory_bytes));

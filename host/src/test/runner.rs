@@ -1,6 +1,6 @@
 //! Runs a compiled test program under a seed, judges the run, and shrinks its interruptions.
 
-use super::{Binary, Language, go};
+use super::{Binary, Language, Steps, course, go};
 use crate::check::reasons;
 use crate::check::{OWN_PROPERTIES, assertions};
 use crate::environment::{ENDS_SEEDS, Environment, quoted};
@@ -40,6 +40,8 @@ pub(crate) struct Scheduling {
     pub(crate) late: Option<Span>,
     pub(crate) order: Option<Order>,
     pub(crate) interrupt: Option<Choice>,
+    /// The steps of raftbox's own faults, which run in place of a course's tests.
+    pub(crate) steps: Option<Steps>,
 }
 
 impl Scheduling {
@@ -56,7 +58,8 @@ impl Scheduling {
 
     /// Returns them as flags, each with a leading space.
     pub(crate) fn flags(&self) -> String {
-        self.chosen().iter().map(|(name, value)| format!(" --{name} {value}")).collect()
+        let chosen = self.chosen().into_iter().map(|(name, value)| format!(" --{name} {value}"));
+        chosen.chain(self.steps.as_ref().map(Steps::flags)).collect()
     }
 
     fn of(&self, seed: u64) -> Schedule {
@@ -73,7 +76,9 @@ impl Scheduling {
 }
 
 /// The tests of a program, if each runs in an instance of its own.
+#[derive(Default)]
 enum Tests {
+    #[default]
     Together,
     Go(go::Tests),
     Rust(harness::Tests),
@@ -87,7 +92,7 @@ pub(crate) struct Runner {
     pub(crate) binary: Binary,
     program: Program,
     tests: Tests,
-    scheduling: Scheduling,
+    pub(super) scheduling: Scheduling,
     /// The words of the command that repeats a run, before and after the seed and the schedule.
     command: [String; 2],
 }
@@ -109,22 +114,27 @@ pub(crate) type See<'a> = &'a (dyn Fn(Run) + Sync);
 impl Binary {
     /// Compiles the program to machine code. Returns `None` if its arguments select no Rust test.
     pub(crate) fn compile(
-        self,
+        mut self,
         command: [String; 2],
         scheduling: Scheduling,
         environment: &Environment,
     ) -> Result<Option<Runner>, Error> {
         let program = environment.compile(&self.name, &self.module)?;
+        if program.is_watched() {
+            self.settings.watch.names = course::names(&self.settings)?;
+        }
         let only_prints = self.settings.args.iter().any(|arg| ["--list", "--help", "-h"].contains(&arg.as_str()));
         let tests = match self.language {
             Language::Rust if !only_prints => {
                 let tests = harness::Tests::list(&program, &self.module, &self.settings);
                 tests.map_err(|failure| wrong(failure.0))?.map(Tests::Rust)
             }
-            Language::Go if self.runs_apart => go::Tests::list(&program, &self.settings).map(Tests::Go),
+            Language::Go if self.runs_apart && scheduling.steps.is_none() => {
+                go::Tests::list(&program, &self.settings).map(Tests::Go)
+            }
             _ => None,
         };
-        let tests = tests.unwrap_or(Tests::Together);
+        let tests = tests.unwrap_or_default();
         let has_tests = !matches!(&tests, Tests::Rust(tests) if tests.is_empty());
         Ok(has_tests.then_some(Runner { binary: self, program, tests, scheduling, command }))
     }
@@ -144,14 +154,40 @@ impl Runner {
         Self { binary, program, tests, scheduling: self.scheduling.clone(), command: self.command.clone() }
     }
 
+    /// Returns the same program with other steps of raftbox's own faults.
+    pub(super) fn with_steps(&self, steps: Steps) -> Self {
+        let (scheduling, settings) =
+            (Scheduling { steps: Some(steps), ..self.scheduling.clone() }, self.binary.settings.clone());
+        let binary = Binary { name: self.binary.name.clone(), module: Vec::new(), settings, ..self.binary };
+        Self {
+            binary,
+            program: self.program.clone(),
+            tests: Tests::Together,
+            scheduling,
+            command: self.command.clone(),
+        }
+    }
+
+    /// Whether it is the lab of a course.
+    pub(crate) fn is_watched(&self) -> bool {
+        self.program.is_watched()
+    }
+
+    /// Returns the command that repeats a seed.
+    pub(crate) fn repeating(&self, seed: u64) -> String {
+        self.command(&self.scheduling).join(&seed.to_string())
+    }
+
     /// Returns the settings of a run with the interruptions of its seed, or with those that the user chose.
-    fn settings(&self, hashes: bool) -> Settings {
+    pub(super) fn settings(&self, hashes: bool) -> Settings {
         let interrupt = Plan { choice: self.scheduling.interrupt.clone(), ..Plan::default() };
         Settings { interrupt, hashes, ends: Some(&ENDS_SEEDS), ..self.binary.settings.clone() }
     }
 
     /// Runs a seed, and returns the run with its failures.
-    fn run(&self, seed: u64, settings: &Settings) -> Result<(Run, Vec<Failure>), Abort> {
+    pub(super) fn run(&self, seed: u64, settings: &Settings) -> Result<(Run, Vec<Failure>), Abort> {
+        let stepped = self.scheduling.steps.as_ref().map(|steps| steps.settings(settings, seed));
+        let settings = stepped.as_ref().unwrap_or(settings);
         let start = |settings: &Settings| {
             let run = self.program.run(settings, seed, self.scheduling.of(seed));
             // An empty piece tells the listener that an instance has ended.
@@ -161,9 +197,15 @@ impl Runner {
         let (mut run, mut failed) = match &self.tests {
             Tests::Rust(tests) => tests.run(settings, start)?,
             Tests::Go(tests) => tests.run(&self.program, settings, &start)?,
-            Tests::Together => start(settings)
-                .map(|run| (self.failed(&run, settings, &start), run))
-                .map(|(failed, run)| (run, failed))?,
+            Tests::Together => {
+                let mut run = start(settings)?;
+                let mut failed = self.failed(&run, settings, &start);
+                let name = failed.first().map_or(PROGRAM, |(name, _)| name).to_owned();
+                let account = course::explain(&run, &name, &mut failed);
+                run.output.extend(account.as_bytes());
+                settings.listener.iter().for_each(|listener| drop(listener.send(account.clone().into())));
+                (run, failed)
+            }
         };
         if let Some(what) = assertions::take(&mut run.output, &mut run.assertions) {
             failed.push((OWN_PROPERTIES.into(), what));
@@ -183,6 +225,10 @@ impl Runner {
         let what = match self.binary.language {
             Language::Rust => harness::message(&output),
             Language::Wasi => reasons::crash(&output).filter(|reason| !reason.starts_with("raftbox: ")),
+            Language::Go if self.scheduling.steps.is_some() => {
+                let what = reasons::crash(&output).or_else(|| reasons::last_line(&output).map(Into::into));
+                return vec![(course::FAULTS.into(), what.unwrap_or(ended))];
+            }
             Language::Go => return go::failed_in(run, settings, &|| go::exiting(run, settings, start)),
         };
         vec![(PROGRAM.into(), what.unwrap_or(ended))]
@@ -299,30 +345,12 @@ impl Runner {
             let runner = alone.as_ref().unwrap_or(self);
             runner.run(seed, &Settings { args: runner.binary.settings.args.clone(), ..with(choice, tells) })
         };
-        let (mut points, mut runs) = (first.interruptions.points, 1);
+        let mut points = first.interruptions.points;
         let before = points.len();
-        let start = || -> trials::Runner<'_, _, _> { Box::new(|points, _| run(Some(Choice::At(points)), false)) };
-        let reduced = trials::on_threads(threads, &start, |trials| {
-            let mut first = |points: &[_], gaps: &[Range<usize>]| {
-                let mut numbers = 0..;
-                let found = trials.run(gaps.iter().map(|gap| without(points, gap)), |ran| {
-                    runs += 1;
-                    match (numbers.next(), ran) {
-                        _ if runs > RUNS_MAX || ends.load(Ordering::Relaxed) => ControlFlow::Break(Err(None)),
-                        (_, Err(abort)) => ControlFlow::Break(Err(Some(abort))),
-                        (number, Ok((_, all))) if all.first().is_some_and(|one| one.property == failure.property) => {
-                            ControlFlow::Break(Ok(number))
-                        }
-                        _ => ControlFlow::Continue(()),
-                    }
-                });
-                found.unwrap_or(Ok(None))
-            };
-            let needs_none = first(&points, std::slice::from_ref(&(0..before)))?.is_some();
-            points.retain(|_| !needs_none);
-            minimize(&mut points, first)
-        });
-        reduced.err().flatten().map_or(Ok(()), Err)?;
+        let fails = |points| {
+            Ok(run(Some(Choice::At(points)), false)?.1.first().is_some_and(|one| one.property == failure.property))
+        };
+        let runs = keep_needed(&mut points, (threads, ends), &fails)?;
         let (after, mut scheduling) = (points.len(), self.scheduling.clone());
         if after <= SHOWN_MAX {
             scheduling.interrupt = Some(Choice::At(points));
@@ -333,6 +361,34 @@ impl Runner {
         let failure = again.into_iter().next().unwrap_or(failure);
         Ok(Some(Reduced { failure, points: (before, after), runs, story: last.interruptions.story, command }))
     }
+}
+
+/// Removes items as long as a run with the others `fails`. Returns the number of runs, with the first one.
+pub(super) fn keep_needed<T: Clone + Send>(
+    items: &mut Vec<T>,
+    (threads, ends): (usize, &AtomicBool),
+    fails: &(dyn Fn(Vec<T>) -> Result<bool, Abort> + Sync),
+) -> Result<u32, Abort> {
+    let (mut runs, start) = (1, || -> trials::Runner<'_, _, _> { Box::new(|items, _| fails(items)) });
+    let reduced = trials::on_threads(threads, &start, |trials| {
+        let mut first = |items: &[_], gaps: &[Range<usize>]| {
+            let mut numbers = 0..;
+            let found = trials.run(gaps.iter().map(|gap| without(items, gap)), |ran| {
+                runs += 1;
+                match (numbers.next(), ran) {
+                    _ if runs > RUNS_MAX || ends.load(Ordering::Relaxed) => ControlFlow::Break(Err(None)),
+                    (_, Err(abort)) => ControlFlow::Break(Err(Some(abort))),
+                    (number, Ok(true)) => ControlFlow::Break(Ok(number)),
+                    _ => ControlFlow::Continue(()),
+                }
+            });
+            found.unwrap_or(Ok(None))
+        };
+        let needs_none = first(items, std::slice::from_ref(&(0..items.len())))?.is_some();
+        items.retain(|_| !needs_none);
+        minimize(items, first)
+    });
+    reduced.err().flatten().map_or(Ok(runs), Err)
 }
 
 /// The name of a failure that belongs to no test.

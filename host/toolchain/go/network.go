@@ -10,6 +10,7 @@ import (
 	"os"
 	"syscall"
 	"time"
+	"unsafe"
 )
 
 // raftboxInCluster tells whether there are other machines.
@@ -38,6 +39,17 @@ func raftboxConnected(fd int32) uint32
 //
 //go:wasmimport raftbox address
 func raftboxAddress(fd int32, isRemote uint32) uint64
+
+// raftboxSharesUnix tells whether the host provides Unix sockets, because the test has other programs.
+//
+//go:wasmimport raftbox shares_unix
+func raftboxSharesUnix() bool
+
+// raftboxOpenUnix listens at a path, or connects to it. It returns a descriptor, or a negative error number.
+//
+//go:wasmimport raftbox open_unix
+//go:noescape
+func raftboxOpenUnix(path *byte, size uint32, listens bool) int32
 
 // raftboxIsHosts tells whether the host provides a socket. Go's own network inside the process has the Unix sockets, and the UDP
 // of a test at the address ::1.
@@ -134,6 +146,31 @@ func raftboxSocket(ctx context.Context, network string, laddr, raddr sockaddr) (
 	} else {
 		number = raftboxListen(0, 0)
 	}
+	fd, err := raftboxOpened(ctx, network, call, number)
+	if err != nil {
+		return nil, err
+	}
+	return raftboxNamed(fd), nil
+}
+
+// raftboxUnix does the same for a Unix socket.
+func raftboxUnix(ctx context.Context, laddr, raddr sockaddr) (*netFD, error) {
+	own, peer, call := &UnixAddr{Name: "@", Net: "unix"}, &UnixAddr{Name: "@", Net: "unix"}, "bind"
+	path := ""
+	if to, ok := raddr.(*UnixAddr); ok && to != nil {
+		peer, path, call = to, to.Name, "connect"
+	} else if at, ok := laddr.(*UnixAddr); ok && at != nil {
+		own, path = at, at.Name
+	}
+	fd, err := raftboxOpened(ctx, "unix", call, raftboxOpenUnix(unsafe.StringData(path), uint32(len(path)), call == "bind"))
+	if err == nil {
+		fd.setAddr(own, peer)
+	}
+	return fd, err
+}
+
+// raftboxOpened completes a call that has returned a descriptor, or a negative error number.
+func raftboxOpened(ctx context.Context, network, call string, number int32) (*netFD, error) {
 	if number < 0 {
 		return nil, os.NewSyscallError(call, syscall.Errno(-number))
 	}
@@ -146,7 +183,17 @@ func raftboxSocket(ctx context.Context, network string, laddr, raddr sockaddr) (
 		fd.Close()
 		return nil, err
 	}
-	return raftboxNamed(fd), nil
+	return fd, nil
+}
+
+// raftboxAccepted sets the addresses of a connection that a listener has accepted.
+func raftboxAccepted(fd *netFD, listener Addr) *netFD {
+	if _, ok := listener.(*UnixAddr); !ok {
+		return raftboxNamed(fd)
+	}
+	fd.net = "unix"
+	fd.setAddr(listener, &UnixAddr{Name: "@", Net: "unix"})
+	return fd
 }
 
 // raftboxAwait waits until the peer answers, or the context ends.

@@ -43,6 +43,11 @@ func init() {
 //go:wasmimport raftbox on_sigterm
 func raftboxOnSigterm(how uint32)
 
+// raftboxOnOthers names the descriptor that gets a byte for each other signal from a parent.
+//
+//go:wasmimport raftbox on_signals
+func raftboxOnOthers(fd uint32)
+
 // raftboxPipe returns the pipe for signals from outside.
 var raftboxPipe = sync.OnceValues(func() (*os.File, *os.File) {
 	reader, writer, _ := os.Pipe()
@@ -66,6 +71,10 @@ func raftboxSet(sig int, wanted, ignored bool) {
 	raftboxWanted[sig], raftboxIgnored[sig] = wanted, ignored
 	switch {
 	case sig != int(syscall.SIGTERM):
+		if wanted {
+			_, writer := raftboxPipe()
+			raftboxOnOthers(uint32(writer.Fd()))
+		}
 	case wanted:
 		_, writer := raftboxPipe()
 		raftboxOnSigterm(uint32(writer.Fd()))

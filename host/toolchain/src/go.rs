@@ -12,12 +12,16 @@
 //! | `failpoints` | turns the comments of gofail into calls |
 //! | `modules` | changes files of modules: for these two, and for WebAssembly |
 //! | `linux_tests` | tests for Linux, which Go leaves out for WASI |
-//! | `code` | tells code from comments and strings |
+//! | `children` | finds the programs that a test starts |
+//! | `course` | puts the watcher into the Raft lab of a course |
+//! | `code`, `signature` | tell code from comments and strings, and find functions |
 //! | [`harness`] | runs each test in an instance of its own |
 //! | [`flags`] | which flags of `go test` are for the build, and which for the test |
 
 mod assertions;
+mod children;
 mod code;
+mod course;
 mod edits;
 mod failpoints;
 pub mod flags;
@@ -26,11 +30,13 @@ mod linux_tests;
 mod modules;
 mod overlay;
 mod points;
+mod signature;
 
 pub use linux_tests::{LeftOut, Tests};
 
 use crate::surroundings;
 use flags::Flags;
+use modules::Completed;
 use overlay::Overlay;
 use raftbox_programs::{Failure, Settings};
 use raftbox_sim::cache;
@@ -54,6 +60,16 @@ pub struct Package {
     files: Vec<String>,
     /// The files of its tests on Linux.
     linux_files: Vec<String>,
+    /// The way from the current folder to a package without an import path.
+    relative: Option<String>,
+}
+
+impl Package {
+    /// Returns the word that names it in a command of Go. Without a module, that can be a relative path.
+    #[must_use]
+    pub fn pattern(&self) -> String {
+        self.relative.clone().unwrap_or_else(|| self.path.clone())
+    }
 }
 
 /// The Go that the user has.
@@ -64,6 +80,8 @@ pub struct Toolchain {
     link: Option<PathBuf>,
     /// The modules of the workspace, if there is one.
     workspace: Vec<PathBuf>,
+    /// The value of `GOPATH` for sources without a module.
+    gopath: Option<PathBuf>,
     /// The file of the workspace.
     work: Option<PathBuf>,
     /// The folder in which Go keeps modules.
@@ -92,6 +110,8 @@ struct Place<'a> {
     folder: Option<&'a Path>,
     /// The folder of a Go that is not the one in the path.
     root: Option<&'a Path>,
+    /// The value of `GOPATH` for sources without a module.
+    gopath: Option<&'a Path>,
 }
 
 /// Runs the command `go`, and returns its output.
@@ -99,6 +119,9 @@ fn go(args: &[String], place: Place<'_>, [system, processor]: [&str; 2]) -> Resu
     let mut command = Command::new(place.root.map_or_else(|| "go".into(), |root| root.join("bin/go")));
     if let Some(root) = place.root {
         command.env("GOROOT", root).env("GOTOOLCHAIN", "local");
+    }
+    if let Some(gopath) = place.gopath {
+        command.env("GO111MODULE", "off").env("GOPATH", gopath);
     }
     command.current_dir(place.folder.unwrap_or(Path::new(".")));
     command.args(args).env("GOOS", system).env("GOARCH", processor).env("CGO_ENABLED", "0");
@@ -149,10 +172,42 @@ fn link(root: &Path, folder: &Path) -> Result<PathBuf, Failure> {
     Ok(link)
 }
 
+/// Returns the folder in which Go runs.
+fn current(flags: &Flags) -> Option<PathBuf> {
+    flags.folder.as_deref().unwrap_or(Path::new(".")).canonicalize().ok()
+}
+
+/// Returns the folder above the nearest `src`, where sources without a module have their imports. Go allows relative imports only
+/// outside of it.
+fn gopath(flags: &Flags) -> Option<PathBuf> {
+    let current = current(flags)?;
+    let mut sources = current.ancestors().map(|folder| folder.join("src")).filter(|folder| folder.is_dir());
+    let sources =
+        sources.next().filter(|sources| current.starts_with(sources) || sources.parent() == Some(&current))?;
+    let folders =
+        flags.packages.iter().map(|pattern| current.join(pattern.trim_end_matches("..."))).chain([current.clone()]);
+    let files = folders.flat_map(std::fs::read_dir).flatten().flatten().map(|entry| entry.path());
+    let mut texts =
+        files.filter(|file| file.extension().is_some_and(|end| end == "go")).flat_map(std::fs::read_to_string);
+    let is_relative = |line: &str| {
+        line.trim_start().trim_start_matches("import ").starts_with("\"../") && line.trim_end().ends_with('"')
+    };
+    sources.parent().map(Path::to_owned).filter(|_| !texts.any(|text| text.lines().any(is_relative)))
+}
+
+/// Returns the way from the folder in which Go runs to a path, as Go wants it.
+fn relative(flags: &Flags, to: &Path) -> String {
+    let (from, to) = (current(flags).unwrap_or_default(), to.canonicalize().unwrap_or(to.to_owned()));
+    let common = from.components().zip(to.components()).take_while(|(one, other)| one == other).count();
+    let up = from.components().skip(common).map(|_| "/..".to_owned());
+    let down = to.components().skip(common).map(|name| format!("/{}", name.as_os_str().to_string_lossy()));
+    format!(".{}", up.chain(down).collect::<String>())
+}
+
 impl Toolchain {
     /// Returns the place where this Go runs.
     fn place<'a>(&'a self, flags: &'a Flags) -> Place<'a> {
-        Place { folder: flags.folder.as_deref(), root: self.link.as_deref() }
+        Place { folder: flags.folder.as_deref(), root: self.link.as_deref(), gopath: self.gopath.as_deref() }
     }
 
     /// Finds the user's Go, and writes the changed copies to `folder`, which is the folder `go` in the cache.
@@ -162,10 +217,12 @@ impl Toolchain {
     pub fn find(folder: &Path, flags: &Flags) -> Result<Self, Failure> {
         let folder = &std::path::absolute(folder).map_err(|error| Failure(format!("{}: {error}", folder.display())))?;
         let held = folder.parent().and_then(cache::hold);
-        let own = Place { folder: flags.folder.as_deref(), root: None };
-        let known = printed(&["env", "GOROOT", "GOWORK", "GOMODCACHE"].map(str::to_owned), own, WASI)?;
+        let own = Place { folder: flags.folder.as_deref(), ..Place::default() };
+        let known = printed(&["env", "GOROOT", "GOWORK", "GOMODCACHE", "GOMOD"].map(str::to_owned), own, WASI)?;
         let mut known = known.lines().map(str::trim);
-        let [root, file, modules] = [(); 3].map(|()| known.next().unwrap_or_default());
+        let [root, file, modules, module] = [(); 4].map(|()| known.next().unwrap_or_default());
+        let has_module = !["/dev/null", "NUL"].contains(&module) || !["", "off"].contains(&file);
+        let gopath = (!has_module).then(|| gopath(flags).unwrap_or_else(|| folder.join("no-gopath")));
         let work = Some(PathBuf::from(file)).filter(|_| !file.is_empty() && file != "off");
         let (root, workspace) = (PathBuf::from(root), workspace(file, own));
         let link = if !modules.is_empty() && root.starts_with(modules) { Some(link(&root, folder)?) } else { None };
@@ -178,6 +235,7 @@ impl Toolchain {
             link,
             workspace,
             work,
+            gopath,
             modules: modules.into(),
             overlay: file,
             binaries: folder.join("tests"),
@@ -240,17 +298,37 @@ impl Toolchain {
         overlay_file: &Path,
     ) -> Result<Vec<u8>, Failure> {
         let flags = &self.with_assertions(package, flags);
-        let overlay_file = &self.complete(package, flags, overlay_file, verb[0] == "test")?;
+        let Completed { overlay, programs, is_course } =
+            self.complete(package, flags, overlay_file, verb[0] == "test")?;
+        // The testers of earlier years do not pass today's `go vet`.
+        let verb = [verb, if is_course { &["-vet=off"] } else { &[] }].concat();
+        let mut module = self.link(&verb, (&package.pattern(), &package.folder), flags, &overlay)?;
+        for (name, pattern) in programs {
+            // The test may never start it, so an error counts only then.
+            let built = self.link(&["build"], (&pattern, &package.module.join(&name)), flags, &overlay);
+            raftbox_programs::add_program(&mut module, &name, &built.unwrap_or_else(|failure| failure.0.into()));
+        }
+        Ok(module)
+    }
+
+    /// Has Go build the sources that a pattern names, and returns the module.
+    fn link(
+        &self,
+        verb: &[&str],
+        (pattern, source): (&str, &Path),
+        flags: &Flags,
+        overlay: &Path,
+    ) -> Result<Vec<u8>, Failure> {
         // Go does not link a program again if the file is up to date, so each build has a file of its own.
-        let (folder, overlay) = (package.folder.display(), overlay_file.display());
-        let key = format!("{folder}\0{}\0{overlay}\0{}", flags.build.join("\0"), verb[0]);
-        let name = package.path.rsplit('/').next().unwrap_or(&package.path);
+        let key = format!("{}\0{}\0{}\0{}", source.display(), flags.build.join("\0"), overlay.display(), verb[0]);
+        let name = source.file_stem().unwrap_or_default().to_string_lossy();
         let file = self.binaries.join(format!("{name}-{:016x}.wasm", xxhash_rust::xxh3::xxh3_64(key.as_bytes())));
         std::fs::create_dir_all(&self.binaries)
             .map_err(|error| Failure(format!("{}: cannot create this folder: {error}", self.binaries.display())))?;
-        let own = ["-overlay", &overlay_file.to_string_lossy(), "-o", &file.to_string_lossy()].map(str::to_owned);
-        let verb: Vec<String> = verb.iter().map(|word| (*word).to_owned()).collect();
-        let args = [verb, own.to_vec(), flags.build.clone(), vec![package.path.clone()]].concat();
+        let own = ["-overlay", &overlay.to_string_lossy(), "-o", &file.to_string_lossy()].map(str::to_owned);
+        let build = flags.build.iter().filter(|flag| verb[0] == "test" || !flag.starts_with("-vet=")).cloned();
+        let args =
+            Vec::from_iter(verb.iter().map(|word| (*word).to_owned()).chain(own).chain(build).chain([pattern.into()]));
         printed(&args, self.place(flags), WASI).map_err(modules::explain)?;
         cache::mark_used(&file);
         std::fs::read(&file).map_err(|error| Failure(format!("{}: cannot read this program: {error}", file.display())))
@@ -304,8 +382,9 @@ fn list(flags: &Flags, place: Place<'_>, system: [&str; 2]) -> Result<Vec<Packag
         let mut parts = line.split('\t');
         let [path, folder, module] = [parts.next()?, parts.next()?, parts.next()?];
         let files: Vec<String> = parts.filter(|file| !file.is_empty()).map(str::to_owned).collect();
+        let relative = path.starts_with("_/").then(|| relative(flags, folder.as_ref()));
         let (path, folder, module) = (path.to_owned(), folder.into(), module.into());
-        Some(Package { path, folder, module, has_tests: !files.is_empty(), files, linux_files: Vec::new() })
+        Some(Package { path, folder, module, has_tests: !files.is_empty(), files, linux_files: Vec::new(), relative })
     };
     Ok(lines.lines().filter_map(package).collect())
 }

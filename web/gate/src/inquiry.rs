@@ -1,11 +1,11 @@
 //! The evidence of a run for `inspector.js`. All answers are JSON, and that script has their types.
 
 use raftbox::check::programs::is_entry;
-use raftbox::event::{Endpoint, printable};
+use raftbox::event::{Endpoint, SERVERS_MAX, printable};
 use raftbox::explain::evidence::Evidence;
 use raftbox::explain::failure::FailureAccount;
-use raftbox::explain::perfetto;
 use raftbox::explain::view::EventRef;
+use raftbox::explain::{perfetto, recorded};
 use raftbox::observe::files::{Listed, Restart};
 use raftbox::scenario::judgement::Broken;
 use raftbox::tools::run_file::RunFile;
@@ -61,6 +61,9 @@ impl Inquiry {
     /// Returns the account of the failure, or `null`.
     #[must_use]
     pub fn account(&self) -> String {
+        if let Some((_, finding)) = recorded::result(self.file.events()) {
+            return json!(finding).to_string();
+        }
         json!(self.failure.as_ref().map(|failure| FailureAccount::of(&self.evidence, failure))).to_string()
     }
 
@@ -74,7 +77,9 @@ impl Inquiry {
     #[must_use]
     pub fn output(&self) -> String {
         let lines = self.evidence.output().iter().map(|line| {
-            let (machine, text) = (Endpoint::of_node(line.node).to_string(), line.text.replace('\t', "    "));
+            let is_tester = line.node > SERVERS_MAX && recorded::is_one(&self.file.head.header);
+            let machine = if is_tester { "test".into() } else { Endpoint::of_node(line.node).to_string() };
+            let text = line.text.replace('\t', "    ");
             json!({ "event": line.moment.event, "at_us": line.moment.at, "mark": machine, "text": printable(&text), "history": is_entry(&text) })
         });
         Value::from_iter(lines).to_string()

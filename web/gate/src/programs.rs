@@ -2,6 +2,7 @@
 
 use raftbox::explain::account::Account;
 use raftbox::explain::evidence::Evidence;
+use raftbox::explain::recorded;
 use raftbox::tools::run_file::RunFile;
 use wasm_bindgen::JsError;
 use wasm_bindgen::prelude::wasm_bindgen;
@@ -14,5 +15,8 @@ use wasm_bindgen::prelude::wasm_bindgen;
 pub fn account(file: &[u8]) -> Result<String, JsError> {
     let file = RunFile::read(file)?;
     let plan = &file.head.header.plan;
+    if recorded::is_one(&file.head.header) {
+        return Ok(Account::of_recorded(plan, file.events()).write());
+    }
     Ok(Account::of(plan, file.events()).with_servers(&Evidence::of(plan, file.events(), None)).write())
 }

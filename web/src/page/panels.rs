@@ -98,8 +98,13 @@ pub(crate) fn Side(open: RwSignal<bool>) -> impl IntoView {
             open.set(true);
         }
     });
+    // A watched Raft has logs and no clients, so its output takes the other tab.
+    let output = move || {
+        let is_watched = page.run.get() > 0 && session::with(|session| session.is_watched()).unwrap_or_default();
+        page.has_programs.get().then_some(if is_watched { Panel::Clients } else { Panel::Log })
+    };
     let title = move |tab, name| match tab {
-        Panel::Log if page.has_programs.get() => "Output",
+        _ if output() == Some(tab) => "Output",
         Panel::Checks if failed.get().is_some() => "Cause",
         _ => name,
     };
@@ -125,7 +130,7 @@ pub(crate) fn Side(open: RwSignal<bool>) -> impl IntoView {
             </div><button type="button" class="quiet drawer" aria-label="Close" on:click=move |_| open.set(false)>"✕"</button></div>
             <div class="panel" id="panel" role="tabpanel" tabindex="0">
                 {move || match panel.get() {
-                    Panel::Log if page.has_programs.get() => inspected("output", Memo::new(|_| Some(0))),
+                    shown if output() == Some(shown) => inspected("output", Memo::new(|_| Some(0))),
                     Panel::Log => view! { <logs::Logs /> }.into_any(),
                     Panel::Story => view! { <story::Story /> }.into_any(),
                     Panel::Messages => view! { <Messages /> }.into_any(),

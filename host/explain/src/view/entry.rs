@@ -6,7 +6,7 @@
 
 use super::label::label;
 use super::{EventRef, Seen};
-use crate::phrases;
+use crate::{phrases, recorded};
 use raftbox_abi::client;
 use raftbox_abi::note::{Body, EntryKind};
 use raftbox_event::sorted::Map;
@@ -86,6 +86,8 @@ pub struct Commit {
 pub struct Entries {
     /// The requests, by the hash of their bytes.
     requests: BTreeMap<u64, Request>,
+    /// The labels of commands without a request, by their hash.
+    labels: Map<u64, String>,
     /// Their hashes, by client and operation number.
     asked: BTreeMap<(ClientId, u64), u64>,
     /// The entries, by index and term.
@@ -117,6 +119,7 @@ impl Entries {
             (EntryKind::Command, Some(request)) => {
                 format!("C{}'s {}", request.client, phrases::request(&request.body))
             }
+            _ if let Some(label) = self.labels.get(&entry.hash) => format!("the command {label}"),
             (kind, _) => format!("a {}", kind.word()),
         }
     }
@@ -128,6 +131,10 @@ impl Entries {
         match entry.kind {
             EntryKind::Noop => NOOP.into(),
             EntryKind::Config => "members".into(),
+            // Testers draw long random numbers, and the last digits tell these apart.
+            EntryKind::Command if let Some(label) = self.labels.get(&entry.hash) => {
+                label.chars().skip(label.chars().count().saturating_sub(4)).collect()
+            }
             EntryKind::Command => self.request(entry.hash).map_or_else(|| "?".into(), Request::label),
         }
     }
@@ -184,6 +191,11 @@ impl Entries {
                     body: body.as_slice().into(),
                     entry: None,
                 });
+            }
+            Event::Effect(Effect::Note { kind: recorded::COMMAND, body, .. }) => {
+                if let Some((hash, label)) = body.split_first_chunk() {
+                    self.labels.insert(u64::from_le_bytes(*hash), String::from_utf8_lossy(label).into_owned());
+                }
             }
             Event::Effect(Effect::Note { node, .. }) => match seen.observed.note.map(|note| &note.body) {
                 Some(Body::Append { index, term, kind, hash }) => {

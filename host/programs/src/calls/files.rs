@@ -88,7 +88,7 @@ pub(super) fn fd_allocate(process: &mut Process, _: &mut Memory<'_>, fd: u32, at
 }
 
 /// Closes what a descriptor stood for.
-fn close(process: &mut Process, descriptor: &Descriptor) {
+pub(crate) fn close(process: &mut Process, descriptor: &Descriptor) {
     match descriptor {
         Descriptor::Open(open) => process.files.closed(open.node),
         _ => sockets::close(process, descriptor),
@@ -130,6 +130,8 @@ pub(super) fn fd_fdstat_get(process: &mut Process, memory: &mut Memory<'_>, fd: 
             (type_of(process, node), flags)
         }
         Descriptor::Socket(_) | Descriptor::Sync(_) => (file_type::STREAM, 0),
+        // A child must know that its input and outputs do not block.
+        Descriptor::Pipe(_) if fd <= 2 => (file_type::UNKNOWN, 4),
         _ => (type_of_stream(process, fd)?, 0),
     };
     let mut status = [0; 24];

@@ -27,7 +27,7 @@ fn set_mode(process: &mut Process, inode: u64, mode: u32) -> Answer {
 
 /// Returns the descriptors of a new pipe: the one to read from, and above 32 bits the one to write to.
 fn pipe(process: &mut Process) -> u64 {
-    let [reader, writer] = PipeEnd::pair().map(|end| u64::from(process.descriptors.add(Descriptor::Pipe(end))));
+    let [reader, writer] = PipeEnd::pair().map(|end| u64::from(process.descriptors.add(Descriptor::Pipe(end.into()))));
     writer << 32 | reader
 }
 
@@ -45,6 +45,9 @@ pub(super) fn define(linker: &mut Linker<Process>) -> wasmtime::Result<()> {
         caller.data_mut().create_mode = Some(bits(mode));
     })?;
     linker.func_wrap(RAFTBOX, "pipe", |mut caller: Caller<'_, Process>| pipe(caller.data_mut()))?;
+    linker.func_wrap(RAFTBOX, "on_signals", |mut caller: Caller<'_, Process>, fd: u32| {
+        caller.data_mut().on_signals = Some(fd);
+    })?;
     linker.func_wrap(RAFTBOX, "on_sigterm", |mut caller: Caller<'_, Process>, how: u32| {
         caller.data_mut().on_sigterm = match how {
             0 => OnSigterm::Exit,

@@ -27,6 +27,8 @@ pub(super) fn define(linker: &mut Linker<Process>) -> wasmtime::Result<()> {
         "point",
         |mut caller: Call<'_>, task: u64, site: u64, object: u64, at: u32, len: u32, ready: u32, timer: u64| {
             let (memory, process) = parts(&mut caller);
+            let (task, site) = (process.mark() | task, process.site(site));
+            let object = if object == 0 { 0 } else { process.mark() | object };
             let (action, others_are_ready) = (memory.read(at, len).unwrap_or_default(), ready != 0);
             let is_due = timer != 0 && process.may_be_due(timer);
             let is_contended = others_are_ready || is_due;
@@ -48,8 +50,10 @@ pub(super) fn define(linker: &mut Linker<Process>) -> wasmtime::Result<()> {
             u32::from(process.interrupter.frame(name, file, line))
         },
     )?;
-    linker
-        .func_wrap(RAFTBOX, "resumed", |mut caller: Call<'_>, task: u64| caller.data_mut().interrupter.resumed(task))?;
+    linker.func_wrap(RAFTBOX, "resumed", |mut caller: Call<'_>, task: u64| {
+        let process = caller.data_mut();
+        process.interrupter.resumed(process.mark() | task);
+    })?;
     linker.func_wrap(RAFTBOX, "delay", |caller: Call<'_>| caller.data().interrupter.delay)?;
     linker.func_wrap(RAFTBOX, "task_point", |mut caller: Call<'_>, task: u64, at: u32, len: u32, can_yield: u32| {
         let place = if caller.data().interrupter.tells() { function(&caller) } else { String::new() };

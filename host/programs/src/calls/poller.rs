@@ -26,6 +26,13 @@ pub(crate) struct Poller {
     suspects: BTreeSet<Wish>,
 }
 
+impl Poller {
+    /// Looks at each wish from now on, because another process can take the report of a change.
+    pub(crate) fn suspect_all(&mut self) {
+        self.suspects.extend(self.armed.keys());
+    }
+}
+
 fn tcp_socket(process: &mut Process, fd: u32) -> Option<SocketId> {
     match process.descriptors.get(fd) {
         Ok(&mut Descriptor::Socket(socket)) if !Udp::owns(socket) => Some(socket),
@@ -62,7 +69,7 @@ fn fulfilled(process: &mut Process, most: usize) -> Vec<Wish> {
         }
         let is_ready = sockets::is_ready(process, fd, writes);
         found.extend(is_ready.then_some(*wish));
-        is_ready || tcp_socket(process, fd).is_none()
+        is_ready || process.family.has_begun() || tcp_socket(process, fd).is_none()
     });
     process.poller.suspects = suspects;
     found

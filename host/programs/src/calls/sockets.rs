@@ -1,4 +1,4 @@
-//! Sockets: TCP and UDP.
+//! Sockets: TCP, UDP, and Unix sockets between the programs of a test.
 
 use super::{RAFTBOX, finish, finish_opening, parts};
 use crate::errno::{Answer, Errno};
@@ -150,6 +150,34 @@ pub(super) fn define_udp(linker: &mut Linker<Process>) -> wasmtime::Result<()> {
     linker.func_wrap(RAFTBOX, "udp_receive", |mut caller: Call<'_>, fd: u32, at: u32, len: u32, from: u32| {
         let (mut memory, process) = parts(&mut caller);
         finish_opening(udp_receive(process, &mut memory, fd, (at, len), from), process)
+    })?;
+    Ok(())
+}
+
+/// The address at which ports of TCP stand for Unix sockets: 127.255.255.7.
+const UNIX: u32 = 0x7fff_ff07;
+
+fn open_unix(process: &mut Process, path: &str, listens: bool) -> Answer<u32> {
+    if !listens {
+        let port = *process.family.unix.get(path).ok_or(Errno::NoEntry)?;
+        return dial(process, (0, 0), (UNIX, port.into()));
+    }
+    let fd = listen(process, UNIX, 0)?;
+    let listener = socket(process, fd)?;
+    let port = network(process).address(listener, false)?.port;
+    process.family.unix.retain(|_, earlier| *earlier != port);
+    process.family.unix.insert(path.to_owned(), port);
+    Ok(fd)
+}
+
+/// Defines the functions for Unix sockets.
+pub(super) fn define_unix(linker: &mut Linker<Process>) -> wasmtime::Result<()> {
+    type Call<'a> = Caller<'a, Process>;
+    linker
+        .func_wrap(RAFTBOX, "shares_unix", |caller: Call<'_>| u32::from(!caller.data().family.programs.is_empty()))?;
+    linker.func_wrap(RAFTBOX, "open_unix", |mut caller: Call<'_>, at: u32, len: u32, listens: u32| {
+        let (memory, process) = parts(&mut caller);
+        finish_opening(memory.text(at, len).and_then(|path| open_unix(process, path, listens != 0)), process)
     })?;
     Ok(())
 }

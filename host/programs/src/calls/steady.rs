@@ -25,14 +25,16 @@ pub(super) fn define(linker: &mut Linker<Process>) -> wasmtime::Result<()> {
     })?;
     linker.func_wrap(RAFTBOX, "read_clocks", |mut caller: Call<'_>, site: u64, out: u32| {
         let (mut memory, process) = parts(&mut caller);
-        let Some(is_logger) = process.interrupter.sites.is_logger(site) else { return Ok(UNKNOWN_READER) };
+        let Some(is_logger) = process.interrupter.sites.is_logger(process.site(site)) else {
+            return Ok(UNKNOWN_READER);
+        };
         let Some(now) = process.clock.read(is_logger) else { return Ok(STALE) };
         let [date, monotonic] = [0, 1].map(|clock| process.clock.skew.shown(clock, now).to_le_bytes());
         finish(memory.write(out, &[date, monotonic].concat()), process).map(|_| 0)
     })?;
     linker.func_wrap(RAFTBOX, "site", |mut caller: Call<'_>, site: u64, name: u32, len: u32, line: u32| {
         let (memory, process) = parts(&mut caller);
-        process.interrupter.sites.name(site, memory.text(name, len).unwrap_or_default(), line);
+        process.interrupter.sites.name(process.site(site), memory.text(name, len).unwrap_or_default(), line);
     })?;
     linker.func_wrap(RAFTBOX, "failpoint", |mut caller: Call<'_>, name: u32, len: u32| {
         let (memory, process) = parts(&mut caller);
@@ -42,7 +44,9 @@ pub(super) fn define(linker: &mut Linker<Process>) -> wasmtime::Result<()> {
         }
     })?;
     linker.func_wrap(RAFTBOX, "next_object", |mut caller: Call<'_>, object: u64, is_alive: u32| {
-        caller.data_mut().interrupter.next_object(object, is_alive != 0)
+        let process = caller.data_mut();
+        let next = process.interrupter.next_object(process.mark() | object, is_alive != 0) ^ process.mark();
+        if next >> 40 == 0 { next } else { 0 }
     })?;
     Ok(())
 }

@@ -1,10 +1,11 @@
 //! The descriptors of a program.
 
-use super::NodeId;
+use super::{Files, NodeId};
 use crate::errno::{Answer, Errno};
 use crate::machine::SocketId;
 use crate::pipes::PipeEnd;
 use std::collections::BTreeMap;
+use std::sync::Arc;
 
 /// An open file or folder.
 #[derive(Debug)]
@@ -46,7 +47,7 @@ pub(crate) enum Descriptor {
     /// A sync with this number. It is readable when the disk has answered.
     Sync(u64),
     /// An end of a pipe.
-    Pipe(PipeEnd),
+    Pipe(Arc<PipeEnd>),
 }
 
 /// All descriptors of a program.
@@ -59,6 +60,33 @@ impl Descriptors {
         let root = Open { node: super::ROOT, at: 0, can: [true; 2], flags: 0, names: Vec::new() };
         let first = [Descriptor::Input, Descriptor::Output, Descriptor::Output, Descriptor::Open(root)];
         Self((0..).zip(first).collect())
+    }
+
+    /// Returns the descriptors of a child, with these as its input and outputs. Each process has its own place in a file, so the outputs
+    /// append.
+    pub(crate) fn inherited(&self, streams: [u32; 3], files: &mut Files) -> Answer<Self> {
+        let mut own = Self::new();
+        for (number, stream) in (0..).zip(streams) {
+            let copy = match self.0.get(&stream) {
+                None | Some(Descriptor::Input) => Descriptor::Input,
+                Some(Descriptor::Output) => Descriptor::Output,
+                Some(Descriptor::Pipe(end)) => Descriptor::Pipe(Arc::clone(end)),
+                Some(Descriptor::Open(open)) => {
+                    files.opened(open.node);
+                    Descriptor::Open(Open { flags: open.flags | u16::from(number > 0), names: Vec::new(), ..*open })
+                }
+                Some(_) => return Err(Errno::NotSupported.into()),
+            };
+            own.0.insert(number, copy);
+        }
+        Ok(own)
+    }
+
+    /// Removes all descriptors but the root folder.
+    pub(crate) fn take_all(&mut self) -> impl Iterator<Item = Descriptor> + use<> {
+        let is_root =
+            |descriptor: &Descriptor| matches!(descriptor, Descriptor::Open(open) if open.node == super::ROOT);
+        std::mem::take(&mut self.0).into_values().filter(move |descriptor| !is_root(descriptor))
     }
 
     /// Returns a descriptor.

@@ -18,12 +18,13 @@ macro_rules! text {
 }
 
 /// The edits of the standard library. Those of a file only work together. Each has the consequence if it does not fit.
-pub(super) const LIBRARY: [(&str, &str); 10] = [
+pub(super) const LIBRARY: [(&str, &str); 11] = [
     (text!("scheduler.edits"), "the order of goroutines cannot be changed"),
     (text!("netpoll.edits"), "a busy goroutine can starve the network"),
     (text!("limits.edits"), "there is no syscall.Setrlimit"),
     (text!("network.edits"), "TCP differs from that of Linux, and programs cannot connect in a cluster"),
     (text!("system.edits"), "programs see WASI instead of Linux, for example in the texts of errors"),
+    (text!("children.edits"), "tests cannot start programs"),
     (text!("connections.edits"), "connections have no options, and Unix sockets differ from those of Linux"),
     (text!("root.edits"), "os.Root does not know the rights of files"),
     (text!("files.edits"), "files cannot be mapped or locked, as databases do"),
@@ -32,6 +33,8 @@ pub(super) const LIBRARY: [(&str, &str); 10] = [
 ];
 pub(super) const POINTS: (&str, &str) = (text!("points.edits"), "goroutines cannot be interrupted");
 pub(super) const STEADY: (&str, &str) = (text!("steady.edits"), "printing can change a run");
+pub(super) const WATCH: (&str, &str) = (text!("watch.edits"), "the Raft of a course is not watched");
+pub(super) const GOB: (&str, &str) = (text!("gob.edits"), "encoding/gob is slower");
 pub(super) const SEED: (&str, &str) = (text!("seed.edits"), "there is no runtime.ResetDsimSeed");
 
 /// The modules that lack a file for WebAssembly, each with a version that is known to work, and the edit that adds the file.
@@ -44,10 +47,20 @@ pub(super) const MODULES: [(&str, &str, &str); 6] = [
     ("golang.org/x/sys", "v0.49.0", text!("modules/sys.edits")),
 ];
 
-const OURS: [(&str, &str); 15] = [
+/// The files that watch the Raft of a course, for its package `labrpc`.
+pub(super) const COURSE: [(&str, &str); 4] = [
+    ("raftbox_faults.go", text!("course/faults.go")),
+    ("raftbox_machine.go", text!("course/machine.go")),
+    ("raftbox_record.go", text!("course/record.go")),
+    ("raftbox_watch.go", text!("course/watch.go")),
+];
+
+const OURS: [(&str, &str); 18] = [
     ("antithesis.go", text!("antithesis.go")),
+    ("children.go", text!("children.go")),
     ("collect.go", text!("collect.go")),
     ("files.go", text!("files.go")),
+    ("gob.go", text!("gob.go")),
     ("netpoll.go", text!("netpoll.go")),
     ("network.go", text!("network.go")),
     ("options.go", text!("options.go")),
@@ -60,6 +73,7 @@ const OURS: [(&str, &str); 15] = [
     ("syscall.go", text!("syscall.go")),
     ("udp.go", text!("udp.go")),
     ("unix.go", text!("unix.go")),
+    ("watch.go", text!("watch.go")),
 ];
 
 /// Whether a line says for which systems its file is.

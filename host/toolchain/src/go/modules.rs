@@ -3,8 +3,8 @@
 //! Go accepts no changed copies inside its cache of modules. So such a module is copied with its changes, and the compiler sees a `go.mod`
 //! of the user that names the copy. Go writes that name into the program, so a server with `-trimpath` sees the copy beside its `go.mod`.
 
-use super::edits::{self, MODULES, STEADY};
-use super::{Package, Toolchain, WASI, assertions, failpoints, flags::Flags, overlay, printed};
+use super::edits::{self, MODULES, STEADY, WATCH};
+use super::{Package, Toolchain, WASI, assertions, children, course, failpoints, flags::Flags, overlay, printed};
 use crate::edit::Sources;
 use raftbox_programs::Failure;
 use raftbox_sim::cache;
@@ -52,7 +52,8 @@ impl Used {
 fn declaring(all: &[Used], package: &Package, is_test: bool) -> Option<(String, String)> {
     let is_own = |file: &Path| file.parent() == Some(&package.folder);
     let (mut sibling, mut lines) = (None, String::new());
-    let modules = all.iter().filter(|used| !is_test || used.folder == package.module);
+    let modules =
+        all.iter().filter(|used| !used.path.is_empty()).filter(|used| !is_test || used.folder == package.module);
     for (file, text) in modules.flat_map(Used::sources).filter(|(file, _)| !is_test || is_own(file)) {
         lines += &assertions::declarations(&text);
         sibling = sibling.or(is_own(file).then_some(text));
@@ -67,7 +68,7 @@ fn used(lines: &str) -> Vec<Used> {
     for line in lines.lines() {
         let parts: Vec<&str> = line.split('\t').collect();
         let [package, folder, path, version, module, ref files @ ..] = parts[..] else { continue };
-        let files = files.iter().filter(|_| !path.is_empty()).map(|file| Path::new(folder).join(file));
+        let files = files.iter().filter(|file| !file.is_empty()).map(|file| Path::new(folder).join(file));
         // A `vendor` folder has no folders of modules.
         let inner = package.strip_prefix(path).unwrap_or_default().trim_start_matches('/');
         let vendored = || folder.strip_suffix(inner).unwrap_or(folder).trim_end_matches(['/', '\\']);
@@ -76,6 +77,15 @@ fn used(lines: &str) -> Vec<Used> {
         all.entry(path.to_owned()).or_insert_with(new).files.extend(files);
     }
     all.into_values().collect()
+}
+
+/// The additions of raftbox to a build.
+pub(super) struct Completed {
+    pub(super) overlay: PathBuf,
+    /// The programs that a test can start, each with its name and the path of its sources.
+    pub(super) programs: Vec<(String, String)>,
+    /// Whether it is the lab of a course.
+    pub(super) is_course: bool,
 }
 
 /// Copies the files of a module, without tests.
@@ -98,26 +108,37 @@ fn copy(from: &Path, to: &Path) -> std::io::Result<()> {
 }
 
 impl Toolchain {
-    /// Adds the changes of the modules of a package to an overlay. Returns the new one.
+    /// Adds the changes of the modules of a package to an overlay.
     pub(super) fn complete(
         &self,
         package: &Package,
         flags: &Flags,
         overlay: &Path,
         is_test: bool,
-    ) -> Result<PathBuf, Failure> {
-        const FORMAT: &str = "{{.ImportPath}}\t{{.Dir}}\t{{with .Module}}{{.Path}}\t{{.Version}}\t{{.Dir}}{{else}}\t\t{{end}}\t{{join .GoFiles \"\t\"}}";
-        let names = fs::read_to_string(package.module.join("go.mod")).unwrap_or_default();
+    ) -> Result<Completed, Failure> {
+        const FORMAT: &str = "{{.ImportPath}}\t{{.Dir}}\t{{with .Module}}{{.Path}}\t{{.Version}}\t{{.Dir}}{{else}}\t\t{{end}}\t{{if not .Standard}}{{join .GoFiles \"\t\"}}{{end}}";
         let has_failpoints = !is_test && flags.is_steady() && !self.missing.contains(&STEADY.1);
-        if !has_failpoints && !assertions::are_on(flags) && !MODULES.iter().any(|(module, ..)| names.contains(module)) {
-            return Ok(overlay.to_owned());
-        }
-        let build = flags.build.iter().filter(|flag| !flag.starts_with("-vet=")).cloned().collect();
-        let list = ["list", "-e", "-deps", &format!("-test={is_test}"), "-f", FORMAT].map(str::to_owned).to_vec();
-        let all = used(&printed(&[list, build, vec![package.path.clone()]].concat(), self.place(flags), WASI)?);
+        let listed = |pattern: &String, is_test: bool| {
+            let build = flags.build.iter().filter(|flag| !flag.starts_with("-vet=")).cloned().collect();
+            let list = ["list", "-e", "-deps", &format!("-test={is_test}"), "-f", FORMAT].map(str::to_owned).to_vec();
+            printed(&[list, build, vec![pattern.clone()]].concat(), self.place(flags), WASI)
+        };
+        let own = |all: &[Used]| {
+            let own = all.iter().filter(|used| is_test && (used.path.is_empty() || used.folder == package.module));
+            Vec::from_iter(own.flat_map(Used::sources).map(|(file, text)| (file.to_owned(), text)))
+        };
+        let mut lines = listed(&package.pattern(), is_test)?;
+        let programs = children::programs(&package.module, &own(&used(&lines))).into_iter();
+        let programs = Vec::from_iter(programs.map(|(name, source)| (name, super::relative(flags, &source))));
+        lines.extend(programs.iter().flat_map(|(_, pattern)| listed(pattern, false)));
+        let all = used(&lines);
+        let can_watch = flags.is_steady() && !flags.is_unwatched && !self.missing.contains(&WATCH.1);
+        let watched = can_watch.then(|| course::watched(&own(&all))).flatten();
+        let is_course = watched.is_some();
         let (mut files, mut edits, mut overlay) = (Vec::new(), Vec::new(), overlay.to_owned());
         files.extend(assertions::are_on(flags).then(|| declaring(&all, package, is_test)).flatten());
-        for used @ Used { path, version, folder, .. } in &all {
+        files.extend(watched.into_iter().flatten().map(|(file, text)| (file.to_string_lossy().into_owned(), text)));
+        for used @ Used { path, version, folder, .. } in all.iter().filter(|used| !used.path.is_empty()) {
             let changes = used.changes(has_failpoints);
             if folder.starts_with(&self.modules) && !changes.is_empty() {
                 let mut copy = self.completed(path, folder, &changes)?;
@@ -136,7 +157,8 @@ impl Toolchain {
         if !edits.is_empty() {
             files.push(self.edited(package, flags, edits)?);
         }
-        if files.is_empty() { Ok(overlay) } else { overlay::extend(&overlay, &files) }
+        let overlay = if files.is_empty() { overlay } else { overlay::extend(&overlay, &files)? };
+        Ok(Completed { overlay, programs, is_course })
     }
 
     /// Returns a copy of a module with these files.

@@ -1,6 +1,6 @@
 //! Writes an *overlay*: the changed copies of files, and the list that shows them to Go's compiler.
 
-use super::edits::{self, LIBRARY, POINTS, SEED, STEADY};
+use super::edits::{self, GOB, LIBRARY, POINTS, SEED, STEADY, WATCH};
 use crate::edit::{self, Sources, files_below};
 use raftbox_programs::Failure;
 use serde_json::{Map, Value, json};
@@ -25,8 +25,14 @@ pub(super) fn write(root: &Path, folder: &Path, other: Option<&Path>, schedule: 
     let name = |file: &str| root.join(file).to_string_lossy().into_owned();
     let has_own_runtime = replace.keys().any(|file| Path::new(file).starts_with(root.join("src/runtime")));
     let (mut sources, mut missing) = (Sources::new(root), Vec::new());
-    let optional =
-        [(schedule > 1).then_some(POINTS), (schedule > 2).then_some(STEADY), (!has_own_runtime).then_some(SEED)];
+    let optional = [
+        (POINTS, schedule > 1),
+        (STEADY, schedule > 2),
+        (WATCH, schedule > 2),
+        (GOB, schedule > 2),
+        (SEED, !has_own_runtime),
+    ];
+    let optional = optional.map(|(edits, is_wanted)| is_wanted.then_some(edits));
     for (edits, consequence) in LIBRARY.into_iter().chain(optional.into_iter().flatten()) {
         let is_free = |changed: &Sources| changed.texts.keys().all(|file| !replace.contains_key(&name(file)));
         match edits::apply(&sources, edits).filter(is_free) {

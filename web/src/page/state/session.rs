@@ -236,7 +236,9 @@ fn begin(Opened { header, identity, recorded }: Opened) -> Result<Session, Strin
     let scenario = &header.plan.scenario;
     let mut recording = Recording::new(scenario);
     let source = if let Some(recorded) = recorded {
-        recording.extend(recorded.0.body(), datagram::describe).map_err(|malformed| malformed.to_string())?;
+        let words = |bytes: &[u8]| Some(String::from_utf8_lossy(bytes).into_owned());
+        let describe = if scenario.has_programs() { datagram::describe } else { words };
+        recording.extend(recorded.0.body(), describe).map_err(|malformed| malformed.to_string())?;
         recording.add_account(&recorded.1);
         Source::File(recorded)
     } else {
@@ -337,6 +339,11 @@ impl Session {
     /// Whether it is a run of programs.
     pub(crate) fn has_programs(&self) -> bool {
         self.simulation().is_none()
+    }
+
+    /// Whether it is a run of programs whose Raft was watched, so that their logs are known.
+    pub(crate) fn is_watched(&self) -> bool {
+        raftbox::explain::recorded::is_one(&self.header)
     }
 
     /// Whether something can be done to the run.

@@ -1,0 +1,343 @@
+//! Pairs each request with its handlers and their replies, and describes them.
+//!
+//! A handler can run in another process than its call. So the pairs are found by the receiver and the content.
+
+use super::{Cluster, Saved};
+use crate::Names;
+use crate::fields::{Meaning, Message, Shape};
+use crate::journal::{Told, Weight};
+use crate::logs::Tip;
+use crate::rules::{Level, STALE_TERM};
+use raftbox_abi::note::Role;
+use raftbox_event::{Cause, Effect, Endpoint, MessageName, Micros, NodeId};
+use std::collections::{BTreeMap, VecDeque};
+use std::sync::Arc;
+
+/// The time for which a request can still reach a handler.
+const LIFE: Micros = 15_000_000;
+
+/// A function and a line in the student's sources.
+pub(crate) type Place = Arc<str>;
+
+/// The kind of a request.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum Kind {
+    Vote,
+    Append,
+    Snapshot,
+    /// A pre-vote, or a request that figure 2 does not have.
+    Other,
+}
+
+/// A call, as the lab reports it.
+pub(crate) struct Call<'a> {
+    pub(crate) key: (u32, u64),
+    pub(crate) to: NodeId,
+    pub(crate) method: &'a str,
+    pub(crate) place: Place,
+    /// The place where the caller took the lock, if it holds it.
+    pub(crate) lock: Option<Place>,
+}
+
+/// A request.
+#[derive(Clone, Debug)]
+pub(super) struct Request {
+    pub(super) kind: Kind,
+    pub(super) from: NodeId,
+    pub(super) to: NodeId,
+    pub(super) term: u64,
+    /// The entry before the new ones, as the leader's log has it.
+    pub(super) prev: Tip,
+    /// The last entry of the request, or of the candidate.
+    pub(super) tip: Tip,
+    pub(super) commit: u64,
+    pub(super) place: Place,
+    has_bytes: bool,
+    method: String,
+    name: MessageName,
+}
+
+impl Request {
+    /// Describes it, to follow the names of both servers.
+    fn text(&self, has_logs: bool) -> String {
+        let Self { method, term, prev, tip, commit, .. } = self;
+        match (self.kind, tip.index - prev.index) {
+            (Kind::Vote, _) if has_logs => format!("{method} in term {term}, last: {tip}"),
+            (Kind::Append, 0) if has_logs => format!("{method} in term {term}, nothing after {prev}, commit {commit}"),
+            (Kind::Append, _) if has_logs => {
+                format!("{method} in term {term}, up to {tip} after {prev}, commit {commit}")
+            }
+            (Kind::Other, _) => method.clone(),
+            _ => format!("{method} in term {term}"),
+        }
+        .replace("after no entry", "from the start")
+    }
+
+    /// Describes it in the words that the page knows.
+    fn words(&self) -> String {
+        let Self { term, prev, tip, commit, .. } = self;
+        match self.kind {
+            Kind::Vote => format!("vote term={term} last={}@{}", tip.index, tip.term),
+            Kind::Append => {
+                format!(
+                    "append term={term} prev={}@{} entries={} commit={commit}",
+                    prev.index,
+                    prev.term,
+                    tip.index - prev.index
+                )
+            }
+            Kind::Snapshot => format!("snapshot term={term}"),
+            Kind::Other => self.method.clone(),
+        }
+    }
+
+    fn reply_words(&self, term: u64, is_accepted: bool) -> String {
+        match (self.kind, is_accepted) {
+            (Kind::Vote, _) => format!("vote-reply term={term} {}", if is_accepted { "granted" } else { "refused" }),
+            (Kind::Append, true) => format!("append-reply term={term} ok match={}", self.tip.index),
+            (Kind::Append, false) => {
+                format!("append-reply term={term} {}", if term > self.term { "stale" } else { "refused" })
+            }
+            (Kind::Snapshot, _) => format!("snapshot-reply term={term}"),
+            (Kind::Other, _) => format!("{}-reply", self.method),
+        }
+    }
+}
+
+/// A call that has not returned, or that a handler can still get.
+pub(super) struct Pending {
+    pub(super) request: Arc<Request>,
+    pub(super) at: Micros,
+    pub(super) boot: u32,
+    pub(super) lock: Option<Place>,
+    pub(super) has_returned: bool,
+    print: u64,
+    /// The number of its handlers so far.
+    copies: u32,
+    /// The first reply, and its term.
+    reply: Option<(MessageName, u64)>,
+}
+
+/// A handler that runs.
+#[derive(Debug)]
+pub(super) struct Handler {
+    pub(super) request: Arc<Request>,
+    pub(super) at: Micros,
+    pub(super) place: Place,
+    /// The server's least term, the log that it must have, and its saved state, when the handler began.
+    least_term: (u64, Option<Told>),
+    pub(super) kept: (Tip, Option<Told>),
+    pub(super) saved: Saved,
+    key: (u32, u64),
+}
+
+#[derive(Default)]
+pub(super) struct Calls {
+    pub(super) count: u64,
+    pub(super) pending: BTreeMap<(u32, u64), Pending>,
+    /// Their keys in order, and by receiver and content.
+    order: VecDeque<(u32, u64)>,
+    by_content: BTreeMap<(NodeId, u64), VecDeque<(u32, u64)>>,
+    /// The number of messages on each link.
+    sent: BTreeMap<(NodeId, NodeId), u64>,
+}
+
+impl Calls {
+    fn name(&mut self, from: NodeId, to: NodeId) -> MessageName {
+        let n = *self.sent.entry((from, to)).and_modify(|count| *count += 1).or_default();
+        MessageName { from: Endpoint::Node(from), to: Endpoint::Node(to), n }
+    }
+
+    fn add(&mut self, key: (u32, u64), call: Pending) {
+        while let Some(old) = self.order.pop_front_if(|old| self.pending[old].at + LIFE < call.at) {
+            let content = (self.pending[&old].request.to, self.pending[&old].print);
+            if self.by_content.get_mut(&content).is_some_and(|all| all.pop_front().is_none() || all.is_empty()) {
+                self.by_content.remove(&content);
+            }
+            // A call that never returns is a part of the diagnosis.
+            if self.pending[&old].has_returned {
+                self.pending.remove(&old);
+            }
+        }
+        self.count += 1;
+        self.order.push_back(key);
+        self.by_content.entry((call.request.to, call.print)).or_default().push_back(key);
+        self.pending.insert(key, call);
+    }
+}
+
+fn kind_of(method: &str, shape: &Shape, message: &Message) -> Kind {
+    let method = method.to_lowercase();
+    let is = |words: &[&str]| words.iter().any(|word| method.contains(word));
+    match () {
+        () if is(&["prevote", "reply", "resp", "result"]) || message.get(Meaning::PreVote) == Some(1) => Kind::Other,
+        () if is(&["vote"]) => Kind::Vote,
+        () if shape.has(Meaning::PrevLogIndex) || is(&["append", "heartbeat"]) => Kind::Append,
+        () if is(&["snapshot"]) => Kind::Snapshot,
+        () if shape.has(Meaning::LastLogIndex) && !is(&["pre"]) => Kind::Vote,
+        () => Kind::Other,
+    }
+}
+
+impl Cluster {
+    /// Switches off the rules that need a field which a message lacks.
+    pub(super) fn demand(&mut self, shape: &Shape, level: Level, meanings: &[Meaning]) {
+        if let Some(key) = meanings.iter().find(|meaning| !shape.has(**meaning)).map(|meaning| meaning.key()) {
+            let why =
+                format!("{} has no known field for {key}; name it in {}: {key} = \"FIELD\"", shape.name, Names::FILE);
+            self.lower(level, &why);
+        }
+    }
+
+    fn send(&mut self, from: NodeId, message: MessageName, words: &dyn Fn() -> String) {
+        let words = if self.journal.steps.is_some() { words() } else { String::new() };
+        self.journal.effect(from, &Effect::Sent { message, operation: 0, bytes: words.as_bytes() });
+    }
+
+    /// A server calls another one.
+    pub(crate) fn call(&mut self, from: NodeId, call: Call<'_>, shape: &Shape, message: &Message) {
+        let method = call.method.rsplit('.').next().unwrap_or_default();
+        let (kind, term) = (kind_of(method, shape, message), message.get(Meaning::Term).unwrap_or(0));
+        if kind != Kind::Other {
+            self.demand(shape, Level::Nothing, &[Meaning::Term]);
+        }
+        if kind == Kind::Vote && term <= 0 && self.logs.reigns.is_empty() {
+            self.lower(Level::Nothing, "the first election is not for a term above 0");
+        }
+        let mut request = Request {
+            kind: if self.level == Level::Nothing { Kind::Other } else { kind },
+            from,
+            to: call.to,
+            term: term.try_into().unwrap_or(0),
+            prev: Tip::default(),
+            tip: Tip::default(),
+            commit: 0,
+            place: call.place,
+            has_bytes: message.has_bytes,
+            method: method.to_owned(),
+            name: self.calls.name(from, call.to),
+        };
+        match request.kind {
+            Kind::Vote => self.campaign(&mut request, shape, message),
+            Kind::Append => self.replicate(&mut request, shape, message),
+            Kind::Snapshot => self.lead(from, request.term, &request.place),
+            Kind::Other => {}
+        }
+        self.send(from, request.name, &|| request.words());
+        if self.cut.contains(&(from, call.to)) {
+            self.journal.cause(Cause::Lose { message: request.name, keep: true });
+        }
+        self.calm.sent(self.journal.now, &request);
+        let (request, at, boot, print) = (request.into(), self.journal.now, self.get(from).boots, message.print);
+        self.calls.add(
+            call.key,
+            Pending { request, at, boot, lock: call.lock, has_returned: false, print, copies: 0, reply: None },
+        );
+    }
+
+    /// Returns the call that a handler gets.
+    fn call_for(&mut self, to: NodeId, print: u64) -> Option<(u32, u64)> {
+        let Calls { pending, by_content, .. } = &self.calls;
+        let all = || by_content.get(&(to, print)).into_iter().flatten().rev().map(|key| (*key, &pending[key]));
+        let (key, call) = all().find(|(_, call)| call.copies == 0 && !call.has_returned).or_else(|| all().next())?;
+        if call.request.kind == Kind::Vote && all().any(|(_, other)| other.request.from != call.request.from) {
+            self.lower(Level::Terms, "the vote requests of two candidates have the same exported fields");
+        }
+        Some(key)
+    }
+
+    /// A handler begins. `lock` is the place where the server's lock was taken, if it is held.
+    pub(crate) fn handle(
+        &mut self,
+        (id, number): (NodeId, u64),
+        places: (Place, Option<Place>),
+        message: &Message,
+        saved: Saved,
+    ) {
+        let Some((key, call)) =
+            self.call_for(id, message.print).and_then(|key| Some((key, self.calls.pending.get_mut(&key)?)))
+        else {
+            return self.lower(Level::Nothing, "a handler got a request that no server has sent");
+        };
+        call.copies += 1;
+        let (request, copy, at) = (Arc::clone(&call.request), call.copies - 1, self.journal.now);
+        self.journal.cause(Cause::Deliver { message: request.name, copy, keep: false, alterations: Vec::new() });
+        if request.kind == Kind::Vote {
+            self.server(id).before_vote.entry((request.term, request.from)).or_insert(saved);
+        } else {
+            self.offer(&request, request.has_bytes || request.kind == Kind::Snapshot, saved);
+        }
+        let server = self.server(id);
+        let (least_term, kept) = (server.least_term.clone(), server.kept.clone());
+        (server.locked_at, server.has_saved) = (places.1, server.has_saved || saved.0 > 0);
+        server.handlers.insert(number, Handler { request, at, place: places.0, least_term, kept, saved, key });
+    }
+
+    /// A handler returns.
+    pub(crate) fn reply(&mut self, (id, number): (NodeId, u64), shape: &Shape, message: &Message, saved: Saved) {
+        let Some(handler) = self.server(id).handlers.remove(&number) else { return };
+        let Request { kind, from, term, .. } = *handler.request;
+        let (meaning, level, words) = match kind {
+            Kind::Vote => (Meaning::VoteGranted, Level::Terms, ["denied", "granted"]),
+            _ => (Meaning::Success, Level::Votes, ["rejected", "accepted"]),
+        };
+        let has_answer = matches!(kind, Kind::Vote | Kind::Append) && shape.has(meaning);
+        // A heartbeat of its own needs no answer.
+        if kind == Kind::Vote || kind == Kind::Append && handler.request.tip.index > 0 {
+            self.demand(shape, level, &[meaning]);
+        }
+        let is_accepted = has_answer && message.get(meaning) == Some(1);
+        let own = message.get(Meaning::Term).and_then(|own| u64::try_from(own).ok()).filter(|_| kind != Kind::Other);
+        let answer = if has_answer { words[usize::from(is_accepted)] } else { "answered" };
+        let answer = own.filter(|own| *own > term).map_or(answer.to_owned(), |own| format!("{answer} with term {own}"));
+        let is_routine = kind == Kind::Append && is_accepted && handler.request.tip == handler.request.prev;
+        let text = format!("S{from} → S{id} {}: {answer}", handler.request.text(self.level == Level::Logs));
+        let told = self.journal.tell(if is_routine { Weight::Routine } else { Weight::Rpc }, [from, id], &text);
+        if let Some(own) = own.filter(|own| *own > self.get(id).term) {
+            self.show(id, Role::Follower, own, if kind != Kind::Vote && own == term { from } else { 0 });
+        }
+        if let (true, (least, line)) = (is_accepted && term < handler.least_term.0, &handler.least_term) {
+            let broken = format!("S{id} accepts a request of term {term}, but has been in term {least}");
+            self.fail(STALE_TERM, (id, &handler.place), broken, std::slice::from_ref(line));
+        }
+        if is_accepted {
+            self.been_in(id, term, true, &told);
+        }
+        match (kind, is_accepted) {
+            (Kind::Vote, true) => self.grant(&handler, saved, told),
+            (Kind::Append, true) => self.acknowledge(&handler, message.hint, saved, told),
+            (Kind::Append, false) if own == Some(term) => self.reject(&handler),
+            _ => {}
+        }
+        self.calm.answered(self.journal.now, &handler.request, is_accepted, own.is_none_or(|own| own <= term));
+        let (name, own) = (self.calls.name(id, from), own.unwrap_or(term));
+        self.send(id, name, &|| handler.request.reply_words(own, is_accepted));
+        match self.calls.pending.get_mut(&handler.key).filter(|call| call.reply.is_none() && !call.has_returned) {
+            Some(call) => call.reply = Some((name, own)),
+            None => self.journal.cause(Cause::Lose { message: name, keep: false }),
+        }
+    }
+
+    /// A call returns, also one of a server that has crashed.
+    pub(crate) fn returned(&mut self, key: (u32, u64), has_reply: bool) {
+        let Some(call) = self.calls.pending.get_mut(&key) else { return };
+        call.has_returned = true;
+        let (request, reply, is_lost, boot) = (Arc::clone(&call.request), call.reply, call.copies == 0, call.boot);
+        if let Some(lock) = &call.lock {
+            self.calm.held(self.journal.now - call.at, &request, lock);
+        }
+        match reply {
+            Some((message, term)) if has_reply && self.is_alive(request.from, boot) => {
+                self.journal.cause(Cause::Deliver { message, copy: 0, keep: false, alterations: Vec::new() });
+                if term > self.get(request.from).term {
+                    self.show(request.from, Role::Follower, term, 0);
+                }
+            }
+            Some((message, _)) => self.journal.cause(Cause::Lose { message, keep: false }),
+            None if is_lost && !self.cut.contains(&(request.from, request.to)) => {
+                self.journal.cause(Cause::Lose { message: request.name, keep: false });
+            }
+            None => {}
+        }
+    }
+}

@@ -1,0 +1,294 @@
+//! The reasons for a standstill, such as `failed to reach agreement`. Each is a fact of the time before the test failed.
+
+use super::calls::{Kind, Place, Request};
+use super::{Cluster, Server};
+use crate::logs::Tip;
+use crate::rules::Level;
+use raftbox_abi::note::Role;
+use raftbox_event::units::seconds;
+use raftbox_event::{Micros, NodeId, place_of};
+use raftbox_explain::recorded::Finding;
+use raftbox_explain::view::EventRef;
+use std::collections::BTreeMap;
+
+/// A wait of this length is no chance.
+const LONG: Micros = 1_000_000;
+/// The tester ends a cluster within this time after a failure.
+const CLEANUP: Micros = 300_000;
+/// The least numbers of elections, and of rejections in a row, that are a diagnosis.
+const ELECTIONS: u64 = 5;
+const REJECTIONS: u64 = 12;
+
+/// A leader's search for the last entry that a follower shares.
+#[derive(Clone, Debug)]
+struct Search {
+    since: Micros,
+    /// The first and the last index before the entries.
+    indexes: (u64, u64),
+    /// The numbers of rejections, and of different indexes.
+    counts: (u64, u64),
+    place: Place,
+}
+
+/// The time since the last fault.
+#[derive(Default)]
+pub(super) struct Calm {
+    since: Micros,
+    elections: u64,
+    pub(super) leaders: u64,
+    pub(super) denied: u64,
+    /// The number of elections that a server began right after it had heard its leader, and the shortest such time.
+    hasty: (u64, Option<Micros>),
+    /// The number of elections after a leader was silent, and the longest silence with its leader.
+    silences: (u64, Micros, NodeId),
+    /// The last request of a leader to each server: its time and its sender. And the time of the last one that each has accepted.
+    sent: BTreeMap<NodeId, (Micros, NodeId)>,
+    heard: BTreeMap<NodeId, Micros>,
+    /// The commit index that each server has, and since when.
+    commits: BTreeMap<NodeId, (u64, Micros)>,
+    /// The first command that is not sent yet.
+    pub(super) started: Option<(Micros, Tip)>,
+    /// These three outlast a fault: the searches by leader, term and follower; the time with a lock held in calls; and the number of
+    /// acknowledged requests.
+    searches: BTreeMap<(NodeId, u64, NodeId), Search>,
+    held: BTreeMap<NodeId, (Micros, Place, Place)>,
+    pub(super) acknowledged: u64,
+    /// The event and the diagnosis before the last faults, which may be those of the cleanup.
+    before: Option<(EventRef, Option<Finding>)>,
+}
+
+impl Calm {
+    /// Returns the last event before the cleanup, if there was one.
+    pub(super) fn last(&self, now: Micros, is_over: bool) -> Option<EventRef> {
+        self.before.as_ref().filter(|_| is_over || now <= self.since + CLEANUP).map(|(moment, _)| *moment)
+    }
+
+    pub(super) fn sent(&mut self, now: Micros, request: &Request) {
+        if matches!(request.kind, Kind::Append | Kind::Snapshot) {
+            self.sent.insert(request.to, (now, request.from));
+            self.started.take_if(|(_, entry)| request.tip >= *entry);
+            self.learns(request.from, request.commit, now);
+        }
+    }
+
+    fn learns(&mut self, id: NodeId, commit: u64, now: Micros) {
+        let known = self.commits.entry(id).or_insert((commit, now));
+        *known = if commit > known.0 { (commit, now) } else { *known };
+    }
+
+    pub(super) fn answered(&mut self, now: Micros, request: &Request, is_accepted: bool, is_current: bool) {
+        let (key, index) = ((request.from, request.term, request.to), request.prev.index);
+        match (request.kind, is_accepted) {
+            (Kind::Vote, false) => self.denied += 1,
+            (Kind::Append, true) => {
+                self.heard.insert(request.to, now);
+                self.learns(request.to, request.commit.min(request.tip.index), now);
+                self.searches.remove(&key);
+            }
+            (Kind::Append, false) if is_current => {
+                let new = Search { since: now, indexes: (index, index), counts: (0, 1), place: request.place.clone() };
+                let search = self.searches.entry(key).or_insert(new);
+                search.counts = (search.counts.0 + 1, search.counts.1 + u64::from(index < search.indexes.1));
+                search.indexes.1 = search.indexes.1.min(index);
+            }
+            _ => {}
+        }
+    }
+
+    pub(super) fn campaigned(&mut self, now: Micros, id: NodeId) {
+        self.elections += 1;
+        if let Some(quiet) = self.heard.remove(&id).map(|at| now - at).filter(|quiet| *quiet < 120_000) {
+            self.hasty = (self.hasty.0 + 1, Some(self.hasty.1.map_or(quiet, |least| least.min(quiet))));
+        } else if let Some((silence, leader)) = self.sent.remove(&id).map(|(at, leader)| (now - at, leader)) {
+            let longest = (silence, leader).max((self.silences.1, self.silences.2));
+            self.silences = (self.silences.0 + u64::from(silence >= 150_000), longest.0, longest.1);
+        }
+    }
+
+    /// A call has returned during which its goroutine held the lock.
+    pub(super) fn held(&mut self, time: Micros, request: &Request, lock: &Place) {
+        let sum = self.held.get(&request.from).map_or(0, |held| held.0) + time;
+        self.held.insert(request.from, (sum, request.place.clone(), lock.clone()));
+    }
+}
+
+/// A reason: the name of a lesson, the server, the place if there is one, and the sentence.
+type Reason = (&'static str, NodeId, Option<Place>, String);
+
+impl Cluster {
+    /// A fault ends the calm time.
+    pub(super) fn disturb(&mut self) {
+        let now = self.journal.now;
+        let before = if now > self.calm.since + CLEANUP {
+            Some((self.journal.moment(), self.diagnose(now)))
+        } else {
+            self.calm.before.take()
+        };
+        let Calm { searches, held, acknowledged, .. } = std::mem::take(&mut self.calm);
+        self.calm = Calm { since: now, searches, held, acknowledged, before, ..Calm::default() };
+    }
+
+    /// Returns the diagnosis at the end of a failed test.
+    pub(super) fn diagnosis(&mut self, now: Micros) -> Option<Finding> {
+        if self.calm.last(now, self.is_over).is_some() {
+            self.calm.before.as_mut()?.1.take()
+        } else {
+            self.diagnose(now)
+        }
+    }
+
+    fn diagnose(&self, now: Micros) -> Option<Finding> {
+        let up = Vec::from_iter(self.ids().zip(&self.servers).filter(|(_, server)| server.is_up));
+        let peers = |id| up.iter().filter(|(other, _)| *other == id || self.is_linked(id, *other)).count();
+        let majority = Vec::from_iter(up.iter().copied().filter(|(id, _)| peers(*id) > self.servers.len() / 2));
+        let is_calm = !majority.is_empty() && now >= self.calm.since + LONG && self.level > Level::Nothing;
+        let of_calm = || self.elections_reason(now, &majority).or_else(|| self.entries_reason(now, &majority));
+        let reasons = [
+            up.iter().find_map(|(id, server)| self.lock_reason(now, *id, server)),
+            self.search_reason(now),
+            is_calm.then(of_calm).flatten(),
+        ];
+        let mut reasons = reasons.into_iter().flatten();
+        let (lesson, id, place, text) = reasons.next()?;
+        let broken = reasons.fold(text, |text, (.., more)| format!("{text}. Also, {more}"));
+        let rule = ["liveness", "A connected majority elects a leader and commits new entries", lesson];
+        let finding = Finding::new(self.journal.moment(), rule, broken, self.journal.account(id, &[]));
+        Some(finding.at(id, place.as_deref().unwrap_or_default()))
+    }
+
+    fn lock_reason(&self, now: Micros, id: NodeId, server: &Server) -> Option<Reason> {
+        let reason = |place: &Place, text: String| Some(("", id, Some(place.clone()), format!("S{id} {text}")));
+        let calls = self
+            .calls
+            .pending
+            .values()
+            .filter(|call| !call.has_returned && (call.request.from, call.boot) == (id, server.boots));
+        let open = calls
+            .filter_map(|call| Some((now - call.at, call.request.place.clone(), call.lock.clone()?)))
+            .min_by_key(|call| !call.0);
+        let (held, stuck) = (self.calm.held.get(&id), server.handlers.values().map(|handler| now - handler.at).max());
+        let time = open.as_ref().map_or(0, |call| call.0) + held.map_or(0, |held| held.0);
+        if let Some((_, place, lock)) = open.as_ref().or(held).filter(|_| time >= LONG / 2) {
+            return reason(
+                place,
+                format!("holds its lock during calls, for {} in all; it takes the lock at {lock}", seconds(time)),
+            );
+        }
+        if let Some((at, place, Some(lock))) =
+            server.service.sends.values().find(|send| send.2.is_some() && now >= send.0 + LONG)
+        {
+            let text = format!(
+                "has held its lock for {} during a send on applyCh; it took the lock at {lock}",
+                seconds(now - at)
+            );
+            return reason(place, text);
+        }
+        let waits = format!("has not answered a request for {}", seconds(stuck.filter(|stuck| *stuck >= LONG)?));
+        match &server.locked_at {
+            Some(lock) => reason(lock, format!("{waits}; its lock was taken at {lock}, and is still held")),
+            None => reason(&server.handlers.values().next()?.place, format!("{waits}, although its lock is free")),
+        }
+    }
+
+    fn search_reason(&self, now: Micros) -> Option<Reason> {
+        let is_open = |(leader, term, to): (NodeId, u64, NodeId)| {
+            (self.get(leader).role, self.get(leader).term) == (Role::Leader, term)
+                && self.get(to).is_up
+                && self.is_linked(leader, to)
+        };
+        let open = self.calm.searches.iter().filter(|(key, search)| is_open(**key) && search.counts.0 >= REJECTIONS);
+        let (&(leader, _, to), Search { since, indexes: (first, last), counts, place }) =
+            open.max_by_key(|(_, search)| search.counts)?;
+        let how = match counts.1 - 1 {
+            0 => format!("nextIndex stays at {}", first + 1),
+            steps if first - last <= steps + steps / 4 => {
+                format!("nextIndex falls by one each time, from {} to {}", first + 1, last + 1)
+            }
+            steps => format!("nextIndex has fallen from {} to {} in {steps} steps", first + 1, last + 1),
+        };
+        let text = format!(
+            "S{to} has rejected {} requests of S{leader} in a row in {}: {how}",
+            counts.0,
+            seconds(now - since)
+        );
+        (self.level == Level::Logs).then(|| ("figure-7", leader, Some(place.clone()), text))
+    }
+
+    fn elections_reason(&self, now: Micros, majority: &[(NodeId, &Server)]) -> Option<Reason> {
+        let Calm { since, elections, leaders, denied, hasty, silences, sent, .. } = &self.calm;
+        let (time, (id, newest)) =
+            (seconds(now - since), majority.iter().max_by_key(|(_, server)| (server.term, server.role))?);
+        let many = format!("{elections} elections began in {time} without a fault");
+        let leader =
+            majority.iter().filter(|(_, server)| server.role == Role::Leader).max_by_key(|(_, server)| server.term);
+        let silent = |(to, _): &(NodeId, &Server)| Some((now - sent.get(to).map_or(*since, |sent| sent.0), *to));
+        let silence =
+            leader.and_then(|(leader, _)| majority.iter().filter(|(to, _)| to != leader).filter_map(silent).max());
+        let (lesson, id, text) = match (leader, silence, hasty.1) {
+            (Some((id, _)), Some((time @ LONG.., to)), _) if newest.role == Role::Leader => {
+                ("heartbeat", *id, format!("S{id}, the leader, has sent nothing to S{to} for {}", seconds(time)))
+            }
+            _ if silences.0 > 0
+                && (*leaders > 1 || majority.len() == self.servers.len() && *leaders > 0)
+                && silences.0 >= hasty.0 =>
+            {
+                let text = format!(
+                    "S{}, a leader, stopped sending for {}, so a follower began an election",
+                    silences.2,
+                    seconds(silences.1)
+                );
+                ("election-timeout", silences.2, format!("{text}; {many}"))
+            }
+            (_, _, Some(quiet)) if hasty.0 > 1 => {
+                let text = format!(
+                    "{} of them began right after a request of the leader, one after {}",
+                    hasty.0,
+                    seconds(quiet)
+                );
+                ("election-timeout", *id, format!("{many}; {text}"))
+            }
+            (None, ..) if *elections >= ELECTIONS && *leaders == 0 => {
+                ("split-vote", *id, format!("{many}, and no candidate won; {denied} votes were denied"))
+            }
+            _ if *leaders >= ELECTIONS => {
+                ("split-vote", *id, format!("{many}, and the leader changed {leaders} times"))
+            }
+            (None, ..) if *elections == 0 => {
+                ("election-timeout", *id, format!("no server leads, and none has begun an election for {time}"))
+            }
+            _ => return None,
+        };
+        Some((lesson, id, None, text))
+    }
+
+    fn entries_reason(&self, now: Micros, majority: &[(NodeId, &Server)]) -> Option<Reason> {
+        let old =
+            |id: &NodeId| self.calm.commits.get(id).filter(|(_, at)| now >= at + LONG && self.level == Level::Logs);
+        for (id, server) in majority {
+            if let Some(((commit, at), applied)) =
+                old(id).zip(server.service.known()).filter(|((commit, _), applied)| applied < commit)
+            {
+                let text = format!("S{id} has known for {} that index {commit} is committed", seconds(now - at));
+                return Some((
+                    "log-replication",
+                    *id,
+                    None,
+                    format!("{text}, but has applied only up to index {applied}"),
+                ));
+            }
+        }
+        let (id, _) =
+            majority.iter().filter(|(_, server)| server.role == Role::Leader).max_by_key(|(_, server)| server.term)?;
+        let decided = self.logs.committed(self.servers[place_of(*id)].term, self.servers.len());
+        let text = match (old(id), self.calm.started) {
+            (Some((commit, _)), _) if *commit < decided.index && decided.term == self.get(*id).term => {
+                format!("a majority has acknowledged {decided} to S{id}, but its commit index stays at {commit}")
+            }
+            (_, Some((at, entry))) if now >= at + LONG && entry.term == self.get(*id).term => {
+                format!("S{id} has accepted {entry} {} ago, and has not sent it", seconds(now - at))
+            }
+            _ => return None,
+        };
+        Some(("log-replication", *id, None, text))
+    }
+}

@@ -1,0 +1,293 @@
+//! Entries and commits.
+
+use super::calls::{Handler, Place, Request};
+use super::{Cluster, Saved};
+use crate::fields::{Meaning, Message, Shape};
+use crate::journal::{Told, Weight};
+use crate::logs::Tip;
+use crate::rules::{COMMIT_RULE, LOG_MATCHING, Level, MAJORITY, PREVIOUS, Rule, SAVES};
+use raftbox_abi::note::{Body, Role};
+use raftbox_event::{Effect, NodeId};
+use raftbox_explain::recorded;
+
+/// The way in which a Raft counts its entries. The first index can be 0 or 1, and the first messages show which.
+#[derive(Default)]
+pub(super) struct Numbering {
+    /// The numbers to add to `prevLogIndex`, to `leaderCommit`, and to `lastLogIndex`.
+    prev: Option<i64>,
+    commit: i64,
+    last: Option<i64>,
+    /// The `lastLogIndex` of an empty log.
+    empty: Option<i64>,
+    /// Whether a server has applied a command that was sent at the same index.
+    pub(super) is_confirmed: bool,
+}
+
+fn tip(index: i64, term: i64) -> Tip {
+    match (u64::try_from(index), u64::try_from(term)) {
+        (Ok(index @ 1..), term) => Tip { index, term: term.unwrap_or(0) },
+        _ => Tip::default(),
+    }
+}
+
+impl Numbering {
+    /// Returns the log that a vote request names. The candidate probably has `log`.
+    pub(super) fn last(&mut self, [index, term]: [i64; 2], log: Tip) -> Tip {
+        let (empty, prev) = (*self.empty.get_or_insert(index), self.prev.unwrap_or(0));
+        if index == empty && (term <= 0 || log.index == 0) {
+            return Tip::default();
+        }
+        let shifts = [empty.saturating_neg(), prev];
+        let fits =
+            || shifts.into_iter().find(|shift| tip(index.saturating_add(*shift), term) == log).unwrap_or(shifts[0]);
+        tip(index.saturating_add(*self.last.get_or_insert_with(fits)), term)
+    }
+}
+
+impl Cluster {
+    /// Reports a wrong step that rests on the numbers of entries. Before these are confirmed, the watcher may have misread them.
+    pub(super) fn doubt(&mut self, rule: Rule, step: (NodeId, &Place), broken: String, evidence: &[Option<Told>]) {
+        match self.numbering.is_confirmed {
+            true => self.fail(rule, step, broken, evidence),
+            false => self.lower(Level::Votes, &format!("the first entries do not fit figure 2: {broken}")),
+        }
+    }
+
+    /// Whether a server can ever have had a log.
+    pub(super) fn can_have(&self, id: NodeId, log: Tip) -> bool {
+        let (server, logs) = (self.get(id), &self.logs);
+        let is_own =
+            logs.reigns.get(&log.term).is_some_and(|reign| reign.leader == id && logs.holds(logs.of(log.term), log));
+        let was_sent = |(term, index): (&u64, &u64)| log.index <= *index && logs.holds(logs.of(*term), log);
+        is_own || logs.holds(server.snapshot, log) || server.ever.range(log.term..).any(was_sent)
+    }
+
+    /// `Start` has accepted a command. Only an RPC proves that, because `Start` can return a stale index or term.
+    pub(crate) fn start(&mut self, id: NodeId, [index, term, hash]: [u64; 3], label: &str) {
+        if self.level < Level::Logs
+            || term != self.get(id).term
+            || self.get(id).role == Role::Follower
+            || !self.has_won(id, term)
+        {
+            return;
+        }
+        if self.journal.steps.is_some() {
+            let body = [&hash.to_le_bytes(), label.chars().take(24).collect::<String>().as_bytes()].concat();
+            self.journal.effect(id, &Effect::Note { node: id, kind: recorded::COMMAND, body: &body });
+        }
+        self.lead(id, term, &"Start".into());
+        if index == self.logs.of(term).index + 1 {
+            self.logs.extend(term, index, Some(hash));
+            self.merge_log(id, self.logs.of(term));
+            self.calm.started.get_or_insert((self.journal.now, Tip { term, index }));
+        }
+    }
+
+    /// A server sends `AppendEntries`.
+    pub(super) fn replicate(&mut self, request: &mut Request, shape: &Shape, message: &Message) {
+        let (id, term) = (request.from, request.term);
+        self.lead(id, term, &request.place);
+        if shape.has(Meaning::PrevLogIndex)
+            || shape.has(Meaning::Entries)
+            || !shape.name.to_lowercase().contains("beat")
+        {
+            self.demand(
+                shape,
+                Level::Votes,
+                &[Meaning::PrevLogIndex, Meaning::PrevLogTerm, Meaning::Entries, Meaning::EntryTerm],
+            );
+        }
+        if self.level < Level::Logs || self.finding.is_some() {
+            return;
+        }
+        let [index, prev_term, commit] =
+            [Meaning::PrevLogIndex, Meaning::PrevLogTerm, Meaning::LeaderCommit].map(|one| message.get(one));
+        if let (None, Some(index)) = (self.numbering.prev, index) {
+            self.numbering.prev = Some((index == -1).into());
+            self.numbering.commit = (index == -1 && commit == Some(-1)).into();
+        }
+        let claimed = tip(
+            index.map_or(0, |index| index.saturating_add(self.numbering.prev.unwrap_or(0))),
+            prev_term.unwrap_or(0),
+        );
+        if claimed.term == term {
+            self.logs.extend(term, claimed.index, None);
+        }
+        request.prev = self.logs.up_to(self.logs.of(term), claimed.index);
+        if request.prev != claimed {
+            let text = format!(
+                "S{id} sends {claimed} as the previous entry, but its log has {} ({})",
+                request.prev, request.place
+            );
+            self.journal.tell(Weight::Sign, [id, request.to], &text);
+        }
+        self.check_entries(request, claimed.index, message);
+        request.tip = self.logs.up_to(self.logs.of(term), request.prev.index + message.entries.len() as u64);
+        if (self.get(id).role, self.get(id).term) == (Role::Leader, term) {
+            self.merge_log(id, self.logs.of(term));
+        }
+        request.commit = tip(commit.map_or(0, |commit| commit.saturating_add(self.numbering.commit)), 0).index;
+        self.commit(id, (self.logs.of(term), request.commit), &request.place);
+    }
+
+    /// Compares the entries of a request with the leader's log, and adds the new ones to it.
+    fn check_entries(&mut self, Request { from: id, term, place, .. }: &Request, prev: u64, message: &Message) {
+        let base = self.logs.reigns.get(term).map_or(Tip::default(), |reign| reign.base);
+        let mut old = self.logs.after(self.logs.up_to(base, prev + message.entries.len() as u64), prev).into_iter();
+        for (index, (claimed, hash)) in (prev + 1..).zip(&message.entries) {
+            let (entry, claimed) =
+                (old.next().unwrap_or(Tip { term: *term, index }), Tip { index, ..tip(1, *claimed) });
+            if entry.term == *term && entry == claimed {
+                self.logs.extend(*term, index, *hash);
+            }
+            let first = self
+                .logs
+                .command(entry)
+                .filter(|_| entry == claimed)
+                .zip(*hash)
+                .map(|(command, hash)| *command.sent.get_or_insert(hash));
+            let broken = match first {
+                _ if entry != claimed && index > base.index => {
+                    format!("sends {claimed}, but its log ended with {base} at its election")
+                }
+                _ if entry != claimed => format!("sends {claimed}, but had {entry} at its election"),
+                Some(_) if first != *hash => {
+                    format!("sends {entry} with another command than was sent before")
+                }
+                _ => continue,
+            };
+            return self.doubt(LOG_MATCHING, (*id, place), format!("S{id}, the leader of term {term}, {broken}"), &[]);
+        }
+    }
+
+    /// A server treats its log as committed up to an index.
+    pub(super) fn commit(&mut self, id: NodeId, (log, index): (Tip, u64), place: &Place) {
+        let entry = self.logs.up_to(log, index);
+        let is_decided = entry.index == index && self.logs.holds(self.decided, entry);
+        let copies = self.servers.iter().filter(|server| self.logs.holds(server.log, entry)).count();
+        if !is_decided && self.calm.acknowledged == 0 {
+            return self.lower(Level::Votes, "an entry is committed, but no reply has acknowledged one");
+        }
+        // The checker counts the logs in the notes, which can lag behind a late reply.
+        let can_note = self.logs.holds(self.get(id).log, entry) && (!is_decided || copies > self.servers.len() / 2);
+        if !is_decided {
+            self.journal.tell(Weight::Rpc, [id, 0], &format!("S{id} treats index {index} as committed"));
+        }
+        if can_note && entry.index > self.get(id).commit {
+            self.server(id).commit = entry.index;
+            self.journal.note(id, Body::Commit { index: entry.index });
+            self.consult((id, place), &[]);
+        }
+        if entry.index < index {
+            self.doubt(
+                MAJORITY,
+                (id, place),
+                format!("S{id} treats index {index} as committed, but its log ends with {entry}"),
+                &[],
+            );
+        } else if !is_decided {
+            let term = self.get(id).term;
+            let why = match entry.term == term {
+                true => "a majority has not acknowledged it".to_owned(),
+                false => format!("no entry of term {term} after it is acknowledged by a majority"),
+            };
+            self.fail(COMMIT_RULE, (id, place), format!("S{id} treats {entry} as committed, but {why}"), &[]);
+        }
+    }
+
+    /// A request that can change the log reaches its handler.
+    pub(super) fn offer(
+        &mut self,
+        Request { to: id, term, prev, tip, .. }: &Request,
+        has_snapshot: bool,
+        saved: Saved,
+    ) {
+        if has_snapshot || !self.logs.reigns.contains_key(term) {
+            self.server(*id).snapshot = self.decided;
+        }
+        if !self.logs.reigns.contains_key(term) || *term < self.get(*id).least_term.0 {
+            return;
+        }
+        let (kept, fits) = (self.logs.common(self.get(*id).kept.0, self.logs.of(*term)), self.can_have(*id, *prev));
+        let server = self.server(*id);
+        (server.offered, server.kept.0) = (server.offered.max(*term), kept);
+        let ever = server.ever.entry(*term).or_default();
+        if fits && tip.index > *ever {
+            *ever = tip.index;
+            server.before_entry.insert((*term, tip.index), saved);
+        }
+    }
+
+    /// A handler accepts `AppendEntries`. Its reply can have a `hint` that it has less than the request.
+    pub(super) fn acknowledge(&mut self, handler: &Handler, hint: Option<i64>, saved: Saved, told: Told) {
+        let Request { from: leader, to: id, term, prev, tip, commit, .. } = *handler.request;
+        if id != leader {
+            self.show(id, Role::Follower, term, leader);
+        }
+        if self.level < Level::Logs || id == leader {
+            return;
+        }
+        let (step, log) = ((id, &handler.place), self.get(id).log);
+        if !self.can_have(id, prev) {
+            let own = self.logs.up_to(log, prev.index);
+            let own = if own.index < prev.index { format!("its log ends with {own}") } else { format!("it has {own}") };
+            let broken = format!("S{id} accepts a request that follows {prev}, but {own}")
+                .replace("ends with no entry", "is empty");
+            return match tip == prev {
+                true => drop(self.journal.tell(Weight::Sign, [id, 0], &format!("{broken} ({})", handler.place))),
+                false => self.doubt(PREVIOUS, step, broken, &[]),
+            };
+        }
+        if let Some(reign) = self.logs.reigns.get_mut(&term) {
+            let ack = reign.acks.entry(id).or_default();
+            *ack = tip.index.max(*ack);
+        }
+        self.calm.acknowledged += u64::from(tip.index > 0);
+        self.decided =
+            std::cmp::max_by_key(self.logs.committed(term, self.servers.len()), self.decided, |tip| tip.index);
+        let hint = hint
+            .map(i64::cast_unsigned)
+            .filter(|hint| *hint <= tip.index && hint + self.numbering.commit.cast_unsigned() != tip.index);
+        let (own, server) = (self.logs.up_to(tip, hint.map_or(tip.index, |hint| hint - 1)), self.get(id));
+        let before = server.before_entry.range((term, own.index)..(term + 1, 0)).next().map(|(_, saved)| *saved);
+        if own.term == term
+            && own.index > server.snapshot.index
+            && !self.logs.holds(log, own)
+            && self.is_unsaved(before, saved)
+        {
+            self.doubt(SAVES, step, format!("S{id} acknowledges {own}, and its saved state has not changed"), &[]);
+        }
+        if saved.0 < handler.saved.0 && tip != log && self.logs.holds(log, tip) && log.term == term {
+            let sizes = format!("from {} to {} bytes", handler.saved.0, saved.0);
+            let text = format!(
+                "S{id} had {log}, which does not conflict, but its saved state shrinks {sizes} ({})",
+                handler.place
+            );
+            self.journal.tell(Weight::Sign, [id, 0], &text);
+        }
+        let is_current = self.get(id).offered == term;
+        if is_current && own.index > self.get(id).kept.0.index {
+            self.server(id).kept = (own, Some(told));
+        }
+        if self.get(id).role != Role::Leader && (is_current || self.logs.holds(own, log)) {
+            self.merge_log(id, own);
+            self.commit(id, (own, commit.min(own.index)), &handler.place);
+        }
+    }
+
+    /// A handler rejects `AppendEntries` of its own term. A duplicate or a snapshot can be the reason, so this proves nothing.
+    pub(super) fn reject(&mut self, handler: &Handler) {
+        let Request { from: leader, to: id, term, prev, .. } = *handler.request;
+        if self.get(id).role != Role::Leader {
+            self.show(id, Role::Follower, term, leader);
+        }
+        if self.level == Level::Logs
+            && prev.index > self.decided.index.min(self.get(id).service.highest)
+            && prev == handler.kept.0
+        {
+            let text =
+                format!("S{id} rejects a request that follows {prev}, which it has acknowledged ({})", handler.place);
+            self.journal.tell(Weight::Sign, [id, 0], &text);
+        }
+    }
+}

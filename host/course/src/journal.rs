@@ -1,0 +1,139 @@
+//! The events of a cluster, their checkers, and the lines from which an account is chosen.
+
+use raftbox_abi::note::{Body, Note};
+use raftbox_check::Checkers;
+use raftbox_event::{Cause, Effect, Encoder, Event, Micros, NodeId};
+use raftbox_explain::failure::Line;
+use raftbox_explain::view::EventRef;
+use raftbox_observe::Observed;
+use std::collections::VecDeque;
+
+/// The number of lines that are kept.
+const LINES_MAX: usize = 2_000;
+/// The most lines of an account, and the most recent ones among them.
+const ACCOUNT_MAX: usize = 11;
+const RECENT: usize = 5;
+/// An effect joins the last cause of its server for this long.
+const TURN: Micros = 200;
+
+/// The importance of a line.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Weight {
+    /// A heartbeat that changes nothing.
+    Routine,
+    Rpc,
+    /// A crash, a restart, or a change of the network.
+    Fault,
+    /// A step that is probably wrong, but can be harmless.
+    Sign,
+}
+
+/// A line, with its number and its servers.
+#[derive(Clone, Debug)]
+pub(crate) struct Told {
+    number: u64,
+    weight: Weight,
+    servers: [NodeId; 2],
+    line: Line,
+}
+
+pub(crate) struct Journal {
+    pub(crate) now: Micros,
+    pub(crate) checkers: Checkers,
+    /// The events, if they are recorded.
+    pub(crate) steps: Option<Vec<(Micros, Encoder)>>,
+    events: u64,
+    /// The time and the server of the last cause.
+    turn: (Micros, Option<NodeId>),
+    lines: VecDeque<Told>,
+}
+
+impl Journal {
+    pub(crate) fn new(servers: NodeId, records: bool) -> Self {
+        let (checkers, steps) = (Checkers::new(servers, 1), records.then(Vec::new));
+        Self { now: 0, checkers, steps, events: 0, turn: (0, None), lines: VecDeque::new() }
+    }
+
+    /// Returns the last event.
+    pub(crate) fn moment(&self) -> EventRef {
+        EventRef { event: self.events.saturating_sub(1), at: self.turn.0 }
+    }
+
+    fn check(&mut self, event: &Event<'_>, note: Option<&Note>) {
+        self.checkers.observe(&Observed { index: self.events, at: self.turn.0, event, note });
+    }
+
+    /// Adds a cause at a time, or right after the last one.
+    pub(crate) fn cause_at(&mut self, at: Micros, cause: Cause) {
+        let at = at.max(self.turn.0);
+        if let Some(steps) = &mut self.steps {
+            let mut step = Encoder::default();
+            step.cause(at - self.turn.0, &cause);
+            steps.push((at, step));
+        }
+        let event = Event::Cause(cause);
+        self.turn = (at, event.node());
+        if matches!(event, Event::Cause(Cause::Boot { .. } | Cause::Crash { .. })) {
+            self.check(&event, None);
+        }
+        self.events += 1;
+    }
+
+    pub(crate) fn cause(&mut self, cause: Cause) {
+        self.cause_at(self.now, cause);
+    }
+
+    /// Begins a turn of a server, unless the last cause was its own a moment ago. A goroutine that acts by itself counts as an alarm.
+    fn turn_of(&mut self, node: NodeId) {
+        if self.turn.1 != Some(node) || self.now > self.turn.0 + TURN {
+            self.cause(Cause::Wake { node, boot: 0, alarm: 0 });
+        }
+    }
+
+    pub(crate) fn effect(&mut self, node: NodeId, effect: &Effect<'_>) {
+        self.turn_of(node);
+        self.steps.iter_mut().flat_map(|steps| steps.last_mut()).for_each(|(_, step)| step.effect(effect));
+        self.events += 1;
+    }
+
+    pub(crate) fn note(&mut self, node: NodeId, body: Body) {
+        let (note, mut bytes) = (Note { group: 0, body }, Vec::new());
+        let effect = Effect::Note { node, kind: note.encode(&mut bytes), body: &bytes };
+        self.turn_of(node);
+        self.check(&Event::Effect(effect), Some(&note));
+        self.effect(node, &effect);
+    }
+
+    /// Adds a line about the last event, and returns it.
+    pub(crate) fn tell(&mut self, weight: Weight, servers: [NodeId; 2], text: &str) -> Told {
+        let mark = match weight {
+            Weight::Routine | Weight::Rpc => '·',
+            Weight::Fault => '✗',
+            Weight::Sign => '!',
+        };
+        let number = self.lines.back().map_or(0, |last| last.number + 1);
+        let told = Told { number, weight, servers, line: Line::new(self.moment(), mark, text) };
+        if self.lines.len() == LINES_MAX {
+            self.lines.pop_front();
+        }
+        self.lines.push_back(told.clone());
+        told
+    }
+
+    /// Returns the account of a server's step: the evidence, the faults and signs since then, and its last RPCs.
+    pub(crate) fn account(&self, server: NodeId, evidence: &[Told]) -> Vec<Line> {
+        let own = || self.lines.iter().rev().filter(|told| told.servers.contains(&server) || told.servers == [0, 0]);
+        let (since, last) = (evidence.iter().map(|told| told.number).min(), self.lines.back());
+        let recent = own().filter(|told| told.weight != Weight::Routine).take(RECENT);
+        let signs = own().filter(|told| told.weight == Weight::Sign).take(2);
+        let faults =
+            own().filter(|told| told.weight == Weight::Fault && since.is_some_and(|since| told.number > since)).take(3);
+        let mut all: Vec<&Told> = Vec::new();
+        for told in evidence.iter().chain(last).chain(signs).chain(faults).chain(recent) {
+            let is_new = all.len() < ACCOUNT_MAX && all.iter().all(|known| known.number != told.number);
+            all.extend(is_new.then_some(told));
+        }
+        all.sort_by_key(|told| told.number);
+        all.into_iter().map(|told| told.line.clone()).collect()
+    }
+}

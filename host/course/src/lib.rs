@@ -1,0 +1,107 @@
+//! Judges the Raft of a course's lab, such as MIT's 6.5840, by its RPCs.
+//!
+//! The lab reports each call, reply, command and fault to the [`Watcher`]. From these it derives the terms, votes and logs of the servers,
+//! and writes them as the notes that a guest would write. So the checkers, the story and the page of guests apply. Rules on single RPCs
+//! come in addition, because they fire earlier. The watcher never reads the term or the log in a server's memory.
+//!
+//! | file | contents |
+//! |---|---|
+//! | `record` | reads the records of `host/toolchain/go/course` |
+//! | `fields` | recognises the fields of messages by their names |
+//! | `watcher` | finds the cluster and the server of each record |
+//! | `cluster` | one Raft group: its elections, its replication, and the diagnosis of a standstill |
+//! | `logs` | all logs of a cluster |
+//! | `journal` | the events of a cluster, their checkers, and the lines of an account |
+//! | `rules` | the rules of figure 2 |
+//! | [`faults`] | raftbox's own faults |
+
+mod cluster;
+pub mod faults;
+mod fields;
+mod journal;
+mod logs;
+mod record;
+mod rules;
+mod watcher;
+
+pub use fields::Names;
+pub use watcher::Watcher;
+
+use raftbox_event::trace::{Keep, Trace};
+use raftbox_event::units::Span;
+use raftbox_event::{Encoder, Micros};
+use raftbox_explain::recorded::{self, Finding};
+use raftbox_explain::view::EventRef;
+use raftbox_scenario::Scenario;
+use raftbox_scenario::plan::{Header, Plan};
+use std::collections::BTreeSet;
+
+/// The options of a watcher.
+#[derive(Clone, Debug, Default)]
+#[non_exhaustive]
+pub struct Options {
+    /// The names of fields that the user has given.
+    pub names: Names,
+    /// Whether the report has all events.
+    pub records: bool,
+}
+
+/// The result of watching a run.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct Report {
+    /// The first wrong step. If there is none and the test has failed: the diagnosis.
+    pub finding: Option<Finding>,
+    /// The numbers of RPCs, of leaders, and of committed entries.
+    pub counts: [u64; 3],
+    /// The rules that are off, each with the reason.
+    pub off: BTreeSet<String>,
+    /// The events of one cluster, if the options ask for them.
+    pub film: Option<Film>,
+}
+
+impl Report {
+    /// Adds the report of a later test. The first finding stays, with its events.
+    pub fn add(&mut self, later: Self) {
+        self.counts = [0, 1, 2].map(|place| self.counts[place] + later.counts[place]);
+        self.off.extend(later.off);
+        if self.finding.is_none() && later.film.is_some() | later.finding.is_some() {
+            (self.finding, self.film) = (later.finding, later.film);
+        }
+    }
+}
+
+/// The events of a cluster.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct Film {
+    servers: u32,
+    /// Each cause with its effects, in their binary form.
+    steps: Vec<(Micros, Encoder)>,
+    /// The properties that were checked.
+    checked: Vec<&'static str>,
+    end: Option<EventRef>,
+}
+
+impl Film {
+    /// Returns the last event before the tester ended the cluster.
+    #[must_use]
+    pub fn end(&self) -> Option<EventRef> {
+        self.end
+    }
+
+    /// Returns the run with a name and a seed, for a run file.
+    #[must_use]
+    pub fn run(&self, (name, seed): (&str, u64), finding: Option<&Finding>) -> (Header, Trace) {
+        let end = self.steps.last().map_or(0, |(at, _)| *at);
+        let (name, duration) = (name.to_owned(), Span(end.max(1_000)));
+        let mut scenario = Scenario { name, nodes: self.servers, duration, ..Scenario::default() };
+        scenario.clients.count = 0;
+        let header = Header::new(Plan { scenario, seed, interventions: Vec::new() }, recorded::GUEST.to_owned());
+        let (mut trace, mut last) = (Trace::new(&header.bytes(), Keep::All), Encoder::default());
+        self.steps.iter().for_each(|(at, step)| trace.append(*at, step));
+        let body = serde_json::json!([self.checked, finding]).to_string();
+        last.effect(&raftbox_event::Effect::Note { node: 1, kind: recorded::RESULT, body: body.as_bytes() });
+        trace.append(end, &last);
+        (header, trace)
+    }
+}

@@ -1,0 +1,58 @@
+//! Reads the records that `host/toolchain/go/course/record.go` writes: numbers of 8 bytes, and texts with their length before them.
+
+/// The kind of a record.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Kind {
+    Shape,
+    Place,
+    Connect,
+    Enable,
+    Delete,
+    Cleanup,
+    Make,
+    Alive,
+    Kill,
+    Start,
+    Call,
+    Return,
+    Handle,
+    Reply,
+    Send,
+    Apply,
+}
+
+/// The rest of a record.
+pub(crate) struct Record<'a>(pub(crate) &'a [u8]);
+
+impl<'a> Record<'a> {
+    pub(crate) fn kind(&mut self) -> Option<Kind> {
+        use Kind::{Alive, Apply, Call, Cleanup, Connect, Delete, Enable, Handle, Kill, Make, Place, Reply, Return};
+        use Kind::{Send, Shape, Start};
+        let all = [
+            Shape, Place, Connect, Enable, Delete, Cleanup, Make, Alive, Kill, Start, Call, Return, Handle, Reply,
+            Send, Apply,
+        ];
+        all.get(self.size()?).copied()
+    }
+
+    pub(crate) fn signed(&mut self) -> Option<i64> {
+        let (bytes, rest) = self.0.split_first_chunk()?;
+        self.0 = rest;
+        Some(i64::from_le_bytes(*bytes))
+    }
+
+    pub(crate) fn number(&mut self) -> Option<u64> {
+        self.signed().map(i64::cast_unsigned)
+    }
+
+    pub(crate) fn size(&mut self) -> Option<usize> {
+        self.signed()?.try_into().ok()
+    }
+
+    pub(crate) fn text(&mut self) -> Option<std::borrow::Cow<'a, str>> {
+        let size = self.size()?;
+        let (text, rest) = self.0.split_at_checked(size)?;
+        self.0 = rest;
+        Some(String::from_utf8_lossy(text))
+    }
+}

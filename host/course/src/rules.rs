@@ -1,0 +1,64 @@
+//! The rules that the watcher checks, with their place in figure 2 of the paper.
+
+/// The facts that a rule needs. Each level has those before it.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) enum Level {
+    Nothing,
+    Terms,
+    Votes,
+    Logs,
+}
+
+/// A rule.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) struct Rule {
+    pub(crate) name: &'static str,
+    pub(crate) needs: Level,
+    /// The built-in lesson about it.
+    pub(crate) lesson: &'static str,
+    pub(crate) text: &'static str,
+}
+
+macro_rules! rules {
+    ($($constant:ident $name:literal $needs:ident $lesson:literal $text:literal)+) => {
+        $(pub(crate) const $constant: Rule = Rule { name: $name, needs: Level::$needs, lesson: $lesson, text: $text };)+
+        pub(crate) const ALL: &[Rule] = &[$($constant),+];
+    };
+}
+
+rules! {
+    ELECTION_SAFETY "election-safety" Terms "two-leaders"
+        "A term has at most one leader. Only a candidate that has won this term sends AppendEntries in it (figure 2, Candidates)"
+    STALE_TERM "stale-term" Terms "two-leaders"
+        "A server rejects a request whose term is lower than currentTerm (figure 2, step 1 of both RPCs)"
+    DURABLE_TERM "durable-state-monotonic" Terms "vote-lost"
+        "currentTerm only increases, also across a restart (figure 2, Persistent state)"
+    ONE_VOTE "one-durable-vote" Votes "vote-lost"
+        "A server votes for at most one candidate in a term, also across a restart (figure 2, RequestVote, step 2)"
+    HAS_VOTES "leader-has-votes" Votes "first-election"
+        "A candidate leads only after a majority has voted for it in that term (figure 2, Candidates)"
+    SAVES "saved-before-reply" Votes "vote-lost"
+        "A server saves its term, vote and log before it replies (figure 2, Persistent state)"
+    RESTRICTION "election-restriction" Logs "election-restriction"
+        "A server votes only for a log that is at least as up to date as its own (figure 2, RequestVote, step 2)"
+    LAST_ENTRY "last-log-entry" Logs "election-restriction"
+        "A vote request has the index and the term of the candidate's last entry (figure 2, RequestVote)"
+    KEEPS "keeps-acknowledged" Logs "late-append"
+        "A server keeps an acknowledged entry until a newer leader has a conflicting one (figure 2, AppendEntries, step 3)"
+    PREVIOUS "previous-entry" Logs "figure-7"
+        "A follower rejects entries unless it has the entry at prevLogIndex with prevLogTerm (figure 2, AppendEntries, step 2)"
+    LOG_MATCHING "log-matching" Logs "log-replication"
+        "A leader sends the entries of its own log, and never changes them (figure 2, Leaders)"
+    COMPLETENESS "leader-completeness" Logs "election-restriction"
+        "A new leader has every committed entry (figure 3)"
+    MAJORITY "commit-is-durable" Logs "first-write"
+        "An entry is committed only when a majority has it (figure 2, Leaders)"
+    COMMIT_RULE "commit-rule" Logs "figure-8"
+        "A leader commits by counting only an entry of its own term, which a majority has acknowledged to it (figure 2, Leaders; figure 8)"
+    APPLYING "state-machine-safety" Logs "commit-beyond"
+        "Each server applies the committed entries in order, each once (figure 2, All Servers)"
+}
+
+/// The rules that the checkers of guests judge from the notes. The watcher itself can find some of them earlier.
+pub(crate) const OF_CHECKERS: [Rule; 7] =
+    [ELECTION_SAFETY, ONE_VOTE, HAS_VOTES, LOG_MATCHING, COMPLETENESS, MAJORITY, APPLYING];

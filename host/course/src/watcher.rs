@@ -1,0 +1,211 @@
+//! Finds the cluster and the server of each record. A test can have several clusters, and several processes.
+
+use crate::cluster::{Call, Cluster, Place, Saved};
+use crate::fields::{Message, Shape};
+use crate::record::{Kind, Record};
+use crate::{Options, Report};
+use raftbox_event::{Micros, NodeId, SERVERS_MAX};
+use std::collections::BTreeMap;
+
+/// A number that one process has given out, with that process.
+type Key = (u32, u64);
+
+/// One start of a server.
+#[derive(Clone, Copy)]
+struct Instance {
+    cluster: usize,
+    id: NodeId,
+    boot: u32,
+}
+
+/// The end from which one server calls another.
+#[derive(Default)]
+struct End {
+    /// The network and the name of the receiver.
+    target: (u64, String),
+    is_enabled: bool,
+    link: Option<(Instance, NodeId)>,
+}
+
+/// Judges the clusters of one test.
+pub struct Watcher {
+    options: Options,
+    clusters: Vec<Cluster>,
+    instances: BTreeMap<Key, Instance>,
+    ends: BTreeMap<String, End>,
+    /// The cluster and the number of each server, by its network and its name there.
+    names: BTreeMap<(u64, String), (usize, NodeId)>,
+    shapes: BTreeMap<Key, Shape>,
+    /// The name of each function, and its place.
+    places: BTreeMap<Key, (String, Place)>,
+    has_found: bool,
+}
+
+impl Watcher {
+    /// Creates a watcher. It does nothing until a program sends a record.
+    #[must_use]
+    pub fn new(options: Options) -> Self {
+        let (clusters, instances, ends, names, shapes, places) = Default::default();
+        Self { options, clusters, instances, ends, names, shapes, places, has_found: false }
+    }
+
+    /// Whether it has seen a wrong step.
+    #[must_use]
+    pub fn has_found(&self) -> bool {
+        self.has_found
+    }
+
+    /// Takes a record of a process, with the saved state of its server. Returns whether that server is alive.
+    pub fn record(&mut self, now: Micros, process: u32, record: &[u8], saved: &[u8]) -> bool {
+        self.read(now, process, &mut Record(record), saved).is_some()
+    }
+
+    /// Takes output, from a goroutine of a server or from the tester.
+    pub fn printed(&mut self, now: Micros, server: Option<Key>, bytes: &[u8]) {
+        let instance = server.and_then(|key| self.instances.get(&key));
+        let place = instance.map(|instance| instance.cluster).or(self.clusters.len().checked_sub(1));
+        if let Some(cluster) = place.filter(|_| self.options.records).map(|place| &mut self.clusters[place]) {
+            cluster.advance(now, false);
+            let id =
+                instance.filter(|instance| cluster.is_alive(instance.id, instance.boot)).map(|instance| instance.id);
+            let lines = bytes.split(|byte| *byte == b'\n').filter(|line| !line.is_empty());
+            lines.filter(|_| id.is_some() || instance.is_none()).for_each(|line| cluster.printed(id, line));
+        }
+    }
+
+    /// Returns the report at the end of a test.
+    pub fn finish(&mut self, now: Micros, has_failed: bool) -> Report {
+        let mut sum = Report::default();
+        for cluster in std::mem::take(&mut self.clusters) {
+            sum.add(cluster.report(now, has_failed && !self.has_found));
+        }
+        sum
+    }
+
+    fn read(&mut self, now: Micros, process: u32, record: &mut Record<'_>, saved: &[u8]) -> Option<()> {
+        let (kind, key) = (record.kind()?, (process, record.number()?));
+        match kind {
+            Kind::Shape => {
+                drop(self.shapes.insert(key, Shape::new(&record.text()?, &record.text()?, &self.options.names)))
+            }
+            Kind::Place => {
+                let (line, function, file) = (record.number()?, record.text()?, record.text()?);
+                let names = function.rsplit('/').next()?.split('.').skip(1);
+                let name = names.filter(|name| !name.starts_with('(')).next().unwrap_or_default();
+                self.places
+                    .insert(key, (name.to_owned(), format!("{}:{line} in {name}", file.rsplit('/').next()?).into()));
+            }
+            Kind::Connect => {
+                let end = self.ends.entry(record.text()?.into()).or_default();
+                end.target = (key.1, record.text()?.into());
+            }
+            Kind::Enable => {
+                let end = self.ends.get_mut(&*record.text()?)?;
+                end.is_enabled = key.1 != 0;
+                let (from, to) = end.link?;
+                let cluster =
+                    Some(&mut self.clusters[from.cluster]).filter(|cluster| cluster.is_latest(from.id, from.boot))?;
+                cluster.advance(now, false);
+                cluster.link(from.id, to, end.is_enabled);
+            }
+            Kind::Delete => {
+                let (cluster, id) = *self.names.get(&(key.1, record.text()?.into()))?;
+                let cluster = Some(&mut self.clusters[cluster]).filter(|cluster| !cluster.is_over)?;
+                cluster.advance(now, false);
+                cluster.crash(id);
+            }
+            Kind::Cleanup => {
+                for (_, (cluster, _)) in self.names.extract_if(.., |(network, _), _| *network == key.1) {
+                    self.clusters[cluster].advance(now, false);
+                    self.clusters[cluster].end();
+                }
+            }
+            Kind::Make => self.make(now, key, record, Saved::of(saved))?,
+            _ => self.of_server(now, (kind, key), record, saved)?,
+        }
+        Some(())
+    }
+
+    fn make(&mut self, now: Micros, key: Key, record: &mut Record<'_>, saved: Saved) -> Option<()> {
+        let id = NodeId::try_from(record.size()?).ok()?.checked_add(1)?;
+        let count = NodeId::try_from(record.size()?).ok().filter(|count| (id..=SERVERS_MAX).contains(count))?;
+        let ends: Vec<_> = (0..count).map(|_| record.text()).collect::<Option<_>>()?;
+        let targets: Vec<_> =
+            ends.iter().map(|end| Some(self.ends.get(&**end)?.target.clone())).collect::<Option<_>>()?;
+        let known = self.names.get(&targets[0]).map(|(cluster, _)| *cluster);
+        let place = known.filter(|known| self.clusters[*known].continues(id, count, saved)).unwrap_or_else(|| {
+            known.into_iter().for_each(|known| self.clusters[known].end());
+            self.clusters.push(Cluster::new(count, &self.options));
+            self.names.extend(targets.into_iter().zip((1..).map(|id| (self.clusters.len() - 1, id))));
+            self.clusters.len() - 1
+        });
+        let cluster = &mut self.clusters[place];
+        cluster.advance(now, false);
+        let instance = Instance { cluster: place, id, boot: cluster.boot(id) };
+        for (to, name) in (1..).zip(ends) {
+            let end = self.ends.get_mut(&*name)?;
+            end.link = Some((instance, to));
+            // The tester connects the servers only after their first start.
+            cluster.link(id, to, end.is_enabled || instance.boot == 1);
+        }
+        self.instances.insert(key, instance);
+        Some(())
+    }
+
+    fn of_server(
+        &mut self,
+        now: Micros,
+        (kind, key): (Kind, Key),
+        record: &mut Record<'_>,
+        saved: &[u8],
+    ) -> Option<()> {
+        let (Instance { cluster, id, boot }, process) = (*self.instances.get(&key)?, key.0);
+        let cluster = &mut self.clusters[cluster];
+        if cluster.is_over || kind != Kind::Return && !cluster.is_alive(id, boot) {
+            return None;
+        }
+        cluster.advance(now, matches!(kind, Kind::Call | Kind::Handle));
+        let named = |record: &mut Record<'_>| {
+            record.number().filter(|site| *site != 0).and_then(|site| self.places.get(&(process, site)))
+        };
+        let place = |record: &mut Record<'_>| named(record).map(|(_, place)| place.clone());
+        let message = |record: &mut Record<'_>| -> Option<(&Shape, Message)> {
+            let shape = self.shapes.get(&(process, record.number()?))?;
+            Some((shape, shape.read(record)?))
+        };
+        match kind {
+            Kind::Kill => cluster.end(),
+            Kind::Start => cluster.start(id, [record.number()?, record.number()?, record.number()?], &record.text()?),
+            Kind::Call => {
+                let (key, to) = ((process, record.number()?), NodeId::try_from(record.size()?).ok()?.checked_add(1)?);
+                let (inner, outer, lock, method) = (named(record), named(record), place(record), record.text()?);
+                // The skeleton has a function around each call that does nothing else.
+                let is_wrapper = |name: &str| {
+                    name.to_lowercase()
+                        == format!("send{}", method.rsplit('.').next().unwrap_or_default().to_lowercase())
+                };
+                let outer =
+                    outer.filter(|(name, _)| inner.is_some_and(|(name, _)| is_wrapper(name)) && name != "goexit");
+                let (place, (shape, message)) =
+                    (outer.or(inner).map(|(_, place)| place.clone()).unwrap_or_default(), message(record)?);
+                cluster
+                    .has(to)
+                    .then(|| cluster.call(id, Call { key, to, method: &method, place, lock }, shape, &message))?;
+            }
+            Kind::Return => cluster.returned((process, record.number()?), record.number()? != 0),
+            Kind::Handle => {
+                let (number, places) = (record.number()?, (place(record).unwrap_or_default(), place(record)));
+                cluster.handle((id, number), places, &message(record)?.1, Saved::of(saved));
+            }
+            Kind::Reply => {
+                let (number, (shape, message)) = (record.number()?, message(record)?);
+                cluster.reply((id, number), shape, &message, Saved::of(saved));
+            }
+            Kind::Send => cluster.send_on_channel(id, record.number()?, place(record), place(record)),
+            Kind::Apply => cluster.apply(id, &message(record)?.1),
+            _ => {}
+        }
+        self.has_found |= cluster.finding.is_some();
+        Some(())
+    }
+}

@@ -1,0 +1,104 @@
+//! The flags and the output of `go test` for the Raft lab of a course.
+
+use super::paint::{FAINT, grouped};
+use super::{Environment, Error, interrupts, notes, wrong};
+use crate::checked_lesson::Checked;
+use crate::event::units::seconds;
+use crate::site::html::Page;
+use crate::test::{Fewest, Runner, Steps};
+use clap::ValueHint;
+use raftbox_course::Report;
+use serde_json::json;
+use std::io::Write;
+use std::path::PathBuf;
+
+#[derive(clap::Args, Debug, Default)]
+#[command(next_help_heading = "Raft lab of a course")]
+pub(super) struct Course {
+    /// Run the lab's Raft under raftbox's own random faults, in place of the tests
+    #[arg(long, conflicts_with_all = ["pack", "svg"])]
+    faults: bool,
+    /// Keep only the steps of --faults with these numbers, as --shrink prints them
+    #[arg(long, value_name = "N,N", value_delimiter = ',', requires = "faults")]
+    steps: Option<Vec<usize>>,
+    /// Write the cluster of the first failure as one page, without the sources
+    #[arg(long, value_name = "FILE", value_hint = ValueHint::FilePath, conflicts_with = "pack")]
+    html: Option<PathBuf>,
+    /// Leave the verdict to the lab's tester, and do not watch the RPCs
+    #[arg(long, conflicts_with_all = ["faults", "html"])]
+    pub(super) no_watch: bool,
+}
+
+impl Course {
+    pub(super) fn steps(&self) -> Option<Steps> {
+        self.faults.then(|| self.steps.clone().map_or(Steps::Drawn, Steps::Only))
+    }
+
+    /// Checks before the build whether the page can be written.
+    pub(super) fn check(&self, environment: &Environment) -> Result<(), Error> {
+        self.html.as_ref().map_or(Ok(()), |file| Page::find(file, environment).map(drop))
+    }
+
+    /// Refuses these flags for a program that is no lab.
+    pub(super) fn admit(&self, runner: &Runner) -> Result<(), Error> {
+        if runner.is_watched() || !self.faults && self.html.is_none() {
+            return Ok(());
+        }
+        let lab = "it needs ClientEnd.Call, and a function Make(peers, me, persister, applyCh)";
+        Err(wrong(format!(
+            "--faults and --html are for the Raft lab of a course, and {} is none: {lab}",
+            runner.binary.name
+        )))
+    }
+
+    /// Writes the page of a seed, if the user wants that.
+    pub(super) fn write(
+        &self,
+        (runner, seed): (&Runner, u64),
+        environment: &Environment,
+        out: &mut dyn Write,
+    ) -> Result<(), Error> {
+        let Some(file) = self.html.as_ref().filter(|_| interrupts::received().is_none()) else { return Ok(()) };
+        let (run, lesson) = runner
+            .film(seed)?
+            .ok_or_else(|| wrong("--html: the test has started no Raft, so there is nothing to show"))?;
+        let lesson = (!lesson.is_empty()).then(|| Checked::read(&lesson, environment)).transpose()?;
+        Page::find(file, environment)?.write_recorded(&run, lesson.as_ref())?;
+        Ok(writeln!(out, "saved seed {seed} in {}; open it in a browser", file.display())?)
+    }
+}
+
+/// Prints what the watcher has judged in all seeds.
+pub(super) fn tell(Report { counts, off, .. }: &Report, is_text: bool, out: &mut dyn Write) -> Result<(), Error> {
+    let out = &mut notes(is_text, out);
+    off.iter().try_for_each(|off| writeln!(out, "warning: {off}"))?;
+    let [rpcs, leaders, entries] = counts.map(grouped);
+    Ok(writeln!(out, "  {FAINT}watched: RPCs {rpcs}, leaders {leaders}, committed entries {entries}{FAINT:#}")?)
+}
+
+/// Prints the few steps that a seed of `--faults` needs.
+pub(super) fn tell_steps(seed: u64, fewest: &Fewest, is_text: bool, out: &mut dyn Write) -> Result<(), Error> {
+    let Fewest { runner, plan, counts: (before, runs), run, failure } = fewest;
+    let (command, message) = (runner.repeating(seed), failure.as_ref().map_or("", |failure| &failure.what));
+    if !is_text {
+        let steps = Vec::from_iter(
+            plan.steps.iter().map(|step| json!({ "number": step.number, "at_us": step.at, "text": step.to_string() })),
+        );
+        let shrunk =
+            json!({ "name": "faults", "message": message, "before": before, "after": steps.len(), "steps": steps });
+        return Ok(writeln!(out, "{}", json!({ "seed": seed, "shrunk": shrunk, "command": command }))?);
+    }
+    let snapshots = if plan.snapshots == 0 {
+        "no snapshots".into()
+    } else {
+        format!("a snapshot every {} entries", plan.snapshots)
+    };
+    let (count, servers) = (plan.steps.len(), plan.servers);
+    writeln!(
+        out,
+        "\nseed {seed} needs {count} of its {before} steps, with {servers} servers and {snapshots} (shrunk in {runs} runs)"
+    )?;
+    plan.steps.iter().try_for_each(|step| writeln!(out, "{:>10}    {step}", seconds(step.at)))?;
+    let account = run.course.finding.as_ref().map_or_else(|| format!("  ✗ {message}\n"), ToString::to_string);
+    Ok(writeln!(out, "\n{account}  {FAINT}{command}{FAINT:#}")?)
+}
