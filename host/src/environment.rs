@@ -7,6 +7,7 @@ use raftbox_programs::{Compiler, Program};
 use std::io;
 use std::path::{Path, PathBuf};
 use std::sync::atomic::AtomicBool;
+use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
 /// Whether running seeds must end now. Only a signal to the command sets it.
@@ -64,8 +65,27 @@ impl Environment {
 
     /// Compiles a module to machine code, or loads it from the cache. `name` is its name in messages.
     pub(crate) fn compile(&self, name: &str, module: &[u8]) -> Result<Program, Error> {
+        self.compile_with(name, module, Compiler::Optimizing)
+    }
+
+    /// Compiles a program quickly, and returns it with a place for faster code. Another thread makes that, unless the user has chosen a
+    /// compiler.
+    #[allow(clippy::disallowed_methods, reason = "a seed gives the same run with both compilers")]
+    pub(crate) fn compile_twice(&self, name: &str, module: &[u8]) -> Result<(Program, Faster), Error> {
+        let (program, faster) = (self.compile_with(name, module, Compiler::Baseline)?, Faster::default());
+        if std::env::var_os(COMPILER).is_none_or(|name| name.is_empty()) {
+            let (module, cache, place) = (module.to_vec(), self.cache.clone(), Arc::clone(&faster));
+            std::thread::spawn(move || {
+                Program::new(&module, cache.as_deref()).map(|program| place.set(program).is_ok())
+            });
+        }
+        Ok((program, faster))
+    }
+
+    fn compile_with(&self, name: &str, module: &[u8], usual: Compiler) -> Result<Program, Error> {
         let compiler = match &*std::env::var_os(COMPILER).unwrap_or_default().to_string_lossy() {
-            "" | "optimizing" => Compiler::Optimizing,
+            "" => usual,
+            "optimizing" => Compiler::Optimizing,
             "baseline" => Compiler::Baseline,
             other => return Err(wrong(format!("{COMPILER} is {other:?}; expected baseline or optimizing"))),
         };
@@ -75,6 +95,9 @@ impl Environment {
             .map_err(|failure| wrong(format!("{name}: {failure}")))
     }
 }
+
+/// The faster code of a program, as soon as it is compiled.
+pub(crate) type Faster = Arc<OnceLock<Program>>;
 
 /// Returns the checkout that contains a folder.
 fn checkout(folder: &Path) -> Option<PathBuf> {

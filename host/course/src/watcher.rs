@@ -161,7 +161,7 @@ impl Watcher {
     ) -> Option<()> {
         let (Instance { cluster, id, boot }, process) = (*self.instances.get(&key)?, key.0);
         let cluster = &mut self.clusters[cluster];
-        if cluster.is_over || kind != Kind::Return && !cluster.is_alive(id, boot) {
+        if cluster.is_over || !matches!(kind, Kind::Call | Kind::Return) && !cluster.is_alive(id, boot) {
             return None;
         }
         cluster.advance(now, matches!(kind, Kind::Call | Kind::Handle));
@@ -190,7 +190,7 @@ impl Watcher {
                     (outer.or(inner).map(|(_, place)| place.clone()).unwrap_or_default(), message(record)?);
                 cluster
                     .has(to)
-                    .then(|| cluster.call(id, Call { key, to, method: &method, place, lock }, shape, &message))?;
+                    .then(|| cluster.call(id, Call { key, to, boot, method: &method, place, lock }, shape, &message))?;
             }
             Kind::Return => cluster.returned((process, record.number()?), record.number()? != 0),
             Kind::Handle => {

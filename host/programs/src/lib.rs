@@ -61,6 +61,8 @@ pub use failpoints::has_failpoints;
 #[doc(hidden)]
 pub use family::add_program;
 pub use files::{Disk, Recording, WrittenFile};
+#[doc(hidden)]
+pub use program::is_watched;
 pub use program::{Compiler, Program};
 pub use schedule::{Order, Schedule};
 

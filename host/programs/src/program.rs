@@ -10,6 +10,7 @@ use std::path::Path;
 use std::pin::Pin;
 use std::sync::Arc;
 use std::task::{Context, Poll, Waker};
+use wasmparser::Payload;
 use wasmtime::{Config, Engine, InstancePre, Linker, Store, Strategy, Trap, WasmBacktrace};
 
 /// The bytes of native stack that a program may use. Go keeps its own stacks in memory, but its calls nest on this one too.
@@ -48,6 +49,9 @@ pub enum Compiler {
 
 fn config(compiler: Compiler) -> Config {
     let mut config = Config::new();
+    if std::env::var_os("PERFMAP").is_some() {
+        config.profiler(wasmtime::ProfilingStrategy::PerfMap);
+    }
     config
         .strategy(match compiler {
             Compiler::Optimizing => Strategy::Cranelift,
@@ -105,12 +109,6 @@ impl Program {
     /// Returns the programs that it can start.
     pub(crate) fn children(&self) -> Arc<Programs> {
         if let Code::Module { children, .. } = &self.0 { Arc::clone(children) } else { Arc::default() }
-    }
-
-    /// Whether it is the lab of a course, with the watcher.
-    #[must_use]
-    pub fn is_watched(&self) -> bool {
-        matches!(&self.0, Code::Module { alone, .. } if alone.module().imports().any(|import| import.name() == "watch"))
     }
 
     /// Runs the program from its start to its end.
@@ -179,6 +177,17 @@ impl Program {
         };
         Box::pin(async { execution.await.map_err(|error: wasmtime::Error| Failure(format!("{error:#}"))) })
     }
+}
+
+/// Whether a module is the lab of a course, with the watcher.
+#[doc(hidden)]
+#[must_use]
+pub fn is_watched(module: &[u8]) -> bool {
+    let mut payloads = wasmparser::Parser::new(0).parse_all(module).flatten();
+    let imports = payloads.find_map(|payload| if let Payload::ImportSection(all) = payload { Some(all) } else { None });
+    imports.is_some_and(|all| {
+        all.into_imports().flatten().any(|import| (import.module, import.name) == ("raftbox", "watch"))
+    })
 }
 
 /// A process that has ended.

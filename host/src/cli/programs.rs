@@ -121,6 +121,7 @@ impl Options {
             order,
             interrupt: self.interrupt.clone(),
             steps: None,
+            is_once: self.single().is_some(),
         }
     }
 }

@@ -82,7 +82,9 @@ impl Tests {
         let mut has_run = false;
         for (place, (Test { name, pattern }, _)) in self.all.iter().enumerate() {
             let (mut run, mut is_alone) = (start(&selecting(settings, pattern))?, true);
-            if run.ending != Ending::Exit(0) && !program.is_watched() && self.is_dependent(place, program, settings) {
+            // The tests of a lab are independent, and too long to try that.
+            if run.ending != Ending::Exit(0) && run.course.counts[0] == 0 && self.is_dependent(place, program, settings)
+            {
                 tell(&mut sum, &format!("note: {name} passes only after the tests before it, so they run together\n"));
                 (run, is_alone) = (start(&selecting(settings, &self.up_to(place)))?, false);
             }

@@ -3,7 +3,7 @@
 use super::{Binary, Language, Steps, course, go};
 use crate::check::reasons;
 use crate::check::{OWN_PROPERTIES, assertions};
-use crate::environment::{ENDS_SEEDS, Environment, quoted};
+use crate::environment::{ENDS_SEEDS, Environment, Faster, quoted};
 use crate::event::trace::Digest;
 use crate::event::units::Span;
 use crate::scenario::plan::sha256;
@@ -42,6 +42,8 @@ pub(crate) struct Scheduling {
     pub(crate) interrupt: Option<Choice>,
     /// The steps of raftbox's own faults, which run in place of a course's tests.
     pub(crate) steps: Option<Steps>,
+    /// Whether only one seed runs.
+    pub(crate) is_once: bool,
 }
 
 impl Scheduling {
@@ -91,6 +93,7 @@ pub(super) type Start<'a> = &'a dyn Fn(&Settings) -> Result<Run, raftbox_program
 pub(crate) struct Runner {
     pub(crate) binary: Binary,
     program: Program,
+    faster: Faster,
     tests: Tests,
     pub(super) scheduling: Scheduling,
     /// The words of the command that repeats a run, before and after the seed and the schedule.
@@ -119,8 +122,13 @@ impl Binary {
         scheduling: Scheduling,
         environment: &Environment,
     ) -> Result<Option<Runner>, Error> {
-        let program = environment.compile(&self.name, &self.module)?;
-        if program.is_watched() {
+        // A student runs the lab once after each change, so the wait for the first result counts.
+        let is_watched = raftbox_programs::is_watched(&self.module);
+        let (program, faster) = match is_watched && scheduling.is_once {
+            true => environment.compile_twice(&self.name, &self.module)?,
+            false => (environment.compile(&self.name, &self.module)?, Faster::default()),
+        };
+        if is_watched {
             self.settings.watch.names = course::names(&self.settings)?;
         }
         let only_prints = self.settings.args.iter().any(|arg| ["--list", "--help", "-h"].contains(&arg.as_str()));
@@ -136,7 +144,7 @@ impl Binary {
         };
         let tests = tests.unwrap_or_default();
         let has_tests = !matches!(&tests, Tests::Rust(tests) if tests.is_empty());
-        Ok(has_tests.then_some(Runner { binary: self, program, tests, scheduling, command }))
+        Ok(has_tests.then_some(Runner { binary: self, program, faster, tests, scheduling, command }))
     }
 }
 
@@ -150,19 +158,25 @@ impl Runner {
     fn selecting(&self, pattern: &str) -> Self {
         let settings = raftbox_toolchain::go::harness::selecting(&self.binary.settings, pattern);
         let tests = go::Tests::list(&self.program, &settings).map_or(Tests::Together, Tests::Go);
-        let (binary, program) = (Binary { settings, ..self.binary.clone() }, self.program.clone());
-        Self { binary, program, tests, scheduling: self.scheduling.clone(), command: self.command.clone() }
+        self.with(settings, tests, self.scheduling.clone())
     }
 
     /// Returns the same program with other steps of raftbox's own faults.
     pub(super) fn with_steps(&self, steps: Steps) -> Self {
-        let (scheduling, settings) =
-            (Scheduling { steps: Some(steps), ..self.scheduling.clone() }, self.binary.settings.clone());
+        self.with(
+            self.binary.settings.clone(),
+            Tests::Together,
+            Scheduling { steps: Some(steps), ..self.scheduling.clone() },
+        )
+    }
+
+    fn with(&self, settings: Settings, tests: Tests, scheduling: Scheduling) -> Self {
         let binary = Binary { name: self.binary.name.clone(), module: Vec::new(), settings, ..self.binary };
         Self {
             binary,
             program: self.program.clone(),
-            tests: Tests::Together,
+            faster: self.faster.clone(),
+            tests,
             scheduling,
             command: self.command.clone(),
         }
@@ -170,7 +184,7 @@ impl Runner {
 
     /// Whether it is the lab of a course.
     pub(crate) fn is_watched(&self) -> bool {
-        self.program.is_watched()
+        raftbox_programs::is_watched(&self.binary.module)
     }
 
     /// Returns the command that repeats a seed.
@@ -189,7 +203,7 @@ impl Runner {
         let stepped = self.scheduling.steps.as_ref().map(|steps| steps.settings(settings, seed));
         let settings = stepped.as_ref().unwrap_or(settings);
         let start = |settings: &Settings| {
-            let run = self.program.run(settings, seed, self.scheduling.of(seed));
+            let run = self.faster.get().unwrap_or(&self.program).run(settings, seed, self.scheduling.of(seed));
             // An empty piece tells the listener that an instance has ended.
             settings.listener.iter().for_each(|listener| drop(listener.send(Vec::new())));
             run

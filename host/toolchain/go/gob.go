@@ -6,6 +6,8 @@ import (
 	"bytes"
 	"maps"
 	"reflect"
+	"sync"
+	"unsafe"
 )
 
 // raftboxTypesMax limits the memory for streams with ever new types.
@@ -85,4 +87,26 @@ func (enc *Encoder) raftboxDescribe(b *encBuffer, info *typeInfo) {
 	if enc.err == nil {
 		info.raftboxWire = bytes.Clone(b.Bytes()[start:])
 	}
+}
+
+// raftboxMap is a map of types or names whose entries never change. It keeps recent ones where they are quick to find.
+type raftboxMap struct {
+	sync.Map
+	recent [61]struct{ key, value any }
+}
+
+func (m *raftboxMap) Load(key any) (any, bool) {
+	place := (*[2]uintptr)(unsafe.Pointer(&key))[1]
+	if name, ok := key.(string); ok {
+		place = uintptr(len(name))
+	}
+	recent := &m.recent[place%uintptr(len(m.recent))]
+	if recent.key == key {
+		return recent.value, true
+	}
+	value, ok := m.Map.Load(key)
+	if ok {
+		recent.key, recent.value = key, value
+	}
+	return value, ok
 }

@@ -55,7 +55,10 @@ func raftboxInterruptNow(gp *g) {
 	if delay := raftboxDelay(); delay > 0 && gp.bubble == nil {
 		timeSleep(delay)
 	} else {
+		// A goroutine that never waits must still use up its time slice.
+		passed := raftboxPassed
 		mcall(raftboxHold)
+		raftboxPassed = passed
 	}
 }
 

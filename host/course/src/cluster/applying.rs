@@ -65,7 +65,9 @@ impl Cluster {
         // Before 2022 a service refuses a stale snapshot, and ignores the commands that a snapshot has overtaken.
         let is_in_order = index == last + 1 || std::mem::take(&mut service.has_new_snapshot) || service.had_snapshot;
         (service.highest, service.has_new_snapshot) = (service.highest.max(index), false);
-        self.journal.tell(Weight::Routine, [id, 0], &format!("S{id} applies index {index}"));
+        if index <= self.decided.index || !is_in_order {
+            self.journal.tell(Weight::Routine, [id, 0], &format!("S{id} applies index {index}"));
+        }
         if self.level < Level::Logs {
             return;
         }
@@ -75,7 +77,7 @@ impl Cluster {
         }
         let (entry, own) = (self.logs.up_to(self.decided, index), self.logs.up_to(self.get(id).log, index));
         if entry.index < index {
-            return self.commit(id, (own, index), &place);
+            return self.commit(id, (own, index), &place, "applies index");
         }
         let sent = self.logs.command(entry).and_then(|command| command.sent);
         if hash.zip(sent).is_some_and(|(hash, sent)| hash != sent) {
@@ -86,7 +88,7 @@ impl Cluster {
         }
         self.numbering.is_confirmed = true;
         self.merge_log(id, entry);
-        self.commit(id, (entry, index), &place);
+        self.commit(id, (entry, index), &place, "applies index");
         // The entries in a snapshot count as applied one by one.
         for entry in self.logs.after(self.logs.up_to(entry, self.get(id).commit), self.get(id).applied) {
             let command = self.logs.command(entry).map_or(0, |command| command.noted);

@@ -27,12 +27,16 @@ pub(super) enum Kind {
     Snapshot,
     /// A pre-vote, or a request that figure 2 does not have.
     Other,
+    /// A new step of a leader that has crashed. The tester of 2025 connects its old ends again.
+    Ghost,
 }
 
 /// A call, as the lab reports it.
 pub(crate) struct Call<'a> {
     pub(crate) key: (u32, u64),
     pub(crate) to: NodeId,
+    /// The boot of its sender.
+    pub(crate) boot: u32,
     pub(crate) method: &'a str,
     pub(crate) place: Place,
     /// The place where the caller took the lock, if it holds it.
@@ -67,7 +71,7 @@ impl Request {
             (Kind::Append, _) if has_logs => {
                 format!("{method} in term {term}, up to {tip} after {prev}, commit {commit}")
             }
-            (Kind::Other, _) => method.clone(),
+            (Kind::Other | Kind::Ghost, _) => method.clone(),
             _ => format!("{method} in term {term}"),
         }
         .replace("after no entry", "from the start")
@@ -87,7 +91,7 @@ impl Request {
                 )
             }
             Kind::Snapshot => format!("snapshot term={term}"),
-            Kind::Other => self.method.clone(),
+            Kind::Other | Kind::Ghost => self.method.clone(),
         }
     }
 
@@ -99,7 +103,7 @@ impl Request {
                 format!("append-reply term={term} {}", if term > self.term { "stale" } else { "refused" })
             }
             (Kind::Snapshot, _) => format!("snapshot-reply term={term}"),
-            (Kind::Other, _) => format!("{}-reply", self.method),
+            (Kind::Other | Kind::Ghost, _) => format!("{}-reply", self.method),
         }
     }
 }
@@ -183,8 +187,9 @@ impl Cluster {
     /// Switches off the rules that need a field which a message lacks.
     pub(super) fn demand(&mut self, shape: &Shape, level: Level, meanings: &[Meaning]) {
         if let Some(key) = meanings.iter().find(|meaning| !shape.has(**meaning)).map(|meaning| meaning.key()) {
+            let form = if ["success", "vote_granted"].contains(&key) { "FIELD == VALUE" } else { "FIELD" };
             let why =
-                format!("{} has no known field for {key}; name it in {}: {key} = \"FIELD\"", shape.name, Names::FILE);
+                format!("{} has no known field for {key}; name it in {}: {key} = \"{form}\"", shape.name, Names::FILE);
             self.lower(level, &why);
         }
     }
@@ -218,17 +223,18 @@ impl Cluster {
             name: self.calls.name(from, call.to),
         };
         match request.kind {
+            _ if !self.is_alive(from, call.boot) => self.complete_late(&mut request, message),
             Kind::Vote => self.campaign(&mut request, shape, message),
             Kind::Append => self.replicate(&mut request, shape, message),
             Kind::Snapshot => self.lead(from, request.term, &request.place),
-            Kind::Other => {}
+            Kind::Other | Kind::Ghost => {}
         }
         self.send(from, request.name, &|| request.words());
         if self.cut.contains(&(from, call.to)) {
             self.journal.cause(Cause::Lose { message: request.name, keep: true });
         }
         self.calm.sent(self.journal.now, &request);
-        let (request, at, boot, print) = (request.into(), self.journal.now, self.get(from).boots, message.print);
+        let (request, at, boot, print) = (request.into(), self.journal.now, call.boot, message.print);
         self.calls.add(
             call.key,
             Pending { request, at, boot, lock: call.lock, has_returned: false, print, copies: 0, reply: None },
@@ -262,7 +268,12 @@ impl Cluster {
         call.copies += 1;
         let (request, copy, at) = (Arc::clone(&call.request), call.copies - 1, self.journal.now);
         self.journal.cause(Cause::Deliver { message: request.name, copy, keep: false, alterations: Vec::new() });
-        if request.kind == Kind::Vote {
+        if request.kind == Kind::Ghost {
+            return self.lower(
+                Level::Nothing,
+                "a server went on as a leader after its crash; its loops must end when killed() is true",
+            );
+        } else if request.kind == Kind::Vote {
             self.server(id).before_vote.entry((request.term, request.from)).or_insert(saved);
         } else {
             self.offer(&request, request.has_bytes || request.kind == Kind::Snapshot, saved);

@@ -1,6 +1,6 @@
 //! Entries and commits.
 
-use super::calls::{Handler, Place, Request};
+use super::calls::{Handler, Kind, Place, Request};
 use super::{Cluster, Saved};
 use crate::fields::{Meaning, Message, Shape};
 use crate::journal::{Told, Weight};
@@ -127,7 +127,29 @@ impl Cluster {
             self.merge_log(id, self.logs.of(term));
         }
         request.commit = tip(commit.map_or(0, |commit| commit.saturating_add(self.numbering.commit)), 0).index;
-        self.commit(id, (self.logs.of(term), request.commit), &request.place);
+        self.commit(id, (self.logs.of(term), request.commit), &request.place, "sends the commit index");
+    }
+
+    /// Completes a request that a server sends after its crash. It counts as a late one, unless it has something new.
+    pub(super) fn complete_late(&mut self, request: &mut Request, message: &Message) {
+        let number = |meaning| message.get(meaning).unwrap_or(0);
+        let (log, is_own) = (
+            self.logs.of(request.term),
+            self.logs.reigns.get(&request.term).is_some_and(|reign| reign.leader == request.from),
+        );
+        let prev = tip(number(Meaning::PrevLogIndex).saturating_add(self.numbering.prev.unwrap_or(0)), 0).index;
+        let last = prev + message.entries.len() as u64;
+        match request.kind {
+            Kind::Vote => {
+                request.tip = self
+                    .numbering
+                    .last([Meaning::LastLogIndex, Meaning::LastLogTerm].map(number), self.get(request.from).log)
+            }
+            Kind::Append | Kind::Snapshot if !is_own || last > log.index && self.level == Level::Logs => {
+                request.kind = Kind::Ghost
+            }
+            _ => (request.prev, request.tip) = (self.logs.up_to(log, prev), self.logs.up_to(log, last)),
+        }
     }
 
     /// Compares the entries of a request with the leader's log, and adds the new ones to it.
@@ -160,8 +182,8 @@ impl Cluster {
         }
     }
 
-    /// A server treats its log as committed up to an index.
-    pub(super) fn commit(&mut self, id: NodeId, (log, index): (Tip, u64), place: &Place) {
+    /// A server treats its log as committed up to an index. `how` has the words before that index.
+    pub(super) fn commit(&mut self, id: NodeId, (log, index): (Tip, u64), place: &Place, how: &str) {
         let entry = self.logs.up_to(log, index);
         let is_decided = entry.index == index && self.logs.holds(self.decided, entry);
         let copies = self.servers.iter().filter(|server| self.logs.holds(server.log, entry)).count();
@@ -171,7 +193,7 @@ impl Cluster {
         // The checker counts the logs in the notes, which can lag behind a late reply.
         let can_note = self.logs.holds(self.get(id).log, entry) && (!is_decided || copies > self.servers.len() / 2);
         if !is_decided {
-            self.journal.tell(Weight::Rpc, [id, 0], &format!("S{id} treats index {index} as committed"));
+            self.journal.tell(Weight::Rpc, [id, 0], &format!("S{id} {how} {index}"));
         }
         if can_note && entry.index > self.get(id).commit {
             self.server(id).commit = entry.index;
@@ -271,7 +293,7 @@ impl Cluster {
         }
         if self.get(id).role != Role::Leader && (is_current || self.logs.holds(own, log)) {
             self.merge_log(id, own);
-            self.commit(id, (own, commit.min(own.index)), &handler.place);
+            self.commit(id, (own, commit.min(own.index)), &handler.place, "gets the commit index");
         }
     }
 
