@@ -1,8 +1,11 @@
 //! Go tests, and clusters of Go programs.
 
 mod assertions;
+mod children;
 mod clusters;
+pub(crate) mod course;
 mod failpoints;
+mod gob;
 mod linux;
 mod looking;
 mod replicas;

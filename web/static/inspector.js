@@ -9,7 +9,7 @@ import { shape } from "./studio-svg.js";
 /**
  * @typedef {import("./inspector-lines.js").Line} Line
  * @typedef {{ property: string, promise: string, broken: string, chain: Line[], needed: string | null, certain: string | null,
- *   place?: string, lesson?: string }} Account
+ *   place?: string, suspect?: string, lesson?: string }} Account
  * @typedef {{ events: number, at_us: number, failed: number }} Point
  * @typedef {Account & { seed: number, event: number, likelihood: { samples: number, points: Point[] } | null }} Findings
  * @typedef {{ line: Line, server: string | null, reply: string | null, messages: Line[], missed: Line[] }} Details
@@ -85,7 +85,7 @@ async function account(element, state) {
   // The lab of a course has a place in the sources, and no more runs.
   const parts = all.place === undefined
     ? [chain, facts([["Needed", needed], ["Certain", certain]])]
-    : [facts([["Seen at", all.place], ["Servers", "S1 has me = 0, S2 has me = 1, and so on."]]), ...lesson, chain];
+    : [facts([["Seen at", all.place], ["Suspect", all.suspect], ["Servers", "S1 has me = 0, S2 has me = 1, and so on."]]), ...lesson, chain];
   element.replaceChildren(make("h3", {}, all.broken), promise, ...parts);
   return (events) => void markTime(chain, events);
 }

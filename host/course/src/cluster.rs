@@ -22,7 +22,7 @@ pub(crate) use calls::{Call, Place};
 
 use crate::journal::{Journal, Told, Weight};
 use crate::logs::{Logs, Tip};
-use crate::rules::{self, Level, OF_CHECKERS, Rule};
+use crate::rules::{self, APPLYING, KEEPS, Level, OF_CHECKERS, Rule};
 use crate::{Film, Options, Report};
 use calls::{Calls, Handler};
 use diagnosis::Calm;
@@ -70,6 +70,8 @@ struct Server {
     /// Its saved state before each index first reached it, and before each candidate first asked it; both by term.
     before_entry: BTreeMap<(u64, u64), Saved>,
     before_vote: BTreeMap<(u64, NodeId), Saved>,
+    /// The servers that its saved vote can name. Some Rafts keep an old vote in a new term, or save the leader as their vote.
+    named: BTreeSet<NodeId>,
     /// The indexes in its notes.
     commit: u64,
     applied: u64,
@@ -85,6 +87,8 @@ pub(crate) struct Cluster {
     logs: Logs,
     /// The log that is committed by the rules.
     decided: Tip,
+    /// The highest index that any server has applied.
+    applied: u64,
     journal: Journal,
     calls: Calls,
     elections: elections::Elections,
@@ -103,9 +107,10 @@ pub(crate) struct Cluster {
 impl Cluster {
     pub(crate) fn new(servers: NodeId, options: &Options) -> Self {
         Self {
-            servers: (0..servers).map(|_| Server::default()).collect(),
+            servers: (0..servers).map(|_| Server { named: [1].into(), ..Server::default() }).collect(),
             logs: Logs::default(),
             decided: Tip::default(),
+            applied: 0,
             journal: Journal::new(servers, options.records),
             calls: Calls::default(),
             elections: elections::Elections::default(),
@@ -298,9 +303,12 @@ impl Cluster {
     /// Reports a wrong step of a server, unless there is an earlier one or the rule is off.
     fn fail(&mut self, rule: Rule, (id, place): (NodeId, &Place), broken: String, evidence: &[Option<Told>]) {
         if self.finding.is_none() && rule.needs <= self.level {
-            let chain = self.journal.account(id, &Vec::from_iter(evidence.iter().flatten().cloned()));
+            let evidence = Vec::from_iter(evidence.iter().flatten().cloned());
+            let chain = self.journal.account(id, &evidence);
+            // These rules see only the result of a change of the log.
+            let suspect = if [KEEPS, APPLYING].contains(&rule) { self.journal.suspected(id, &evidence) } else { "" };
             let finding = Finding::new(self.journal.moment(), [rule.name, rule.text, rule.lesson], broken, chain);
-            self.finding = Some(finding.at(id, place));
+            self.finding = Some(finding.at(id, [place, suspect]));
         }
     }
 
@@ -311,7 +319,7 @@ impl Cluster {
                 self.fail(
                     rule,
                     step,
-                    what.rsplit_once(" (").map_or(&*what, |(sentence, _)| sentence).to_owned(),
+                    plain(&what),
                     evidence,
                 );
             }
@@ -332,4 +340,10 @@ impl Cluster {
             film,
         }
     }
+}
+
+/// Returns the sentence of a checker without its section of the paper, and with words in place of `INDEX@TERM`.
+fn plain(what: &str) -> String {
+    let word = |word: &str| word.split_once('@').map_or(word.to_owned(), |(index, term)| format!("entry {index} of term {term}"));
+    Vec::from_iter(what.rsplit_once(" (").map_or(what, |(sentence, _)| sentence).split(' ').map(word)).join(" ")
 }

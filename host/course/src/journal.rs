@@ -7,12 +7,15 @@ use raftbox_explain::failure::Line;
 use raftbox_explain::view::EventRef;
 use raftbox_observe::Observed;
 use std::collections::VecDeque;
+use std::sync::Arc;
 
 /// The number of lines that are kept.
 const LINES_MAX: usize = 2_000;
 /// The most lines of an account, and the most recent ones among them.
 const ACCOUNT_MAX: usize = 11;
 const RECENT: usize = 5;
+/// The time for which a sign counts.
+const SIGN: Micros = 500_000;
 /// An effect joins the last cause of its server for this long.
 const TURN: Micros = 200;
 
@@ -35,6 +38,8 @@ pub(crate) struct Told {
     weight: Weight,
     servers: [NodeId; 2],
     line: Line,
+    /// The place of a sign.
+    place: Option<Arc<str>>,
 }
 
 pub(crate) struct Journal {
@@ -112,7 +117,7 @@ impl Journal {
             Weight::Sign => '!',
         };
         let number = self.lines.back().map_or(0, |last| last.number + 1);
-        let told = Told { number, weight, servers, line: Line::new(self.moment(), mark, text) };
+        let told = Told { number, weight, servers, line: Line::new(self.moment(), mark, text), place: None };
         if self.lines.len() == LINES_MAX {
             self.lines.pop_front();
         }
@@ -120,12 +125,33 @@ impl Journal {
         told
     }
 
+    /// Adds a sign.
+    pub(crate) fn suspect(&mut self, server: NodeId, text: &str, place: &Arc<str>) {
+        self.tell(Weight::Sign, [server, 0], text);
+        self.lines.back_mut().into_iter().for_each(|told| told.place = Some(Arc::clone(place)));
+    }
+
+    /// Returns the signs of a server since some evidence, the last one first. Without evidence, only recent ones count.
+    fn signs(&self, server: NodeId, evidence: &[Told]) -> impl Iterator<Item = &Told> {
+        let since = evidence.iter().map(|told| told.line.at).min().unwrap_or(self.now.saturating_sub(SIGN));
+        self.lines
+            .iter()
+            .rev()
+            .take_while(move |told| told.line.at >= since)
+            .filter(move |told| told.place.is_some() && told.servers[0] == server)
+    }
+
+    /// Returns the place of the first of these signs.
+    pub(crate) fn suspected(&self, server: NodeId, evidence: &[Told]) -> &str {
+        self.signs(server, evidence).last().and_then(|told| told.place.as_deref()).unwrap_or_default()
+    }
+
     /// Returns the account of a server's step: the evidence, the faults and signs since then, and its last RPCs.
     pub(crate) fn account(&self, server: NodeId, evidence: &[Told]) -> Vec<Line> {
         let own = || self.lines.iter().rev().filter(|told| told.servers.contains(&server) || told.servers == [0, 0]);
         let (since, last) = (evidence.iter().map(|told| told.number).min(), self.lines.back());
         let recent = own().filter(|told| told.weight != Weight::Routine).take(RECENT);
-        let signs = own().filter(|told| told.weight == Weight::Sign).take(2);
+        let signs = self.signs(server, evidence).last();
         let faults =
             own().filter(|told| told.weight == Weight::Fault && since.is_some_and(|since| told.number > since)).take(3);
         let mut all: Vec<&Told> = Vec::new();

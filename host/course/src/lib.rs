@@ -95,7 +95,7 @@ impl Film {
         let end = self.steps.last().map_or(0, |(at, _)| *at);
         let (name, duration) = (name.to_owned(), Span(end.max(1_000)));
         let mut scenario = Scenario { name, nodes: self.servers, duration, ..Scenario::default() };
-        scenario.clients.count = 0;
+        scenario.clients.count = 1;
         let header = Header::new(Plan { scenario, seed, interventions: Vec::new() }, recorded::GUEST.to_owned());
         let (mut trace, mut last) = (Trace::new(&header.bytes(), Keep::All), Encoder::default());
         self.steps.iter().for_each(|(at, step)| trace.append(*at, step));

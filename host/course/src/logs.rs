@@ -30,6 +30,8 @@ pub(crate) struct Command {
     pub(crate) noted: u64,
     /// Its hash in the first RPC that had it.
     pub(crate) sent: Option<u64>,
+    /// Whether `Start` has returned its index.
+    pub(crate) is_started: bool,
 }
 
 /// A term with a leader.
@@ -105,7 +107,11 @@ impl Logs {
         let last = self.of(term).index;
         if let Some(reign) = self.reigns.get_mut(&term).filter(|_| index <= last + UNSENT_MAX) {
             let noted = |own: u64| hash.filter(|_| own == index).unwrap_or(!(term << 32 ^ own));
-            reign.commands.extend((last + 1..=index).map(|own| Command { noted: noted(own), sent: None }));
+            reign.commands.extend((last + 1..=index).map(|own| Command {
+                noted: noted(own),
+                sent: None,
+                is_started: false,
+            }));
         }
     }
 

@@ -39,6 +39,8 @@ pub struct Watcher {
     /// The name of each function, and its place.
     places: BTreeMap<Key, (String, Place)>,
     has_found: bool,
+    /// Whether a server belongs to no cluster.
+    has_stray: bool,
 }
 
 impl Watcher {
@@ -46,7 +48,7 @@ impl Watcher {
     #[must_use]
     pub fn new(options: Options) -> Self {
         let (clusters, instances, ends, names, shapes, places) = Default::default();
-        Self { options, clusters, instances, ends, names, shapes, places, has_found: false }
+        Self { options, clusters, instances, ends, names, shapes, places, has_found: false, has_stray: false }
     }
 
     /// Whether it has seen a wrong step.
@@ -76,6 +78,8 @@ impl Watcher {
     /// Returns the report at the end of a test.
     pub fn finish(&mut self, now: Micros, has_failed: bool) -> Report {
         let mut sum = Report::default();
+        let why = "all rules are off for a Raft that has more than 9 peers, or whose ends did not pass Network.Connect";
+        sum.off.extend(self.has_stray.then(|| why.to_owned()));
         for cluster in std::mem::take(&mut self.clusters) {
             sum.add(cluster.report(now, has_failed && !self.has_found));
         }
@@ -90,10 +94,15 @@ impl Watcher {
             }
             Kind::Place => {
                 let (line, function, file) = (record.number()?, record.text()?, record.text()?);
-                let names = function.rsplit('/').next()?.split('.').skip(1);
-                let name = names.filter(|name| !name.starts_with('(')).next().unwrap_or_default();
-                self.places
-                    .insert(key, (name.to_owned(), format!("{}:{line} in {name}", file.rsplit('/').next()?).into()));
+                let mut names = function.rsplit('/').next()?.split('.').skip(1);
+                let (name, file) =
+                    (names.find(|name| !name.starts_with('(')).unwrap_or_default(), file.rsplit('/').next()?);
+                let place = if function == "sync.(*Cond).Wait" {
+                    "the end of a Cond.Wait".into()
+                } else {
+                    format!("{file}:{line} in {name}")
+                };
+                self.places.insert(key, (name.to_owned(), place.into()));
             }
             Kind::Connect => {
                 let end = self.ends.entry(record.text()?.into()).or_default();
@@ -120,7 +129,7 @@ impl Watcher {
                     self.clusters[cluster].end();
                 }
             }
-            Kind::Make => self.make(now, key, record, Saved::of(saved))?,
+            Kind::Make => self.has_stray |= self.make(now, key, record, Saved::of(saved)).is_none(),
             _ => self.of_server(now, (kind, key), record, saved)?,
         }
         Some(())

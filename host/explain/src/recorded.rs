@@ -36,6 +36,8 @@ pub struct Finding {
     pub server: NodeId,
     /// The line and the function in its sources, or an empty text.
     pub place: String,
+    /// The same for an earlier step that is probably its cause.
+    pub suspect: String,
     /// The built-in lesson about the rule, or an empty text.
     pub lesson: String,
     /// The event.
@@ -58,6 +60,7 @@ impl Finding {
             broken,
             server: 0,
             place: String::new(),
+            suspect: String::new(),
             lesson,
             event: moment.event,
             time: moment.at,
@@ -65,16 +68,18 @@ impl Finding {
         }
     }
 
-    /// Sets the server and the place.
+    /// Sets the server, the place and the suspect.
     #[must_use]
-    pub fn at(self, server: NodeId, place: &str) -> Self {
-        Self { server, place: printable(place).into_owned(), ..self }
+    pub fn at(self, server: NodeId, places: [&str; 2]) -> Self {
+        let [place, suspect] = places.map(|place| printable(place).into_owned());
+        Self { server, place, suspect, ..self }
     }
 
     /// Returns it as one line.
     #[must_use]
     pub fn summary(&self) -> String {
-        let place = if self.place.is_empty() { String::new() } else { format!(" ({})", self.place) };
+        let place = [&self.suspect, &self.place].into_iter().find(|place| !place.is_empty());
+        let place = place.map(|place| format!(" ({place})")).unwrap_or_default();
         format!("{}: {}{place}", self.property, self.broken)
     }
 }
@@ -86,6 +91,9 @@ impl fmt::Display for Finding {
         row("broken", ' ', &self.broken)?;
         if !self.place.is_empty() {
             row("seen at", ' ', &self.place)?;
+        }
+        if !self.suspect.is_empty() {
+            row("suspect", '!', &self.suspect)?;
         }
         self.chain.iter().try_for_each(|line| row(&seconds(line.at), line.mark, &line.text))?;
         row("servers", ' ', "S1 has me = 0, S2 has me = 1, and so on")?;

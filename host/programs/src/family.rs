@@ -128,7 +128,7 @@ impl Family {
         Ok(())
     }
 
-    /// A process has left its wait.
+    /// A process has started, or has left its wait.
     pub(crate) fn stir(&mut self) {
         self.is_stirred = true;
     }

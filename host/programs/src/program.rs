@@ -49,9 +49,6 @@ pub enum Compiler {
 
 fn config(compiler: Compiler) -> Config {
     let mut config = Config::new();
-    if std::env::var_os("PERFMAP").is_some() {
-        config.profiler(wasmtime::ProfilingStrategy::PerfMap);
-    }
     config
         .strategy(match compiler {
             Compiler::Optimizing => Strategy::Cranelift,
@@ -156,6 +153,7 @@ impl Program {
         let execution = async move {
             if process.pid != FIRST {
                 process.trade();
+                process.family.stir();
             }
             let mut store = Store::new(ready.module().engine(), process);
             let work = store.data_mut().work.renew();

@@ -1,6 +1,7 @@
 //! Clusters of programs: the page shows a recorded run, and the command runs it again when somebody changes it.
 
 use super::stage::{Page, with_page};
+use crate::go::course;
 use raftbox::cli::{Environment, main_with};
 use raftbox_test_support::wasi::HEAD;
 use raftbox_test_support::{cache, in_checkout};
@@ -102,6 +103,36 @@ fn a_document_shows_a_recorded_run_without_a_server() {
         let told = page.js(script, &json!(null));
         assert!(told[0].as_str().unwrap().contains("Two servers start."), "{told}");
         assert_eq!((&told[1], &told[2]), (&json!(false), &json!(false)), "nothing can be done to it");
+        page.open("");
+    });
+}
+
+#[test]
+fn the_lab_of_a_course_opens_at_its_wrong_step_with_the_lesson() {
+    with_page(|page| {
+        let folder = tempfile::tempdir().unwrap();
+        let document = folder.path().join("run.html");
+        let (said, _) =
+            course::run("votes-twice", &format!("--faults --seeds 0..20 --shrink --html {}", document.display()));
+        let broken =
+            said.lines().find_map(|line| line.trim().strip_prefix("broken")).unwrap_or_else(|| panic!("{said}")).trim();
+        page.browser.open(&format!("file://{}", document.display())).unwrap();
+        let script = "
+            await until('showed the account', () => $('#rule-lesson'));
+            const [account, lesson] = [$('#account').textContent, $('#rule-lesson').href];
+            $('#tab-Clients').click();
+            await until('showed the output', () => $('#output')?.textContent.includes('lines'));
+            return [account, lesson, $('#output').textContent, $('#sum').textContent];";
+        let told = page.js(script, &json!(null));
+        let [account, lesson, output, sum] = [0, 1, 2, 3].map(|place| told[place].as_str().unwrap());
+        assert!(account.starts_with(broken) && account.contains("in RequestVote") && sum.contains("1 of 15"), "{told}");
+        assert!(output.contains("S2 2026/01/01 00:00:00 server 1 starts"), "a line belongs to its server: {told}");
+        page.browser.open("about:blank").unwrap();
+        page.browser.open(lesson).unwrap();
+        page.js(
+            "await until('showed the lesson', () => document.body.textContent.includes('A vote that was not saved'))",
+            &json!(null),
+        );
         page.open("");
     });
 }

@@ -65,6 +65,7 @@ impl Cluster {
         // Before 2022 a service refuses a stale snapshot, and ignores the commands that a snapshot has overtaken.
         let is_in_order = index == last + 1 || std::mem::take(&mut service.has_new_snapshot) || service.had_snapshot;
         (service.highest, service.has_new_snapshot) = (service.highest.max(index), false);
+        self.applied = self.applied.max(index);
         if index <= self.decided.index || !is_in_order {
             self.journal.tell(Weight::Routine, [id, 0], &format!("S{id} applies index {index}"));
         }

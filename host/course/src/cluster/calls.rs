@@ -209,6 +209,9 @@ impl Cluster {
         if kind == Kind::Vote && term <= 0 && self.logs.reigns.is_empty() {
             self.lower(Level::Nothing, "the first election is not for a term above 0");
         }
+        if kind != Kind::Append && !message.entries.is_empty() {
+            self.lower(Level::Votes, &format!("{method} has entries, but no known field for prev_log_index"));
+        }
         let mut request = Request {
             kind: if self.level == Level::Nothing { Kind::Other } else { kind },
             from,
@@ -231,7 +234,7 @@ impl Cluster {
         }
         self.send(from, request.name, &|| request.words());
         if self.cut.contains(&(from, call.to)) {
-            self.journal.cause(Cause::Lose { message: request.name, keep: true });
+            self.journal.cause(Cause::Lose { message: request.name, keep: false });
         }
         self.calm.sent(self.journal.now, &request);
         let (request, at, boot, print) = (request.into(), self.journal.now, call.boot, message.print);

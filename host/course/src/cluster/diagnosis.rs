@@ -13,6 +13,8 @@ use std::collections::BTreeMap;
 
 /// A wait of this length is no chance.
 const LONG: Micros = 1_000_000;
+/// The tester waits this long for an agreement.
+const PATIENCE: Micros = 10_000_000;
 /// The tester ends a cluster within this time after a failure.
 const CLEANUP: Micros = 300_000;
 /// The least numbers of elections, and of rejections in a row, that are a diagnosis.
@@ -22,7 +24,9 @@ const REJECTIONS: u64 = 12;
 /// A leader's search for the last entry that a follower shares.
 #[derive(Clone, Debug)]
 struct Search {
-    since: Micros,
+    /// The times of the first and of the last rejection, and whether the follower has accepted a request after that.
+    times: (Micros, Micros),
+    is_over: bool,
     /// The first and the last index before the entries.
     indexes: (u64, u64),
     /// The numbers of rejections, and of different indexes.
@@ -83,11 +87,21 @@ impl Calm {
             (Kind::Append, true) => {
                 self.heard.insert(request.to, now);
                 self.learns(request.to, request.commit.min(request.tip.index), now);
-                self.searches.remove(&key);
+                self.searches.entry(key).and_modify(|search| search.is_over = true);
             }
             (Kind::Append, false) if is_current => {
-                let new = Search { since: now, indexes: (index, index), counts: (0, 1), place: request.place.clone() };
-                let search = self.searches.entry(key).or_insert(new);
+                let new = Search {
+                    times: (now, now),
+                    is_over: false,
+                    indexes: (index, index),
+                    counts: (0, 1),
+                    place: request.place.clone(),
+                };
+                let search = self.searches.entry(key).or_insert_with(|| new.clone());
+                if search.is_over || now > search.times.1 + PATIENCE {
+                    *search = new;
+                }
+                search.times.1 = now;
                 search.counts = (search.counts.0 + 1, search.counts.1 + u64::from(index < search.indexes.1));
                 search.indexes.1 = search.indexes.1.min(index);
             }
@@ -143,17 +157,15 @@ impl Cluster {
         let majority = Vec::from_iter(up.iter().copied().filter(|(id, _)| peers(*id) > self.servers.len() / 2));
         let is_calm = !majority.is_empty() && now >= self.calm.since + LONG && self.level > Level::Nothing;
         let of_calm = || self.elections_reason(now, &majority).or_else(|| self.entries_reason(now, &majority));
-        let reasons = [
-            up.iter().find_map(|(id, server)| self.lock_reason(now, *id, server)),
-            self.search_reason(now),
-            is_calm.then(of_calm).flatten(),
-        ];
+        let lock = up.iter().find_map(|(id, server)| self.lock_reason(now, *id, server));
+        let reasons =
+            if lock.is_some() { [lock, None] } else { [self.search_reason(now), is_calm.then(of_calm).flatten()] };
         let mut reasons = reasons.into_iter().flatten();
         let (lesson, id, place, text) = reasons.next()?;
         let broken = reasons.fold(text, |text, (.., more)| format!("{text}. Also, {more}"));
         let rule = ["liveness", "A connected majority elects a leader and commits new entries", lesson];
         let finding = Finding::new(self.journal.moment(), rule, broken, self.journal.account(id, &[]));
-        Some(finding.at(id, place.as_deref().unwrap_or_default()))
+        Some(finding.at(id, [place.as_deref().unwrap_or_default(), ""]))
     }
 
     fn lock_reason(&self, now: Micros, id: NodeId, server: &Server) -> Option<Reason> {
@@ -191,14 +203,11 @@ impl Cluster {
     }
 
     fn search_reason(&self, now: Micros) -> Option<Reason> {
-        let is_open = |(leader, term, to): (NodeId, u64, NodeId)| {
-            (self.get(leader).role, self.get(leader).term) == (Role::Leader, term)
-                && self.get(to).is_up
-                && self.is_linked(leader, to)
-        };
-        let open = self.calm.searches.iter().filter(|(key, search)| is_open(**key) && search.counts.0 >= REJECTIONS);
-        let (&(leader, _, to), Search { since, indexes: (first, last), counts, place }) =
-            open.max_by_key(|(_, search)| search.counts)?;
+        let is_slow = |search: &Search| search.counts.0 >= REJECTIONS && search.times.1 >= search.times.0 + LONG;
+        let slow =
+            self.calm.searches.iter().filter(|(_, search)| is_slow(search) && now < search.times.1 + PATIENCE / 2);
+        let (&(leader, _, to), Search { times, indexes: (first, last), counts, place, .. }) =
+            slow.max_by_key(|(_, search)| search.counts)?;
         let how = match counts.1 - 1 {
             0 => format!("nextIndex stays at {}", first + 1),
             steps if first - last <= steps + steps / 4 => {
@@ -209,7 +218,7 @@ impl Cluster {
         let text = format!(
             "S{to} has rejected {} requests of S{leader} in a row in {}: {how}",
             counts.0,
-            seconds(now - since)
+            seconds(times.1 - times.0)
         );
         (self.level == Level::Logs).then(|| ("figure-7", leader, Some(place.clone()), text))
     }
@@ -265,15 +274,16 @@ impl Cluster {
         let old =
             |id: &NodeId| self.calm.commits.get(id).filter(|(_, at)| now >= at + LONG && self.level == Level::Logs);
         for (id, server) in majority {
-            if let Some(((commit, at), applied)) =
-                old(id).zip(server.service.known()).filter(|((commit, _), applied)| applied < commit)
+            if let Some(((commit, at), applied)) = old(id)
+                .zip(server.service.known().or(Some(self.applied)))
+                .filter(|((commit, _), applied)| applied < commit)
             {
                 let text = format!("S{id} has known for {} that index {commit} is committed", seconds(now - at));
                 return Some((
                     "log-replication",
                     *id,
                     None,
-                    format!("{text}, but has applied only up to index {applied}"),
+                    format!("{text}, but has applied nothing after index {applied}"),
                 ));
             }
         }

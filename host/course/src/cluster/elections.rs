@@ -45,26 +45,24 @@ impl Cluster {
         }
         let (saved, evidence) = self.get(id).boot_term.clone();
         let is_new = term > self.get(id).least_term.0;
-        if term > self.get(id).term {
+        if term > self.get(id).term || term <= saved && boot > 1 {
             self.show(id, Role::Candidate, term, 0);
             self.calm.campaigned(self.journal.now, id);
         }
         let log = if self.level == Level::Logs { format!(", last: {tip}") } else { String::new() };
         let told = self.journal.tell(Weight::Rpc, [id, 0], &format!("S{id} asks for votes in term {term}{log}"));
         if term <= saved && boot > 1 {
-            let broken = format!("S{id} starts an election for term {term}, but was in term {saved} before its crash");
+            let broken =
+                format!("S{id} starts an election for term {term}, but took part in term {saved} before its crash");
             self.fail(DURABLE_TERM, (id, &request.place), broken, &[evidence]);
         }
         self.been_in(id, term, false, &told);
-        let is_known = self.level == Level::Logs && self.check_claim(request);
-        if is_known && is_new && self.get(id).offered < term {
-            self.set_log(id, tip);
-        }
+        let is_known = self.level == Level::Logs && self.check_claim(request, is_new);
         self.elections.candidates.insert((term, id), (if is_known { tip } else { Tip::default() }, boot));
     }
 
-    /// Returns whether the candidate can have the log that its request names.
-    fn check_claim(&mut self, Request { from: id, term, tip, place, .. }: &Request) -> bool {
+    /// Returns whether the candidate can have the log that its request names. A request that `is_new` shows its present log.
+    fn check_claim(&mut self, Request { from: id, term, tip, place, .. }: &Request, is_new: bool) -> bool {
         // A leader can append entries that it never sends.
         if tip.term < *term && self.elections.votes_for(*id, tip.term).len() >= self.servers.len() / 2 {
             self.found(*id, tip.term);
@@ -78,6 +76,9 @@ impl Cluster {
             let broken = format!("{broken}; as far as its RPCs show, its last one is {}", self.get(*id).log);
             self.doubt(LAST_ENTRY, (*id, place), broken, &[evidence]);
             return false;
+        }
+        if self.get(*id).offered < *term && is_new {
+            self.set_log(*id, *tip);
         }
         if self.get(*id).offered < *term && !self.logs.holds(*tip, kept) {
             let broken = format!("S{id} says that its log ends with {tip}, but it has acknowledged {kept}");
@@ -115,7 +116,11 @@ impl Cluster {
                 format!("S{id} votes for S{candidate}, whose log ends with {tip}, but S{id} has acknowledged {kept}");
             self.doubt(RESTRICTION, step, broken.replace("ends with no entry", "is empty"), &[evidence]);
         }
-        if !has_won && self.is_unsaved(self.get(id).before_vote.get(&(term, candidate)).copied(), saved) {
+        let may_be_saved = std::mem::replace(&mut self.server(id).named, [candidate].into()).contains(&candidate);
+        if !has_won
+            && !may_be_saved
+            && self.is_unsaved(self.get(id).before_vote.get(&(term, candidate)).copied(), saved)
+        {
             self.fail(
                 SAVES,
                 step,

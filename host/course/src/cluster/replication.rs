@@ -19,7 +19,7 @@ pub(super) struct Numbering {
     last: Option<i64>,
     /// The `lastLogIndex` of an empty log.
     empty: Option<i64>,
-    /// Whether a server has applied a command that was sent at the same index.
+    /// Whether a command was sent at the index that `Start` has returned, or at which a server has applied it.
     pub(super) is_confirmed: bool,
 }
 
@@ -78,6 +78,7 @@ impl Cluster {
         self.lead(id, term, &"Start".into());
         if index == self.logs.of(term).index + 1 {
             self.logs.extend(term, index, Some(hash));
+            self.logs.command(Tip { term, index }).into_iter().for_each(|command| command.is_started = true);
             self.merge_log(id, self.logs.of(term));
             self.calm.started.get_or_insert((self.journal.now, Tip { term, index }));
         }
@@ -115,11 +116,8 @@ impl Cluster {
         }
         request.prev = self.logs.up_to(self.logs.of(term), claimed.index);
         if request.prev != claimed {
-            let text = format!(
-                "S{id} sends {claimed} as the previous entry, but its log has {} ({})",
-                request.prev, request.place
-            );
-            self.journal.tell(Weight::Sign, [id, request.to], &text);
+            let text = format!("S{id} sends {claimed} as the previous entry, but its log has {}", request.prev);
+            self.journal.suspect(id, &text, &request.place);
         }
         self.check_entries(request, claimed.index, message);
         request.tip = self.logs.up_to(self.logs.of(term), request.prev.index + message.entries.len() as u64);
@@ -168,6 +166,8 @@ impl Cluster {
                 .filter(|_| entry == claimed)
                 .zip(*hash)
                 .map(|(command, hash)| *command.sent.get_or_insert(hash));
+            self.numbering.is_confirmed |=
+                self.logs.command(entry).is_some_and(|one| one.is_started && Some(one.noted) == first);
             let broken = match first {
                 _ if entry != claimed && index > base.index => {
                     format!("sends {claimed}, but its log ended with {base} at its election")
@@ -187,8 +187,11 @@ impl Cluster {
         let entry = self.logs.up_to(log, index);
         let is_decided = entry.index == index && self.logs.holds(self.decided, entry);
         let copies = self.servers.iter().filter(|server| self.logs.holds(server.log, entry)).count();
-        if !is_decided && self.calm.acknowledged == 0 {
-            return self.lower(Level::Votes, "an entry is committed, but no reply has acknowledged one");
+        if !is_decided && (self.calm.acknowledged == 0 || !self.numbering.is_confirmed) {
+            return self.lower(
+                Level::Votes,
+                "the first entry is committed without an AppendEntries that a server has accepted",
+            );
         }
         // The checker counts the logs in the notes, which can lag behind a late reply.
         let can_note = self.logs.holds(self.get(id).log, entry) && (!is_decided || copies > self.servers.len() / 2);
@@ -220,10 +223,11 @@ impl Cluster {
     /// A request that can change the log reaches its handler.
     pub(super) fn offer(
         &mut self,
-        Request { to: id, term, prev, tip, .. }: &Request,
+        Request { from, to: id, term, prev, tip, .. }: &Request,
         has_snapshot: bool,
         saved: Saved,
     ) {
+        self.server(*id).named.insert(*from);
         if has_snapshot || !self.logs.reigns.contains_key(term) {
             self.server(*id).snapshot = self.decided;
         }
@@ -256,7 +260,7 @@ impl Cluster {
             let broken = format!("S{id} accepts a request that follows {prev}, but {own}")
                 .replace("ends with no entry", "is empty");
             return match tip == prev {
-                true => drop(self.journal.tell(Weight::Sign, [id, 0], &format!("{broken} ({})", handler.place))),
+                true => self.journal.suspect(id, &broken, &handler.place),
                 false => self.doubt(PREVIOUS, step, broken, &[]),
             };
         }
@@ -264,7 +268,7 @@ impl Cluster {
             let ack = reign.acks.entry(id).or_default();
             *ack = tip.index.max(*ack);
         }
-        self.calm.acknowledged += u64::from(tip.index > 0);
+        self.calm.acknowledged += 1;
         self.decided =
             std::cmp::max_by_key(self.logs.committed(term, self.servers.len()), self.decided, |tip| tip.index);
         let hint = hint
@@ -281,11 +285,8 @@ impl Cluster {
         }
         if saved.0 < handler.saved.0 && tip != log && self.logs.holds(log, tip) && log.term == term {
             let sizes = format!("from {} to {} bytes", handler.saved.0, saved.0);
-            let text = format!(
-                "S{id} had {log}, which does not conflict, but its saved state shrinks {sizes} ({})",
-                handler.place
-            );
-            self.journal.tell(Weight::Sign, [id, 0], &text);
+            let text = format!("S{id} had {log}, which does not conflict, but its saved state shrinks {sizes}");
+            self.journal.suspect(id, &text, &handler.place);
         }
         let is_current = self.get(id).offered == term;
         if is_current && own.index > self.get(id).kept.0.index {
@@ -307,9 +308,8 @@ impl Cluster {
             && prev.index > self.decided.index.min(self.get(id).service.highest)
             && prev == handler.kept.0
         {
-            let text =
-                format!("S{id} rejects a request that follows {prev}, which it has acknowledged ({})", handler.place);
-            self.journal.tell(Weight::Sign, [id, 0], &text);
+            let text = format!("S{id} rejects a request that follows {prev}, which it has acknowledged");
+            self.journal.suspect(id, &text, &handler.place);
         }
     }
 }

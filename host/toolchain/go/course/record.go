@@ -201,8 +201,8 @@ func raftboxValue(v reflect.Value, depth int) (sum int64) {
 }
 
 // raftboxText returns the name of an end or a server, or the label of a command.
-func raftboxText(value any) string {
-	switch v := raftboxTarget(reflect.ValueOf(value)); {
+func raftboxText(v reflect.Value) string {
+	switch v = raftboxTarget(v); {
 	case !v.IsValid():
 		return ""
 	case v.CanInt():

@@ -26,7 +26,7 @@ type raftboxServer struct {
 	machine *raftboxMachine
 }
 
-// raftboxEnd is a field of ClientEnd.
+// raftboxEnd is a field of ClientEnd. Only the ends of raftbox's own network have a name here.
 type raftboxEnd struct {
 	name string
 	from *raftboxServer
@@ -96,6 +96,17 @@ func raftboxLock(v reflect.Value) *sync.Mutex {
 	return nil
 }
 
+// raftboxName returns the name of an end, which is in its first field that can have any value.
+func raftboxName(end *ClientEnd) string {
+	v := reflect.ValueOf(end).Elem()
+	for place := 0; end.raftbox.name == "" && place < v.NumField(); place++ {
+		if v.Field(place).Kind() == reflect.Interface {
+			return raftboxText(v.Field(place))
+		}
+	}
+	return end.raftbox.name
+}
+
 // RaftboxMake runs at the start of Make, and its result at the end.
 func RaftboxMake(peers []*ClientEnd, me int, persister, applyCh any) func(raft any) {
 	s := &raftboxServer{number: raftboxNext(), saved: new([]byte), applyCh: reflect.ValueOf(applyCh), machine: raftboxStarting}
@@ -106,7 +117,7 @@ func RaftboxMake(peers []*ClientEnd, me int, persister, applyCh any) func(raft a
 		r = r.number(int64(me), int64(len(peers)))
 		for to, end := range peers {
 			end.raftbox.from, end.raftbox.to = s, to
-			r = r.text(end.raftbox.name)
+			r = r.text(raftboxName(end))
 		}
 		return r
 	})
@@ -137,7 +148,7 @@ func RaftboxStart(raft, command any) func(index, term *int, isLeader *bool) {
 		runtime.RaftboxOwn(before)
 		if *isLeader {
 			s.report(raftboxStartRecord, func(r raftboxRecord) raftboxRecord {
-				return r.number(int64(*index), int64(*term), raftboxValue(reflect.ValueOf(command), 0)).text(raftboxText(command))
+				return r.number(int64(*index), int64(*term), raftboxValue(reflect.ValueOf(command), 0)).text(raftboxText(reflect.ValueOf(command)))
 			})
 		}
 	}
@@ -228,22 +239,16 @@ func raftboxPassed(channel, value unsafe.Pointer) {
 
 // The following functions run at the end of the methods of Network with these names.
 
-func raftboxMakeEnd(name any, end **ClientEnd) {
-	if *end != nil {
-		(*end).raftbox.name = raftboxText(name)
-	}
-}
-
 func raftboxConnect(network, end, server any) {
-	raftboxNew(raftboxConnectRecord, raftboxAddress(network)).text(raftboxText(end)).text(raftboxText(server)).send(nil)
+	raftboxNew(raftboxConnectRecord, raftboxAddress(network)).text(raftboxText(reflect.ValueOf(end))).text(raftboxText(reflect.ValueOf(server))).send(nil)
 }
 
 func raftboxEnable(end any, isEnabled bool) {
-	raftboxNew(raftboxEnableRecord, raftboxFlag(isEnabled)).text(raftboxText(end)).send(nil)
+	raftboxNew(raftboxEnableRecord, raftboxFlag(isEnabled)).text(raftboxText(reflect.ValueOf(end))).send(nil)
 }
 
 func raftboxDeleteServer(network, server any) {
-	raftboxNew(raftboxDeleteRecord, raftboxAddress(network)).text(raftboxText(server)).send(nil)
+	raftboxNew(raftboxDeleteRecord, raftboxAddress(network)).text(raftboxText(reflect.ValueOf(server))).send(nil)
 }
 
 func raftboxCleanup(network any) {

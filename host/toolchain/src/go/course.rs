@@ -8,13 +8,12 @@ use std::ops::Range;
 use std::path::{Path, PathBuf};
 
 /// The methods of the package of RPCs: the type, the name, and the statements for the start.
-const NETWORK: [(&str, &str, &str); 6] = [
+const NETWORK: [(&str, &str, &str); 5] = [
     (
         "*ClientEnd",
         "Call",
         "defer raftboxCall($r, $0, $1)(&#0); if raftboxOwnNetwork != nil { return raftboxOwnNetwork.call($r, $0, $1, $2) }",
     ),
-    ("*Network", "MakeEnd", "defer raftboxMakeEnd($0, &#0)"),
     ("*Network", "Connect", "defer raftboxConnect($r, $0, $1)"),
     ("*Network", "Enable", "defer raftboxEnable($0, $1)"),
     ("*Network", "DeleteServer", "defer raftboxDeleteServer($r, $0)"),

@@ -55,12 +55,13 @@ pub(super) const COURSE: [(&str, &str); 4] = [
     ("raftbox_watch.go", text!("course/watch.go")),
 ];
 
-const OURS: [(&str, &str); 18] = [
+const OURS: [(&str, &str); 19] = [
     ("antithesis.go", text!("antithesis.go")),
     ("children.go", text!("children.go")),
     ("collect.go", text!("collect.go")),
     ("files.go", text!("files.go")),
     ("gob.go", text!("gob.go")),
+    ("gob_lists.go", text!("gob_lists.go")),
     ("netpoll.go", text!("netpoll.go")),
     ("network.go", text!("network.go")),
     ("options.go", text!("options.go")),

@@ -6,6 +6,7 @@ package raft
 import (
 	"bytes"
 	"encoding/gob"
+	"log"
 	"os"
 	"sync"
 	"sync/atomic"
@@ -101,6 +102,7 @@ func Make(peers []*labrpc.ClientEnd, me int, persister *Persister, applyCh chan 
 		sendSoon:   make([]bool, len(peers)),
 	}
 	rf.applyCond = sync.NewCond(&rf.mu)
+	log.Printf("server %d starts", me)
 	rf.restore()
 	rf.resetTimer()
 	go rf.ticker()

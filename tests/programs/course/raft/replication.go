@@ -123,6 +123,9 @@ func (rf *Raft) replicate(peer int) {
 
 func (rf *Raft) sendEntries(peer int, args *AppendEntriesArgs) {
 	var reply AppendEntriesReply
+	for place := 0; bug("stamps-entries") && place < len(args.Entries); place++ {
+		args.Entries[place].Term = args.Term
+	}
 	lockEarly := bug("lock-during-call")
 	if lockEarly {
 		rf.mu.Lock()

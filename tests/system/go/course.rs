@@ -1,0 +1,136 @@
+//! The Raft lab of a course: each rule and each diagnosis fires on a planted bug, and none on the correct Raft.
+
+use crate::tools::{needs_go, output, raftbox};
+use raftbox_test_support::in_checkout;
+use std::fs;
+use std::path::Path;
+
+const LAB: &str = "tests/programs/course";
+
+fn run_in(folder: &Path, bug: &str, words: &str) -> (String, i32) {
+    needs_go();
+    let args = Vec::from_iter(["go", "test"].into_iter().chain(words.split_whitespace()));
+    output(raftbox(&args).current_dir(folder).env("COURSE_BUG", bug).env_remove("RAFTBOX_COMPILER"))
+}
+
+/// Runs `raftbox go test` in the package of the Raft, with a planted bug.
+pub(crate) fn run(bug: &str, words: &str) -> (String, i32) {
+    run_in(&in_checkout(LAB).join("raft"), bug, words)
+}
+
+#[test]
+fn the_correct_raft_is_watched_and_passes() {
+    for words in ["--seeds 0..4 --twice", "--faults --seeds 0..40"] {
+        let (said, code) = run("", words);
+        assert!(
+            code == 0 && said.contains("watched: RPCs") && !said.contains("entries 0") && !said.contains("warning"),
+            "{said}"
+        );
+    }
+}
+
+#[test]
+fn watching_changes_no_run() {
+    let printed = |more: &str| {
+        let words = format!("go test -v --seeds 5 -run Crash|Backup {more}");
+        let (said, _) =
+            output(raftbox(&Vec::from_iter(words.split_whitespace())).current_dir(in_checkout(LAB).join("raft")));
+        Vec::from_iter(said.lines().filter(|line| !line.contains("watched")).map(str::to_owned))
+    };
+    let watched = printed("");
+    assert!(watched.iter().any(|line| line.starts_with("--- PASS")), "{watched:?}");
+    assert_eq!(watched, printed("--no-watch"));
+}
+
+#[test]
+fn each_rule_fires_and_names_its_place() {
+    let rules = [
+        ("election-safety", "leader-never-steps-down", "--faults", "sendEntries"),
+        ("stale-term", "appends-in-old-term", "", "AppendEntries"),
+        ("durable-state-monotonic", "term-not-saved", "--faults", "askForVote"),
+        ("one-durable-vote", "votes-twice", "", "RequestVote"),
+        ("leader-has-votes", "elected-by-minority", "", "sendEntries"),
+        ("saved-before-reply", "vote-not-saved", "", "RequestVote"),
+        ("saved-before-reply", "follower-log-not-saved", "", "AppendEntries"),
+        ("election-restriction", "votes-for-any-log", "", "RequestVote"),
+        ("last-log-entry", "snapshot-loses-term", "", "askForVote"),
+        ("keeps-acknowledged", "always-truncates", "--faults", "AppendEntries"),
+        ("previous-entry", "no-prev-term-check", "--faults", "AppendEntries"),
+        ("log-matching", "stamps-entries", "", "sendEntries"),
+        ("leader-completeness", "leader-log-not-saved", "", "sendEntries"),
+        ("commit-is-durable", "commit-by-minority", "", "deliver"),
+        ("commit-rule", "commit-old-term", "", "deliver"),
+        ("state-machine-safety", "apply-skips-entries", "--faults", "deliver"),
+    ];
+    for (rule, bug, flag, function) in rules {
+        let (said, code) = run(bug, &format!("{flag} --seeds 0..{} --verbose", if flag.is_empty() { 4 } else { 40 }));
+        let fires = |line: &str| line.contains(&format!(": {rule}: S")) && line.ends_with(&format!(" in {function})"));
+        assert!(code == 1 && said.lines().any(fires), "{bug}: {said}");
+        assert_ne!(raftbox::check::claim(rule), rule, "the page needs its sentence");
+    }
+}
+
+#[test]
+fn a_standstill_gets_its_diagnosis() {
+    let diagnoses = [
+        ("no-random-timeout", "ReElection", "and no candidate won"),
+        ("slow-backup", "Backup", "nextIndex falls by one each time"),
+        ("lock-during-call", "Disconnected", "holds its lock during calls"),
+        ("lock-during-apply", "Snapshots", "during a send on applyCh"),
+        ("forgets-unlock", "ReElection", "in AppendEntries, and is still held"),
+        ("no-heartbeats", "TestElection", "a leader, stopped sending"),
+        ("applier-not-woken", "Disconnected", "is committed, but has applied nothing after index 0"),
+    ];
+    for (bug, test, diagnosis) in diagnoses {
+        let (said, code) = run(bug, &format!("-run {test} --seeds 0..6"));
+        assert!(code == 1 && said.contains("; liveness: ") && said.contains(diagnosis), "{bug}: {said}");
+    }
+}
+
+#[test]
+fn the_faults_shrink_to_a_command_that_repeats_the_failure() {
+    let (said, _) = run("commit-by-minority", "--faults --seeds 0..20 --fail-fast --shrink");
+    let command = said.lines().rfind(|line| line.contains("--steps")).unwrap_or_else(|| panic!("{said}"));
+    assert!(command.matches(',').count() < 3, "{said}");
+    let (again, code) = run("commit-by-minority", command.trim().strip_prefix("raftbox go test").unwrap());
+    assert!(code == 1 && again.contains("the first wrong step") && again.contains("raftbox lesson "), "{again}");
+}
+
+#[test]
+fn servers_that_are_processes_are_watched() {
+    let run = |bug, words| run_in(&in_checkout(LAB).join("daemons"), bug, words);
+    let (said, code) = run("", "--seeds 0..6 --twice");
+    assert!(code == 0 && !said.contains("entries 0") && !said.contains("warning"), "{said}");
+    let (said, code) = run("follower-log-not-saved", "--seeds 0..2");
+    assert!(code == 1 && said.contains("saved-before-reply"), "{said}");
+    assert!(!in_checkout(LAB).join("main/raftd").exists());
+}
+
+#[test]
+fn a_lab_without_a_module_and_with_other_names_needs_one_line() {
+    let root = Path::new(env!("CARGO_TARGET_TMPDIR")).join("lab of 2018");
+    drop(fs::remove_dir_all(&root));
+    for package in ["labrpc", "raft"] {
+        fs::create_dir_all(root.join("src").join(package)).unwrap();
+        for file in fs::read_dir(in_checkout(LAB).join(package)).unwrap().map(Result::unwrap) {
+            let text = fs::read_to_string(file.path())
+                .unwrap()
+                .replace("example.com/course/", "")
+                .replace("VoteGranted", "Yes");
+            let text = format!("\u{feff}//go:build go1.22\n\n{text}").replace('\n', "\r\n");
+            fs::write(root.join("src").join(package).join(file.file_name()), text).unwrap();
+        }
+    }
+    let (folder, words) = (root.join("src/raft"), "go test --faults --seeds 0..12");
+    let run =
+        || output(raftbox(&Vec::from_iter(words.split(' '))).current_dir(&folder).env("COURSE_BUG", "votes-twice"));
+    let (said, _) = run();
+    let warning = "warning: the rules on votes and logs are off: RequestVoteReply has no known field for vote_granted";
+    assert!(said.contains(warning) && !said.contains("one-durable-vote"), "{said}");
+    fs::write(folder.join("raftbox.toml"), "\u{feff}vote_granted = \"Yes\"\r\n").unwrap();
+    let (said, _) = run();
+    assert!(said.contains("one-durable-vote") && !said.contains("warning"), "{said}");
+    fs::write(folder.join("raftbox.toml"), "granted = \"Yes\"").unwrap();
+    let (said, code) = run();
+    assert!(code == 2 && said.contains("raftbox.toml: unknown key \"granted\""), "{said}");
+}
