@@ -21,6 +21,7 @@ macro_rules! pages {
             "[commands.md#exit-codes]: crate::manual::commands#exit-codes\n",
             "[commands.md#which-command-takes-what]: crate::manual::commands#which-command-takes-what\n",
             "[conformance.md]: crate::manual::conformance\n",
+            "[course.md]: crate::manual::course\n",
             "[debugging.md]: crate::manual::debugging\n",
             "[faults.md]: crate::manual::faults\n",
             "[faults.md#faults-that-raft-does-not-survive]: crate::manual::faults#faults-that-raft-does-not-survive\n",
@@ -68,6 +69,7 @@ pages! {
     clusters "docs/clusters.md"
     commands "docs/commands.md"
     conformance "docs/conformance.md"
+    course "docs/course.md"
     debugging "docs/debugging.md"
     faults "docs/faults.md"
     go "docs/go.md"

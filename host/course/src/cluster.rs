@@ -316,12 +316,7 @@ impl Cluster {
     fn consult(&mut self, step: (NodeId, &Place), evidence: &[Option<Told>]) {
         for rule in OF_CHECKERS {
             if let Some(what) = self.journal.checkers.violation_of(rule.name).map(|violation| violation.what.clone()) {
-                self.fail(
-                    rule,
-                    step,
-                    plain(&what),
-                    evidence,
-                );
+                self.fail(rule, step, plain(&what), evidence);
             }
         }
     }
@@ -344,6 +339,8 @@ impl Cluster {
 
 /// Returns the sentence of a checker without its section of the paper, and with words in place of `INDEX@TERM`.
 fn plain(what: &str) -> String {
-    let word = |word: &str| word.split_once('@').map_or(word.to_owned(), |(index, term)| format!("entry {index} of term {term}"));
+    let word = |word: &str| {
+        word.split_once('@').map_or(word.to_owned(), |(index, term)| format!("entry {index} of term {term}"))
+    };
     Vec::from_iter(what.rsplit_once(" (").map_or(what, |(sentence, _)| sentence).split(' ').map(word)).join(" ")
 }

@@ -90,7 +90,7 @@ impl Watcher {
         let (kind, key) = (record.kind()?, (process, record.number()?));
         match kind {
             Kind::Shape => {
-                drop(self.shapes.insert(key, Shape::new(&record.text()?, &record.text()?, &self.options.names)))
+                self.shapes.insert(key, Shape::new(&record.text()?, &record.text()?, &self.options.names));
             }
             Kind::Place => {
                 let (line, function, file) = (record.number()?, record.text()?, record.text()?);

@@ -36,7 +36,7 @@ pub(crate) fn split(module: &[u8]) -> (&[u8], Vec<(&str, &[u8])>) {
     {
         if let Some(name) = body.read_string().ok().filter(|_| id == 0).and_then(|name| name.strip_prefix(SECTION)) {
             programs.push((name, body.read_bytes(body.bytes_remaining()).unwrap_or_default()));
-            end = end.min(usize::try_from(start).unwrap_or(end));
+            end = end.min(start);
         }
     }
     (&module[..end], programs)

@@ -67,16 +67,22 @@ pub(super) fn names(Settings { environment, disk, .. }: &Settings) -> Result<Nam
 }
 
 /// Adds the finding of an instance to its failures, and returns the text to print after its output.
-pub(super) fn explain(run: &Run, test: &str, failed: &mut Failed) -> String {
-    let Some(finding) = &run.course.finding else { return String::new() };
+pub(super) fn explain(run: &mut Run, test: &str, failed: &mut Failed) -> String {
+    let Some(finding) = run.course.finding.clone() else { return String::new() };
     let start = if run.output.is_empty() || run.output.ends_with(b"\n") { "" } else { "\n" };
     if run.ending == Ending::WrongStep {
         *failed = vec![(test.to_owned(), finding.summary())];
         return format!("{start}--- FAIL: {test}: raftbox stopped it at the first wrong step\n{finding}");
     }
-    if let Some((_, what)) = failed.first_mut() {
-        *what = format!("{what}; {}", finding.summary());
-    }
+    // A panic or a wrong command ends a test at any moment, so a standstill at that time explains nothing.
+    let is_sudden = |what: &str| {
+        ["panic: ", "apply error", " applies "].iter().any(|word| what.contains(word)) && !what.contains("timed out")
+    };
+    let Some((_, what)) = failed.first_mut().filter(|(_, what)| !is_sudden(what)) else {
+        run.course.finding = None;
+        return String::new();
+    };
+    *what = format!("{what}; {}", finding.summary());
     format!("{start}--- raftbox has a diagnosis for {test}\n{finding}")
 }
 

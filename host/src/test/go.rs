@@ -92,7 +92,7 @@ impl Tests {
             failed.retain(|(test, _)| is_alone || self.all[..place].iter().all(|(other, _)| other.name != *test));
             has_run |= !run.output.ends_with(format!("{NO_TESTS}PASS\n").as_bytes());
             sum.output.extend(without_result(&run.output));
-            let account = super::course::explain(&run, name, &mut failed);
+            let account = super::course::explain(&mut run, name, &mut failed);
             if !account.is_empty() {
                 tell(&mut sum, &account);
             }

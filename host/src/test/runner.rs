@@ -215,7 +215,7 @@ impl Runner {
                 let mut run = start(settings)?;
                 let mut failed = self.failed(&run, settings, &start);
                 let name = failed.first().map_or(PROGRAM, |(name, _)| name).to_owned();
-                let account = course::explain(&run, &name, &mut failed);
+                let account = course::explain(&mut run, &name, &mut failed);
                 run.output.extend(account.as_bytes());
                 settings.listener.iter().for_each(|listener| drop(listener.send(account.clone().into())));
                 (run, failed)
@@ -240,7 +240,7 @@ impl Runner {
             Language::Rust => harness::message(&output),
             Language::Wasi => reasons::crash(&output).filter(|reason| !reason.starts_with("raftbox: ")),
             Language::Go if self.scheduling.steps.is_some() => {
-                let what = reasons::crash(&output).or_else(|| reasons::last_line(&output).map(Into::into));
+                let what = reasons::crash(&output).or_else(|| reasons::last_line(&output));
                 return vec![(course::FAULTS.into(), what.unwrap_or(ended))];
             }
             Language::Go => return go::failed_in(run, settings, &|| go::exiting(run, settings, start)),

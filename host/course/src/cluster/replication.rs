@@ -141,10 +141,10 @@ impl Cluster {
             Kind::Vote => {
                 request.tip = self
                     .numbering
-                    .last([Meaning::LastLogIndex, Meaning::LastLogTerm].map(number), self.get(request.from).log)
+                    .last([Meaning::LastLogIndex, Meaning::LastLogTerm].map(number), self.get(request.from).log);
             }
             Kind::Append | Kind::Snapshot if !is_own || last > log.index && self.level == Level::Logs => {
-                request.kind = Kind::Ghost
+                request.kind = Kind::Ghost;
             }
             _ => (request.prev, request.tip) = (self.logs.up_to(log, prev), self.logs.up_to(log, last)),
         }

@@ -41,7 +41,9 @@ type raftboxCluster struct {
 	// faults are the steps that are in force.
 	faults   []*raftboxStep
 	commands []any
-	written  int
+	// highest has the highest index that each server has ever applied.
+	highest map[int]int
+	written int
 }
 
 // raftboxOwnNetwork carries all calls, if it is set.
@@ -65,7 +67,7 @@ func (s *raftboxStep) delay() time.Duration {
 // RaftboxFaults runs the steps in the environment in place of the tests, if there are any. Its argument is the function Make.
 func RaftboxFaults(makeRaft any) {
 	plan := strings.NewReader(os.Getenv("RAFTBOX_STEPS"))
-	c, servers := &raftboxCluster{make: reflect.ValueOf(makeRaft)}, 0
+	c, servers := &raftboxCluster{make: reflect.ValueOf(makeRaft), highest: map[int]int{}}, 0
 	if _, err := fmt.Fscan(plan, &servers, &c.snapshots); err != nil {
 		return
 	}

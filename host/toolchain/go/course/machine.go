@@ -132,7 +132,8 @@ func (m *raftboxMachine) serve(applyCh reflect.Value) {
 		case !is("CommandValid") && message.FieldByName("CommandValid").IsValid():
 		case index <= m.applied && (hasQuestion || !message.FieldByName("SnapshotValid").IsValid()):
 			// The testers of these years ignore a command that comes twice.
-		case index != m.applied+1:
+		case index != m.applied+1 && !(m.applied == 0 && index <= m.cluster.highest[m.me]+1 && !message.FieldByName("SnapshotValid").IsValid()):
+			// Before the lab had snapshots, a service kept its state in a crash.
 			raftboxFail("S%d applies index %d, but its service has the indexes up to %d", m.me+1, index, m.applied)
 		default:
 			m.apply(index, message.FieldByName("Command").Interface(), message.FieldByName("SnapshotValid").IsValid())
@@ -147,7 +148,7 @@ func (m *raftboxMachine) apply(index int, command any, hasSnapshots bool) {
 	} else if !reflect.DeepEqual(c.commands[index-1], command) {
 		raftboxFail("S%d applies %v at index %d, where another server has applied %v", m.me+1, command, index, c.commands[index-1])
 	}
-	m.applied = index
+	m.applied, c.highest[m.me] = index, max(index, c.highest[m.me])
 	raft, ok := m.raft.Interface().(interface{ Snapshot(int, []byte) })
 	if ok && hasSnapshots && c.snapshots > 0 && (index+m.me)%c.snapshots == 0 {
 		m.stall(nil)
