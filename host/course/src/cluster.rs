@@ -337,10 +337,16 @@ impl Cluster {
     }
 }
 
-/// Returns the sentence of a checker without its section of the paper, and with words in place of `INDEX@TERM`.
+/// Returns the sentence of a checker without its section of the paper and `in event N`, and with words in place of `INDEX@TERM`.
 fn plain(what: &str) -> String {
     let word = |word: &str| {
         word.split_once('@').map_or(word.to_owned(), |(index, term)| format!("entry {index} of term {term}"))
     };
-    Vec::from_iter(what.rsplit_once(" (").map_or(what, |(sentence, _)| sentence).split(' ').map(word)).join(" ")
+    let mut words = Vec::from_iter(what.rsplit_once(" (").map_or(what, |(sentence, _)| sentence).split(' ').map(word));
+    if let Some(place) =
+        words.iter().position(|word| word == "event").filter(|place| (1..words.len() - 1).contains(place))
+    {
+        words.drain(place - 1..place + 2);
+    }
+    words.join(" ")
 }

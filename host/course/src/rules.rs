@@ -32,7 +32,7 @@ rules! {
     STALE_TERM "stale-term" Terms "two-leaders"
         "A server rejects a request whose term is lower than currentTerm (figure 2, step 1 of both RPCs)"
     DURABLE_TERM "durable-state-monotonic" Terms "vote-lost"
-        "currentTerm only increases, also across a restart (figure 2, Persistent state)"
+        "A server takes the term of each newer request, and keeps it across a restart (figure 2, All Servers and Persistent state)"
     ONE_VOTE "one-durable-vote" Votes "vote-lost"
         "A server votes for at most one candidate in a term, also across a restart (figure 2, RequestVote, step 2)"
     HAS_VOTES "leader-has-votes" Votes "first-election"
@@ -44,7 +44,8 @@ rules! {
     LAST_ENTRY "last-log-entry" Logs "election-restriction"
         "A vote request has the index and the term of the candidate's last entry (figure 2, RequestVote)"
     KEEPS "keeps-acknowledged" Logs "late-append"
-        "A server keeps an acknowledged entry until a newer leader has a conflicting one (figure 2, AppendEntries, step 3)"
+        "A server keeps an acknowledged entry until a newer leader has a conflicting one, and drops all conflicting ones \
+         (figure 2, AppendEntries, step 3; figure 13, steps 6 and 7)"
     PREVIOUS "previous-entry" Logs "figure-7"
         "A follower rejects entries unless it has the entry at prevLogIndex with prevLogTerm (figure 2, AppendEntries, step 2)"
     LOG_MATCHING "log-matching" Logs "log-replication"

@@ -170,7 +170,13 @@ impl Watcher {
     ) -> Option<()> {
         let (Instance { cluster, id, boot }, process) = (*self.instances.get(&key)?, key.0);
         let cluster = &mut self.clusters[cluster];
-        if cluster.is_over || !matches!(kind, Kind::Call | Kind::Return) && !cluster.is_alive(id, boot) {
+        let counts = match kind {
+            Kind::Call | Kind::Return => !cluster.is_over,
+            // The tester cuts a server off before it copies its state, so a handler can still save something.
+            Kind::Handle => cluster.is_latest(id, boot),
+            _ => cluster.is_alive(id, boot),
+        };
+        if !counts {
             return None;
         }
         cluster.advance(now, matches!(kind, Kind::Call | Kind::Handle));

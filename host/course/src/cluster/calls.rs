@@ -284,7 +284,9 @@ impl Cluster {
         let server = self.server(id);
         let (least_term, kept) = (server.least_term.clone(), server.kept.clone());
         (server.locked_at, server.has_saved) = (places.1, server.has_saved || saved.0 > 0);
-        server.handlers.insert(number, Handler { request, at, place: places.0, least_term, kept, saved, key });
+        if server.is_up {
+            server.handlers.insert(number, Handler { request, at, place: places.0, least_term, kept, saved, key });
+        }
     }
 
     /// A handler returns.

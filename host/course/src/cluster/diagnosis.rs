@@ -45,11 +45,13 @@ pub(super) struct Calm {
     hasty: (u64, Option<Micros>),
     /// The number of elections after a leader was silent, and the longest silence with its leader.
     silences: (u64, Micros, NodeId),
-    /// The last request of a leader to each server: its time and its sender. And the time of the last one that each has accepted.
-    sent: BTreeMap<NodeId, (Micros, NodeId)>,
+    /// The last request of a leader to each server: its time, its sender and its term. And the time of the last one that each has accepted.
+    sent: BTreeMap<NodeId, (Micros, NodeId, u64)>,
     heard: BTreeMap<NodeId, Micros>,
     /// The commit index that each server has, and since when.
     commits: BTreeMap<NodeId, (u64, Micros)>,
+    /// The time at which a majority last got a new entry.
+    pub(super) decided_at: Micros,
     /// The first command that is not sent yet.
     pub(super) started: Option<(Micros, Tip)>,
     /// These three outlast a fault: the searches by leader, term and follower; the time with a lock held in calls; and the number of
@@ -69,7 +71,7 @@ impl Calm {
 
     pub(super) fn sent(&mut self, now: Micros, request: &Request) {
         if matches!(request.kind, Kind::Append | Kind::Snapshot) {
-            self.sent.insert(request.to, (now, request.from));
+            self.sent.insert(request.to, (now, request.from, request.term));
             self.started.take_if(|(_, entry)| request.tip >= *entry);
             self.learns(request.from, request.commit, now);
         }
@@ -109,11 +111,18 @@ impl Calm {
         }
     }
 
-    pub(super) fn campaigned(&mut self, now: Micros, id: NodeId) {
+    /// A server begins an election. `terms` has the term of each server.
+    pub(super) fn campaigned(&mut self, now: Micros, id: NodeId, terms: &[u64]) {
         self.elections += 1;
+        // A leader that has learned of a newer term is silent rightly.
+        let still_leads = |(_, leader, term): &(Micros, NodeId, u64)| {
+            terms[place_of(*leader)] == *term && terms[place_of(id)] == term + 1
+        };
         if let Some(quiet) = self.heard.remove(&id).map(|at| now - at).filter(|quiet| *quiet < 120_000) {
             self.hasty = (self.hasty.0 + 1, Some(self.hasty.1.map_or(quiet, |least| least.min(quiet))));
-        } else if let Some((silence, leader)) = self.sent.remove(&id).map(|(at, leader)| (now - at, leader)) {
+        } else if let Some((silence, leader)) =
+            self.sent.remove(&id).filter(still_leads).map(|(at, leader, _)| (now - at, leader))
+        {
             let longest = (silence, leader).max((self.silences.1, self.silences.2));
             self.silences = (self.silences.0 + u64::from(silence >= 150_000), longest.0, longest.1);
         }
@@ -206,17 +215,17 @@ impl Cluster {
         let is_slow = |search: &Search| search.counts.0 >= REJECTIONS && search.times.1 >= search.times.0 + LONG;
         let slow =
             self.calm.searches.iter().filter(|(_, search)| is_slow(search) && now < search.times.1 + PATIENCE / 2);
-        let (&(leader, _, to), Search { times, indexes: (first, last), counts, place, .. }) =
+        let (&(leader, term, to), Search { times, indexes: (first, last), counts, place, .. }) =
             slow.max_by_key(|(_, search)| search.counts)?;
         let how = match counts.1 - 1 {
             0 => format!("nextIndex stays at {}", first + 1),
             steps if first - last <= steps + steps / 4 => {
                 format!("nextIndex falls by one each time, from {} to {}", first + 1, last + 1)
             }
-            steps => format!("nextIndex has fallen from {} to {} in {steps} steps", first + 1, last + 1),
+            _ => format!("nextIndex has fallen from {} to {}, and no further", first + 1, last + 1),
         };
         let text = format!(
-            "S{to} has rejected {} requests of S{leader} in a row in {}: {how}",
+            "S{to} has rejected {} requests of S{leader} in a row, during {} of term {term}: {how}",
             counts.0,
             seconds(times.1 - times.0)
         );
@@ -239,7 +248,7 @@ impl Cluster {
             }
             _ if silences.0 > 0
                 && (*leaders > 1 || majority.len() == self.servers.len() && *leaders > 0)
-                && silences.0 >= hasty.0 =>
+                && hasty.0 <= 1 =>
             {
                 let text = format!(
                     "S{}, a leader, stopped sending for {}, so a follower began an election",
@@ -291,7 +300,11 @@ impl Cluster {
             majority.iter().filter(|(_, server)| server.role == Role::Leader).max_by_key(|(_, server)| server.term)?;
         let decided = self.logs.committed(self.servers[place_of(*id)].term, self.servers.len());
         let text = match (old(id), self.calm.started) {
-            (Some((commit, _)), _) if *commit < decided.index && decided.term == self.get(*id).term => {
+            (Some((commit, _)), _)
+                if self.applied.max(*commit) < decided.index
+                    && now >= self.calm.decided_at + LONG
+                    && decided.term == self.get(*id).term =>
+            {
                 format!("a majority has acknowledged {decided} to S{id}, but its commit index stays at {commit}")
             }
             (_, Some((at, entry))) if now >= at + LONG && entry.term == self.get(*id).term => {

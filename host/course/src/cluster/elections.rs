@@ -5,7 +5,7 @@ use super::{Cluster, Saved};
 use crate::fields::{Meaning, Message, Shape};
 use crate::journal::{Told, Weight};
 use crate::logs::{Reign, Tip};
-use crate::rules::{DURABLE_TERM, ELECTION_SAFETY, KEEPS, LAST_ENTRY, Level, RESTRICTION, SAVES};
+use crate::rules::{DURABLE_TERM, ELECTION_SAFETY, HAS_VOTES, KEEPS, LAST_ENTRY, Level, RESTRICTION, SAVES};
 use raftbox_abi::note::{Body, Role};
 use raftbox_event::NodeId;
 use std::collections::BTreeMap;
@@ -47,13 +47,13 @@ impl Cluster {
         let is_new = term > self.get(id).least_term.0;
         if term > self.get(id).term || term <= saved && boot > 1 {
             self.show(id, Role::Candidate, term, 0);
-            self.calm.campaigned(self.journal.now, id);
+            self.calm.campaigned(self.journal.now, id, &Vec::from_iter(self.servers.iter().map(|server| server.term)));
         }
         let log = if self.level == Level::Logs { format!(", last: {tip}") } else { String::new() };
         let told = self.journal.tell(Weight::Rpc, [id, 0], &format!("S{id} asks for votes in term {term}{log}"));
         if term <= saved && boot > 1 {
             let broken =
-                format!("S{id} starts an election for term {term}, but took part in term {saved} before its crash");
+                format!("S{id} starts an election for term {term}, but has accepted a request of term {saved}");
             self.fail(DURABLE_TERM, (id, &request.place), broken, &[evidence]);
         }
         self.been_in(id, term, false, &told);
@@ -73,7 +73,9 @@ impl Cluster {
         let (kept, evidence) = self.get(*id).kept.clone();
         if !self.can_have(*id, *tip) {
             let broken = format!("S{id} says that its log ends with {tip}, but it has never had that entry");
-            let broken = format!("{broken}; as far as its RPCs show, its last one is {}", self.get(*id).log);
+            let same = self.logs.up_to(self.get(*id).log.max(self.get(*id).snapshot), tip.index);
+            let broken =
+                if same.index == tip.index && same != *tip { format!("{broken}; it has {same}") } else { broken };
             self.doubt(LAST_ENTRY, (*id, place), broken, &[evidence]);
             return false;
         }
@@ -161,6 +163,17 @@ impl Cluster {
             self.elections.votes.get(&(term, id)).map(|vote| vote.1.clone()),
             self.elections.leaders.get(&term).cloned(),
         ]);
+        if self.servers.len() > 1 && !self.elections.candidates.contains_key(&(term, id)) {
+            let led = self.logs.reigns.range(..term).rfind(|(_, reign)| reign.leader == id);
+            let led = led.map(|(term, _)| format!("; it led term {term}")).unwrap_or_default();
+            let rule = if rival.is_some() { ELECTION_SAFETY } else { HAS_VOTES };
+            self.fail(
+                rule,
+                (id, place),
+                format!("S{id} acts as the leader of term {term}, in which it was no candidate{led}"),
+                &evidence,
+            );
+        }
         self.found(id, term);
         // The notes cannot go back to a term in which its first request was late.
         if term >= self.get(id).term {

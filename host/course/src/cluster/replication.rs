@@ -17,8 +17,9 @@ pub(super) struct Numbering {
     prev: Option<i64>,
     commit: i64,
     last: Option<i64>,
-    /// The `lastLogIndex` of an empty log.
+    /// The `lastLogIndex` of an empty log, and the `leaderCommit` of the first request.
     empty: Option<i64>,
+    first_commit: Option<i64>,
     /// Whether a command was sent at the index that `Start` has returned, or at which a server has applied it.
     pub(super) is_confirmed: bool,
 }
@@ -31,6 +32,13 @@ fn tip(index: i64, term: i64) -> Tip {
 }
 
 impl Numbering {
+    /// Returns the previous index of a request, and its entries. Some leaders also send the dummy entry before the first one.
+    fn entries<'a>(&self, message: &'a Message) -> (i64, &'a [(i64, Option<u64>)]) {
+        let prev = message.get(Meaning::PrevLogIndex).map_or(0, |index| index.saturating_add(self.prev.unwrap_or(0)));
+        let dummies = usize::try_from(prev.saturating_neg()).unwrap_or(0);
+        (prev, message.entries.get(dummies..).unwrap_or_default())
+    }
+
     /// Returns the log that a vote request names. The candidate probably has `log`.
     pub(super) fn last(&mut self, [index, term]: [i64; 2], log: Tip) -> Tip {
         let (empty, prev) = (*self.empty.get_or_insert(index), self.prev.unwrap_or(0));
@@ -103,14 +111,15 @@ impl Cluster {
         }
         let [index, prev_term, commit] =
             [Meaning::PrevLogIndex, Meaning::PrevLogTerm, Meaning::LeaderCommit].map(|one| message.get(one));
-        if let (None, Some(index)) = (self.numbering.prev, index) {
-            self.numbering.prev = Some((index == -1).into());
-            self.numbering.commit = (index == -1 && commit == Some(-1)).into();
+        let first_commit = *self.numbering.first_commit.get_or_insert(commit.unwrap_or(0));
+        // A heartbeat can have any index as a mark, so only entries show the numbers.
+        if let (None, Some((first_term, _))) = (self.numbering.prev, message.entries.first()) {
+            let is_from_zero = index == Some(-1) && *first_term > 0;
+            (self.numbering.prev, self.numbering.commit) =
+                (Some(is_from_zero.into()), (is_from_zero && first_commit == -1).into());
         }
-        let claimed = tip(
-            index.map_or(0, |index| index.saturating_add(self.numbering.prev.unwrap_or(0))),
-            prev_term.unwrap_or(0),
-        );
+        let (index, entries) = self.numbering.entries(message);
+        let claimed = tip(index, prev_term.unwrap_or(0));
         if claimed.term == term {
             self.logs.extend(term, claimed.index, None);
         }
@@ -119,8 +128,8 @@ impl Cluster {
             let text = format!("S{id} sends {claimed} as the previous entry, but its log has {}", request.prev);
             self.journal.suspect(id, &text, &request.place);
         }
-        self.check_entries(request, claimed.index, message);
-        request.tip = self.logs.up_to(self.logs.of(term), request.prev.index + message.entries.len() as u64);
+        self.check_entries(request, claimed.index, entries);
+        request.tip = self.logs.up_to(self.logs.of(term), request.prev.index + entries.len() as u64);
         if (self.get(id).role, self.get(id).term) == (Role::Leader, term) {
             self.merge_log(id, self.logs.of(term));
         }
@@ -135,8 +144,9 @@ impl Cluster {
             self.logs.of(request.term),
             self.logs.reigns.get(&request.term).is_some_and(|reign| reign.leader == request.from),
         );
-        let prev = tip(number(Meaning::PrevLogIndex).saturating_add(self.numbering.prev.unwrap_or(0)), 0).index;
-        let last = prev + message.entries.len() as u64;
+        let (prev, entries) = self.numbering.entries(message);
+        let prev = tip(prev, 0).index;
+        let last = prev + entries.len() as u64;
         match request.kind {
             Kind::Vote => {
                 request.tip = self
@@ -151,10 +161,15 @@ impl Cluster {
     }
 
     /// Compares the entries of a request with the leader's log, and adds the new ones to it.
-    fn check_entries(&mut self, Request { from: id, term, place, .. }: &Request, prev: u64, message: &Message) {
+    fn check_entries(
+        &mut self,
+        Request { from: id, term, place, .. }: &Request,
+        prev: u64,
+        entries: &[(i64, Option<u64>)],
+    ) {
         let base = self.logs.reigns.get(term).map_or(Tip::default(), |reign| reign.base);
-        let mut old = self.logs.after(self.logs.up_to(base, prev + message.entries.len() as u64), prev).into_iter();
-        for (index, (claimed, hash)) in (prev + 1..).zip(&message.entries) {
+        let mut old = self.logs.after(self.logs.up_to(base, prev + entries.len() as u64), prev).into_iter();
+        for (index, (claimed, hash)) in (prev + 1..).zip(entries) {
             let (entry, claimed) =
                 (old.next().unwrap_or(Tip { term: *term, index }), Tip { index, ..tip(1, *claimed) });
             if entry.term == *term && entry == claimed {
@@ -170,9 +185,9 @@ impl Cluster {
                 self.logs.command(entry).is_some_and(|one| one.is_started && Some(one.noted) == first);
             let broken = match first {
                 _ if entry != claimed && index > base.index => {
-                    format!("sends {claimed}, but its log ended with {base} at its election")
+                    format!("sends {claimed}, but its vote request named {base} as its last one")
                 }
-                _ if entry != claimed => format!("sends {claimed}, but had {entry} at its election"),
+                _ if entry != claimed => format!("sends {claimed}, but the log in its vote request has {entry}"),
                 Some(_) if first != *hash => {
                     format!("sends {entry} with another command than was sent before")
                 }
@@ -269,8 +284,10 @@ impl Cluster {
             *ack = tip.index.max(*ack);
         }
         self.calm.acknowledged += 1;
-        self.decided =
-            std::cmp::max_by_key(self.logs.committed(term, self.servers.len()), self.decided, |tip| tip.index);
+        let committed = self.logs.committed(term, self.servers.len());
+        if committed.index > self.decided.index {
+            (self.decided, self.calm.decided_at) = (committed, self.journal.now);
+        }
         let hint = hint
             .map(i64::cast_unsigned)
             .filter(|hint| *hint <= tip.index && hint + self.numbering.commit.cast_unsigned() != tip.index);

@@ -65,8 +65,9 @@ func (m *raftboxMachine) crash(down time.Duration) {
 		return
 	}
 	m.isDown, c.saved[m.me] = true, saved
-	close(m.crashed)
+	// No other goroutine may run between the copy and its report.
 	raftboxDeleteServer(c, m.me)
+	close(m.crashed)
 	if raft, ok := m.raft.Interface().(interface{ Kill() }); ok {
 		go raft.Kill()
 	}
@@ -88,7 +89,7 @@ func (m *raftboxMachine) locked(lock *sync.Mutex) {
 // stall can let the current goroutine stand still, without the lock.
 func (m *raftboxMachine) stall(lock *sync.Mutex) {
 	step := m.cluster.active("stall", m.me)
-	if step == nil || step.below(4) != 0 {
+	if step == nil || m.isDown || step.below(4) != 0 {
 		return
 	}
 	if lock != nil {
@@ -112,9 +113,11 @@ func (m *raftboxMachine) restore(snapshot []byte) {
 // serve is the service: it checks the messages on applyCh as the course's tester does, and takes snapshots.
 func (m *raftboxMachine) serve(applyCh reflect.Value) {
 	asks, hasQuestion := m.raft.Interface().(interface{ CondInstallSnapshot(int, int, []byte) bool })
+	// Before the lab had snapshots, the service outlived a crash.
+	_, hasSnapshots := applyCh.Type().Elem().FieldByName("SnapshotValid")
 	for {
 		message, isOpen := applyCh.Recv()
-		if !isOpen || m.isDown {
+		if !isOpen || m.isDown && hasSnapshots {
 			return
 		}
 		is := func(name string) bool { return message.FieldByName(name).IsValid() && message.FieldByName(name).Bool() }
@@ -130,13 +133,12 @@ func (m *raftboxMachine) serve(applyCh reflect.Value) {
 				raftboxFail("S%d delivers the snapshot up to index %d with SnapshotIndex %d", m.me+1, m.applied, number("SnapshotIndex"))
 			}
 		case !is("CommandValid") && message.FieldByName("CommandValid").IsValid():
-		case index <= m.applied && (hasQuestion || !message.FieldByName("SnapshotValid").IsValid()):
+		case index <= m.applied && (hasQuestion || !hasSnapshots):
 			// The testers of these years ignore a command that comes twice.
-		case index != m.applied+1 && !(m.applied == 0 && index <= m.cluster.highest[m.me]+1 && !message.FieldByName("SnapshotValid").IsValid()):
-			// Before the lab had snapshots, a service kept its state in a crash.
+		case index != m.applied+1 && (hasSnapshots || index > m.cluster.highest[m.me]+1):
 			raftboxFail("S%d applies index %d, but its service has the indexes up to %d", m.me+1, index, m.applied)
 		default:
-			m.apply(index, message.FieldByName("Command").Interface(), message.FieldByName("SnapshotValid").IsValid())
+			m.apply(index, message.FieldByName("Command").Interface(), hasSnapshots)
 		}
 	}
 }
