@@ -22,7 +22,7 @@ pub(crate) use calls::{Call, Place};
 
 use crate::journal::{Journal, Told, Weight};
 use crate::logs::{Logs, Tip};
-use crate::rules::{self, APPLYING, KEEPS, Level, OF_CHECKERS, Rule};
+use crate::rules::{self, APPLYING, HAS_VOTES, KEEPS, Level, OF_CHECKERS, ONE_VOTE, Rule};
 use crate::{Film, Options, Report};
 use calls::{Calls, Handler};
 use diagnosis::Calm;
@@ -307,7 +307,10 @@ impl Cluster {
             let chain = self.journal.account(id, &evidence);
             // These rules see only the result of a change of the log.
             let suspect = if [KEEPS, APPLYING].contains(&rule) { self.journal.suspected(id, &evidence) } else { "" };
-            let finding = Finding::new(self.journal.moment(), [rule.name, rule.text, rule.lesson], broken, chain);
+            // That lesson is about a crash.
+            let has_restarted = chain.iter().any(|line| line.text == format!("S{id} restarts"));
+            let lesson = if rule == ONE_VOTE && !has_restarted { HAS_VOTES.lesson } else { rule.lesson };
+            let finding = Finding::new(self.journal.moment(), [rule.name, rule.text, lesson], broken, chain);
             self.finding = Some(finding.at(id, [place, suspect]));
         }
     }
@@ -348,5 +351,5 @@ fn plain(what: &str) -> String {
     {
         words.drain(place - 1..place + 2);
     }
-    words.join(" ")
+    words.join(" ").replace("had durable votes", "voted").replace("durable ", "")
 }

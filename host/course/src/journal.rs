@@ -113,6 +113,8 @@ impl Journal {
     pub(crate) fn tell(&mut self, weight: Weight, servers: [NodeId; 2], text: &str) -> Told {
         let mark = match weight {
             Weight::Routine | Weight::Rpc => '·',
+            Weight::Fault if text.ends_with("heals") => '✓',
+            Weight::Fault if text.ends_with("restarts") => '▲',
             Weight::Fault => '✗',
             Weight::Sign => '!',
         };

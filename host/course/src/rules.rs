@@ -34,7 +34,7 @@ rules! {
     DURABLE_TERM "durable-state-monotonic" Terms "vote-lost"
         "A server takes the term of each newer request, and keeps it across a restart (figure 2, All Servers and Persistent state)"
     ONE_VOTE "one-durable-vote" Votes "vote-lost"
-        "A server votes for at most one candidate in a term, also across a restart (figure 2, RequestVote, step 2)"
+        "A server votes for at most one candidate in a term, so only a newer term resets votedFor (figure 2, RequestVote, step 2)"
     HAS_VOTES "leader-has-votes" Votes "first-election"
         "A candidate leads only after a majority has voted for it in that term (figure 2, Candidates)"
     SAVES "saved-before-reply" Votes "vote-lost"

@@ -75,6 +75,7 @@ impl Request {
             _ => format!("{method} in term {term}"),
         }
         .replace("after no entry", "from the start")
+        .replace("last: no entry", "empty log")
     }
 
     /// Describes it in the words that the page knows.

@@ -49,7 +49,11 @@ impl Cluster {
             self.show(id, Role::Candidate, term, 0);
             self.calm.campaigned(self.journal.now, id, &Vec::from_iter(self.servers.iter().map(|server| server.term)));
         }
-        let log = if self.level == Level::Logs { format!(", last: {tip}") } else { String::new() };
+        let log = if self.level == Level::Logs {
+            format!(", last: {tip}").replace("last: no entry", "empty log")
+        } else {
+            String::new()
+        };
         let told = self.journal.tell(Weight::Rpc, [id, 0], &format!("S{id} asks for votes in term {term}{log}"));
         if term <= saved && boot > 1 {
             let broken =
