@@ -118,6 +118,8 @@ pub(crate) struct Shape {
     pub(crate) name: String,
     fields: Vec<Field>,
     found: [Found; PATTERNS.len()],
+    /// A hash of the names of its fields.
+    print: u64,
 }
 
 fn fields<'a>(words: &mut impl Iterator<Item = &'a str>) -> Vec<Field> {
@@ -171,7 +173,7 @@ impl Shape {
         for meaning in [Meaning::EntryTerm, Meaning::EntryCommand] {
             found[meaning as usize] = find(entries, &PATTERNS[meaning as usize], names);
         }
-        Self { name: name.to_owned(), fields, found }
+        Self { name: name.to_owned(), fields, found, print: xxh3_64_with_seed(words.as_bytes(), 0) }
     }
 
     pub(crate) fn has(&self, meaning: Meaning) -> bool {
@@ -180,8 +182,9 @@ impl Shape {
 
     /// Reads the values of a message.
     pub(crate) fn read(&self, record: &mut Record<'_>) -> Option<Message> {
-        let (mut message, place_of) =
-            (Message::default(), |meaning: Meaning| self.found[meaning as usize].map(|found| found.0));
+        let (mut message, place_of) = (Message { print: self.print, ..Message::default() }, |meaning: Meaning| {
+            self.found[meaning as usize].map(|found| found.0)
+        });
         for (place, field) in self.fields.iter().enumerate() {
             let value = record.signed()?;
             message.print = xxh3_64_with_seed(&value.to_le_bytes(), message.print);

@@ -9,6 +9,7 @@ use crate::rules::{COMMIT_RULE, LOG_MATCHING, Level, MAJORITY, PREVIOUS, Rule, S
 use raftbox_abi::note::{Body, Role};
 use raftbox_event::{Effect, NodeId};
 use raftbox_explain::recorded;
+use std::sync::Arc;
 
 /// The way in which a Raft counts its entries. The first index can be 0 or 1, and the first messages show which.
 #[derive(Default)]
@@ -236,12 +237,8 @@ impl Cluster {
     }
 
     /// A request that can change the log reaches its handler.
-    pub(super) fn offer(
-        &mut self,
-        Request { from, to: id, term, prev, tip, .. }: &Request,
-        has_snapshot: bool,
-        saved: Saved,
-    ) {
+    pub(super) fn offer(&mut self, request: &Request, has_snapshot: bool, saved: Saved) {
+        let Request { from, to: id, term, .. } = request;
         self.server(*id).named.insert(*from);
         if has_snapshot || !self.logs.reigns.contains_key(term) {
             self.server(*id).snapshot = self.decided;
@@ -249,14 +246,25 @@ impl Cluster {
         if !self.logs.reigns.contains_key(term) || *term < self.get(*id).least_term.0 {
             return;
         }
-        let (kept, fits) = (self.logs.common(self.get(*id).kept.0, self.logs.of(*term)), self.can_have(*id, *prev));
+        let kept = self.logs.common(self.get(*id).kept.0, self.logs.of(*term));
         let server = self.server(*id);
         (server.offered, server.kept.0) = (server.offered.max(*term), kept);
-        let ever = server.ever.entry(*term).or_default();
-        if fits && tip.index > *ever {
-            *ever = tip.index;
-            server.before_entry.insert((*term, tip.index), saved);
+        // A handler that began earlier can run later, so its entries can follow these.
+        let waiting = Vec::from_iter(server.handlers.values().map(|handler| Arc::clone(&handler.request)));
+        let mut is_longer = self.reach(request, saved) || has_snapshot;
+        while is_longer {
+            is_longer = waiting.iter().any(|request| request.kind == Kind::Append && self.reach(request, saved));
         }
+    }
+
+    /// Adds the entries of a request to those that its receiver can have. Returns whether any is new.
+    fn reach(&mut self, Request { to: id, term, prev, tip, .. }: &Request, saved: Saved) -> bool {
+        let is_new = tip.index > self.get(*id).ever.get(term).copied().unwrap_or(0) && self.can_have(*id, *prev);
+        if is_new {
+            self.server(*id).ever.insert(*term, tip.index);
+            self.server(*id).before_entry.insert((*term, tip.index), saved);
+        }
+        is_new
     }
 
     /// A handler accepts `AppendEntries`. Its reply can have a `hint` that it has less than the request.
@@ -279,6 +287,7 @@ impl Cluster {
                 false => self.doubt(PREVIOUS, step, broken, &[]),
             };
         }
+        self.reach(&handler.request, handler.saved);
         if let Some(reign) = self.logs.reigns.get_mut(&term) {
             let ack = reign.acks.entry(id).or_default();
             *ack = tip.index.max(*ack);
