@@ -195,6 +195,7 @@ fn the_host_links_the_guests_vocabulary_and_not_its_behaviour() {
 #[test]
 fn chance_is_drawn_in_few_places() {
     let drawers = [
+        "host/course/src/faults.rs",
         "host/event/src/draw.rs",
         "host/programs/src/chance.rs",
         "host/scenarios/src/swarm.rs",
