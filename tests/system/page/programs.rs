@@ -130,7 +130,7 @@ fn the_lab_of_a_course_opens_at_its_wrong_step_with_the_lesson() {
         page.browser.open("about:blank").unwrap();
         page.browser.open(lesson).unwrap();
         page.js(
-            "await until('showed the lesson', () => document.body.textContent.includes('A vote that was not saved'))",
+            "await until('showed the lesson', () => document.body.textContent.includes('Five nodes elect a leader'))",
             &json!(null),
         );
         page.open("");
