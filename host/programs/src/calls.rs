@@ -31,6 +31,7 @@ mod waiting;
 use crate::Ending;
 use crate::errno::{Answer, Errno, Stop};
 use crate::files::Descriptor;
+use crate::mappings::Part;
 use crate::memory::Memory;
 use crate::process::Process;
 use crate::program::EndOfTurn;
@@ -60,6 +61,7 @@ fn finish(answer: Answer, process: &mut Process) -> wasmtime::Result<u32> {
     let ending = match answer {
         _ if process.is_interrupted() => Ending::Interrupted,
         Ok(()) => return Ok(0),
+        Err(Stop::Failed(errno)) if process.is_as_linux => return Ok(errno.of_linux()),
         Err(Stop::Failed(errno)) => return Ok(errno as u32),
         Err(Stop::Exit(code)) => Ending::Exit(code),
         Err(Stop::Ended(ending)) => ending,
@@ -100,6 +102,7 @@ macro_rules! define {
         $linker.func_wrap(WASI, stringify!($name), |mut caller: Caller<'_, Process>, $($arg: $kind),*| {
             let (mut memory, process) = parts(&mut caller);
             let answer = $file::$name(process, &mut memory, $($arg),*);
+            process.refresh(&mut memory);
             finish(answer, process)
         })?;
     )*};
@@ -192,9 +195,14 @@ async fn wait_until(
         answer = if process.machine.is_some() {
             end_turn(caller, until).await
         } else if process.family.is_crowded() {
+            let (mut memory, process) = parts(caller);
+            let written = process.write_back(&mut memory, Part::All);
             process.leave(until);
             EndOfTurn::default().await;
-            caller.data_mut().enter()
+            let (mut memory, process) = parts(caller);
+            let entered = process.enter();
+            process.refresh(&mut memory);
+            written.and(entered)
         } else {
             process.sleep(until)
         };
@@ -227,7 +235,9 @@ async fn wait(
 
 /// Lets other programs run until a time, or the next input.
 async fn end_turn(caller: &mut Caller<'_, Process>, until: u64) -> Answer {
-    caller.data_mut().suspend(until)?;
+    let (mut memory, process) = parts(caller);
+    process.write_back_if_due(&mut memory)?;
+    process.suspend(until)?;
     EndOfTurn::default().await;
     caller.data_mut().resume(until)
 }
@@ -289,7 +299,8 @@ fn define_waiting(linker: &mut Linker<Process>, in_cluster: bool) -> wasmtime::R
     for name in ["fd_sync", "fd_datasync"] {
         linker.func_wrap_async(WASI, name, |mut caller: Caller<'_, Process>, (fd,): (u32,)| {
             Box::new(async move {
-                let number = files::sync(caller.data_mut(), fd);
+                let (mut memory, process) = parts(&mut caller);
+                let number = files::sync(process, &mut memory, fd);
                 let answer = answered(&mut caller, number).await;
                 finish(answer, caller.data_mut())
             })
@@ -300,7 +311,7 @@ fn define_waiting(linker: &mut Linker<Process>, in_cluster: bool) -> wasmtime::R
             let (fd, at, count, out) = args;
             let (mut memory, process) = parts(&mut caller);
             let written = files::fd_write(process, &mut memory, fd, at, count, out);
-            let number = written.and_then(|()| files::sync_write(process, fd));
+            let number = written.and_then(|()| files::sync_write(process, &mut memory, fd));
             let answer = answered(&mut caller, number).await;
             finish(answer, caller.data_mut())
         })
@@ -310,7 +321,7 @@ fn define_waiting(linker: &mut Linker<Process>, in_cluster: bool) -> wasmtime::R
             let (fd, buffers, count, at, out) = args;
             let (mut memory, process) = parts(&mut caller);
             let written = files::fd_pwrite(process, &mut memory, fd, buffers, count, at, out);
-            let number = written.and_then(|()| files::sync_write(process, fd));
+            let number = written.and_then(|()| files::sync_write(process, &mut memory, fd));
             let answer = answered(&mut caller, number).await;
             finish(answer, caller.data_mut())
         })
@@ -357,8 +368,9 @@ fn define_for_go(linker: &mut Linker<Process>) -> wasmtime::Result<()> {
         finish(answer, caller.data_mut())
     })?;
     linker.func_wrap(RAFTBOX, "sync", |mut caller: Caller<'_, Process>, fd: u32| {
-        let answer = begin_sync(caller.data_mut(), fd);
-        finish_opening(answer, caller.data_mut())
+        let (mut memory, process) = parts(&mut caller);
+        let number = files::sync(process, &mut memory, fd);
+        finish_sync(number, process)
     })?;
     linker.func_wrap(RAFTBOX, "synced", |mut caller: Caller<'_, Process>, fd: u32| {
         let answer = end_sync(caller.data_mut(), fd);
@@ -367,11 +379,10 @@ fn define_for_go(linker: &mut Linker<Process>) -> wasmtime::Result<()> {
     Ok(())
 }
 
-/// Begins to make a file durable. Returns a descriptor that is readable when the disk has answered, or 0 if there is nothing to wait
-/// for.
-fn begin_sync(process: &mut Process, fd: u32) -> Answer<u32> {
-    let number = files::sync(process, fd)?;
-    Ok(number.map_or(0, |number| process.descriptors.add(Descriptor::Sync(number))))
+/// Returns a descriptor that is readable when the disk has answered a sync, or 0 if there is nothing to wait for.
+fn finish_sync(number: Answer<Option<u64>>, process: &mut Process) -> wasmtime::Result<i32> {
+    let fd = number.map(|number| number.map_or(0, |number| process.descriptors.add(Descriptor::Sync(number))));
+    finish_opening(fd, process)
 }
 
 /// Returns the answer of the disk to a sync.

@@ -24,6 +24,7 @@ pub(crate) enum Errno {
     TooManyLinks = 32,
     MessageSize = 35,
     NameTooLong = 37,
+    NoDevice = 43,
     NoEntry = 44,
     NoSpace = 51,
     NotSupported = 52,
@@ -35,6 +36,46 @@ pub(crate) enum Errno {
     IllegalSeek = 70,
     NoProcess = 71,
     TimedOut = 73,
+}
+
+impl Errno {
+    /// Returns the number that Linux has for it.
+    pub(crate) fn of_linux(self) -> u32 {
+        match self {
+            Self::NotPermitted => 1,
+            Self::NoEntry => 2,
+            Self::NoProcess => 3,
+            Self::Io => 5,
+            Self::BadDescriptor => 9,
+            Self::NoChild => 10,
+            Self::Again => 11,
+            Self::Access => 13,
+            Self::Fault => 14,
+            Self::Busy => 16,
+            Self::Exists => 17,
+            Self::NoDevice => 19,
+            Self::NotFolder => 20,
+            Self::IsFolder => 21,
+            Self::Invalid => 22,
+            Self::NoSpace => 28,
+            Self::IllegalSeek => 29,
+            Self::BrokenPipe => 32,
+            Self::NameTooLong => 36,
+            Self::NotSupported => 38,
+            Self::NotEmpty => 39,
+            Self::TooManyLinks => 40,
+            Self::IllegalBytes => 84,
+            Self::NoDestination => 89,
+            Self::MessageSize => 90,
+            Self::AddressInUse => 98,
+            Self::AddressNotAvailable => 99,
+            Self::Reset => 104,
+            Self::NotConnected => 107,
+            Self::TimedOut => 110,
+            Self::Refused => 111,
+            Self::Unreachable => 113,
+        }
+    }
 }
 
 /// The reason why a call does not return normally.

@@ -195,6 +195,8 @@ impl Process {
     /// Closes the descriptors of a child that has ended, and tells its parent.
     fn end_child(&mut self, code: u32) {
         self.descriptors.take_all().for_each(|descriptor| crate::calls::close(self, &descriptor));
+        self.files.locks.release(self.pid, None);
+        self.end_mappings(0, usize::MAX);
         let family = &mut self.family;
         if let Some(child) = family.children.get_mut(&self.pid) {
             let signal = u32::from(child.signals.1);

@@ -8,17 +8,23 @@ mod descriptors;
 mod disk;
 mod kept;
 mod load;
+mod locks;
 mod lookup;
 mod names;
+mod system;
+mod watches;
 
 pub(crate) use descriptors::{Descriptor, Descriptors, Open};
 pub use disk::{Disk, Recording};
 pub(crate) use kept::Kept;
 pub use kept::WrittenFile;
+pub(crate) use locks::{Lock, Owner};
 pub(crate) use lookup::{End, Last};
 pub(crate) use names::{Journal, Rename};
+pub(crate) use watches::event;
 
 use crate::errno::{Answer, Errno};
+use crate::mappings::Mappings;
 use crate::v0_1_1::durable::Change;
 use std::collections::BTreeMap;
 use std::path::PathBuf;
@@ -103,6 +109,9 @@ pub(crate) struct Files {
     pub(crate) can_crash: bool,
     /// The freed files that the disk of the machine still has.
     freed: Vec<(u32, u64)>,
+    pub(crate) locks: locks::Locks,
+    pub(crate) mappings: Mappings,
+    pub(crate) watches: watches::Watches,
 }
 
 impl Files {
@@ -110,7 +119,8 @@ impl Files {
     pub(crate) fn new(disk: Disk, now: u64) -> Self {
         let kind = Kind::Folder { entries: BTreeMap::new(), parent: ROOT, source: None };
         let root = Node { kind, mode: 0o755, modified: now, names: 1, open: 1, unsynced: Vec::new(), disk_file: None };
-        Self { nodes: vec![root], disk, can_crash: false, freed: Vec::new() }
+        let (locks, mappings, watches) = Default::default();
+        Self { nodes: vec![root], disk, can_crash: false, freed: Vec::new(), locks, mappings, watches }
     }
 
     /// Returns a node.
@@ -175,6 +185,7 @@ impl Files {
         }
         let node = self.add(kind, now);
         self.link(place, node, now)?;
+        self.report_name(place, node, event::CREATE);
         Ok(node)
     }
 
@@ -199,12 +210,18 @@ impl Files {
         match &self.nodes[node].kind {
             _ if new.node.is_some() => Err(Errno::Exists.into()),
             Kind::Folder { .. } => Err(Errno::NotPermitted.into()),
-            _ => self.link(new, node, now),
+            _ => self.link(new, node, now).map(|()| self.report_name(new, node, event::CREATE)),
         }
     }
 
     /// Removes a name. `folder` says whether it must be the name of a folder.
     pub(crate) fn remove(&mut self, place: &Place, folder: bool, now: u64) -> Answer {
+        self.unlink(place, folder, now)?;
+        self.report_name(place, place.node()?, event::DELETE);
+        Ok(())
+    }
+
+    fn unlink(&mut self, place: &Place, folder: bool, now: u64) -> Answer {
         let node = place.node()?;
         self.list(node);
         match (&self.nodes[node].kind, folder) {
@@ -219,6 +236,7 @@ impl Files {
         self.entries(place.folder)?.remove(&place.name);
         self.nodes[place.folder].modified = now;
         self.nodes[node].names -= 1;
+        self.report_unlinked(node);
         self.free(node);
         Ok(())
     }
@@ -250,12 +268,14 @@ impl Files {
             return Err(Errno::NotEmpty.into());
         }
         if new.node.is_some() {
-            self.remove(new, is_folder, now)?;
+            self.unlink(new, is_folder, now)?;
         }
         self.entries(old.folder)?.remove(&old.name);
         self.nodes[old.folder].modified = now;
         self.nodes[node].names -= 1;
-        self.link(new, node, now)
+        self.link(new, node, now)?;
+        self.report_move(old, new, node);
+        Ok(())
     }
 
     /// Notes that a descriptor was opened.
@@ -310,6 +330,9 @@ impl Files {
     pub(crate) fn resize(&mut self, node: NodeId, size: u64, now: u64) -> Answer {
         let len = usize::try_from(size).ok().filter(|_| size <= FILE_BYTES_MAX).ok_or(Errno::Invalid)?;
         self.remember(node, len, usize::MAX)?;
+        let before = self.size(node);
+        self.mappings.changed(node, size..before);
+        self.report(node, event::MODIFY);
         let bytes = self.bytes(node)?;
         if len / 2 > bytes.len() {
             // Databases reserve large files. New memory is zero already, and costs nothing until it is used.
@@ -335,6 +358,7 @@ impl Files {
             bytes.resize(end, 0);
         }
         bytes[start..end].copy_from_slice(new);
+        self.mappings.changed(node, at..end as u64);
         self.touch(node, now);
         Ok(())
     }

@@ -11,6 +11,7 @@
 //! | `clock` | the virtual clock |
 //! | `calls` | the functions of WASI preview 1 |
 //! | `files` | files of the machine, with all changes in memory |
+//! | `mappings` | files that are mapped to memory |
 //! | [`engine`] | a program as a node of a simulated cluster |
 //! | `machine` | what a machine of a cluster does for a program |
 //! | `network` | the sockets of a machine |
@@ -43,6 +44,7 @@ mod files;
 pub mod interrupt;
 mod jumps;
 mod machine;
+mod mappings;
 mod memory;
 mod network;
 mod pipes;

@@ -38,6 +38,14 @@ pub(crate) trait Machine: Send {
 
     /// Writes to a file, before it changes in memory. Returns the number of bytes that had room.
     fn write(&mut self, files: &mut Files, node: NodeId, at: u64, bytes: &[u8], clock: &mut Clock) -> Answer<usize>;
+    /// Does the same for a part of a dirty page of a mapping.
+    fn write_page(&mut self, _files: &mut Files, _node: NodeId, _at: u64, _bytes: &[u8]) -> Answer {
+        Ok(())
+    }
+    /// Returns the bytes of the disk, and those that are free.
+    fn room(&self) -> Option<[u64; 2]> {
+        None
+    }
     /// Sets the length of a file, before it changes in memory.
     fn resize(&mut self, _files: &mut Files, _node: NodeId, _len: u64) -> Answer {
         Ok(())

@@ -6,7 +6,7 @@ use crate::clock::{Clock, START, Skew, WALL};
 use crate::errno::{Answer, Errno, Stop};
 use crate::failpoints::Rests;
 use crate::family::{FIRST, Family, Rest};
-use crate::files::{Descriptor, Descriptors, Files, Kept, NodeId, Place, Rename};
+use crate::files::{Descriptor, Descriptors, Files, Kept, NodeId, Place, Rename, event};
 use crate::interrupt::Interrupter;
 use crate::machine::Machine;
 use crate::machine::{SIGKILL, SIGTERM};
@@ -63,12 +63,14 @@ pub(crate) struct Process {
     /// The files that the program has written, if they are wanted.
     pub(crate) kept: Option<Kept>,
     /// The unsupported calls that were reported.
-    pub(crate) unsupported: BTreeSet<&'static str>,
+    pub(crate) unsupported: BTreeSet<String>,
     pub(crate) ending: Option<Ending>,
     /// The rights of the next file or folder that the program creates, if it says so.
     pub(crate) create_mode: Option<u16>,
     /// Whether the program sees what release 0.1.1 showed it.
     pub(crate) is_released_0_1_1: bool,
+    /// Whether the program gets Linux's numbers of errors instead of those of WASI.
+    pub(crate) is_as_linux: bool,
     /// Whether the clock fails now, so that the program ends itself and prints its stacks.
     pub(crate) is_ending: bool,
     pub(crate) work: Work,
@@ -122,6 +124,7 @@ impl Process {
             ending: None,
             create_mode: None,
             is_released_0_1_1: settings.is_released_0_1_1,
+            is_as_linux: false,
             is_ending: false,
             is_switching: false,
             work: Work::new(settings.work),
@@ -250,7 +253,17 @@ impl Process {
             None => bytes.len(),
         };
         self.kept.iter_mut().for_each(|kept| kept.written(node));
+        self.files.report(node, event::MODIFY);
         self.files.write(node, at, &bytes[..count], self.date()).map(|()| count)
+    }
+
+    /// Writes back a part of a dirty page. It is in the cache already, so only a sync can fail.
+    pub(crate) fn write_page(&mut self, node: NodeId, at: u64, bytes: &[u8]) -> Answer {
+        if let Some(machine) = &mut self.machine {
+            machine.write_page(&mut self.files, node, at, bytes)?;
+        }
+        self.kept.iter_mut().for_each(|kept| kept.written(node));
+        self.files.write(node, at, bytes, self.date())
     }
 
     /// Sets the length of a file, also on the disk of the machine.
@@ -428,8 +441,8 @@ impl Process {
     }
 
     /// Reports a call that the host does not support. The call fails.
-    pub(crate) fn refuse(&mut self, name: &'static str, test: Option<&str>) -> Answer {
-        if self.unsupported.insert(name) {
+    pub(crate) fn refuse(&mut self, name: &str, test: Option<&str>) -> Answer {
+        if self.unsupported.insert(name.to_owned()) {
             let place = test.map(|test| format!(" in {test}")).unwrap_or_default();
             self.say(&format!("the program calls {name}{place}, which raftbox does not support; the call fails"));
         }

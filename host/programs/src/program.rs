@@ -1,7 +1,10 @@
 //! A compiled program, and its runs.
 
 use crate::clock::START;
+use crate::errno::Stop;
 use crate::family::{self, FIRST, Programs};
+use crate::mappings::Part;
+use crate::memory::Memory;
 use crate::process::Process;
 use crate::schedule::Schedule;
 use crate::{Ending, Failure, Outcome, Settings, calls, client, jumps};
@@ -163,11 +166,17 @@ impl Program {
             store.data_mut().memory = memory;
             let start = instance.get_typed_func::<(), ()>(&mut store, "_start")?;
             let called = start.call_async(&mut store, ()).await;
-            let ending = match (called, store.data_mut().ending.take()) {
+            let mut ending = match (called, store.data_mut().ending.take()) {
                 (_, Some(ending)) => ending,
                 (Ok(()), None) => Ending::Exit(0),
                 (Err(error), None) => trapped(&error),
             };
+            if let (Ending::Exit(_), Some(memory)) = (&ending, memory) {
+                let (bytes, process) = memory.data_and_store_mut(&mut store);
+                if let Err(Stop::Ended(other)) = process.write_back(&mut Memory(bytes), Part::All) {
+                    ending = other;
+                }
+            }
             let memory = memory.map_or(&[][..], |memory| memory.data(&store));
             let hash = if hashes { xxhash_rust::xxh3::xxh3_64(memory) } else { 0 };
             let memory_bytes = memory.len() as u64;

@@ -278,6 +278,15 @@ impl Machine for Simulated {
         storage.write(turn, files, node, at, bytes)
     }
 
+    fn write_page(&mut self, files: &mut Files, node: NodeId, at: u64, bytes: &[u8]) -> Answer {
+        let (storage, turn) = self.storage();
+        storage.write_page(turn, files, node, at, bytes)
+    }
+
+    fn room(&self) -> Option<[u64; 2]> {
+        Some(self.storage.room())
+    }
+
     fn resize(&mut self, files: &mut Files, node: NodeId, len: u64) -> Answer {
         let (storage, turn) = self.storage();
         storage.resize(turn, files, node, len)

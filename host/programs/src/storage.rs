@@ -162,6 +162,24 @@ impl Storage {
         Ok(count)
     }
 
+    /// Writes over bytes of a file, without a failure.
+    pub(crate) fn write_page(
+        &mut self,
+        turn: &mut Turn,
+        files: &mut Files,
+        node: NodeId,
+        at: u64,
+        bytes: &[u8],
+    ) -> Answer {
+        let (file, _) = self.prepare(turn, files, node, 0)?;
+        Ok(turn.write_part(file, at, bytes)?)
+    }
+
+    /// Returns the bytes of the disk, and those that are free.
+    pub(crate) fn room(&self) -> [u64; 2] {
+        [self.rules.size, self.rules.size.saturating_sub(self.used)]
+    }
+
     /// Sets the length of a file.
     pub(crate) fn resize(&mut self, turn: &mut Turn, files: &mut Files, node: NodeId, len: u64) -> Answer {
         let (file, most) = self.prepare(turn, files, node, len)?;

@@ -152,6 +152,7 @@ fn go(
     let package: Package = go.packages(&flags).map_err(failed)?.remove(0);
     let build = if is_test { Toolchain::build } else { Toolchain::build_program };
     let module = build(&go, &package, &flags).map_err(failed)?;
+    crate::test::build::warn_of_builds(&go, warnings)?;
     let settings = go.settings(&package, &module, &flags, shell);
     Ok((module, settings))
 }

@@ -115,6 +115,11 @@ pub(crate) fn toolchain(
     Ok(go)
 }
 
+/// Prints the new warnings of the builds.
+pub(crate) fn warn_of_builds(go: &Toolchain, warnings: &mut dyn Write) -> std::io::Result<()> {
+    go.take_warnings().iter().try_for_each(|warning| writeln!(warnings, "warning: {warning}"))
+}
+
 /// Builds the tests of a Go package. It has no program if all its tests are left out.
 pub(crate) fn go_package(
     (go, flags): (&Toolchain, &Flags),
@@ -125,6 +130,7 @@ pub(crate) fn go_package(
     let shown = environment.spinner(&format!("compiling {}", package.path));
     let Tests { module, left_out } = go.build_tests(package, flags).map_err(|failure| Error::Build(failure.0))?;
     drop(shown);
+    warn_of_builds(go, warnings)?;
     if let Some(LeftOut { files, reason }) = &left_out {
         let (name, files) = (&package.path, files.join(", "));
         writeln!(

@@ -92,14 +92,3 @@ func Wait4(pid int, status *WaitStatus, _ int, _ *Rusage) (int, error) {
 func raftboxKill(pid int, signal Signal) error {
 	return errnoErr(Errno(raftboxSignalProcess(int32(pid), uint32(signal))))
 }
-
-func (w WaitStatus) Exited() bool   { return !w.Signaled() }
-func (w WaitStatus) Signaled() bool { return w&0x7f != 0 }
-func (w WaitStatus) Signal() Signal { return Signal(w & 0x7f) }
-
-func (w WaitStatus) ExitStatus() int {
-	if w.Signaled() {
-		return -1
-	}
-	return int(w >> 8)
-}

@@ -28,13 +28,13 @@ func raftboxComplete(st *syscall.Stat_t)
 
 // fillFileStatFromSys also sets the rights, which are those of the file.
 func fillFileStatFromSys(fs *fileStat, name string) {
-	wasifillFileStatFromSys(fs, name)
 	raftboxComplete(&fs.sys)
+	wasifillFileStatFromSys(fs, name)
 	fs.mode = fs.mode&^ModePerm | FileMode(fs.sys.Mode)&ModePerm
 	if fs.sys.Mode&syscall.S_IFMT == syscall.S_IFIFO {
 		fs.mode |= ModeNamedPipe
 	}
-	for bit, mode := range map[int]FileMode{syscall.S_ISUID: ModeSetuid, syscall.S_ISGID: ModeSetgid, syscall.S_ISVTX: ModeSticky} {
+	for bit, mode := range map[uint32]FileMode{syscall.S_ISUID: ModeSetuid, syscall.S_ISGID: ModeSetgid, syscall.S_ISVTX: ModeSticky} {
 		if fs.sys.Mode&bit != 0 {
 			fs.mode |= mode
 		}

@@ -6,32 +6,16 @@ package poll
 
 import "syscall"
 
-// raftboxSync starts to write a file to the disk. It returns a descriptor that can be read when the disk has answered, 0 if
-// the ordinary call must be used, or a negative error number.
-//
-//go:wasmimport raftbox sync
-//go:noescape
-func raftboxSync(fd int32) int32
-
 // raftboxSynced returns the error number of the answer.
 //
 //go:wasmimport raftbox synced
 //go:noescape
 func raftboxSynced(answer int32) uint32
 
-// Fsync writes the file to the disk. Other goroutines run meanwhile.
-func (fd *FD) Fsync() error {
-	if err := fd.incref(); err != nil {
-		return err
-	}
-	defer fd.decref()
-	number := raftboxSync(int32(fd.Sysfd))
-	switch {
-	case number == 0:
-		return fd.wasiFsync()
-	case number < 0:
-		return syscall.Errno(-number)
-	}
+func init() { syscall.RaftboxAwait = raftboxAwait }
+
+// raftboxAwait waits for the answer of the disk. Other goroutines run meanwhile.
+func raftboxAwait(number int32) error {
 	answer := FD{Sysfd: int(number)}
 	defer answer.Close()
 	if err := answer.Init("file", true); err != nil {

@@ -1,35 +1,42 @@
-// Files that are mapped to memory. Raftbox adds this file to package unix of golang.org/x/sys.
-
-//go:build wasip1
+// Stands in for the assembler of golang.org/x/sys/unix. Package syscall has the table of system calls.
 
 package unix
 
 import "syscall"
 
-const (
-	PROT_READ     = syscall.PROT_READ
-	PROT_WRITE    = syscall.PROT_WRITE
-	MAP_SHARED    = syscall.MAP_SHARED
-	MAP_PRIVATE   = syscall.MAP_PRIVATE
-	MADV_RANDOM   = syscall.MADV_RANDOM
-	MADV_DONTNEED = syscall.MADV_DONTNEED
-)
-
-func Mmap(fd int, offset int64, length int, prot int, flags int) ([]byte, error) {
-	return syscall.Mmap(fd, offset, length, prot, flags)
+//go:uintptrescapes
+//go:noinline
+func Syscall(trap, a1, a2, a3 uintptr) (r1, r2 uintptr, err syscall.Errno) {
+	return syscall.Syscall(trap, a1, a2, a3)
 }
-func Munmap(b []byte) error              { return syscall.Munmap(b) }
-func Madvise(b []byte, advice int) error { return syscall.Madvise(b, advice) }
-func Mlock(b []byte) error               { return syscall.Mlock(b) }
-func Munlock(b []byte) error             { return syscall.Munlock(b) }
 
-// Servers name these options in the Control function of a listener, which Go does not call on WASI.
-const (
-	SOL_SOCKET   = syscall.SOL_SOCKET
-	SO_REUSEADDR = syscall.SO_REUSEADDR
-	SO_REUSEPORT = 15
-)
+//go:uintptrescapes
+//go:noinline
+func Syscall6(trap, a1, a2, a3, a4, a5, a6 uintptr) (r1, r2 uintptr, err syscall.Errno) {
+	return syscall.Syscall6(trap, a1, a2, a3, a4, a5, a6)
+}
 
-func SetsockoptInt(fd, level, option, value int) error {
-	return syscall.SetsockoptInt(fd, level, option, value)
+//go:uintptrescapes
+//go:noinline
+func RawSyscall(trap, a1, a2, a3 uintptr) (r1, r2 uintptr, err syscall.Errno) {
+	return syscall.Syscall(trap, a1, a2, a3)
+}
+
+//go:uintptrescapes
+//go:noinline
+func RawSyscall6(trap, a1, a2, a3, a4, a5, a6 uintptr) (r1, r2 uintptr, err syscall.Errno) {
+	return syscall.Syscall6(trap, a1, a2, a3, a4, a5, a6)
+}
+
+//go:uintptrescapes
+//go:noinline
+func SyscallNoError(trap, a1, a2, a3 uintptr) (r1, r2 uintptr) {
+	r1, r2, _ = syscall.Syscall(trap, a1, a2, a3)
+	return r1, r2
+}
+
+//go:uintptrescapes
+//go:noinline
+func RawSyscallNoError(trap, a1, a2, a3 uintptr) (r1, r2 uintptr) {
+	return SyscallNoError(trap, a1, a2, a3)
 }

@@ -7,94 +7,6 @@ package syscall
 
 import "unsafe"
 
-// errorstr has the texts of errors as on Linux.
-var errorstr = [...]string{
-	E2BIG:           "argument list too long",
-	EACCES:          "permission denied",
-	EADDRINUSE:      "address already in use",
-	EADDRNOTAVAIL:   "cannot assign requested address",
-	EAFNOSUPPORT:    "address family not supported by protocol",
-	EAGAIN:          "resource temporarily unavailable",
-	EALREADY:        "operation already in progress",
-	EBADF:           "bad file descriptor",
-	EBADMSG:         "bad message",
-	EBUSY:           "device or resource busy",
-	ECANCELED:       "operation canceled",
-	ECHILD:          "no child processes",
-	ECONNABORTED:    "software caused connection abort",
-	ECONNREFUSED:    "connection refused",
-	ECONNRESET:      "connection reset by peer",
-	EDEADLK:         "resource deadlock avoided",
-	EDESTADDRREQ:    "destination address required",
-	EDOM:            "numerical argument out of domain",
-	EDQUOT:          "disk quota exceeded",
-	EEXIST:          "file exists",
-	EFAULT:          "bad address",
-	EFBIG:           "file too large",
-	EHOSTUNREACH:    "no route to host",
-	EIDRM:           "identifier removed",
-	EILSEQ:          "invalid or incomplete multibyte or wide character",
-	EINPROGRESS:     "operation now in progress",
-	EINTR:           "interrupted system call",
-	EINVAL:          "invalid argument",
-	EIO:             "input/output error",
-	EISCONN:         "transport endpoint is already connected",
-	EISDIR:          "is a directory",
-	ELOOP:           "too many levels of symbolic links",
-	EMFILE:          "too many open files",
-	EMLINK:          "too many links",
-	EMSGSIZE:        "message too long",
-	EMULTIHOP:       "multihop attempted",
-	ENAMETOOLONG:    "file name too long",
-	ENETDOWN:        "network is down",
-	ENETRESET:       "network dropped connection on reset",
-	ENETUNREACH:     "network is unreachable",
-	ENFILE:          "too many open files in system",
-	ENOBUFS:         "no buffer space available",
-	ENODEV:          "no such device",
-	ENOENT:          "no such file or directory",
-	ENOEXEC:         "exec format error",
-	ENOLCK:          "no locks available",
-	ENOLINK:         "link has been severed",
-	ENOMEM:          "cannot allocate memory",
-	ENOMSG:          "no message of desired type",
-	ENOPROTOOPT:     "protocol not available",
-	ENOSPC:          "no space left on device",
-	ENOSYS:          "function not implemented",
-	ENOTCONN:        "transport endpoint is not connected",
-	ENOTDIR:         "not a directory",
-	ENOTEMPTY:       "directory not empty",
-	ENOTRECOVERABLE: "state not recoverable",
-	ENOTSOCK:        "socket operation on non-socket",
-	ENOTSUP:         "operation not supported",
-	ENOTTY:          "inappropriate ioctl for device",
-	ENXIO:           "no such device or address",
-	EOVERFLOW:       "value too large for defined data type",
-	EOWNERDEAD:      "owner died",
-	EPERM:           "operation not permitted",
-	EPIPE:           "broken pipe",
-	EPROTO:          "protocol error",
-	EPROTONOSUPPORT: "protocol not supported",
-	EPROTOTYPE:      "protocol wrong type for socket",
-	ERANGE:          "numerical result out of range",
-	EROFS:           "read-only file system",
-	ESPIPE:          "illegal seek",
-	ESRCH:           "no such process",
-	ESTALE:          "stale file handle",
-	ETIMEDOUT:       "connection timed out",
-	ETXTBSY:         "text file busy",
-	EXDEV:           "invalid cross-device link",
-	ENOTCAPABLE:     "operation not permitted",
-}
-
-func (e Errno) Is(target error) bool {
-	return e.wasiIs(target) || e == ENOTSUP && ENOSYS.wasiIs(target)
-}
-
-func (e Errno) Temporary() bool {
-	return e.wasiTemporary() || e == ENFILE
-}
-
 // raftboxUser is the user and the group of the program, as /etc/passwd names them.
 const raftboxUser = 1000
 
@@ -184,7 +96,21 @@ func openat(dirFd int32, pathPtr *byte, pathLen size, openmode int, perm uint32)
 	if openmode&O_CREATE != 0 {
 		raftboxCreates(perm)
 	}
-	return wasiopenat(dirFd, pathPtr, pathLen, openmode, perm)
+	fd, err := wasiopenat(dirFd, pathPtr, pathLen, openmode, perm)
+	if err != nil {
+		return -1, err
+	}
+	if openmode&(O_DIRECT|O_DSYNC) != 0 {
+		flags, _ := fd_fdstat_get_flags(fd)
+		if openmode&O_DIRECT != 0 {
+			flags |= raftboxDirect
+		}
+		if openmode&O_SYNC == O_DSYNC {
+			flags ^= FDFLAG_SYNC | FDFLAG_DSYNC
+		}
+		fd_fdstat_set_flags(int32(fd), flags)
+	}
+	return fd, nil
 }
 
 func Mkdir(path string, perm uint32) error {
@@ -192,11 +118,11 @@ func Mkdir(path string, perm uint32) error {
 	return wasiMkdir(path, perm)
 }
 
-// setDefaultMode sets the fields that WASI does not know.
+// setDefaultMode sets the fields of Linux from those of WASI.
 //
 //go:linkname setDefaultMode
 func setDefaultMode(st *Stat_t) {
-	kind := S_IFIFO
+	kind := uint32(S_IFIFO)
 	switch st.Filetype {
 	case FILETYPE_CHARACTER_DEVICE:
 		kind = S_IFCHR
@@ -209,13 +135,18 @@ func setDefaultMode(st *Stat_t) {
 	case FILETYPE_SYMBOLIC_LINK:
 		kind = S_IFLNK
 	}
-	st.Mode = kind | int(raftboxMode(st.Ino))
+	wasi := &st.WASIStat
+	st.Dev, st.Ino, st.Nlink, st.Size, st.Mode = wasi.Dev, wasi.Ino, uint32(wasi.Nlink), int64(wasi.Size), kind|raftboxMode(wasi.Ino)
+	st.Blksize, st.Blocks = raftboxPage, (st.Size+raftboxPage-1)/raftboxPage*8
+	st.Atim.setTimestamp(wasi.Atime)
+	st.Mtim.setTimestamp(wasi.Mtime)
+	st.Ctim.setTimestamp(wasi.Ctime)
 	st.Uid, st.Gid = raftboxUser, raftboxUser
 }
 
 //go:linkname raftboxChangeMode
 func raftboxChangeMode(st *Stat_t, mode uint32) error {
-	return errnoErr(raftboxSetMode(st.Ino, mode))
+	return errnoErr(raftboxSetMode(st.WASIStat.Ino, mode))
 }
 
 func Chmod(path string, mode uint32) error {

@@ -10,7 +10,12 @@
 //! | `points` | the changes by which the host can interrupt goroutines |
 //! | `assertions` | switches on the SDK of Antithesis |
 //! | `failpoints` | turns the comments of gofail into calls |
-//! | `modules` | changes files of modules: for these two, and for WebAssembly |
+//! | `build` | the steps of one build |
+//! | `listing` | the packages and files that Go has for a system |
+//! | `linux_files` | gives packages their files for Linux |
+//! | `linux_library` | gives the package `syscall` its declarations for Linux |
+//! | `native` | finds packages that need cgo or assembler |
+//! | `modules` | shows the changed files of modules to Go |
 //! | `linux_tests` | tests for Linux, which Go leaves out for WASI |
 //! | `children` | finds the programs that a test starts |
 //! | `course` | puts the watcher into the Raft lab of a course |
@@ -19,6 +24,7 @@
 //! | [`flags`] | which flags of `go test` are for the build, and which for the test |
 
 mod assertions;
+mod build;
 mod children;
 mod code;
 mod course;
@@ -26,8 +32,12 @@ mod edits;
 mod failpoints;
 pub mod flags;
 pub mod harness;
+mod linux_files;
+mod linux_library;
 mod linux_tests;
+mod listing;
 mod modules;
+mod native;
 mod overlay;
 mod points;
 mod signature;
@@ -36,14 +46,14 @@ pub use linux_tests::{LeftOut, Tests};
 
 use crate::surroundings;
 use flags::Flags;
-use modules::Completed;
 use overlay::Overlay;
 use raftbox_programs::{Failure, Settings};
 use raftbox_sim::cache;
+use std::collections::BTreeMap;
 use std::fs::File;
 use std::path::{Path, PathBuf};
 use std::process::{Command, Output};
-use std::sync::Arc;
+use std::sync::{Arc, Mutex, PoisonError};
 
 /// A Go package.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -92,6 +102,8 @@ pub struct Toolchain {
     binaries: PathBuf,
     /// The parts of Go that could not be changed, because this version differs.
     pub missing: Vec<&'static str>,
+    /// Each warning of a build, and whether it was taken.
+    warnings: Arc<Mutex<BTreeMap<String, bool>>>,
     /// Keeps the files in the cache.
     _held: Arc<Option<File>>,
 }
@@ -101,7 +113,7 @@ pub const SCHEDULE: u8 = 3;
 
 /// The systems for which Go can list files: that of the tests, and the one that they see.
 const WASI: [&str; 2] = ["wasip1", "wasm"];
-const LINUX: [&str; 2] = ["linux", "amd64"];
+const LINUX: [&str; 2] = ["linux", "arm64"];
 
 /// The place where Go runs.
 #[derive(Clone, Copy, Default)]
@@ -240,6 +252,7 @@ impl Toolchain {
             overlay: file,
             binaries: folder.join("tests"),
             missing,
+            warnings: Arc::default(),
             _held: Arc::new(held),
         })
     }
@@ -290,25 +303,17 @@ impl Toolchain {
         self.compile(&["build"], package, flags, &self.overlay)
     }
 
-    fn compile(
-        &self,
-        verb: &[&str],
-        package: &Package,
-        flags: &Flags,
-        overlay_file: &Path,
-    ) -> Result<Vec<u8>, Failure> {
-        let flags = &self.with_assertions(package, flags);
-        let Completed { overlay, programs, is_course } =
-            self.complete(package, flags, overlay_file, verb[0] == "test")?;
-        // The testers of earlier years do not pass today's `go vet`.
-        let verb = [verb, if is_course { &["-vet=off"] } else { &[] }].concat();
-        let mut module = self.link(&verb, (&package.pattern(), &package.folder), flags, &overlay)?;
-        for (name, pattern) in programs {
-            // The test may never start it, so an error counts only then.
-            let built = self.link(&["build"], (&pattern, &package.module.join(&name)), flags, &overlay);
-            raftbox_programs::add_program(&mut module, &name, &built.unwrap_or_else(|failure| failure.0.into()));
-        }
-        Ok(module)
+    fn warn(&self, text: String) {
+        self.warnings.lock().unwrap_or_else(PoisonError::into_inner).entry(text).or_insert(false);
+    }
+
+    /// Returns the warnings of the builds so far. It returns each only once.
+    #[must_use]
+    pub fn take_warnings(&self) -> Vec<String> {
+        let mut all = self.warnings.lock().unwrap_or_else(PoisonError::into_inner);
+        all.iter_mut()
+            .filter_map(|(text, is_taken)| (!std::mem::replace(is_taken, true)).then(|| text.clone()))
+            .collect()
     }
 
     /// Has Go build the sources that a pattern names, and returns the module.
@@ -329,7 +334,7 @@ impl Toolchain {
         let build = flags.build.iter().filter(|flag| verb[0] == "test" || !flag.starts_with("-vet=")).cloned();
         let args =
             Vec::from_iter(verb.iter().map(|word| (*word).to_owned()).chain(own).chain(build).chain([pattern.into()]));
-        printed(&args, self.place(flags), WASI).map_err(modules::explain)?;
+        printed(&args, self.place(flags), WASI)?;
         cache::mark_used(&file);
         std::fs::read(&file).map_err(|error| Failure(format!("{}: cannot read this program: {error}", file.display())))
     }

@@ -35,6 +35,14 @@ var topics = []struct {
 	{"options", options},
 	{"fairness", fairness},
 	{"processes", processes},
+	{"calls", calls},
+	{"paths", paths},
+	{"space", space},
+	{"locks", locks},
+	{"mappings", mappings},
+	{"events", events},
+	{"sockets", rawSockets},
+	{"system", system},
 }
 
 // topic is the name of the topic that runs, and folder is its own folder.

@@ -2,7 +2,8 @@
 
 use super::sockets;
 use crate::errno::{Answer, Errno};
-use crate::files::{Descriptor, Device, Kind, NodeId};
+use crate::files::{Descriptor, Device, Kind, NodeId, event};
+use crate::mappings::Part;
 use crate::memory::Memory;
 use crate::process::Process;
 
@@ -90,13 +91,19 @@ pub(super) fn fd_allocate(process: &mut Process, _: &mut Memory<'_>, fd: u32, at
 /// Closes what a descriptor stood for.
 pub(crate) fn close(process: &mut Process, descriptor: &Descriptor) {
     match descriptor {
-        Descriptor::Open(open) => process.files.closed(open.node),
+        Descriptor::Open(open) => {
+            process.files.report(open.node, if open.can[1] { event::CLOSE_WRITE } else { event::CLOSE_NOWRITE });
+            process.files.closed(open.node);
+        }
         _ => sockets::close(process, descriptor),
     }
 }
 
 pub(super) fn fd_close(process: &mut Process, _: &mut Memory<'_>, fd: u32) -> Answer {
     let closed = process.descriptors.remove(fd)?;
+    if let Descriptor::Open(open) = &closed {
+        process.files.locks.release(process.pid, Some((open.node, fd)));
+    }
     close(process, &closed);
     Ok(())
 }
@@ -109,16 +116,18 @@ pub(super) fn fd_renumber(process: &mut Process, _: &mut Memory<'_>, from: u32, 
 }
 
 /// Begins to make a file durable. Returns the number of the answer, or `None` if it is done.
-pub(super) fn sync(process: &mut Process, fd: u32) -> Answer<Option<u64>> {
+pub(super) fn sync(process: &mut Process, memory: &mut Memory<'_>, fd: u32) -> Answer<Option<u64>> {
     let node = process.descriptors.open(fd)?.node;
+    process.write_back(memory, Part::File(node, 0, u64::MAX))?;
     process.sync(node)
 }
 
 /// Does the same after a write to a file that was opened with `O_SYNC`.
-pub(super) fn sync_write(process: &mut Process, fd: u32) -> Answer<Option<u64>> {
+pub(super) fn sync_write(process: &mut Process, memory: &mut Memory<'_>, fd: u32) -> Answer<Option<u64>> {
+    process.refresh(memory);
     let waits = process.machine.as_ref().is_some_and(|machine| machine.has_synchronous_writes());
     match process.descriptors.get(fd)? {
-        Descriptor::Open(open) if waits && open.is_synchronous() => sync(process, fd),
+        Descriptor::Open(open) if waits && open.is_synchronous() => sync(process, memory, fd),
         _ => Ok(None),
     }
 }
@@ -130,8 +139,8 @@ pub(super) fn fd_fdstat_get(process: &mut Process, memory: &mut Memory<'_>, fd: 
             (type_of(process, node), flags)
         }
         Descriptor::Socket(_) | Descriptor::Sync(_) => (file_type::STREAM, 0),
-        // A child must know that its input and outputs do not block.
-        Descriptor::Pipe(_) if fd <= 2 => (file_type::UNKNOWN, 4),
+        // A child must know that its input and outputs do not block, and Go must know it of a watcher.
+        Descriptor::Pipe(end) if fd <= 2 || process.files.watches.is_watcher(end) => (file_type::UNKNOWN, 4),
         _ => (type_of_stream(process, fd)?, 0),
     };
     let mut status = [0; 24];
@@ -231,6 +240,8 @@ fn read(process: &mut Process, memory: &mut Memory<'_>, node: NodeId, at: u64, b
     if let Kind::Device(device) = process.files.node(node).kind {
         return read_device(process, memory, device, buffers);
     }
+    let len = buffers.iter().map(|(_, len)| u64::from(*len)).sum();
+    process.write_back(memory, Part::File(node, at, at.saturating_add(len)))?;
     let bytes = process.files.bytes(node)?;
     let rest = usize::try_from(at).ok().and_then(|at| bytes.get(at..)).unwrap_or_default();
     memory.scatter(buffers, rest)
@@ -249,7 +260,7 @@ pub(super) fn fd_read(
         Descriptor::Input => return memory.put_u32(out, 0),
         Descriptor::Output | Descriptor::Sync(_) => return Err(Errno::BadDescriptor.into()),
         Descriptor::Open(open) if !open.can[0] && !is_old => return Err(Errno::BadDescriptor.into()),
-        Descriptor::Open(open) => (open.node, open.at),
+        Descriptor::Open(open) => open.check_direct(open.at, &buffers).map(|()| (open.node, open.at))?,
         Descriptor::Pipe(end) => {
             let bytes = end.read(buffers.iter().map(|(_, len)| *len as usize).sum())?;
             let read = memory.scatter(&buffers, &bytes)?;
@@ -280,6 +291,7 @@ pub(super) fn fd_pread(
     if !open.can[0] && !is_old {
         return Err(Errno::BadDescriptor.into());
     }
+    open.check_direct(at, &buffers)?;
     let node = open.node;
     let read = read(process, memory, node, at, &buffers)?;
     memory.put_u32(out, read)
@@ -325,7 +337,10 @@ pub(super) fn fd_write(
             process.print(&bytes)?;
             bytes.len()
         }
-        Descriptor::Open(_) => write_file(process, fd, &bytes)?,
+        Descriptor::Open(open) => {
+            open.check_direct(open.at, &memory.buffers(at, count)?)?;
+            write_file(process, fd, &bytes)?
+        }
         Descriptor::Pipe(end) => end.write(&bytes)?,
         Descriptor::Socket(socket) => {
             let socket = *socket;
@@ -348,7 +363,9 @@ pub(super) fn fd_pwrite(
     if !process.is_released_0_1_1 {
         writable(process, fd, Errno::BadDescriptor)?;
     }
-    let node = process.descriptors.open(fd)?.node;
+    let open = process.descriptors.open(fd)?;
+    open.check_direct(at, &memory.buffers(buffers, count)?)?;
+    let node = open.node;
     let count = match process.files.node(node).kind {
         Kind::Device(device) => write_device(process, device, &bytes).map(|()| bytes.len())?,
         _ => process.write(node, at, &bytes)?,
@@ -378,7 +395,6 @@ pub(super) fn fd_seek(
         _ => return Err(Errno::Invalid.into()),
     };
     open.at = from.checked_add_signed(by).ok_or(Errno::Invalid)?;
-    open.names.clear();
     memory.put_u64(out, open.at)
 }
 

@@ -1,10 +1,13 @@
-//! Calls that Linux has and WASI lacks, for Go and Rust: rights of files, pipes, and SIGTERM.
+//! Calls that Linux has and WASI lacks, for Go and Rust: rights of files, pipes, signals, locks, mappings and watches.
 
-use super::{RAFTBOX, finish};
+use super::{RAFTBOX, finish, finish_opening, finish_sync, parts, running_test, sockets};
 use crate::errno::{Answer, Errno};
-use crate::files::{Descriptor, NodeId};
+use crate::files::{Descriptor, Lock, NodeId, Owner, event};
+use crate::mappings::Wish;
+use crate::memory::Memory;
 use crate::pipes::PipeEnd;
 use crate::process::{OnSigterm, Process};
+use std::sync::Arc;
 use wasmtime::{Caller, Linker};
 
 /// The bits that `chmod` can set.
@@ -22,6 +25,7 @@ fn bits(mode: u32) -> u16 {
 
 fn set_mode(process: &mut Process, inode: u64, mode: u32) -> Answer {
     let node = node(process, inode)?;
+    process.files.report(node, event::ATTRIB);
     process.set_mode(node, None, bits(mode))
 }
 
@@ -31,8 +35,110 @@ fn pipe(process: &mut Process) -> u64 {
     writer << 32 | reader
 }
 
+/// Returns `O_RDONLY`, `O_WRONLY` or `O_RDWR`.
+fn access(process: &mut Process, fd: u32) -> Answer<u32> {
+    match process.descriptors.get(fd)? {
+        Descriptor::Open(open) => Ok(u32::from(open.can[1]) << u32::from(open.can[0])),
+        _ => Err(Errno::IllegalSeek.into()),
+    }
+}
+
+/// Sets the lock in a `struct flock`, or writes the one that is in its way there.
+fn lock(process: &mut Process, memory: &mut Memory<'_>, (fd, owner): (u32, u32), only_asks: bool, at: u32) -> Answer {
+    const READ: u8 = 0;
+    const WRITE: u8 = 1;
+    const NONE: u8 = 2;
+    let (open, fields) = (process.descriptors.open(fd)?, memory.room(at, 28)?);
+    let number = |at: usize| u64::try_from(i64::from_le_bytes(fields[at..at + 8].try_into().unwrap_or_default()));
+    let (Ok(start), Ok(len), kind @ READ..=NONE) = (number(8), number(16), fields[0]) else {
+        return Err(Errno::Invalid.into());
+    };
+    let owner = [Owner::Whole(fd), Owner::Process, Owner::Descriptor(fd)][owner.min(2) as usize];
+    let bytes = start..if len == 0 { u64::MAX } else { start + len };
+    let (wanted, locks) = (
+        Lock { node: open.node, pid: process.pid, owner, bytes, is_exclusive: kind == WRITE },
+        &mut process.files.locks,
+    );
+    match (locks.conflict(&wanted), kind) {
+        (None, _) if only_asks => fields[0] = NONE,
+        (Some(Lock { pid, owner, bytes, is_exclusive, .. }), _) if only_asks => {
+            let len = if bytes.end == u64::MAX { 0 } else { bytes.end - bytes.start };
+            fields[0] = u8::from(*is_exclusive);
+            fields[8..24].copy_from_slice(&[bytes.start, len].map(u64::to_le_bytes).concat());
+            fields[24..].copy_from_slice(&if *owner == Owner::Process { *pid } else { u32::MAX }.to_le_bytes());
+        }
+        (_, NONE) => locks.clear(&wanted),
+        _ if owner != Owner::Whole(fd) && !open.can[usize::from(kind)] => return Err(Errno::BadDescriptor.into()),
+        (Some(_), _) => return Err(Errno::Again.into()),
+        (None, _) => locks.set(wanted),
+    }
+    Ok(())
+}
+
+fn watcher(process: &mut Process, fd: u32) -> Answer<Arc<PipeEnd>> {
+    match process.descriptors.get(fd)? {
+        Descriptor::Pipe(end) => Ok(Arc::clone(end)),
+        _ => Err(Errno::Invalid.into()),
+    }
+}
+
+/// Defines functions that return an error number. `$finish` makes it from the answer.
+macro_rules! with_memory {
+    ($linker:expr, |$process:ident, $memory:ident| $($finish:ident $name:ident($($arg:ident: $kind:ty),*) => $answer:expr;)*) => {$(
+        $linker.func_wrap(RAFTBOX, stringify!($name), |mut caller: Caller<'_, Process>, $($arg: $kind),*| {
+            let (mut own, $process) = parts(&mut caller);
+            let $memory = &mut own;
+            let _ = &$memory;
+            let answer = $answer;
+            $finish(answer, $process)
+        })?;
+    )*};
+}
+
+/// Defines the functions below Go's table of system calls.
+fn define_for_table(linker: &mut Linker<Process>) -> wasmtime::Result<()> {
+    /// The bytes of the disk of a test, all of which are free.
+    const DISK: u64 = 64 << 30;
+    with_memory!(linker, |process, memory|
+        finish as_linux() => {
+            process.is_as_linux = true;
+            process.files.provide_system(process.pid, &process.args, process.date())
+        };
+        finish_opening access(fd: u32) => access(process, fd);
+        finish lock(fd: u32, owner: u32, only_asks: u32, at: u32) => lock(process, memory, (fd, owner), only_asks != 0, at);
+        finish map(fd: u32, at: u32, room: u32, len: u64, offset: u64, writes: u32, is_shared: u32) => {
+            let wish = Wish { offset, is_cut: len > room.into(), writes: writes != 0, is_shared: is_shared != 0 };
+            process.map(memory, fd, (at, room), wish)
+        };
+        finish unmap(at: u32, len: u32) => process.unmap(memory, at, len);
+        finish move_mapping(old: u32, old_len: u32, at: u32, len: u32) => process.move_mapping(memory, (old, old_len), (at, len));
+        finish allow_writes(at: u32, len: u32) => memory.read(at, len).map(|_| process.allow_writes(at, len));
+        finish drop_pages(at: u32, len: u32) => process.drop_pages(memory, at, len);
+        finish_sync sync_mapped(at: u32, len: u32) => process.sync_mapped(memory, at, len);
+        finish_opening open_watcher() => Ok(process.descriptors.add(Descriptor::Pipe(process.files.watches.open())));
+        finish_opening add_watch(fd: u32, inode: u64, mask: u32) =>
+            node(process, inode).and_then(|node| watcher(process, fd).and_then(|end| process.files.watches.add(&end, node, mask)));
+        finish remove_watch(fd: u32, number: u32) => watcher(process, fd).and_then(|end| process.files.watches.remove(&end, number));
+    );
+    linker.func_wrap(RAFTBOX, "room", |caller: Caller<'_, Process>, is_free: u32| {
+        let room = caller.data().machine.as_ref().and_then(|machine| machine.room());
+        room.map_or(DISK, |room| room[usize::from(is_free != 0)])
+    })?;
+    linker.func_wrap(RAFTBOX, "is_ready", |mut caller: Caller<'_, Process>, fd: u32, writes: u32| {
+        u32::from(sockets::is_ready(caller.data_mut(), fd, writes != 0))
+    })?;
+    linker.func_wrap(RAFTBOX, "unknown_call", |mut caller: Caller<'_, Process>, at: u32, len: u32, number: u32| {
+        let test = running_test(&caller);
+        let (memory, process) = parts(&mut caller);
+        let name = memory.text(at, len).ok().filter(|name| !name.is_empty());
+        drop(process.refuse(&name.map_or_else(|| format!("system call {number}"), str::to_owned), test.as_deref()));
+    })?;
+    Ok(())
+}
+
 /// Defines the functions.
 pub(super) fn define(linker: &mut Linker<Process>) -> wasmtime::Result<()> {
+    define_for_table(linker)?;
     linker.func_wrap(RAFTBOX, "mode", |caller: Caller<'_, Process>, inode: u64| {
         let process = caller.data();
         node(process, inode).map_or(0o600, |node| u32::from(process.files.node(node).mode))

@@ -27,6 +27,15 @@ impl Open {
         self.flags & 0b1_0010 != 0
     }
 
+    /// Fails if the file was opened with `O_DIRECT`, and a transfer does not consist of whole sectors. WASI has no such flag.
+    pub(crate) fn check_direct(&self, at: u64, buffers: &[(u32, u32)]) -> Answer {
+        const DIRECT: u16 = 0x100;
+        const SECTOR: u64 = 512;
+        let numbers = || buffers.iter().flat_map(|(address, len)| [*address, *len].map(u64::from)).chain([at]);
+        let fits = self.flags & DIRECT == 0 || numbers().all(|number| number.is_multiple_of(SECTOR));
+        if fits { Ok(()) } else { Err(Errno::Invalid.into()) }
+    }
+
     /// Whether all that is written goes to the end.
     pub(crate) fn appends(&self) -> bool {
         self.flags & 1 != 0

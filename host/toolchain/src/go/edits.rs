@@ -6,9 +6,9 @@
 //! |---|---|
 //! | `add FILE OURS` | creates a file from one of ours |
 //! | `rename FILE` | puts `wasi` before the name in each declaration that follows. Our files define it anew, and can call Go's |
-//! | `copy-for-all FILE OTHER` | creates a file from another one, without the lines that say for which systems it is |
+//! | `empty FILE` | leaves only the name of the package |
 
-use super::points;
+use super::{code, points};
 use crate::edit::{Edit, Sources};
 
 macro_rules! text {
@@ -18,34 +18,28 @@ macro_rules! text {
 }
 
 /// The edits of the standard library. Those of a file only work together. Each has the consequence if it does not fit.
-pub(super) const LIBRARY: [(&str, &str); 11] = [
+pub(super) const LIBRARY: [(&str, &str); 9] = [
     (text!("scheduler.edits"), "the order of goroutines cannot be changed"),
     (text!("netpoll.edits"), "a busy goroutine can starve the network"),
-    (text!("limits.edits"), "there is no syscall.Setrlimit"),
     (text!("network.edits"), "TCP differs from that of Linux, and programs cannot connect in a cluster"),
-    (text!("system.edits"), "programs see WASI instead of Linux, for example in the texts of errors"),
+    SYSTEM,
     (text!("children.edits"), "tests cannot start programs"),
     (text!("connections.edits"), "connections have no options, and Unix sockets differ from those of Linux"),
     (text!("root.edits"), "os.Root does not know the rights of files"),
-    (text!("files.edits"), "files cannot be mapped or locked, as databases do"),
     (text!("stack.edits"), "deep recursion can crash a program"),
     (text!("name.edits"), "runtime.GOOS is wasip1"),
 ];
+pub(super) const SYSTEM: (&str, &str) =
+    (text!("system.edits"), "programs see WASI instead of Linux, and get no files for Linux");
 pub(super) const POINTS: (&str, &str) = (text!("points.edits"), "goroutines cannot be interrupted");
 pub(super) const STEADY: (&str, &str) = (text!("steady.edits"), "printing can change a run");
 pub(super) const WATCH: (&str, &str) = (text!("watch.edits"), "the Raft of a course is not watched");
 pub(super) const GOB: (&str, &str) = (text!("gob.edits"), "encoding/gob is slower");
 pub(super) const SEED: (&str, &str) = (text!("seed.edits"), "there is no runtime.ResetDsimSeed");
 
-/// The modules that lack a file for WebAssembly, each with a version that is known to work, and the edit that adds the file.
-pub(super) const MODULES: [(&str, &str, &str); 6] = [
-    ("go.etcd.io/bbolt", "v1.5.0", text!("modules/bbolt.edits")),
-    (super::assertions::MODULE, "v0.9.0", text!("modules/antithesis.edits")),
-    ("github.com/boltdb/bolt", "v1.3.1", text!("modules/bolt.edits")),
-    ("github.com/hashicorp/go-sockaddr", "v1.0.7", text!("modules/go-sockaddr.edits")),
-    ("github.com/sirupsen/logrus", "v1.7.0", text!("modules/logrus.edits")),
-    ("golang.org/x/sys", "v0.49.0", text!("modules/sys.edits")),
-];
+/// The modules whose files for Linux need an edit.
+pub(super) const MODULES: [(&str, &str); 2] =
+    [(super::assertions::MODULE, text!("modules/antithesis.edits")), ("golang.org/x/sys", text!("modules/sys.edits"))];
 
 /// The files that watch the Raft of a course, for its package `labrpc`.
 pub(super) const COURSE: [(&str, &str); 4] = [
@@ -55,11 +49,17 @@ pub(super) const COURSE: [(&str, &str); 4] = [
     ("raftbox_watch.go", text!("course/watch.go")),
 ];
 
-const OURS: [(&str, &str); 19] = [
+const OURS: [(&str, &str); 25] = [
     ("antithesis.go", text!("antithesis.go")),
+    ("calls.go", text!("calls.go")),
+    ("calls_events.go", text!("calls_events.go")),
+    ("calls_files.go", text!("calls_files.go")),
+    ("calls_memory.go", text!("calls_memory.go")),
+    ("calls_paths.go", text!("calls_paths.go")),
+    ("calls_process.go", text!("calls_process.go")),
+    ("calls_sockets.go", text!("calls_sockets.go")),
     ("children.go", text!("children.go")),
     ("collect.go", text!("collect.go")),
-    ("files.go", text!("files.go")),
     ("gob.go", text!("gob.go")),
     ("gob_lists.go", text!("gob_lists.go")),
     ("netpoll.go", text!("netpoll.go")),
@@ -77,11 +77,6 @@ const OURS: [(&str, &str); 19] = [
     ("watch.go", text!("watch.go")),
 ];
 
-/// Whether a line says for which systems its file is.
-pub(super) fn is_constraint(line: &str) -> bool {
-    line.starts_with("//go:build") || line.starts_with("// +build")
-}
-
 /// Renames a function, a method or a table. Returns `None` if this version of Go does not have it.
 fn renamed(source: &str, declaration: &str) -> Option<String> {
     let (head, name) = declaration.rsplit_once(' ')?;
@@ -92,12 +87,10 @@ fn renamed(source: &str, declaration: &str) -> Option<String> {
 
 /// Returns the sources after some edits, or `None` if one does not fit.
 pub(super) fn apply(sources: &Sources, edits: &str) -> Option<Sources> {
-    let own = |edit: &Edit<'_>, text: &str, sources: &Sources| match edit.verb {
+    let own = |edit: &Edit<'_>, text: &str, _: &Sources| match edit.verb {
         "add" => OURS.iter().find(|(name, _)| *name == edit.argument).map(|(_, text)| (*text).to_owned()),
         "rename" => edit.old.iter().try_fold(text.to_owned(), |text, name| renamed(&text, name)),
-        "copy-for-all" => {
-            Some(sources.read(edit.argument)?.split_inclusive('\n').filter(|line| !is_constraint(line)).collect())
-        }
+        "empty" => Some(format!("package {}\n", code::package(&code::masked(text))?.1)),
         _ => points::add(edit, text),
     };
     sources.clone().edited(edits, &own).ok()
@@ -106,7 +99,6 @@ pub(super) fn apply(sources: &Sources, edits: &str) -> Option<Sources> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::edit::keep;
 
     #[test]
     fn a_declaration_is_renamed_if_there_is_exactly_one() {
@@ -115,17 +107,5 @@ mod tests {
         assert!(is.contains("\nfunc (e Errno) wasiIs(x int) {") && is.contains("\tIs(1)\n"));
         assert!(renamed(source, "var list").unwrap().ends_with("\nvar wasilist = 1\n"));
         assert_eq!(renamed(source, "func Close"), None);
-    }
-
-    #[test]
-    fn a_new_database_has_its_limits_in_another_package() {
-        let folder = tempfile::tempdir().unwrap();
-        let added =
-            || apply(&Sources::new(folder.path()), MODULES[0].2).unwrap().texts.into_values().collect::<String>();
-        assert!(added().starts_with("package bbolt\n"));
-        keep(&folder.path().join("internal/common/bolt_amd64.go"), "package common").unwrap();
-        assert!(added().starts_with("package common\n"));
-        keep(&folder.path().join("internal/common/bolt_wasm.go"), "package common").unwrap();
-        assert_eq!(added(), "");
     }
 }

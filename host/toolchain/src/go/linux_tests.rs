@@ -1,8 +1,8 @@
 //! Tests for Linux. Go leaves out files for `linux` or `unix` when it builds for WASI. Here they are compiled with the others,
 //! if they can be.
 
-use super::edits::is_constraint;
 use super::flags::Flags;
+use super::linux_files::for_all_systems;
 use super::{Package, Toolchain, overlay};
 use raftbox_programs::Failure;
 use std::fs;
@@ -23,16 +23,6 @@ pub struct LeftOut {
     pub files: Vec<String>,
     /// The first error of the compiler.
     pub reason: String,
-}
-
-/// Returns a file without the lines that say for which systems it is. Its errors name the file itself.
-fn for_all_systems(name: &str, text: &str) -> String {
-    let head = text.find("\npackage ").unwrap_or_default();
-    let mut lines = format!("//line {name}:1\n");
-    for line in text[..head].split_inclusive('\n') {
-        lines += if is_constraint(line) { "//\n" } else { line };
-    }
-    lines + &text[head..]
 }
 
 impl Toolchain {
@@ -57,27 +47,15 @@ impl Toolchain {
             let text = fs::read_to_string(&path).map_err(|error| Failure(format!("{}: {error}", path.display())))?;
             let name = file.replace("_test.go", "_raftbox_test.go");
             let name = package.folder.join(name).to_string_lossy().into();
-            changes.push((name, for_all_systems(&path.to_string_lossy(), &text)));
+            changes.push((name, format!("//line {}:1\n{}", path.display(), for_all_systems(&text))));
         }
-        let overlay = overlay::extend(&self.overlay, &changes)?;
+        let overlay = overlay::extend(&self.overlay, &[], &changes)?;
         let failure = match self.compile(&["test", "-c"], package, flags, &overlay) {
             Ok(module) => return Ok(Tests { module: Some(module), left_out: None }),
             Err(Failure(failure)) => failure,
         };
         let module = if package.files.is_empty() { None } else { Some(self.build(package, flags)?) };
-        let reason = failure.lines().find(|line| line.contains(".go:")).or(failure.lines().next()).unwrap_or_default();
-        Ok(Tests { module, left_out: Some(LeftOut { files, reason: reason.trim().to_owned() }) })
-    }
-}
 
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn a_file_for_one_system_becomes_a_file_for_all() {
-        let text = "// A comment\n//go:build linux && !race\n\npackage a\n\n//go:build x\n";
-        let changed = for_all_systems("/a/x_linux_test.go", text);
-        assert_eq!(changed, "//line /a/x_linux_test.go:1\n// A comment\n//\n\npackage a\n\n//go:build x\n");
+        Ok(Tests { module, left_out: Some(LeftOut { files, reason: super::build::first_error(&failure).to_owned() }) })
     }
 }

@@ -1,7 +1,8 @@
 //! Writes an *overlay*: the changed copies of files, and the list that shows them to Go's compiler.
 
-use super::edits::{self, GOB, LIBRARY, POINTS, SEED, STEADY, WATCH};
-use crate::edit::{self, Sources, files_below};
+use super::edits::{self, GOB, LIBRARY, POINTS, SEED, STEADY, SYSTEM, WATCH};
+use super::linux_library;
+use crate::edit::{self, Sources};
 use raftbox_programs::Failure;
 use serde_json::{Map, Value, json};
 use std::fs;
@@ -40,6 +41,10 @@ pub(super) fn write(root: &Path, folder: &Path, other: Option<&Path>, schedule: 
             None => missing.push(consequence),
         }
     }
+    if !missing.contains(&SYSTEM.1) {
+        let lacks = || Failure("this version of Go has other files in its package syscall; Go 1.26 works".into());
+        sources = linux_library::merge(&sources).ok_or_else(lacks)?;
+    }
     // The name depends on the contents, so two versions of Go, or of raftbox, never share a file.
     let all: String = sources.texts.values().map(String::as_str).collect();
     let folder = folder.join(format!("overlay-{:016x}", xxhash_rust::xxh3::xxh3_64(all.as_bytes())));
@@ -63,10 +68,16 @@ fn list(folder: &Path, replace: &Map<String, Value>) -> Result<PathBuf, Failure>
     keep(folder, &format!("{:016x}.json", xxhash_rust::xxh3::xxh3_64(list.as_bytes())), &list)
 }
 
-/// Adds files to an overlay, each with its text. A file without a text is hidden. Returns the new list.
-pub(super) fn extend(overlay: &Path, files: &[(String, String)]) -> Result<PathBuf, Failure> {
+/// Adds files to an overlay: first some with the path of their source, then some with their text. A file without a text is hidden. Returns
+/// the new list.
+pub(super) fn extend(
+    overlay: &Path,
+    shown: &[(PathBuf, PathBuf)],
+    files: &[(String, String)],
+) -> Result<PathBuf, Failure> {
     let folder = overlay.parent().unwrap_or(Path::new("."));
     let mut replace = replaced(overlay)?;
+    replace.extend(shown.iter().map(|(name, source)| (name.to_string_lossy().into(), source.to_string_lossy().into())));
     for (name, text) in files {
         let copy = match text.as_str() {
             "" => String::new(),
@@ -78,16 +89,6 @@ pub(super) fn extend(overlay: &Path, files: &[(String, String)]) -> Result<PathB
         replace.insert(name.clone(), copy.into());
     }
     list(folder, &replace)
-}
-
-/// Adds the files of a folder to an overlay, at another place. Returns the new list.
-pub(super) fn show(overlay: &Path, folder: &Path, place: &Path) -> Result<PathBuf, Failure> {
-    let mut replace = replaced(overlay)?;
-    for file in files_below(folder) {
-        let shown = place.join(file.strip_prefix(folder).unwrap_or(&file));
-        replace.insert(shown.to_string_lossy().into_owned(), file.to_string_lossy().into());
-    }
-    list(overlay.parent().unwrap_or(Path::new(".")), &replace)
 }
 
 /// Reads the files that an overlay of the user replaces.

@@ -1,0 +1,77 @@
+//! The locks of `flock` and `fcntl`. They only keep other locks away, and end with their process.
+
+use super::NodeId;
+use std::ops::Range;
+
+/// The holder of a lock within a process.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Owner {
+    /// A descriptor, by `flock`. Such locks do not see the others.
+    Whole(u32),
+    /// The process, by `F_SETLK`.
+    Process,
+    /// A descriptor, by `F_OFD_SETLK`.
+    Descriptor(u32),
+}
+
+/// A lock on some bytes of a file.
+#[derive(Clone, Debug)]
+pub(crate) struct Lock {
+    pub(crate) node: NodeId,
+    pub(crate) pid: u32,
+    pub(crate) owner: Owner,
+    pub(crate) bytes: Range<u64>,
+    pub(crate) is_exclusive: bool,
+}
+
+impl Lock {
+    fn is_beside(&self, other: &Self) -> bool {
+        (self.node, self.pid, self.owner) == (other.node, other.pid, other.owner)
+    }
+}
+
+/// The locks of a machine.
+#[derive(Debug, Default)]
+pub(crate) struct Locks(Vec<Lock>);
+
+impl Locks {
+    /// Returns a lock that is in the way of another.
+    pub(crate) fn conflict(&self, wanted: &Lock) -> Option<&Lock> {
+        let is_whole = |lock: &Lock| matches!(lock.owner, Owner::Whole(_));
+        let others = self.0.iter().filter(|held| held.node == wanted.node && !held.is_beside(wanted));
+        others
+            .filter(|held| is_whole(held) == is_whole(wanted) && (held.is_exclusive || wanted.is_exclusive))
+            .filter(|held| held.bytes.start < wanted.bytes.end && wanted.bytes.start < held.bytes.end)
+            .min_by_key(|held| held.bytes.start)
+    }
+
+    /// Frees the bytes of a lock for its owner, which keeps those around them.
+    pub(crate) fn clear(&mut self, lock: &Lock) {
+        for held in Vec::from_iter(self.0.extract_if(.., |held| held.is_beside(lock))) {
+            let Range { start, end } = held.bytes;
+            let around = [start..end.min(lock.bytes.start), start.max(lock.bytes.end)..end];
+            self.0.extend(around.into_iter().filter(|bytes| !bytes.is_empty()).map(|bytes| Lock { bytes, ..held }));
+        }
+    }
+
+    /// Sets a lock, and joins it with its neighbours.
+    pub(crate) fn set(&mut self, mut lock: Lock) {
+        self.clear(&lock);
+        let own = lock.clone();
+        let touches = |held: &Lock| held.bytes.end == own.bytes.start || held.bytes.start == own.bytes.end;
+        for held in
+            self.0.extract_if(.., |held| held.is_beside(&own) && held.is_exclusive == own.is_exclusive && touches(held))
+        {
+            lock.bytes = lock.bytes.start.min(held.bytes.start)..lock.bytes.end.max(held.bytes.end);
+        }
+        self.0.push(lock);
+    }
+
+    /// Ends the locks of a process, or those that go with a descriptor of a file. The latter include all of the process on that file.
+    pub(crate) fn release(&mut self, pid: u32, closed: Option<(NodeId, u32)>) {
+        let goes = |lock: &Lock, (node, fd)| {
+            lock.node == node && [Owner::Whole(fd), Owner::Process, Owner::Descriptor(fd)].contains(&lock.owner)
+        };
+        self.0.retain(|lock| lock.pid != pid || closed.is_some_and(|closed| !goes(lock, closed)));
+    }
+}

@@ -1,0 +1,78 @@
+//! The files of `/proc` and `/sys` that libraries for metrics read. They describe one idle processor and 4 GiB, and never change.
+
+use super::{Files, ROOT};
+use crate::errno::Answer;
+
+const MACHINE: [(&str, &str); 20] = [
+    ("/proc/cpuinfo", "processor\t: 0\nmodel name\t: raftbox\ncpu MHz\t\t: 1000.000\ncpu cores\t: 1\n\n"),
+    ("/proc/diskstats", "   8       0 sda 0 0 0 0 0 0 0 0 0 0 0\n"),
+    ("/proc/filesystems", "nodev\tproc\n\text4\n"),
+    ("/proc/loadavg", "0.00 0.00 0.00 1/1 3\n"),
+    (
+        "/proc/meminfo",
+        "MemTotal: 4194304 kB\nMemFree: 2097152 kB\nMemAvailable: 2097152 kB\nBuffers: 0 kB\nCached: 0 kB\nSwapTotal: 0 kB\nSwapFree: 0 kB\n",
+    ),
+    ("/proc/mounts", MOUNTS),
+    ("/proc/net/dev", "Inter-| Receive | Transmit\n face | bytes | bytes\n    lo: 0 0 0 0 0 0 0 0 0 0 0 0 0 0 0 0\n"),
+    (
+        "/proc/stat",
+        "cpu  0 0 0 10000 0 0 0 0 0 0\ncpu0 0 0 0 10000 0 0 0 0 0 0\nctxt 0\nbtime 1767225500\nprocesses 3\nprocs_running 1\nprocs_blocked 0\n",
+    ),
+    ("/proc/sys/fs/file-max", "1048576\n"),
+    ("/proc/sys/kernel/osrelease", "6.1.0\n"),
+    ("/proc/sys/net/core/somaxconn", "4096\n"),
+    ("/proc/uptime", "100.00 100.00\n"),
+    ("/proc/version", "Linux version 6.1.0 (raftbox) #1\n"),
+    ("/proc/vmstat", "pgpgin 0\npgpgout 0\npswpin 0\npswpout 0\n"),
+    ("/sys/devices/system/cpu/online", "0\n"),
+    ("/sys/devices/system/cpu/possible", "0\n"),
+    ("/sys/fs/cgroup/cgroup.controllers", "cpu memory\n"),
+    ("/sys/fs/cgroup/cpu.max", "max 100000\n"),
+    ("/sys/fs/cgroup/memory.current", "67108864\n"),
+    ("/sys/fs/cgroup/memory.max", "max\n"),
+];
+const MOUNTS: &str = "/dev/sda / ext4 rw 0 0\nproc /proc proc rw 0 0\ncgroup2 /sys/fs/cgroup cgroup2 rw 0 0\n";
+const PROCESS: [(&str, &str); 7] = [
+    ("cgroup", "0::/\n"),
+    ("io", "rchar: 0\nwchar: 0\nsyscr: 0\nsyscw: 0\nread_bytes: 0\nwrite_bytes: 0\ncancelled_write_bytes: 0\n"),
+    (
+        "limits",
+        "Limit                     Soft Limit           Hard Limit           Units\n\
+         Max open files            1048576              1048576              files\n\
+         Max address space         unlimited            unlimited            bytes\n",
+    ),
+    ("mountinfo", "1 1 8:0 / / rw - ext4 /dev/sda rw\n2 1 0:1 / /sys/fs/cgroup rw - cgroup2 cgroup2 rw\n"),
+    ("mounts", MOUNTS),
+    ("net/netstat", "IpExt: InOctets OutOctets\nIpExt: 0 0\n"),
+    ("statm", "65536 16384 0 0 0 16384 0\n"),
+];
+
+impl Files {
+    /// Creates the files for a process with these arguments. `/proc/self` leads to the first process of the machine.
+    pub(crate) fn provide_system(&mut self, pid: u32, args: &[Vec<u8>], now: u64) -> Answer {
+        let program = String::from_utf8_lossy(args.first().map(Vec::as_slice).unwrap_or_default());
+        let name = program.trim_end_matches('\0').rsplit('/').next().unwrap_or_default();
+        let stat = format!(
+            "{pid} ({name}) R 2 {pid} {pid} 0 -1{} 20 0 1 0 10000 268435456 16384{}\n",
+            " 0".repeat(9),
+            " 0".repeat(28)
+        );
+        let status = format!(
+            "Name:\t{name}\nState:\tR (running)\nTgid:\t{pid}\nPid:\t{pid}\nPPid:\t2\nUid:\t1000\t1000\t1000\t1000\nGid:\t1000\t1000\t1000\t1000\n\
+             VmSize:\t262144 kB\nVmRSS:\t65536 kB\nThreads:\t1\n"
+        );
+        let own = [
+            ("stat", stat.into_bytes()),
+            ("status", status.into()),
+            ("comm", format!("{name}\n").into()),
+            ("cmdline", args.concat()),
+        ];
+        for (file, text) in PROCESS.map(|(file, text)| (file, Vec::from(text))).into_iter().chain(own) {
+            self.provide(&format!("/proc/{pid}/{file}"), &text, now)?;
+        }
+        MACHINE.iter().try_for_each(|(path, text)| self.provide(path, text.as_bytes(), now))?;
+        self.folders(&format!("/proc/{pid}/fd"), now)?;
+        let link = self.find(ROOT, "/proc/self", false)?;
+        link.node.map_or_else(|| self.create_link(&link, &pid.to_string(), now), Ok).map(drop)
+    }
+}

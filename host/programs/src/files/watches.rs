@@ -1,0 +1,146 @@
+//! inotify. A *watcher* is a pipe that gets the events of its watches. Reading a file is no event, nor is writing to its mapping.
+
+use super::{Files, Kind, NodeId, Place};
+use crate::errno::{Answer, Errno};
+use crate::pipes::PipeEnd;
+use std::sync::{Arc, Weak};
+
+/// The bits of events, as on Linux.
+pub(crate) mod event {
+    pub(crate) const MODIFY: u32 = 0x2;
+    pub(crate) const ATTRIB: u32 = 0x4;
+    pub(crate) const CLOSE_WRITE: u32 = 0x8;
+    pub(crate) const CLOSE_NOWRITE: u32 = 0x10;
+    pub(crate) const MOVED_FROM: u32 = 0x40;
+    pub(crate) const MOVED_TO: u32 = 0x80;
+    pub(crate) const CREATE: u32 = 0x100;
+    pub(crate) const DELETE: u32 = 0x200;
+    pub(crate) const DELETE_SELF: u32 = 0x400;
+    pub(crate) const MOVE_SELF: u32 = 0x800;
+    pub(crate) const IGNORED: u32 = 0x8000;
+    pub(crate) const MASK_ADD: u32 = 0x2000_0000;
+    pub(crate) const IS_FOLDER: u32 = 0x4000_0000;
+}
+
+#[derive(Debug)]
+struct Watcher {
+    reader: Weak<PipeEnd>,
+    writer: PipeEnd,
+    /// The node and the mask of each watch. Its number is its place, from 1. One that has ended has no node.
+    watches: Vec<(Option<NodeId>, u32)>,
+}
+
+impl Watcher {
+    /// Sends an event. A full pipe loses it.
+    fn send(&self, number: u32, mask: u32, cookie: u32, name: &str) {
+        let len = if name.is_empty() { 0 } else { (name.len() + 1).next_multiple_of(16) };
+        let mut bytes = [number, mask, cookie, u32::try_from(len).unwrap_or_default()].map(u32::to_le_bytes).concat();
+        bytes.extend(name.bytes().chain(std::iter::repeat(0)).take(len));
+        drop(self.writer.write(&bytes));
+    }
+}
+
+/// The watchers of a machine.
+#[derive(Debug, Default)]
+pub(crate) struct Watches {
+    watchers: Vec<Watcher>,
+    /// The number of renames so far.
+    moves: u32,
+}
+
+impl Watches {
+    /// Returns a new watcher.
+    pub(crate) fn open(&mut self) -> Arc<PipeEnd> {
+        let [reader, writer] = PipeEnd::pair();
+        let reader = Arc::new(reader);
+        self.watchers.retain(|watcher| watcher.reader.strong_count() > 0);
+        self.watchers.push(Watcher { reader: Arc::downgrade(&reader), writer, watches: Vec::new() });
+        reader
+    }
+
+    fn place(&self, reader: &Arc<PipeEnd>) -> Option<usize> {
+        self.watchers.iter().position(|watcher| watcher.reader.as_ptr() == Arc::as_ptr(reader))
+    }
+
+    pub(crate) fn is_watcher(&self, reader: &Arc<PipeEnd>) -> bool {
+        self.place(reader).is_some()
+    }
+
+    /// Adds a watch, or changes that of the same node. Returns its number.
+    pub(crate) fn add(&mut self, reader: &Arc<PipeEnd>, node: NodeId, mask: u32) -> Answer<u32> {
+        let watcher = self.place(reader).ok_or(Errno::Invalid)?;
+        let watches = &mut self.watchers[watcher].watches;
+        let place = watches.iter().position(|(watched, _)| *watched == Some(node)).unwrap_or(watches.len());
+        watches.resize(watches.len().max(place + 1), (Some(node), 0));
+        watches[place].1 = if mask & event::MASK_ADD == 0 { mask } else { mask | watches[place].1 };
+        Ok(u32::try_from(place + 1).map_err(|_| Errno::NoSpace)?)
+    }
+
+    pub(crate) fn remove(&mut self, reader: &Arc<PipeEnd>, number: u32) -> Answer {
+        let watcher = self.place(reader).ok_or(Errno::Invalid)?;
+        let watcher = &mut self.watchers[watcher];
+        let watch = watcher.watches.get_mut((number as usize).wrapping_sub(1));
+        watch.and_then(|(node, _)| node.take()).ok_or(Errno::Invalid)?;
+        watcher.send(number, event::IGNORED, 0, "");
+        Ok(())
+    }
+
+    fn send(&self, node: NodeId, mask: u32, cookie: u32, name: &str) {
+        for watcher in &self.watchers {
+            for (number, (watched, wanted)) in (1..).zip(&watcher.watches) {
+                if *watched == Some(node) && wanted & mask & !event::IS_FOLDER != 0 {
+                    watcher.send(number, mask, cookie, name);
+                }
+            }
+        }
+    }
+}
+
+impl Files {
+    fn mask(&self, node: NodeId, event: u32) -> u32 {
+        if self.is_folder(node) { event | event::IS_FOLDER } else { event }
+    }
+
+    /// Reports an event of a node to its watches, and to those of the folders that have it.
+    pub(crate) fn report(&self, node: NodeId, event: u32) {
+        let watched =
+            self.watches.watchers.iter().flat_map(|watcher| &watcher.watches).filter_map(|(folder, _)| *folder);
+        for folder in std::collections::BTreeSet::from_iter(watched) {
+            let Kind::Folder { entries, .. } = &self.nodes[folder].kind else { continue };
+            for (name, _) in entries.iter().filter(|(_, other)| **other == node) {
+                self.watches.send(folder, self.mask(node, event), 0, name);
+            }
+        }
+        self.watches.send(node, self.mask(node, event), 0, "");
+    }
+
+    /// Reports that a name has come or gone.
+    pub(super) fn report_name(&self, place: &Place, node: NodeId, event: u32) {
+        self.watches.send(place.folder, self.mask(node, event), 0, &place.name);
+    }
+
+    pub(super) fn report_move(&mut self, old: &Place, new: &Place, node: NodeId) {
+        self.watches.moves = self.watches.moves.wrapping_add(1);
+        for (place, event) in [(old, event::MOVED_FROM), (new, event::MOVED_TO)] {
+            self.watches.send(place.folder, self.mask(node, event), self.watches.moves, &place.name);
+        }
+        self.watches.send(node, event::MOVE_SELF, 0, "");
+    }
+
+    /// Reports that a node has lost a name. Its watches end with the last one.
+    pub(super) fn report_unlinked(&mut self, node: NodeId) {
+        if !self.is_folder(node) {
+            self.watches.send(node, event::ATTRIB, 0, "");
+        }
+        if self.nodes[node].names == 0 {
+            self.watches.send(node, event::DELETE_SELF, 0, "");
+            for watcher in &mut self.watches.watchers {
+                if let Some((number, watch)) = (1..).zip(&mut watcher.watches).find(|(_, watch)| watch.0 == Some(node))
+                {
+                    watch.0 = None;
+                    watcher.send(number, event::IGNORED, 0, "");
+                }
+            }
+        }
+    }
+}

@@ -1,0 +1,28 @@
+// A store on pebble, with small tables in memory, so that it often flushes and compacts.
+package main
+
+import (
+	"bytes"
+	"errors"
+
+	"example.com/engines/store"
+	"github.com/cockroachdb/pebble/v2"
+)
+
+func main() {
+	store.Serve(func() store.Engine {
+		db := store.Must(pebble.Open(store.Folder, &pebble.Options{MemTableSize: 32 << 10}))
+		return store.Engine{
+			Get: func(key []byte) ([]byte, error) {
+				value, closer, err := db.Get(key)
+				if errors.Is(err, pebble.ErrNotFound) {
+					return nil, nil
+				} else if err != nil {
+					return nil, err
+				}
+				return bytes.Clone(value), closer.Close()
+			},
+			Put: func(key, value []byte) error { return db.Set(key, value, &pebble.WriteOptions{Sync: store.Syncs}) },
+		}
+	})
+}
