@@ -37,6 +37,8 @@ macro_rules! pages {
             "[install.md]: crate::manual::install\n",
             "[install.md#prebuilt-binary]: crate::manual::install#prebuilt-binary\n",
             "[lessons.md]: crate::manual::lessons\n",
+            "[linux.md]: crate::manual::linux\n",
+            "[linux.md#native-code]: crate::manual::linux#native-code\n",
             "[many-machines.md]: crate::manual::many_machines\n",
             "[page.md]: crate::manual::page\n",
             "[performance.md]: crate::manual::performance\n",
@@ -77,6 +79,7 @@ pages! {
     histories "docs/histories.md"
     install "docs/install.md"
     lessons "docs/lessons.md"
+    linux "docs/linux.md"
     many_machines "docs/many-machines.md"
     page "docs/page.md"
     performance "docs/performance.md"

@@ -38,6 +38,8 @@ pub(super) struct Args {
 /// Servers that people run.
 #[derive(clap::ValueEnum, Clone, Copy, Debug)]
 enum Servers {
+    /// A small store on dragonboat, with pebble
+    Dragonboat,
     /// etcd itself
     Etcd,
     /// A small store on hashicorp/raft
@@ -61,6 +63,7 @@ macro_rules! cluster {
 impl Servers {
     fn files(self) -> &'static [(&'static str, &'static str)] {
         match self {
+            Self::Dragonboat => cluster!("dragonboat": "go.mod" "go.sum" "server/main.go" "server/store.go"),
             Self::Etcd => cluster!("etcd": "go.mod" "go.sum" "server/main.go"),
             Self::HashicorpRaft => cluster!("hashicorp-raft": "go.mod" "go.sum" "server/main.go" "server/store.go"),
             Self::Nats => {

@@ -25,6 +25,12 @@ var _ = raftboxAsLinux()
 //go:wasmimport raftbox unknown_call
 func raftboxUnknown(name string, number uint32)
 
+// Modules such as golang.org/x/net link to these, which Go allows on Linux.
+//
+//go:linkname getsockopt
+//go:linkname setsockopt
+//go:linkname mmap
+
 // raftboxArgs has the arguments of a call.
 type raftboxArgs [6]uintptr
 

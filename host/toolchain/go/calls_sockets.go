@@ -51,6 +51,11 @@ func Shutdown(fd, how int) error {
 func raftboxSocketCall(trap uintptr, a *raftboxArgs) (int, error) {
 	fd, key := a.int(0), [2]int{a.int(1), a.int(2)}
 	switch trap {
+	case SYS_SOCKET:
+		if a[0] == AF_NETLINK || a[0] == AF_PACKET {
+			return 0, EAFNOSUPPORT
+		}
+		return 0, raftboxLacks
 	case SYS_SETSOCKOPT, SYS_GETSOCKOPT, SYS_GETSOCKNAME, SYS_GETPEERNAME, SYS_SHUTDOWN:
 		if kind, err := fd_fdstat_get_type(fd); err != nil {
 			return 0, err

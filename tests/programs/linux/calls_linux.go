@@ -1,6 +1,7 @@
 package main
 
 import (
+	"fmt"
 	"net"
 	"os"
 	"sort"
@@ -267,4 +268,25 @@ func system() {
 		show(file, strings.Fields(content(file))[0])
 	}
 	show("/sys", content("/sys/devices/system/cpu/possible")[:1])
+}
+
+func init() { roles["dirty"] = dirty }
+
+// dirty prints two pages of a mapped file, then changes both, and syncs only the first.
+func dirty() {
+	fd := must(syscall.Open("/tmp/pages", syscall.O_RDWR|syscall.O_CREAT|syscall.O_DIRECT, 0o600))
+	check(syscall.Ftruncate(fd, 1<<30))
+	hasRun := false
+	go func() { hasRun = true }()
+	check(syscall.Fdatasync(fd))
+	_, err := syscall.Write(fd, []byte("short"))
+	fmt.Printf("others run during fdatasync: %v; unaligned O_DIRECT: %v\n", hasRun, err)
+	check(must(os.Open("/tmp")).Sync())
+	pages := must(syscall.Mmap(fd, 0, 1<<30, syscall.PROT_READ|syscall.PROT_WRITE, syscall.MAP_SHARED))
+	fmt.Println("found", []byte{pages[0], pages[1<<29]})
+	pages[0], pages[1<<29] = 1, 1
+	must(call(syscall.SYS_MSYNC, uintptr(unsafe.Pointer(&pages[0])), 4096, syscall.MS_SYNC, 0))
+	for {
+		time.Sleep(time.Second)
+	}
 }

@@ -110,6 +110,7 @@ fn a_program_sees_linux() {
         assert_eq!(text.lines().next(), (out + &err).lines().next(), "{way}");
     }
     in_a_cluster(&both);
+    dirty_pages();
     #[allow(clippy::disallowed_methods, reason = "the caller chooses the number of sequences")]
     let count = std::env::var("RAFTBOX_SEEDS").map_or(2_000, |count| count.parse().unwrap());
     ["files", "sockets"].into_iter().for_each(|kind| same_calls(&both, kind, count));
@@ -157,6 +158,32 @@ fn in_a_cluster(both: &Both) {
     assert!(said.contains("lost true reordered true"), "{said}");
 }
 
+/// A kill loses no page of a mapping. A loss of power keeps those that `msync` has saved, and can lose each other one.
+fn dirty_pages() {
+    let (source, folder) = (in_checkout("tests/programs/linux"), tempfile::tempdir().unwrap());
+    let found = |fault: &str, at: &str, seed: u32| {
+        let file = folder.path().join("cluster.toml");
+        let steps =
+            format!("{{ at = '{at}', do = '{fault}', node = 'S1' }}, {{ at = '3s', do = 'restart', node = 'S1' }}");
+        fs::write(
+            &file,
+            format!("nodes = 1\nfor = '4s'\nstep = [{steps}]\n[program]\ngo = {source:?}\nargs = ['dirty']"),
+        )
+        .unwrap();
+        let (said, code) = command(&["cluster", file.to_str().unwrap(), "--seeds", &seed.to_string()]);
+        assert!(
+            code == 0 && said.contains("others run during fdatasync: true; unaligned O_DIRECT: invalid argument"),
+            "{said}"
+        );
+        said.lines().filter_map(|line| Some(line.split_once("S1: found ")?.1.to_owned())).next_back().unwrap()
+    };
+    assert_eq!(found("kill", "500ms", 0), "[1 1]");
+    assert_eq!(found("crash", "500ms", 0), "[1 0]");
+    let mut later = BTreeSet::new();
+    assert!((0..20).any(|seed| later.insert(found("crash", "2s", seed)) && later.len() == 2), "{later:?}");
+    assert!(later.iter().eq(["[1 0]", "[1 1]"]), "{later:?}");
+}
+
 #[test]
 fn tests_for_linux_run_if_they_compile() {
     needs_go();
@@ -166,7 +193,7 @@ fn tests_for_linux_run_if_they_compile() {
     let lines = [
         "warning: time is virtual here",
         "warning: example.com/app/left: the tests in left_linux_test.go do not run: they do not compile for wasip1: ",
-        "undefined: syscall.EpollCreate1",
+        "undefined: syscall.Iopl",
         "\nexit status 5\nFAIL\texample.com/app/left\t",
         "\nok  \texample.com/app/only\t",
         "--- PASS: TestReadsAnotherModule",

@@ -99,9 +99,9 @@ impl Toolchain {
         let programs = Vec::from_iter(programs.map(|(name, source)| (name, super::relative(flags, &source))));
         // The test may never start them, so their errors count only then.
         let of_test = BTreeSet::from_iter(listings[0].keys().cloned());
-        programs.iter().for_each(|(_, pattern)| {
-            drop(self.list_both((std::slice::from_ref(pattern), false), flags, &mut listings))
-        });
+        for (_, pattern) in &programs {
+            drop(self.list_both((std::slice::from_ref(pattern), false), flags, &mut listings));
+        }
         loop {
             let all = self.choose(&mut listings, &failed.keys().cloned().collect(), flags)?;
             let Completed { overlay, changed, is_course } = self.complete((package, is_test), &all, flags, base)?;

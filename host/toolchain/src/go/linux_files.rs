@@ -97,8 +97,8 @@ impl Chosen<'_> {
         self.linux.is_some_and(|linux| std::ptr::eq(linux, self.package))
     }
 
-    /// Adds the changes by which Go compiles the chosen files, except tests. A file without a text is hidden. Go sees the package in `shown`.
-    pub(super) fn select(&self, changes: &mut BTreeMap<String, String>, shown: &Path) {
+    /// Adds the changes by which Go compiles the chosen files, except tests. A file without a text is hidden. Stacks show a renamed file in `named`.
+    pub(super) fn select(&self, changes: &mut BTreeMap<String, String>, named: &Path) {
         let Listed { files, ignored, .. } = self.package;
         let is_code = |file: &&String| !file.ends_with("_test.go") && !file.contains(['/', '\\']);
         let unwanted = self.wasi.map_or(ignored, |wasi| &wasi.files).difference(files);
@@ -110,7 +110,7 @@ impl Chosen<'_> {
             let text = changes.get(file).cloned().unwrap_or_else(|| self.package.read(file));
             let text = text.trim_start_matches('\u{feff}');
             if ["linux", "arm64"].contains(&last_word(file)) {
-                let text = format!("//line {}:1\n{}", shown.join(file).display(), for_all_systems(text));
+                let text = format!("//line {}:1\n{}", named.join(file).display(), for_all_systems(text));
                 changes.insert(file.replacen('.', "_.", 1), text);
             } else if !tags(text).is_empty() {
                 changes.insert(file.clone(), for_all_systems(text));

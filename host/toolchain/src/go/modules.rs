@@ -125,7 +125,9 @@ impl Toolchain {
                 let folder = shown.folder.join(package.folder.strip_prefix(&module.folder).unwrap_or(&package.folder));
                 let mut changes = edited_files(chosen, has_failpoints);
                 let edited = changes.clone();
-                chosen.select(&mut changes, &folder);
+                // The text of a file reaches the program through a hash, so with `-trimpath` it must not name a folder of this machine.
+                let named = if is_trimmed { Path::new("/").join(&package.path) } else { package.folder.clone() };
+                chosen.select(&mut changes, &named);
                 changed.extend((changes != edited).then(|| package.path.clone()));
                 texts.extend(
                     changes.into_iter().map(|(file, text)| (folder.join(file).to_string_lossy().into_owned(), text)),

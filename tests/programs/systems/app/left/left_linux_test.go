@@ -5,8 +5,8 @@ import (
 	"testing"
 )
 
-func TestPoll(t *testing.T) {
-	if _, err := syscall.EpollCreate1(0); err != nil {
+func TestPorts(t *testing.T) {
+	if err := syscall.Iopl(0); err != nil {
 		t.Error(err)
 	}
 }

@@ -1,4 +1,4 @@
-// Package left has a test that needs a system call, and one that ends the program.
+// Package left has a test that needs a system call of amd64, and one that ends the program.
 package left
 
 import (

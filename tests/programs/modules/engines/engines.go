@@ -1,0 +1,2 @@
+// Package engines imports native code, unless a tag leaves it out.
+package engines

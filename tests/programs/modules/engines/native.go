@@ -1,0 +1,5 @@
+//go:build !nonative
+
+package engines
+
+import _ "example.com/modules/native"

@@ -1,0 +1,7 @@
+package optional
+
+// int one(void) { return 1; }
+import "C"
+
+// One returns 1.
+func One() int { return int(C.one()) }
