@@ -313,8 +313,10 @@ pub fn dropped(node: NodeId, from: u64, before: &Node) -> Option<String> {
     let entries = if from == last { format!("entry {from}") } else { format!("entries {from} to {last}") };
     let (first, newest) = (before.log.term(from), before.log.term(last));
     let terms = if first == newest { format!("term {first}") } else { format!("terms {first} to {newest}") };
-    let leader = before.term;
-    Some(format!(
-        "S{node} deletes {entries} of {terms}: the leader of term {leader} has other entries there (paper, 5.3)"
-    ))
+    let deletes = format!("S{node} deletes {entries} of {terms}");
+    // A candidate has no leader. Only a broken one deletes entries.
+    if before.role == Some(Role::Candidate) {
+        return Some(deletes);
+    }
+    Some(format!("{deletes}: the leader of term {} has other entries there (paper, 5.3)", before.term))
 }
