@@ -39,9 +39,9 @@ impl Listed {
         fs::read(self.folder.join(file)).map(|bytes| String::from_utf8_lossy(&bytes).into_owned()).unwrap_or_default()
     }
 
-    /// Whether it has functions in assembler. An empty file only allows declarations without a body.
+    /// Whether it has functions in assembler, or includes some. An empty file only allows declarations without a body.
     pub(super) fn has_assembler(&self) -> bool {
-        self.assembler.iter().any(|file| self.read(file).contains("TEXT"))
+        self.assembler.iter().map(|file| self.read(file)).any(|text| text.contains("TEXT") || text.contains(".s\""))
     }
 }
 

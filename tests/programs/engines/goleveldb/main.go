@@ -1,4 +1,6 @@
 // A store on goleveldb, with a small buffer, so that it often flushes and compacts.
+//
+// go.mod names a commit after the last release. Version 1.0.0 does not sync a new manifest, and often cannot open its files after a crash.
 package main
 
 import (
@@ -11,7 +13,9 @@ import (
 
 func main() {
 	store.Serve(func() store.Engine {
-		db := store.Must(leveldb.OpenFile(store.Folder, &opt.Options{WriteBuffer: 32 << 10}))
+		// Compressed, a table of the client's values would fit into one sector, and never tear.
+		options := &opt.Options{WriteBuffer: 32 << 10, Compression: opt.NoCompression}
+		db := store.Must(leveldb.OpenFile(store.Folder, options))
 		return store.Engine{
 			Get: func(key []byte) ([]byte, error) {
 				value, err := db.Get(key, nil)

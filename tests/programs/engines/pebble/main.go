@@ -11,7 +11,10 @@ import (
 
 func main() {
 	store.Serve(func() store.Engine {
-		db := store.Must(pebble.Open(store.Folder, &pebble.Options{MemTableSize: 32 << 10}))
+		options := &pebble.Options{MemTableSize: 32 << 10}
+		// Compressed, a table of the client's values would hardly fill two sectors.
+		options.ApplyCompressionSettings(func() pebble.DBCompressionSettings { return pebble.DBCompressionNone })
+		db := store.Must(pebble.Open(store.Folder, options))
 		return store.Engine{
 			Get: func(key []byte) ([]byte, error) {
 				value, closer, err := db.Get(key)

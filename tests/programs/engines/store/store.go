@@ -17,6 +17,9 @@ const Folder = "/tmp/store"
 // Syncs tells whether a write waits for the disk. The control runs without.
 var Syncs = !slices.Contains(os.Args, "-sync=false")
 
+// Repairs tells whether a store repairs files that its engine refuses to open. Without it, the runs show those findings.
+var Repairs = !slices.Contains(os.Args, "-repair=false")
+
 // An Engine keeps texts by their keys. A key that was never written has no text.
 type Engine struct {
 	Get func(key []byte) ([]byte, error)
