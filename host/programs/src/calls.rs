@@ -6,7 +6,8 @@
 //! | `paths` | names: opening, creating, renaming |
 //! | `system` | arguments, environment, time, random numbers |
 //! | `linux` | what Linux has and WASI lacks |
-//! | `points` | interruptions of goroutines and tasks |
+//! | `points` | interruptions of goroutines, and of tasks in saved runs without threads |
+//! | `threads` | the threads of Rust |
 //! | `steady` | a clock and random numbers that a logger does not disturb |
 //! | `waiting` | waiting for clocks, files and connections |
 //! | `poller` | the same for Go, with many connections |
@@ -26,6 +27,7 @@ pub(crate) mod rust;
 mod sockets;
 pub(crate) mod steady;
 mod system;
+pub(crate) mod threads;
 mod waiting;
 
 use crate::Ending;
@@ -35,8 +37,10 @@ use crate::mappings::Part;
 use crate::memory::Memory;
 use crate::process::Process;
 use crate::program::EndOfTurn;
+use crate::threads::{Cause, NEVER};
 pub(crate) use files::close;
 pub(crate) use poller::Poller;
+pub(crate) use sockets::is_ready;
 use waiting::Wait;
 use wasmtime::{Caller, Linker, WasmBacktrace};
 
@@ -58,6 +62,7 @@ fn parts<'a>(caller: &'a mut Caller<'_, Process>) -> (Memory<'a>, &'a mut Proces
 
 /// Returns the error code of a call, or the trap that ends the program.
 fn finish(answer: Answer, process: &mut Process) -> wasmtime::Result<u32> {
+    process.threads.is_stale = true;
     let ending = match answer {
         _ if process.is_interrupted() => Ending::Interrupted,
         Ok(()) => return Ok(0),
@@ -225,11 +230,18 @@ async fn wait(
         Ok(wait) => (wait, Vec::new()),
         Err(stop) => return Ok(Err(stop)),
     };
-    let is_over = |process: &mut Process| {
+    let mut is_over = |process: &mut Process| {
         happened = wait.happened(process);
         !happened.is_empty()
     };
-    let answer = wait_until(caller, wait.until(), is_over).await?;
+    let mut answer = Ok(());
+    if caller.data().threads.are_used() {
+        while answer.is_ok() && !is_over(caller.data_mut()) {
+            answer = threads::block(caller, wait.cause(), wait.until()).await?;
+        }
+    } else {
+        answer = wait_until(caller, wait.until(), is_over).await?;
+    }
     Ok(answer.and_then(|()| waiting::report(&mut parts(caller).0, events, out, &happened)))
 }
 
@@ -243,13 +255,19 @@ async fn end_turn(caller: &mut Caller<'_, Process>, until: u64) -> Answer {
 }
 
 /// Waits for the answer of the disk with this number, if there is one to wait for.
-async fn answered(caller: &mut Caller<'_, Process>, number: Answer<Option<u64>>) -> Answer {
-    let Some(number) = number? else { return Ok(()) };
+async fn answered(caller: &mut Caller<'_, Process>, number: Answer<Option<u64>>) -> wasmtime::Result<Answer> {
+    let Ok(Some(number)) = number else { return Ok(number.map(drop)) };
     loop {
         if let Some(answer) = caller.data_mut().machine.as_mut().and_then(|machine| machine.synced(number)) {
-            return answer;
+            return Ok(answer);
         }
-        end_turn(caller, u64::MAX).await?;
+        let waited = match caller.data().threads.are_used() {
+            true => threads::block(caller, Cause::Disk(number), NEVER).await?,
+            false => end_turn(caller, NEVER).await,
+        };
+        if waited.is_err() {
+            return Ok(waited);
+        }
     }
 }
 
@@ -301,7 +319,7 @@ fn define_waiting(linker: &mut Linker<Process>, in_cluster: bool) -> wasmtime::R
             Box::new(async move {
                 let (mut memory, process) = parts(&mut caller);
                 let number = files::sync(process, &mut memory, fd);
-                let answer = answered(&mut caller, number).await;
+                let answer = answered(&mut caller, number).await?;
                 finish(answer, caller.data_mut())
             })
         })?;
@@ -312,7 +330,7 @@ fn define_waiting(linker: &mut Linker<Process>, in_cluster: bool) -> wasmtime::R
             let (mut memory, process) = parts(&mut caller);
             let written = files::fd_write(process, &mut memory, fd, at, count, out);
             let number = written.and_then(|()| files::sync_write(process, &mut memory, fd));
-            let answer = answered(&mut caller, number).await;
+            let answer = answered(&mut caller, number).await?;
             finish(answer, caller.data_mut())
         })
     })?;
@@ -322,7 +340,7 @@ fn define_waiting(linker: &mut Linker<Process>, in_cluster: bool) -> wasmtime::R
             let (mut memory, process) = parts(&mut caller);
             let written = files::fd_pwrite(process, &mut memory, fd, buffers, count, at, out);
             let number = written.and_then(|()| files::sync_write(process, &mut memory, fd));
-            let answer = answered(&mut caller, number).await;
+            let answer = answered(&mut caller, number).await?;
             finish(answer, caller.data_mut())
         })
     })?;

@@ -1,4 +1,4 @@
-//! Interrupts goroutines, and tasks of tokio, at *points*: before they use a lock, a channel, an atomic value or the like.
+//! Interrupts goroutines, and threads of Rust, at *points*: before they use a lock, a channel, an atomic value or the like.
 //!
 //! An interrupted goroutine continues when all others wait, unless it is late. A program without data races has no behaviour that needs an
 //! interruption at another place.
@@ -161,6 +161,11 @@ impl Interrupter {
     /// Whether steps need their places.
     pub(crate) fn tells(&self) -> bool {
         self.story.is_some()
+    }
+
+    /// Takes the name of a thread, for the story.
+    pub(crate) fn name(&mut self, task: u64, name: String) {
+        self.story.as_mut().map(|story| story.names.insert(task, name));
     }
 
     /// A goroutine has reached a point.

@@ -23,7 +23,9 @@
 //! | [`v0_1_1`] | repeats saved runs of clusters of release 0.1.1 |
 //! | `pipes` | the pipes of a program |
 //! | `schedule` | the schedules that seeds draw |
-//! | [`interrupt`] | interrupts goroutines and tasks |
+//! | [`interrupt`] | interrupts goroutines and threads |
+//! | `threads` | the threads of a Rust program |
+//! | `lower` | rewrites a Rust program for them |
 //! | `failpoints` | the failpoints of gofail |
 //! | `jumps` | makes the jumps of Go programs direct |
 //! | [`client`] | built-in clients for etcd, Redis and HTTP |
@@ -43,6 +45,7 @@ mod family;
 mod files;
 pub mod interrupt;
 mod jumps;
+mod lower;
 mod machine;
 mod mappings;
 mod memory;
@@ -54,6 +57,7 @@ mod schedule;
 mod simulated;
 mod storage;
 mod tcp;
+mod threads;
 mod udp;
 pub mod v0_1_1;
 mod work;
@@ -63,6 +67,8 @@ pub use failpoints::has_failpoints;
 #[doc(hidden)]
 pub use family::add_program;
 pub use files::{Disk, Recording, WrittenFile};
+#[doc(hidden)]
+pub use lower::{LOWERING, Workspace, lower};
 #[doc(hidden)]
 pub use program::is_watched;
 pub use program::{Compiler, Program};

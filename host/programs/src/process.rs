@@ -6,13 +6,14 @@ use crate::clock::{Clock, START, Skew, WALL};
 use crate::errno::{Answer, Errno, Stop};
 use crate::failpoints::Rests;
 use crate::family::{FIRST, Family, Rest};
-use crate::files::{Descriptor, Descriptors, Files, Kept, NodeId, Place, Rename, event};
+use crate::files::{Descriptor, Descriptors, Disk, Files, Kept, NodeId, Place, Rename, event};
 use crate::interrupt::Interrupter;
 use crate::machine::Machine;
 use crate::machine::{SIGKILL, SIGTERM};
 use crate::network::{Network, Stack};
 use crate::schedule::{Order, Schedule};
 use crate::tcp::LOCALHOST;
+use crate::threads::Threads;
 use crate::work::Work;
 use crate::{Ending, Settings};
 use raftbox_course::Watcher;
@@ -94,14 +95,26 @@ pub(crate) struct Process {
     pub(crate) watcher: Box<Watcher>,
     /// The server of that Raft whose goroutine prints next.
     pub(crate) printer: Option<u64>,
+    pub(crate) threads: Box<Threads>,
+    /// Whether the output already says how the host has ended it.
+    pub(crate) is_explained: bool,
 }
 
 impl Process {
     /// Creates a program that has not started yet.
     pub(crate) fn new(settings: &Settings, seed: u64, schedule: Schedule) -> Answer<Self> {
+        Ok(Self::with_files(settings, seed, schedule, settings.files()?))
+    }
+
+    /// Creates a process that never runs. It stands in for the real one while another thread has that.
+    pub(crate) fn vacant() -> Self {
+        Self::with_files(&Settings::new(String::new()), 0, Schedule::USUAL, Files::new(Disk::default(), START))
+    }
+
+    fn with_files(settings: &Settings, seed: u64, schedule: Schedule, files: Files) -> Self {
         let terminated = |text: &str| [text.as_bytes(), b"\0"].concat();
         let environment = settings.environment.iter().map(|(name, value)| terminated(&format!("{name}={value}")));
-        Ok(Self {
+        Self {
             memory: None,
             clock: Clock::new(START, Skew::default(), seed),
             schedule,
@@ -112,7 +125,7 @@ impl Process {
             order: Chance::new(seed, Purpose::Order),
             interrupter: Interrupter::new(&settings.interrupt, (schedule.interrupt, schedule.late), seed),
             rests: Rests::new(),
-            files: settings.files()?,
+            files,
             descriptors: Descriptors::new(),
             poller: Poller::default(),
             args: settings.args.iter().map(|arg| terminated(arg)).collect(),
@@ -140,7 +153,9 @@ impl Process {
             rest: Rest::default(),
             watcher: Box::new(Watcher::new(settings.watch.clone())),
             printer: None,
-        })
+            threads: Box::default(),
+            is_explained: false,
+        }
     }
 
     /// Exchanges all that the processes of a test share.
@@ -229,7 +244,7 @@ impl Process {
         if self.is_released_0_1_1 { self.clock.now } else { self.clock.skew.shown(0, self.clock.now) }
     }
 
-    /// Lets other threads run, of which there are none. Only time passes.
+    /// Lets the time of a `sched_yield` pass.
     pub(crate) fn yield_now(&mut self) {
         self.clock.now += YIELD;
     }

@@ -7,6 +7,8 @@ use crate::mappings::Part;
 use crate::memory::Memory;
 use crate::process::Process;
 use crate::schedule::Schedule;
+use crate::threads::places::Places;
+use crate::threads::{Threads, fibers, memory};
 use crate::{Ending, Failure, Outcome, Settings, calls, client, jumps};
 use raftbox_sim::cache;
 use std::path::Path;
@@ -20,6 +22,8 @@ use wasmtime::{Config, Engine, InstancePre, Linker, Store, Strategy, Trap, WasmB
 /// Go's limit is below this one, so that deep recursion ends at the same call on every machine. Memory is used only for the
 /// part that a program reaches.
 const STACK_BYTES: usize = 1 << 29;
+/// The same for each thread of a Rust program. Its stack in memory ends sooner.
+const THREAD_STACK_BYTES: usize = 1 << 27;
 /// The bytes of native stack for the functions of the host.
 const HOST_STACK_BYTES: usize = 1 << 20;
 /// The number of frames that an error shows.
@@ -36,6 +40,8 @@ enum Code {
         alone: InstancePre<Process>,
         in_cluster: InstancePre<Process>,
         children: Arc<Programs>,
+        /// Its call sites, if it has threads.
+        places: Option<Arc<Places>>,
     },
     Client(Box<client::Config>),
 }
@@ -50,7 +56,8 @@ pub enum Compiler {
     Baseline,
 }
 
-fn config(compiler: Compiler) -> Config {
+fn config(compiler: Compiler, has_threads: bool) -> Config {
+    let stack = if has_threads { THREAD_STACK_BYTES } else { STACK_BYTES };
     let mut config = Config::new();
     config
         .strategy(match compiler {
@@ -61,8 +68,11 @@ fn config(compiler: Compiler) -> Config {
         .cranelift_nan_canonicalization(true)
         .memory_init_cow(true)
         .consume_fuel(true)
-        .async_stack_size(STACK_BYTES + HOST_STACK_BYTES)
-        .max_wasm_stack(STACK_BYTES);
+        .async_stack_size(stack + HOST_STACK_BYTES)
+        .max_wasm_stack(stack);
+    if has_threads {
+        memory::share(&mut config);
+    }
     config
 }
 
@@ -90,20 +100,27 @@ impl Program {
             false => Ok((name.to_owned(), Err(String::from_utf8_lossy(bytes).into_owned()))),
         };
         let children = Arc::new(children.into_iter().map(child).collect::<Result<Programs, Failure>>()?);
-        let engine = Engine::new(&config(compiler)).map_err(failure)?;
-        let module =
-            cache::changed_module(&engine, bytes, cache, ("direct jumps 2", jumps::direct)).map_err(failure)?;
+        let places = Places::of(bytes).map(Arc::new);
+        let engine = Engine::new(&config(compiler, places.is_some())).map_err(failure)?;
+        let module = match places {
+            Some(_) => cache::module(&engine, bytes, cache),
+            None => cache::changed_module(&engine, bytes, cache, ("direct jumps 2", jumps::direct)),
+        };
+        let module = module.map_err(failure)?;
         if module.get_export("_start").is_none() || module.get_export("memory").is_none() {
             return Err(Failure("the module is not a WASI command: it does not export `_start` and `memory`".into()));
         }
         let ready = |in_cluster| {
             let mut linker = Linker::new(&engine);
             calls::define(&mut linker, in_cluster)?;
+            if places.is_some() {
+                calls::threads::define(&mut linker)?;
+            }
             calls::rust::define(&mut linker, &module)?;
             linker.instantiate_pre(&module)
         };
         let (alone, in_cluster) = (ready(false).map_err(failure)?, ready(true).map_err(failure)?);
-        Ok(Self(Code::Module { alone, in_cluster, children }))
+        Ok(Self(Code::Module { alone, in_cluster, children, places }))
     }
 
     /// Returns the programs that it can start.
@@ -120,7 +137,7 @@ impl Program {
             .map_err(|stop| Failure(format!("cannot provide the files of the program: {stop:?}")))?;
         let Ended { ending, mut process, memory, memory_bytes } = family::run(self, process, settings, schedule)?;
         let course = process.watcher.finish(process.micros(), ending != Ending::Exit(0));
-        if let Some(text) = ending.describe() {
+        if let Some(text) = ending.describe().filter(|_| !process.is_explained) {
             process.say(&text);
         }
         Ok(Outcome {
@@ -147,25 +164,23 @@ impl Program {
 
     /// Starts a process. [`run_turn`] runs it. `hashes` says whether its memory is hashed at the end.
     pub(crate) fn start(&self, mut process: Process, hashes: bool) -> Execution {
-        let Code::Module { alone, in_cluster, .. } = &self.0 else {
+        let Code::Module { alone, in_cluster, places, .. } = &self.0 else {
             return Box::pin(async { Err(Failure("a client needs a cluster".into())) });
         };
         let ready = if process.machine.is_some() { in_cluster.clone() } else { alone.clone() };
         process.has_free_date = calls::rust::is_rust(ready.module());
         process.clock.has_reads = process.has_free_date || calls::steady::is_used_by(ready.module());
+        places.iter().for_each(|places| *process.threads = Threads::new(Arc::clone(places)));
         let execution = async move {
             if process.pid != FIRST {
                 process.trade();
                 process.family.stir();
             }
-            let mut store = Store::new(ready.module().engine(), process);
-            let work = store.data_mut().work.renew();
-            store.set_fuel(work)?;
-            let instance = ready.instantiate_async(&mut store).await?;
-            let memory = instance.get_memory(&mut store, "memory");
-            store.data_mut().memory = memory;
-            let start = instance.get_typed_func::<(), ()>(&mut store, "_start")?;
-            let called = start.call_async(&mut store, ()).await;
+            let (called, mut store) = match process.threads.are_used() {
+                true => fibers::run(&ready, process).await?,
+                false => run_alone(&ready, process).await?,
+            };
+            let memory = store.data().memory;
             let mut ending = match (called, store.data_mut().ending.take()) {
                 (_, Some(ending)) => ending,
                 (Ok(()), None) => Ending::Exit(0),
@@ -184,6 +199,17 @@ impl Program {
         };
         Box::pin(async { execution.await.map_err(|error: wasmtime::Error| Failure(format!("{error:#}"))) })
     }
+}
+
+/// Runs a process without threads to its end.
+async fn run_alone(ready: &InstancePre<Process>, process: Process) -> wasmtime::Result<fibers::Last> {
+    let mut store = Store::new(ready.module().engine(), process);
+    let work = store.data_mut().work.renew();
+    store.set_fuel(work)?;
+    let instance = ready.instantiate_async(&mut store).await?;
+    store.data_mut().memory = instance.get_memory(&mut store, "memory");
+    let called = instance.get_typed_func::<(), ()>(&mut store, "_start")?.call_async(&mut store, ()).await;
+    Ok((called, store))
 }
 
 /// Whether a module is the lab of a course, with the watcher.
@@ -232,7 +258,7 @@ impl Future for EndOfTurn {
 fn trapped(error: &wasmtime::Error) -> Ending {
     let frames = error.downcast_ref::<WasmBacktrace>().map(WasmBacktrace::frames).unwrap_or_default();
     let names = frames.iter().filter_map(wasmtime::FrameInfo::func_name).take(FRAMES_MAX);
-    let stack = names.map(|name| format!("\n    {name}")).collect::<String>();
+    let stack = names.map(|name| format!("\n    {:#}", rustc_demangle::demangle(name))).collect::<String>();
     match error.downcast_ref::<Trap>() {
         Some(Trap::OutOfFuel) => Ending::Endless(stack),
         Some(trap) => Ending::Trap(format!("{trap}{stack}")),

@@ -29,16 +29,21 @@ fn skipped(step: &Step) -> Option<String> {
     (step.skipped > 0).then(|| format!("… {} step{}", step.skipped, if step.skipped == 1 { "" } else { "s" }))
 }
 
-/// Returns a line for each step. `word` is the name for a goroutine or a task.
+/// Returns the number of the goroutine or thread of a step, and the end of its name.
+fn actor(step: &Step) -> String {
+    format!("{} {}", step.task, printable(step.thread.rsplit("::").next().unwrap_or_default())).trim_end().into()
+}
+
+/// Returns a line for each step. `word` is the name for a goroutine or a thread.
 pub(super) fn text(story: &[Step], word: &str) -> String {
     let width = story.iter().map(|step| describe(step).len()).max().unwrap_or_default();
-    let digits = story.iter().map(|step| step.task.to_string().len()).max().unwrap_or_default();
+    let digits = story.iter().map(|step| actor(step).chars().count()).max().unwrap_or_default();
     let mut text = String::new();
     for step in story {
         text.extend(skipped(step).map(|gap| format!("    {FAINT}{gap}{FAINT:#}\n")));
         let (mark, style) =
             if step.kind == StepKind::Interrupted { ('‖', BAD) } else { (' ', anstyle::Style::new()) };
-        let (task, what, place) = (step.task, describe(step), printable(&step.place));
+        let (task, what, place) = (actor(step), describe(step), printable(&step.place));
         text += &format!("  {style}{mark} {word} {task:<digits$}  {what:<width$}{style:#}  {FAINT}{place}{FAINT:#}\n");
     }
     text
@@ -62,7 +67,7 @@ pub(super) fn svg(story: &[Step], word: &str, failure: &str) -> String {
     let rows: Vec<(usize, &Step)> = story.iter().map(row).collect();
     let (mut shapes, mut x, end) = (String::new(), 24, y + ROW);
     for task in tasks {
-        let name = format!("{word} {task}");
+        let name = format!("{word} {}", story.iter().find(|step| step.task == task).map(actor).unwrap_or_default());
         shapes += &format!("<path d=\"M{x} 40V{end}\"/>{}", label(x - 6, 28, "head", &name));
         let (mut own, mut letters) = (rows.iter().filter(|(_, step)| step.task == task).peekable(), name.len());
         while let Some((y, step)) = own.next() {

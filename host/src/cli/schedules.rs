@@ -52,7 +52,7 @@ impl Shrink {
             story,
             command,
         } = reduced;
-        let word = if runner.binary.language == Language::Rust { "task" } else { "goroutine" };
+        let word = if runner.binary.language == Language::Rust { "thread" } else { "goroutine" };
         if is_text {
             let needed = match count {
                 0 => "fails without interruptions too".into(),

@@ -209,7 +209,7 @@ impl Runner {
             run
         };
         let (mut run, mut failed) = match &self.tests {
-            Tests::Rust(tests) => tests.run(settings, start)?,
+            Tests::Rust(tests) => tests.run_seed(seed, settings, start)?,
             Tests::Go(tests) => tests.run(&self.program, settings, &start)?,
             Tests::Together => {
                 let mut run = start(settings)?;

@@ -4,18 +4,21 @@
 //! crate `libc` for `wasm32-wasip2`. All pointers come from callers that follow POSIX, so they are valid as it demands.
 
 #![allow(unsafe_op_in_unsafe_fn, reason = "the contract of each function is that of POSIX")]
+#![feature(asm_experimental_arch, thread_local)]
 
+mod files;
 mod names;
 mod sockets;
+mod threads;
 mod waiting;
 
 use std::num::NonZeroI32;
-use std::path::PathBuf;
 
 /// The result of a call, or its error number.
 type Answer<T = i32> = Result<T, i32>;
 
 unsafe extern "C" {
+    #[thread_local]
     static mut errno: i32;
     safe fn __real___main_void() -> i32;
     safe fn _Exit(code: i32) -> !;
@@ -25,7 +28,7 @@ unsafe extern "C" {
 /// Returns a result as C does: -1 with `errno` for an error.
 fn returned(call: impl FnOnce() -> Answer) -> i32 {
     call().unwrap_or_else(|error| {
-        // SAFETY: There is one thread.
+        // SAFETY: Each thread has its own.
         unsafe { errno = error };
         -1
     })
@@ -33,13 +36,14 @@ fn returned(call: impl FnOnce() -> Answer) -> i32 {
 
 /// Reads the result of a function of C.
 fn of_c(result: i32) -> Answer {
-    // SAFETY: There is one thread.
+    // SAFETY: Each thread has its own.
     if result < 0 { Err(unsafe { errno }) } else { Ok(result) }
 }
 
 /// The program starts in its package folder.
 #[unsafe(no_mangle)]
 extern "C" fn __wrap___main_void() -> i32 {
+    threads::raftbox_begins();
     drop(std::env::var_os("PWD").map(std::env::set_current_dir));
     __real___main_void()
 }
@@ -48,18 +52,6 @@ extern "C" fn __wrap___main_void() -> i32 {
 #[unsafe(no_mangle)]
 extern "C" fn __wrap_abort() -> ! {
     _Exit(if std::thread::panicking() { 101 } else { 134 })
-}
-
-/// Takes the place of `std::env::temp_dir`, which panics on WASI.
-#[unsafe(export_name = concat!("__wrap_", env!("RAFTBOX_TEMP_DIR")))]
-fn temp_dir() -> PathBuf {
-    std::env::var_os("TMPDIR").unwrap_or_else(|| "/tmp".into()).into()
-}
-
-/// Takes the place of `std::process::id`, which panics on WASI.
-#[unsafe(export_name = concat!("__wrap_", env!("RAFTBOX_PROCESS_ID")))]
-fn process_id() -> u32 {
-    3
 }
 
 /// The source of the crate `getrandom`.

@@ -368,6 +368,9 @@ unsafe extern "C" fn __wrap_writev(fd: i32, parts: *const u8, count: usize) -> i
 
 #[unsafe(no_mangle)]
 extern "C" fn __wrap_close(fd: i32) -> i32 {
+    if crate::files::close_copy(fd) {
+        return 0;
+    }
     SOCKETS.lock().unwrap().remove(&fd);
     __real_close(fd)
 }

@@ -1,7 +1,6 @@
 //! Waiting for sockets, for time, and for SIGTERM.
 
 use crate::sockets;
-use std::sync::OnceLock;
 
 pub(crate) const POLLIN: i16 = 1;
 pub(crate) const POLLOUT: i16 = 2;
@@ -19,9 +18,6 @@ unsafe extern "C" {
 unsafe extern "C" {
     fn __wasi_poll_oneoff(wanted: *const [u64; 6], events: *mut [u64; 4], count: usize, out: &mut usize) -> u16;
 }
-
-/// The pipe that SIGTERM writes to, and the function that handles it.
-static HANDLER: OnceLock<(i32, extern "C" fn())> = OnceLock::new();
 
 /// `pollfd`.
 #[repr(C)]
@@ -44,19 +40,6 @@ pub(crate) fn wait(wanted: &[(i32, i16)], timeout: u64) -> Vec<usize> {
     events[..count].iter().map(|event| event[0] as usize).filter(|place| *place < wanted.len()).collect()
 }
 
-/// Does the same, but also returns after it has handled SIGTERM.
-fn wait_or_handle(mut wanted: Vec<(i32, i16)>, timeout: u64) -> Vec<usize> {
-    let count = wanted.len();
-    wanted.extend(HANDLER.get().map(|(pipe, _)| (*pipe, POLLIN)));
-    let mut ready = wait(&wanted, timeout);
-    if let (Some(_), Some((pipe, handle))) = (ready.pop_if(|place| *place == count), HANDLER.get()) {
-        // SAFETY: There is room for one byte.
-        unsafe { sockets::__real_read(*pipe, &mut 0, 1) };
-        handle();
-    }
-    ready
-}
-
 #[unsafe(no_mangle)]
 unsafe extern "C" fn __wrap_poll(fds: *mut Polled, count: usize, milliseconds: i32) -> i32 {
     let fds = if count == 0 { &mut [] } else { std::slice::from_raw_parts_mut(fds, count) };
@@ -73,25 +56,34 @@ unsafe extern "C" fn __wrap_poll(fds: *mut Polled, count: usize, milliseconds: i
         #[allow(clippy::disallowed_methods, reason = "this is the virtual clock")]
         std::hint::black_box(std::time::Instant::now());
     }
-    for ready in wait_or_handle(wanted.iter().map(|(place, event)| (fds[*place].fd, *event)).collect(), timeout) {
+    for ready in wait(&Vec::from_iter(wanted.iter().map(|(place, event)| (fds[*place].fd, *event))), timeout) {
         let (place, event) = wanted[ready];
         fds[place].happened |= event | if sockets::dial_result(fds[place].fd).is_err() { POLLERR } else { 0 };
     }
     fds.iter().filter(|one| one.happened != 0).count() as i32
 }
 
-/// Lets the runtime of tokio sleep.
+/// Creates a pipe that never blocks.
 #[unsafe(no_mangle)]
-extern "C" fn raftbox_park(nanoseconds: u64) {
-    wait_or_handle(Vec::new(), nanoseconds);
+extern "C" fn raftbox_pipe(ends: &mut [i32; 2]) {
+    let both = new_pipe();
+    *ends = [both as i32, (both >> 32) as i32];
 }
 
-/// From now on SIGTERM calls a function when the program waits.
+/// From now on a thread calls a function at each SIGTERM.
 #[unsafe(no_mangle)]
 extern "C" fn raftbox_handle_sigterm(handle: extern "C" fn()) {
-    HANDLER.get_or_init(|| {
-        let ends = new_pipe();
-        on_sigterm((ends >> 32) as i32);
-        (ends as i32, handle)
-    });
+    let mut ends = [0; 2];
+    raftbox_pipe(&mut ends);
+    on_sigterm(ends[1]);
+    let listen = move || {
+        loop {
+            wait(&[(ends[0], POLLIN)], NEVER);
+            // SAFETY: There is room for one byte.
+            unsafe { sockets::__real_read(ends[0], &mut 0, 1) };
+            handle();
+        }
+    };
+    #[allow(clippy::disallowed_methods, reason = "the host schedules this thread")]
+    std::thread::Builder::new().name("signals".into()).spawn(listen).expect("there is no memory for a thread");
 }

@@ -108,6 +108,12 @@ pub(crate) fn keep(file: &Path, text: &str) -> Result<(), String> {
     written.map_err(|error| format!("{}: cannot write this file: {error}", file.display()))
 }
 
+/// Copies a file, and creates its folder. The copy can be written, even if the original cannot.
+pub(crate) fn copy(from: &Path, to: &Path) -> Result<(), String> {
+    let copied = to.parent().map_or(Ok(()), fs::create_dir_all).and_then(|()| fs::write(to, fs::read(from)?));
+    copied.map_err(|error| format!("{}: cannot copy this file: {error}", from.display()))
+}
+
 /// Returns all files below a folder, sorted.
 pub(crate) fn files_below(folder: &Path) -> Vec<PathBuf> {
     let entries = fs::read_dir(folder).into_iter().flatten().flatten();

@@ -1,42 +1,47 @@
 //! Builds Rust programs and their tests for the host, with the Rust that the user has. Sources and lock files stay as they are.
 //!
-//! Crates are compiled for `wasm32-wasip2`, for which the standard library and tokio have sockets. They are linked with the C library
-//! of `wasm32-wasip1`, and with `rust/libc.rs`, which adds the sockets. So Rust and Go programs use the same calls of the host.
+//! Crates are compiled for `wasm32-wasip2`, for which the standard library and tokio have sockets, but with threads. They are linked with
+//! the C library of `wasm32-wasip1-threads`, and with `rust/libc.rs`, which adds the sockets. So Rust and Go programs use the same calls of
+//! the host. Then [`raftbox_programs::lower`] rewrites the program for the host's scheduler.
 //!
 //! | file | contents |
 //! |---|---|
 //! | `limits` | finds what cannot work, before the build |
-//! | [`harness`] | runs each test in an instance of its own |
+//! | `sysroot` | builds the standard library |
+//! | [`harness`] | runs the tests of a program, apart or together |
 
 pub mod harness;
 mod limits;
+mod sysroot;
 
 pub use limits::Limits;
 
-use crate::edit::{self, files_below};
+use crate::edit;
 use crate::surroundings;
-use crate::wrapper::{self, LINK_FILE, PATHS_FILE, TARGET};
-use memchr::memmem;
-use raftbox_programs::{Failure, Settings};
+use crate::wrapper::{self, FLAGS_FILE, LINK_FILE, TARGET};
+use raftbox_programs::{Failure, Settings, Workspace};
 use raftbox_sim::cache;
 use serde_json::Value;
 use std::fs::{self, File};
 use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
+use sysroot::Rust;
 
 /// The target whose C library programs use.
-const C_TARGET: &str = "wasm32-wasip1";
+const C_TARGET: &str = "wasm32-wasip1-threads";
 /// The oldest Rust that is known to do all input and output through the C library.
 const OLDEST: u32 = 95;
 /// The sources of the missing part of the C library.
-const LIBC: [(&str, &str); 4] = [
+const LIBC: [(&str, &str); 6] = [
     ("libc.rs", include_str!("../rust/libc.rs")),
+    ("files.rs", include_str!("../rust/files.rs")),
+    ("threads.rs", include_str!("../rust/threads.rs")),
     ("names.rs", include_str!("../rust/names.rs")),
     ("sockets.rs", include_str!("../rust/sockets.rs")),
     ("waiting.rs", include_str!("../rust/waiting.rs")),
 ];
 /// The sources of the wrapper, the first one with `main`, and the files that it reads.
-const WRAPPER: [(&str, &str); 12] = [
+const WRAPPER: [(&str, &str); 11] = [
     ("main.rs", "mod edit;\nmod wrapper;\nfn main() -> std::process::ExitCode { wrapper::main() }\n"),
     ("edit.rs", include_str!("edit.rs")),
     ("wrapper.rs", include_str!("wrapper.rs")),
@@ -46,13 +51,11 @@ const WRAPPER: [(&str, &str); 12] = [
     ("antithesis/handler.rs", include_str!("../rust/antithesis/handler.rs")),
     ("tonic.edits", include_str!("../rust/tonic.edits")),
     ("tokio.edits", include_str!("../rust/tokio.edits")),
-    ("tokio/blocking.rs", include_str!("../rust/tokio/blocking.rs")),
-    ("tokio/host.rs", include_str!("../rust/tokio/host.rs")),
+    ("mio.edits", include_str!("../rust/mio.edits")),
     ("tokio/signal.rs", include_str!("../rust/tokio/signal.rs")),
 ];
-/// The functions of the standard library that `libc.rs` replaces: the variable that gets the symbol, and the end of the symbol.
-const REPLACED: [(&str, &str); 2] =
-    [("RAFTBOX_TEMP_DIR", "3std3env8temp_dir"), ("RAFTBOX_PROCESS_ID", "3std7process2id")];
+/// The functions in `threads.rs` that the rewrite or the host calls.
+const EXPORTED: [&str; 6] = ["leave", "notify", "overflow", "point", "slice", "wait"];
 
 /// Runs a command, and returns its output. Its error messages become the failure.
 fn run(command: &mut Command) -> Result<String, Failure> {
@@ -86,8 +89,7 @@ pub struct Artifact {
 /// The cargo that the user has, for one workspace.
 #[derive(Debug)]
 pub struct Cargo {
-    /// The folder in which cargo runs.
-    folder: PathBuf,
+    rust: Rust,
     /// The flags of the user.
     flags: Vec<String>,
     workspace: PathBuf,
@@ -113,10 +115,10 @@ fn selected(flags: &[String], names: &[&str]) -> Vec<String> {
 }
 
 impl Cargo {
-    /// Finds the workspace of a folder, and prepares its build in the cache. It adds the targets if rustup is there.
+    /// Finds the workspace of a folder, and prepares its build in the cache. It adds what Rust lacks if rustup is there.
     ///
     /// # Errors
-    /// If there is no package, or no Rust with the targets.
+    /// If there is no package, or no Rust that fits.
     pub fn find(folder: &Path, flags: Vec<String>, cache: &Path) -> Result<Self, Failure> {
         let ask = |program: &str, args: &[&str], more: Vec<String>| {
             run(Command::new(program).current_dir(folder).args(args).args(more))
@@ -125,27 +127,28 @@ impl Cargo {
         let manifest = ask("cargo", &locate, selected(&flags, &["--manifest-path="]))?;
         let workspace = Path::new(manifest.trim()).parent().unwrap_or(folder).to_owned();
         let version = ask("rustc", &["--version", "--verbose"], Vec::new())?;
-        if version.split('.').nth(1).and_then(|minor| minor.parse::<u32>().ok()).is_some_and(|minor| minor < OLDEST) {
-            return Err(Failure(format!(
-                "raftbox needs Rust 1.{OLDEST} or later, and this package uses {}",
-                version.lines().next().unwrap_or_default()
-            )));
+        let parts = Path::new(ask("rustc", &["--print=sysroot"], Vec::new())?.trim()).join("lib/rustlib");
+        let rust = Rust { folder: folder.into(), parts, version };
+        let minor = rust.version.split('.').nth(1).and_then(|minor| minor.parse::<u32>().ok());
+        if minor.is_some_and(|minor| minor < OLDEST) {
+            return Err(rust.unfit("it is too old"));
         }
-        let targets = Path::new(ask("rustc", &["--print=sysroot"], Vec::new())?.trim()).join("lib/rustlib");
-        // rustup fails if two processes add a target at the same time. Some systems cannot lock a folder.
-        let lock = File::open(&targets).inspect(|folder| drop(folder.lock()));
-        for target in [TARGET, C_TARGET].into_iter().filter(|target| !targets.join(target).exists()) {
-            let missing = |error| Failure(format!("Rust lacks the target {target}, and rustup cannot add it: {error}"));
-            ask("rustup", &["target", "add", target], Vec::new()).map_err(missing)?;
+        // rustup fails if two processes add a part at the same time. Some systems cannot lock a folder.
+        let lock = File::open(&rust.parts).inspect(|folder| drop(folder.lock()));
+        for (kind, name, path) in [("target", C_TARGET, C_TARGET), ("component", "rust-src", "src/rust/library")] {
+            let missing = |error| Failure(format!("Rust lacks the {kind} {name}, and rustup cannot add it: {error}"));
+            if !rust.parts.join(path).exists() {
+                ask("rustup", &[kind, "add", name], Vec::new()).map_err(missing)?;
+            }
         }
         drop(lock);
         // Cargo does not notice another wrapper, and confuses packages of one name in different workspaces.
-        let key = format!("{} {workspace:?} {targets:?} {version} {LIBC:?} {WRAPPER:?}", env!("CARGO_PKG_VERSION"));
+        let key =
+            format!("{} {workspace:?} {:?} {} {LIBC:?} {WRAPPER:?}", env!("CARGO_PKG_VERSION"), rust.parts, rust.key());
         let cache = std::path::absolute(cache).map_err(|error| Failure(format!("{}: {error}", cache.display())))?;
         let build = cache.join(format!("rust-{:016x}", xxhash_rust::xxh3::xxh3_64(key.as_bytes())));
-        let cargo = Self { folder: folder.into(), flags, workspace, build, _held: cache::hold(&cache) };
-        let commit = version.lines().find_map(|line| line.strip_prefix("commit-hash: ")).unwrap_or_default();
-        cargo.prepare_link(&targets, commit)?;
+        let cargo = Self { rust, flags, workspace, build, _held: cache::hold(&cache) };
+        cargo.prepare_wrapper()?;
         cache::mark_used(&cargo.build);
         Ok(cargo)
     }
@@ -155,28 +158,46 @@ impl Cargo {
         self.build.join("wrapper").with_extension(std::env::consts::EXE_EXTENSION)
     }
 
-    /// Compiles the wrapper and the missing part of the C library, and writes the arguments that link it. `commit` is that of rustc.
-    fn prepare_link(&self, targets: &Path, commit: &str) -> Result<(), Failure> {
-        // Several processes can begin at once.
-        let lock = fs::create_dir_all(&self.build).and_then(|()| File::create(self.build.join("lock")));
-        drop(lock.as_ref().map(File::lock));
+    /// Keeps other processes from preparing the same build.
+    fn lock(&self) -> Option<File> {
+        let file = fs::create_dir_all(&self.build).and_then(|()| File::create(self.build.join("lock")));
+        file.ok().inspect(|file| drop(file.lock()))
+    }
+
+    /// Compiles the wrapper, and writes the arguments that it adds.
+    fn prepare_wrapper(&self) -> Result<(), Failure> {
+        let (_lock, flags) = (self.lock(), self.build.join(FLAGS_FILE));
+        if flags.exists() {
+            return Ok(());
+        }
+        LIBC.iter().chain(&WRAPPER).try_for_each(|(name, text)| keep(&self.build.join(name), text))?;
+        let mut rustc = Command::new("rustc");
+        rustc.current_dir(&self.rust.folder).args(["--edition=2024", "--cap-lints=allow", "-o"]).arg(self.wrapper());
+        run(rustc.arg(self.build.join(WRAPPER[0].0)))?;
+        keep(
+            &flags,
+            &format!("{}\n--sysroot={}\n", sysroot::FLAGS.join("\n"), self.rust.sysroot(self.cache()).display()),
+        )
+    }
+
+    fn cache(&self) -> &Path {
+        self.build.parent().unwrap_or(&self.build)
+    }
+
+    /// Compiles the missing part of the C library, and writes the arguments that link it.
+    fn prepare_link(&self) -> Result<(), Failure> {
+        let _lock = self.lock();
         if self.build.join(LINK_FILE).exists() {
             return Ok(());
         }
-        let (paths, library) = (self.build.join(PATHS_FILE), targets.join("src/rust"));
-        keep(&paths, &format!("--remap-path-prefix={}=/rustc/{commit}\n", library.display()))?;
-        LIBC.iter().chain(&WRAPPER).try_for_each(|(name, text)| keep(&self.build.join(name), text))?;
-        let mut rustc = Command::new("rustc");
-        rustc.current_dir(&self.folder).args(["--edition=2024", "--cap-lints=allow", "-o"]).arg(self.wrapper());
-        run(rustc.arg(self.build.join(WRAPPER[0].0)))?;
-        let is_std =
-            |file: &PathBuf| file.file_name().is_some_and(|name| name.to_string_lossy().starts_with("libstd-"));
-        let files = files_below(&targets.join(TARGET)).into_iter().filter(is_std);
-        let std: Vec<u8> = files.filter_map(|file| fs::read(file).ok()).flatten().collect();
-        let symbols = REPLACED.map(|(variable, end)| (variable, symbol(&std, end).unwrap_or(end)));
         let object = self.build.join("libc.o");
         let mut rustc = Command::new("rustc");
-        rustc.current_dir(&self.folder).envs(symbols).arg(self.build.join(LIBC[0].0)).arg("-o").arg(&object);
+        rustc
+            .current_dir(&self.rust.folder)
+            .env("RUSTC_BOOTSTRAP", "1")
+            .arg(self.build.join(LIBC[0].0))
+            .arg("-o")
+            .arg(&object);
         rustc.args([
             "--edition=2024",
             "--crate-type=lib",
@@ -186,20 +207,27 @@ impl Cargo {
             TARGET,
         ]);
         run(rustc
-            .args(["-Copt-level=2", "-Ccodegen-units=1"])
-            .arg(format!("@{}", paths.display()))
+            .args(["-Copt-level=2", "-Ccodegen-units=1", "-Cpanic=unwind", "-Awarnings"])
+            .arg(format!("@{}", self.build.join(FLAGS_FILE).display()))
             .arg(format!("--remap-path-prefix={}=raftbox", self.build.display())))?;
         let functions = LIBC
             .iter()
             .flat_map(|(_, text)| text.split("fn __wrap_").skip(1))
             .filter_map(|rest| rest.split('(').next());
-        let wrapped = functions.chain(symbols.map(|(_, symbol)| symbol)).map(|name| format!("--wrap={name}"));
-        let library = targets.join(C_TARGET).join("lib/self-contained");
+        let wrapped = functions.map(|name| format!("--wrap={name}"));
+        let exported = EXPORTED.map(|name| format!("--export=raftbox_{name}"));
+        let library = self.rust.parts.join(C_TARGET).join("lib/self-contained");
         let files = [library.join("crt1-command.o"), object].map(|file| file.display().to_string());
         // The main thread has as much stack as on Linux.
-        let linker = files.into_iter().chain(wrapped).chain(["-zstack-size=8388608".into(), "--strip-debug".into()]);
+        let linker = files
+            .into_iter()
+            .chain(wrapped)
+            .chain(exported)
+            .chain(["-zstack-size=8388608", "--shared-memory", "--max-memory=4294967296"].map(Into::into));
+        let host = self.rust.version.lines().find_map(|line| line.strip_prefix("host: ")).unwrap_or_default();
         let mut lines = format!(
-            "-Clinker=rust-lld\n-Clinker-flavor=wasm-ld\n-Clink-self-contained=no\n-Lnative={}\n",
+            "-Clinker={}\n-Clinker-flavor=wasm-ld\n-Clink-self-contained=no\n-Cstrip=none\n-Lnative={}\n",
+            self.rust.parts.join(host).join("bin/rust-lld").with_extension(std::env::consts::EXE_EXTENSION).display(),
             library.display()
         );
         lines.extend(linker.map(|arg| format!("-Clink-arg={arg}\n")));
@@ -209,14 +237,14 @@ impl Cargo {
     fn command(&self, verb: &str) -> Command {
         let mut cargo = Command::new("cargo");
         cargo
-            .current_dir(&self.folder)
+            .current_dir(&self.rust.folder)
             .args([verb, "--target", TARGET])
             .env("CARGO_TARGET_DIR", self.build.join("target"));
         cargo.env("RUSTC_WRAPPER", self.wrapper()).env(wrapper::FOLDER, &self.build);
         // An incremental build gives another program than a fresh one.
         cargo.env("CARGO_INCREMENTAL", "0");
         for profile in ["DEV", "RELEASE"] {
-            // With LTO the linker could not replace functions of the standard library.
+            // The wrapper asks for the lines. LTO would need a standard library with bitcode.
             cargo.envs(
                 [("DEBUG", "false"), ("LTO", "off")]
                     .map(|(key, value)| (format!("CARGO_PROFILE_{profile}_{key}"), value)),
@@ -255,16 +283,21 @@ impl Cargo {
     /// Builds the programs or the tests. Cargo shows its progress if `is_shown`.
     ///
     /// # Errors
-    /// If something does not compile.
+    /// If something does not compile, or raftbox's changes do not fit this Rust.
     pub fn build(&self, tests: bool, is_shown: bool) -> Result<Vec<Artifact>, Failure> {
+        self.rust.prepare(self.cache(), is_shown)?;
+        self.prepare_link()?;
         let mut cargo = self.command(if tests { "test" } else { "build" });
         cargo.args(tests.then_some("--no-run")).arg("--message-format=json-render-diagnostics").args(&self.flags);
         // A server runs for long, so it is optimised a little.
         cargo.envs((!tests).then_some(("CARGO_PROFILE_DEV_OPT_LEVEL", "1")));
         let messages =
             run(if is_shown { cargo.stderr(Stdio::inherit()) } else { cargo.env("CARGO_TERM_QUIET", "true") })?;
+        let messages: Vec<Value> = messages.lines().filter_map(|line| serde_json::from_str(line).ok()).collect();
+        let packages = messages.iter().filter_map(|message| own_package(message["package_id"].as_str()?)).collect();
+        let workspace = Workspace { folder: self.workspace.to_string_lossy().into(), packages };
         let mut artifacts = Vec::new();
-        for message in messages.lines().filter_map(|line| serde_json::from_str::<Value>(line).ok()) {
+        for message in messages {
             let text = |pointer| message.pointer(pointer).and_then(Value::as_str).unwrap_or_default();
             let (file, source) = (text("/executable"), Path::new(text("/target/src_path")));
             if file.ends_with(".wasm") && message["profile"]["test"] == tests {
@@ -272,8 +305,7 @@ impl Cargo {
                     name: text("/target/name").into(),
                     source: source.strip_prefix(&self.workspace).unwrap_or(source).into(),
                     package: Path::new(text("/manifest_path")).parent().unwrap_or(&self.workspace).into(),
-                    module: fs::read(file)
-                        .map_err(|error| Failure(format!("{file}: cannot read this program: {error}")))?,
+                    module: lowered(Path::new(file), &workspace)?,
                 });
             }
         }
@@ -296,10 +328,26 @@ impl Cargo {
     }
 }
 
-/// Finds the symbol with this end in the index of a library, where zeros separate the symbols.
-fn symbol<'a>(library: &'a [u8], end: &str) -> Option<&'a str> {
-    let place = memmem::find(library, format!("{end}\0").as_bytes())?;
-    std::str::from_utf8(&library[memchr::memrchr(0, &library[..place])? + 1..place + end.len()]).ok()
+/// Returns `NAME-VERSION` for cargo's identifier of a package that is no download.
+fn own_package(id: &str) -> Option<String> {
+    let (path, rest) = id.strip_prefix("path+")?.rsplit_once('#')?;
+    Some(if rest.contains('@') { rest.replace('@', "-") } else { format!("{}-{rest}", path.rsplit('/').next()?) })
+}
+
+/// Returns a program after its rewrite. The result stays beside it, after a hash of all that it depends on.
+fn lowered(file: &Path, workspace: &Workspace) -> Result<Vec<u8>, Failure> {
+    let linked =
+        fs::read(file).map_err(|error| Failure(format!("{}: cannot read this program: {error}", file.display())))?;
+    let seed = xxhash_rust::xxh3::xxh3_64(format!("{workspace:?} {}", raftbox_programs::LOWERING).as_bytes());
+    let (hash, kept) =
+        (xxhash_rust::xxh3::xxh3_128_with_seed(&linked, seed).to_le_bytes(), file.with_extension("lowered"));
+    // The hash comes last, so an incomplete file has none.
+    if let Some(module) = fs::read(&kept).unwrap_or_default().strip_suffix(&hash) {
+        return Ok(module.into());
+    }
+    let module = raftbox_programs::lower(&linked, workspace)?;
+    drop(fs::write(kept, [&module, &hash[..]].concat()));
+    Ok(module)
 }
 
 #[cfg(test)]

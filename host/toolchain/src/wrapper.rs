@@ -14,8 +14,8 @@ pub(crate) const TARGET: &str = "wasm32-wasip2";
 pub(crate) const FOLDER: &str = "RAFTBOX_RUSTC_FOLDER";
 /// The file with the arguments of rustc that link a program.
 pub(crate) const LINK_FILE: &str = "link";
-/// The file with the argument of rustc that hides where the sources of the standard library are, if they are installed.
-pub(crate) const PATHS_FILE: &str = "paths";
+/// The file with the arguments of rustc for all code in a program.
+pub(crate) const FLAGS_FILE: &str = "flags";
 
 /// The crates of TLS, which need C code. They are compiled as empty ones, and reqwest without TLS.
 pub(crate) const TLS: [&str; 13] = [
@@ -43,7 +43,8 @@ pub(crate) struct Patch {
     edits: &'static str,
 }
 
-pub(crate) const PATCHES: [Patch; 5] = [
+pub(crate) const PATCHES: [Patch; 6] = [
+    Patch { package: "mio", versions: ["1.2.0", "1.2.6"], edits: "mio.edits" },
     Patch { package: "tokio", versions: ["1.51.0", "1.55.0"], edits: "tokio.edits" },
     Patch { package: "hyper-util", versions: ["0.1.0", "0.1.22"], edits: "no-browser.edits" },
     Patch { package: "reqwest", versions: ["0.12.0", "0.13.5"], edits: "no-browser.edits" },
@@ -88,13 +89,18 @@ fn compile(mut args: Vec<String>, variable: &dyn Fn(&str) -> String) -> Result<i
     let mut rustc = Command::new(args.remove(0));
     let has = |wanted: &str| args.iter().any(|arg| arg == wanted);
     let name = args.iter().skip_while(|arg| *arg != "--crate-name").nth(1).cloned().unwrap_or_default();
-    let (is_guest, is_test, is_program) = (has(TARGET), has("--test"), has("bin") || !has("--crate-type"));
+    let (is_guest, is_program, aborts) = (has(TARGET), has("bin") || !has("--crate-type"), has("panic=abort"));
     if is_guest && has("--print=cfg") {
         // Cargo chooses dependencies by this answer, and many crates leave theirs out for `wasm32`.
         let output = rustc.args(args).stdin(Stdio::inherit()).stderr(Stdio::inherit()).output().map_err(no_rustc)?;
         let answer = String::from_utf8_lossy(&output.stdout);
         let answer = answer.replace("=\"wasm32\"", "=\"wasi\"").replace("=\"wasm\"", "=\"wasi\"");
         return Ok((std::io::stdout().write_all(answer.as_bytes()).is_err() || !output.status.success()).into());
+    }
+    if is_guest {
+        args.push(format!("@{}", Path::new(&variable(FOLDER)).join(FLAGS_FILE).display()));
+        // The target aborts by default.
+        args.extend((!aborts).then(|| "-Cpanic=unwind".into()));
     }
     let [folder, package, version, source] =
         [FOLDER, "CARGO_PKG_NAME", "CARGO_PKG_VERSION", "CARGO_MANIFEST_DIR"].map(variable);
@@ -126,10 +132,6 @@ fn compile(mut args: Vec<String>, variable: &dyn Fn(&str) -> String) -> Result<i
                 "reqwest" => args = without(args, "--cfg", |feature| feature.contains("tls")),
                 _ => {}
             }
-            if is_test {
-                // Then the harness can run one test as a process of its own, also one that should panic.
-                rustc.env("RUSTC_BOOTSTRAP", &name).arg("-Zpanic-abort-tests");
-            }
             if is_program {
                 args.push(format!("@{}", folder.join(LINK_FILE).display()));
             }
@@ -145,8 +147,7 @@ fn remapped(folder: &Path, sources: &Path, name: &str) -> Vec<String> {
     let mut paths = [(folder, "raftbox"), (sources, name)];
     // One can be inside the other, and the last flag that fits wins.
     paths.sort_by_key(|(path, _)| path.as_os_str().len());
-    let own = paths.map(|(path, name)| format!("--remap-path-prefix={}={name}", path.display()));
-    [format!("@{}", folder.join(PATHS_FILE).display())].into_iter().chain(own).collect()
+    paths.map(|(path, name)| format!("--remap-path-prefix={}={name}", path.display())).into()
 }
 
 /// Makes a new file older than the build. Otherwise cargo takes it for changed, and compiles its crate again the next time.

@@ -14,7 +14,7 @@ fn network(process: &mut Process) -> &mut dyn Network {
 }
 
 /// Whether a read or a write of a descriptor returns at once.
-pub(super) fn is_ready(process: &mut Process, fd: u32, writes: bool) -> bool {
+pub(crate) fn is_ready(process: &mut Process, fd: u32, writes: bool) -> bool {
     match process.descriptors.get(fd) {
         Ok(Descriptor::Pipe(end)) => end.is_ready(writes),
         Ok(&mut Descriptor::Socket(socket)) => network(process).is_ready(socket, writes),

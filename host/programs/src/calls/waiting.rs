@@ -4,6 +4,7 @@ use super::sockets;
 use crate::errno::{Answer, Errno};
 use crate::memory::Memory;
 use crate::process::Process;
+use crate::threads::Cause;
 
 /// The size of a subscription of `poll_oneoff`.
 const SUBSCRIPTION_BYTES: u32 = 48;
@@ -54,6 +55,12 @@ impl Wait {
     /// Returns the time of the earliest alarm.
     pub(super) fn until(&self) -> u64 {
         self.alarm.map_or(u64::MAX, |(until, _)| until)
+    }
+
+    /// Returns what a thread waits for, besides that alarm.
+    pub(super) fn cause(&self) -> Cause {
+        let descriptors: Vec<_> = self.descriptors.iter().map(|(fd, (_, kind))| (*fd, *kind == 2)).collect();
+        if descriptors.is_empty() { Cause::Time } else { Cause::Descriptors(descriptors) }
     }
 
     /// Returns the events that have happened. Files are always ready, so only clocks and connections let time pass.

@@ -27,6 +27,9 @@ pub struct Step {
     pub skipped: u64,
     /// The number of the goroutine or task.
     pub task: u64,
+    /// The name of the thread, if it is one and has a name.
+    #[serde(skip_serializing_if = "String::is_empty")]
+    pub thread: String,
     /// The kind.
     pub kind: StepKind,
     /// The action, such as `Mutex.Lock`.
@@ -50,6 +53,7 @@ pub(super) struct Story {
     wanted: usize,
     /// The step before which each goroutine was interrupted.
     pending: BTreeMap<u64, Step>,
+    pub(super) names: BTreeMap<u64, String>,
 }
 
 impl Story {
@@ -64,7 +68,8 @@ impl Story {
             (None, false) => StepKind::Runs,
         };
         let (action, object) = (String::from_utf8_lossy(point.action).into(), Some(point.object).filter(|at| *at != 0));
-        let step = Step { skipped: 0, task: point.task, kind, action, object, place, late_us };
+        let thread = self.names.get(&point.task).cloned().unwrap_or_default();
+        let step = Step { skipped: 0, task: point.task, thread, kind, action, object, place, late_us };
         // One await of tokio can pass several points.
         let is_same = |last: &Step| (last.task, &last.action, &last.place) == (step.task, &step.action, &step.place);
         if kind == StepKind::Runs && object.is_none() && self.recent.back().or(self.kept.last()).is_some_and(is_same) {

@@ -7,7 +7,7 @@ pub async fn ctrl_c() -> std::io::Result<()> {
 
 /// The signals of Unix.
 pub mod unix {
-    use std::sync::{Arc, Mutex, Weak};
+    use std::sync::{Arc, Mutex, Once, Weak};
     use std::task::{Context, Poll, Waker};
 
     /// Whether a signal has arrived, and the task that waits for one.
@@ -59,7 +59,8 @@ pub mod unix {
     pub fn signal(kind: SignalKind) -> std::io::Result<Signal> {
         let signal = Signal::default();
         if kind == SignalKind::terminate() {
-            raftbox_handle_sigterm(handle);
+            static HANDLER: Once = Once::new();
+            HANDLER.call_once(|| raftbox_handle_sigterm(handle));
             LISTENERS.lock().unwrap().push(Arc::downgrade(&signal.0));
         }
         Ok(signal)

@@ -15,19 +15,9 @@ const C: [&str; 8] = [
     "tikv-jemalloc-sys",
     "zstd-sys",
 ];
-/// Crates that start threads.
-const THREADS: [&str; 5] = ["actix-server", "fjall", "sled", "slog-async", "tracing-appender"];
-const NO_THREADS: &str = "starts a thread, which fails in raftbox";
 const NO_UNIX: &str = "is left out, because the target is WASI";
 /// Texts in sources, with their consequence.
-const LINES: [(&str, &str); 6] = [
-    ("thread::spawn", NO_THREADS),
-    ("thread::scope", NO_THREADS),
-    ("thread::Builder", NO_THREADS),
-    ("reqwest::blocking", NO_THREADS),
-    ("[cfg(unix)]", NO_UNIX),
-    ("[cfg(target_os = \"linux\")]", NO_UNIX),
-];
+const LINES: [(&str, &str); 2] = [("[cfg(unix)]", NO_UNIX), ("[cfg(target_os = \"linux\")]", NO_UNIX)];
 
 /// The parts of a package that cannot work. Each begins with its file and line.
 #[derive(Debug, Default, PartialEq, Eq)]
@@ -105,9 +95,7 @@ impl Limits {
                         upgrade(name, version, oldest)
                     )));
                 } else if name == "async-io" {
-                    self.errors.push(about("needs threads and epoll; raftbox supports the runtime of tokio"));
-                } else if THREADS.contains(&name) {
-                    self.warnings.push(about(NO_THREADS));
+                    self.errors.push(about("needs epoll; raftbox supports the runtime of tokio"));
                 }
                 users.push_back(Some((name, version)));
             }

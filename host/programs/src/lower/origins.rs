@@ -1,0 +1,172 @@
+//! Tells the user's code from libraries by the paths of its files, and gives functions short names.
+
+use std::collections::BTreeSet;
+
+/// The libraries for threads and tasks. Each call into one is a single step. A `*` stands for any rest of the name.
+const LIBRARIES: [&str; 14] = [
+    "async-channel",
+    "async-lock",
+    "crossbeam*",
+    "dashmap",
+    "event-listener",
+    "flume",
+    "futures*",
+    "hashbrown",
+    "lock_api",
+    "mio",
+    "once_cell",
+    "parking_lot*",
+    "rayon*",
+    "tokio*",
+];
+/// The packages whose points would only dilute the search. Most of them log.
+const QUIET_PACKAGES: [&str; 10] = [
+    "bytes",
+    "env_logger",
+    "log",
+    "log4rs",
+    "regex*",
+    "sharded-slab",
+    "simplelog",
+    "slog*",
+    "thread_local",
+    "tracing*",
+];
+/// Such files of the standard library.
+const QUIET_FILES: [&str; 9] = [
+    "alloc/src/alloc.rs",
+    "src/panicking.rs",
+    "std/src/io/stdio.rs",
+    "std/src/sync/poison.rs",
+    "std/src/sys/env/common.rs",
+    "std/src/thread/current.rs",
+    "std/src/thread/id.rs",
+    "std/src/thread/spawnhook.rs",
+    "test/src/lib.rs",
+];
+
+/// The packages that the user works on.
+#[doc(hidden)]
+#[derive(Debug, Default)]
+pub struct Workspace {
+    /// Its folder.
+    pub folder: String,
+    /// The packages that are no downloads, each as `NAME-VERSION`.
+    pub packages: BTreeSet<String>,
+}
+
+/// Whose code a function is.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum Origin {
+    /// Code without points.
+    Quiet,
+    Library,
+    /// Any other dependency. It has points, as the user's code does.
+    Dependency,
+    Own,
+}
+
+/// Returns the name in `NAME-VERSION`.
+fn package(folder: &str) -> Option<&str> {
+    let is_version = |rest: &str| rest.split('.').take(2).all(|part| part.parse::<u32>().is_ok()) && rest.contains('.');
+    folder.match_indices('-').find(|(at, _)| is_version(&folder[at + 1..])).map(|(at, _)| &folder[..at])
+}
+
+impl Workspace {
+    /// Returns the origin of a file, and its path without the parts that depend on the machine.
+    pub(super) fn origin(&self, path: &str) -> (Origin, String) {
+        let path = path.replace('\\', "/");
+        let inside = path.strip_prefix(&self.folder.replace('\\', "/")).and_then(|rest| rest.strip_prefix('/'));
+        let parts: Vec<&str> = inside.unwrap_or(&path).split('/').collect();
+        let from = |place: usize| parts[place..].join("/");
+        let has = |names: &[&str], name: &str| {
+            names.iter().any(|one| one.strip_suffix('*').map_or(*one == name, |start| name.starts_with(start)))
+        };
+        match parts.iter().enumerate().rev().find_map(|(place, part)| Some((place, package(part)?))) {
+            _ if std::path::Path::new(&path).extension().is_none_or(|end| end != "rs") => (Origin::Quiet, path),
+            _ if path.starts_with("/rustc/") => (
+                if QUIET_FILES.iter().any(|file| path.ends_with(file)) { Origin::Quiet } else { Origin::Library },
+                path,
+            ),
+            Some((place, _)) if self.packages.contains(parts[place]) => (Origin::Own, from(place + 1)),
+            Some((place, name)) if has(&QUIET_PACKAGES, name) => (Origin::Quiet, from(place)),
+            Some((place, name)) if has(&LIBRARIES, name) => (Origin::Library, from(place)),
+            Some((place, _)) => (Origin::Dependency, from(place)),
+            None if inside.is_some() => (Origin::Own, from(0)),
+            None => (Origin::Library, from(parts.len() - 1)),
+        }
+    }
+}
+
+/// Removes the arguments of generics.
+fn without_generics(name: &str) -> String {
+    let mut depth = 0_u32;
+    let is_outside = |letter: &char| {
+        let was_outside = depth == 0;
+        depth = (depth + u32::from(*letter == '<')).saturating_sub(u32::from(*letter == '>'));
+        was_outside && depth == 0
+    };
+    name.replace("->", "").chars().filter(is_outside).collect()
+}
+
+/// Returns the path of the function with a symbol, without generics, traits and closures.
+pub(crate) fn path_of(symbol: &str) -> String {
+    let mut name = format!("{:#}", rustc_demangle::demangle(symbol));
+    if let Some(rest) = name.strip_prefix('<') {
+        let kind = without_generics(rest.trim_start_matches('&').trim_start_matches("mut ").trim_start_matches("dyn "));
+        let kind = kind.split([' ', '>']).next().unwrap_or_default();
+        name = kind.to_owned() + &without_generics(&name);
+    }
+    let name = without_generics(&name);
+    name.split("::").filter(|part| !part.is_empty() && !part.starts_with('{')).collect::<Vec<_>>().join("::")
+}
+
+/// Returns the name of the step that a call of a function is, such as `Mutex::lock`.
+pub(super) fn action(symbol: &str) -> String {
+    let name = format!("{:#}", rustc_demangle::demangle(symbol));
+    if let Some((_, kind)) = name.split_once("drop_in_place") {
+        let kind = kind.trim_start_matches([':', '<']).split(['<', '>']).next().unwrap_or_default();
+        return format!("drop({})", kind.rsplit("::").find(|part| !part.starts_with('{')).unwrap_or(kind));
+    }
+    let path = path_of(symbol);
+    match path.split("::").collect::<Vec<_>>()[..] {
+        [.., kind, function] if kind.starts_with(char::is_uppercase) => format!("{kind}::{function}"),
+        [package, .., function] => format!("{package}::{function}"),
+        _ => path,
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_path_tells_whose_code_it_is() {
+        let workspace = Workspace { folder: "/a/tokio-1.0.0".into(), packages: ["tokio-x-0.1.0".into()].into() };
+        for (path, origin, shown) in [
+            ("tokio-x-0.1.0/src/lib.rs", Origin::Own, "src/lib.rs"),
+            ("/a/tokio-1.0.0/member/src/lib.rs", Origin::Own, "member/src/lib.rs"),
+            ("tokio-1.55.0/tokio-1.55.0/src/lib.rs", Origin::Library, "tokio-1.55.0/src/lib.rs"),
+            ("h2-0.4.0-rc.1/src/lib.rs", Origin::Dependency, "h2-0.4.0-rc.1/src/lib.rs"),
+            ("log-0.4.2/src/lib.rs", Origin::Quiet, "log-0.4.2/src/lib.rs"),
+            ("logic-0.4.2/src/lib.rs", Origin::Dependency, "logic-0.4.2/src/lib.rs"),
+            ("libc/malloc.c", Origin::Quiet, "libc/malloc.c"),
+        ] {
+            assert_eq!(workspace.origin(path), (origin, shown.into()));
+        }
+    }
+
+    #[test]
+    fn a_step_has_a_short_name() {
+        for (name, short) in [
+            ("std::sync::poison::mutex::Mutex<T>::lock", "Mutex::lock"),
+            ("<std::sync::Mutex<fn() -> u8>>::lock", "Mutex::lock"),
+            ("<tokio::sync::Notified<'_> as core::Future>::poll", "Notified::poll"),
+            ("tokio::sync::RwLock<T>::read::{{closure}}", "RwLock::read"),
+            ("tokio::task::spawn::spawn", "tokio::spawn"),
+            ("core::ptr::drop_in_place<std::sync::MutexGuard<u8>>", "drop(MutexGuard)"),
+        ] {
+            assert_eq!(action(name), short);
+        }
+    }
+}

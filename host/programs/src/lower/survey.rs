@@ -1,0 +1,271 @@
+//! Reads a program before it is rewritten, and finds its points.
+//!
+//! A point at each atomic instruction would dilute the search: one `spawn` of tokio has dozens. So a point is a *call site*, where
+//! other code calls a library. The call passes its site on, and the first atomic instruction inside is the point. Line tables say whose
+//! code an instruction is, also after inlining.
+
+use super::Done;
+use super::atomics::{ATOMIC, FENCE, Weight};
+use super::origins::{self, Origin, Workspace};
+use crate::threads::places::{Places, Site};
+use addr2line::gimli::{self, Dwarf, EndianSlice, LittleEndian};
+use std::collections::BTreeMap;
+use std::rc::Rc;
+use wasm_encoder::reencode::Error;
+use wasmparser::{FuncType, FunctionBody, KnownCustom, Name, Operator, Parser, Payload, TypeRef, ValType};
+use xxhash_rust::xxh3::xxh3_64_with_seed;
+
+type Lines<'a> = addr2line::Context<EndianSlice<'a, LittleEndian>>;
+
+/// A place in the source. An instruction has one for each function that was inlined there, and one for its own.
+#[derive(Clone)]
+struct Frame<'a> {
+    origin: Origin,
+    file: Rc<str>,
+    line: u32,
+    /// The name, without its path and generics.
+    function: &'a str,
+}
+
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Target {
+    Function(u32),
+    Pointer,
+    Atomic,
+}
+
+/// A call or an atomic instruction outside of the libraries.
+struct Use<'a> {
+    at: usize,
+    function: u32,
+    target: Target,
+    frame: Frame<'a>,
+    /// The function of a library that was inlined there.
+    inlined: Option<Frame<'a>>,
+}
+
+/// The site of a call, and whether it is a point.
+#[derive(Clone, Copy)]
+pub(super) struct Mark {
+    pub(super) site: u32,
+    pub(super) is_point: bool,
+}
+
+/// Something that a function does if a function that it calls does it.
+#[derive(Default)]
+struct Spreading {
+    has: Vec<bool>,
+    /// Each callee with a caller.
+    calls: Vec<(u32, u32)>,
+}
+
+impl Spreading {
+    fn add(&mut self, function: u32, target: Target) {
+        match target {
+            Target::Function(callee) => self.calls.push((callee, function)),
+            _ => self.has[function as usize] = true,
+        }
+    }
+
+    fn spread(&mut self) {
+        self.calls.sort_unstable();
+        let mut new: Vec<u32> = (0..).zip(&self.has).filter(|(_, has)| **has).map(|(number, _)| number).collect();
+        while let Some(callee) = new.pop() {
+            let calls = &self.calls[self.calls.partition_point(|call| call.0 < callee)..];
+            let callers = calls.iter().take_while(|call| call.0 == callee).map(|call| call.1);
+            new.extend(callers.filter(|caller| !std::mem::replace(&mut self.has[*caller as usize], true)));
+        }
+    }
+}
+
+#[derive(Default)]
+pub(super) struct Survey<'a> {
+    pub(super) imports: u32,
+    pub(super) globals: u32,
+    types: Vec<FuncType>,
+    /// The type of each function.
+    kinds: Vec<u32>,
+    exports: BTreeMap<&'a str, u32>,
+    symbols: BTreeMap<u32, &'a str>,
+    throws: Spreading,
+    /// The functions of libraries that can reach an atomic instruction.
+    steps: Spreading,
+    files: BTreeMap<String, (Origin, Rc<str>)>,
+    uses: Vec<Use<'a>>,
+    /// These two are by the offsets of instructions.
+    weights: BTreeMap<usize, Weight>,
+    marks: BTreeMap<usize, Mark>,
+}
+
+fn count<T>(items: &[T]) -> u32 {
+    u32::try_from(items.len()).expect("WebAssembly counts in 32 bits")
+}
+
+impl<'a> Survey<'a> {
+    pub(super) fn new(bytes: &'a [u8], workspace: &Workspace) -> Done<(Self, Places)> {
+        let (mut survey, mut sections, mut bodies, mut code) = (Self::default(), BTreeMap::new(), Vec::new(), 0);
+        for payload in Parser::new(0).parse_all(bytes) {
+            match payload? {
+                Payload::TypeSection(types) => survey.types.extend(types.into_iter_err_on_gc_types().flatten()),
+                Payload::ImportSection(imports) => {
+                    let kind = |import| if let TypeRef::Func(kind) = import { Some(kind) } else { None };
+                    survey.kinds.extend(imports.into_imports().flatten().filter_map(|import| kind(import.ty)));
+                    survey.imports = count(&survey.kinds);
+                }
+                Payload::FunctionSection(kinds) => survey.kinds.extend(kinds.into_iter().flatten()),
+                Payload::GlobalSection(globals) => survey.globals = globals.count(),
+                Payload::ExportSection(all) => {
+                    survey.exports.extend(all.into_iter().flatten().map(|it| (it.name, it.index)))
+                }
+                Payload::CodeSectionStart { range, .. } => code = range.start,
+                Payload::CodeSectionEntry(body) => bodies.push(body),
+                Payload::CustomSection(section) => {
+                    sections.insert(section.name(), section.data());
+                    let KnownCustom::Name(parts) = section.as_known() else { continue };
+                    let Some(Name::Function(names)) = parts.flatten().find(|it| matches!(it, Name::Function(_))) else {
+                        continue;
+                    };
+                    survey.symbols.extend(names.into_iter().flatten().map(|it| (it.index, it.name)));
+                }
+                _ => {}
+            }
+        }
+        let section = |id: gimli::SectionId| sections.get(id.name()).copied().unwrap_or_default();
+        let lines = Dwarf::load(|id| Ok(EndianSlice::new(section(id), LittleEndian))).and_then(Lines::from_dwarf);
+        let lines = lines.map_err(|_| Error::UserError("its line tables are damaged"))?;
+        (survey.throws.has, survey.steps.has) = (vec![false; survey.kinds.len()], vec![false; survey.kinds.len()]);
+        for (function, body) in (survey.imports..).zip(bodies) {
+            survey.read(function, &body, &mut |survey, at| survey.frames(&lines, at - code, workspace))?;
+        }
+        survey.throws.spread();
+        survey.steps.spread();
+        let places = survey.places();
+        Ok((survey, places))
+    }
+
+    /// Returns the frames of an instruction, the innermost first.
+    fn frames(&mut self, lines: &Lines<'a>, at: usize, workspace: &Workspace) -> Vec<Frame<'a>> {
+        let (mut frames, mut found) = (Vec::new(), lines.find_frames(at as u64).skip_all_loads().ok());
+        while let Some(frame) = found.as_mut().and_then(|found| found.next().ok()?) {
+            let Some((path, line)) = frame.location.and_then(|place| Some((place.file?, place.line))) else { continue };
+            if !self.files.contains_key(path) {
+                let (origin, file) = workspace.origin(path);
+                self.files.insert(path.into(), (origin, file.into()));
+            }
+            let name = frame.function.and_then(|name| name.name.to_string().ok()).unwrap_or_default();
+            let ((origin, file), function) = (self.files[path].clone(), name.split('<').next().unwrap_or(name));
+            // The count of an `Arc` says nothing to other threads, unless they ask for it.
+            let is_count =
+                file.ends_with("alloc/src/sync.rs") && ["clone", "drop"].iter().any(|it| function.contains(it));
+            frames.push(Frame {
+                origin: if is_count { Origin::Quiet } else { origin },
+                file,
+                line: line.unwrap_or(0),
+                function,
+            });
+        }
+        frames
+    }
+
+    fn read(
+        &mut self,
+        function: u32,
+        body: &FunctionBody<'_>,
+        frames: &mut dyn FnMut(&mut Self, usize) -> Vec<Frame<'a>>,
+    ) -> Done {
+        let mut reader = body.get_operators_reader()?;
+        while !reader.eof() {
+            let (operator, at) = reader.read_with_offset()?;
+            let target = match (operator, &body.as_bytes()[at - body.range().start..]) {
+                (Operator::Call { function_index }, _) => Target::Function(function_index),
+                (Operator::CallIndirect { .. }, _) => Target::Pointer,
+                (_, [ATOMIC, which, ..]) if *which != FENCE => Target::Atomic,
+                (Operator::Throw { .. }, _) => {
+                    self.throws.add(function, Target::Pointer);
+                    continue;
+                }
+                _ => continue,
+            };
+            let frames = frames(self, at);
+            let user = frames.iter().position(|frame| matches!(frame.origin, Origin::Dependency | Origin::Own));
+            let mut doers = frames.iter().filter(|frame| !frame.file.ends_with("core/src/sync/atomic.rs"));
+            let is_quiet = frames.is_empty() || doers.next().is_some_and(|frame| frame.origin == Origin::Quiet);
+            if target == Target::Atomic {
+                let is_in_lock = frames.iter().any(|frame| frame.file.contains("std/src/sys/sync/"));
+                self.weights.extend((!is_quiet).then_some((at, if is_in_lock { Weight::Point } else { Weight::Full })));
+            } else {
+                self.throws.add(function, target);
+            }
+            match user {
+                _ if is_quiet => {}
+                None => self.steps.add(function, target),
+                Some(user) => {
+                    let (frame, inlined) = (frames[user].clone(), frames[..user].last().cloned());
+                    self.uses.push(Use { at, function, target, frame, inlined });
+                }
+            }
+        }
+        Ok(())
+    }
+
+    /// Marks the uses, and returns their sites.
+    fn places(&mut self) -> Places {
+        let (mut places, mut numbers, mut actions) = (Places::default(), BTreeMap::new(), BTreeMap::new());
+        for uses in std::mem::take(&mut self.uses).chunk_by(|one, other| one.function == other.function) {
+            let symbol = |function| self.symbols.get(&function).copied().unwrap_or_default();
+            let (name, mut lines) = (origins::path_of(symbol(uses[0].function)), Vec::new());
+            for Use { at, target, frame, inlined, .. } in uses {
+                let is_point = inlined.as_ref().is_none_or(|inlined| inlined.origin != Origin::Quiet)
+                    && !matches!(target, Target::Function(callee) if !self.steps.has[*callee as usize]);
+                if !is_point && frame.origin != Origin::Own {
+                    continue;
+                }
+                let action = match (inlined, target) {
+                    (Some(inner), _) if inner.file.ends_with("atomic.rs") => format!("Atomic::{}", inner.function),
+                    (Some(inner), _) => origins::action(inner.function),
+                    (_, Target::Function(callee)) => {
+                        actions.entry(*callee).or_insert_with(|| origins::action(symbol(*callee))).clone()
+                    }
+                    _ => "a call".into(),
+                };
+                // An added line must not change the key, which decides whether a seed interrupts here.
+                let order = lines.iter().position(|line| *line == frame.line).unwrap_or(lines.len());
+                lines.extend((is_point && order == lines.len()).then_some(frame.line));
+                let key = xxh3_64_with_seed(format!("{name} {action}").as_bytes(), order as u64) >> 32;
+                let (file, action) = (places.intern(&frame.file), places.intern(&action));
+                let site = Site { key, file, line: frame.line, action, is_own: frame.origin == Origin::Own };
+                let site = *numbers.entry(site).or_insert_with(|| places.add(site));
+                self.marks.insert(*at, Mark { site, is_point });
+            }
+        }
+        places
+    }
+
+    pub(super) fn types(&self) -> u32 {
+        count(&self.types)
+    }
+
+    pub(super) fn functions(&self) -> u32 {
+        count(&self.kinds)
+    }
+
+    pub(super) fn results(&self, function: u32) -> &[ValType] {
+        self.types[self.kinds[function as usize] as usize].results()
+    }
+
+    pub(super) fn can_throw(&self, function: u32) -> bool {
+        self.throws.has[function as usize]
+    }
+
+    pub(super) fn export(&self, name: &str) -> Done<u32> {
+        self.exports.get(name).copied().ok_or(Error::UserError("it lacks raftbox's part of the C library"))
+    }
+
+    pub(super) fn weight(&self, at: usize) -> Weight {
+        self.weights.get(&at).copied().unwrap_or(Weight::Quiet)
+    }
+
+    pub(super) fn mark(&self, at: usize) -> Option<Mark> {
+        self.marks.get(&at).copied()
+    }
+}

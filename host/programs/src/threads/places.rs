@@ -1,0 +1,120 @@
+//! The call sites of a Rust program, with their lines. The rewrite stores them in the module.
+
+use crate::lower::origins::path_of;
+use serde::{Deserialize, Serialize};
+use std::collections::BTreeMap;
+use wasmparser::{Parser, Payload};
+use wasmtime::{FrameInfo, WasmBacktrace};
+
+/// The name of their section.
+pub(crate) const SECTION: &str = "raftbox.places";
+/// The most lines of a stack.
+const LINES_MAX: usize = 12;
+/// The packages whose functions a stack leaves out.
+const HIDDEN: [&str; 5] = ["alloc", "core", "raftbox_libc", "std", "test"];
+
+/// A call site. Its file and its action are numbers of texts.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+#[serde(from = "Fields", into = "Fields")]
+pub(crate) struct Site {
+    pub(crate) key: u64,
+    pub(crate) file: usize,
+    pub(crate) line: u32,
+    pub(crate) action: usize,
+    /// Whether it is in the user's own code.
+    pub(crate) is_own: bool,
+}
+
+type Fields = (u64, usize, u32, usize, bool);
+
+impl From<Fields> for Site {
+    fn from((key, file, line, action, is_own): Fields) -> Self {
+        Self { key, file, line, action, is_own }
+    }
+}
+
+impl From<Site> for Fields {
+    fn from(site: Site) -> Self {
+        (site.key, site.file, site.line, site.action, site.is_own)
+    }
+}
+
+#[derive(Debug, Default, Serialize, Deserialize)]
+pub(crate) struct Places {
+    texts: Vec<String>,
+    #[serde(skip)]
+    numbers: BTreeMap<String, usize>,
+    /// The first one has the number 1.
+    sites: Vec<Site>,
+    /// The calls in the user's own code, sorted: a function, an offset in it, and a site.
+    pub(crate) calls: Vec<[u32; 3]>,
+}
+
+impl Places {
+    /// Reads those of a module. Only a program with threads has some.
+    pub(crate) fn of(module: &[u8]) -> Option<Self> {
+        Parser::new(0).parse_all(module).flatten().find_map(|payload| match payload {
+            Payload::CustomSection(section) if section.name() == SECTION => serde_json::from_slice(section.data()).ok(),
+            _ => None,
+        })
+    }
+
+    pub(crate) fn encode(&self) -> Vec<u8> {
+        serde_json::to_vec(self).expect("texts and numbers are JSON")
+    }
+
+    /// Returns the number of a text.
+    pub(crate) fn intern(&mut self, text: &str) -> usize {
+        *self.numbers.entry(text.into()).or_insert_with(|| {
+            self.texts.push(text.into());
+            self.texts.len() - 1
+        })
+    }
+
+    /// Adds a site, and returns its number.
+    pub(crate) fn add(&mut self, site: Site) -> u32 {
+        self.sites.push(site);
+        u32::try_from(self.sites.len()).expect("each site is an instruction")
+    }
+
+    pub(crate) fn site(&self, number: u32) -> Option<Site> {
+        self.sites.get((number as usize).checked_sub(1)?).copied()
+    }
+
+    pub(crate) fn text(&self, number: usize) -> &str {
+        self.texts.get(number).map_or("", String::as_str)
+    }
+
+    /// Returns the file and the line of a site.
+    pub(crate) fn line(&self, site: Site) -> String {
+        format!("{}:{}", self.text(site.file), site.line)
+    }
+
+    fn call(&self, frame: &FrameInfo) -> Option<Site> {
+        let wanted = [frame.func_index(), u32::try_from(frame.func_offset()?).ok()?];
+        self.site(self.calls[self.calls.binary_search_by(|call| call[..2].cmp(&wanted)).ok()?][2])
+    }
+
+    /// Returns the innermost call in the user's own code.
+    pub(crate) fn own_call(&self, stack: &WasmBacktrace) -> Option<Site> {
+        stack.frames().iter().find_map(|frame| self.call(frame))
+    }
+
+    /// Returns the lines of a stack. If it has calls in the user's own code, it has only those.
+    pub(crate) fn lines(&self, stack: &WasmBacktrace) -> Vec<String> {
+        let has_own = self.own_call(stack).is_some();
+        let line = |frame: &FrameInfo| {
+            let name = path_of(frame.func_name()?);
+            let is_shown = name.split_once("::").is_some_and(|(first, _)| first.len() > 1 && !HIDDEN.contains(&first));
+            match self.call(frame) {
+                Some(site) if is_shown => Some(format!("{} in {name}", self.line(site))),
+                Some(site) => Some(self.line(site)),
+                None => (is_shown && !has_own).then_some(name),
+            }
+        };
+        let mut lines: Vec<String> = stack.frames().iter().filter_map(line).collect();
+        lines.dedup();
+        lines.truncate(if has_own { LINES_MAX } else { 1 });
+        lines
+    }
+}

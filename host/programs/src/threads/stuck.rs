@@ -1,0 +1,146 @@
+//! Finds threads that wait for each other's locks, and describes threads that are stuck.
+//!
+//! Only a running thread can see its stack. So each stuck thread runs once more, and adds its part to the report.
+
+use super::{Cause, MAIN, NEVER, Threads};
+use crate::Ending;
+use crate::memory::Memory;
+use std::collections::{BTreeMap, VecDeque};
+use std::fmt::Write as _;
+use wasmtime::WasmBacktrace;
+
+/// The most threads that a report describes.
+const THREADS_MAX: usize = 200;
+
+/// The locks of a thread, as `host/toolchain/rust/threads.rs` keeps them. Each thread also holds the one that `join` waits for.
+#[derive(Default)]
+struct Locks {
+    wanted: u32,
+    itself: u32,
+    held: Vec<u32>,
+}
+
+/// A report in the making.
+pub(crate) struct Stuck {
+    ending: Ending,
+    is_cycle: bool,
+    /// The threads that have not described themselves yet.
+    left: VecDeque<u32>,
+    parts: Vec<Part>,
+}
+
+struct Part {
+    threads: Vec<u32>,
+    /// What they wait for.
+    text: String,
+    stack: Vec<String>,
+    /// Whether the stack has code of the user.
+    is_own: bool,
+}
+
+impl Threads {
+    fn locks(&self, number: u32, memory: &Memory<'_>) -> Option<Locks> {
+        let at = self.all.get(&number).map(|thread| thread.locks).filter(|at| *at != 0)?;
+        let word =
+            |place: u32| Some(u32::from_le_bytes(memory.read(at.checked_add(4 * place)?, 4).ok()?.try_into().ok()?));
+        Some(Locks { wanted: word(0)?, itself: word(1)?, held: (0..word(2)?).map_while(|it| word(3 + it)).collect() })
+    }
+
+    /// Returns the threads that a thread waits for without a limit, each with whether it waits for its end.
+    fn awaited(&self, number: u32, memory: &Memory<'_>) -> Vec<(u32, bool)> {
+        let waits = self.all.get(&number).is_some_and(|thread| matches!(thread.waits, Some((Cause::Futex(_), NEVER))));
+        let wanted = self.locks(number, memory).map_or(0, |locks| locks.wanted);
+        let holds = |other: &u32| {
+            let Locks { itself, held, .. } = self.locks(*other, memory)?;
+            (itself == wanted || held.contains(&wanted)).then_some((*other, itself == wanted))
+        };
+        if waits && wanted != 0 { self.all.keys().filter_map(holds).collect() } else { Vec::new() }
+    }
+
+    /// Begins a report if the running thread, which has just begun to wait, closes a cycle.
+    pub(crate) fn look_for_cycle(&mut self, memory: &Memory<'_>) {
+        let (mut reached_from, mut new) = (BTreeMap::new(), vec![self.running]);
+        while let Some(number) = new.pop() {
+            for (other, _) in self.awaited(number, memory) {
+                if other == self.running {
+                    let back = std::iter::successors(Some(number), |one| reached_from.get(one).copied());
+                    let mut left: VecDeque<u32> = back.collect();
+                    left.make_contiguous().reverse();
+                    self.stuck = Some(Stuck { ending: Ending::Deadlock, is_cycle: true, left, parts: Vec::new() });
+                    return;
+                }
+                reached_from.entry(other).or_insert_with(|| (new.push(other), number).1);
+            }
+        }
+    }
+
+    /// Begins a report on all threads.
+    pub(crate) fn give_up(&mut self, ending: Ending) {
+        let left = self.all.keys().copied().take(THREADS_MAX).collect();
+        self.stuck = Some(Stuck { ending, is_cycle: false, left, parts: Vec::new() });
+    }
+
+    /// Returns the words for a thread.
+    pub(crate) fn name(&self, number: u32) -> String {
+        match self.all.get(&number).map(|thread| &*thread.name) {
+            None | Some("") => format!("thread {number}"),
+            Some(name) => format!("thread {number} '{name}'"),
+        }
+    }
+
+    /// Adds the running thread to the report, if that wants it. Returns the next one that it wants.
+    pub(crate) fn describe(&mut self, stack: &WasmBacktrace, memory: &Memory<'_>) -> Option<u32> {
+        let places = self.places.clone()?;
+        let own = places.own_call(stack);
+        let mut text = own.map_or("waits".into(), |site| format!("waits in {}", places.text(site.action)));
+        for (place, (other, is_end)) in self.awaited(self.running, memory).into_iter().enumerate() {
+            let and = if place == 0 { "" } else { " and" };
+            let other = if other == self.running { "itself".into() } else { self.name(other) };
+            let _ = if is_end {
+                write!(text, "{and} for the end of {other}")
+            } else {
+                write!(text, "{and} for a lock held by {other}")
+            };
+        }
+        let (stuck, lines) = (self.stuck.as_mut()?, places.lines(stack));
+        if stuck.left.front() == Some(&self.running) {
+            stuck.left.pop_front();
+            match stuck.parts.iter_mut().find(|part| part.text == text && part.stack == lines) {
+                Some(same) => same.threads.push(self.running),
+                None => {
+                    stuck.parts.push(Part { threads: vec![self.running], text, stack: lines, is_own: own.is_some() })
+                }
+            }
+        }
+        stuck.left.front().copied()
+    }
+
+    /// Returns the report, and the ending of the program.
+    pub(crate) fn report(&mut self) -> Option<(String, Ending)> {
+        let Stuck { ending, is_cycle, mut parts, .. } = self.stuck.take()?;
+        let brief = |part: &Part| {
+            format!("{} at {}", part.text, part.stack.first().map_or("", |line| line.split(' ').next().unwrap_or(line)))
+        };
+        // The harness of tests only waits for them.
+        parts
+            .retain(|part| !part.stack.is_empty() && !part.text.contains("test_main_static") || part.threads != [MAIN]);
+        parts.sort_by_key(|part| !part.is_own);
+        let mut briefs: Vec<String> = parts.iter().filter(|part| part.is_own).map(brief).collect();
+        briefs.sort();
+        let mut text: String = match ending {
+            Ending::Deadlock if is_cycle => "deadlock: threads wait for each other",
+            Ending::Deadlock => "deadlock: all threads wait for ever",
+            _ => "timeout: threads still wait or work after the virtual time is over",
+        }
+        .into();
+        if !briefs.is_empty() {
+            let _ = write!(text, "; one {}", briefs[..briefs.len().min(2)].join(", and one "));
+        }
+        for Part { threads, text: what, stack, .. } in parts {
+            let more = if threads.len() > 1 { format!(", as do {} more", threads.len() - 1) } else { String::new() };
+            let _ = write!(text, "\n  {} {what}{more}", self.name(threads[0]));
+            text.extend(stack.iter().flat_map(|line| ["\n      ", line]));
+        }
+        Some((text, ending))
+    }
+}

@@ -1,0 +1,51 @@
+//! The functions by which the changed standard library reaches raftbox's part of the C library. This file becomes `std::sys::raftbox`.
+
+use crate::ffi::c_char;
+use crate::fs::TryLockError;
+use crate::io;
+
+unsafe extern "C" {
+    pub safe fn raftbox_begins();
+    pub safe fn raftbox_name(name: *const c_char);
+    pub safe fn raftbox_next_stack(bytes: usize);
+    pub safe fn raftbox_wants(lock: usize);
+    safe fn raftbox_holds(lock: usize);
+    safe fn raftbox_releases(lock: usize);
+    pub safe fn dup(fd: i32) -> i32;
+    safe fn flock(fd: i32, operation: i32) -> i32;
+}
+
+pub const SHARED: i32 = 1;
+pub const EXCLUSIVE: i32 = 2;
+const AT_ONCE: i32 = 4;
+pub const UNLOCK: i32 = 8;
+
+#[inline]
+pub fn wants<T>(lock: &T) {
+    raftbox_wants(crate::ptr::from_ref(lock).addr());
+}
+
+/// Notes that this thread holds a lock, if it does.
+#[inline]
+pub fn holds<T>(lock: &T, does: bool) -> bool {
+    if does {
+        raftbox_holds(crate::ptr::from_ref(lock).addr());
+    }
+    does
+}
+
+#[inline]
+pub fn releases<T>(lock: &T) {
+    raftbox_releases(crate::ptr::from_ref(lock).addr());
+}
+
+pub fn lock(fd: i32, operation: i32) -> io::Result<()> {
+    if flock(fd, operation) == 0 { Ok(()) } else { Err(io::Error::last_os_error()) }
+}
+
+pub fn try_lock(fd: i32, operation: i32) -> Result<(), TryLockError> {
+    lock(fd, operation | AT_ONCE).map_err(|error| match error.kind() {
+        io::ErrorKind::WouldBlock => TryLockError::WouldBlock,
+        _ => TryLockError::Error(error),
+    })
+}

@@ -1,0 +1,138 @@
+//! Builds the standard library with threads and unwinding, once for each Rust. All workspaces share it.
+
+use super::{keep, run};
+use crate::edit::{self, Edit, Sources, files_below};
+use crate::wrapper::TARGET;
+use raftbox_programs::Failure;
+use raftbox_sim::cache;
+use std::fs::{self, File};
+use std::path::{Path, PathBuf};
+use std::process::{Command, Stdio};
+
+/// The version of Rust that the edits were written for.
+pub(super) const KNOWN: &str = "1.95.0";
+const EDITS: &str = include_str!("../../rust/std.edits");
+const ADDED: [(&str, &str); 1] = [("std/hooks.rs", include_str!("../../rust/std/hooks.rs"))];
+/// The flags of all code in a program. The [rewrite](raftbox_programs::lower) needs the lines, and this form of exceptions.
+pub(super) const FLAGS: [&str; 4] = [
+    "-Ctarget-feature=+atomics",
+    "-Cllvm-args=-wasm-use-legacy-eh=false",
+    "-Cdebuginfo=line-tables-only",
+    "-Crelocation-model=static",
+];
+
+/// The Rust of a workspace.
+#[derive(Debug)]
+pub(super) struct Rust {
+    /// The folder in which rustup chooses it.
+    pub(super) folder: PathBuf,
+    /// Its folder `lib/rustlib`.
+    pub(super) parts: PathBuf,
+    /// The answer to `rustc --version --verbose`.
+    pub(super) version: String,
+}
+
+impl Rust {
+    /// Says that this Rust does not work, and which one does.
+    pub(super) fn unfit(&self, why: &str) -> Failure {
+        let name = self.version.lines().next().unwrap_or_default();
+        let remedy =
+            format!("Rust {KNOWN} works: run `rustup toolchain install {KNOWN}`, and set RUSTUP_TOOLCHAIN={KNOWN}");
+        Failure(format!("raftbox cannot use {name}: {why}\n{remedy}"))
+    }
+
+    /// Returns the flag that gives the files of a standard library their usual paths.
+    fn hiding(&self, sources: &Path) -> String {
+        let commit = self.version.lines().find_map(|line| line.strip_prefix("commit-hash: ")).unwrap_or("unknown");
+        format!("--remap-path-prefix={}=/rustc/{commit}", sources.display())
+    }
+
+    /// Writes a changed copy of the sources of the standard library.
+    fn copy_library(&self, to: &Path) -> Result<(), Failure> {
+        let from = self.parts.join("src/rust/library");
+        let add = |edit: &Edit<'_>, _: &str, _: &Sources| {
+            ADDED.iter().find(|(name, _)| *name == edit.argument).map(|(_, text)| (*text).to_owned())
+        };
+        let changed = Sources::new(&from).edited(EDITS, &add);
+        let changed = changed.map_err(|file| self.unfit(&format!("{file} of its standard library has changed")))?;
+        for file in files_below(&from) {
+            let copy = to.join(file.strip_prefix(&from).unwrap_or(&file));
+            edit::copy(&file, &copy).map_err(Failure)?;
+        }
+        changed.texts.iter().try_for_each(|(name, text)| keep(&to.join(name), text))
+    }
+
+    fn build_library(&self, work: &Path, is_shown: bool) -> Result<Vec<PathBuf>, Failure> {
+        self.copy_library(&work.join("library"))?;
+        eprintln!("building Rust's standard library with threads; this happens once, and takes about a minute");
+        let mut flags = FLAGS.map(str::to_owned).to_vec();
+        flags.extend(
+            ["-Cpanic=unwind", "-Zforce-unstable-if-unmarked", "--cap-lints=warn", "-Awarnings"].map(Into::into),
+        );
+        // Dependencies are below the home of cargo, which differs between machines.
+        let mut metadata = Command::new("cargo");
+        metadata.current_dir(&self.folder).env("RUSTC_BOOTSTRAP", "1").args(["metadata", "--format-version=1"]);
+        let manifest = format!("--manifest-path={}", work.join("library/sysroot/Cargo.toml").display());
+        let metadata = run(metadata.args(["--filter-platform", TARGET, &manifest]))?;
+        let metadata: serde_json::Value = serde_json::from_str(&metadata).unwrap_or_default();
+        let manifests = metadata["packages"].as_array().into_iter().flatten().filter(|one| !one["source"].is_null());
+        let homes = manifests.filter_map(|one| Path::new(one["manifest_path"].as_str()?).ancestors().nth(2));
+        flags.extend(homes.take(1).map(|home| self.hiding(home)).chain([self.hiding(work)]));
+        let mut cargo = Command::new("cargo");
+        cargo.current_dir(&self.folder).args(["build", "--release", "--target", TARGET, &manifest]);
+        cargo
+            .args(["--package=std", "--package=test", "--package=sysroot"])
+            .arg("--target-dir")
+            .arg(work.join("target"));
+        cargo.envs([("RUSTC_BOOTSTRAP", "1"), ("CARGO_INCREMENTAL", "0"), ("RUSTC_WRAPPER", "")]);
+        cargo.env("CARGO_ENCODED_RUSTFLAGS", flags.join("\x1f")).env("__CARGO_DEFAULT_LIB_METADATA", "raftbox");
+        let built = run(if is_shown { cargo.stderr(Stdio::inherit()) } else { cargo.arg("--quiet") });
+        built.map_err(|failure| self.unfit(&format!("its standard library does not build with threads: {failure}")))?;
+        let files = files_below(&work.join("target").join(TARGET).join("release/deps"));
+        Ok(files.into_iter().filter(|file| file.extension().is_some_and(|end| end == "rlib")).collect())
+    }
+
+    /// Returns all that its changed standard library depends on.
+    pub(super) fn key(&self) -> String {
+        format!("{} {EDITS} {ADDED:?} {FLAGS:?}", self.version)
+    }
+
+    /// Returns the root of the changed standard library in the cache.
+    pub(super) fn sysroot(&self, cache: &Path) -> PathBuf {
+        cache.join(format!("rust-std-{:016x}", xxhash_rust::xxh3::xxh3_64(self.key().as_bytes())))
+    }
+
+    /// Builds that library, unless the cache has it. Cargo shows its progress if `is_shown`.
+    pub(super) fn prepare(&self, cache: &Path, is_shown: bool) -> Result<(), Failure> {
+        let root = self.sysroot(cache);
+        // Several processes can begin at once.
+        let lock = fs::create_dir_all(&root).and_then(|()| File::create(root.join("lock")));
+        drop(lock.as_ref().map(File::lock));
+        let (work, done) = (root.join("work"), root.join("done"));
+        if !done.exists() {
+            let to = root.join("lib/rustlib").join(TARGET).join("lib");
+            for file in self.build_library(&work, is_shown)? {
+                edit::copy(&file, &to.join(file.file_name().unwrap_or_default())).map_err(Failure)?;
+            }
+            drop(fs::remove_dir_all(&work));
+            keep(&done, "")?;
+        }
+        cache::mark_used(&root);
+        Ok(())
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_rust_that_the_edits_do_not_fit_names_one_that_works() {
+        let folder = tempfile::tempdir().unwrap();
+        let rust =
+            Rust { folder: folder.path().into(), parts: folder.path().into(), version: "rustc 1.99.0\nx".into() };
+        let Failure(text) = rust.prepare(folder.path(), false).unwrap_err();
+        assert!(text.starts_with("raftbox cannot use rustc 1.99.0: core/src/sync/atomic.rs of"), "{text}");
+        assert!(text.ends_with("RUSTUP_TOOLCHAIN=1.95.0"), "{text}");
+    }
+}
