@@ -41,7 +41,7 @@ const LIBC: [(&str, &str); 6] = [
     ("waiting.rs", include_str!("../rust/waiting.rs")),
 ];
 /// The sources of the wrapper, the first one with `main`, and the files that it reads.
-const WRAPPER: [(&str, &str); 11] = [
+const WRAPPER: [(&str, &str); 14] = [
     ("main.rs", "mod edit;\nmod wrapper;\nfn main() -> std::process::ExitCode { wrapper::main() }\n"),
     ("edit.rs", include_str!("edit.rs")),
     ("wrapper.rs", include_str!("wrapper.rs")),
@@ -51,6 +51,9 @@ const WRAPPER: [(&str, &str); 11] = [
     ("antithesis/handler.rs", include_str!("../rust/antithesis/handler.rs")),
     ("tonic.edits", include_str!("../rust/tonic.edits")),
     ("tokio.edits", include_str!("../rust/tokio.edits")),
+    ("num-cpus.edits", include_str!("../rust/num-cpus.edits")),
+    ("parking-core.edits", include_str!("../rust/parking-core.edits")),
+    ("parking-lot.edits", include_str!("../rust/parking-lot.edits")),
     ("mio.edits", include_str!("../rust/mio.edits")),
     ("tokio/signal.rs", include_str!("../rust/tokio/signal.rs")),
 ];
@@ -209,7 +212,7 @@ impl Cargo {
         run(rustc
             .args(["-Copt-level=2", "-Ccodegen-units=1", "-Cpanic=unwind", "-Awarnings"])
             .arg(format!("@{}", self.build.join(FLAGS_FILE).display()))
-            .arg(format!("--remap-path-prefix={}=raftbox", self.build.display())))?;
+            .arg(format!("--remap-path-prefix={}=/rustc/raftbox", self.build.display())))?;
         let functions = LIBC
             .iter()
             .flat_map(|(_, text)| text.split("fn __wrap_").skip(1))

@@ -6,6 +6,9 @@ use memchr::memmem;
 use raftbox_programs::Settings;
 use std::path::{Path, PathBuf};
 
+/// The variable with the file to which Antithesis' SDK writes.
+pub(crate) const ASSERTIONS: &str = "ANTITHESIS_SDK_LOCAL_OUTPUT";
+
 /// The variables that describe the user's session, and not the input of a program. Runs must not depend on them.
 const SESSION: [&str; 15] = [
     "COLUMNS", "DISPLAY", "GODEBUG", "HOME", "HOSTNAME", "LANG", "LINES", "LOGNAME", "PATH", "PWD", "SHELL", "TERM",
@@ -44,9 +47,8 @@ pub fn pass_on(settings: &mut Settings, environment: &[(String, String)], module
 
 /// Lets a program with the SDK of Antithesis print its assertions.
 pub fn ask_for_assertions(settings: &mut Settings, module: &[u8]) {
-    const NAME: &str = "ANTITHESIS_SDK_LOCAL_OUTPUT";
-    if memmem::find(module, NAME.as_bytes()).is_some() {
-        settings.environment.push((NAME.into(), "/dev/stdout".into()));
+    if memmem::find(module, ASSERTIONS.as_bytes()).is_some() {
+        settings.environment.push((ASSERTIONS.into(), "/dev/stdout".into()));
     }
 }
 

@@ -1,5 +1,6 @@
 //! Runs the tests of a Rust test program: each in an instance of its own, or all in one, as `cargo test` does.
 
+use crate::surroundings::ASSERTIONS;
 use raftbox_check::assertions;
 use raftbox_check::reasons::rust_panic;
 use raftbox_programs::interrupt::Report;
@@ -177,7 +178,9 @@ impl Tests {
         };
         let (ignored, names): (Vec<_>, Vec<_>) = self.all.iter().partition(|(_, is_ignored)| *is_ignored);
         ignored.iter().for_each(|(name, _)| tell(format!("test {name} ... ignored\n")));
-        for group in names.chunks(if seed % 5 == 2 { usize::MAX } else { 1 }) {
+        // The reports of Antithesis' SDK do not say whose they are.
+        let has_reports = settings.environment.iter().any(|(name, _)| name == ASSERTIONS);
+        for group in names.chunks(if seed % 5 == 2 && !has_reports { usize::MAX } else { 1 }) {
             let mut one = run(&self.selecting(settings, group.iter().map(|(name, _)| name.clone()).collect()))?;
             let (mut tests, failed_before) = (take_tests(&mut one.output), failures.len());
             if tests.is_empty() {
