@@ -132,6 +132,8 @@ fn compile(mut args: Vec<String>, variable: &dyn Fn(&str) -> String) -> Result<i
             rustc.args(remapped(folder, &sources, &full_name));
             match package.as_str() {
                 "getrandom" => drop(rustc.arg("--cfg=getrandom_backend=\"custom\"")),
+                // It compiles only for Unix and Windows. For Unix, it asks the standard library.
+                "home" if args.iter().any(|arg| arg == "--cap-lints") => drop(rustc.arg("--cfg=unix")),
                 "reqwest" => args = without(args, "--cfg", |feature| feature.contains("tls")),
                 _ => {}
             }
