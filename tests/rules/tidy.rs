@@ -89,7 +89,12 @@ fn the_raft_core_knows_no_boundary_no_bytes_and_no_clock() {
 #[test]
 fn only_the_boundary_is_foreign() {
     absent("node-guest/src", &["extern ", "unsafe"], &[], "only the abi crate has `extern`");
-    let foreign = ["host/sim/src/engine/wasmtime", "host/sim/src/cache.rs", "host/toolchain/rust"];
+    let foreign = [
+        "host/sim/src/engine/wasmtime",
+        "host/sim/src/cache.rs",
+        "host/programs/src/threads/memory.rs",
+        "host/toolchain/rust",
+    ];
     absent("host", &["unsafe "], &foreign, "only the engine and the cache load compiled code");
     absent(
         "web",

@@ -53,7 +53,31 @@ fn seeds_find_a_bug_and_the_printed_command_repeats_it() {
     let lost = |flag| raftbox(&["cargo", "test", "--test", "bugs", "lost", "--seeds", "0..80", flag]);
     assert_eq!(lost("--interrupt=none").1, 0);
     let (said, code) = lost("--shrink");
-    assert!(code == 1 && said.contains("needs 1 of its") && said.contains("bugs::deposit"), "{said}");
+    assert!(code == 1 && said.contains("needs 1 of its") && said.contains("tests/bugs.rs:16"), "{said}");
+}
+
+#[test]
+fn threads_behave_as_on_linux() {
+    let (plain, code) = run(Command::new(env!("CARGO")).args(["test", "--locked", "--test", "threads"]));
+    assert_eq!(code, 0, "{plain}");
+    let (said, code) = raftbox(&["cargo", "test", "--test=threads", "--seeds=0..50", "--twice"]);
+    assert_eq!(code, 0, "{said}");
+}
+
+#[test]
+fn stuck_threads_are_named_with_their_lines() {
+    let (said, code) = raftbox(&["cargo", "test", "--test=stuck"]);
+    assert!(code == 1 && said.contains("1 passed; 3 failed"), "{said}");
+    for text in [
+        "thread 3 of 'two_of_many_threads_deadlock' waits in Mutex::lock for a lock held by thread 4\n      tests/stuck.rs:18",
+        "thread 2 'nobody_sends' waits in Receiver::recv\n      tests/stuck.rs:32",
+        "thread 2 'recursion_never_ends' has overflowed its stack",
+    ] {
+        assert!(said.contains(text), "{text}: {said}");
+    }
+    // This seed runs the tests in one process. The deadlock ends it, but the other test is not to blame.
+    let (said, _) = raftbox(&["cargo", "test", "--test=stuck", "--seeds=2", "--", "two_of", "bystander"]);
+    assert!(said.contains("0 passed; 1 failed; 0 ignored; 1 not finished"), "{said}");
 }
 
 #[test]

@@ -35,7 +35,8 @@ pub fn rust_panic(output: &str) -> Option<String> {
 pub fn crash(output: &str) -> Option<String> {
     let mut lines = output.lines().skip_while(|line| !CRASHES.iter().any(|start| line.starts_with(start)));
     if let Some(panic) = rust_panic(output) {
-        return Some(format!("panicked at {panic}"));
+        let limit = if panic.contains("capacity overflow") { " (in raftbox, `usize` has 32 bits)" } else { "" };
+        return Some(format!("panicked at {panic}{limit}"));
     }
     let line = lines.next()?;
     let line = short(line.split(" [recovered").next().unwrap_or(line));

@@ -47,6 +47,8 @@ pub(crate) struct Start {
 #[derive(Debug, Default)]
 pub(crate) struct Thread {
     pub(crate) name: String,
+    /// The name of its ancestor that the main thread has started. In a test program, that is its test.
+    ancestor: String,
     pub(crate) start: Start,
     /// What it waits for, and until when.
     waits: Option<(Cause, u64)>,
@@ -178,7 +180,9 @@ impl Process {
         let threads = &mut self.threads;
         threads.newest += 1;
         let start = Start { argument, stack: std::mem::take(&mut threads.next_stack) };
-        threads.all.insert(threads.newest, Thread { start, ..Thread::default() });
+        let (is_main, parent) = (threads.running == MAIN, threads.own());
+        let ancestor = if is_main || !parent.ancestor.is_empty() { &parent.ancestor } else { &parent.name }.clone();
+        threads.all.insert(threads.newest, Thread { ancestor, start, ..Thread::default() });
         self.wake(self.threads.newest, false);
         self.threads.newest
     }

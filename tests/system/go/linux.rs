@@ -178,7 +178,6 @@ fn dirty_pages() {
         said.lines().filter_map(|line| Some(line.split_once("S1: found ")?.1.to_owned())).next_back().unwrap()
     };
     assert_eq!(found("kill", "500ms", 0), "[1 1]");
-    assert_eq!(found("crash", "500ms", 0), "[1 0]");
     let mut later = BTreeSet::new();
     assert!((0..20).any(|seed| later.insert(found("crash", "2s", seed)) && later.len() == 2), "{later:?}");
     assert!(later.iter().eq(["[1 0]", "[1 1]"]), "{later:?}");

@@ -29,7 +29,7 @@ async fn choose(caller: &mut Call<'_>) -> Result<Answer> {
         };
         match wait_until(caller, caller.data().threads.alarm(), is_over).await? {
             Err(Stop::Ended(ending @ (Ending::Deadlock | Ending::Timeout))) => {
-                caller.data_mut().threads.give_up(ending)
+                caller.data_mut().threads.give_up(ending);
             }
             Err(stop) => return Ok(Err(stop)),
             Ok(()) => {}
@@ -173,7 +173,7 @@ pub(crate) fn define(linker: &mut Linker<Process>) -> Result<()> {
     linker
         .func_wrap("wasi", "thread-spawn", |mut caller: Call<'_>, argument: u32| caller.data_mut().spawn(argument))?;
     linker.func_wrap(RAFTBOX, "next_stack", |mut caller: Call<'_>, size: u32| {
-        caller.data_mut().threads.next_stack = size
+        caller.data_mut().threads.next_stack = size;
     })?;
     linker
         .func_wrap(RAFTBOX, "locks_at", |mut caller: Call<'_>, at: u32| caller.data_mut().threads.own().locks = at)?;
@@ -190,8 +190,9 @@ pub(crate) fn define(linker: &mut Linker<Process>) -> Result<()> {
     linker.func_wrap(RAFTBOX, "overflow", |mut caller: Call<'_>| {
         let (stack, threads) = (WasmBacktrace::force_capture(&caller), &caller.data().threads);
         let lines = threads.places.iter().flat_map(|places| places.lines(&stack));
-        let text = lines
-            .fold(threads.name(threads.running) + " has overflowed its stack", |text, line| text + "\n    " + &line);
+        let text = lines.fold(threads.full_name(threads.running) + " has overflowed its stack", |text, line| {
+            text + "\n    " + &line
+        });
         finish(Err(Stop::Ended(Ending::Trap(text))), caller.data_mut()).map(drop)
     })?;
     Ok(())

@@ -115,7 +115,7 @@ impl<'a> Survey<'a> {
                 Payload::FunctionSection(kinds) => survey.kinds.extend(kinds.into_iter().flatten()),
                 Payload::GlobalSection(globals) => survey.globals = globals.count(),
                 Payload::ExportSection(all) => {
-                    survey.exports.extend(all.into_iter().flatten().map(|it| (it.name, it.index)))
+                    survey.exports.extend(all.into_iter().flatten().map(|it| (it.name, it.index)));
                 }
                 Payload::CodeSectionStart { range, .. } => code = range.start,
                 Payload::CodeSectionEntry(body) => bodies.push(body),

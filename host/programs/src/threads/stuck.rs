@@ -88,6 +88,12 @@ impl Threads {
         }
     }
 
+    /// Returns the words for a thread, with its ancestor.
+    pub(crate) fn full_name(&self, number: u32) -> String {
+        let ancestor = self.all.get(&number).map(|thread| &thread.ancestor).filter(|name| !name.is_empty());
+        self.name(number) + &ancestor.map(|name| format!(" of '{name}'")).unwrap_or_default()
+    }
+
     /// Adds the running thread to the report, if that wants it. Returns the next one that it wants.
     pub(crate) fn describe(&mut self, stack: &WasmBacktrace, memory: &Memory<'_>) -> Option<u32> {
         let places = self.places.clone()?;
@@ -108,7 +114,7 @@ impl Threads {
             match stuck.parts.iter_mut().find(|part| part.text == text && part.stack == lines) {
                 Some(same) => same.threads.push(self.running),
                 None => {
-                    stuck.parts.push(Part { threads: vec![self.running], text, stack: lines, is_own: own.is_some() })
+                    stuck.parts.push(Part { threads: vec![self.running], text, stack: lines, is_own: own.is_some() });
                 }
             }
         }
@@ -138,7 +144,7 @@ impl Threads {
         }
         for Part { threads, text: what, stack, .. } in parts {
             let more = if threads.len() > 1 { format!(", as do {} more", threads.len() - 1) } else { String::new() };
-            let _ = write!(text, "\n  {} {what}{more}", self.name(threads[0]));
+            let _ = write!(text, "\n  {} {what}{more}", self.full_name(threads[0]));
             text.extend(stack.iter().flat_map(|line| ["\n      ", line]));
         }
         Some((text, ending))

@@ -15,9 +15,15 @@ const C: [&str; 8] = [
     "tikv-jemalloc-sys",
     "zstd-sys",
 ];
+const IS_WASM: &str = "differs from that on Linux, because the target is WebAssembly";
 const NO_UNIX: &str = "is left out, because the target is WASI";
 /// Texts in sources, with their consequence.
-const LINES: [(&str, &str); 2] = [("[cfg(unix)]", NO_UNIX), ("[cfg(target_os = \"linux\")]", NO_UNIX)];
+const LINES: [(&str, &str); 4] = [
+    ("target_arch = \"wasm32\"", IS_WASM),
+    ("target_family = \"wasm\"", IS_WASM),
+    ("[cfg(unix)]", NO_UNIX),
+    ("[cfg(target_os = \"linux\")]", NO_UNIX),
+];
 
 /// The parts of a package that cannot work. Each begins with its file and line.
 #[derive(Debug, Default, PartialEq, Eq)]
@@ -124,15 +130,15 @@ mod tests {
         let folder = tempfile::tempdir().unwrap();
         let root = folder.path();
         keep(&root.join("Cargo.lock"), "[[package]]\r\nname = \"rustls\"\r\nversion = \"0.23.1\"\r\n").unwrap();
-        keep(&root.join("src/main.rs"), "// thread::spawn\n").unwrap();
+        keep(&root.join("src/main.rs"), "// #[cfg(unix)]\n").unwrap();
         let tree = format!("0app v0.1.0 ({})\n1reqwest v0.13.5\n2rustls v0.23.1\n3ring v0.17.0\n", root.display());
         assert_eq!(Limits::find(&format!("{tree}1tokio v1.100.0"), root), Limits::default());
-        keep(&root.join("src/main.rs"), "\nstd::thread::spawn(work);\n").unwrap();
+        keep(&root.join("src/main.rs"), "\n#[cfg(unix)]\n").unwrap();
         let Limits { errors, warnings } =
             Limits::find(&format!("{tree}1db v1.0.0\n2rustls v0.23.1 (*)\n2tokio v1.9.0"), root);
         assert!(errors[0].starts_with("Cargo.lock:2: rustls 0.23.1, which db uses, needs C code"), "{errors:?}");
         assert!(errors.len() == 2 && errors[1].ends_with("needs 1.51.0 or later: cargo update tokio"), "{errors:?}");
         assert!(upgrade("tonic", "0.12.3", "0.14.0").starts_with("raise the version in Cargo.toml"));
-        assert_eq!(warnings, ["src/main.rs:2: the code with `thread::spawn` starts a thread, which fails in raftbox"]);
+        assert_eq!(warnings, ["src/main.rs:2: the code with `cfg(unix)` is left out, because the target is WASI"]);
     }
 }

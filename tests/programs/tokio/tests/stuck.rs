@@ -1,0 +1,41 @@
+//! Tests whose threads get stuck, and one that only runs beside them.
+
+use std::sync::{Barrier, Mutex, mpsc};
+use std::thread;
+use std::time::Duration;
+
+#[test]
+fn a_bystander_sleeps() {
+    thread::sleep(Duration::from_secs(1));
+}
+
+#[test]
+fn two_of_many_threads_deadlock() {
+    let (locks, both) = ([Mutex::new(()), Mutex::new(())], Barrier::new(2));
+    let take = |first: usize| {
+        let _held = locks[first].lock();
+        both.wait();
+        drop(locks[1 - first].lock());
+    };
+    thread::scope(|scope| {
+        scope.spawn(|| take(0));
+        scope.spawn(|| take(1));
+        loop {
+            thread::sleep(Duration::from_millis(100));
+        }
+    });
+}
+
+#[test]
+fn nobody_sends() {
+    let (_sender, receiver) = mpsc::channel::<()>();
+    receiver.recv().unwrap();
+}
+
+#[test]
+fn recursion_never_ends() {
+    fn deeper(depth: u64) -> u64 {
+        if depth == u64::MAX { 0 } else { std::hint::black_box(deeper(depth + 1)) }
+    }
+    deeper(0);
+}
