@@ -160,8 +160,8 @@ fn nothing_that_makes_a_run_reads_the_machine() {
     let outside = [&outside[..], &["host/sim/src/engine/wasmtime"]].concat();
     absent("host", &words[..4], &outside, "time is the plan's");
     absent("host", &words[4..7], &[], "chance and order are the plan's");
-    // The gate names floats, to rewrite them. Programs with floats test this.
-    let gate = ["host/gate", "host/sim/src/engine/wasmtime/tests.rs", "host/src/cli"];
+    // The gate and the rewrite of Rust name floats, to rewrite them. Programs with floats test this.
+    let gate = ["host/gate", "host/sim/src/engine/wasmtime/tests.rs", "host/src/cli", "host/programs/src/lower"];
     absent("host", &words[7..], &gate, "a float differs between engines");
     absent("node-guest/src", &words, &[], "time, chance and order are the host's");
     // Places on a screen are floats, and a browser's timers take a duration; neither reaches a run.

@@ -1,5 +1,7 @@
 //! Threads and panics. Each test passes in plain `cargo test` on Linux and in raftbox.
 
+#![allow(clippy::disallowed_methods, reason = "these tests are about threads")]
+
 use std::cell::RefCell;
 use std::fs::{File, TryLockError};
 use std::io::{Read, Write};
