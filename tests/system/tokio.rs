@@ -53,7 +53,12 @@ fn seeds_find_a_bug_and_the_printed_command_repeats_it() {
     let lost = |flag| raftbox(&["cargo", "test", "--test", "bugs", "lost", "--seeds", "0..80", flag]);
     assert_eq!(lost("--interrupt=none").1, 0);
     let (said, code) = lost("--shrink");
-    assert!(code == 1 && said.contains("needs 1 of its") && said.contains("tests/bugs.rs:16"), "{said}");
+    assert!(
+        code == 1
+            && ["needs 1 of its", "needs its only"].iter().any(|it| said.contains(it))
+            && said.contains("tests/bugs.rs:16"),
+        "{said}"
+    );
 }
 
 #[test]
@@ -65,12 +70,26 @@ fn threads_behave_as_on_linux() {
 }
 
 #[test]
+fn code_for_unix_runs_or_is_named() {
+    let (plain, code) = run(Command::new(env!("CARGO")).args(["test", "--locked", "--test", "unix"]));
+    assert!(code == 0 && plain.contains("4 passed"), "{plain}");
+    let (said, code) = raftbox(&["cargo", "test", "--test=unix"]);
+    assert!(code == 0 && said.contains("4 passed") && !said.contains("warning"), "{said}");
+    // The second command compiles nothing.
+    for _ in 0..2 {
+        let (said, _) = raftbox(&["cargo", "test", "--test=lacking"]);
+        assert!(said.contains("warning: tests/lacking.rs:6: ") && said.contains("this crate for Unix"), "{said}");
+    }
+}
+
+#[test]
 fn stuck_threads_are_named_with_their_lines() {
     let (said, code) = raftbox(&["cargo", "test", "--test=stuck"]);
-    assert!(code == 1 && said.contains("1 passed; 3 failed"), "{said}");
+    assert!(code == 1 && said.contains("1 passed; 4 failed"), "{said}");
     for text in [
         "thread 3 of 'two_of_many_threads_deadlock' waits in Mutex::lock for a lock held by thread 4\n      tests/stuck.rs:18",
-        "thread 2 'nobody_sends' waits in Receiver::recv\n      tests/stuck.rs:32",
+        "thread 2 'nobody_sends' waits in Receiver::recv\n      tests/stuck.rs:32 in stuck::nobody_sends\n\n",
+        "thread 3 of 'a_writer_comes_between_two_reads' waits in RwLock::write for a lock held by thread 2",
         "thread 2 'recursion_never_ends' has overflowed its stack",
     ] {
         assert!(said.contains(text), "{text}: {said}");

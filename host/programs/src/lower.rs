@@ -19,7 +19,7 @@ pub use origins::Workspace;
 use crate::Failure;
 use crate::threads::places::{self, Places};
 use atomics::{ATOMIC, FENCE};
-use survey::Survey;
+use survey::{Mark, Survey};
 use unwinding::Blocks;
 use wasm_encoder::reencode::{Error, Reencode, utils};
 use wasm_encoder::{
@@ -76,11 +76,14 @@ impl Lowering<'_> {
             function.instructions().i32_const(site.cast_signed()).global_set(self.globals.site);
         };
         mark.iter().filter(|mark| mark.is_point).for_each(|mark| pass(function, mark.site));
-        if let Some(mark) = mark.filter(|mark| self.places.site(mark.site).is_some_and(|site| site.is_own)) {
+        let own = mark.filter(|mark| self.places.site(mark.site).is_some_and(|site| site.is_own));
+        if let Some(mark) = own {
             self.places.calls.push([self.next, u32::try_from(function.byte_len()).unwrap_or(0), mark.site]);
         }
         write(function);
-        mark.iter().filter(|mark| mark.is_point).for_each(|_| pass(function, 0));
+        // If the user's function returns to a library next, the library's next step is a point too.
+        let after = |mark: &Mark| if own.is_some() { mark.site | places::AFTER } else { 0 };
+        mark.iter().filter(|mark| mark.is_point).for_each(|mark| pass(function, after(mark)));
     }
 
     fn check_stack(&self, function: &mut Function) -> Done {

@@ -76,13 +76,13 @@ pub(super) struct Options {
     /// Longest time by which a sleep is late, such as 50us [default: from the seed]
     #[arg(long, value_name = "DURATION", value_parser = quantity::<Span>, help_heading = "Schedule")]
     oversleep: Option<Span>,
-    /// Longest time for which a goroutine stands still while time goes on [default: from the seed]
+    /// Longest time for which a goroutine or thread stands still while time goes on [default: from the seed]
     #[arg(long, value_name = "DURATION", value_parser = quantity::<Span>, help_heading = "Schedule")]
     late: Option<Span>,
-    /// Order in which ready goroutines run [default: from the seed]
+    /// Order in which ready goroutines or threads run [default: from the seed]
     #[arg(long, value_enum, value_name = "ORDER", help_heading = "Schedule")]
     order: Option<GoroutineOrder>,
-    /// Where goroutines and tasks are interrupted: none, a rate such as 1/5, priorities, sites or pairs [default: from the seed]
+    /// Where goroutines or threads are interrupted: none, a rate such as 1/5, priorities, sites or pairs [default: from the seed]
     #[arg(long, value_name = "HOW", help_heading = "Schedule")]
     pub(super) interrupt: Option<Choice>,
 

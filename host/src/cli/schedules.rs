@@ -14,7 +14,7 @@ pub(super) struct Shrink {
     /// Reduce the first failure to the fewest interruptions, and print the steps around them
     #[arg(long, help_heading = "Output")]
     shrink: bool,
-    /// Do the same, and also draw the steps in this file
+    /// Shrink the first failure, and draw its steps in this file
     #[arg(long, value_name = "FILE", value_hint = ValueHint::FilePath, help_heading = "Files to write")]
     svg: Option<PathBuf>,
 }
@@ -56,6 +56,7 @@ impl Shrink {
         if is_text {
             let needed = match count {
                 0 => "fails without interruptions too".into(),
+                1 if before == 1 => "needs its only interruption".into(),
                 _ => format!("needs {count} of its {before} interruptions (shrunk in {runs} runs)"),
             };
             writeln!(out, "\nseed {seed}: {name} {needed}")?;

@@ -17,6 +17,7 @@ const SOCK_NONBLOCK: i32 = 0x4000;
 const O_NONBLOCK: i32 = 4;
 const F_GETFL: i32 = 3;
 const F_SETFL: i32 = 4;
+const F_DUPFD_CLOEXEC: i32 = 1030;
 const FIONBIO: i32 = 2;
 const MSG_PEEK: i32 = 2;
 
@@ -27,6 +28,7 @@ const EINVAL: i32 = 28;
 const ENETUNREACH: i32 = 40;
 const ENOTCONN: i32 = 53;
 const ENOTSOCK: i32 = 57;
+const ENOTSUP: i32 = 58;
 
 /// The level and the number of an option.
 type Name = (i32, i32);
@@ -367,6 +369,21 @@ unsafe extern "C" fn __wrap_writev(fd: i32, parts: *const u8, count: usize) -> i
 }
 
 #[unsafe(no_mangle)]
+extern "C" fn __wrap_socketpair(_family: i32, _kind: i32, _protocol: i32, _ends: *mut i32) -> i32 {
+    returned(|| Err(ENOTSUP))
+}
+
+#[unsafe(no_mangle)]
+extern "C" fn __wrap_recvmsg(_fd: i32, _message: *mut u8, _flags: i32) -> i32 {
+    returned(|| Err(ENOTSUP))
+}
+
+#[unsafe(no_mangle)]
+extern "C" fn __wrap_sendmsg(_fd: i32, _message: *const u8, _flags: i32) -> i32 {
+    returned(|| Err(ENOTSUP))
+}
+
+#[unsafe(no_mangle)]
 extern "C" fn __wrap_close(fd: i32) -> i32 {
     if crate::files::close_copy(fd) {
         return 0;
@@ -380,6 +397,7 @@ unsafe extern "C" fn __wrap_fcntl(fd: i32, command: i32, more: *const i32) -> i3
     let own = match command {
         F_GETFL => with(fd, |socket| if socket.is_blocking { 0 } else { O_NONBLOCK }),
         F_SETFL => with(fd, |socket| socket.is_blocking = *more & O_NONBLOCK == 0).map(|()| 0),
+        F_DUPFD_CLOEXEC => Ok(crate::files::__wrap_dup(fd)),
         _ => Err(ENOTSOCK),
     };
     own.unwrap_or_else(|_| __real_fcntl(fd, command, more))

@@ -6,10 +6,12 @@
 //! | [`rust`] | builds Rust programs and tests |
 //! | `edit` | applies the `.edits` files in the folders `go` and `rust` to copies of libraries |
 //! | [`wrapper`] | the program that cargo calls in place of rustc |
+//! | `systems` | compiles a crate with its code for Linux or Unix |
 //! | [`surroundings`] | the shell variables of a program, and the path of its sources |
 
 mod edit;
 pub mod go;
 pub mod rust;
 pub mod surroundings;
+mod systems;
 pub mod wrapper;

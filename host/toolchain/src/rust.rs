@@ -18,10 +18,12 @@ pub use limits::Limits;
 
 use crate::edit;
 use crate::surroundings;
+use crate::systems::{LEFT_OUT, LIBC_FILE};
 use crate::wrapper::{self, FLAGS_FILE, LINK_FILE, TARGET};
 use raftbox_programs::{Failure, Settings, Workspace};
 use raftbox_sim::cache;
 use serde_json::Value;
+use std::collections::BTreeSet;
 use std::fs::{self, File};
 use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
@@ -32,19 +34,23 @@ const C_TARGET: &str = "wasm32-wasip1-threads";
 /// The oldest Rust that is known to do all input and output through the C library.
 const OLDEST: u32 = 95;
 /// The sources of the missing part of the C library.
-const LIBC: [(&str, &str); 6] = [
+const LIBC: [(&str, &str); 7] = [
     ("libc.rs", include_str!("../rust/libc.rs")),
     ("files.rs", include_str!("../rust/files.rs")),
     ("threads.rs", include_str!("../rust/threads.rs")),
     ("names.rs", include_str!("../rust/names.rs")),
     ("sockets.rs", include_str!("../rust/sockets.rs")),
     ("waiting.rs", include_str!("../rust/waiting.rs")),
+    ("unix.rs", include_str!("../rust/unix.rs")),
 ];
 /// The sources of the wrapper, the first one with `main`, and the files that it reads.
-const WRAPPER: [(&str, &str); 14] = [
-    ("main.rs", "mod edit;\nmod wrapper;\nfn main() -> std::process::ExitCode { wrapper::main() }\n"),
+const WRAPPER: [(&str, &str); 17] = [
+    ("main.rs", "mod edit;\nmod systems;\nmod wrapper;\nfn main() -> std::process::ExitCode { wrapper::main() }\n"),
     ("edit.rs", include_str!("edit.rs")),
     ("wrapper.rs", include_str!("wrapper.rs")),
+    ("systems.rs", include_str!("systems.rs")),
+    ("actix-server.edits", include_str!("../rust/actix-server.edits")),
+    ("socket2.edits", include_str!("../rust/socket2.edits")),
     ("no-browser.edits", include_str!("../rust/no-browser.edits")),
     ("antithesis.edits", include_str!("../rust/antithesis.edits")),
     ("antithesis/catalog.rs", include_str!("../rust/antithesis/catalog.rs")),
@@ -65,7 +71,11 @@ fn run(command: &mut Command) -> Result<String, Failure> {
     let name = command.get_program().to_string_lossy().into_owned();
     let missing = |error| Failure(format!("cannot run `{name}`: {error}; install Rust from https://rustup.rs"));
     let output = command.output().map_err(missing)?;
-    match String::from_utf8_lossy(&output.stderr).trim().trim_start_matches("error: ") {
+    let errors = String::from_utf8_lossy(&output.stderr);
+    // Tests that are left out must not look as if they had passed.
+    let warnings: BTreeSet<&str> = errors.lines().filter(|line| line.contains(LEFT_OUT)).collect();
+    warnings.iter().filter(|_| output.status.success()).for_each(|warning| eprintln!("{warning}"));
+    match errors.trim().trim_start_matches("error: ") {
         _ if output.status.success() => Ok(String::from_utf8_lossy(&output.stdout).into_owned()),
         "" => Err(Failure(format!("`{name}` failed; its errors are above"))),
         errors => Err(Failure(errors.into())),
@@ -187,6 +197,16 @@ impl Cargo {
         self.build.parent().unwrap_or(&self.build)
     }
 
+    /// Compiles one of our sources for programs.
+    fn compile_own(&self, source: &str, flags: [&str; 2], to: &Path) -> Result<(), Failure> {
+        let mut rustc = Command::new("rustc");
+        rustc.current_dir(&self.rust.folder).env("RUSTC_BOOTSTRAP", "1").arg(self.build.join(source));
+        rustc.args(["--edition=2024", "--crate-type=lib", "--target", TARGET]).args(flags).arg("-o").arg(to);
+        rustc.args(["-Copt-level=2", "-Ccodegen-units=1", "-Cpanic=unwind", "-Awarnings"]);
+        rustc.arg(format!("@{}", self.build.join(FLAGS_FILE).display()));
+        run(rustc.arg(format!("--remap-path-prefix={}=/rustc/raftbox", self.build.display()))).map(drop)
+    }
+
     /// Compiles the missing part of the C library, and writes the arguments that link it.
     fn prepare_link(&self) -> Result<(), Failure> {
         let _lock = self.lock();
@@ -194,25 +214,8 @@ impl Cargo {
             return Ok(());
         }
         let object = self.build.join("libc.o");
-        let mut rustc = Command::new("rustc");
-        rustc
-            .current_dir(&self.rust.folder)
-            .env("RUSTC_BOOTSTRAP", "1")
-            .arg(self.build.join(LIBC[0].0))
-            .arg("-o")
-            .arg(&object);
-        rustc.args([
-            "--edition=2024",
-            "--crate-type=lib",
-            "--crate-name=raftbox_libc",
-            "--emit=obj",
-            "--target",
-            TARGET,
-        ]);
-        run(rustc
-            .args(["-Copt-level=2", "-Ccodegen-units=1", "-Cpanic=unwind", "-Awarnings"])
-            .arg(format!("@{}", self.build.join(FLAGS_FILE).display()))
-            .arg(format!("--remap-path-prefix={}=/rustc/raftbox", self.build.display())))?;
+        self.compile_own(LIBC[0].0, ["--crate-name=raftbox_libc", "--emit=obj"], &object)?;
+        self.compile_own("unix.rs", ["--crate-name=raftbox_unix", "--emit=link"], &self.build.join(LIBC_FILE))?;
         let functions = LIBC
             .iter()
             .flat_map(|(_, text)| text.split("fn __wrap_").skip(1))

@@ -1,9 +1,10 @@
 //! The wrapper that cargo calls in place of rustc. It changes the arguments for some crates, and for the linker.
 //!
-//! Any program can use raftbox as a library, so the wrapper is a program of its own. raftbox compiles it from this file and `edit.rs`,
-//! which use only the standard library.
+//! Any program can use raftbox as a library, so the wrapper is a program of its own. raftbox compiles it from this file, `edit.rs` and
+//! `systems.rs`, which use only the standard library.
 
 use crate::edit::{Edit, Sources, files_below, keep};
+use crate::systems;
 use std::fs::{self, File};
 use std::io::Write as _;
 use std::path::Path;
@@ -34,6 +35,9 @@ pub(crate) const TLS: [&str; 13] = [
     "tokio-rustls",
 ];
 
+/// The crates of zstd, which need C code. They are compiled as empty ones, and actix without zstd.
+pub(crate) const ZSTD: [&str; 3] = ["zstd", "zstd-safe", "zstd-sys"];
+
 /// A crate that does not work on WASI as it is.
 pub(crate) struct Patch {
     pub(crate) package: &'static str,
@@ -43,7 +47,9 @@ pub(crate) struct Patch {
     edits: &'static str,
 }
 
-pub(crate) const PATCHES: [Patch; 9] = [
+pub(crate) const PATCHES: [Patch; 11] = [
+    Patch { package: "socket2", versions: ["0.4.0", "0.6.7"], edits: "socket2.edits" },
+    Patch { package: "actix-server", versions: ["2.5.0", "2.10.0"], edits: "actix-server.edits" },
     Patch { package: "num_cpus", versions: ["1.0.0", "1.17.0"], edits: "num-cpus.edits" },
     Patch { package: "parking_lot", versions: ["0.11.0", "0.13.0"], edits: "parking-lot.edits" },
     Patch { package: "parking_lot_core", versions: ["0.8.0", "0.10.0"], edits: "parking-core.edits" },
@@ -51,7 +57,7 @@ pub(crate) const PATCHES: [Patch; 9] = [
     Patch { package: "tokio", versions: ["1.51.0", "1.55.0"], edits: "tokio.edits" },
     Patch { package: "hyper-util", versions: ["0.1.0", "0.1.22"], edits: "no-browser.edits" },
     Patch { package: "reqwest", versions: ["0.12.0", "0.13.5"], edits: "no-browser.edits" },
-    Patch { package: "tonic", versions: ["0.14.0", "0.14.11"], edits: "tonic.edits" },
+    Patch { package: "tonic", versions: ["0.1.0", "0.14.11"], edits: "tonic.edits" },
     Patch { package: "antithesis_sdk", versions: ["0.2.0", "0.4.0"], edits: "antithesis.edits" },
 ];
 
@@ -89,13 +95,18 @@ pub fn main() -> ExitCode {
 /// Runs the compiler, which is the first argument, and returns its exit code. `variable` reads the environment.
 fn compile(mut args: Vec<String>, variable: &dyn Fn(&str) -> String) -> Result<i32, String> {
     let no_rustc = |error| format!("cannot run rustc: {error}");
-    let mut rustc = Command::new(args.remove(0));
+    let (compiler, mut tried) = (args.remove(0), Vec::new());
     let has = |wanted: &str| args.iter().any(|arg| arg == wanted);
     let name = args.iter().skip_while(|arg| *arg != "--crate-name").nth(1).cloned().unwrap_or_default();
     let (is_guest, is_program, aborts) = (has(TARGET), has("bin") || !has("--crate-type"), has("panic=abort"));
     if is_guest && has("--print=cfg") {
         // Cargo chooses dependencies by this answer, and many crates leave theirs out for `wasm32`.
-        let output = rustc.args(args).stdin(Stdio::inherit()).stderr(Stdio::inherit()).output().map_err(no_rustc)?;
+        let output = Command::new(compiler)
+            .args(args)
+            .stdin(Stdio::inherit())
+            .stderr(Stdio::inherit())
+            .output()
+            .map_err(no_rustc)?;
         let answer = String::from_utf8_lossy(&output.stdout);
         let answer = answer.replace("=\"wasm32\"", "=\"wasi\"").replace("=\"wasm\"", "=\"wasi\"");
         return Ok((std::io::stdout().write_all(answer.as_bytes()).is_err() || !output.status.success()).into());
@@ -104,14 +115,21 @@ fn compile(mut args: Vec<String>, variable: &dyn Fn(&str) -> String) -> Result<i
         args.push(format!("@{}", Path::new(&variable(FOLDER)).join(FLAGS_FILE).display()));
         // The target aborts by default.
         args.extend((!aborts).then(|| "-Cpanic=unwind".into()));
+        // `std::os::unix` and our crate `libc` need this feature.
+        args.extend(["-Zcrate-attr=feature(rustc_private)".into(), format!("-Ldependency={}", variable(FOLDER))]);
     }
     let [folder, package, version, source] =
         [FOLDER, "CARGO_PKG_NAME", "CARGO_PKG_VERSION", "CARGO_MANIFEST_DIR"].map(variable);
     let (folder, source) = (Path::new(&folder), Path::new(&source));
     // Build scripts call the compiler too, to try it. Only cargo names the crate in the environment.
     let root = args.iter().position(|arg| arg.ends_with(".rs")).filter(|_| variable("CARGO_CRATE_NAME") == name);
+    // Cargo caps the lints of downloads.
+    let is_own = !args.iter().any(|arg| arg == "--cap-lints");
     match root {
-        Some(root) if TLS.contains(&package.as_str()) && (is_guest || name.starts_with("build_script_")) => {
+        Some(root)
+            if TLS.iter().chain(&ZSTD).any(|one| *one == package)
+                && (is_guest || name.starts_with("build_script_")) =>
+        {
             let empty = folder.join(format!("empty/{package}-{version}-{name}.rs"));
             keep(&empty, "fn main() {}\n")?;
             backdate(&empty, folder);
@@ -126,14 +144,17 @@ fn compile(mut args: Vec<String>, variable: &dyn Fn(&str) -> String) -> Result<i
                 patch.copy(folder, source, &sources, &version)?;
                 files_below(&sources).iter().for_each(|file| backdate(file, folder));
                 args[root] = sources.join(file).to_string_lossy().into_owned();
-                rustc.arg("--cap-lints=allow");
                 args = without(args, "--cap-lints", |_| true);
+                args.push("--cap-lints=allow".into());
             }
-            rustc.args(remapped(folder, &sources, &full_name));
+            // The other changed crates are fitted to WASI.
+            if is_own || patch.is_none() || package == "socket2" {
+                tried = systems::wanted(source, is_own);
+            }
+            args.extend(remapped(folder, &sources, &full_name));
             match package.as_str() {
-                "getrandom" => drop(rustc.arg("--cfg=getrandom_backend=\"custom\"")),
-                // It compiles only for Unix and Windows. For Unix, it asks the standard library.
-                "home" if args.iter().any(|arg| arg == "--cap-lints") => drop(rustc.arg("--cfg=unix")),
+                "getrandom" => args.push("--cfg=getrandom_backend=\"custom\"".into()),
+                "actix-http" | "actix-web" => args = without(args, "--cfg", |feature| feature.contains("zstd")),
                 "reqwest" => args = without(args, "--cfg", |feature| feature.contains("tls")),
                 _ => {}
             }
@@ -143,8 +164,15 @@ fn compile(mut args: Vec<String>, variable: &dyn Fn(&str) -> String) -> Result<i
         }
         _ => {}
     }
-    let status = rustc.args(args).status().map_err(no_rustc)?;
-    Ok(status.code().unwrap_or(1))
+    let rustc = |args: &[String]| {
+        let mut rustc = Command::new(&compiler);
+        rustc.args(args).envs(is_guest.then_some(("RUSTC_BOOTSTRAP", "1")));
+        rustc
+    };
+    if tried.is_empty() {
+        return Ok(rustc(&args).status().map_err(no_rustc)?.code().unwrap_or(1));
+    }
+    systems::compile(&rustc, &args, (&tried, folder), is_own).map_err(no_rustc)
 }
 
 /// Returns the flags that make a program the same on any machine: wherever Rust, the build and the sources of a package are.
@@ -162,7 +190,7 @@ fn backdate(file: &Path, folder: &Path) {
 }
 
 /// Removes a flag wherever its value matches.
-fn without(mut args: Vec<String>, flag: &str, matches: impl Fn(&str) -> bool) -> Vec<String> {
+pub(crate) fn without(mut args: Vec<String>, flag: &str, matches: impl Fn(&str) -> bool) -> Vec<String> {
     while let Some(place) = args.windows(2).position(|pair| pair[0] == flag && matches(&pair[1])) {
         args.drain(place..place + 2);
     }

@@ -5,6 +5,7 @@ use crate::Ending;
 use crate::errno::{Answer, Stop};
 use crate::interrupt::{Decision, Point};
 use crate::process::Process;
+use crate::threads::places::AFTER;
 use crate::threads::{Cause, NEVER, fibers};
 use wasmtime::{Caller, Linker, Result, WasmBacktrace};
 
@@ -105,14 +106,16 @@ fn point(caller: &mut Call<'_>, object: u32, site: u32) -> Option<bool> {
     }
     process.wake_threads();
     let places = process.threads.places.clone()?;
-    let (site, (others_are_ready, are_held)) = (places.site(site)?, process.threads.others());
+    let is_after = site & AFTER != 0;
+    let (site, (others_are_ready, are_held)) = (places.site(site & !AFTER)?, process.threads.others());
     // A program whose own code runs on one thread has nobody to be late for.
     let (first, has_two) = process.threads.users.get_or_insert((task, false));
     *has_two |= *first != task;
     let now = has_two.then_some(process.clock.now);
-    let (action, is_contended) = (places.text(site.action).as_bytes(), others_are_ready || are_held);
+    let action = if is_after { "return" } else { places.text(site.action) }.as_bytes();
+    let (key, is_contended) = (site.key ^ u64::from(is_after), others_are_ready || are_held);
     let point =
-        Point { task: task.into(), site: site.key, object: object.into(), action, others_are_ready, is_contended, now };
+        Point { task: task.into(), site: key, object: object.into(), action, others_are_ready, is_contended, now };
     let mut place = String::new();
     if process.interrupter.tells() {
         let name = process.threads.own().name.clone();

@@ -15,6 +15,9 @@ use wasm_encoder::reencode::Error;
 use wasmparser::{FuncType, FunctionBody, KnownCustom, Name, Operator, Parser, Payload, TypeRef, ValType};
 use xxhash_rust::xxh3::xxh3_64_with_seed;
 
+/// The calls whose result depends on the count of an `Arc`.
+const COUNTING: [&str; 5] = ["upgrade", "strong_count", "weak_count", "Arc::try_unwrap", "Arc::get_mut"];
+
 type Lines<'a> = addr2line::Context<EndianSlice<'a, LittleEndian>>;
 
 /// A place in the source. An instruction has one for each function that was inlined there, and one for its own.
@@ -82,6 +85,8 @@ impl Spreading {
 pub(super) struct Survey<'a> {
     pub(super) imports: u32,
     pub(super) globals: u32,
+    /// Whether the user's code asks for the count of an `Arc`.
+    sees_counts: bool,
     types: Vec<FuncType>,
     /// The type of each function.
     kinds: Vec<u32>,
@@ -103,7 +108,15 @@ fn count<T>(items: &[T]) -> u32 {
 
 impl<'a> Survey<'a> {
     pub(super) fn new(bytes: &'a [u8], workspace: &Workspace) -> Done<(Self, Places)> {
-        let (mut survey, mut sections, mut bodies, mut code) = (Self::default(), BTreeMap::new(), Vec::new(), 0);
+        let (survey, places) = Self::default().of(bytes, workspace)?;
+        if places.own_actions().any(|action| COUNTING.iter().any(|name| action.ends_with(name))) {
+            return Self { sees_counts: true, ..Self::default() }.of(bytes, workspace);
+        }
+        Ok((survey, places))
+    }
+
+    fn of(self, bytes: &'a [u8], workspace: &Workspace) -> Done<(Self, Places)> {
+        let (mut survey, mut sections, mut bodies, mut code) = (self, BTreeMap::new(), Vec::new(), 0);
         for payload in Parser::new(0).parse_all(bytes) {
             match payload? {
                 Payload::TypeSection(types) => survey.types.extend(types.into_iter_err_on_gc_types().flatten()),
@@ -155,8 +168,8 @@ impl<'a> Survey<'a> {
             let name = frame.function.and_then(|name| name.name.to_string().ok()).unwrap_or_default();
             let ((origin, file), function) = (self.files[path].clone(), name.split('<').next().unwrap_or(name));
             // The count of an `Arc` says nothing to other threads, unless they ask for it.
-            let is_count =
-                file.ends_with("alloc/src/sync.rs") && ["clone", "drop"].iter().any(|it| function.contains(it));
+            let is_count = file.ends_with("alloc/src/sync.rs")
+                && (function.contains("clone") || function.contains("drop") && !self.sees_counts);
             frames.push(Frame {
                 origin: if is_count { Origin::Quiet } else { origin },
                 file,

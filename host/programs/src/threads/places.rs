@@ -8,6 +8,8 @@ use wasmtime::{FrameInfo, WasmBacktrace};
 
 /// The name of their section.
 pub(crate) const SECTION: &str = "raftbox.places";
+/// The bit in the number of a site that stands for the step after it.
+pub(crate) const AFTER: u32 = 1 << 31;
 /// The most lines of a stack.
 const LINES_MAX: usize = 12;
 /// The packages whose functions a stack leaves out.
@@ -81,6 +83,11 @@ impl Places {
         self.sites.get((number as usize).checked_sub(1)?).copied()
     }
 
+    /// Returns the actions in the user's own code.
+    pub(crate) fn own_actions(&self) -> impl Iterator<Item = &str> {
+        self.sites.iter().filter(|site| site.is_own).map(|site| self.text(site.action))
+    }
+
     pub(crate) fn text(&self, number: usize) -> &str {
         self.texts.get(number).map_or("", String::as_str)
     }
@@ -106,7 +113,10 @@ impl Places {
         let line = |frame: &FrameInfo| {
             let name = path_of(frame.func_name()?);
             let is_shown = name.split_once("::").is_some_and(|(first, _)| first.len() > 1 && !HIDDEN.contains(&first));
+            let is_called = |site: Site| self.text(site.action).rsplit("::").next() == name.rsplit("::").next();
             match self.call(frame) {
+                // `#[test]` puts a closure around its function.
+                Some(site) if is_called(site) && frame.func_name()?.contains("closure") => None,
                 Some(site) if is_shown => Some(format!("{} in {name}", self.line(site))),
                 Some(site) => Some(self.line(site)),
                 None => (is_shown && !has_own).then_some(name),

@@ -66,6 +66,10 @@ impl Threads {
                     let back = std::iter::successors(Some(number), |one| reached_from.get(one).copied());
                     let mut left: VecDeque<u32> = back.collect();
                     left.make_contiguous().reverse();
+                    // A second read of a lock waits only because of a writer.
+                    let wanted = |one: u32| self.locks(one, memory).map(|locks| locks.wanted);
+                    let is_rival = |one: &u32| *one != number && wanted(*one) == wanted(number);
+                    left.extend(self.all.keys().copied().filter(|one| number == self.running && is_rival(one)).take(1));
                     self.stuck = Some(Stuck { ending: Ending::Deadlock, is_cycle: true, left, parts: Vec::new() });
                     return;
                 }
@@ -125,7 +129,7 @@ impl Threads {
     pub(crate) fn report(&mut self) -> Option<(String, Ending)> {
         let Stuck { ending, is_cycle, mut parts, .. } = self.stuck.take()?;
         let brief = |part: &Part| {
-            format!("{} at {}", part.text, part.stack.first().map_or("", |line| line.split(' ').next().unwrap_or(line)))
+            format!("at {} {}", part.stack.first().map_or("", |line| line.split(' ').next().unwrap_or(line)), part.text)
         };
         // The harness of tests only waits for them.
         parts

@@ -15,6 +15,13 @@ unsafe extern "C" {
     safe fn flock(fd: i32, operation: i32) -> i32;
 }
 
+#[link(wasm_import_module = "raftbox")]
+unsafe extern "C" {
+    pub safe fn mode(inode: u64) -> u32;
+    safe fn create_mode(mode: u32);
+}
+
+const UMASK: u32 = 0o022;
 pub const SHARED: i32 = 1;
 pub const EXCLUSIVE: i32 = 2;
 const AT_ONCE: i32 = 4;
@@ -37,6 +44,11 @@ pub fn holds<T>(lock: &T, does: bool) -> bool {
 #[inline]
 pub fn releases<T>(lock: &T) {
     raftbox_releases(crate::ptr::from_ref(lock).addr());
+}
+
+/// Sets the rights of the file or folder that the next call creates.
+pub fn creates(mode: u32) {
+    create_mode(mode & !UMASK);
 }
 
 pub fn lock(fd: i32, operation: i32) -> io::Result<()> {

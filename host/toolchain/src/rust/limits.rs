@@ -1,11 +1,11 @@
 //! Finds the dependencies and the lines of a package that cannot work in raftbox, before the build.
 
-use crate::wrapper::{PATCHES, TLS};
+use crate::wrapper::{PATCHES, TLS, ZSTD};
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::path::{Path, PathBuf};
 
-/// Crates with C code, beside those of TLS.
-const C: [&str; 8] = [
+/// Crates with C code, beside those of TLS and zstd.
+const C: [&str; 7] = [
     "libmimalloc-sys",
     "librocksdb-sys",
     "libsqlite3-sys",
@@ -13,17 +13,9 @@ const C: [&str; 8] = [
     "lmdb-master-sys",
     "lz4-sys",
     "tikv-jemalloc-sys",
-    "zstd-sys",
 ];
-const IS_WASM: &str = "differs from that on Linux, because the target is WebAssembly";
-const NO_UNIX: &str = "is left out, because the target is WASI";
-/// Texts in sources, with their consequence.
-const LINES: [(&str, &str); 4] = [
-    ("target_arch = \"wasm32\"", IS_WASM),
-    ("target_family = \"wasm\"", IS_WASM),
-    ("[cfg(unix)]", NO_UNIX),
-    ("[cfg(target_os = \"linux\")]", NO_UNIX),
-];
+/// Texts in sources whose code differs from that on Linux.
+const FOR_WASM: [&str; 2] = ["target_arch = \"wasm32\"", "target_family = \"wasm\""];
 
 /// The parts of a package that cannot work. Each begins with its file and line.
 #[derive(Debug, Default, PartialEq, Eq)]
@@ -83,7 +75,8 @@ impl Limits {
         while let Some(user) = users.pop_front() {
             for (name, version) in uses.remove(&user).unwrap_or_default() {
                 let (user, _) = user.unwrap_or((name, ""));
-                if user == "reqwest" && TLS.contains(&name) || !seen.insert((name, version)) {
+                let is_left_out = user == "reqwest" && TLS.contains(&name) || user == "actix-http" && name == "zstd";
+                if is_left_out || !seen.insert((name, version)) {
                     continue;
                 }
                 let about = |what: &str| {
@@ -92,7 +85,7 @@ impl Limits {
                     format!("Cargo.lock:{line}: {name} {version}, which {user} uses, {what}")
                 };
                 let oldest = PATCHES.iter().find(|patch| patch.package == name).map(|patch| patch.versions[0]);
-                if TLS.contains(&name) || C.contains(&name) {
+                if TLS.contains(&name) || ZSTD.contains(&name) || C.contains(&name) {
                     self.errors.push(about("needs C code, which raftbox cannot build; switch its feature off"));
                     continue;
                 } else if let Some(oldest) = oldest.filter(|oldest| numbers(version) < numbers(oldest)) {
@@ -110,11 +103,11 @@ impl Limits {
 
     /// Reports the first line of a file with each text.
     fn source(&mut self, file: &Path, source: &str) {
-        for (text, what) in LINES {
+        for text in FOR_WASM {
             let has_text = |line: &str| line.split("//").next().is_some_and(|code| code.contains(text));
             if let Some(line) = source.lines().position(has_text) {
-                let code = text.trim_matches(['[', ']']);
-                self.warnings.push(format!("{}:{}: the code with `{code}` {what}", file.display(), line + 1));
+                let what = "differs from that on Linux, because the target is WebAssembly";
+                self.warnings.push(format!("{}:{}: the code with `{text}` {what}", file.display(), line + 1));
             }
         }
     }
@@ -130,15 +123,18 @@ mod tests {
         let folder = tempfile::tempdir().unwrap();
         let root = folder.path();
         keep(&root.join("Cargo.lock"), "[[package]]\r\nname = \"rustls\"\r\nversion = \"0.23.1\"\r\n").unwrap();
-        keep(&root.join("src/main.rs"), "// #[cfg(unix)]\n").unwrap();
+        keep(&root.join("src/main.rs"), "// #[cfg(target_family = \"wasm\")]\n").unwrap();
         let tree = format!("0app v0.1.0 ({})\n1reqwest v0.13.5\n2rustls v0.23.1\n3ring v0.17.0\n", root.display());
         assert_eq!(Limits::find(&format!("{tree}1tokio v1.100.0"), root), Limits::default());
-        keep(&root.join("src/main.rs"), "\n#[cfg(unix)]\n").unwrap();
+        keep(&root.join("src/main.rs"), "\n#[cfg(target_family = \"wasm\")]\n").unwrap();
         let Limits { errors, warnings } =
             Limits::find(&format!("{tree}1db v1.0.0\n2rustls v0.23.1 (*)\n2tokio v1.9.0"), root);
         assert!(errors[0].starts_with("Cargo.lock:2: rustls 0.23.1, which db uses, needs C code"), "{errors:?}");
         assert!(errors.len() == 2 && errors[1].ends_with("needs 1.51.0 or later: cargo update tokio"), "{errors:?}");
-        assert!(upgrade("tonic", "0.12.3", "0.14.0").starts_with("raise the version in Cargo.toml"));
-        assert_eq!(warnings, ["src/main.rs:2: the code with `cfg(unix)` is left out, because the target is WASI"]);
+        assert!(upgrade("mio", "0.8.11", "1.2.0").starts_with("raise the version in Cargo.toml"));
+        assert!(
+            matches!(&warnings[..], [one] if one.starts_with("src/main.rs:2: the code with `target_f")),
+            "{warnings:?}"
+        );
     }
 }

@@ -12,7 +12,10 @@ use std::process::{Command, Stdio};
 /// The version of Rust that the edits were written for.
 pub(super) const KNOWN: &str = "1.95.0";
 const EDITS: &str = include_str!("../../rust/std.edits");
-const ADDED: [(&str, &str); 1] = [("std/hooks.rs", include_str!("../../rust/std/hooks.rs"))];
+const ADDED: [(&str, &str); 2] = [
+    ("std/hooks.rs", include_str!("../../rust/std/hooks.rs")),
+    ("std/unix.rs", include_str!("../../rust/std/unix.rs")),
+];
 /// The flags of all code in a program. The [rewrite](raftbox_programs::lower) needs the lines, and this form of exceptions.
 pub(super) const FLAGS: [&str; 4] = [
     "-Ctarget-feature=+atomics",

@@ -1,6 +1,6 @@
 //! Tests whose threads get stuck, and one that only runs beside them.
 
-use std::sync::{Barrier, Mutex, mpsc};
+use std::sync::{Barrier, Mutex, RwLock, mpsc};
 use std::thread;
 use std::time::Duration;
 
@@ -38,4 +38,15 @@ fn recursion_never_ends() {
         if depth == u64::MAX { 0 } else { std::hint::black_box(deeper(depth + 1)) }
     }
     deeper(0);
+}
+
+#[test]
+fn a_writer_comes_between_two_reads() {
+    let lock = RwLock::new(());
+    thread::scope(|scope| {
+        let _first = lock.read();
+        scope.spawn(|| drop(lock.write()));
+        thread::sleep(Duration::from_millis(10));
+        drop(lock.read());
+    });
 }

@@ -1,0 +1,69 @@
+//! Code for Unix and Linux, of this package and of crates that do not know WASI.
+
+#![cfg(unix)]
+
+use std::fs::{self, DirBuilder, File, Permissions};
+use std::io::{Read, Write};
+use std::net::{SocketAddr, TcpListener};
+use std::os::unix::fs::{DirBuilderExt, FileExt, MetadataExt, OpenOptionsExt, PermissionsExt, symlink};
+use std::path::PathBuf;
+
+fn folder(name: &str) -> PathBuf {
+    let folder = std::env::temp_dir().join(format!("store-{}-{name}", std::process::id()));
+    DirBuilder::new().mode(0o700).create(&folder).unwrap();
+    folder
+}
+
+#[test]
+fn files_have_rights_and_places() {
+    let folder = folder("rights");
+    let mode = |name| fs::metadata(folder.join(name)).unwrap().mode();
+    let file = File::options().create_new(true).read(true).write(true).mode(0o600).open(folder.join("a")).unwrap();
+    symlink("a", folder.join("b")).unwrap();
+    assert_eq!([mode("."), mode("b")], [0o40700, 0o100600]);
+    file.set_permissions(Permissions::from_mode(0o444)).unwrap();
+    assert!(file.metadata().unwrap().permissions().readonly());
+    fs::set_permissions(folder.join("b"), Permissions::from_mode(0o640)).unwrap();
+    assert_eq!(mode("a"), 0o100640);
+    let mut bytes = [1; 3];
+    file.write_all_at(b"xy", 5).unwrap();
+    file.read_exact_at(&mut bytes, 4).unwrap();
+    assert_eq!(&bytes, b"\0xy");
+    fs::remove_dir_all(folder).unwrap();
+}
+
+#[cfg(target_os = "linux")]
+#[test]
+fn fs2_locks_and_allocates() {
+    use fs2::FileExt;
+    let folder = folder("locks");
+    let [one, other] = [(); 2].map(|()| File::create(folder.join("a")).unwrap());
+    one.lock_exclusive().unwrap();
+    assert_eq!(other.try_lock_exclusive().unwrap_err().kind(), fs2::lock_contended_error().kind());
+    drop(one);
+    other.try_lock_exclusive().unwrap();
+    other.allocate(8192).unwrap();
+    assert_eq!(other.metadata().unwrap().size(), 8192);
+    assert!(fs2::available_space(&folder).unwrap() > 8192 && fs2::available_space(folder.join("b")).is_err());
+    fs::remove_dir_all(folder).unwrap();
+}
+
+#[test]
+fn an_old_socket2_connects() {
+    let listener = TcpListener::bind("127.0.0.1:0").unwrap();
+    let address: SocketAddr = listener.local_addr().unwrap();
+    let mut socket = socket2::Socket::new(socket2::Domain::IPV4, socket2::Type::STREAM, None).unwrap();
+    socket.set_keepalive(true).unwrap();
+    socket.connect(&address.into()).unwrap();
+    assert_eq!(socket.peer_addr().unwrap().as_socket(), Some(address));
+    socket.write_all(b"hello").unwrap();
+    drop(socket);
+    let mut text = String::new();
+    listener.accept().unwrap().0.read_to_string(&mut text).unwrap();
+    assert_eq!(text, "hello");
+}
+
+#[test]
+fn home_is_that_of_the_shell() {
+    assert_eq!(home::home_dir(), std::env::var_os("HOME").map(PathBuf::from));
+}
