@@ -53,12 +53,8 @@ fn seeds_find_a_bug_and_the_printed_command_repeats_it() {
     let lost = |flag| raftbox(&["cargo", "test", "--test", "bugs", "lost", "--seeds", "0..80", flag]);
     assert_eq!(lost("--interrupt=none").1, 0);
     let (said, code) = lost("--shrink");
-    assert!(
-        code == 1
-            && ["needs 1 of its", "needs its only"].iter().any(|it| said.contains(it))
-            && said.contains("tests/bugs.rs:16"),
-        "{said}"
-    );
+    let is_in_deposit = |line: &str| line.contains("interrupted before") && line.ends_with("tests/bugs.rs:15");
+    assert!(code == 1 && said.contains("needs 2 of its") && said.lines().any(is_in_deposit), "{said}");
 }
 
 #[test]

@@ -32,6 +32,9 @@ const DEMOTION: u64 = 500;
 /// The packages whose points have the line of their caller in a story.
 const HELPERS: [&str; 2] = ["context", "io"];
 
+/// The action of a thread that returns to a library. A story has it only with an interruption.
+pub(crate) const RETURN: &str = "return";
+
 /// The wishes of a caller for one run.
 #[derive(Clone, Debug, Default)]
 pub struct Plan {
@@ -218,7 +221,7 @@ impl Interrupter {
             covered.extend((point.is_contended || interrupts).then_some(Covered::Reached(site)));
             covered.extend(interrupts.then_some(Covered::Interrupted(site)));
         }
-        if let Some(story) = &mut self.story {
+        if let Some(story) = self.story.as_mut().filter(|_| interrupts || point.action != RETURN.as_bytes()) {
             story.add(&point, place, interrupts.then_some(self.delay));
         }
         if !interrupts {

@@ -295,8 +295,10 @@ impl Cargo {
         self.prepare_link()?;
         let mut cargo = self.command(if tests { "test" } else { "build" });
         cargo.args(tests.then_some("--no-run")).arg("--message-format=json-render-diagnostics").args(&self.flags);
-        // A server runs for long, so it is optimised a little.
-        cargo.envs((!tests).then_some(("CARGO_PROFILE_DEV_OPT_LEVEL", "1")));
+        if !tests {
+            // A server runs for long, and each call costs fuel. So it is optimised, but keeps its debug assertions.
+            cargo.envs([("CARGO_PROFILE_DEV_OPT_LEVEL", "2"), ("CARGO_PROFILE_DEV_CODEGEN_UNITS", "1")]);
+        }
         let messages =
             run(if is_shown { cargo.stderr(Stdio::inherit()) } else { cargo.env("CARGO_TERM_QUIET", "true") })?;
         let messages: Vec<Value> = messages.lines().filter_map(|line| serde_json::from_str(line).ok()).collect();

@@ -7,7 +7,7 @@ use crate::edit::{Edit, Sources, files_below, keep};
 use crate::systems;
 use std::fs::{self, File};
 use std::io::Write as _;
-use std::path::Path;
+use std::path::{Path, PathBuf};
 use std::process::{Command, ExitCode, Stdio};
 
 pub(crate) const TARGET: &str = "wasm32-wasip2";
@@ -158,7 +158,11 @@ fn compile(mut args: Vec<String>, variable: &dyn Fn(&str) -> String) -> Result<i
                 "reqwest" => args = without(args, "--cfg", |feature| feature.contains("tls")),
                 _ => {}
             }
-            if is_program {
+            if args.iter().any(|arg| arg == "cdylib") {
+                args = without(args, "--crate-type", |kind| kind == "cdylib");
+                args.extend((!args.contains(&"--crate-type".into())).then(|| "--crate-type=lib".into()));
+                keep(&dynamic_library(&args, &name), "")?;
+            } else if is_program {
                 args.push(format!("@{}", folder.join(LINK_FILE).display()));
             }
         }
@@ -173,6 +177,13 @@ fn compile(mut args: Vec<String>, variable: &dyn Fn(&str) -> String) -> Result<i
         return Ok(rustc(&args).status().map_err(no_rustc)?.code().unwrap_or(1));
     }
     systems::compile(&rustc, &args, (&tried, folder), is_own).map_err(no_rustc)
+}
+
+/// Returns the file of a crate as a dynamic library. No program can load one, but cargo builds again if it is missing.
+fn dynamic_library(args: &[String], name: &str) -> PathBuf {
+    let folder = args.iter().skip_while(|arg| *arg != "--out-dir").nth(1).map_or("", String::as_str);
+    let end = args.iter().find_map(|arg| arg.strip_prefix("extra-filename=")).unwrap_or_default();
+    Path::new(folder).join(format!("{name}{end}.wasm"))
 }
 
 /// Returns the flags that make a program the same on any machine: wherever Rust, the build and the sources of a package are.

@@ -3,7 +3,7 @@
 use super::{RAFTBOX, WASI, finish, parts, wait_until};
 use crate::Ending;
 use crate::errno::{Answer, Stop};
-use crate::interrupt::{Decision, Point};
+use crate::interrupt::{Decision, Point, RETURN};
 use crate::process::Process;
 use crate::threads::places::AFTER;
 use crate::threads::{Cause, NEVER, fibers};
@@ -112,7 +112,7 @@ fn point(caller: &mut Call<'_>, object: u32, site: u32) -> Option<bool> {
     let (first, has_two) = process.threads.users.get_or_insert((task, false));
     *has_two |= *first != task;
     let now = has_two.then_some(process.clock.now);
-    let action = if is_after { "return" } else { places.text(site.action) }.as_bytes();
+    let action = if is_after { RETURN } else { places.text(site.action) }.as_bytes();
     let (key, is_contended) = (site.key ^ u64::from(is_after), others_are_ready || are_held);
     let point =
         Point { task: task.into(), site: key, object: object.into(), action, others_are_ready, is_contended, now };

@@ -131,6 +131,8 @@ pub(super) fn action(symbol: &str) -> String {
     let path = path_of(symbol);
     match path.split("::").collect::<Vec<_>>()[..] {
         [.., kind, function] if kind.starts_with(char::is_uppercase) => format!("{kind}::{function}"),
+        ["core", "mem", "drop"] => "drop".into(),
+        ["std", "thread", .., function] => format!("thread::{function}"),
         [package, .., function] => format!("{package}::{function}"),
         _ => path,
     }
@@ -164,6 +166,7 @@ mod tests {
             ("<tokio::sync::Notified<'_> as core::Future>::poll", "Notified::poll"),
             ("tokio::sync::RwLock<T>::read::{{closure}}", "RwLock::read"),
             ("tokio::task::spawn::spawn", "tokio::spawn"),
+            ("std::thread::functions::park", "thread::park"),
             ("core::ptr::drop_in_place<std::sync::MutexGuard<u8>>", "drop(MutexGuard)"),
         ] {
             assert_eq!(action(name), short);

@@ -116,7 +116,12 @@ impl Places {
             let is_called = |site: Site| self.text(site.action).rsplit("::").next() == name.rsplit("::").next();
             match self.call(frame) {
                 // `#[test]` puts a closure around its function.
-                Some(site) if is_called(site) && frame.func_name()?.contains("closure") => None,
+                Some(site)
+                    if is_called(site)
+                        && rustc_demangle::demangle(frame.func_name()?).to_string().contains("{closure") =>
+                {
+                    None
+                }
                 Some(site) if is_shown => Some(format!("{} in {name}", self.line(site))),
                 Some(site) => Some(self.line(site)),
                 None => (is_shown && !has_own).then_some(name),
