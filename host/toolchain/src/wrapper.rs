@@ -173,10 +173,15 @@ fn compile(mut args: Vec<String>, variable: &dyn Fn(&str) -> String) -> Result<i
         rustc.args(args).envs(is_guest.then_some(("RUSTC_BOOTSTRAP", "1")));
         rustc
     };
-    if tried.is_empty() {
-        return Ok(rustc(&args).status().map_err(no_rustc)?.code().unwrap_or(1));
+    let code = match tried[..] {
+        [] => rustc(&args).status().map(|status| status.code().unwrap_or(1)),
+        _ => systems::compile(&rustc, &args, (&tried, folder), is_own),
+    };
+    if is_guest && !is_own && root.is_some() && code.as_ref().is_ok_and(|code| *code != 0) {
+        let remedy = format!("Try `cargo update {package}`, or switch off the feature that needs it");
+        eprintln!("note: this is a limit of raftbox: {package} {version} does not compile for WASI. {remedy}");
     }
-    systems::compile(&rustc, &args, (&tried, folder), is_own).map_err(no_rustc)
+    code.map_err(no_rustc)
 }
 
 /// Returns the file of a crate as a dynamic library. No program can load one, but cargo builds again if it is missing.

@@ -22,15 +22,16 @@ const EXCHANGE: u8 = 7;
 const COMPARE: u8 = 8;
 /// The type of the value, and its bits in memory.
 const SHAPES: [(ValType, u32); 7] = [(I32, 32), (I64, 64), (I32, 8), (I32, 16), (I64, 8), (I64, 16), (I64, 32)];
-/// The number of atomic instructions in a slice of time.
-const SLICE: i32 = 4_000;
+/// The number of atomic instructions in a slice of time. It is a prime, so the slices of a loop end at each of its steps in turn, and
+/// not always while it holds a lock.
+const SLICE: i32 = 4_001;
 
 /// What can happen before an atomic instruction.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Weight {
     /// Nothing.
     Quiet = 0,
-    /// A point. Inside a lock no slice may end, or a thread could seem to wait for a free lock.
+    /// A point. Inside a lock a slice may end only there, or a thread could seem to wait for a free lock.
     Point = 1,
     /// A point, or the end of a slice.
     Full = 2,
@@ -98,7 +99,7 @@ pub(super) fn helper(code: u8, Globals { site, used, .. }: Globals, survey: &Sur
     let rest = if let Some(number) = code.checked_sub(FIRST) {
         out.local_get(weight).if_(BlockType::Empty);
         out.global_get(site).if_(BlockType::Empty).local_get(0).global_get(site).i32_const(0).global_set(site);
-        out.call(survey.export("raftbox_point")?).end();
+        out.call(survey.export("raftbox_point")?).i32_const(Weight::Full as i32).local_set(weight).end();
         out.global_get(used).local_get(weight).i32_const(1).i32_shr_u().i32_add().global_set(used);
         out.global_get(used).i32_const(SLICE).i32_eq().if_(BlockType::Empty).i32_const(0).global_set(used);
         out.call(survey.export("raftbox_slice")?).end().end();

@@ -95,3 +95,15 @@ fn a_file_lock_keeps_others_away() {
     drop(first);
     waiter.join().unwrap().unwrap();
 }
+
+#[test]
+fn a_loop_that_only_locks_lets_others_run() {
+    let is_done = Mutex::new(false);
+    thread::scope(|scope| {
+        scope.spawn(|| {
+            thread::sleep(Duration::from_millis(2));
+            *is_done.lock().unwrap() = true;
+        });
+        while !*is_done.lock().unwrap() {}
+    });
+}
