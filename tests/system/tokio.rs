@@ -129,6 +129,10 @@ fn the_built_in_client_judges_a_server() {
     assert!(said.contains("✓ as recorded"), "both compilers give the same run: {said}");
     let (said, code) = raftbox(&["replay", &saved]);
     assert!(code == 1 && said.contains("✗ linearizability"), "{said}");
+    // The server outlives the panics of its tasks, but they are the cause.
+    let (said, code) = cluster("[client]", "args = [\"--small\"]\n[client]", &[]);
+    let account = said.split_once("Account of seed").unwrap_or_default().1;
+    assert!(code == 1 && account.contains("panicked at src/main.rs:") && account.contains("is full"), "{said}");
     let (said, code) = cluster("count = 2", "port = 1", &[]);
     assert!(code == 3 && said.contains("no write succeeded; last error: s1:1: connection refused"), "{said}");
     let (said, code) =

@@ -81,6 +81,11 @@ pub(super) fn add_standstill(chain: &mut Chain<'_>) {
         chain.add(Rank::Essential, Line::new(message.sent, '→', &text));
     }
     for node in servers {
+        // A Rust program outlives the panic of a thread or a task.
+        let restart = chain.story(0).iter().rfind(|told| told.node == node && told.kind == Kind::Restart);
+        let life = restart.map_or(0, |told| told.entry.event)..end.event;
+        let panic = chain.output(node, &life).skip_while(|line| !begins_crash(&line.text));
+        panic.take(2).for_each(|line| chain.quote(Rank::Essential, line));
         chain.problems(Rank::Middle, node, &(from..end.event), 1);
         let role =
             chain.story(0).iter().rfind(|told| told.node == node && matches!(told.kind, Kind::Leads | Kind::State));

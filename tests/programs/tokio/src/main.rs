@@ -41,6 +41,8 @@ async fn serve(mut stream: TcpStream) -> Result<()> {
 
 async fn execute(words: &[String]) -> Result<String> {
     let _locked = FILES.lock().await;
+    let is_full = std::env::args().any(|arg| arg == "--small") && std::fs::read_dir(".")?.count() > 2;
+    assert!(!is_full, "the store is full");
     Ok(match (words, fs::read_to_string(&words[1]).await.ok()) {
         ([_, _], Some(value)) => format!("${}\r\n{value}\r\n", value.len()),
         ([_, key, value, rest @ ..], old) if rest.is_empty() || rest.last() == old.as_ref() => {
