@@ -86,6 +86,7 @@ fn stuck_threads_are_named_with_their_lines() {
         "thread 3 of 'two_of_many_threads_deadlock' waits in Mutex::lock for a lock held by thread 4\n      tests/stuck.rs:18",
         "thread 2 'nobody_sends' waits in Receiver::recv\n      tests/stuck.rs:32 in stuck::nobody_sends\n\n",
         "thread 3 of 'a_writer_comes_between_two_reads' waits in RwLock::write for a lock held by thread 2",
+        "      tests/stuck.rs:21 in stuck::two_of_many_threads_deadlock",
         "thread 2 'recursion_never_ends' has overflowed its stack",
     ] {
         assert!(said.contains(text), "{text}: {said}");

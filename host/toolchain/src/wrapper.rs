@@ -62,6 +62,23 @@ pub(crate) const PATCHES: [Patch; 11] = [
 ];
 
 impl Patch {
+    /// Lets rustc compile a changed copy of a package. Its main file is at `root` in the arguments. Returns whether it does.
+    fn apply(
+        &self,
+        (args, root): (&mut Vec<String>, usize),
+        [folder, from, to]: [&Path; 3],
+        version: &str,
+    ) -> Result<bool, String> {
+        // The packages of the workspace have relative paths, and stay as they are.
+        let Ok(file) = Path::new(&args[root]).strip_prefix(from) else { return Ok(false) };
+        self.copy(folder, from, to, version)?;
+        files_below(to).iter().for_each(|file| backdate(file, folder));
+        args[root] = to.join(file).to_string_lossy().into_owned();
+        *args = without(std::mem::take(args), "--cap-lints", |_| true);
+        args.push("--cap-lints=allow".into());
+        Ok(true)
+    }
+
     /// Writes a changed copy of a package. The edits are in `folder`. Their own verb, `add FILE OURS`, creates a file from one of ours.
     fn copy(&self, folder: &Path, from: &Path, to: &Path, version: &str) -> Result<(), String> {
         let read = |file: &Path| fs::read_to_string(file).ok().map(|text| text.replace("\r\n", "\n"));
@@ -100,16 +117,7 @@ fn compile(mut args: Vec<String>, variable: &dyn Fn(&str) -> String) -> Result<i
     let name = args.iter().skip_while(|arg| *arg != "--crate-name").nth(1).cloned().unwrap_or_default();
     let (is_guest, is_program, aborts) = (has(TARGET), has("bin") || !has("--crate-type"), has("panic=abort"));
     if is_guest && has("--print=cfg") {
-        // Cargo chooses dependencies by this answer, and many crates leave theirs out for `wasm32`.
-        let output = Command::new(compiler)
-            .args(args)
-            .stdin(Stdio::inherit())
-            .stderr(Stdio::inherit())
-            .output()
-            .map_err(no_rustc)?;
-        let answer = String::from_utf8_lossy(&output.stdout);
-        let answer = answer.replace("=\"wasm32\"", "=\"wasi\"").replace("=\"wasm\"", "=\"wasi\"");
-        return Ok((std::io::stdout().write_all(answer.as_bytes()).is_err() || !output.status.success()).into());
+        return describe_target(Command::new(compiler).args(args)).map_err(no_rustc);
     }
     if is_guest {
         args.push(format!("@{}", Path::new(&variable(FOLDER)).join(FLAGS_FILE).display()));
@@ -136,28 +144,16 @@ fn compile(mut args: Vec<String>, variable: &dyn Fn(&str) -> String) -> Result<i
             args[root] = empty.to_string_lossy().into_owned();
         }
         Some(root) if is_guest => {
-            let (mut sources, full_name) = (source.to_owned(), format!("{package}-{version}"));
+            let (sources, full_name) = (folder.join(format!("{package}-{version}")), format!("{package}-{version}"));
             let patch = PATCHES.iter().find(|patch| patch.package == package);
-            // The packages of the workspace have relative paths, and stay as they are.
-            if let (Some(patch), Ok(file)) = (patch, Path::new(&args[root]).strip_prefix(source)) {
-                sources = folder.join(&full_name);
-                patch.copy(folder, source, &sources, &version)?;
-                files_below(&sources).iter().for_each(|file| backdate(file, folder));
-                args[root] = sources.join(file).to_string_lossy().into_owned();
-                args = without(args, "--cap-lints", |_| true);
-                args.push("--cap-lints=allow".into());
-            }
+            let is_copied =
+                patch.map_or(Ok(false), |it| it.apply((&mut args, root), [folder, source, &sources], &version))?;
             // The other changed crates are fitted to WASI.
-            if is_own || patch.is_none() || package == "socket2" {
+            if !is_copied || package == "socket2" {
                 tried = systems::wanted(source, is_own);
             }
-            args.extend(remapped(folder, &sources, &full_name));
-            match package.as_str() {
-                "getrandom" => args.push("--cfg=getrandom_backend=\"custom\"".into()),
-                "actix-http" | "actix-web" => args = without(args, "--cfg", |feature| feature.contains("zstd")),
-                "reqwest" => args = without(args, "--cfg", |feature| feature.contains("tls")),
-                _ => {}
-            }
+            args.extend(remapped(folder, if is_copied { &sources } else { source }, &full_name));
+            args = configured(args, &package);
             if args.iter().any(|arg| arg == "cdylib") {
                 args = without(args, "--crate-type", |kind| kind == "cdylib");
                 args.extend((!args.contains(&"--crate-type".into())).then(|| "--crate-type=lib".into()));
@@ -182,6 +178,24 @@ fn compile(mut args: Vec<String>, variable: &dyn Fn(&str) -> String) -> Result<i
         eprintln!("note: this is a limit of raftbox: {package} {version} does not compile for WASI. {remedy}");
     }
     code.map_err(no_rustc)
+}
+
+/// Answers cargo's question about the target. Cargo chooses dependencies by it, and many crates leave theirs out for `wasm32`.
+fn describe_target(rustc: &mut Command) -> std::io::Result<i32> {
+    let output = rustc.stdin(Stdio::inherit()).stderr(Stdio::inherit()).output()?;
+    let answer = String::from_utf8_lossy(&output.stdout);
+    let answer = answer.replace("=\"wasm32\"", "=\"wasi\"").replace("=\"wasm\"", "=\"wasi\"");
+    Ok((std::io::stdout().write_all(answer.as_bytes()).is_err() || !output.status.success()).into())
+}
+
+/// Changes the features of the packages that need it.
+fn configured(args: Vec<String>, package: &str) -> Vec<String> {
+    match package {
+        "getrandom" => [args, vec!["--cfg=getrandom_backend=\"custom\"".into()]].concat(),
+        "actix-http" | "actix-web" => without(args, "--cfg", |feature| feature.contains("zstd")),
+        "reqwest" => without(args, "--cfg", |feature| feature.contains("tls")),
+        _ => args,
+    }
 }
 
 /// Returns the file of a crate as a dynamic library. No program can load one, but cargo builds again if it is missing.

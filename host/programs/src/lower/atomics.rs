@@ -5,7 +5,7 @@ use super::survey::Survey;
 use super::{Done, Globals};
 use wasm_encoder::ValType::{I32, I64};
 use wasm_encoder::reencode::Error;
-use wasm_encoder::{BlockType, Function, Instruction as I, MemArg, ValType};
+use wasm_encoder::{BlockType, Function, Instruction as I, InstructionSink, MemArg, ValType};
 use wasmparser::BinaryReader;
 
 /// The byte before each atomic instruction, and the numbers that follow it.
@@ -22,7 +22,7 @@ const EXCHANGE: u8 = 7;
 const COMPARE: u8 = 8;
 /// The type of the value, and its bits in memory.
 const SHAPES: [(ValType, u32); 7] = [(I32, 32), (I64, 64), (I32, 8), (I32, 16), (I64, 8), (I64, 16), (I64, 32)];
-/// The number of atomic instructions in a slice of time. It is a prime, so the slices of a loop end at each of its steps in turn, and
+/// The number of atomic instructions and looks at files or sockets in a slice of time. It is a prime, so the slices of a loop end at each of its steps in turn, and
 /// not always while it holds a lock.
 const SLICE: i32 = 4_001;
 
@@ -89,6 +89,14 @@ fn plain(number: u8, old: u32) -> Vec<I<'static>> {
     [vec![address.clone(), load, I::LocalTee(old), address], new, vec![store]].concat()
 }
 
+/// Adds the number on the stack, 0 or 1, to the steps of the slice of time, and ends a full slice.
+pub(super) fn spend(out: &mut InstructionSink<'_>, used: u32, survey: &Survey<'_>) -> Done {
+    out.global_get(used).i32_add().global_set(used);
+    out.global_get(used).i32_const(SLICE).i32_eq().if_(BlockType::Empty).i32_const(0).global_set(used);
+    out.call(survey.export("raftbox_slice")?).end();
+    Ok(())
+}
+
 /// Returns the helper for an instruction.
 pub(super) fn helper(code: u8, Globals { site, used, .. }: Globals, survey: &Survey<'_>) -> Done<Function> {
     let (operands, result) = signature(code);
@@ -100,9 +108,9 @@ pub(super) fn helper(code: u8, Globals { site, used, .. }: Globals, survey: &Sur
         out.local_get(weight).if_(BlockType::Empty);
         out.global_get(site).if_(BlockType::Empty).local_get(0).global_get(site).i32_const(0).global_set(site);
         out.call(survey.export("raftbox_point")?).i32_const(Weight::Full as i32).local_set(weight).end();
-        out.global_get(used).local_get(weight).i32_const(1).i32_shr_u().i32_add().global_set(used);
-        out.global_get(used).i32_const(SLICE).i32_eq().if_(BlockType::Empty).i32_const(0).global_set(used);
-        out.call(survey.export("raftbox_slice")?).end().end();
+        out.local_get(weight).i32_const(1).i32_shr_u();
+        spend(&mut out, used, survey)?;
+        out.end();
         plain(number, old)
     } else {
         let real = survey.export(if code == WAIT { "raftbox_wait" } else { "raftbox_notify" })?;

@@ -18,6 +18,10 @@ use xxhash_rust::xxh3::xxh3_64_with_seed;
 /// The calls whose result depends on the count of an `Arc`.
 const COUNTING: [&str; 5] = ["upgrade", "strong_count", "weak_count", "Arc::try_unwrap", "Arc::get_mut"];
 
+/// The calls of the host by which a loop can poll a file or a socket. They use up its slice of time.
+const LOOKS: [&str; 8] =
+    ["fd_filestat_get", "fd_pread", "fd_read", "lock", "path_filestat_get", "path_open", "sock_accept", "udp_receive"];
+
 type Lines<'a> = addr2line::Context<EndianSlice<'a, LittleEndian>>;
 
 /// A place in the source. An instruction has one for each function that was inlined there, and one for its own.
@@ -84,6 +88,8 @@ impl Spreading {
 #[derive(Default)]
 pub(super) struct Survey<'a> {
     pub(super) imports: u32,
+    /// The numbers of the imports in [`LOOKS`].
+    pub(super) looks: Vec<u32>,
     pub(super) globals: u32,
     /// Whether the user's code asks for the count of an `Arc`.
     sees_counts: bool,
@@ -122,7 +128,11 @@ impl<'a> Survey<'a> {
                 Payload::TypeSection(types) => survey.types.extend(types.into_iter_err_on_gc_types().flatten()),
                 Payload::ImportSection(imports) => {
                     let kind = |import| if let TypeRef::Func(kind) = import { Some(kind) } else { None };
-                    survey.kinds.extend(imports.into_imports().flatten().filter_map(|import| kind(import.ty)));
+                    for (name, kind) in imports.into_imports().flatten().filter_map(|it| Some((it.name, kind(it.ty)?)))
+                    {
+                        survey.looks.extend(LOOKS.contains(&name).then_some(count(&survey.kinds)));
+                        survey.kinds.push(kind);
+                    }
                     survey.imports = count(&survey.kinds);
                 }
                 Payload::FunctionSection(kinds) => survey.kinds.extend(kinds.into_iter().flatten()),

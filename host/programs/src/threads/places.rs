@@ -1,6 +1,7 @@
 //! The call sites of a Rust program, with their lines. The rewrite stores them in the module.
 
 use crate::lower::origins::path_of;
+use rustc_demangle::demangle;
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
 use wasmparser::{Parser, Payload};
@@ -113,21 +114,19 @@ impl Places {
         let line = |frame: &FrameInfo| {
             let name = path_of(frame.func_name()?);
             let is_shown = name.split_once("::").is_some_and(|(first, _)| first.len() > 1 && !HIDDEN.contains(&first));
-            let is_called = |site: Site| self.text(site.action).rsplit("::").next() == name.rsplit("::").next();
             match self.call(frame) {
-                // `#[test]` puts a closure around its function.
-                Some(site)
-                    if is_called(site)
-                        && rustc_demangle::demangle(frame.func_name()?).to_string().contains("{closure") =>
-                {
-                    None
-                }
                 Some(site) if is_shown => Some(format!("{} in {name}", self.line(site))),
                 Some(site) => Some(self.line(site)),
                 None => (is_shown && !has_own).then_some(name),
             }
         };
-        let mut lines: Vec<String> = stack.frames().iter().filter_map(line).collect();
+        // `#[test]` puts a closure around its function.
+        let is_around = |inner: &FrameInfo, outer: &FrameInfo| {
+            let names = [inner, outer].map(|frame| format!("{:#}", demangle(frame.func_name().unwrap_or_default())));
+            !names[0].contains('{') && names[1].strip_prefix(&names[0]).is_some_and(|rest| rest.starts_with("::{"))
+        };
+        let outer = stack.frames().windows(2).filter(|pair| !is_around(&pair[0], &pair[1])).map(|pair| &pair[1]);
+        let mut lines: Vec<String> = stack.frames().first().into_iter().chain(outer).filter_map(line).collect();
         lines.dedup();
         lines.truncate(if has_own { LINES_MAX } else { 1 });
         lines

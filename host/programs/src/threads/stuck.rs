@@ -129,13 +129,14 @@ impl Threads {
     pub(crate) fn report(&mut self) -> Option<(String, Ending)> {
         let Stuck { ending, is_cycle, mut parts, .. } = self.stuck.take()?;
         let brief = |part: &Part| {
-            format!("at {} {}", part.stack.first().map_or("", |line| line.split(' ').next().unwrap_or(line)), part.text)
+            let place = part.stack.first().map_or("", |line| line.split(' ').next().unwrap_or(line));
+            (place.to_owned(), part.threads[0], part.text.clone())
         };
         // The harness of tests only waits for them.
         parts
             .retain(|part| !part.stack.is_empty() && !part.text.contains("test_main_static") || part.threads != [MAIN]);
         parts.sort_by_key(|part| !part.is_own);
-        let mut briefs: Vec<String> = parts.iter().filter(|part| part.is_own).map(brief).collect();
+        let mut briefs: Vec<_> = parts.iter().filter(|part| part.is_own).map(brief).collect();
         briefs.sort();
         let mut text: String = match ending {
             Ending::Deadlock if is_cycle => "deadlock: threads wait for each other",
@@ -143,8 +144,8 @@ impl Threads {
             _ => "timeout: threads still wait or work after the virtual time is over",
         }
         .into();
-        if !briefs.is_empty() {
-            let _ = write!(text, "; one {}", briefs[..briefs.len().min(2)].join(", and one "));
+        for (place, number, what) in briefs.into_iter().take(2) {
+            let _ = write!(text, "; thread {number} {what} ({place})");
         }
         for Part { threads, text: what, stack, .. } in parts {
             let more = if threads.len() > 1 { format!(", as do {} more", threads.len() - 1) } else { String::new() };

@@ -209,6 +209,9 @@ impl Tests {
             (sum.time, sum.looks) = (sum.time + one.time, sum.looks + one.looks);
             sum.memory = sum.memory.rotate_left(1) ^ one.memory;
             sum.memory_bytes = sum.memory_bytes.max(one.memory_bytes);
+            if one.ending == Ending::Interrupted {
+                break;
+            }
         }
         let (failed, word) = (failures.len(), if failures.is_empty() { "ok" } else { "FAILED" });
         let unfinished = Some(names.len().saturating_sub(passed + failed)).filter(|count| *count > 0);

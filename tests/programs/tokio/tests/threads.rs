@@ -107,3 +107,17 @@ fn a_loop_that_only_locks_lets_others_run() {
         while !*is_done.lock().unwrap() {}
     });
 }
+
+#[test]
+fn a_loop_that_polls_a_socket_or_a_file_lets_others_run() {
+    let listener = TcpListener::bind("127.0.0.1:0").unwrap();
+    let file = std::env::temp_dir().join(format!("store-{}-polled", std::process::id()));
+    listener.set_nonblocking(true).unwrap();
+    thread::scope(|scope| {
+        scope.spawn(|| TcpStream::connect(listener.local_addr().unwrap()).unwrap());
+        while listener.accept().is_err() {}
+        scope.spawn(|| File::create(&file).unwrap());
+        while !file.exists() {}
+    });
+    std::fs::remove_file(file).unwrap();
+}

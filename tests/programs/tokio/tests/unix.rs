@@ -36,6 +36,7 @@ fn files_have_rights_and_places() {
 #[test]
 fn fs2_locks_and_allocates() {
     use fs2::FileExt;
+    assert_eq!(std::env::consts::OS, "linux");
     let folder = folder("locks");
     let [one, other] = [(); 2].map(|()| File::create(folder.join("a")).unwrap());
     one.lock_exclusive().unwrap();
