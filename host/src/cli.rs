@@ -63,13 +63,13 @@ pub use {crate::environment::Environment as Surroundings, crate::site::page_data
 
 use crate::Error;
 use crate::cluster::Changes;
-use crate::event::units::{Size, Span};
-use crate::scenario::{GUIDE, Scenario};
-use crate::tools::error::wrong;
-use crate::tools::files;
 use clap::builder::styling::{AnsiColor, Styles};
 use clap::{Args, Parser, Subcommand, ValueEnum, ValueHint};
 use events::Filter;
+use raftbox_event::units::{Size, Span};
+use raftbox_scenario::{GUIDE, Scenario};
+use raftbox_tools::error::wrong;
+use raftbox_tools::files;
 use std::ffi::OsString;
 use std::io::{self, Write};
 use std::ops::Range;

@@ -1,9 +1,9 @@
 //! The machine on which raftbox runs: its terminal, its cache and its shell.
 
 use crate::Error;
-use crate::tools::error::wrong;
 use indicatif::{ProgressBar, ProgressFinish, ProgressStyle};
 use raftbox_programs::{Compiler, Program};
+use raftbox_tools::error::wrong;
 use std::io;
 use std::path::{Path, PathBuf};
 use std::sync::atomic::AtomicBool;

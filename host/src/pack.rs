@@ -7,12 +7,12 @@ use crate::Error;
 use crate::cluster::guests::Guests;
 use crate::cluster::{Built, Nodes, PackedServers};
 use crate::environment::Environment;
-use crate::scenario::Scenario;
-use crate::scenario::release::gzip;
 use crate::test::Binary;
-use crate::tools::error::wrong;
-use crate::tools::files::{self, PACK_MARK};
 use raftbox_programs::{Disk, Recording};
+use raftbox_scenario::Scenario;
+use raftbox_scenario::release::gzip;
+use raftbox_tools::error::wrong;
+use raftbox_tools::files::{self, PACK_MARK};
 use serde::{Deserialize, Serialize};
 use std::path::{Path, PathBuf};
 

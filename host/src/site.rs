@@ -10,7 +10,7 @@ pub mod page_data;
 
 use crate::Error;
 use crate::environment::Environment;
-use crate::tools::error::wrong;
+use raftbox_tools::error::wrong;
 use std::collections::BTreeMap;
 use std::io::Write;
 use std::path::PathBuf;
@@ -71,11 +71,11 @@ pub(crate) fn broken(names: &[&str], environment: &Environment) -> Result<BTreeM
 mod packed {
     use super::page_data;
     use super::{Environment, Error, wrong};
-    use crate::scenario::release::archive;
-    use crate::sim::cache;
     use anyhow::Context as _;
     use flate2::Compression;
     use flate2::read::GzEncoder;
+    use raftbox_scenario::release::archive;
+    use raftbox_sim::cache;
     use std::fs::{self, File};
     use std::io::Read as _;
     use std::path::{Path, PathBuf};

@@ -17,10 +17,10 @@ pub(crate) use course::{Fewest, Steps};
 pub(crate) use runner::{Reduced, Runner, Scheduling};
 
 use crate::environment::{Environment, quoted, spaced};
-use crate::tools::error::wrong;
 use crate::{Error, Outcome, Search, pack};
 use raftbox_toolchain::go::SCHEDULE;
 use raftbox_toolchain::go::flags::Flags;
+use raftbox_tools::error::wrong;
 use std::ops::Range;
 use std::path::{Path, PathBuf};
 use std::sync::OnceLock;
@@ -150,7 +150,7 @@ impl Test {
     /// `--shrink`, that command prints the steps around them. Returns `None` if the seed passes.
     pub fn shrink(&self, seed: u64) -> Result<Option<String>, Error> {
         let reduce =
-            |runner: &Runner| runner.shrink(seed, crate::tools::hunt::cores(), &AtomicBool::new(false)).transpose();
+            |runner: &Runner| runner.shrink(seed, raftbox_tools::hunt::cores(), &AtomicBool::new(false)).transpose();
         Ok(self.built()?.iter().find_map(reduce).transpose()?.map(|reduced| reduced.command))
     }
 

@@ -2,8 +2,8 @@
 
 use super::paint::{FAINT, grouped};
 use super::{EXIT_CODES, Environment, Error, code, wrong};
-use crate::event::units::Size;
-use crate::sim::cache::{Entry, Kind, entries, trim};
+use raftbox_event::units::Size;
+use raftbox_sim::cache::{Entry, Kind, entries, trim};
 use std::io::Write;
 
 const EXAMPLES: &str = "\

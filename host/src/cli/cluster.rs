@@ -14,10 +14,10 @@ use super::{EXIT_CODES, Environment, Error, Format, Show, What, files, kept, not
 use crate::Outcome;
 use crate::cluster::{Built, Changes, Recipe, with_engine};
 use crate::environment::quoted;
-use crate::event::trace::Keep;
-use crate::tools::search::Worker;
-use crate::tools::shrink::{Shrunk, told};
 use clap::ValueHint;
+use raftbox_event::trace::Keep;
+use raftbox_tools::search::Worker;
+use raftbox_tools::shrink::{Shrunk, told};
 use serde_json::json;
 use std::io::Write;
 use std::path::{Path, PathBuf};

@@ -3,11 +3,11 @@
 use super::paint::{FAINT, grouped};
 use super::{Environment, Error, interrupts, notes, wrong};
 use crate::checked_lesson::Checked;
-use crate::event::units::seconds;
 use crate::site::html::Page;
 use crate::test::{Fewest, Runner, Steps};
 use clap::ValueHint;
 use raftbox_course::Report;
+use raftbox_event::units::seconds;
 use serde_json::json;
 use std::io::Write;
 use std::path::PathBuf;

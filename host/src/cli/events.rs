@@ -3,11 +3,11 @@
 
 use super::paint::{self, FAINT};
 use super::{Environment, number_range, quantity};
-use crate::event::units::Span;
-use crate::event::{Cause, Effect, Endpoint, Event, MessageName, NodeId};
-use crate::explain::event_lines::Line;
-use crate::observe::Observed;
-use crate::scenario::step::Name;
+use raftbox_event::units::Span;
+use raftbox_event::{Cause, Effect, Endpoint, Event, MessageName, NodeId};
+use raftbox_explain::event_lines::Line;
+use raftbox_observe::Observed;
+use raftbox_scenario::step::Name;
 use serde_json::json;
 use std::io::{self, Write};
 use std::ops::Range;

@@ -2,11 +2,11 @@
 
 use super::findings::reason;
 use crate::Summary;
-use crate::check::programs::{PROGRAMS, parts};
-use crate::tools::hunt::Broken;
-use crate::tools::hunt::causes::Tested;
-use crate::tools::search::Stop;
 use quick_junit::{NonSuccessKind, Report, TestCase, TestCaseStatus, TestSuite};
+use raftbox_check::programs::{PROGRAMS, parts};
+use raftbox_tools::hunt::Broken;
+use raftbox_tools::hunt::causes::Tested;
+use raftbox_tools::search::Stop;
 use std::collections::BTreeMap;
 use std::ops::Range;
 

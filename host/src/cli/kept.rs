@@ -1,7 +1,7 @@
 //! `--keep`: saves the files that a failing seed wrote, in a new folder.
 
 use super::{Error, files, interrupts, notes};
-use crate::event::printable;
+use raftbox_event::printable;
 use raftbox_programs::WrittenFile;
 use serde_json::json;
 use std::fs;

@@ -1,7 +1,7 @@
 //! The story of a failure as text, and as a picture with a lane for each goroutine.
 
 use super::paint::{BAD, FAINT};
-use crate::event::printable;
+use raftbox_event::printable;
 use raftbox_programs::interrupt::{Step, StepKind};
 
 /// The start of a picture.

@@ -3,9 +3,9 @@
 use super::{Error, code, wrong};
 use crate::cluster::crates;
 use crate::cluster::guests::admit;
-use crate::event::units::Size;
-use crate::scenario::Scenario;
-use crate::scenario::plan::sha256;
+use raftbox_event::units::Size;
+use raftbox_scenario::Scenario;
+use raftbox_scenario::plan::sha256;
 use std::io::Write;
 use std::path::Path;
 

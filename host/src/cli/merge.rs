@@ -4,11 +4,11 @@ use super::findings::{Printer, code_of};
 use super::patient::Patient;
 use super::seeds::Reports;
 use super::{EXIT_CODES, Environment, Error, code, files, notes};
-use crate::event::names;
-use crate::tools::hunt::Broken;
-use crate::tools::hunt::ledger::Before;
-use crate::tools::search::{Observer, Stop, merge};
 use clap::ValueHint;
+use raftbox_event::names;
+use raftbox_tools::hunt::Broken;
+use raftbox_tools::hunt::ledger::Before;
+use raftbox_tools::search::{Observer, Stop, merge};
 use std::io::Write;
 use std::path::PathBuf;
 

@@ -1,7 +1,7 @@
 //! Colours and line lengths. The text never relies on colour alone.
 
-use crate::explain::event_lines::Tone;
 use anstyle::{AnsiColor, Color, Style};
+use raftbox_explain::event_lines::Tone;
 use std::fmt::Write as _;
 
 pub(super) const BOLD: Style = Style::new().bold();

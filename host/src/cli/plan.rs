@@ -5,11 +5,11 @@ use super::{Environment, Error, Run, What, wrong};
 use crate::cluster::guests::Guests;
 use crate::cluster::{Built, Nodes, Recipe};
 use crate::environment::quoted;
-use crate::event::trace::Digest;
-use crate::scenario::Scenario;
-use crate::scenario::plan::{Header, Plan};
-use crate::scenario::release::{self, Release};
-use crate::tools::share_link::{Broken, RECORDED, ShareLink, Written};
+use raftbox_event::trace::Digest;
+use raftbox_scenario::Scenario;
+use raftbox_scenario::plan::{Header, Plan};
+use raftbox_scenario::release::{self, Release};
+use raftbox_tools::share_link::{Broken, RECORDED, ShareLink, Written};
 use serde_json::{Value, json};
 use std::io::Write;
 
@@ -75,7 +75,7 @@ pub(super) fn share(header: &Header, digest: Digest, opened: Option<&Written>) -
     let guest = header.guests.first().map_or("", String::as_str);
     let link = ShareLink::new(header.plan.clone(), guest).with_digest(digest);
     let link = ShareLink { cursor: opened.and_then(|opened| opened.link.cursor), ..link };
-    Written { link, format: opened.map_or(crate::tools::share_link::FORMAT, |opened| opened.format) }.encode()
+    Written { link, format: opened.map_or(raftbox_tools::share_link::FORMAT, |opened| opened.format) }.encode()
 }
 
 /// Returns the version of the release that recorded a run, unless its node is still the current one.

@@ -6,19 +6,19 @@ use super::paint::{BAD, BOLD, DOUBT, FAINT, GOOD, grouped, term, wrap};
 use super::state::State;
 use super::{Environment, Error, code};
 use crate::Outcome;
-use crate::check::needs::{Need, NoteKinds};
-use crate::check::{TRAP, Verdict};
-use crate::event::names;
-use crate::event::trace::Digest;
-use crate::explain::event_lines::printable;
-use crate::explain::timeline::{Tally, seconds};
-use crate::observe::nodes::{Node, Nodes, State as Power};
-use crate::scenario::expectation::Expectation;
-use crate::scenario::judgement::{Broken, broken};
-use crate::scenario::plan::Header;
-use crate::sim::scheduler::script::Remark;
-use crate::tools::hunt::causes::Tested;
 use anstyle::Style;
+use raftbox_check::needs::{Need, NoteKinds};
+use raftbox_check::{TRAP, Verdict};
+use raftbox_event::names;
+use raftbox_event::trace::Digest;
+use raftbox_explain::event_lines::printable;
+use raftbox_explain::timeline::{Tally, seconds};
+use raftbox_observe::nodes::{Node, Nodes, State as Power};
+use raftbox_scenario::expectation::Expectation;
+use raftbox_scenario::judgement::{Broken, broken};
+use raftbox_scenario::plan::Header;
+use raftbox_sim::scheduler::script::Remark;
+use raftbox_tools::hunt::causes::Tested;
 use serde_json::{Map, Value, json};
 use std::io::Write;
 
@@ -306,7 +306,7 @@ impl Report<'_> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::check::needs::NEEDS;
+    use raftbox_check::needs::NEEDS;
 
     #[test]
     fn the_hint_names_the_next_note_and_its_properties() {

@@ -2,8 +2,8 @@
 
 use super::paint::{self, BOLD};
 use super::{Environment, Error, code, wrong};
-use crate::scenario::{LIBRARY, PROFILES, Scenario, parted, text_of, variants};
-use crate::tools::conformance;
+use raftbox_scenario::{LIBRARY, PROFILES, Scenario, parted, text_of, variants};
+use raftbox_tools::conformance;
 use std::io::Write;
 
 /// Lists the built-in scenarios and profiles, or prints a scenario.

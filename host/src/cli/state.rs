@@ -2,15 +2,15 @@
 
 use super::paint::{BOLD, FAINT, cut};
 use super::{Environment, Error};
-use crate::event::trace::Keep;
-use crate::event::{Cause, Decoder, Micros, NodeId};
-use crate::explain::event_lines::printable;
-use crate::explain::timeline::seconds;
-use crate::scenario::plan::Header;
-use crate::sim::engine::{Abort, Engine};
-use crate::sim::simulation::{Simulation, world_after};
-use crate::sim::world::turn::Turn;
-use crate::sim::world::{State as Power, World};
+use raftbox_event::trace::Keep;
+use raftbox_event::{Cause, Decoder, Micros, NodeId};
+use raftbox_explain::event_lines::printable;
+use raftbox_explain::timeline::seconds;
+use raftbox_scenario::plan::Header;
+use raftbox_sim::engine::{Abort, Engine};
+use raftbox_sim::simulation::{Simulation, world_after};
+use raftbox_sim::world::turn::Turn;
+use raftbox_sim::world::{State as Power, World};
 use serde_json::{Value, json};
 use std::io::Write;
 use std::rc::Rc;

@@ -5,23 +5,23 @@ use super::paint::{self, BOLD, FAINT};
 use super::report::Report;
 use super::state::{Place, State as NodeState};
 use super::{Environment, Error, Format, Show};
-use crate::check::Verdict;
 use crate::cluster::Built;
-use crate::event::trace::Keep;
-use crate::event::{Cause, Micros, one_line};
-use crate::explain::event_lines::{Line, Text, printable};
-use crate::explain::summary::Summary;
-use crate::explain::timeline::{Entry, seconds, with_violations};
-use crate::observe::Observed;
-use crate::observe::nodes::State;
-use crate::scenario::expectation::Expectation;
-use crate::scenario::plan::{Header, Plan};
-use crate::sim::engine::{Engine, Node as _};
-use crate::sim::scheduler::script::Remark;
-use crate::sim::scheduler::swarm;
-use crate::sim::simulation::{self, Record, Simulation};
-use crate::sim::world::turn::{LogLine, Turn};
-use crate::tools::run_file::RunFile;
+use raftbox_check::Verdict;
+use raftbox_event::trace::Keep;
+use raftbox_event::{Cause, Micros, one_line};
+use raftbox_explain::event_lines::{Line, Text, printable};
+use raftbox_explain::summary::Summary;
+use raftbox_explain::timeline::{Entry, seconds, with_violations};
+use raftbox_observe::Observed;
+use raftbox_observe::nodes::State;
+use raftbox_scenario::expectation::Expectation;
+use raftbox_scenario::plan::{Header, Plan};
+use raftbox_sim::engine::{Engine, Node as _};
+use raftbox_sim::scheduler::script::Remark;
+use raftbox_sim::scheduler::swarm;
+use raftbox_sim::simulation::{self, Record, Simulation};
+use raftbox_sim::world::turn::{LogLine, Turn};
+use raftbox_tools::run_file::RunFile;
 use std::io::{self, Write};
 use std::rc::Rc;
 use std::time::Instant;
@@ -301,7 +301,7 @@ impl Seen {
     /// Returns an error if every node halted at its first boot. The guest then rejected its settings.
     pub(super) fn refuses_settings(&self) -> Result<(), Error> {
         let refuses =
-            |node: &crate::observe::nodes::Node| node.state == State::Halted && node.durable == 0 && node.term == 0;
+            |node: &raftbox_observe::nodes::Node| node.state == State::Halted && node.durable == 0 && node.term == 0;
         match &self.summary.halted {
             Some(reason) if self.summary.timeline.nodes().iter().all(|(_, node)| refuses(node)) => {
                 Err(Built::refusal(reason))

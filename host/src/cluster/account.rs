@@ -1,17 +1,17 @@
 //! Runs a failing plan again, with all its events, for the account of the failure.
 
 use super::{Nodes, with_engine};
-use crate::check::LINEARIZABILITY;
 use crate::environment::ENDS_SEEDS;
-use crate::event::trace::Keep;
-use crate::event::{Event, Micros, NodeId};
-use crate::explain::evidence::Evidence;
-use crate::explain::failure::FailureAccount;
-use crate::explain::view::EventRef;
-use crate::scenario::judgement::Broken;
-use crate::scenario::plan::Header;
-use crate::sim::engine::Abort;
-use crate::sim::simulation::{Record, Simulation};
+use raftbox_check::LINEARIZABILITY;
+use raftbox_event::trace::Keep;
+use raftbox_event::{Event, Micros, NodeId};
+use raftbox_explain::evidence::Evidence;
+use raftbox_explain::failure::FailureAccount;
+use raftbox_explain::view::EventRef;
+use raftbox_scenario::judgement::Broken;
+use raftbox_scenario::plan::Header;
+use raftbox_sim::engine::Abort;
+use raftbox_sim::simulation::{Record, Simulation};
 use std::sync::atomic::Ordering;
 
 /// The most lines of guests that an account chooses from. They are the last ones before the failure.

@@ -1,9 +1,9 @@
 //! Reads a guest from a file, or builds it from the folder of its crate.
 
 use crate::Error;
-use crate::tools::error::wrong;
-use crate::tools::files;
 use raftbox_guest_build::{TARGET, require_target};
+use raftbox_tools::error::wrong;
+use raftbox_tools::files;
 use serde_json::Value;
 use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};

@@ -1,20 +1,20 @@
 //! Asks more of a run by running it again: the faults that its failure needs, its likelihood, a trace, and the files of its machines.
 
 use super::{Nodes, with_engine};
-use crate::event::Endpoint;
-use crate::event::trace::Keep;
-use crate::explain::evidence::Evidence;
-use crate::explain::perfetto;
-use crate::observe::files::Files;
-use crate::scenario::judgement::Broken;
-use crate::scenario::plan::Header;
-use crate::sim::engine::Abort;
-use crate::sim::engine::wasmtime::Wasmtime;
-use crate::sim::engine::{Engine as _, Node as _};
-use crate::sim::simulation::Simulation;
-use crate::tools::likelihood::{self, Likelihood};
-use crate::tools::needed::{self, Needed};
+use raftbox_event::Endpoint;
+use raftbox_event::trace::Keep;
+use raftbox_explain::evidence::Evidence;
+use raftbox_explain::perfetto;
+use raftbox_observe::files::Files;
 use raftbox_programs::WrittenFile;
+use raftbox_scenario::judgement::Broken;
+use raftbox_scenario::plan::Header;
+use raftbox_sim::engine::Abort;
+use raftbox_sim::engine::wasmtime::Wasmtime;
+use raftbox_sim::engine::{Engine as _, Node as _};
+use raftbox_sim::simulation::Simulation;
+use raftbox_tools::likelihood::{self, Likelihood};
+use raftbox_tools::needed::{self, Needed};
 use std::rc::Rc;
 use std::sync::atomic::{AtomicBool, Ordering};
 

@@ -2,14 +2,14 @@
 
 use super::{Built, Engine};
 use crate::Error;
-use crate::event::trace::Keep;
-use crate::event::units::{Span, seconds};
-use crate::event::{Cause, Event, Micros};
-use crate::scenario::plan::Plan;
-use crate::scenario::step::{Act, Step, Target, When};
-use crate::scenario::{AddedFaults, Faults, Network, Scenario};
-use crate::sim::simulation::Simulation;
 use raftbox_abi::note::Role;
+use raftbox_event::trace::Keep;
+use raftbox_event::units::{Span, seconds};
+use raftbox_event::{Cause, Event, Micros};
+use raftbox_scenario::plan::Plan;
+use raftbox_scenario::step::{Act, Step, Target, When};
+use raftbox_scenario::{AddedFaults, Faults, Network, Scenario};
+use raftbox_sim::simulation::Simulation;
 use std::io::Write;
 
 /// The number of runs. Timeouts are random, so the median counts.

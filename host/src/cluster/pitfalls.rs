@@ -1,9 +1,9 @@
 //! Finds the parts of a valid cluster file that will probably not do what the user expects.
 
-use crate::event::printable;
-use crate::scenario::Scenario;
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
+use raftbox_event::printable;
+use raftbox_scenario::Scenario;
 use std::collections::{BTreeSet, VecDeque};
 use std::fs;
 use std::path::{Path, PathBuf};

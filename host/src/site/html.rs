@@ -5,20 +5,20 @@
 //! events. It cannot run programs, so a run of these has all its events.
 
 use crate::Error;
-use crate::check::history::linearizability::drawing::escaped;
 use crate::cluster::Nodes;
 use crate::cluster::guests::Guests;
 use crate::environment::Environment;
-use crate::event::trace::{Keep, Trace};
-use crate::scenario::builds::is_module;
-use crate::scenario::plan::Header;
-use crate::scenario::release::{self, gzip};
 use crate::site;
-use crate::tools::error::wrong;
-use crate::tools::files;
-use crate::tools::run_file::{PackedGuest, RunFile};
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
+use raftbox_check::history::linearizability::drawing::escaped;
+use raftbox_event::trace::{Keep, Trace};
+use raftbox_scenario::builds::is_module;
+use raftbox_scenario::plan::Header;
+use raftbox_scenario::release::{self, gzip};
+use raftbox_tools::error::wrong;
+use raftbox_tools::files;
+use raftbox_tools::run_file::{PackedGuest, RunFile};
 use serde_json::{Map, Value};
 use std::collections::BTreeMap;
 use std::fs;

@@ -5,15 +5,15 @@
 
 mod opening;
 
-use crate::event::trace::{Keep, Trace};
-use crate::scenario::lesson::challenge::{CHALLENGES, Challenge};
-use crate::scenario::lesson::{Focus, Goal, LESSONS, Lesson, LessonFile, Question, Scene, Shown};
-use crate::scenario::plan::{Header, Plan, sha256};
-use crate::scenario::release::RELEASES;
-use crate::scenario::step::Step;
-use crate::scenario::{LIBRARY, Mistake, Scenario, Variant, variants};
-use crate::tools::run_file::RunFile;
 use anyhow::Result;
+use raftbox_event::trace::{Keep, Trace};
+use raftbox_scenario::lesson::challenge::{CHALLENGES, Challenge};
+use raftbox_scenario::lesson::{Focus, Goal, LESSONS, Lesson, LessonFile, Question, Scene, Shown};
+use raftbox_scenario::plan::{Header, Plan, sha256};
+use raftbox_scenario::release::RELEASES;
+use raftbox_scenario::step::Step;
+use raftbox_scenario::{LIBRARY, Mistake, Scenario, Variant, variants};
+use raftbox_tools::run_file::RunFile;
 use serde_json::{Value, json};
 use std::collections::{BTreeMap, BTreeSet};
 use std::fs;

@@ -1,13 +1,13 @@
 //! Builds test programs with the user's Go or cargo, or reads them from a file.
 
 use crate::environment::{Environment, variables};
-use crate::tools::error::wrong;
-use crate::tools::files;
 use crate::{Error, pack};
 use raftbox_programs::Settings;
 use raftbox_toolchain::go::flags::Flags;
 use raftbox_toolchain::go::{LeftOut, Package, Tests, Toolchain};
 use raftbox_toolchain::rust::{Artifact, Cargo, Limits};
+use raftbox_tools::error::wrong;
+use raftbox_tools::files;
 use serde::{Deserialize, Serialize};
 use std::io::Write;
 use std::path::Path;

@@ -2,15 +2,15 @@
 
 use super::go::Failed;
 use super::runner::{Runner, keep_needed};
-use crate::explain::recorded::Finding;
-use crate::explain::view::EventRef;
-use crate::sim::engine::Abort;
-use crate::tools::error::wrong;
-use crate::tools::run_file::RunFile;
 use crate::{Error, Failure};
 use raftbox_course::Names;
 use raftbox_course::faults::{Plan, VARIABLE};
+use raftbox_explain::recorded::Finding;
+use raftbox_explain::view::EventRef;
 use raftbox_programs::{Ending, Outcome as Run, Settings};
+use raftbox_sim::engine::Abort;
+use raftbox_tools::error::wrong;
+use raftbox_tools::run_file::RunFile;
 use std::collections::BTreeMap;
 use std::path::Path;
 use std::sync::atomic::AtomicBool;

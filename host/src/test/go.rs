@@ -1,12 +1,12 @@
 //! Runs the tests of a Go program under a seed, and finds the failed ones in their output.
 
 use super::runner::{PROGRAM, Start};
-use crate::check::reasons;
-use crate::sim::engine::Abort;
-use crate::tools::hunt::causes::key;
+use raftbox_check::reasons;
 use raftbox_programs::interrupt::Report;
 use raftbox_programs::{Ending, Outcome as Run, Program, Schedule, Settings, WrittenFile};
+use raftbox_sim::engine::Abort;
 use raftbox_toolchain::go::harness::{self, Test, selecting};
+use raftbox_tools::hunt::causes::key;
 use std::path::Path;
 use std::sync::OnceLock;
 

@@ -1,10 +1,10 @@
 //! The result of `raftbox check` as JSON.
 
 use super::Source;
-use crate::check::LINEARIZABILITY;
-use crate::check::history::Operation;
-use crate::check::history::judgement::{Doubt, Judgement};
-use crate::check::history::linearizability::{Verdict, explain, in_one_line};
+use raftbox_check::LINEARIZABILITY;
+use raftbox_check::history::Operation;
+use raftbox_check::history::judgement::{Doubt, Judgement};
+use raftbox_check::history::linearizability::{Verdict, explain, in_one_line};
 use serde_json::{Map, Value, json};
 use std::path::Path;
 

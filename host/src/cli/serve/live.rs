@@ -4,9 +4,9 @@
 
 use crate::Error;
 use crate::cluster::Nodes;
-use crate::event::trace::Keep;
-use crate::scenario::plan::{Header, Plan};
-use crate::tools::run_file::RunFile;
+use raftbox_event::trace::Keep;
+use raftbox_scenario::plan::{Header, Plan};
+use raftbox_tools::run_file::RunFile;
 use std::sync::{Mutex, PoisonError};
 
 /// The number of runs to keep. So the reader sees an earlier branch at once.

@@ -4,17 +4,17 @@
 //! film has reached.
 
 use crate::cluster::guests::built_in;
-use crate::event::trace::Keep;
-use crate::explain::view::Recording;
-use crate::explain::view::film::reel::Reel;
-use crate::explain::view::film::{Film, Speed};
-use crate::scenario::Scenario;
-use crate::scenario::plan::{Header, Plan, sha256};
-use crate::sim::engine::wasmtime::{Compiled, Options, Wasmtime};
-use crate::sim::engine::{Abort, Engine, Node};
-use crate::sim::simulation::Simulation;
-use crate::sim::world::turn::Turn;
 use anyhow::{Context as _, Error, Result};
+use raftbox_event::trace::Keep;
+use raftbox_explain::view::Recording;
+use raftbox_explain::view::film::reel::Reel;
+use raftbox_explain::view::film::{Film, Speed};
+use raftbox_scenario::Scenario;
+use raftbox_scenario::plan::{Header, Plan, sha256};
+use raftbox_sim::engine::wasmtime::{Compiled, Options, Wasmtime};
+use raftbox_sim::engine::{Abort, Engine, Node};
+use raftbox_sim::simulation::Simulation;
+use raftbox_sim::world::turn::Turn;
 use std::rc::Rc;
 
 /// The scenario that the page opens with, under seed 1.
