@@ -55,6 +55,7 @@
     allow(dead_code, unreachable_pub, unused_imports, reason = "the command uses these items")
 )]
 
+mod api;
 #[cfg(feature = "cli")]
 mod checked_lesson;
 #[cfg(feature = "run")]
@@ -79,32 +80,7 @@ pub use {
     raftbox_tools::search::{Search, Summary},
 };
 
-/// The events of a run: causes and effects, their binary form, digests, times and random numbers.
-pub mod event {
-    pub use raftbox_event::*;
-    // The path of release 0.1.0.
-    #[doc(hidden)]
-    pub use raftbox_explain::event_lines as text;
-}
-
-/// Runs a cluster: schedules its events, applies them, and records them.
-pub mod sim {
-    pub use raftbox_sim::*;
-
-    /// The engines that run guests and programs.
-    pub mod engine {
-        #[cfg(feature = "wasmtime")]
-        #[doc(inline)]
-        pub use raftbox_programs::engine as programs;
-        pub use raftbox_sim::engine::*;
-    }
-}
-
-#[doc(inline)]
-pub use {
-    raftbox_check as check, raftbox_explain as explain, raftbox_observe as observe, raftbox_scenario as scenario,
-    raftbox_tools as tools,
-};
+pub use api::{check, event, explain, observe, scenario, sim, tools};
 
 #[cfg(feature = "cli")]
 pub mod cli;

@@ -1,0 +1,73 @@
+//! The events of a run: causes and effects, their binary form, digests, times and random numbers.
+//!
+//! Details: [`raftbox_event`].
+
+#[doc(hidden)]
+pub use crate::explain::event_lines as text;
+pub use raftbox_event::{
+    AddedCause, Alteration, Cause, ClientId, Connection, DATAGRAM, Decision, Decoder, DiskFault, Effect, Encoder,
+    Endpoint, Event, FileName, MessageName, Micros, Moot, NAMES_FILE, NodeId, SERVERS_MAX, Survivor, SyncScope, names,
+    one_line, printable, sectors_of,
+};
+#[doc(hidden)]
+pub use raftbox_event::{as_text, place_of};
+
+/// The clock of a node. It shows virtual time, but may jump and drift.
+pub mod clock {
+    pub use raftbox_event::clock::Clock;
+}
+
+/// The canonical binary form of events.
+pub mod codec {
+    pub use raftbox_event::codec::{Decoder, Encoder, Malformed};
+}
+
+#[doc(hidden)]
+pub mod covered {
+    pub use raftbox_event::covered::Covered;
+}
+
+/// The places within a turn at which a node can crash.
+pub mod crash_point {
+    pub use raftbox_event::crash_point::CrashPoint;
+}
+
+/// Datagrams of programs, for people.
+pub mod datagram {
+    pub use raftbox_event::datagram::{Packet, describe};
+
+    #[doc(hidden)]
+    pub mod wire {
+        pub use raftbox_event::datagram::wire::{ACK, END, HEADER, PROBE, PROTOCOL, RESET, SYN, UDP};
+    }
+}
+
+/// Keyed draws: every random number of a run but a node's own stream.
+///
+/// Details: [`raftbox_event::draw`].
+pub mod draw {
+    #[doc(hidden)]
+    pub use raftbox_event::draw::mix;
+    pub use raftbox_event::draw::{Concern, Draw, Range, Ratio, key};
+}
+
+#[doc(hidden)]
+pub mod sorted {
+    pub use raftbox_event::sorted::{Map, Set, SharedSort};
+}
+
+/// The events of a run: their bytes, their digest, and the first difference between two runs.
+///
+/// Details: [`raftbox_event::trace`].
+pub mod trace {
+    pub use raftbox_event::trace::{
+        CHECKPOINT_EVENTS, Checkpoint, Difference, Digest, Keep, Trace, causes, difference,
+    };
+}
+
+/// Times, ranges, ratios and sizes as text: `150ms`, `["1ms", "5ms"]`, `1/100`, `4MiB`.
+pub mod units {
+    #[doc(hidden)]
+    pub use raftbox_event::units::from_text;
+    pub use raftbox_event::units::{Range, Ratio, Size, Span, Spans, seconds};
+}
