@@ -1,6 +1,6 @@
-//! Every public item of each release, by the path that it had. A program that names one of them goes on compiling.
+//! Every public item up to release 0.1.2, by the path that it had. A program that names one of them goes on compiling.
 //!
-//! [`members`](super::members) has the functions, fields and variants.
+//! [`api`](super::api) has the types.
 
 #![allow(unused_imports, reason = "they are named, and that is the test")]
 

@@ -3,9 +3,8 @@
 //!
 //! | file | promise |
 //! |---|---|
-//! | `items` | each public item of the libraries has its path |
-//! | `members` | each public function has its arguments, and each struct its public fields |
-//! | `closed` | a full `match` of each enum compiles, and so does a literal of each struct |
+//! | `api` | each documented item has its types and traits, each enum its variants, and each struct its fields |
+//! | `items` | the paths of earlier releases lead to their items |
 //! | `program` | a program as README, rustdoc and docs/guests.md show it |
 //! | `files` | run files, links and ledgers |
 //! | `command` | flags, exit codes, scenario keys, and the fields of JSON and JUnit |
@@ -13,11 +12,10 @@
 //!
 //! Each release has a folder here with what it wrote, and its [`Release`] below. Promises are only ever added.
 
-mod closed;
+mod api;
 mod command;
 mod files;
 mod items;
-mod members;
 mod program;
 mod reports;
 
