@@ -178,6 +178,18 @@ fn the_world_and_the_scheduler_never_decode_raft() {
 }
 
 #[test]
+fn only_the_events_know_how_signals_and_scopes_are_stored() {
+    // The clients of the scheduler and of the first page write requests.
+    let writers = ["host/event", "host/sim/src/scheduler/workload", "web/explain/src/cluster"];
+    // `Disk::sync_file` is released with the number of a scope.
+    let numbers = ["host/event", "host/sim/src/world/disk.rs"];
+    for folder in ["host", "web"] {
+        absent(folder, &["Cause::Request", "AddedCause::"], &writers, "read `cause.input()`");
+        absent(folder, &["SyncScope::of"], &numbers, "read `effect.sync_scope()`");
+    }
+}
+
+#[test]
 fn runs_are_explained_from_their_events_alone() {
     // The compiler keeps the direction of all other layers.
     assert!(!fs::read_to_string(root().join("host/explain/Cargo.toml")).unwrap().contains("raftbox-sim"));

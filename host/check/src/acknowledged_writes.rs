@@ -16,7 +16,7 @@
 use super::verdict::Verdict;
 use raftbox_abi::client::{Attempt, Operation, Outcome, Reply, Request};
 use raftbox_event::sorted::Map;
-use raftbox_event::{Cause, ClientId, Effect, Event, Micros};
+use raftbox_event::{ClientId, Effect, Event, Input, Micros};
 use raftbox_observe::Observed;
 use std::collections::BTreeMap;
 use std::ops::Range;
@@ -74,8 +74,8 @@ impl AcknowledgedWrites {
 
     pub(super) fn observe(&mut self, observed: &Observed<'_>) {
         match observed.event {
-            Event::Cause(Cause::Request { client: client @ 1.., operation, body, .. }) => {
-                self.request(observed.index, *client, *operation, body);
+            Event::Cause(cause) if let Input::Request { client, operation, body, .. } = cause.input() => {
+                self.request(observed.index, client, operation, body);
             }
             Event::Effect(Effect::Received { client, operation, body }) => {
                 let operation = Attempt::unpack(*operation).operation;

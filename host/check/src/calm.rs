@@ -7,7 +7,7 @@
 //! Delays are sampled: `Calm` follows one message of each link and one sync of each node at a time. That is enough to
 //! notice a disk or a link that delays everything.
 
-use raftbox_event::{Cause, DiskFault, Effect, Endpoint, Event, MessageName, Micros, NodeId};
+use raftbox_event::{Cause, DiskFault, Effect, Endpoint, Event, Input, MessageName, Micros, NodeId};
 use raftbox_observe::Observed;
 use raftbox_observe::links::Cuts;
 
@@ -94,34 +94,38 @@ impl Calm {
     }
 
     fn cause(&mut self, at: Micros, cause: &Cause) {
-        match cause {
-            Cause::Deliver { message, alterations, .. } => self.arrives(at, *message, !alterations.is_empty()),
-            Cause::Lose { message, .. } => self.arrives(at, *message, true),
-            Cause::Synced { node, sync, status, .. } => self.synced(at, *node, *sync, *status),
-            Cause::Boot { node, .. } => self.goes(at, *node, true),
-            Cause::Crash { node } => self.goes(at, *node, false),
-            Cause::Pause { node } => self.becomes(at, *node, |node| node.paused = true),
+        match cause.input() {
+            Input::Deliver { message, alterations, .. } => self.arrives(at, message, !alterations.is_empty()),
+            Input::Lose { message, .. } => self.arrives(at, message, true),
+            Input::Synced { node, sync, status, .. } => self.synced(at, node, sync, status),
+            Input::Boot { node, .. } => self.goes(at, node, true),
+            Input::Crash { node } => self.goes(at, node, false),
+            Input::Pause { node } => self.becomes(at, node, |node| node.paused = true),
             // Only programs get it, and they have other checks.
-            Cause::Terminate { .. } => {}
-            Cause::Resume { node } => self.becomes(at, *node, |node| node.paused = false),
-            Cause::Clock { node, ppm, .. } => {
+            Input::Signal { .. } => {}
+            Input::Resume { node } => self.becomes(at, node, |node| node.paused = false),
+            Input::Clock { node, ppm, .. } => {
                 let wrong = ppm.unsigned_abs() > DRIFT_MAX;
-                self.becomes(at, *node, |node| node.wrong_clock = wrong);
+                self.becomes(at, node, |node| node.wrong_clock = wrong);
             }
-            Cause::Disk { fault: DiskFault::BackedUp, .. } => {}
-            Cause::Disk { node, fault } => {
+            Input::Disk { fault: DiskFault::BackedUp, .. } => {}
+            Input::Disk { node, fault } => {
                 let lies = matches!(fault, DiskFault::Lies { lies: true });
-                self.becomes(at, *node, |node| node.lies = lies);
+                self.becomes(at, node, |node| node.lies = lies);
             }
-            Cause::Decide { node, decision, .. } => match decision {
-                raftbox_event::Decision::Crash => self.goes(at, *node, false),
+            Input::Decide { node, decision, .. } => match decision {
+                raftbox_event::Decision::Crash => self.goes(at, node, false),
                 _ => self.since = at,
             },
-            Cause::Link { from: Endpoint::Node(from), to: Endpoint::Node(to), up } => {
-                self.cuts.set(Endpoint::Node(*from), Endpoint::Node(*to), *up);
+            Input::Link { from: Endpoint::Node(from), to: Endpoint::Node(to), up } => {
+                self.cuts.set(Endpoint::Node(from), Endpoint::Node(to), up);
                 self.since = at;
             }
-            Cause::Link { .. } | Cause::Wake { .. } | Cause::Request { .. } | Cause::ClientTimeout { .. } => {}
+            Input::Link { .. }
+            | Input::Wake { .. }
+            | Input::Request { .. }
+            | Input::ClientTimeout { .. }
+            | Input::Unknown { .. } => {}
         }
     }
 

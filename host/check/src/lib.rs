@@ -101,7 +101,7 @@ use own_properties::OwnProperties;
 use programs::Programs;
 use raftbox_abi::client::Attempt;
 use raftbox_abi::note::{Body, Note};
-use raftbox_event::{Cause, Effect, Endpoint, Event, MessageName};
+use raftbox_event::{Cause, Effect, Endpoint, Event, Input, MessageName};
 pub use raftbox_observe::Observed;
 use raftbox_observe::builds::Builds;
 use verdict::{Excused, Finding};
@@ -369,7 +369,7 @@ impl Checkers {
                 }
             }
             Event::Cause(Cause::Wake { .. }) => self.properties.durable_is_synced.next_turn(),
-            Event::Cause(Cause::Request { .. }) => {
+            Event::Cause(ref cause) if let Input::Request { .. } = cause.input() => {
                 self.properties.durable_is_synced.next_turn();
                 self.observe_clients(observed);
             }
@@ -398,11 +398,11 @@ impl Checkers {
         self.liveness.observe(observed, &self.model);
         self.recorder.observe(observed.index, observed.at, observed.event);
         match observed.event {
-            Event::Cause(Cause::Request { client: client @ 1.., operation, attempt, body, .. }) => {
+            Event::Cause(cause) if let Input::Request { client, operation, attempt, body, .. } = cause.input() => {
                 self.acknowledged_writes.observe(observed);
-                let attempt = Attempt { operation: *operation, attempt: *attempt };
-                self.properties.read_safety.request(*client, attempt, body, &self.model);
-                self.properties.exactly_once.request(*client, *operation, body);
+                let attempt = Attempt { operation, attempt };
+                self.properties.read_safety.request(client, attempt, body, &self.model);
+                self.properties.exactly_once.request(client, operation, body);
             }
             Event::Effect(Effect::Received { client, operation, body }) => {
                 self.acknowledged_writes.observe(observed);

@@ -22,7 +22,8 @@ use super::{OWN_PROPERTIES, Verdict, Violation, reasons};
 use majority::Majority;
 use raftbox_event::units::seconds;
 use raftbox_event::{
-    AddedCause, Cause, Decision, DiskFault, Effect, Endpoint, Event, Micros, NodeId, SERVERS_MAX, SyncScope, printable,
+    Cause, Decision, DiskFault, Effect, Endpoint, Event, Input, Micros, NodeId, SERVERS_MAX, Signal, SyncScope,
+    printable,
 };
 use raftbox_observe::Observed;
 use raftbox_observe::logs::progress::Progress;
@@ -203,9 +204,11 @@ impl Programs {
         }
         self.has_led |= self.calm.as_ref().is_some_and(|calm| observed.at > calm.start) && self.logs.has_leader();
         match observed.event {
-            Event::Cause(Cause::Terminate { .. }) => self.running(node).signalled = Some(TERMINATED),
-            Event::Cause(cause) if cause.added() == Some(AddedCause::Kill(node)) => {
-                self.running(node).signalled = Some(KILLED);
+            Event::Cause(cause) if let Input::Signal { signal, .. } = cause.input() => {
+                self.running(node).signalled = Some(match signal {
+                    Signal::Terminate => TERMINATED,
+                    Signal::Kill => KILLED,
+                });
             }
             Event::Cause(Cause::Boot { .. }) => {
                 self.running.insert(node, Running::default());
@@ -224,7 +227,7 @@ impl Programs {
                 },
             ) => self.damaged.extend([node]),
             Event::Cause(Cause::Disk { fault: DiskFault::Swapped { with }, .. }) => self.damaged.extend([node, *with]),
-            Event::Effect(Effect::SyncFile { file, .. }) if SyncScope::of(*file).is_posix() => {
+            Event::Effect(effect) if effect.sync_scope().is_some_and(SyncScope::is_posix) => {
                 self.posix.0.extend([node]);
             }
             Event::Cause(Cause::Crash { .. } | Cause::Decide { decision: Decision::Crash, .. })

@@ -16,7 +16,6 @@
 //!
 //! A trap has no text. Each engine words it differently, so the text goes to the log, which is in no digest.
 
-mod added;
 pub mod clock;
 pub mod codec;
 #[doc(hidden)]
@@ -26,6 +25,8 @@ pub mod datagram;
 mod disk_fault;
 pub mod draw;
 mod file_name;
+mod input;
+mod released;
 #[doc(hidden)]
 pub mod sorted;
 mod sync_scope;
@@ -33,11 +34,12 @@ mod text;
 pub mod trace;
 pub mod units;
 
-pub use added::AddedCause;
 pub use codec::{Decoder, Encoder};
 pub use disk_fault::{Decision, DiskFault};
 pub use file_name::FileName;
+pub use input::{Input, Signal};
 use raftbox_abi::boundary::SECTOR;
+pub use released::AddedCause;
 use std::fmt;
 pub use sync_scope::SyncScope;
 pub use text::{names, one_line, printable};
@@ -562,23 +564,27 @@ pub enum Event<'a> {
 }
 
 impl Event<'_> {
+    /// The client of guests whose request, timeout or answer this is.
+    #[doc(hidden)]
+    #[inline]
+    #[must_use]
+    pub fn client(&self) -> Option<ClientId> {
+        match self {
+            Self::Cause(cause) => match cause.input() {
+                Input::Request { client, .. } | Input::ClientTimeout { client, .. } => Some(client),
+                _ => None,
+            },
+            Self::Effect(Effect::Received { client, .. }) => Some(*client),
+            Self::Effect(_) => None,
+        }
+    }
+
     /// The node whose event this is, if it is one node's.
     #[must_use]
     pub fn node(&self) -> Option<NodeId> {
         match self {
-            Self::Cause(
-                Cause::Boot { node, .. }
-                | Cause::Crash { node }
-                | Cause::Pause { node }
-                | Cause::Terminate { node }
-                | Cause::Resume { node }
-                | Cause::Wake { node, .. }
-                | Cause::Synced { node, .. }
-                | Cause::Clock { node, .. }
-                | Cause::Disk { node, .. }
-                | Cause::Decide { node, .. },
-            )
-            | Self::Effect(
+            Self::Cause(cause) => cause.input().node(),
+            Self::Effect(
                 Effect::WakeAt { node, .. }
                 | Effect::Write { node, .. }
                 | Effect::Truncate { node, .. }
@@ -589,21 +595,10 @@ impl Event<'_> {
                 | Effect::Printed { node, .. }
                 | Effect::Exited { node, .. }
                 | Effect::SyncFile { node, .. }
-                | Effect::Connection { node, .. },
+                | Effect::Connection { node, .. }
+                | Effect::Sent { message: MessageName { from: Endpoint::Node(node), .. }, .. },
             ) => Some(*node),
-            Self::Cause(
-                Cause::Deliver { message: MessageName { to: Endpoint::Node(node), .. }, .. }
-                | Cause::Request { client: 0, to: node, .. },
-            )
-            | Self::Effect(Effect::Sent { message: MessageName { from: Endpoint::Node(node), .. }, .. }) => Some(*node),
-            Self::Cause(
-                Cause::Deliver { .. }
-                | Cause::Lose { .. }
-                | Cause::Link { .. }
-                | Cause::Request { .. }
-                | Cause::ClientTimeout { .. },
-            )
-            | Self::Effect(Effect::Sent { .. } | Effect::Received { .. } | Effect::Moot { .. }) => None,
+            Self::Effect(Effect::Sent { .. } | Effect::Received { .. } | Effect::Moot { .. }) => None,
         }
     }
 }

@@ -1,9 +1,11 @@
 //! The data that a program's sync makes durable.
+//!
+//! An event stores the scope in the number of the file. Only this file knows that: other code reads [`Effect::sync_scope`].
 
-use crate::NAMES_FILE;
+use crate::{Effect, NAMES_FILE, NodeId};
 use std::fmt;
 
-/// The number in an [`Effect::SyncFile`](crate::Effect::SyncFile): a file, and in the highest bits whether the sync covers names.
+/// The number in an [`Effect::SyncFile`]: a file, and in the highest bits whether the sync covers names.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 #[non_exhaustive]
 pub struct SyncScope(u32);
@@ -24,6 +26,20 @@ impl SyncScope {
     #[must_use]
     pub fn alone(file: u32, is_posix: bool) -> Self {
         Self(file | ALONE | if is_posix { POSIX } else { 0 })
+    }
+
+    /// Returns the scope of a file and all names.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn with_names(file: u32) -> Self {
+        Self(file)
+    }
+
+    /// Returns the effect of a program that starts a sync with this scope.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn effect(self, node: NodeId, sync: u64) -> Effect<'static> {
+        Effect::SyncFile { node, sync, file: self.0 }
     }
 
     /// Returns its number.
@@ -52,6 +68,19 @@ impl SyncScope {
         match file {
             NAMES_FILE => succeeds && self.0 & ALONE == 0,
             _ => file == self.file() && (succeeds || !truncates),
+        }
+    }
+}
+
+impl Effect<'_> {
+    /// Returns the scope of a program's sync. A guest's sync has none, because it covers the whole disk.
+    #[doc(hidden)]
+    #[inline]
+    #[must_use]
+    pub fn sync_scope(&self) -> Option<SyncScope> {
+        match *self {
+            Self::SyncFile { file, .. } => Some(SyncScope(file)),
+            _ => None,
         }
     }
 }

@@ -36,7 +36,8 @@ use super::phrases::{attempt, is_about_file, members, request};
 use super::signs::sign;
 use raftbox_abi::note::Body;
 use raftbox_event::{
-    Cause, DATAGRAM, Decision, Effect, Endpoint, Event, FileName, MessageName, Micros, NodeId, Survivor, one_line,
+    Cause, DATAGRAM, Decision, Effect, Endpoint, Event, FileName, Input, MessageName, Micros, NodeId, Survivor,
+    one_line,
 };
 use raftbox_observe::Observed;
 use std::collections::BTreeMap;
@@ -89,7 +90,7 @@ fn who(event: &Event<'_>) -> String {
         Event::Cause(Cause::Deliver { message, .. } | Cause::Lose { message, .. })
         | Event::Effect(Effect::Sent { message, .. }) => format!("{}→{}", message.from, message.to),
         Event::Cause(Cause::Link { from, to, .. }) => format!("{from}→{to}"),
-        Event::Cause(Cause::Request { client: client @ 1.., to, .. }) => format!("C{client}→S{to}"),
+        Event::Cause(cause) if let Input::Request { client, to, .. } = cause.input() => format!("C{client}→S{to}"),
         Event::Cause(Cause::ClientTimeout { client, .. }) | Event::Effect(Effect::Received { client, .. }) => {
             format!("C{client}")
         }
@@ -180,17 +181,17 @@ impl<D: FnMut(&[u8]) -> Option<String>> Text<D> {
 
     /// The details of a cause.
     fn cause(&mut self, cause: &Cause) -> String {
-        match cause {
-            Cause::Boot { survivors: left, .. } => survivors(left),
-            Cause::Crash { .. }
-            | Cause::Pause { .. }
-            | Cause::Terminate { .. }
-            | Cause::Request { client: 0, .. }
-            | Cause::Resume { .. }
-            | Cause::Link { .. } => String::new(),
-            Cause::Deliver { message, copy, keep, alterations } => {
-                let mut detail = self.take(*message, *keep);
-                if *copy > 0 {
+        match cause.input() {
+            Input::Boot { survivors: left, .. } => survivors(left),
+            Input::Crash { .. }
+            | Input::Pause { .. }
+            | Input::Signal { .. }
+            | Input::Unknown { .. }
+            | Input::Resume { .. }
+            | Input::Link { .. } => String::new(),
+            Input::Deliver { message, copy, keep, alterations } => {
+                let mut detail = self.take(message, keep);
+                if copy > 0 {
                     detail += &format!(" (copy {copy})");
                 }
                 if !alterations.is_empty() {
@@ -198,22 +199,22 @@ impl<D: FnMut(&[u8]) -> Option<String>> Text<D> {
                 }
                 detail
             }
-            Cause::Lose { message, keep } => self.take(*message, *keep) + if *keep { " (for now)" } else { "" },
-            Cause::Wake { alarm, .. } => format!("alarm {alarm} rings"),
-            Cause::Synced { sync, status: 0, .. } => format!("sync {sync}"),
-            Cause::Synced { sync, status, .. } => format!("sync {sync} fails with status {status}"),
-            Cause::Request { operation, attempt, body, .. } => {
+            Input::Lose { message, keep } => self.take(message, keep) + if keep { " (for now)" } else { "" },
+            Input::Wake { alarm, .. } => format!("alarm {alarm} rings"),
+            Input::Synced { sync, status: 0, .. } => format!("sync {sync}"),
+            Input::Synced { sync, status, .. } => format!("sync {sync} fails with status {status}"),
+            Input::Request { operation, attempt, body, .. } => {
                 format!("{} (operation {operation}, attempt {attempt})", request(body))
             }
-            Cause::ClientTimeout { operation, attempt, last, .. } => {
-                let then = if *last { "; gives up" } else { "" };
+            Input::ClientTimeout { operation, attempt, last, .. } => {
+                let then = if last { "; gives up" } else { "" };
                 format!("for operation {operation}, attempt {attempt}{then}")
             }
-            Cause::Clock { jump, ppm, .. } => clock(*jump, *ppm),
-            Cause::Decide { decision: Decision::Crash, n, .. } => format!("during a turn, after effect {n}"),
-            Cause::Decide { decision: Decision::Chance { site }, .. } => format!("fault point {site} fired"),
-            Cause::Decide { decision, .. } => decision.words(),
-            Cause::Disk { fault, .. } => fault.words(),
+            Input::Clock { jump, ppm, .. } => clock(jump, ppm),
+            Input::Decide { decision: Decision::Crash, n, .. } => format!("during a turn, after effect {n}"),
+            Input::Decide { decision: Decision::Chance { site }, .. } => format!("fault point {site} fired"),
+            Input::Decide { decision, .. } => decision.words(),
+            Input::Disk { fault, .. } => fault.words(),
         }
     }
 
@@ -239,7 +240,10 @@ impl<D: FnMut(&[u8]) -> Option<String>> Text<D> {
             Effect::WakeAt { alarm, at, .. } => format!("alarm {alarm} to {} on its clock", seconds(at).trim()),
             Effect::Write { file, offset, len, .. } => format!("{len} bytes at {offset} of file {file}"),
             Effect::Truncate { file, len, .. } => format!("file {file} to {len} bytes"),
-            Effect::Sync { sync, .. } => format!("sync {sync}"),
+            Effect::Sync { sync, .. } | Effect::SyncFile { sync, .. } => match effect.sync_scope() {
+                Some(scope) => format!("sync {sync}, of {scope}"),
+                None => format!("sync {sync}"),
+            },
             _ if let Some((node, name)) = FileName::of(effect) => {
                 if let FileName::Found { file, path, .. } | FileName::Given { file, path, .. } = name {
                     self.paths.insert((node, file), path.to_owned());
@@ -255,7 +259,6 @@ impl<D: FnMut(&[u8]) -> Option<String>> Text<D> {
             Effect::Moot { reason } => reason.words().into(),
             Effect::Printed { line, .. } => String::from_utf8_lossy(line).into_owned(),
             Effect::Exited { code, .. } => format!("with code {code}"),
-            Effect::SyncFile { sync, file, .. } => format!("sync {sync}, of {}", raftbox_event::SyncScope::of(file)),
             Effect::Connection { peer, port, change, .. } => {
                 format!("it {}", change.words(peer, port))
             }

@@ -19,7 +19,7 @@ use raftbox_abi::note::Body;
 use raftbox_check::history::recorder::Recorder;
 use raftbox_check::programs::{Judged, Programs};
 use raftbox_check::{Contradiction, LINEARIZABILITY};
-use raftbox_event::{Cause, Decision, Effect, Endpoint, Event, Micros, NodeId};
+use raftbox_event::{Cause, Decision, Effect, Endpoint, Event, Input, Micros, NodeId};
 use raftbox_observe::Observed;
 use raftbox_observe::files::{Files, Restart};
 use raftbox_scenario::judgement::Broken;
@@ -85,11 +85,9 @@ pub struct Evidence {
 
 fn kind_of(observed: &Observed<'_>) -> Option<Kind> {
     Some(match observed.event {
-        Event::Cause(
-            Cause::Crash { .. } | Cause::Terminate { .. } | Cause::Decide { decision: Decision::Crash, .. },
-        )
-        | Event::Cause(Cause::Request { client: 0, .. })
+        Event::Cause(Cause::Crash { .. } | Cause::Decide { decision: Decision::Crash, .. })
         | Event::Effect(Effect::Halted { .. } | Effect::Trapped { .. } | Effect::Exited { .. }) => Kind::Stop,
+        Event::Cause(cause) if let Input::Signal { .. } = cause.input() => Kind::Stop,
         Event::Cause(Cause::Boot { .. }) if observed.at > 0 => Kind::Restart,
         Event::Cause(Cause::Pause { .. } | Cause::Resume { .. }) => Kind::Pause,
         Event::Cause(Cause::Decide { decision: Decision::Chance { .. }, .. }) => return None,

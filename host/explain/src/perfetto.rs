@@ -25,8 +25,7 @@ fn place(event: &Event<'_>) -> Option<(NodeId, usize)> {
         Event::Effect(Effect::Sent { message, .. }) => (message.from.program(), 1),
         Event::Cause(Cause::Deliver { message, .. } | Cause::Lose { message, .. }) => (message.to.program(), 1),
         Event::Cause(Cause::Link { from, .. }) => (from.program(), 3),
-        Event::Cause(Cause::Request { client: client @ 1.., .. } | Cause::ClientTimeout { client, .. })
-        | Event::Effect(Effect::Received { client, .. }) => (Endpoint::Client(*client).program(), 0),
+        _ if let Some(client) = event.client() => (Endpoint::Client(client).program(), 0),
         Event::Effect(
             Effect::Write { node, .. }
             | Effect::Truncate { node, .. }

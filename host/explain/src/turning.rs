@@ -4,7 +4,7 @@
 //! [markers](crate::view::marker) and the [film](crate::view::film) tell them to learners.
 
 use raftbox_abi::note::{Body, Refusal, Role};
-use raftbox_event::{Cause, Decision, Effect, Event, NodeId};
+use raftbox_event::{Cause, Decision, Effect, Event, Input, NodeId};
 use raftbox_observe::Observed;
 use raftbox_observe::nodes::{Node, State};
 
@@ -97,8 +97,9 @@ pub(crate) fn of<'a, 'n>(
 ) -> Option<(NodeId, Point<'a>)> {
     let node = observed.event.node()?;
     let point = match observed.event {
-        Event::Cause(Cause::Terminate { .. }) => Point::Suffers("gets SIGTERM".into()),
-        Event::Cause(cause) if let Some(added) = cause.added() => Point::Suffers(added.words()),
+        Event::Cause(cause) if let Input::Signal { signal, .. } = cause.input() => {
+            Point::Suffers(format!("gets {}", signal.name()))
+        }
         Event::Cause(cause) => of_cause(cause, before(node)?)?,
         Event::Effect(Effect::Halted { .. }) => Point::Stops(Stop::Halt),
         Event::Effect(Effect::Trapped { .. }) => Point::Stops(Stop::Trap),

@@ -128,8 +128,7 @@ pub fn in_order<T>(mut things: Vec<T>, event: impl Fn(&T) -> u64) -> Vec<T> {
 #[must_use]
 pub fn lane(event: &Event<'_>) -> Option<Endpoint> {
     match event {
-        Event::Cause(Cause::Request { client: client @ 1.., .. } | Cause::ClientTimeout { client, .. })
-        | Event::Effect(Effect::Received { client, .. }) => Some(Endpoint::Client(*client)),
+        _ if let Some(client) = event.client() => Some(Endpoint::Client(client)),
         Event::Cause(Cause::Deliver { message, .. }) => Some(message.to),
         Event::Effect(Effect::Sent { message, .. }) => Some(message.from),
         _ => event.node().map(Endpoint::of_node),

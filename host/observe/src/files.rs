@@ -3,7 +3,7 @@
 use crate::Observed;
 use crate::unsynced::{self, Unsynced};
 use raftbox_event::units::seconds;
-use raftbox_event::{Cause, Effect, Event, FileName, Micros, NAMES_FILE, NodeId, SyncScope, names, place_of};
+use raftbox_event::{Cause, Effect, Event, FileName, Micros, NAMES_FILE, NodeId, names, place_of};
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
 
@@ -286,8 +286,8 @@ impl Machine {
                 let shrinks = self.files.get(&file).is_some_and(|file| len < file.size);
                 self.change(file, observed.at, shrinks).size = len;
             }
-            (&Event::Effect(Effect::SyncFile { sync, file, .. }), _) => {
-                if let Some(file) = self.files.get_mut(&SyncScope::of(file).file()) {
+            (&Event::Effect(effect @ Effect::SyncFile { sync, .. }), _) if let Some(scope) = effect.sync_scope() => {
+                if let Some(file) = self.files.get_mut(&scope.file()) {
                     let earlier = file.syncing.take().map(|(_, change, has_failed)| (change, has_failed));
                     let first = earlier.or(file.changed.take().map(|change| (change, false)));
                     file.syncing = first.map(|(change, has_failed)| (sync, change, has_failed));

@@ -6,7 +6,7 @@
 
 use raftbox_abi::boundary::SECTOR;
 use raftbox_event::sorted::Map;
-use raftbox_event::{Cause, Decision, DiskFault, Effect, Event, Survivor, SyncScope, place_of, sectors_of};
+use raftbox_event::{Cause, Decision, DiskFault, Effect, Event, Input, Survivor, SyncScope, place_of, sectors_of};
 use std::collections::VecDeque;
 use std::ops::Range;
 
@@ -37,8 +37,8 @@ struct Pending {
     number: u64,
     /// The number of operations since the boot that it covers.
     covers: u64,
-    /// The number of its [`SyncScope`]; `None` for all files.
-    file: Option<u32>,
+    /// `None` for all files.
+    scope: Option<SyncScope>,
 }
 
 /// Whether the node runs, and the copy of its disk. These do not move to another node with the disk.
@@ -95,7 +95,7 @@ pub struct Unsynced {
 pub fn follow<T>(nodes: &mut [T], disk: impl Fn(&mut T) -> &mut Unsynced, event: &Event<'_>) {
     match event {
         // The most frequent events, which are not about disks.
-        Event::Cause(Cause::Deliver { .. } | Cause::Lose { .. } | Cause::Wake { .. } | Cause::Request { .. })
+        Event::Cause(Cause::Deliver { .. } | Cause::Lose { .. } | Cause::Wake { .. })
         | Event::Effect(Effect::Sent { .. } | Effect::WakeAt { .. } | Effect::Note { .. } | Effect::Received { .. }) => {
         }
         Event::Effect(effect @ (Effect::Write { node, .. } | Effect::Sync { node, .. })) => {
@@ -108,6 +108,7 @@ pub fn follow<T>(nodes: &mut [T], disk: impl Fn(&mut T) -> &mut Unsynced, event:
                 disk.answer(*status == 0);
             }
         }
+        Event::Cause(cause) if let Input::Request { .. } = cause.input() => {}
         _ => follow_disks(nodes, disk, event),
     }
 }
@@ -220,8 +221,7 @@ impl Unsynced {
                 (bytes, sectors, file, offset.saturating_add(bytes), false)
             }
             Effect::Truncate { file, len, .. } => (0, 1, file, len, true),
-            Effect::Sync { sync: number, .. } => return self.ask(number, None),
-            Effect::SyncFile { sync: number, file, .. } => return self.ask(number, Some(file)),
+            Effect::Sync { sync, .. } | Effect::SyncFile { sync, .. } => return self.ask(sync, effect.sync_scope()),
             _ => return,
         };
         let durable = self.files.get(&file).map_or(0, |file| file.end);
@@ -229,9 +229,9 @@ impl Unsynced {
     }
 
     #[inline]
-    fn ask(&mut self, number: u64, file: Option<u32>) {
+    fn ask(&mut self, number: u64, scope: Option<SyncScope>) {
         let covers = self.settled + self.operations.len() as u64;
-        self.pending.push_back(Pending { number, covers, file });
+        self.pending.push_back(Pending { number, covers, scope });
     }
 
     /// The disk confirms the oldest sync.
@@ -255,10 +255,10 @@ impl Unsynced {
     /// The disk answers the oldest sync.
     #[doc(hidden)]
     pub fn answer(&mut self, succeeds: bool) {
-        let Some(Pending { covers, file, .. }) = self.pending.pop_front() else { return };
-        if let Some(file) = file {
+        let Some(Pending { covers, scope, .. }) = self.pending.pop_front() else { return };
+        if let Some(scope) = scope {
             if !(succeeds && self.lies) {
-                self.answer_file(file, covers, succeeds);
+                self.answer_file(scope, covers, succeeds);
             }
             return;
         }
@@ -275,10 +275,10 @@ impl Unsynced {
     }
 
     /// The disk answers a sync of one file. Operations on other files stay in doubt.
-    fn answer_file(&mut self, file: u32, covers: u64, succeeds: bool) {
+    fn answer_file(&mut self, scope: SyncScope, covers: u64, succeeds: bool) {
         let issued = usize::try_from(covers.saturating_sub(self.settled)).unwrap_or(usize::MAX);
         for (place, operation) in std::mem::take(&mut self.operations).into_iter().enumerate() {
-            if place < issued && SyncScope::of(file).settles(operation.file, operation.truncates, succeeds) {
+            if place < issued && scope.settles(operation.file, operation.truncates, succeeds) {
                 self.settle(operation, succeeds);
             } else {
                 self.operations.push_back(operation);
@@ -337,10 +337,9 @@ impl Unsynced {
     /// The writes that are lost if the oldest pending sync fails, as a clause that begins with `; `. Empty if there are none.
     #[must_use]
     pub fn failing(&self) -> String {
-        let Some(Pending { covers, file, .. }) = self.pending.front() else { return String::new() };
+        let Some(Pending { covers, scope, .. }) = self.pending.front() else { return String::new() };
         let issued = usize::try_from(covers.saturating_sub(self.settled)).unwrap_or(usize::MAX);
-        let is_lost =
-            |one: &&Operation| file.is_none_or(|file| SyncScope::of(file).settles(one.file, one.truncates, false));
+        let is_lost = |one: &&Operation| scope.is_none_or(|scope| scope.settles(one.file, one.truncates, false));
         let lost = self.operations.iter().take(issued).filter(is_lost);
         let bytes: u64 = lost.clone().map(|operation| operation.bytes).sum();
         match lost.count() {
@@ -408,7 +407,7 @@ impl Unsynced {
 
     /// The scope of the oldest pending sync of a program.
     pub(crate) fn syncing(&self) -> Option<SyncScope> {
-        self.pending.front()?.file.map(SyncScope::of)
+        self.pending.front()?.scope
     }
 
     /// The bytes of each file that a crash loses, if these survive it.

@@ -227,7 +227,7 @@ impl Storage {
         if last <= self.durable && (is_posix || !is_folder) {
             return Ok(turn.sync_file(SyncScope::alone(file, is_posix))?);
         }
-        let number = turn.sync_file(SyncScope::of(file))?;
+        let number = turn.sync_file(SyncScope::with_names(file))?;
         self.covering.insert(number, self.changes);
         Ok(number)
     }

@@ -27,7 +27,7 @@ use raftbox_abi::boundary::TRANSFER_BYTES_MAX;
 use raftbox_abi::client::Attempt;
 use raftbox_event::clock::Clock;
 use raftbox_event::{
-    AddedCause, Cause, DiskFault, Effect, Encoder, Endpoint, MessageName, Micros, Moot, NodeId, Survivor,
+    Cause, DiskFault, Effect, Encoder, Endpoint, Input, MessageName, Micros, Moot, NodeId, Signal, Survivor,
 };
 pub use raftbox_scenario::setup::{Boots, Setup};
 use std::rc::Rc;
@@ -260,19 +260,19 @@ impl<E: Engine<Turn>> World<E> {
     /// Applies a cause.
     #[inline]
     fn act(&mut self, cause: &Cause) -> Result<Applied, Abort> {
-        match cause {
-            Cause::Boot { node, survivors } => self.boot(*node, survivors),
-            Cause::Deliver { message: name, keep, alterations, .. } => match self.arrive(*name, *keep) {
+        match cause.input() {
+            Input::Boot { node, survivors } => self.boot(node, survivors),
+            Input::Deliver { message: name, keep, alterations, .. } => match self.arrive(name, keep) {
                 Ok(mut message) => {
                     message.alter(alterations);
-                    self.deliver(*name, message)
+                    self.deliver(name, message)
                 }
                 Err(reason) => Ok(Err(reason)),
             },
-            Cause::Wake { node, boot, alarm } => match self.awake(*node, *boot) {
+            Input::Wake { node, boot, alarm } => match self.awake(node, boot) {
                 Ok(index) => {
                     let context = self.context(index);
-                    if !context.alarm_set || context.alarms != *alarm + 1 {
+                    if !context.alarm_set || context.alarms != alarm + 1 {
                         return Ok(Err(Moot::AlarmReplaced));
                     }
                     context.alarm_set = false;
@@ -280,18 +280,16 @@ impl<E: Engine<Turn>> World<E> {
                 }
                 Err(reason) => Ok(Err(reason)),
             },
-            Cause::Synced { node, boot, sync, status } => match self.awake(*node, *boot) {
-                Ok(index) => match self.context(index).disk.synced(*sync, *status == 0) {
-                    Some(ticket) => self.call(index, Call::Synced(ticket, *status)).map(Ok),
+            Input::Synced { node, boot, sync, status } => match self.awake(node, boot) {
+                Ok(index) => match self.context(index).disk.synced(sync, status == 0) {
+                    Some(ticket) => self.call(index, Call::Synced(ticket, status)).map(Ok),
                     None => Ok(Err(Moot::NoSuchSync)),
                 },
                 Err(reason) => Ok(Err(reason)),
             },
-            Cause::Terminate { node } => self.signal(*node, Call::SIGTERM),
-            _ => match cause.added() {
-                Some(AddedCause::Kill(node)) => self.signal(node, Call::SIGKILL),
-                _ => Ok(self.set(cause)),
-            },
+            Input::Signal { node, signal: Signal::Terminate } => self.signal(node, Call::SIGTERM),
+            Input::Signal { node, signal: Signal::Kill } => self.signal(node, Call::SIGKILL),
+            _ => Ok(self.set(cause)),
         }
     }
 
@@ -307,49 +305,50 @@ impl<E: Engine<Turn>> World<E> {
     /// Applies a cause that gives no node a turn.
     #[inline(never)]
     fn set(&mut self, cause: &Cause) -> Applied {
-        match cause {
-            Cause::Crash { node } => {
-                let index = self.up(*node)?;
+        match cause.input() {
+            Input::Crash { node } => {
+                let index = self.up(node)?;
                 self.slots[index].state = State::Down;
             }
-            Cause::Pause { node } => {
-                let index = self.up(*node)?;
+            Input::Pause { node } => {
+                let index = self.up(node)?;
                 if self.slots[index].state == State::Paused {
                     return Err(Moot::NodePaused);
                 }
                 self.slots[index].state = State::Paused;
             }
-            Cause::Resume { node } => {
-                let index = self.up(*node)?;
+            Input::Resume { node } => {
+                let index = self.up(node)?;
                 if self.slots[index].state == State::Up {
                     return Err(Moot::NodeRunning);
                 }
                 self.slots[index].state = State::Up;
             }
-            Cause::Lose { message, keep } => {
-                let message = self.turn().mail.take(*message, *keep).ok_or(Moot::NoSuchMessage)?;
+            Input::Lose { message, keep } => {
+                let message = self.turn().mail.take(message, keep).ok_or(Moot::NoSuchMessage)?;
                 self.turn().mail.recycle(message);
             }
-            Cause::Request { client, operation, attempt, to, body } => {
-                let (from, to) = (Endpoint::Client(*client), Endpoint::Node(*to));
-                if *client == 0 || *client > self.setup.clients {
+            Input::Request { client, operation, attempt, to, body } => {
+                let (from, to) = (Endpoint::Client(client), Endpoint::Node(to));
+                if client > self.setup.clients {
                     return Err(Moot::NoSuchEndpoint);
                 }
                 if body.len() > TRANSFER_BYTES_MAX as usize {
                     return Err(Moot::TooLarge);
                 }
-                let operation = Attempt { operation: *operation, attempt: *attempt }.pack();
+                let operation = Attempt { operation, attempt }.pack();
                 let turn = self.turn();
                 let message = turn.mail.post(from, to, operation, body);
                 turn.step.effect(&Effect::Sent { message, operation, bytes: body });
             }
-            Cause::Clock { node, jump, ppm } => {
-                let index = self.index(*node).ok_or(Moot::NoSuchEndpoint)?;
+            Input::Clock { node, jump, ppm } => {
+                let index = self.index(node).ok_or(Moot::NoSuchEndpoint)?;
                 let at = self.at;
-                self.slots[index].clock.set(at, *jump, *ppm);
-                self.context(index).steady.set(at, 0, *ppm);
+                self.slots[index].clock.set(at, jump, ppm);
+                self.context(index).steady.set(at, 0, ppm);
             }
-            Cause::Disk { node, fault } => self.apply_disk_fault(*node, *fault)?,
+            Input::Disk { node, fault } => self.apply_disk_fault(node, fault)?,
+            Input::Unknown { .. } => return Err(Moot::NoSuchEndpoint),
             _ => {}
         }
         Ok(())

@@ -12,7 +12,7 @@ pub use reports::REPORTS;
 use super::hunt::{judge_and_observe, settings};
 use raftbox_abi::client::{Attempt, Operation, Reply, Request};
 use raftbox_abi::note::{Body, EntryKind};
-use raftbox_event::{Cause, ClientId, Effect, Event};
+use raftbox_event::{ClientId, Effect, Event, Input};
 use raftbox_observe::Observed;
 use raftbox_scenario::fact::{Fact, OfNode, Quantity};
 use raftbox_scenario::judgement::{Broken, EXPECTATION};
@@ -161,7 +161,7 @@ impl Lacks {
             self.appends_no_op |= matches!(note.body, Body::Append { kind: EntryKind::Noop, .. });
         }
         match observed.event {
-            Event::Cause(Cause::Request { client: client @ 1.., operation, attempt, body, .. }) => {
+            Event::Cause(cause) if let Input::Request { client, operation, attempt, body, .. } = cause.input() => {
                 let what = match Request::decode(body).map(|request| request.operation) {
                     Some(Operation::Members { .. }) => "changes of members",
                     Some(Operation::Transfer(_)) => "transfers of leadership",
@@ -169,8 +169,8 @@ impl Lacks {
                     Some(Operation::Read(..)) => "reads without the log",
                     _ => return,
                 };
-                let attempt = Attempt { operation: *operation, attempt: *attempt }.pack();
-                self.asked.insert((*client, attempt), what);
+                let attempt = Attempt { operation, attempt }.pack();
+                self.asked.insert((client, attempt), what);
             }
             Event::Effect(Effect::Received { client, operation, body }) => {
                 let Some(what) = self.asked.remove(&(*client, *operation)) else { return };

@@ -13,7 +13,7 @@ use raftbox_abi::client::{Attempt, Operation as Asked, Outcome, Reply, Request};
 use raftbox_abi::note::ReadMode;
 use raftbox_event::sorted::Map;
 use raftbox_event::sorted::SharedSort as _;
-use raftbox_event::{Cause, ClientId, Effect, Endpoint, Event, MessageName, Micros};
+use raftbox_event::{Cause, ClientId, Effect, Endpoint, Event, Input, MessageName, Micros};
 
 /// Records the operations of clients in a run.
 #[derive(Clone, Debug, Default)]
@@ -88,8 +88,8 @@ impl Recorder {
     /// Processes the event with this number and time.
     pub fn observe(&mut self, index: u64, at: Micros, event: &Event<'_>) {
         let matters = match event {
-            Event::Cause(Cause::Request { client: client @ 1.., operation, attempt, body, .. }) => {
-                self.request(index, *client, *operation, *attempt, body)
+            Event::Cause(cause) if let Input::Request { client, operation, attempt, body, .. } = cause.input() => {
+                self.request(index, client, operation, attempt, body)
             }
             Event::Effect(Effect::Sent { message, operation, .. }) if is_request(message) => {
                 self.requests.insert(*message, *operation);

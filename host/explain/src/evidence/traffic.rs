@@ -3,7 +3,7 @@
 use crate::view::EventRef;
 use raftbox_check::programs::is_entry;
 use raftbox_event::datagram::Packet;
-use raftbox_event::{Cause, Effect, Event, MessageName, NAMES_FILE, NodeId, SERVERS_MAX, SyncScope};
+use raftbox_event::{Cause, Effect, Event, MessageName, NAMES_FILE, NodeId, SERVERS_MAX};
 use raftbox_observe::Observed;
 use raftbox_observe::files::Files;
 use serde_json::Value;
@@ -117,8 +117,8 @@ impl Traffic {
                     sync: (None, None),
                 });
             }
-            Event::Effect(Effect::SyncFile { node, sync, file }) => {
-                let covered = self.unsynced.remove(&(node, SyncScope::of(file).file())).unwrap_or_default();
+            Event::Effect(effect @ Effect::SyncFile { node, sync, .. }) if let Some(scope) = effect.sync_scope() => {
+                let covered = self.unsynced.remove(&(node, scope.file())).unwrap_or_default();
                 covered.iter().for_each(|write| self.writes[*write].sync.0 = Some(event));
                 self.syncing.insert((node, sync), covered);
             }

@@ -4,7 +4,7 @@ use super::{Story, seconds};
 use crate::signs::Tone;
 use raftbox_abi::client::{Attempt, Operation, Outcome, Reply, Request};
 use raftbox_event::sorted::Map;
-use raftbox_event::{Cause, ClientId, Effect, Event, Micros};
+use raftbox_event::{Cause, ClientId, Effect, Event, Input, Micros};
 use raftbox_observe::Observed;
 use raftbox_observe::nodes::Nodes;
 use raftbox_scenario::Scenario;
@@ -114,8 +114,8 @@ impl Clients {
 
     pub(super) fn observe(&mut self, observed: &Observed<'_>, story: &mut Story) {
         match observed.event {
-            Event::Cause(Cause::Request { client: client @ 1.., operation, body, .. }) => {
-                self.asks(*client, *operation, body, observed.at);
+            Event::Cause(cause) if let Input::Request { client, operation, body, .. } = cause.input() => {
+                self.asks(client, operation, body, observed.at);
             }
             Event::Cause(Cause::ClientTimeout { .. }) => self.timeouts += 1,
             Event::Effect(Effect::Received { client, operation, body }) => {

@@ -9,7 +9,7 @@ use crate::phrases::{reply, request};
 use raftbox_abi::client::{Attempt as Name, Reply};
 use raftbox_abi::note::{Body, ReadMode};
 use raftbox_event::sorted::Map;
-use raftbox_event::{Cause, ClientId, Effect, Event, Micros, NodeId};
+use raftbox_event::{Cause, ClientId, Effect, Event, Input, Micros, NodeId};
 
 /// An answer to an attempt.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -169,12 +169,12 @@ impl Operations {
     /// Takes the next event into account.
     pub(super) fn observe(&mut self, seen: &Seen<'_>) {
         match seen.observed.event {
-            Event::Cause(Cause::Request { client: client @ 1.., operation, attempt, to, body })
-                if seen.moot.is_none() =>
+            Event::Cause(cause)
+                if let Input::Request { client, operation, attempt, to, body } = cause.input()
+                    && seen.moot.is_none() =>
             {
-                let attempt =
-                    Attempt { number: *attempt, to: *to, asked: seen.moment(), answers: Vec::new(), timeout: None };
-                self.asks(*client, *operation, attempt, body);
+                let attempt = Attempt { number: attempt, to, asked: seen.moment(), answers: Vec::new(), timeout: None };
+                self.asks(client, operation, attempt, body);
             }
             Event::Cause(Cause::ClientTimeout { client, operation, attempt, last }) => {
                 let Some(open) = self.find(*client, *operation) else { return };

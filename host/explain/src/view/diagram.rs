@@ -9,7 +9,7 @@ use super::message::{Message, What};
 use super::{EventRef, Seen, Tables, View, in_order, lane};
 use crate::signs::{Tone, sign};
 use raftbox_abi::note::Body;
-use raftbox_event::{Cause, ClientId, Connection, Decision, Effect, Endpoint, Event, MessageName, Micros, SERVERS_MAX};
+use raftbox_event::{ClientId, Connection, Decision, Effect, Endpoint, Event, Input, MessageName, Micros, SERVERS_MAX};
 
 /// The part of a run that is shown.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -73,31 +73,33 @@ fn weight(seen: &Seen<'_>, before: &View) -> Option<bool> {
         return None;
     }
     match seen.observed.event {
-        Event::Cause(
-            Cause::Boot { .. }
-            | Cause::Crash { .. }
-            | Cause::Pause { .. }
-            | Cause::Terminate { .. }
-            | Cause::Request { client: 0, .. }
-            | Cause::Resume { .. }
-            | Cause::Clock { .. }
-            | Cause::Disk { .. }
-            | Cause::Decide {
-                decision: Decision::Crash | Decision::Failed { .. } | Decision::Misdirected { .. }, ..
-            },
-        )
-        | Event::Effect(Effect::Halted { .. } | Effect::Trapped { .. } | Effect::Exited { .. }) => Some(true),
+        Event::Cause(cause) => match cause.input() {
+            Input::Boot { .. }
+            | Input::Crash { .. }
+            | Input::Pause { .. }
+            | Input::Resume { .. }
+            | Input::Signal { .. }
+            | Input::Clock { .. }
+            | Input::Disk { .. } => Some(true),
+            Input::Decide { decision, .. } => Some(!matches!(decision, Decision::Chance { .. })),
+            Input::Synced { status, .. } => (status != 0).then_some(true),
+            Input::Request { .. } | Input::ClientTimeout { .. } => Some(false),
+            Input::Deliver { .. }
+            | Input::Lose { .. }
+            | Input::Wake { .. }
+            | Input::Link { .. }
+            | Input::Unknown { .. } => None,
+        },
+        Event::Effect(Effect::Halted { .. } | Effect::Trapped { .. } | Effect::Exited { .. }) => Some(true),
         Event::Effect(Effect::Connection { change, .. }) => (*change != Connection::Made).then_some(true),
-        Event::Cause(Cause::Request { .. } | Cause::ClientTimeout { .. } | Cause::Decide { .. })
-        | Event::Effect(Effect::Received { .. }) => Some(false),
-        Event::Cause(Cause::Synced { status, .. }) => (*status != 0).then_some(true),
+        Event::Effect(Effect::Received { .. }) => Some(false),
         Event::Effect(Effect::Note { .. }) => match &seen.observed.note?.body {
             Body::Role { .. } | Body::Truncate { .. } | Body::Install { .. } | Body::Snapshot { .. } => Some(true),
             Body::Recovered { .. } | Body::HardState { .. } | Body::Refused { .. } | Body::Config { .. } => Some(false),
             Body::Commit { index } => (*index > before.commit).then_some(false),
             _ => None,
         },
-        _ => None,
+        Event::Effect(_) => None,
     }
 }
 

@@ -10,7 +10,7 @@ use crate::{phrases, recorded};
 use raftbox_abi::client;
 use raftbox_abi::note::{Body, EntryKind};
 use raftbox_event::sorted::Map;
-use raftbox_event::{Cause, ClientId, Effect, Event, NodeId};
+use raftbox_event::{ClientId, Effect, Event, Input, NodeId};
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
@@ -181,14 +181,14 @@ impl Entries {
     /// Takes the next event into account.
     pub(super) fn observe(&mut self, seen: &Seen<'_>) {
         match seen.observed.event {
-            Event::Cause(Cause::Request { client: client @ 1.., operation: number, body, .. }) => {
+            Event::Cause(cause) if let Input::Request { client, operation: number, body, .. } = cause.input() => {
                 let (asked, hash) = (seen.moment(), raftbox_abi::hash(body));
-                self.asked.insert((*client, *number), hash);
+                self.asked.insert((client, number), hash);
                 self.requests.entry(hash).or_insert_with(|| Request {
-                    client: *client,
-                    number: *number,
+                    client,
+                    number,
                     asked,
-                    body: body.as_slice().into(),
+                    body: body.into(),
                     entry: None,
                 });
             }

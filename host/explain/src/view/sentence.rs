@@ -13,7 +13,8 @@ use crate::view::film::beat::{Reason, What};
 use raftbox_abi::client::Attempt;
 use raftbox_abi::note::{Body, PropertyKind, Role};
 use raftbox_event::{
-    Cause, DATAGRAM, Decision, Effect, Endpoint, Event, FileName, MessageName, Micros, NodeId, SERVERS_MAX, Survivor,
+    Cause, DATAGRAM, Decision, Effect, Endpoint, Event, FileName, Input, MessageName, Micros, NodeId, SERVERS_MAX,
+    Survivor,
 };
 
 /// An event and its surroundings.
@@ -75,82 +76,82 @@ impl Scene<'_> {
 
     /// The name of a cause that was ignored.
     fn subject(&self, cause: &Cause) -> String {
-        match cause {
-            Cause::Boot { node, .. } => format!("S{node}'s boot"),
-            Cause::Crash { node } => format!("S{node}'s crash"),
-            Cause::Pause { node } => format!("S{node}'s pause"),
-            Cause::Terminate { node } => format!("S{node}'s SIGTERM"),
-            Cause::Resume { node } => format!("S{node}'s resume"),
-            Cause::Deliver { message, .. } => format!("{message} ({})", self.says(*message)),
-            Cause::Lose { message, .. } => format!("the loss of {message}"),
-            Cause::Wake { node, alarm, .. } => format!("S{node}'s alarm {alarm}"),
-            Cause::Synced { node, sync, .. } => format!("the answer to S{node}'s sync {sync}"),
-            _ if let Some(added) = cause.added() => format!("S{}'s {}", added.node(), added.name()),
-            Cause::Request { client, to, .. } => format!("C{client}'s request to S{to}"),
-            Cause::ClientTimeout { client, .. } => format!("C{client}'s timeout"),
-            Cause::Clock { node, .. } => format!("the change of S{node}'s clock"),
-            Cause::Link { from, to, .. } => format!("the change of link {from}→{to}"),
-            Cause::Disk { node, .. } => format!("the fault of S{node}'s disk"),
-            Cause::Decide { node, .. } => format!("the fault in S{node}'s turn"),
+        match cause.input() {
+            Input::Boot { node, .. } => format!("S{node}'s boot"),
+            Input::Crash { node } => format!("S{node}'s crash"),
+            Input::Pause { node } => format!("S{node}'s pause"),
+            Input::Signal { node, signal } => format!("S{node}'s {}", signal.name()),
+            Input::Resume { node } => format!("S{node}'s resume"),
+            Input::Deliver { message, .. } => format!("{message} ({})", self.says(message)),
+            Input::Lose { message, .. } => format!("the loss of {message}"),
+            Input::Wake { node, alarm, .. } => format!("S{node}'s alarm {alarm}"),
+            Input::Synced { node, sync, .. } => format!("the answer to S{node}'s sync {sync}"),
+            Input::Unknown { node } => format!("an unknown input of S{node}"),
+            Input::Request { client, to, .. } => format!("C{client}'s request to S{to}"),
+            Input::ClientTimeout { client, .. } => format!("C{client}'s timeout"),
+            Input::Clock { node, .. } => format!("the change of S{node}'s clock"),
+            Input::Link { from, to, .. } => format!("the change of link {from}→{to}"),
+            Input::Disk { node, .. } => format!("the fault of S{node}'s disk"),
+            Input::Decide { node, .. } => format!("the fault in S{node}'s turn"),
         }
     }
 
     fn cause(&self, cause: &Cause) -> String {
-        match cause {
-            Cause::Boot { node, survivors } => self.boots(*node, survivors),
-            Cause::Crash { node } => format!("{} crashes{}", self.named(*node), self.unsynced(*node)),
-            Cause::Pause { node } => format!("{} pauses: it does nothing, and keeps its memory", self.named(*node)),
-            Cause::Terminate { node } => format!("S{node} gets SIGTERM"),
-            Cause::Resume { node } => format!("S{node} resumes"),
-            Cause::Deliver { message, copy, alterations, .. } => self.arrives(*message, *copy, alterations.len()),
-            Cause::Lose { message, keep } => {
+        match cause.input() {
+            Input::Boot { node, survivors } => self.boots(node, survivors),
+            Input::Crash { node } => format!("{} crashes{}", self.named(node), self.unsynced(node)),
+            Input::Pause { node } => format!("{} pauses: it does nothing, and keeps its memory", self.named(node)),
+            Input::Signal { node, signal } => format!("S{node} gets {}", signal.name()),
+            Input::Resume { node } => format!("S{node} resumes"),
+            Input::Deliver { message, copy, alterations, .. } => self.arrives(message, copy, alterations.len()),
+            Input::Lose { message, keep } => {
                 let why = if self.before.cuts.is_cut(message.from, message.to) { " (the link is cut)" } else { "" };
-                let now = if *keep { " for now" } else { "" };
-                format!("{message} is lost{now}{why}: {}", self.says(*message))
+                let now = if keep { " for now" } else { "" };
+                format!("{message} is lost{now}{why}: {}", self.says(message))
             }
-            Cause::Wake { node, .. } => {
-                let set = self.before.node(*node).and_then(|node| node.alarm).map(|alarm| alarm.set);
+            Input::Wake { node, .. } => {
+                let set = self.before.node(node).and_then(|node| node.alarm).map(|alarm| alarm.set);
                 let after = set.map_or_else(String::new, |set| format!(", {} after it was set", self.since(set)));
                 format!("S{node}'s alarm rings{after}")
             }
-            Cause::Synced { node, sync, status, .. } => {
-                let asked = self.before.node(*node).and_then(|node| node.syncs.front().map(|sync| sync.asked));
+            Input::Synced { node, sync, status, .. } => {
+                let asked = self.before.node(node).and_then(|node| node.syncs.front().map(|sync| sync.asked));
                 let after =
                     asked.map_or_else(String::new, |at| format!(" after {}", milliseconds(self.seen.observed.at - at)));
                 match status {
                     0 => format!("S{node}'s disk reports sync {sync} as done{after}"),
                     status => {
-                        let lost = self.before.node(*node).map(|node| node.unsynced.failing()).unwrap_or_default();
+                        let lost = self.before.node(node).map(|node| node.unsynced.failing()).unwrap_or_default();
                         format!("S{node}'s sync {sync} fails{after}, with status {status}{lost}")
                     }
                 }
             }
-            _ if let Some(added) = cause.added() => format!("S{} {}", added.node(), added.words()),
-            Cause::Request { client, operation, attempt, to, body } => {
+            Input::Unknown { node } => format!("S{node} gets an unknown input"),
+            Input::Request { client, operation, attempt, to, body } => {
                 format!("C{client} asks S{to}: {} (operation {operation}, attempt {attempt})", request(body))
             }
-            Cause::ClientTimeout { client, operation: number, attempt, last } => {
-                let asked = self.tables.operations.get(*client, *number);
-                let attempt = asked.and_then(|asked| asked.attempts.iter().find(|sent| sent.number == *attempt));
+            Input::ClientTimeout { client, operation: number, attempt, last } => {
+                let asked = self.tables.operations.get(client, number);
+                let attempt = asked.and_then(|asked| asked.attempts.iter().find(|sent| sent.number == attempt));
                 let within = attempt.map_or_else(String::new, |attempt| {
                     format!(" from S{} within {}", attempt.to, self.since(attempt.asked.at))
                 });
-                let then = if *last {
+                let then = if last {
                     format!("gives up operation {number}: its outcome is unknown")
                 } else {
                     format!("retries operation {number} elsewhere")
                 };
                 format!("C{client} gets no answer{within}, and {then}")
             }
-            Cause::Clock { node, jump, ppm } => format!("S{node}'s clock {}", clock(*jump, *ppm)),
-            Cause::Link { from, to, up: true } => format!("link {from}→{to} heals"),
-            Cause::Link { from, to, up: false } => format!("link {from}→{to} is cut"),
-            Cause::Decide { node, n, decision: Decision::Crash, .. } => {
-                let unsynced = self.unsynced(*node);
-                format!("{} crashes during a turn, after effect {n}{unsynced}", self.named(*node))
+            Input::Clock { node, jump, ppm } => format!("S{node}'s clock {}", clock(jump, ppm)),
+            Input::Link { from, to, up: true } => format!("link {from}→{to} heals"),
+            Input::Link { from, to, up: false } => format!("link {from}→{to} is cut"),
+            Input::Decide { node, n, decision: Decision::Crash, .. } => {
+                let unsynced = self.unsynced(node);
+                format!("{} crashes during a turn, after effect {n}{unsynced}", self.named(node))
             }
-            Cause::Decide { node, decision, .. } => format!("S{node} {}", decision.words()),
-            Cause::Disk { node, fault } => format!("S{node}'s disk {}", fault.words()),
+            Input::Decide { node, decision, .. } => format!("S{node} {}", decision.words()),
+            Input::Disk { node, fault } => format!("S{node}'s disk {}", fault.words()),
         }
     }
 
@@ -218,7 +219,8 @@ impl Scene<'_> {
                 format!("S{node} writes {len} bytes at {offset} of file {file}, not synced yet")
             }
             Effect::Truncate { node, file, len } => format!("S{node} truncates file {file} to {len} bytes"),
-            Effect::Sync { node, sync, .. } => {
+            Effect::SyncFile { node, .. } if let Some(scope) = effect.sync_scope() => format!("S{node} syncs {scope}"),
+            Effect::Sync { node, sync, .. } | Effect::SyncFile { node, sync, .. } => {
                 let unsynced = self.before.node(node).map(|node| (node.unsynced.operations(), node.unsynced.bytes()));
                 let (count, bytes) = unsynced.unwrap_or_default();
                 let writes = if count == 1 { "write" } else { "writes" };
@@ -240,9 +242,6 @@ impl Scene<'_> {
                 format!("{} prints: {}", Endpoint::of_node(node), String::from_utf8_lossy(line))
             }
             Effect::Exited { node, code } => format!("{} ends with exit code {code}", Endpoint::of_node(node)),
-            Effect::SyncFile { node, file, .. } => {
-                format!("{} syncs {}", Endpoint::of_node(node), raftbox_event::SyncScope::of(file))
-            }
             Effect::Connection { node, peer, port, change } => {
                 format!("{} {}", Endpoint::of_node(node), change.words(peer, port))
             }

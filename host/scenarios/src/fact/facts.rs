@@ -9,7 +9,7 @@ use raftbox_abi::note::{Body, EntryKind, Note, Refusal, Role, kind};
 use raftbox_check::needs::NoteKinds;
 use raftbox_event::sorted::Map;
 use raftbox_event::units::Span;
-use raftbox_event::{Cause, ClientId, Effect, Endpoint, Event, Micros, NodeId, place_of};
+use raftbox_event::{Cause, ClientId, Effect, Endpoint, Event, Input, Micros, NodeId, place_of};
 use raftbox_observe::Observed;
 use raftbox_observe::logs::{Logs, Meaning, Reported};
 use raftbox_observe::nodes::{Node, Nodes, State};
@@ -180,8 +180,8 @@ impl Facts {
         }
         self.notes.observe(observed);
         match observed.event {
-            Event::Cause(Cause::Request { client: client @ 1.., operation, body, .. }) => {
-                self.asks(*client, *operation, body);
+            Event::Cause(cause) if let Input::Request { client, operation, body, .. } = cause.input() => {
+                self.asks(client, operation, body);
             }
             Event::Cause(Cause::ClientTimeout { client, operation, last: true, .. }) => {
                 self.answered(*client, *operation, || Some("unknown".into()));

@@ -5,7 +5,7 @@ use super::queue::Item;
 use crate::world::injector::{Injection, Sites};
 use raftbox_event::draw::{Concern, Draw};
 use raftbox_event::units::Ratio;
-use raftbox_event::{AddedCause, Cause, Decision, Event, Micros, NodeId};
+use raftbox_event::{Cause, Decision, Event, Micros, NodeId, Signal};
 use raftbox_observe::Observed;
 use raftbox_scenario::Scenario;
 
@@ -44,7 +44,7 @@ impl Scheduler {
         if let Event::Cause(Cause::Decide { node, decision: Decision::Chance { site }, .. }) = *observed.event {
             let mut draw = Draw::new(self.seed, Concern::Site, [site.into(), node.into(), observed.at]);
             if draw.happens(KILLS) && self.failpoints.exposed.contains(&node) {
-                self.apply(AddedCause::Kill(node).into());
+                self.apply(Signal::Kill.to(node));
                 self.queue.push(observed.at + 1 + draw.below(DOWN), Item::Boot(node));
             }
         }

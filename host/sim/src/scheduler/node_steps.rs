@@ -8,7 +8,7 @@ use super::script::{Number, Origin, ignored, no_alarm};
 use super::{Action, Scheduler};
 use crate::world::injector::Injection;
 use raftbox_event::crash_point::CrashPoint;
-use raftbox_event::{AddedCause, Cause, Endpoint, NodeId};
+use raftbox_event::{Cause, Endpoint, NodeId, Signal};
 use raftbox_scenario::step::{Act, AddedAct, Ask, Name, Survive, Target, isolated, separated};
 
 /// Whether a step did something, or the reason why not.
@@ -46,7 +46,7 @@ impl Scheduler {
             return Err("no server has logged that it leads; `log.leader` names such a line".into());
         }
         match act {
-            Act::Terminate(target) => self.signal(self.target(*target), |node| Cause::Terminate { node }),
+            Act::Terminate(target) => self.signal(self.target(*target), Signal::Terminate),
             Act::Crash(target, moment) => self.crash(self.target(*target), *moment),
             Act::Restart(target, survive) => self.restart(self.target(*target), *survive),
             Act::Pause(target) => self.pause(self.target(*target)),
@@ -69,7 +69,7 @@ impl Scheduler {
             Act::SplitVote(targets) => self.split_vote(targets),
             Act::Disk(target, damage) => self.damage(self.target(*target), *damage),
             Act::Expect(_) if let Some(AddedAct::Kill(target)) = act.added() => {
-                self.signal(self.target(*target), |node| AddedCause::Kill(node).into())
+                self.signal(self.target(*target), Signal::Kill)
             }
             Act::Expect(fact) => {
                 self.script.expect(self.performing, fact);
@@ -156,12 +156,12 @@ impl Scheduler {
         Ok(())
     }
 
-    fn signal(&mut self, node: NodeId, signal: fn(NodeId) -> Cause) -> Done {
+    fn signal(&mut self, node: NodeId, signal: Signal) -> Done {
         self.is_up(node)?;
         if self.node(node).paused || self.node(node).has_exited {
             return Err(format!("S{node} is not running"));
         }
-        self.apply(signal(node));
+        self.apply(signal.to(node));
         Ok(())
     }
 

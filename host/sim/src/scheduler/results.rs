@@ -3,7 +3,7 @@
 use super::queue::Item;
 use super::{NodeTracker, Scheduler};
 use raftbox_event::draw::{Concern, Draw};
-use raftbox_event::{AddedCause, Cause, Decision, Effect, Event, MessageName, Micros, NodeId};
+use raftbox_event::{Cause, Decision, Effect, Event, Input, MessageName, Micros, NodeId};
 use raftbox_observe::{Observed, unsynced};
 use raftbox_scenario::step::{Sync, Target};
 
@@ -33,10 +33,8 @@ impl Scheduler {
         if self.script.facts().is_some() {
             self.update_facts(observed);
         }
-        if let Event::Cause(Cause::Request { client: client @ 1.., .. } | Cause::ClientTimeout { client, .. })
-        | Event::Effect(Effect::Received { client, .. }) = observed.event
-        {
-            self.script.settle(*client, self.workload.step_of(*client));
+        if let Some(client) = observed.event.client() {
+            self.script.settle(client, self.workload.step_of(client));
         }
     }
 
@@ -76,28 +74,28 @@ impl Scheduler {
 
     #[inline]
     fn observe_cause(&mut self, at: Micros, cause: &Cause) {
-        match *cause {
-            Cause::Boot { node, .. } => {
+        match cause.input() {
+            Input::Boot { node, .. } => {
                 let tracker = self.node(node);
                 tracker.boot += 1;
                 (tracker.up, tracker.paused, tracker.syncs, tracker.answers) = (true, false, 0, 0);
                 (tracker.has_exited, tracker.had_fault, tracker.is_signalled) = (false, false, false);
                 self.set_alarm(node, None);
             }
-            Cause::Crash { node } => self.down(at, node),
-            Cause::Decide { node, decision: Decision::Crash, .. } => {
+            Input::Crash { node } => self.down(at, node),
+            Input::Decide { node, decision: Decision::Crash, .. } => {
                 self.node(node).armed = None;
                 self.down(at, node);
             }
-            Cause::Pause { node } => {
+            Input::Pause { node } => {
                 self.node(node).paused = true;
                 self.alarms.set(self.dense(node), None);
             }
-            Cause::Terminate { node } => self.signalled(node),
-            Cause::Resume { node } => self.resume(at, node),
-            Cause::Decide { node, decision: Decision::Failed { .. }, .. } => self.node(node).had_fault = true,
-            Cause::Synced { node, status, .. } if status != 0 => self.node(node).had_fault = true,
-            Cause::Clock { node, jump, ppm } => {
+            Input::Signal { node, .. } => self.signalled(node),
+            Input::Resume { node } => self.resume(at, node),
+            Input::Decide { node, decision: Decision::Failed { .. }, .. } => self.node(node).had_fault = true,
+            Input::Synced { node, status, .. } if status != 0 => self.node(node).had_fault = true,
+            Input::Clock { node, jump, ppm } => {
                 // The alarms of programs follow a clock that never jumps.
                 let jump = if self.programs.is_some() { 0 } else { jump };
                 let tracker = self.node(node);
@@ -107,16 +105,11 @@ impl Scheduler {
                 let (clock, alarm) = (tracker.clock, tracker.alarm);
                 self.set_alarm(node, alarm.and_then(|(alarm, due)| Some((alarm, due.moved(clock.rings(at, alarm)?)))));
             }
-            Cause::Link { from, to, up } => self.network.set(from, to, up),
-            Cause::Request { client: 0, .. } => {
-                if let Some(AddedCause::Kill(node)) = cause.added() {
-                    self.signalled(node);
-                }
-            }
-            Cause::Request { client, operation, attempt, .. } => {
+            Input::Link { from, to, up } => self.network.set(from, to, up),
+            Input::Request { client, operation, attempt, .. } => {
                 self.workload.observe_request(at, client, operation, attempt, &mut self.queue);
             }
-            Cause::ClientTimeout { client, last, .. } => {
+            Input::ClientTimeout { client, last, .. } => {
                 self.workload.observe_timeout(at, client, last, &mut self.queue);
                 self.audit();
             }

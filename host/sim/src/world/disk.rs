@@ -301,7 +301,11 @@ impl Disk {
 
     /// Starts a sync of a [`SyncScope`]. Returns the number of the sync in this boot, which is also its ticket.
     pub fn sync_file(&mut self, file: u32) -> u64 {
-        self.start_sync(self.syncs_asked, Some(SyncScope::of(file)))
+        self.sync_scope(SyncScope::of(file))
+    }
+
+    pub(super) fn sync_scope(&mut self, scope: SyncScope) -> u64 {
+        self.start_sync(self.syncs_asked, Some(scope))
     }
 
     fn start_sync(&mut self, ticket: u64, file: Option<SyncScope>) -> u64 {

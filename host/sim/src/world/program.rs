@@ -143,9 +143,9 @@ impl Turn {
 
     /// Asks for the durability of some data. Returns the number that the answer has.
     pub fn sync_file(&mut self, scope: SyncScope) -> Result<u64, Stop> {
-        let (node, file) = (self.node(), scope.number());
-        let sync = self.context().disk.sync_file(file);
-        self.effect(&Effect::SyncFile { node, sync, file })?;
+        let node = self.node();
+        let sync = self.context().disk.sync_scope(scope);
+        self.effect(&scope.effect(node, sync))?;
         Ok(sync)
     }
 

@@ -4,7 +4,7 @@ use raftbox_abi::client::{Operation, Request};
 use raftbox_abi::note::ReadMode;
 use raftbox_event::trace::Keep;
 use raftbox_event::units::Span;
-use raftbox_event::{Cause, Event};
+use raftbox_event::{Event, Input};
 use raftbox_scenario::Scenario;
 use raftbox_scenario::plan::Header;
 use raftbox_scenario::step::{Act, Ask, Question, Step, Target, When};
@@ -42,11 +42,11 @@ pub(super) fn requests<E: Engine<Turn>>(engine: Rc<E>, header: &Header) -> Resul
     let mut steps = Vec::new();
     let mut simulation = Simulation::new(engine, header, Keep::Nothing)?;
     let mut look = |at: u64, event: &Event<'_>| {
-        if let Event::Cause(Cause::Request { client: client @ 1.., attempt: 0, to, body, .. }) = event
-            && *client != auditor
+        if let Some(Input::Request { client, attempt: 0, to, body, .. }) = event.input()
+            && client != auditor
             && let Some(ask) = Request::decode(body).and_then(|request| ask(&request.operation))
         {
-            let act = Act::Request(*client, ask, Some(Target::Node(*to)));
+            let act = Act::Request(client, ask, Some(Target::Node(to)));
             steps.push(Step { when: When::At(Span(at)), act });
         }
     };
