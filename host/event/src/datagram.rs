@@ -1,4 +1,4 @@
-//! Datagrams of programs, for people. `host/programs/src/tcp/segment.rs` and `host/programs/src/udp.rs` describe their bytes.
+//! Datagrams of programs, for people. `host/programs/src/net/tcp/segment.rs` and `host/programs/src/net/udp.rs` describe their bytes.
 
 mod content;
 

@@ -2,14 +2,15 @@
 //!
 //! A program that waits has a native stack, so its state cannot be copied. A branch of such a run begins at the start.
 
+pub(crate) mod simulated;
+mod storage;
+
 use crate::clock::Clock;
-use crate::interrupt::Choice;
-use crate::machine::Machine;
-use crate::machine::{SIGKILL, SIGTERM};
-use crate::process::Process;
+use crate::kernel::machine::Machine;
+use crate::kernel::machine::{SIGKILL, SIGTERM};
+use crate::kernel::process::Process;
 use crate::program::{self, Execution, run_turn};
-use crate::simulated::{Exchange, Input, SharedExchange, Simulated};
-use crate::storage::Rules;
+use crate::schedule::interrupt::Choice;
 use crate::{Ending, Order, Program, Schedule, Settings, client};
 use raftbox_abi::Boot;
 use raftbox_abi::boundary::status;
@@ -18,9 +19,11 @@ use raftbox_sim::engine::{Abort, Call, Ended, Engine, Host as _, Node, Stop};
 use raftbox_sim::simulation::Simulation;
 use raftbox_sim::world::injector::Injector;
 use raftbox_sim::world::turn::Turn;
+use simulated::{Exchange, Input, SharedExchange, Simulated};
 use std::rc::Rc;
 use std::sync::Arc;
 use std::task::Poll;
+use storage::Rules;
 
 /// Compiles the loop here, where the optimiser is on. `instances.rs` in `raftbox-sim` explains it.
 #[used]

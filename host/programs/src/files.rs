@@ -11,6 +11,7 @@ mod load;
 mod locks;
 mod lookup;
 mod names;
+pub(crate) mod pipes;
 mod system;
 mod watches;
 
@@ -24,7 +25,7 @@ pub(crate) use names::{Journal, Rename};
 pub(crate) use watches::event;
 
 use crate::errno::{Answer, Errno};
-use crate::mappings::Mappings;
+use crate::kernel::mappings::Mappings;
 use crate::v0_1_1::durable::Change;
 use std::collections::BTreeMap;
 use std::path::PathBuf;

@@ -3,35 +3,19 @@
 //! The host answers every call of a program: time, random numbers, files and waiting. So a run is fully determined by
 //! the module, the [`Settings`], the seed and the [`Schedule`]. Time is virtual, and jumps when the program waits.
 //!
-//! | file | contents |
+//! | module | contents |
 //! |---|---|
-//! | `program` | compiles a program, and runs it |
-//! | `process` | the state of a running program: random numbers, files, output |
-//! | `family` | a test and the programs that it starts |
-//! | `clock` | the virtual clock |
-//! | `calls` | the functions of WASI preview 1 |
-//! | `files` | files of the machine, with all changes in memory |
-//! | `mappings` | files that are mapped to memory |
-//! | [`engine`] | a program as a node of a simulated cluster |
-//! | `machine` | what a machine of a cluster does for a program |
-//! | `network` | the sockets of a machine |
-//! | `udp` | the UDP of a machine |
-//! | `tcp` | the TCP of a machine, as a state machine over datagrams that can be lost |
-//! | `simulated` | the machine in a simulated cluster: connections, turns |
-//! | `storage` | its disk: space, and the durability of names |
-//! | [`corrections`] | the differences from the machine of earlier releases |
-//! | [`v0_1_1`] | repeats saved runs of clusters of release 0.1.1 |
-//! | `pipes` | the pipes of a program |
-//! | `schedule` | the schedules that seeds draw |
-//! | [`interrupt`] | interrupts goroutines and threads |
-//! | `threads` | the threads of a Rust program |
-//! | `lower` | rewrites a Rust program for them |
-//! | `failpoints` | the failpoints of gofail |
-//! | `jumps` | makes the jumps of Go programs direct |
+//! | `chance`, `errno`, `clock`, `memory` | random numbers, error codes, the virtual clock, and the memory of a program |
+//! | `rewrite` | rewrites modules before they are compiled |
+//! | `net` | TCP and UDP, as state machines over datagrams that can be lost |
+//! | `files` | the file system, with all changes in memory |
+//! | `schedule` | decides which goroutine or thread runs, and where it is [interrupted](interrupt) |
+//! | `kernel` | processes, and all that they share |
+//! | `calls` | the system calls: WASI, and those that raftbox adds |
 //! | [`client`] | built-in clients for etcd, Redis and HTTP |
-//! | `work` | limits the work of a program that never waits |
-//! | `chance` | random numbers |
-//! | `memory`, `errno` | the memory of the program, and error codes |
+//! | `program` | compiles a program, and runs it without a cluster |
+//! | [`engine`] | runs a program as a node of a simulated cluster |
+//! | [`corrections`], [`v0_1_1`] | the differences from the machines of earlier releases, and the clusters of release 0.1.1 |
 
 mod calls;
 mod chance;
@@ -40,39 +24,26 @@ mod clock;
 pub mod corrections;
 pub mod engine;
 mod errno;
-mod failpoints;
-mod family;
 mod files;
-pub mod interrupt;
-mod jumps;
-mod lower;
-mod machine;
-mod mappings;
+mod kernel;
 mod memory;
-mod network;
-mod pipes;
-mod process;
+mod net;
 mod program;
+mod rewrite;
 mod schedule;
-mod simulated;
-mod storage;
-mod tcp;
-mod threads;
-mod udp;
 pub mod v0_1_1;
-mod work;
 
-#[doc(hidden)]
-pub use failpoints::has_failpoints;
-#[doc(hidden)]
-pub use family::add_program;
 pub use files::{Disk, Recording, WrittenFile};
 #[doc(hidden)]
-pub use lower::{LOWERING, Workspace, lower};
+pub use kernel::family::add_program;
 #[doc(hidden)]
 pub use program::is_watched;
 pub use program::{Compiler, Program};
-pub use schedule::{Order, Schedule};
+#[doc(hidden)]
+pub use rewrite::lower::{LOWERING, Workspace, lower};
+#[doc(hidden)]
+pub use schedule::failpoints::has_failpoints;
+pub use schedule::{Order, Schedule, interrupt};
 
 use errno::Answer;
 use files::{Device, Files};

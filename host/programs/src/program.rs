@@ -2,14 +2,16 @@
 
 use crate::clock::START;
 use crate::errno::Stop;
-use crate::family::{self, FIRST, Programs};
-use crate::mappings::Part;
+use crate::kernel::family::{self, FIRST, Programs};
+use crate::kernel::fibers::{self, memory};
+use crate::kernel::mappings::Part;
+use crate::kernel::process::Process;
 use crate::memory::Memory;
-use crate::process::Process;
+use crate::rewrite::jumps;
+use crate::rewrite::places::Places;
 use crate::schedule::Schedule;
-use crate::threads::places::Places;
-use crate::threads::{Threads, fibers, memory};
-use crate::{Ending, Failure, Outcome, Settings, calls, client, jumps};
+use crate::schedule::threads::Threads;
+use crate::{Ending, Failure, Outcome, Settings, calls, client};
 use raftbox_sim::cache;
 use std::path::Path;
 use std::pin::Pin;

@@ -3,7 +3,7 @@
 use super::{RAFTBOX, finish, finish_opening, parts};
 use crate::Settings;
 use crate::errno::{Answer, Errno};
-use crate::process::Process;
+use crate::kernel::process::Process;
 use std::collections::BTreeSet;
 use wasmtime::{Caller, Linker};
 

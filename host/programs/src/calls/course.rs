@@ -3,7 +3,7 @@
 use super::{RAFTBOX, finish, parts};
 use crate::Ending;
 use crate::errno::Stop;
-use crate::process::Process;
+use crate::kernel::process::Process;
 use wasmtime::{Caller, Linker};
 
 type Call<'a> = Caller<'a, Process>;

@@ -3,9 +3,9 @@
 use super::sockets;
 use crate::errno::{Answer, Errno};
 use crate::files::{Descriptor, Device, Kind, NodeId, event};
-use crate::mappings::Part;
+use crate::kernel::mappings::Part;
+use crate::kernel::process::Process;
 use crate::memory::Memory;
-use crate::process::Process;
 
 /// The types of files in WASI.
 mod file_type {

@@ -2,11 +2,11 @@
 
 use super::{RAFTBOX, finish, finish_opening, finish_sync, parts, running_test, sockets};
 use crate::errno::{Answer, Errno};
+use crate::files::pipes::PipeEnd;
 use crate::files::{Descriptor, Lock, NodeId, Owner, event};
-use crate::mappings::Wish;
+use crate::kernel::mappings::Wish;
+use crate::kernel::process::{OnSigterm, Process};
 use crate::memory::Memory;
-use crate::pipes::PipeEnd;
-use crate::process::{OnSigterm, Process};
 use std::sync::Arc;
 use wasmtime::{Caller, Linker};
 

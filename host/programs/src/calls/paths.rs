@@ -3,8 +3,8 @@
 use super::files::{put_status, set_times};
 use crate::errno::{Answer, Errno};
 use crate::files::{Descriptor, End, Kind, Last, NodeId, Open, Place};
+use crate::kernel::process::Process;
 use crate::memory::Memory;
-use crate::process::Process;
 
 /// The flag of a lookup that follows a symbolic link at the end of a path.
 const FOLLOW: u32 = 1;

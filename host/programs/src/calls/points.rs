@@ -1,8 +1,8 @@
-//! The functions by which Go and tokio report their [points](crate::interrupt).
+//! The functions by which Go and tokio report their [points](crate::schedule::interrupt).
 
 use super::{RAFTBOX, parts};
-use crate::interrupt::{Decision, Point};
-use crate::process::Process;
+use crate::kernel::process::Process;
+use crate::schedule::interrupt::{Decision, Point};
 use wasmtime::{Caller, Linker, WasmBacktrace};
 
 type Call<'a> = Caller<'a, Process>;

@@ -3,9 +3,9 @@
 use super::{RAFTBOX, finish, parts, sockets, wait_until};
 use crate::errno::Errno;
 use crate::files::Descriptor;
-use crate::machine::SocketId;
-use crate::process::Process;
-use crate::udp::Udp;
+use crate::kernel::machine::SocketId;
+use crate::kernel::process::Process;
+use crate::net::udp::Udp;
 use std::collections::{BTreeMap, BTreeSet};
 use wasmtime::{Caller, Linker};
 

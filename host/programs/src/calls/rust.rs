@@ -1,7 +1,7 @@
 //! The two functions of WASI 0.2 that Rust's standard library calls without its C library. See [`crate::rust`].
 
 use super::{finish, parts};
-use crate::process::Process;
+use crate::kernel::process::Process;
 use wasmtime::{Caller, Extern, Linker, Module};
 
 /// The export that allocates memory in a program for WASI 0.2.

@@ -3,10 +3,10 @@
 use super::{RAFTBOX, finish, finish_opening, parts};
 use crate::errno::{Answer, Errno};
 use crate::files::Descriptor;
-use crate::machine::{Address, SocketId};
+use crate::kernel::machine::{Address, SocketId};
+use crate::kernel::process::Process;
 use crate::memory::Memory;
-use crate::network::Network;
-use crate::process::Process;
+use crate::net::Network;
 use wasmtime::{Caller, Linker};
 
 fn network(process: &mut Process) -> &mut dyn Network {

@@ -1,8 +1,8 @@
 //! The functions of schedule 3 for Go: reads of the clock and random numbers that change no later choice of the seed.
 
 use super::{RAFTBOX, finish, parts};
-use crate::failpoints;
-use crate::process::Process;
+use crate::kernel::process::Process;
+use crate::schedule::failpoints;
 use wasmtime::{Caller, Linker, Module};
 
 type Call<'a> = Caller<'a, Process>;

@@ -1,8 +1,8 @@
 //! Arguments, environment, time and random numbers.
 
 use crate::errno::{Answer, Errno};
+use crate::kernel::process::Process;
 use crate::memory::Memory;
-use crate::process::Process;
 
 /// Writes texts one after another, and their addresses to a list.
 fn put_texts(memory: &mut Memory<'_>, texts: &[Vec<u8>], mut list: u32, mut room: u32) -> Answer {

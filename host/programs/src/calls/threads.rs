@@ -1,12 +1,13 @@
-//! The functions by which the [threads](crate::threads) of a Rust program start, wait and reach their points.
+//! The functions by which the [threads](crate::schedule::threads) of a Rust program start, wait and reach their points.
 
 use super::{RAFTBOX, WASI, finish, parts, wait_until};
 use crate::Ending;
 use crate::errno::{Answer, Stop};
-use crate::interrupt::{Decision, Point, RETURN};
-use crate::process::Process;
-use crate::threads::places::AFTER;
-use crate::threads::{Cause, NEVER, fibers};
+use crate::kernel::fibers;
+use crate::kernel::process::Process;
+use crate::rewrite::places::AFTER;
+use crate::schedule::interrupt::{Decision, Point, RETURN};
+use crate::schedule::threads::{Cause, NEVER};
 use wasmtime::{Caller, Linker, Result, WasmBacktrace};
 
 type Call<'a> = Caller<'a, Process>;

@@ -2,9 +2,9 @@
 
 use super::sockets;
 use crate::errno::{Answer, Errno};
+use crate::kernel::process::Process;
 use crate::memory::Memory;
-use crate::process::Process;
-use crate::threads::Cause;
+use crate::schedule::threads::Cause;
 
 /// The size of a subscription of `poll_oneoff`.
 const SUBSCRIPTION_BYTES: u32 = 48;

@@ -2,8 +2,8 @@
 
 use super::{Config, REPLY_BYTES_MAX, describe};
 use crate::errno::{Answer, Errno, Stop};
-use crate::process::Process;
-use crate::tcp::{Address, SocketId};
+use crate::kernel::process::Process;
+use crate::net::tcp::{Address, SocketId};
 
 pub(super) struct Call {
     /// The number of the server.

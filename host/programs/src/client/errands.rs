@@ -6,7 +6,7 @@ use super::{Config, Plan};
 use crate::chance::{Chance, Purpose};
 use crate::clock::START;
 use crate::errno::Answer;
-use crate::process::Process;
+use crate::kernel::process::Process;
 use raftbox_check::programs::request_line;
 use raftbox_observe::logs::progress::{APPLIED, Goal, Progress, state_line};
 use std::collections::BTreeSet;

@@ -14,7 +14,7 @@ use super::protocol::{Action, Operation};
 use super::{Config, Plan, http};
 use crate::chance::{Chance, Purpose};
 use crate::errno::Answer;
-use crate::process::Process;
+use crate::kernel::process::Process;
 use raftbox_check::programs::{REVISIONS, TRANSACTIONS, WATCH, finding_line};
 use record::Record;
 use serde_json::Value;

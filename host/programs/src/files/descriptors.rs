@@ -2,8 +2,8 @@
 
 use super::{Files, NodeId};
 use crate::errno::{Answer, Errno};
-use crate::machine::SocketId;
-use crate::pipes::PipeEnd;
+use crate::files::pipes::PipeEnd;
+use crate::kernel::machine::SocketId;
 use std::collections::BTreeMap;
 use std::sync::Arc;
 

@@ -2,7 +2,7 @@
 
 use super::{Files, Kind, NodeId, Place};
 use crate::errno::{Answer, Errno};
-use crate::pipes::PipeEnd;
+use crate::files::pipes::PipeEnd;
 use std::sync::{Arc, Weak};
 
 /// The bits of events, as on Linux.

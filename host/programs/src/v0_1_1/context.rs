@@ -7,8 +7,8 @@ use crate::chance::{Chance, Purpose};
 use crate::clock::Clock;
 use crate::errno::{Answer, Errno, Stop};
 use crate::files::{Files, NodeId};
-use crate::machine::{Address, Machine, SocketId};
-use crate::network::Network;
+use crate::kernel::machine::{Address, Machine, SocketId};
+use crate::net::Network;
 use serde::{Deserialize, Serialize};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 

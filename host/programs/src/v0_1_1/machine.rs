@@ -6,7 +6,7 @@ use super::sockets::{MachineId, Packet, Sockets};
 use crate::chance::{Chance, Purpose};
 use crate::clock::{Clock, Skew};
 use crate::files::Files;
-use crate::process::Process;
+use crate::kernel::process::Process;
 use crate::program::{Ended, Execution, run_turn};
 use crate::{Ending, Failure};
 use std::task::Poll;
@@ -161,7 +161,7 @@ impl Machine {
         self.missed = None;
         let now = process.clock.now.max(now);
         self.skew = process.clock.skew;
-        let machine = process.machine.take().and_then(crate::machine::Machine::into_released);
+        let machine = process.machine.take().and_then(crate::kernel::machine::Machine::into_released);
         let mut sockets = machine.map(|machine| machine.sockets);
         if ending == Ending::Crash {
             process.files.crash(&mut Chance::new(self.seed, Purpose::Disk));

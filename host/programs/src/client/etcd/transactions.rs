@@ -5,7 +5,7 @@ use crate::chance::Chance;
 use crate::client::call::Call;
 use crate::client::{Config, Plan};
 use crate::errno::Answer;
-use crate::process::Process;
+use crate::kernel::process::Process;
 use base64::Engine as _;
 use base64::prelude::BASE64_STANDARD;
 use raftbox_check::programs::TRANSACTIONS;

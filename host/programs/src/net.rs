@@ -1,10 +1,13 @@
 //! The sockets of a machine, as the calls of a program use them. A program without a cluster reaches only its own machine.
 
+pub(crate) mod tcp;
+pub(crate) mod udp;
+
 use crate::clock::Clock;
 use crate::errno::{Answer, Errno};
-use crate::tcp::{Address, Ip, LOCALHOST, SocketId, SocketOption, Sockets, is_loopback};
-use crate::udp::Udp;
 use std::collections::BTreeSet;
+use tcp::{Address, Ip, LOCALHOST, SocketId, SocketOption, Sockets, is_loopback};
+use udp::Udp;
 
 /// The sockets of a machine.
 pub(crate) trait Network {

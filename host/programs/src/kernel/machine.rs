@@ -6,11 +6,11 @@
 //! | [`Released`] | saved runs of release 0.1.1 |
 
 use crate::clock::Clock;
+use crate::engine::simulated::Simulated;
 use crate::errno::Answer;
 use crate::files::{Files, NodeId, Rename};
-use crate::network::Network;
-use crate::simulated::Simulated;
-pub(crate) use crate::tcp::{Address, SocketId};
+use crate::net::Network;
+pub(crate) use crate::net::tcp::{Address, SocketId};
 use crate::v0_1_1::Released;
 
 /// The machine of a program.

@@ -3,14 +3,14 @@
 //! The files of a running program are in memory, as in the page cache of an operating system. Each change also goes to the
 //! simulated disk, where a crash can lose it.
 
+use super::storage::{Rules, Storage};
 use crate::Ending;
 use crate::clock::{Clock, START, Skew};
 use crate::errno::{Answer, Errno, Stop};
 use crate::files::{Files, NodeId, Rename};
-use crate::machine::Machine;
-use crate::network::{Network, Stack};
-use crate::storage::{Rules, Storage};
-use crate::tcp;
+use crate::kernel::machine::Machine;
+use crate::net::tcp;
+use crate::net::{Network, Stack};
 use raftbox_event::Connection;
 use raftbox_sim::engine::{self, Host as _};
 use raftbox_sim::world::turn::Turn;

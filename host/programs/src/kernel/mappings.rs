@@ -10,8 +10,8 @@ mod touched;
 use crate::Ending;
 use crate::errno::{Answer, Errno, Stop};
 use crate::files::{Kind, NodeId};
+use crate::kernel::process::Process;
 use crate::memory::Memory;
-use crate::process::Process;
 use std::ops::Range;
 use touched::{PAGE, pages};
 

@@ -7,7 +7,7 @@
 use super::Done;
 use super::atomics::{ATOMIC, FENCE, Weight};
 use super::origins::{self, Origin, Workspace};
-use crate::threads::places::{Places, Site};
+use crate::rewrite::places::{Places, Site};
 use addr2line::gimli::{self, Dwarf, EndianSlice, LittleEndian};
 use std::collections::BTreeMap;
 use std::rc::Rc;

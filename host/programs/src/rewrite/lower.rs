@@ -17,7 +17,7 @@ mod unwinding;
 pub use origins::Workspace;
 
 use crate::Failure;
-use crate::threads::places::{self, Places};
+use crate::rewrite::places::{self, Places};
 use atomics::{ATOMIC, FENCE};
 use survey::{Mark, Survey};
 use unwinding::Blocks;
@@ -38,7 +38,7 @@ pub const LOWERING: &str = concat!(
     include_str!("lower/origins.rs"),
     include_str!("lower/survey.rs"),
     include_str!("lower/unwinding.rs"),
-    include_str!("threads/places.rs"),
+    include_str!("places.rs"),
 );
 
 /// The export with the lowest address that the stack of a thread may reach.

@@ -9,7 +9,7 @@
 //! | 4 | a checksum |
 
 use crate::errno::{Answer, Errno};
-use crate::tcp::{Address, FREE, Ip, LOCALHOST, SocketId, is_loopback, overlap};
+use crate::net::tcp::{Address, FREE, Ip, LOCALHOST, SocketId, is_loopback, overlap};
 use raftbox_event::datagram::wire::UDP as PROTOCOL;
 use std::collections::{BTreeMap, VecDeque};
 

@@ -2,14 +2,14 @@
 
 use super::{Connection, Stage, microseconds};
 use crate::errno::Errno;
-use crate::tcp::outgoing::Chunk;
-use crate::tcp::remnant::Remnant;
-use crate::tcp::segment::{ACK, END, PROBE, RESET, SYN, Segment};
-use crate::tcp::timers::{ANSWER_TRIES, CLOSED_TRIES, DATA_TRIES, DIAL_TRIES, REMEMBER};
+use crate::net::tcp::outgoing::Chunk;
+use crate::net::tcp::remnant::Remnant;
+use crate::net::tcp::segment::{ACK, END, PROBE, RESET, SYN, Segment};
+use crate::net::tcp::timers::{ANSWER_TRIES, CLOSED_TRIES, DATA_TRIES, DIAL_TRIES, REMEMBER};
 
 impl Connection {
     /// Returns when [`Connection::tick`] must be called.
-    pub(in crate::tcp) fn next_timer(&self) -> Option<u64> {
+    pub(in crate::net::tcp) fn next_timer(&self) -> Option<u64> {
         if self.stage == Stage::Over {
             return None;
         }
@@ -27,7 +27,7 @@ impl Connection {
     }
 
     /// Does what is due.
-    pub(in crate::tcp) fn tick(&mut self, now: u64) {
+    pub(in crate::net::tcp) fn tick(&mut self, now: u64) {
         let is_due = |time: Option<u64>| time.is_some_and(|time| time <= now);
         self.must_answer |= is_due(self.acknowledge_at) || is_due(self.gap_at);
         self.acknowledge_at.take_if(|time| *time <= now);
@@ -92,7 +92,7 @@ impl Connection {
     }
 
     /// Returns the segments to send.
-    pub(in crate::tcp) fn take_segments(&mut self, now: u64) -> Vec<Segment> {
+    pub(in crate::net::tcp) fn take_segments(&mut self, now: u64) -> Vec<Segment> {
         let mut segments = Vec::new();
         let repeats = self.repeats.take();
         match self.stage {
@@ -167,7 +167,7 @@ impl Connection {
     }
 
     /// Whether the connection is over, and has nothing to say any more. Then this end may be remembered for a while.
-    pub(in crate::tcp) fn ended(&self, now: u64) -> Option<Option<Remnant>> {
+    pub(in crate::net::tcp) fn ended(&self, now: u64) -> Option<Option<Remnant>> {
         if self.stage == Stage::Over {
             return (!self.must_reset).then_some(None);
         }

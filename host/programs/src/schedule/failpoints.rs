@@ -2,7 +2,7 @@
 
 use crate::chance::{Chance, Purpose};
 use crate::errno::Answer;
-use crate::process::Process;
+use crate::kernel::process::Process;
 use raftbox_event::units::seconds;
 use std::collections::BTreeMap;
 

@@ -4,9 +4,9 @@
 
 use crate::chance::{Chance, Purpose};
 use crate::errno::{Answer, Errno, Stop};
+use crate::files::pipes::PipeEnd;
 use crate::files::{Descriptor, Descriptors};
-use crate::pipes::PipeEnd;
-use crate::process::Process;
+use crate::kernel::process::Process;
 use crate::program::{Ended, Execution, run_turn};
 use crate::{Ending, Failure, Order, Program, Schedule, Settings};
 use std::borrow::Cow;

@@ -1,20 +1,11 @@
-//! The threads of a Rust program. One runs at a time, until it waits or is [interrupted](crate::interrupt). The seed chooses the next.
-//!
-//! | file | contents |
-//! |---|---|
-//! | `fibers` | the call stacks of threads |
-//! | `memory` | the memory that they share |
-//! | `places` | call sites and their lines |
-//! | `stuck` | finds and describes deadlocks |
+//! The threads of a Rust program. One runs at a time, until it waits or is [interrupted](crate::schedule::interrupt). The seed chooses the next.
 
-pub(crate) mod fibers;
-pub(crate) mod memory;
-pub(crate) mod places;
 pub(crate) mod stuck;
 
 use crate::calls::is_ready;
-use crate::process::Process;
-use places::Places;
+use crate::kernel::fibers;
+use crate::kernel::process::Process;
+use crate::rewrite::places::Places;
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::sync::{Arc, Mutex, Weak};
 
@@ -64,7 +55,7 @@ pub(crate) struct Thread {
 pub(crate) struct Threads {
     /// Only a program with threads has places.
     pub(crate) places: Option<Arc<Places>>,
-    baton: Weak<Mutex<fibers::Passed>>,
+    pub(crate) baton: Weak<Mutex<fibers::Passed>>,
     all: BTreeMap<u32, Thread>,
     pub(crate) running: u32,
     newest: u32,

@@ -2,18 +2,20 @@
 //!
 //! The store of the running thread has the process, and the others have a vacant one. The process and the fuel move through the baton.
 
-use super::memory::Shared;
-use super::{MAIN, Start};
-use crate::lower::{STACK_END, STACK_MARGIN};
-use crate::process::Process;
+pub(crate) mod memory;
+
+use crate::kernel::process::Process;
 use crate::program::EndOfTurn;
+use crate::rewrite::lower::{STACK_END, STACK_MARGIN};
+use crate::schedule::threads::{MAIN, Start};
+use memory::Shared;
 use std::collections::BTreeMap;
 use std::pin::Pin;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::task::Poll;
 use wasmtime::{AsContextMut, Caller, Error, InstancePre, Memory, Result, Store};
 
-pub(super) struct Passed {
+pub(crate) struct Passed {
     process: Process,
     fuel: u64,
     /// The pages of the memory.
