@@ -2,4 +2,6 @@
 
 mod boundary;
 mod docs;
+mod exports;
+mod outline;
 mod tidy;

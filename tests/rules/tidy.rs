@@ -7,7 +7,7 @@ use std::fs;
 const APART: [&str; 3] = ["host/servers", "host/template", "host/tests"];
 
 /// Every Rust file of the project below a folder, with its path from the root and its text.
-fn sources(folder: &str) -> Vec<(String, String)> {
+pub(crate) fn sources(folder: &str) -> Vec<(String, String)> {
     let mut found = Vec::new();
     let mut folders = vec![root().join(folder)];
     while let Some(folder) = folders.pop() {
@@ -29,7 +29,7 @@ fn sources(folder: &str) -> Vec<(String, String)> {
 }
 
 /// The lines of a file that are not in a module of tests, with their numbers, and without comments.
-fn code(text: &str) -> Vec<(usize, &str)> {
+pub(crate) fn code(text: &str) -> Vec<(usize, &str)> {
     let (mut found, mut before, mut in_tests) = (Vec::new(), "", false);
     for (number, line) in (1..).zip(text.lines()) {
         // `mod tests;` only names another file, and code can follow it.
@@ -92,7 +92,7 @@ fn only_the_boundary_is_foreign() {
     let foreign = [
         "host/sim/src/engine/wasmtime",
         "host/sim/src/cache.rs",
-        "host/programs/src/threads/memory.rs",
+        "host/programs/src/kernel/fibers/memory.rs",
         "host/toolchain/rust",
     ];
     absent("host", &["unsafe "], &foreign, "only the engine and the cache load compiled code");
@@ -161,7 +161,8 @@ fn nothing_that_makes_a_run_reads_the_machine() {
     absent("host", &words[..4], &outside, "time is the plan's");
     absent("host", &words[4..7], &[], "chance and order are the plan's");
     // The gate and the rewrite of Rust name floats, to rewrite them. Programs with floats test this.
-    let gate = ["host/gate", "host/sim/src/engine/wasmtime/tests.rs", "host/src/cli", "host/programs/src/lower"];
+    let gate =
+        ["host/gate", "host/sim/src/engine/wasmtime/tests.rs", "host/src/cli", "host/programs/src/rewrite/lower"];
     absent("host", &words[7..], &gate, "a float differs between engines");
     absent("node-guest/src", &words, &[], "time, chance and order are the host's");
     // Places on a screen are floats, and a browser's timers take a duration; neither reaches a run.
