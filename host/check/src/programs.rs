@@ -4,6 +4,7 @@
 //! failure: until the next start if a write failed, and for the rest of the run if data was damaged. A server that got a signal
 //! fails only if it panics. So does one that expects restarts, unless it does not stay up.
 
+mod client_checks;
 mod history;
 mod majority;
 mod reached;
@@ -11,10 +12,9 @@ mod replicas;
 mod starts;
 
 pub use history::Judged;
+
 #[doc(hidden)]
-pub use reached::request_line;
-#[doc(hidden)]
-pub use replicas::{REVISIONS, TERM_MONOTONIC, TRANSACTIONS, WATCH, finding_line};
+pub use replicas::TERM_MONOTONIC;
 pub use starts::{STABLE, Starts};
 
 use super::assertions::{Assertion, Counts};
@@ -26,9 +26,10 @@ use raftbox_event::{
     printable,
 };
 use raftbox_observe::Observed;
+use raftbox_observe::client_line::ClientLine;
 use raftbox_observe::logs::progress::Progress;
 use raftbox_observe::logs::{Logs, Reported};
-use replicas::{OF_ETCD, Replicas};
+use replicas::Replicas;
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
 
@@ -47,9 +48,6 @@ pub const HISTORY: &str = "history";
 
 /// The property that each rule for logs in the cluster file matches a line. It is only reported if one does not.
 pub const LOG_RULES: &str = "log-rules";
-/// The start of the line in which the built-in client reports that it cannot use the servers as the cluster file describes.
-#[doc(hidden)]
-pub const MISTAKE: &str = "mistake in [client]: ";
 /// The end of a violation after a crash that can have lost names which ext4 keeps.
 #[doc(hidden)]
 pub const WITH_POSIX: &str = " (with disk.names = \"posix\")";
@@ -150,6 +148,7 @@ pub struct Programs {
     mistake: Option<String>,
     is_over: bool,
     replicas: Replicas,
+    client_checks: client_checks::ClientChecks,
     majority: Option<Majority>,
     assertions: Counts,
     false_assertion: Option<Violation>,
@@ -194,6 +193,13 @@ impl Programs {
         }
         let Some(node) = observed.event.node() else { return };
         let report = self.replicas.observe(observed, self.calm.as_ref());
+        match ClientLine::of(observed.event) {
+            Some(ClientLine::Mistake(why)) => drop(self.mistake.get_or_insert_with(|| printable(&why).into_owned())),
+            Some(ClientLine::Check { property, holds, text }) => {
+                self.client_checks.reported(observed.moment(), property, holds, &text);
+            }
+            _ => {}
+        }
         let reported = self.logs.observe(observed.event);
         self.reached.observe(observed.event, reported.as_ref(), report.as_ref());
         if let Some(Reported { server, is_only, .. }) = reported {
@@ -268,9 +274,6 @@ impl Programs {
         let event = self.last;
         if is_entry(line) {
             return self.entries.push(Entry { event, line: line.trim().to_owned() });
-        }
-        if let Some(mistake) = line.strip_prefix(MISTAKE).filter(|_| node > SERVERS_MAX) {
-            self.mistake.get_or_insert_with(|| printable(mistake).into_owned());
         }
         if super::assertions::start(line).is_some() {
             return Assertion::of(line).iter().for_each(|assertion| self.asserts(node, assertion));
@@ -380,7 +383,7 @@ impl Programs {
             .collect()
     }
 
-    /// The verdicts that come from logs and assertions. A wrong answer in the `history` also spoils the checks of etcd, so
+    /// The verdicts that come from logs and assertions. A wrong answer in the `history` also spoils the checks of the client, so
     /// these are left out then.
     #[doc(hidden)]
     #[must_use]
@@ -397,7 +400,7 @@ impl Programs {
             &self.damaged,
         );
         let is_wrong = history.is_some_and(|(_, verdict)| verdict.is_violated());
-        let replicas = replicas.into_iter().filter(|(property, _)| !is_wrong || !OF_ETCD.contains(property));
+        let replicas = self.client_checks.verdicts().filter(|_| !is_wrong).chain(replicas);
         [self.elections(), self.liveness(), own].into_iter().flatten().chain(replicas).collect()
     }
 

@@ -83,22 +83,14 @@ pub mod why;
 
 pub use frame::View;
 use raftbox_event::sorted::SharedSort as _;
-use raftbox_event::{Cause, Effect, Endpoint, Event, Micros, Moot};
+use raftbox_event::{Cause, Effect, Endpoint, Event, Moot};
+pub use raftbox_observe::EventRef;
 use raftbox_observe::Observed;
 pub use recording::Recording;
 pub use tables::Tables;
 
 /// The names of release 0.1.0.
 pub use self::{EventRef as Moment, marker as tick};
-
-/// The number of an event, from 0, and its time.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
-pub struct EventRef {
-    /// Its number.
-    pub event: u64,
-    /// Its time.
-    pub at: Micros,
-}
 
 /// An event for the folds of the view.
 #[derive(Clone, Copy, Debug)]

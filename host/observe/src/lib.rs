@@ -3,6 +3,7 @@
 //! Everything here is a fold over events: it never asks the world. So it works for a run under way and for a recorded one.
 
 pub mod builds;
+pub mod client_line;
 pub mod files;
 pub mod links;
 pub mod logs;
@@ -23,4 +24,23 @@ pub struct Observed<'a> {
     pub event: &'a Event<'a>,
     /// The note, if the event is one of a kind that the host understands and it can be read.
     pub note: Option<&'a Note>,
+}
+
+impl Observed<'_> {
+    /// Returns the number and the time of the event.
+    #[doc(hidden)]
+    #[inline]
+    #[must_use]
+    pub fn moment(&self) -> EventRef {
+        EventRef { event: self.index, at: self.at }
+    }
+}
+
+/// The number of an event, from 0, and its time.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
+pub struct EventRef {
+    /// Its number.
+    pub event: u64,
+    /// Its time.
+    pub at: Micros,
 }

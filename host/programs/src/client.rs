@@ -28,7 +28,7 @@ use crate::net::tcp::{Address, SocketId};
 use crate::program::{EndOfTurn, Ended, Execution};
 pub use protocol::{Dialect, Protocol};
 use protocol::{Operation, Reply};
-use raftbox_check::programs::MISTAKE;
+use raftbox_observe::client_line::ClientLine;
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
 use std::collections::BTreeMap;
@@ -269,7 +269,7 @@ impl Client<'_> {
         }
         let mistake = self.workload.mistake(&self.error).filter(|_| has_operations);
         if let Some(mistake) = mistake.or_else(|| self.errands.mistake(&self.config)) {
-            return self.process.print(format!("{MISTAKE}{mistake}\n").as_bytes());
+            return self.process.print(format!("{}\n", ClientLine::Mistake(mistake)).as_bytes());
         }
         self.etcd.iter_mut().try_for_each(|etcd| etcd.finish(self.process, has_waited))?;
         if self.workload.is_done() || !has_operations {

@@ -77,10 +77,7 @@ pub mod programs {
         ELECTION_SAFETY, Failure, HISTORY, Judged, LIVENESS, LOG_RULES, PROGRAMS, Programs, is_entry,
     };
     #[doc(hidden)]
-    pub use raftbox_check::programs::{
-        MISTAKE, REVISIONS, STABLE, Starts, TERM_MONOTONIC, TRANSACTIONS, WATCH, WITH_POSIX, finding_line, parts,
-        request_line,
-    };
+    pub use raftbox_check::programs::{STABLE, Starts, TERM_MONOTONIC, WITH_POSIX, parts};
 }
 
 #[doc(hidden)]

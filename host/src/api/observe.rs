@@ -23,7 +23,7 @@ pub mod logs {
 
     #[doc(hidden)]
     pub mod progress {
-        pub use raftbox_observe::logs::progress::{APPLIED, Goal, KEYS, Lag, Progress, Report, state_line};
+        pub use raftbox_observe::logs::progress::{APPLIED, Goal, KEYS, Lag, Progress, Report};
     }
 }
 

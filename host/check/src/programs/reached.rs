@@ -4,29 +4,21 @@ use super::history::word;
 use super::is_entry;
 use raftbox_abi::note::Role;
 use raftbox_event::{Cause, Decision, Effect, Event, NodeId, SERVERS_MAX, printable};
+use raftbox_observe::client_line::ClientLine;
 use raftbox_observe::logs::Reported;
 use raftbox_observe::logs::progress::Report;
 use std::collections::{BTreeMap, BTreeSet};
 
-/// The start of the line in which the built-in client reports an administrative request.
-const REQUEST: &str = "request ";
-const SUCCEEDS: &str = " succeeds at ";
-const FAILS: &str = " fails at ";
 /// The most names. A broken history could have a new one in each line.
 const NAMES_MAX: usize = 32;
-
-/// Returns that line.
-#[must_use]
-pub fn request_line(name: &str, succeeds: bool, server: NodeId, reply: &str) -> String {
-    format!("{REQUEST}{name}{}S{server}: {reply}", if succeeds { SUCCEEDS } else { FAILS })
-}
 
 #[derive(Clone, Debug, Default)]
 pub(super) struct Reached {
     counts: BTreeMap<String, u64>,
     started: BTreeSet<NodeId>,
-    /// The servers that lead, and the last one that was elected.
-    leaders: (BTreeSet<NodeId>, Option<NodeId>),
+    /// The servers that lead.
+    leaders: BTreeSet<NodeId>,
+    last_elected: Option<NodeId>,
     changes: u64,
     snapshots: u64,
 }
@@ -43,14 +35,14 @@ impl Reached {
         self.snapshots += u64::from(report == Some(&Report::Snapshot));
         if let Some(Reported { node, server, .. }) = reported {
             if server.role != Some(Role::Leader) {
-                self.leaders.0.remove(node);
-            } else if self.leaders.0.insert(*node) {
-                self.changes += u64::from(self.leaders.1.replace(*node).is_some());
+                self.leaders.remove(node);
+            } else if self.leaders.insert(*node) {
+                self.changes += u64::from(self.last_elected.replace(*node).is_some());
             }
         }
         match *event {
             Event::Cause(Cause::Boot { node: node @ ..=SERVERS_MAX, .. }) if !self.started.insert(node) => {
-                self.leaders.0.remove(&node);
+                self.leaders.remove(&node);
                 self.add("recoveries", true);
             }
             Event::Cause(Cause::Decide { decision: Decision::Chance { .. }, .. }) => self.add("failpoints fired", true),
@@ -62,9 +54,10 @@ impl Reached {
     fn printed(&mut self, node: NodeId, line: &str) {
         if let Some(f) = is_entry(line).then(|| word(line, "f")).flatten() {
             self.add(&format!("{f} operations"), word(line, "type") == Some("ok"));
-        } else if let Some(rest) = line.strip_prefix(REQUEST).filter(|_| node > SERVERS_MAX) {
-            let ends = [SUCCEEDS, FAILS].into_iter().filter_map(|result| Some((rest.find(result)?, result)));
-            ends.min().into_iter().for_each(|(end, result)| self.add(&rest[..end], result == SUCCEEDS));
+        } else if node > SERVERS_MAX
+            && let Ok(ClientLine::Request { name, succeeds, .. }) = line.parse()
+        {
+            self.add(&name, succeeds);
         }
     }
 

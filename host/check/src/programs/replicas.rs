@@ -2,7 +2,7 @@
 
 use crate::{MEMBER_CATCHES_UP, Verdict, Violation};
 use raftbox_event::units::seconds;
-use raftbox_event::{Cause, Effect, Event, Micros, NodeId, SERVERS_MAX, printable};
+use raftbox_event::{Cause, Event, Micros, NodeId, printable};
 use raftbox_observe::Observed;
 use raftbox_observe::logs::progress::{APPLIED, Goal, Lag, Progress, Report};
 use std::collections::{BTreeMap, BTreeSet};
@@ -11,25 +11,8 @@ use std::ops::Range;
 const STATE_MACHINE_SAFETY: &str = "state-machine-safety";
 /// The property that the term of a running server never falls.
 pub const TERM_MONOTONIC: &str = "term-monotonic";
-/// The property that the revisions of etcd follow the order of operations.
-pub const REVISIONS: &str = "etcd-revisions";
-/// The property that a watch of etcd delivers each change once, in order.
-pub const WATCH: &str = "etcd-watch";
-/// The property that the transactions of etcd are atomic, and follow each other.
-pub const TRANSACTIONS: &str = "etcd-transactions";
-/// The properties that the built-in client checks for etcd.
-pub(super) const OF_ETCD: [&str; 3] = [REVISIONS, WATCH, TRANSACTIONS];
-
-const HOLDS: &str = " holds: ";
-const IS_VIOLATED: &str = " is violated: ";
 /// The most characters of a server's state in a violation.
 const STATE_MAX: usize = 60;
-
-/// Returns the line in which the built-in client reports the result of a check of its own.
-#[must_use]
-pub fn finding_line(property: &str, holds: bool, text: &str) -> String {
-    format!("{property}{}{text}", if holds { HOLDS } else { IS_VIOLATED })
-}
 
 #[derive(Clone, Debug, Default)]
 pub(super) struct Replicas {
@@ -58,12 +41,8 @@ impl Replicas {
         if calm.is_some_and(|calm| observed.at > calm.start.midpoint(calm.end)) {
             self.fix_goal();
         }
-        match *observed.event {
-            Event::Cause(Cause::Boot { node, .. }) => self.terms.retain(|(server, _), _| *server != node),
-            Event::Effect(Effect::Printed { node, line }) if node > SERVERS_MAX => {
-                self.finding(observed, &String::from_utf8_lossy(line));
-            }
-            _ => {}
+        if let Event::Cause(Cause::Boot { node, .. }) = *observed.event {
+            self.terms.retain(|(server, _), _| *server != node);
         }
         let (node, report) = self.progress.observe(observed.event)?;
         match &report {
@@ -89,16 +68,6 @@ impl Replicas {
     /// From now on, more entries need not reach all servers.
     pub(super) fn fix_goal(&mut self) {
         self.goal.get_or_insert_with(|| self.progress.goal());
-    }
-
-    fn finding(&mut self, observed: &Observed<'_>, line: &str) {
-        for property in OF_ETCD {
-            let Some(rest) = line.strip_prefix(property) else { continue };
-            let what = rest.strip_prefix(IS_VIOLATED).map(|what| printable(what).into_owned());
-            if what.is_some() || rest.starts_with(HOLDS) {
-                self.tested(property, observed, what, [0; 2]);
-            }
-        }
     }
 
     fn tested(&mut self, property: &'static str, observed: &Observed<'_>, what: Option<String>, servers: [NodeId; 2]) {
@@ -172,7 +141,9 @@ impl Replicas {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use raftbox_observe::logs::progress::{KEYS, state_line};
+    use raftbox_event::{Effect, SERVERS_MAX};
+    use raftbox_observe::client_line::ClientLine;
+    use raftbox_observe::logs::progress::KEYS;
 
     /// Returns the violated properties after lines with their times. The faults end at 10, and an empty line is a restart.
     fn violated(has_rules: bool, lines: &[(Micros, NodeId, &str)]) -> Vec<&'static str> {
@@ -221,10 +192,12 @@ mod tests {
 
     #[test]
     fn replies_without_a_rule_must_become_equal() {
-        let (client, [a1, a2, b2]) =
-            (SERVERS_MAX + 1, [(1, "a"), (2, "a"), (2, "b")].map(|(node, state)| state_line(node, state)));
+        let (client, [a1, a2, b2]) = (
+            SERVERS_MAX + 1,
+            [(1, "a"), (2, "a"), (2, "b")]
+                .map(|(server, state)| ClientLine::State { server, state: state.into() }.to_string()),
+        );
         assert_eq!(violated(false, &[(11, client, &a1), (20, client, &b2)]), [MEMBER_CATCHES_UP]);
         assert!(violated(false, &[(11, client, &a1), (12, client, &b2), (20, client, &a2)]).is_empty());
-        assert_eq!(violated(false, &[(1, client, &finding_line(WATCH, false, "no"))]), [WATCH]);
     }
 }

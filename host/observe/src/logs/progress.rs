@@ -3,7 +3,8 @@
 //! The built-in client can ask each server for its state. It prints the replies, and the rule `applied` sees them as lines of that server.
 
 use super::rule::{fields, find, without_colours};
-use raftbox_event::{Effect, Endpoint, Event, NodeId, SERVERS_MAX};
+use crate::client_line::ClientLine;
+use raftbox_event::{Effect, Event, NodeId, SERVERS_MAX};
 use std::collections::BTreeMap;
 
 /// The keys of these rules in a cluster file.
@@ -15,9 +16,6 @@ const TERM: &str = "term";
 
 /// The lines with which etcd, raft-rs and hashicorp/raft report a snapshot from the leader.
 const INSTALLS: [&str; 2] = ["restored snapshot", "Installed remote snapshot"];
-
-/// The start of the line in which a client prints the state of a server.
-const STATE: &str = "state of ";
 
 /// The highest applied index of each group.
 pub type Goal = BTreeMap<String, u64>;
@@ -60,12 +58,6 @@ pub struct Progress {
     states: BTreeMap<NodeId, String>,
 }
 
-/// Returns the line in which a client prints the state of a server.
-#[must_use]
-pub fn state_line(node: NodeId, state: &str) -> String {
-    format!("{STATE}S{node}: {state}")
-}
-
 impl Progress {
     /// Creates the state before the first line.
     #[must_use]
@@ -105,9 +97,9 @@ impl Progress {
         if node <= SERVERS_MAX {
             return Some((node, self.read(node, &line, &KEYS)?));
         }
-        let (server, state) = line.strip_prefix(STATE)?.split_once(": ")?;
-        let node = Some(Endpoint::parse(server)?.program()).filter(|node| self.members.contains(node))?;
-        Some((node, self.read_state(node, state)?))
+        let Ok(ClientLine::State { server, state }) = line.parse() else { return None };
+        let server = self.members.contains(&server).then_some(server)?;
+        Some((server, self.read_state(server, &state)?))
     }
 
     /// Processes the reply of a server to the request for its state.
@@ -179,7 +171,7 @@ mod tests {
             |node| Some((node, Report::Applied { group: String::new(), index: 7, hash: Some("a+b=".into()) }));
         assert_eq!(read("applied {index} {hash}", 1, "12:00 applied 7 a+b=."), applied(1));
         assert_eq!(read("applied {index} {hash}", 1, "applied 7 "), None);
-        let reply = state_line(2, r#"{"revision":"7","hash":"a+b="}"#);
+        let reply = ClientLine::State { server: 2, state: r#"{"revision":"7","hash":"a+b="}"#.into() }.to_string();
         assert_eq!(read("revision={index} *hash={hash}", SERVERS_MAX + 1, &reply), applied(2));
         assert_eq!(read("applied {index}", SERVERS_MAX + 1, "applied 7"), None, "a client is no replica");
         assert_eq!(read("x", 1, "[INFO] raft: Installed remote snapshot"), Some((1, Report::Snapshot)));

@@ -7,8 +7,8 @@ use crate::chance::{Chance, Purpose};
 use crate::clock::START;
 use crate::errno::Answer;
 use crate::kernel::process::Process;
-use raftbox_check::programs::request_line;
-use raftbox_observe::logs::progress::{APPLIED, Goal, Progress, state_line};
+use raftbox_observe::client_line::ClientLine;
+use raftbox_observe::logs::progress::{APPLIED, Goal, Progress};
 use std::collections::BTreeSet;
 
 /// The time between two questions for the state of a server, in nanoseconds.
@@ -158,12 +158,8 @@ impl Errands {
             Job::Admin(place, refusals) => {
                 let (request, every) = &config.admin[*place];
                 (*refusals, errand.next) = (0, now.saturating_add(pause(&mut self.chance, *every)));
-                request_line(
-                    &Vec::from_iter(request.split_whitespace().take(2)).join(" "),
-                    *is_ok,
-                    server,
-                    &excerpt(text),
-                )
+                let name = Vec::from_iter(request.split_whitespace().take(2)).join(" ");
+                ClientLine::Request { name, succeeds: *is_ok, server, reply: excerpt(text) }
             }
             Job::State if !is_ok => {
                 self.error = format!("s{server}: {}", excerpt(text));
@@ -172,10 +168,10 @@ impl Errands {
             Job::State if self.progress.states().get(&server) == Some(&state(text)) => return Ok(()),
             Job::State => {
                 self.progress.read_state(server, &state(text));
-                state_line(server, &state(text))
+                ClientLine::State { server, state: state(text) }
             }
         };
-        process.print((line + "\n").as_bytes())
+        process.print(format!("{line}\n").as_bytes())
     }
 
     /// Whether all servers have the same state, or have reached the same index, since the last operation.

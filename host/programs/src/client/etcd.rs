@@ -15,7 +15,8 @@ use super::{Config, Plan, http};
 use crate::chance::{Chance, Purpose};
 use crate::errno::Answer;
 use crate::kernel::process::Process;
-use raftbox_check::programs::{REVISIONS, TRANSACTIONS, WATCH, finding_line};
+use raftbox_observe::client_line::ClientLine;
+use raftbox_observe::client_line::etcd::{REVISIONS, TRANSACTIONS, WATCH};
 use record::Record;
 use serde_json::Value;
 use transactions::Transactions;
@@ -86,7 +87,7 @@ impl Etcd {
             return Ok(());
         }
         self.printed.push(property);
-        process.print((finding_line(property, holds, text) + "\n").as_bytes())
+        process.print(format!("{}\n", ClientLine::Check { property, holds, text: text.into() }).as_bytes())
     }
 
     /// Whether the first watch has delivered all known changes. A server without watches need not.

@@ -2,7 +2,7 @@
 
 use base64::Engine as _;
 use base64::prelude::BASE64_STANDARD;
-use raftbox_check::programs::{REVISIONS, WATCH};
+use raftbox_observe::client_line::etcd::{REVISIONS, WATCH};
 use serde_json::Value;
 use std::collections::BTreeMap;
 use std::ops::Range;

@@ -8,7 +8,7 @@ use crate::errno::Answer;
 use crate::kernel::process::Process;
 use base64::Engine as _;
 use base64::prelude::BASE64_STANDARD;
-use raftbox_check::programs::TRANSACTIONS;
+use raftbox_observe::client_line::etcd::TRANSACTIONS;
 use serde_json::{Value, json};
 
 /// The start of the keys of all pairs.

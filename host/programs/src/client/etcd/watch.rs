@@ -9,7 +9,7 @@ use crate::errno::Answer;
 use crate::kernel::process::Process;
 use base64::Engine as _;
 use base64::prelude::BASE64_STANDARD;
-use raftbox_check::programs::{TRANSACTIONS, WATCH};
+use raftbox_observe::client_line::etcd::{TRANSACTIONS, WATCH};
 use serde_json::{Value, json};
 
 /// The time for which a watch stays at one member, and the pause after it, in nanoseconds.

@@ -1,0 +1,131 @@
+//! The lines in which the built-in client reports to the checkers, beside its history.
+//!
+//! The client prints them as any program prints. So they are events of the run, and their bytes are part of its digest.
+
+pub mod etcd;
+
+use raftbox_event::{Effect, Endpoint, Event, NodeId, SERVERS_MAX};
+use std::fmt;
+use std::str::FromStr;
+
+/// The properties that the client checks by itself, each with its claim.
+pub const CHECKS: &[(&str, &str)] = &etcd::CLAIMS;
+
+const MISTAKE: &str = "mistake in [client]: ";
+const REQUEST: &str = "request ";
+const SUCCEEDS: &str = " succeeds at ";
+const FAILS: &str = " fails at ";
+const STATE: &str = "state of ";
+const HOLDS: &str = " holds: ";
+const IS_VIOLATED: &str = " is violated: ";
+
+/// A report of the built-in client.
+#[derive(Clone, Debug, PartialEq, Eq)]
+#[allow(missing_docs, reason = "each variant describes its fields")]
+pub enum ClientLine {
+    /// The client cannot use the servers as the cluster file describes, for this reason.
+    Mistake(String),
+    /// A server has replied to an administrative request.
+    Request { name: String, succeeds: bool, server: NodeId, reply: String },
+    /// A server has replied to the request for its state.
+    State { server: NodeId, state: String },
+    /// The result for one of the [`CHECKS`].
+    Check { property: &'static str, holds: bool, text: String },
+}
+
+/// The error for a line that is no [`ClientLine`].
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct OtherLine;
+
+impl ClientLine {
+    /// Returns the report that a client prints in an event.
+    #[must_use]
+    pub fn of(event: &Event<'_>) -> Option<Self> {
+        match *event {
+            Event::Effect(Effect::Printed { node, line }) if node > SERVERS_MAX => {
+                String::from_utf8_lossy(line).parse().ok()
+            }
+            _ => None,
+        }
+    }
+}
+
+impl fmt::Display for ClientLine {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Self::Mistake(why) => write!(f, "{MISTAKE}{why}"),
+            Self::Request { name, succeeds, server, reply } => {
+                write!(f, "{REQUEST}{name}{}S{server}: {reply}", if *succeeds { SUCCEEDS } else { FAILS })
+            }
+            Self::State { server, state } => write!(f, "{STATE}S{server}: {state}"),
+            Self::Check { property, holds, text } => {
+                write!(f, "{property}{}{text}", if *holds { HOLDS } else { IS_VIOLATED })
+            }
+        }
+    }
+}
+
+impl FromStr for ClientLine {
+    type Err = OtherLine;
+
+    fn from_str(line: &str) -> Result<Self, OtherLine> {
+        let mistake = line.strip_prefix(MISTAKE).map(|why| Self::Mistake(why.into()));
+        mistake.or_else(|| request(line)).or_else(|| state(line)).or_else(|| check(line)).ok_or(OtherLine)
+    }
+}
+
+fn request(line: &str) -> Option<ClientLine> {
+    let rest = line.strip_prefix(REQUEST)?;
+    // The reply can contain these words too.
+    let (end, result) = [SUCCEEDS, FAILS].into_iter().filter_map(|result| Some((rest.find(result)?, result))).min()?;
+    let (server, reply) = server_and_reply(&rest[end + result.len()..])?;
+    Some(ClientLine::Request { name: rest[..end].into(), succeeds: result == SUCCEEDS, server, reply })
+}
+
+fn state(line: &str) -> Option<ClientLine> {
+    let (server, state) = server_and_reply(line.strip_prefix(STATE)?)?;
+    Some(ClientLine::State { server, state })
+}
+
+fn check(line: &str) -> Option<ClientLine> {
+    CHECKS.iter().find_map(|&(property, _)| {
+        let rest = line.strip_prefix(property)?;
+        let text = rest.strip_prefix(HOLDS).or_else(|| rest.strip_prefix(IS_VIOLATED))?;
+        Some(ClientLine::Check { property, holds: rest.starts_with(HOLDS), text: text.into() })
+    })
+}
+
+fn server_and_reply(text: &str) -> Option<(NodeId, String)> {
+    let (server, reply) = text.split_once(": ")?;
+    Some((Endpoint::parse(server)?.program(), reply.into()))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn each_line_keeps_its_bytes_and_reads_back() {
+        let request = |succeeds, reply: &str| ClientLine::Request {
+            name: "POST /a".into(),
+            succeeds,
+            server: 2,
+            reply: reply.into(),
+        };
+        let check = |holds| ClientLine::Check { property: etcd::WATCH, holds, text: "a: b".into() };
+        for (line, text) in [
+            (ClientLine::Mistake("no port".into()), "mistake in [client]: no port"),
+            (request(true, ""), "request POST /a succeeds at S2: "),
+            (request(false, "it succeeds at S1: go"), "request POST /a fails at S2: it succeeds at S1: go"),
+            (ClientLine::State { server: 3, state: "index: 7".into() }, "state of S3: index: 7"),
+            (check(true), "etcd-watch holds: a: b"),
+            (check(false), "etcd-watch is violated: a: b"),
+        ] {
+            assert_eq!(line.to_string(), text);
+            assert_eq!(text.parse(), Ok(line));
+        }
+        for other in ["", "request 7 fails at once", "state of the art: none", "my rule is violated: no"] {
+            assert_eq!(other.parse::<ClientLine>(), Err(OtherLine));
+        }
+    }
+}
