@@ -130,7 +130,7 @@ fn the_page_stands_on_the_host_and_nothing_stands_on_the_page() {
         let names = text.lines().filter(|line| line.starts_with("raftbox"));
         names.filter_map(|line| Some(line.split(['.', ' ', '=']).next()?.to_owned())).collect()
     };
-    let engine = ["raftbox", "raftbox-guest-bytes", "raftbox-web-engine", "raftbox-abi"];
+    let engine = ["raftbox", "raftbox-explain", "raftbox-guest-bytes", "raftbox-web-engine", "raftbox-abi"];
     assert_eq!(own(&manifest("web/Cargo.toml")), engine);
     assert_eq!(own(&manifest("web/engine/Cargo.toml")), ["raftbox", "raftbox-guest-bytes", "raftbox-abi"]);
     assert_eq!(own(&manifest("web/explain/Cargo.toml")), ["raftbox", "raftbox-abi", "raftbox-web-engine"]);

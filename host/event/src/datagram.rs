@@ -39,6 +39,27 @@ pub struct Packet<'a> {
     flags: Option<u8>,
 }
 
+/// The purpose of a packet.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Purpose {
+    /// It carries data, and may also end or reset its connection.
+    Data,
+    /// It asks for a connection.
+    Connect,
+    /// It accepts one.
+    Accept,
+    /// It refuses one.
+    Refuse,
+    /// No more bytes follow.
+    End,
+    /// The connection does not exist.
+    Reset,
+    /// It acknowledges data.
+    Acknowledge,
+    /// It asks for an acknowledgement.
+    Probe,
+}
+
 impl<'a> Packet<'a> {
     /// Reads a segment of TCP, or a datagram of UDP with data.
     #[must_use]
@@ -57,10 +78,27 @@ impl<'a> Packet<'a> {
         self.flags.is_some_and(|flags| flags & flag != 0)
     }
 
+    /// Returns its purpose.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn purpose(&self) -> Purpose {
+        match self.flags {
+            None => Purpose::Data,
+            _ if self.has(SYN) && self.has(RESET) => Purpose::Refuse,
+            _ if self.has(SYN) && self.has(ACK) => Purpose::Accept,
+            _ if self.has(SYN) => Purpose::Connect,
+            _ if !self.bytes.is_empty() => Purpose::Data,
+            _ if self.has(RESET) => Purpose::Reset,
+            _ if self.has(END) => Purpose::End,
+            _ if self.has(PROBE) => Purpose::Probe,
+            _ => Purpose::Acknowledge,
+        }
+    }
+
     /// Whether it only acknowledges data, or asks for that.
     #[must_use]
     pub fn is_quiet(&self) -> bool {
-        self.flags.is_some() && self.bytes.is_empty() && !self.has(SYN | END | RESET)
+        matches!(self.purpose(), Purpose::Acknowledge | Purpose::Probe)
     }
 
     /// Describes its data if that is HTTP, RESP or text, for example `PUT /k1 "7"`.
@@ -72,25 +110,34 @@ impl<'a> Packet<'a> {
     /// Describes it in one line.
     #[must_use]
     pub fn words(&self) -> String {
-        let ((from, to), count) = (self.ports, self.bytes.len());
-        let size = match count {
-            _ if self.flags.is_none() => format!("{count} B to UDP :{to}"),
-            _ if self.has(RESET) && self.has(SYN) => return format!("refuse :{from}"),
-            0 if self.has(RESET) => return "reset".into(),
-            _ if self.has(SYN) && self.has(ACK) => return format!("accept :{from}"),
-            _ if self.has(SYN) => return format!("connect :{to}"),
-            0 if self.has(END) => return "end".into(),
-            0 => return if self.has(PROBE) { "probe" } else { "ok" }.into(),
-            1 => "1 byte".into(),
-            _ => format!("{count} bytes"),
-        };
-        let end = match (self.has(RESET), self.has(END)) {
-            (true, _) => ", reset",
-            (false, true) => ", end",
-            _ => "",
-        };
-        let content = self.content().unwrap_or_else(|| format!(":{from}→:{to} {}", content::first_bytes(self.bytes)));
-        format!("{size}{end}: {content}")
+        let (from, to) = self.ports;
+        match self.purpose() {
+            Purpose::Connect => format!("connect :{to}"),
+            Purpose::Accept => format!("accept :{from}"),
+            Purpose::Refuse => format!("refuse :{from}"),
+            Purpose::End => "end".into(),
+            Purpose::Reset => "reset".into(),
+            Purpose::Acknowledge => "ok".into(),
+            Purpose::Probe => "probe".into(),
+            Purpose::Data => {
+                let unknown = || format!(":{from}→:{to} {}", content::first_bytes(self.bytes));
+                let size = self.size(if self.bytes.len() == 1 { "byte" } else { "bytes" });
+                format!("{size}: {}", self.content().unwrap_or_else(unknown))
+            }
+        }
+    }
+
+    /// Describes the size of its data with this word for bytes, and whether that data is the last.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn size(&self, unit: &str) -> String {
+        let (count, (_, to)) = (self.bytes.len(), self.ports);
+        match self.flags {
+            None => format!("{count} B to UDP :{to}"),
+            _ if self.has(RESET) => format!("{count} {unit}, reset"),
+            _ if self.has(END) => format!("{count} {unit}, end"),
+            _ => format!("{count} {unit}"),
+        }
     }
 }
 

@@ -2,7 +2,7 @@
 //!
 //! Stored runs hold the numbers. So a new kind gets a new number, and no row changes.
 
-use super::NodeId;
+use super::{FileName, NodeId};
 
 /// A field, as the number that is stored.
 trait Field: Sized {
@@ -150,14 +150,32 @@ impl DiskFault {
     /// What happens to the disk, to follow "S1's disk".
     #[must_use]
     pub fn words(self) -> String {
+        self.action(&FileName::numbered) + self.consequence()
+    }
+
+    /// The second part of those words, with its colon; empty if the first part says all.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn consequence(self) -> &'static str {
         match self {
-            Self::Rot { file, offset, .. } => format!("corrupts byte {offset} of file {file}"),
-            Self::Wiped => "is wiped: all its data is lost".into(),
+            Self::Wiped => ": all its data is lost",
+            Self::Lies { lies: true } => ": it reports syncs as done, and saves nothing",
+            Self::Lies { lies: false } => ": the next sync saves all earlier writes",
+            Self::Rot { .. } | Self::Swapped { .. } | Self::BackedUp | Self::Restored { .. } => "",
+        }
+    }
+
+    /// The first part. `name` names a file.
+    #[doc(hidden)]
+    pub fn action(self, name: &dyn Fn(u32) -> String) -> String {
+        match self {
+            Self::Rot { file, offset, .. } => format!("corrupts byte {offset} of {}", name(file)),
+            Self::Wiped => "is wiped".into(),
             Self::Swapped { with } => format!("is swapped with that of S{with}"),
             Self::BackedUp => "is backed up".into(),
             Self::Restored { from } => format!("is replaced by the backup of S{from}"),
-            Self::Lies { lies: true } => "lies: it reports syncs as done, and saves nothing".into(),
-            Self::Lies { lies: false } => "no longer lies: the next sync saves all earlier writes".into(),
+            Self::Lies { lies: true } => "lies".into(),
+            Self::Lies { lies: false } => "no longer lies".into(),
         }
     }
 }

@@ -58,16 +58,22 @@ impl<'a> FileName<'a> {
         }
     }
 
-    /// Replaces the words `file 3` in a description of an event by the path of that file, if it is known.
+    /// Names a file of a program: by its path if that is known, or else by its number.
     #[doc(hidden)]
-    pub fn put_in<'p>(text: &str, path: &dyn Fn(u32) -> Option<&'p str>) -> String {
-        let named = || {
-            let (before, rest) = text.split_once("file ")?;
-            let (digits, after) = rest.split_at(rest.bytes().take_while(u8::is_ascii_digit).count());
-            let file = digits.parse().ok()?;
-            Some([before, if file == NAMES_FILE { "the list of names" } else { path(file)? }, after].concat())
-        };
-        named().unwrap_or_else(|| text.to_owned())
+    #[must_use]
+    pub fn label(file: u32, path: Option<&str>) -> String {
+        match (file, path) {
+            (NAMES_FILE, _) => "the list of names".into(),
+            (_, Some(path)) => path.into(),
+            (_, None) => Self::numbered(file),
+        }
+    }
+
+    /// Names a file by its number. Guests know no other name.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn numbered(file: u32) -> String {
+        format!("file {file}")
     }
 }
 
@@ -90,9 +96,7 @@ mod tests {
 
     #[test]
     fn a_known_number_becomes_its_path() {
-        let named = |text| FileName::put_in(text, &|file| (file == 12).then_some("/a"));
-        assert_eq!(named("sync 1, of file 12 and all names"), "sync 1, of /a and all names");
-        assert_eq!(named("3 bytes at 0 of file 0"), "3 bytes at 0 of the list of names");
-        assert_eq!([named("file 1"), named("a file or folder")], ["file 1", "a file or folder"]);
+        let labels = [FileName::label(12, Some("/a")), FileName::label(0, None), FileName::label(1, None)];
+        assert_eq!(labels, ["/a", "the list of names", "file 1"]);
     }
 }

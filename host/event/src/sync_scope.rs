@@ -2,7 +2,7 @@
 //!
 //! An event stores the scope in the number of the file. Only this file knows that: other code reads [`Effect::sync_scope`].
 
-use crate::{Effect, NAMES_FILE, NodeId};
+use crate::{Effect, FileName, NAMES_FILE, NodeId};
 use std::fmt;
 
 /// The number in an [`Effect::SyncFile`]: a file, and in the highest bits whether the sync covers names.
@@ -60,6 +60,17 @@ impl SyncScope {
         self.0 & POSIX != 0
     }
 
+    /// Describes it. `name` names a file.
+    #[doc(hidden)]
+    pub fn describe(self, name: &dyn Fn(u32) -> String) -> String {
+        match (self.file(), self.0 & ALONE == 0) {
+            (NAMES_FILE, true) => "all names".into(),
+            (NAMES_FILE, false) => "a file or folder without changes".into(),
+            (file, true) => name(file) + " and all names",
+            (file, false) => name(file),
+        }
+    }
+
     /// Whether an operation on a file is no longer in doubt after the answer to the sync.
     ///
     /// A failed sync loses written data. It does not lose names and lengths, which a file system keeps in its journal.
@@ -87,11 +98,6 @@ impl Effect<'_> {
 
 impl fmt::Display for SyncScope {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        match (self.file(), self.0 & ALONE == 0) {
-            (NAMES_FILE, true) => f.write_str("all names"),
-            (NAMES_FILE, false) => f.write_str("a file or folder without changes"),
-            (file, true) => write!(f, "file {file} and all names"),
-            (file, false) => write!(f, "file {file}"),
-        }
+        f.write_str(&self.describe(&FileName::numbered))
     }
 }

@@ -7,6 +7,7 @@ use crate::evidence::Evidence;
 use crate::recorded::{self, Finding};
 use crate::signs::Tone;
 use crate::timeline::{Entry, Timeline};
+use crate::view::film::narration::Narration;
 use raftbox_abi::Note;
 use raftbox_check::history::{Operation, REGISTER, shown};
 use raftbox_check::programs::{LOG_RULES, PROGRAMS};
@@ -57,6 +58,12 @@ impl Account {
     /// Reads the events of a run.
     #[must_use]
     pub fn of<'a>(plan: &Plan, events: impl Iterator<Item = (Micros, Event<'a>)>) -> Self {
+        Self::narrated(plan, events).0
+    }
+
+    /// The same with the narration for the film.
+    #[doc(hidden)]
+    pub fn narrated<'a>(plan: &Plan, events: impl Iterator<Item = (Micros, Event<'a>)>) -> (Self, Narration) {
         let (mut timeline, mut programs) = (Timeline::new(&plan.scenario), plan.program_checks());
         for (index, (at, event)) in (0..).zip(events) {
             let observed = Observed { index, at, event: &event, note: None };
@@ -65,7 +72,10 @@ impl Account {
         }
         timeline.finish();
         programs.finish();
-        let mut account = Self { story: timeline.take(), ..Self::default() };
+        let (sentences, mut narration) = (timeline.take_sentences(), Narration::default());
+        narration.extend(&sentences);
+        let mut account =
+            Self { story: sentences.into_iter().map(|sentence| sentence.entry).collect(), ..Self::default() };
         account.story.sort_by_key(|entry| entry.event);
         account.verdicts.push(programs.end());
         account.verdicts.extend(programs.violations().into_iter().skip(1).map(|later| (PROGRAMS, later)));
@@ -78,7 +88,7 @@ impl Account {
             account.history.sort_by_key(|operation| operation.asked);
             account.contradiction = judged.contradiction;
         }
-        account
+        (account, narration)
     }
 
     /// Reads the events of a [watched run](recorded), which has its result in them.

@@ -32,7 +32,7 @@ pub use super::phrases::{clock, level, log_line, milliseconds, names, operation,
 pub use super::refusals::refusal;
 pub use super::signs::Tone;
 
-use super::phrases::{attempt, is_about_file, members, request};
+use super::phrases::{attempt, members, request};
 use super::signs::sign;
 use raftbox_abi::note::Body;
 use raftbox_event::{
@@ -74,7 +74,7 @@ impl Line {
     pub fn logged(at: Micros, node: NodeId, number: u32, text: &str) -> Self {
         let (mark, tone) = if number < 2 { ('!', Tone::Bad) } else { ('·', Tone::Plain) };
         let detail = one_line(text);
-        Self { at, who: format!("S{node}"), mark, what: level(number), detail, tone }
+        Self { at, who: Endpoint::of_node(node).to_string(), mark, what: level(number), detail, tone }
     }
 }
 
@@ -165,12 +165,16 @@ impl<D: FnMut(&[u8]) -> Option<String>> Text<D> {
             Event::Cause(cause) => self.cause(cause),
             Event::Effect(effect) => self.effect(effect, observed),
         };
-        let detail = match observed.event.node().filter(|_| is_about_file(observed.event) && !self.paths.is_empty()) {
-            Some(node) => FileName::put_in(&detail, &|file| self.paths.get(&(node, file)).map(String::as_str)),
-            None => detail,
-        };
         let (who, detail) = (who(observed.event), printable(&detail).into_owned());
         Line { at: observed.at, who, mark, what, detail, tone }
+    }
+
+    /// The name of a file. Only programs report paths.
+    fn file(&self, node: NodeId, file: u32) -> String {
+        if self.paths.is_empty() {
+            return FileName::numbered(file);
+        }
+        FileName::label(file, self.paths.get(&(node, file)).map(String::as_str))
     }
 
     /// The description of a message. It is removed, unless the network keeps the message.
@@ -214,7 +218,7 @@ impl<D: FnMut(&[u8]) -> Option<String>> Text<D> {
             Input::Decide { decision: Decision::Crash, n, .. } => format!("during a turn, after effect {n}"),
             Input::Decide { decision: Decision::Chance { site }, .. } => format!("fault point {site} fired"),
             Input::Decide { decision, .. } => decision.words(),
-            Input::Disk { fault, .. } => fault.words(),
+            Input::Disk { node, fault } => fault.action(&|file| self.file(node, file)) + fault.consequence(),
         }
     }
 
@@ -238,10 +242,12 @@ impl<D: FnMut(&[u8]) -> Option<String>> Text<D> {
             Effect::Received { operation, body, .. } => reply(body) + &attempt(operation),
             Effect::WakeAt { alarm, at: u64::MAX, .. } => format!("alarm {alarm} off"),
             Effect::WakeAt { alarm, at, .. } => format!("alarm {alarm} to {} on its clock", seconds(at).trim()),
-            Effect::Write { file, offset, len, .. } => format!("{len} bytes at {offset} of file {file}"),
-            Effect::Truncate { file, len, .. } => format!("file {file} to {len} bytes"),
-            Effect::Sync { sync, .. } | Effect::SyncFile { sync, .. } => match effect.sync_scope() {
-                Some(scope) => format!("sync {sync}, of {scope}"),
+            Effect::Write { node, file, offset, len, .. } => {
+                format!("{len} bytes at {offset} of {}", self.file(node, file))
+            }
+            Effect::Truncate { node, file, len } => format!("{} to {len} bytes", self.file(node, file)),
+            Effect::Sync { node, sync, .. } | Effect::SyncFile { node, sync, .. } => match effect.sync_scope() {
+                Some(scope) => format!("sync {sync}, of {}", scope.describe(&|file| self.file(node, file))),
                 None => format!("sync {sync}"),
             },
             _ if let Some((node, name)) = FileName::of(effect) => {

@@ -5,17 +5,8 @@
 use raftbox_abi::client::{Attempt, Operation, Outcome, Reason, Reply, Request};
 use raftbox_abi::note::{ReadMode, Role};
 use raftbox_event::units::Span;
-use raftbox_event::{Cause, Effect, Endpoint, Event, Micros, NodeId, one_line};
+use raftbox_event::{Endpoint, Micros, NodeId, one_line};
 pub use raftbox_event::{names, printable};
-
-/// Whether the description of an event can have the number of a file.
-pub(super) fn is_about_file(event: &Event<'_>) -> bool {
-    matches!(
-        event,
-        Event::Effect(Effect::Write { .. } | Effect::Truncate { .. } | Effect::SyncFile { .. })
-            | Event::Cause(Cause::Disk { .. })
-    )
-}
 
 /// The name of a log level.
 #[must_use]
@@ -32,7 +23,7 @@ pub fn level(level: u32) -> &'static str {
 /// A line that a node logs, as a sentence.
 #[must_use]
 pub fn log_line(node: NodeId, number: u32, text: &str) -> String {
-    format!("S{node} logs {}: {}", level(number), one_line(text))
+    format!("{} logs {}: {}", Endpoint::of_node(node), level(number), one_line(text))
 }
 
 /// Bytes as a quoted text, or their number if there are many.

@@ -8,6 +8,7 @@
 //!
 //! | file | concept |
 //! |---|---|
+//! | `sentence` | a sentence with its topic and its machine |
 //! | `elections` | vote requests, new leaders, leaders that step down, entries that a leader overwrites |
 //! | `faults` | crashes and what they leave on the disk, pauses, clocks, partitions |
 //! | `disks` | disks that do not answer |
@@ -22,11 +23,13 @@ mod elections;
 mod faults;
 mod log_lines;
 mod programs;
+mod sentence;
 mod violations;
 
 use crate::phrases::node_names;
 use crate::signs::Tone;
 use crate::turning;
+use crate::view::EventRef;
 use clients::Clients;
 pub use clients::Tally;
 use disks::Disks;
@@ -40,6 +43,7 @@ use raftbox_event::{Cause, Event, Micros, NodeId};
 use raftbox_observe::Observed;
 use raftbox_observe::nodes::{Node, Nodes};
 use raftbox_scenario::Scenario;
+pub(crate) use sentence::{Details, Sentence, Topic};
 pub use violations::with_violations;
 
 /// A sentence of the story.
@@ -62,17 +66,22 @@ pub struct Entry {
 struct Story {
     event: u64,
     at: Micros,
-    entries: Vec<Entry>,
+    sentences: Vec<Sentence>,
 }
 
 impl Story {
-    fn tell(&mut self, mark: char, tone: Tone, text: impl Into<String>) {
-        self.tell_of((self.event, self.at), mark, tone, text);
+    fn now(&self) -> EventRef {
+        EventRef { event: self.event, at: self.at }
     }
 
-    /// Adds a sentence about an earlier event.
-    fn tell_of(&mut self, (event, at): (u64, Micros), mark: char, tone: Tone, text: impl Into<String>) {
-        self.entries.push(Entry { event, at, mark, tone, text: text.into() });
+    /// Adds a sentence about the current event, and returns it for its topic and its details.
+    fn tell(&mut self, mark: char, tone: Tone, text: impl Into<String>) -> &mut Sentence {
+        self.tell_of(self.now(), mark, tone, text)
+    }
+
+    /// The same for an earlier event.
+    fn tell_of(&mut self, moment: EventRef, mark: char, tone: Tone, text: impl Into<String>) -> &mut Sentence {
+        self.sentences.push_mut(Entry { event: moment.event, at: moment.at, mark, tone, text: text.into() }.into())
     }
 }
 
@@ -214,7 +223,12 @@ impl Timeline {
 
     /// Returns and removes the sentences since the last call.
     pub fn take(&mut self) -> Vec<Entry> {
-        std::mem::take(&mut self.story.entries)
+        self.take_sentences().into_iter().map(|sentence| sentence.entry).collect()
+    }
+
+    /// The same with their data.
+    pub(crate) fn take_sentences(&mut self) -> Vec<Sentence> {
+        std::mem::take(&mut self.story.sentences)
     }
 
     /// The current state of the nodes.

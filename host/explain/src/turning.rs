@@ -4,7 +4,7 @@
 //! [markers](crate::view::marker) and the [film](crate::view::film) tell them to learners.
 
 use raftbox_abi::note::{Body, Refusal, Role};
-use raftbox_event::{Cause, Decision, Effect, Event, Input, NodeId};
+use raftbox_event::{Cause, Decision, Effect, Event, Input, NodeId, Signal};
 use raftbox_observe::Observed;
 use raftbox_observe::nodes::{Node, State};
 
@@ -19,8 +19,8 @@ pub(crate) enum Point<'a> {
     Stops(Stop),
     Pauses,
     Resumes,
-    /// A signal, or another fault that only its words describe. They follow the name of the node.
-    Suffers(String),
+    /// Its program gets a signal.
+    Signal(Signal),
     /// The node starts an attempt to lead this term.
     Asks {
         term: u64,
@@ -97,9 +97,7 @@ pub(crate) fn of<'a, 'n>(
 ) -> Option<(NodeId, Point<'a>)> {
     let node = observed.event.node()?;
     let point = match observed.event {
-        Event::Cause(cause) if let Input::Signal { signal, .. } = cause.input() => {
-            Point::Suffers(format!("gets {}", signal.name()))
-        }
+        Event::Cause(cause) if let Input::Signal { signal, .. } = cause.input() => Point::Signal(signal),
         Event::Cause(cause) => of_cause(cause, before(node)?)?,
         Event::Effect(Effect::Halted { .. }) => Point::Stops(Stop::Halt),
         Event::Effect(Effect::Trapped { .. }) => Point::Stops(Stop::Trap),

@@ -121,10 +121,11 @@ impl Files {
         Some(&*self.machines.get(place_of(node))?.files.get(&file)?.path).filter(|path| !path.is_empty())
     }
 
-    /// Replaces the number of a file by its path, in the description of an event.
+    /// Names a file for people.
+    #[doc(hidden)]
     #[must_use]
-    pub fn named(&self, node: NodeId, text: &str) -> String {
-        FileName::put_in(text, &|file| self.path(node, file))
+    pub fn name(&self, node: NodeId, file: u32) -> String {
+        FileName::label(file, self.path(node, file))
     }
 
     /// Returns the machines that can have files.
@@ -153,7 +154,7 @@ impl Files {
         let files: BTreeSet<u32> = operations.map(|(file, _)| file).collect();
         // A file that has replaced another one has the same path.
         let mut known = BTreeSet::new();
-        let paths = files.iter().rev().map(|file| self.named(node, &format!("file {file}")));
+        let paths = files.iter().rev().map(|file| self.name(node, *file));
         let paths = Vec::from_iter(paths.filter(|path| known.insert(path.clone())));
         let more = (paths.len() > NAMED_MAX).then(|| format!("{} more", paths.len() - NAMED_MAX));
         if files.is_empty() {
@@ -166,7 +167,7 @@ impl Files {
     /// Describes what the oldest pending sync of a machine is for.
     #[must_use]
     pub fn syncing(&self, node: NodeId) -> Option<String> {
-        Some(self.named(node, &self.machines.get(place_of(node))?.disk.syncing()?.to_string()))
+        Some(self.machines.get(place_of(node))?.disk.syncing()?.describe(&|file| self.name(node, file)))
     }
 
     /// Takes the next event into account. Returns the restart whose files were listed up to the event before.

@@ -8,6 +8,7 @@ pub mod files;
 pub mod links;
 pub mod logs;
 pub mod nodes;
+mod released;
 pub mod unsynced;
 
 use raftbox_abi::Note;

@@ -4,8 +4,9 @@
 use super::paint::{self, FAINT};
 use super::{Environment, number_range, quantity};
 use raftbox_event::units::Span;
-use raftbox_event::{Cause, Effect, Endpoint, Event, MessageName, NodeId};
+use raftbox_event::{Cause, Effect, Endpoint, Event, Input, MessageName, NodeId};
 use raftbox_explain::event_lines::Line;
+use raftbox_explain::view::lane;
 use raftbox_observe::Observed;
 use raftbox_scenario::step::Name;
 use serde_json::json;
@@ -48,7 +49,7 @@ impl Filter {
 
     /// Whether the filter selects the lines that a node logs right after an event.
     pub(super) fn takes_lines(&self, observed: &Observed<'_>, node: NodeId) -> bool {
-        self.is_in_range(observed) && (self.node.is_empty() || self.node.contains(&Endpoint::Node(node)))
+        self.is_in_range(observed) && (self.node.is_empty() || self.node.contains(&Endpoint::of_node(node)))
     }
 
     /// Whether the time and the number of an event are selected.
@@ -70,7 +71,6 @@ impl Filter {
 
 /// Whether an event concerns this node or client, or one of its messages or links.
 fn concerns(event: &Event<'_>, name: Endpoint) -> bool {
-    let is_client = |client: u32| name == Endpoint::Client(client);
     match event {
         Event::Cause(Cause::Deliver { message, .. } | Cause::Lose { message, .. })
         | Event::Effect(Effect::Sent { message, .. }) => {
@@ -78,11 +78,12 @@ fn concerns(event: &Event<'_>, name: Endpoint) -> bool {
             [from, to].contains(&&name)
         }
         Event::Cause(Cause::Link { from, to, .. }) => [from, to].contains(&&name),
-        Event::Cause(Cause::Request { client, to, .. }) => is_client(*client) || name == Endpoint::Node(*to),
-        Event::Cause(Cause::ClientTimeout { client, .. }) | Event::Effect(Effect::Received { client, .. }) => {
-            is_client(*client)
+        _ if let Some(Input::Request { to, .. }) = event.input()
+            && name == Endpoint::Node(to) =>
+        {
+            true
         }
-        other => other.node().is_some_and(|node| name == Endpoint::Node(node)),
+        _ => lane(event) == Some(name),
     }
 }
 

@@ -8,7 +8,7 @@ use super::{Environment, Error, Format, Show};
 use crate::cluster::Built;
 use raftbox_check::Verdict;
 use raftbox_event::trace::Keep;
-use raftbox_event::{Cause, Micros, one_line};
+use raftbox_event::{Cause, Endpoint, Micros, one_line};
 use raftbox_explain::event_lines::{Line, Text, printable};
 use raftbox_explain::summary::Summary;
 use raftbox_explain::timeline::{Entry, seconds, with_violations};
@@ -340,7 +340,9 @@ impl Seen {
             has_own_guest: self.has_own_guest,
             states: &self.states,
             errors: errors
-                .map(|(event, line)| format!("S{} at event {event}: {}", line.node, one_line(&line.line)))
+                .map(|(event, line)| {
+                    format!("{} at event {event}: {}", Endpoint::of_node(line.node), one_line(&line.line))
+                })
                 .collect(),
         }
     }

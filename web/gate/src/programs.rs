@@ -7,7 +7,7 @@ use raftbox::tools::run_file::RunFile;
 use wasm_bindgen::JsError;
 use wasm_bindgen::prelude::wasm_bindgen;
 
-/// The account of a run of programs, as a text.
+/// The account of a run of programs and the narration of its film, as a text.
 ///
 /// # Errors
 /// If the file is none.
@@ -18,5 +18,6 @@ pub fn account(file: &[u8]) -> Result<String, JsError> {
     if recorded::is_one(&file.head.header) {
         return Ok(Account::of_recorded(plan, file.events()).write());
     }
-    Ok(Account::of(plan, file.events()).with_servers(&Evidence::of(plan, file.events(), None)).write())
+    let (account, narration) = Account::narrated(plan, file.events());
+    Ok(account.with_servers(&Evidence::of(plan, file.events(), None)).write() + &narration.write())
 }

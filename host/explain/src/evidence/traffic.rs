@@ -110,12 +110,7 @@ impl Traffic {
             Event::Effect(Effect::Printed { node, line }) => self.print(node, &String::from_utf8_lossy(line), moment),
             Event::Effect(Effect::Write { node, file, .. }) if file != NAMES_FILE => {
                 self.unsynced.entry((node, file)).or_default().push(self.writes.len());
-                self.writes.push(Write {
-                    event,
-                    node,
-                    path: files.named(node, &format!("file {file}")),
-                    sync: (None, None),
-                });
+                self.writes.push(Write { event, node, path: files.name(node, file), sync: (None, None) });
             }
             Event::Effect(effect @ Effect::SyncFile { node, sync, .. }) if let Some(scope) = effect.sync_scope() => {
                 let covered = self.unsynced.remove(&(node, scope.file())).unwrap_or_default();

@@ -1,6 +1,6 @@
 //! The clients in the story: acknowledged operations, long waits, and the last reads.
 
-use super::{Story, seconds};
+use super::{EventRef, Story, seconds};
 use crate::signs::Tone;
 use raftbox_abi::client::{Attempt, Operation, Outcome, Reply, Request};
 use raftbox_event::sorted::Map;
@@ -106,7 +106,7 @@ impl Clients {
                 count => text += &format!("; {count} timeouts"),
             }
             let (mark, tone) = if done > 0 { ('✓', Tone::Faint) } else { ('✗', Tone::Bad) };
-            story.tell_of((story.event, self.due), mark, tone, text);
+            story.tell_of(EventRef { at: self.due, ..story.now() }, mark, tone, text);
             (self.told, self.timeouts, self.longest) = (self.tally, 0, 0);
             self.due += self.every;
         }
@@ -168,7 +168,9 @@ impl Clients {
         self.longest = self.longest.max(waited);
         let silent = at.saturating_sub(self.answered.unwrap_or(0).max(first));
         match self.answered.replace(at) {
-            None => story.tell('✓', Tone::Good, format!("C{client} gets the first answer, after {}", seconds(waited))),
+            None => {
+                story.tell('✓', Tone::Good, format!("C{client} gets the first answer, after {}", seconds(waited)));
+            }
             Some(_) if silent >= STALL && waited >= STALL => {
                 story.tell('✓', Tone::Good, format!("clients get answers again, after {} without", seconds(silent)));
             }

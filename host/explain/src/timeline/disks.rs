@@ -1,9 +1,9 @@
 //! Stalled disks in the story: a sync takes much longer than the scenario says.
 
-use super::{Story, seconds};
+use super::{EventRef, Story, seconds};
 use crate::signs::Tone;
 use raftbox_event::sorted::Map;
-use raftbox_event::{Cause, Decision, Effect, Event, Micros, NodeId};
+use raftbox_event::{Cause, Decision, Effect, Endpoint, Event, Micros, NodeId};
 use raftbox_observe::Observed;
 
 /// The extra time that a sync may take before its disk counts as stalled.
@@ -38,8 +38,9 @@ impl Disks {
             let told = since.saturating_add(self.slow);
             if told <= at && syncs.stalled.is_none() && !syncs.paused {
                 syncs.stalled = Some(since);
-                let text = format!("S{node}'s disk stalls: it has not answered a sync for {}", seconds(self.slow));
-                story.tell_of((story.event, told), '✗', Tone::Bad, text);
+                let text = format!("{}'s disk stalls", Endpoint::of_node(*node));
+                let details = format!(": it has not answered a sync for {}", seconds(self.slow));
+                story.tell_of(EventRef { at: told, ..story.now() }, '✗', Tone::Bad, text).append(&details);
             }
         }
     }
@@ -54,7 +55,11 @@ impl Disks {
                 if syncs.open.remove(sync).is_some()
                     && let Some(since) = syncs.stalled.take()
                 {
-                    let text = format!("S{node}'s disk answers again, after {}", seconds(observed.at - since));
+                    let text = format!(
+                        "{}'s disk answers again, after {}",
+                        Endpoint::of_node(*node),
+                        seconds(observed.at - since)
+                    );
                     story.tell('✓', Tone::Good, text);
                 }
             }

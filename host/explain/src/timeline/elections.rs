@@ -4,7 +4,7 @@
 //! A vote counts when a message arrives at the candidate that the voter sent after its vote was durable. A node hears
 //! its leader when a message arrives intact that the other node sent as leader.
 
-use super::{Story, seconds};
+use super::{EventRef, Story, Topic, seconds};
 use crate::phrases::{members, node_names, steps_down};
 use crate::refusals::{Family, family, refusal};
 use crate::signs::Tone;
@@ -37,9 +37,17 @@ struct Campaign {
 #[derive(Clone, Copy, Debug)]
 struct Installed {
     node: NodeId,
-    last: (u64, u64),
-    event: u64,
-    at: Micros,
+    /// The index and the term of its last entry.
+    index: u64,
+    term: u64,
+    moment: EventRef,
+}
+
+/// The messages on a link from number `first` on. Their sender led this term; 0 if it did not lead.
+#[derive(Clone, Copy, Debug)]
+struct Tenure {
+    first: u64,
+    term: u64,
 }
 
 /// The number of leader changes that are kept for a link. An older message does not count as one of a leader.
@@ -49,8 +57,8 @@ const CHANGES: usize = 8;
 pub(super) struct Elections {
     /// The time when a node last heard a leader: (receiver, leader).
     heard: Map<(NodeId, NodeId), Micros>,
-    /// For a link, the first message of each term in which its sender led; term 0 if it did not lead.
-    led: Map<(NodeId, NodeId), VecDeque<(u64, u64)>>,
+    /// For a link, the last tenures of its sender.
+    led: Map<(NodeId, NodeId), VecDeque<Tenure>>,
     /// The snapshots that nodes installed in this turn.
     installed: Vec<Installed>,
     /// The receiver and the sender of the message in this turn.
@@ -85,7 +93,7 @@ impl Elections {
             }) => {
                 self.next.insert((*from, *to), n.saturating_add(1));
                 let leader = nodes.get(*from).filter(|node| node.role == Some(Role::Leader));
-                self.leaves((*from, *to), *n, leader.map_or(0, |node| node.term));
+                self.leaves(*from, *to, *n, leader.map_or(0, |node| node.term));
             }
             Event::Cause(Cause::Deliver {
                 message: MessageName { from: Endpoint::Node(from), to: Endpoint::Node(to), n },
@@ -93,7 +101,7 @@ impl Elections {
                 ..
             }) if alterations.is_empty() => {
                 if let Some(hearer) = nodes.get(*to).filter(|node| node.state.is_up()) {
-                    self.arrives((*from, *to), *n, hearer.term, observed.at);
+                    self.arrives(*from, *to, *n, hearer.term, observed.at);
                 }
             }
             Event::Effect(Effect::Note { node, .. }) => {
@@ -106,10 +114,10 @@ impl Elections {
     }
 
     /// A node sends a message. `term` is the term that it leads, or 0.
-    fn leaves(&mut self, link: (NodeId, NodeId), n: u64, term: u64) {
-        let led = self.led.or_default(link);
-        if led.back().is_none_or(|(_, last)| *last != term) {
-            led.push_back((n, term));
+    fn leaves(&mut self, from: NodeId, to: NodeId, n: u64, term: u64) {
+        let led = self.led.or_default((from, to));
+        if led.back().is_none_or(|last| last.term != term) {
+            led.push_back(Tenure { first: n, term });
             if led.len() > CHANGES {
                 led.pop_front();
             }
@@ -117,9 +125,9 @@ impl Elections {
     }
 
     /// A message arrives intact at a node in this term.
-    fn arrives(&mut self, (from, to): (NodeId, NodeId), n: u64, term: u64, at: Micros) {
-        let led = self.led.get(&(from, to)).and_then(|led| led.iter().rev().find(|(first, _)| *first <= n));
-        if led.is_some_and(|(_, led)| *led > 0 && *led >= term) {
+    fn arrives(&mut self, from: NodeId, to: NodeId, n: u64, term: u64, at: Micros) {
+        let led = self.led.get(&(from, to)).and_then(|led| led.iter().rev().find(|tenure| tenure.first <= n));
+        if led.is_some_and(|led| led.term > 0 && led.term >= term) {
             self.heard.insert((to, from), at);
         }
         self.hears = Some((to, from));
@@ -146,11 +154,11 @@ impl Elections {
             // The story mentions only the first snapshot.
             Body::Snapshot { index, term, .. } if !std::mem::replace(&mut self.snapshot, true) => {
                 let text = format!("S{node} takes the first snapshot, which replaces its log up to {index}@{term}");
-                story.tell('·', Tone::Plain, text);
+                story.tell('·', Tone::Plain, text).about(node, Topic::State);
             }
             Body::Lease { until } if until > 0 && self.leases.insert((node, before.term)) => {
                 let text = format!("S{node} has a lease as leader of term {}: it answers reads by itself", before.term);
-                story.tell('◆', Tone::Term(before.term), text);
+                tell_leadership(story, node, before.term, text);
             }
             _ => {}
         }
@@ -175,7 +183,7 @@ impl Elections {
                     text += &format!(" by {}", node_names(campaign.votes.iter()));
                     text += &format!(" in {}", seconds(story.at - campaign.since));
                 }
-                story.tell('◆', Tone::Term(term), text);
+                tell_leadership(story, node, term, text);
                 self.asked.clear();
                 self.told.clear();
             }
@@ -186,7 +194,7 @@ impl Elections {
                     (true, _, 0) => return,
                     _ => steps_down(node, before.term, &format!("discovers term {term}"), leader),
                 };
-                story.tell('◆', Tone::Term(term), text);
+                tell_leadership(story, node, term, text);
             }
             Point::Follows { term, leader } => {
                 let asked = if leader == 0 { None } else { self.asked.remove(&node) };
@@ -194,22 +202,24 @@ impl Elections {
                     self.lost(node, story);
                 } else if let Some(asked @ 2..) = asked {
                     let text = format!("S{node} follows S{leader} in term {term}, after {asked} failed pre-votes");
-                    story.tell('◆', Tone::Term(term), text);
+                    tell_leadership(story, node, term, text);
                 }
             }
             Point::Refuses { peer, refusal } => self.refuses(node, peer, refusal, nodes, story),
             Point::Drops { first, .. } => {
-                story.tell('✗', Tone::Term(before.term), dropped(node, first, before).unwrap_or_default());
+                story
+                    .tell('✗', Tone::Term(before.term), dropped(node, first, before).unwrap_or_default())
+                    .about(node, Topic::State);
             }
             Point::Installs { index, term } => {
-                self.installed.push(Installed { node, last: (index, term), event: story.event, at: story.at });
+                self.installed.push(Installed { node, index, term, moment: story.now() });
             }
             Point::Members { index, voters, outgoing, learners } => {
                 let now = members(voters, outgoing, learners);
                 let text = format!("S{node} changes the members in entry {index}: {now}");
-                story.tell('◆', Tone::Term(before.term), text);
+                story.tell('◆', Tone::Term(before.term), text).about(node, Topic::Leadership { term: None });
             }
-            Point::Pauses | Point::Resumes | Point::Suffers(_) => {}
+            Point::Pauses | Point::Resumes | Point::Signal(_) => {}
         }
     }
 
@@ -228,7 +238,7 @@ impl Elections {
                 }
                 leader => self.why(node, leader, story.at),
             };
-            story.tell('◆', Tone::Term(term), format!("S{node} {why} and {how} term {term}"));
+            tell_leadership(story, node, term, format!("S{node} {why} and {how} term {term}"));
         }
         if is_pre_vote {
             *self.asked.or_default(node) += 1;
@@ -243,9 +253,9 @@ impl Elections {
 
     /// The turn is over, so its snapshots are installed.
     fn tell_installed(&mut self, story: &mut Story) {
-        for Installed { node, last: (index, term), event, at } in std::mem::take(&mut self.installed) {
+        for Installed { node, index, term, moment } in std::mem::take(&mut self.installed) {
             let text = format!("S{node} installs the leader's snapshot up to {index}@{term}");
-            story.tell_of((event, at), '▲', Tone::Term(term), text);
+            story.tell_of(moment, '▲', Tone::Term(term), text);
         }
     }
 
@@ -262,7 +272,7 @@ impl Elections {
     fn lost(&mut self, node: NodeId, story: &mut Story) {
         if let Some(Campaign { term, votes, .. }) = self.campaigns.remove(&node) {
             let text = format!("S{node} is not elected in term {term}, with votes from {}", node_names(votes.iter()));
-            story.tell('✗', Tone::Term(term), text);
+            story.tell('✗', Tone::Term(term), text).about(node, Topic::State);
         }
     }
 
@@ -273,7 +283,10 @@ impl Elections {
             Family::Append => 1,
             Family::Request => 2,
             // The reason why a leader steps down always has a sentence.
-            Family::Leadership => return story.tell('✗', Tone::Plain, refusal(node, peer, why)),
+            Family::Leadership => {
+                story.tell('✗', Tone::Plain, refusal(node, peer, why)).about(node, Topic::State);
+                return;
+            }
         };
         self.refused[counted] += 1;
         // The answer to a late duplicate is not worth a sentence.
@@ -287,7 +300,7 @@ impl Elections {
             && current
             && self.told.insert((peer, kind))
         {
-            story.tell('✗', Tone::Plain, refusal(node, peer, why));
+            story.tell('✗', Tone::Plain, refusal(node, peer, why)).about(node, Topic::State);
         }
     }
 
@@ -301,6 +314,11 @@ impl Elections {
             )
         })
     }
+}
+
+/// Adds a sentence about the leadership of a term.
+fn tell_leadership(story: &mut Story, node: NodeId, term: u64, text: String) {
+    story.tell('◆', Tone::Term(term), text).about(node, Topic::Leadership { term: Some(term) });
 }
 
 /// The entries that a node deletes from `from` on, as a sentence; `None` if it has none there.

@@ -2,26 +2,38 @@
 //!
 //! Events of one kind at one time become one sentence, which is added when another cause comes.
 
-use super::{Story, nodes_of};
+use super::{Details, EventRef, Sentence, Story, Topic, nodes_of};
 use crate::phrases::{clock, names, node_names, printable};
 use crate::signs::Tone;
 use crate::turning::{Point, Stop};
 use raftbox_abi::boundary::status;
 use raftbox_abi::note::Body;
 use raftbox_event::sorted::Map;
-use raftbox_event::{Cause, Decision, DiskFault, Effect, Endpoint, Event, Micros, NodeId, place_of};
+use raftbox_event::{Cause, Decision, DiskFault, Effect, Endpoint, Event, FileName, Micros, NodeId, place_of};
 use raftbox_observe::Observed;
 use raftbox_observe::builds::Builds;
 use raftbox_observe::files::Files;
 use raftbox_observe::links::{Cuts, Link};
 use raftbox_observe::nodes::Nodes;
-use raftbox_observe::unsynced::{self, Unsynced};
+use raftbox_observe::unsynced::{self, Fate, Unsynced};
 use raftbox_scenario::Scenario;
 
-/// The number and the time of an event.
-type Moment = (u64, Micros);
-/// A clock change: the node, the jump and the drift.
-type Set = (NodeId, i64, i32);
+/// A change of a clock.
+#[derive(Clone, Copy, Debug)]
+struct ClockChange {
+    moment: EventRef,
+    node: NodeId,
+    jump: i64,
+    ppm: i32,
+}
+
+/// Links that change together, with the first of their events.
+#[derive(Clone, Debug, Default)]
+struct LinkChanges {
+    moment: EventRef,
+    cut: Vec<Link>,
+    healed: Vec<Link>,
+}
 
 /// The last effect of a node, after which it may crash.
 #[derive(Clone, Copy, Debug)]
@@ -59,8 +71,9 @@ impl Last {
 /// A boot that is not complete yet.
 #[derive(Clone, Debug)]
 struct Booting {
-    moment: Moment,
-    left: Option<String>,
+    moment: EventRef,
+    /// The fate of the writes that were not synced.
+    fate: Option<Fate>,
     /// The last index before.
     last: u64,
     cuts: bool,
@@ -83,10 +96,9 @@ pub(super) struct Faults {
     /// Nodes that booted with an empty disk.
     fresh: Vec<NodeId>,
     cuts: Cuts,
-    /// The links that were just cut, those that just healed, and the event.
-    links: Option<(Moment, Vec<Link>, Vec<Link>)>,
-    /// The clocks that were just changed, and the event.
-    clocks: Option<(Moment, Vec<Set>)>,
+    /// The changes that have no sentence yet.
+    links: Option<LinkChanges>,
+    clocks: Vec<ClockChange>,
 }
 
 impl Faults {
@@ -118,23 +130,41 @@ impl Faults {
     /// Follows the files of programs, and tells a restart as soon as its losses are known.
     pub(super) fn follow_files(&mut self, observed: &Observed<'_>, story: &mut Story) {
         if let Some(restart) = self.files.as_mut().and_then(|files| files.observe(observed)) {
-            let text = format!("{} restarts{}", Endpoint::of_node(restart.node), printable(&restart.words()));
-            story.tell_of(restart.event, '▲', Tone::Good, text);
+            let (event, at) = restart.event;
+            story
+                .tell_of(
+                    EventRef { event, at },
+                    '▲',
+                    Tone::Good,
+                    format!("{} restarts", Endpoint::of_node(restart.node)),
+                )
+                .about(restart.node, Topic::Restarts { has_loss: !restart.losses.is_empty() })
+                .append(&printable(&restart.words()));
         }
     }
 
     /// Tells a turning point of a node. A halt and a trap are told with the details of their events.
     pub(super) fn turn(&self, node: NodeId, point: &Point<'_>, nodes: &Nodes, story: &mut Story) {
-        let who = || format!("S{node}{}", leading(node, nodes));
-        match point {
+        let (who, leads) = (Endpoint::of_node(node), leading(node, nodes));
+        match *point {
             Point::Stops(stop @ (Stop::Crash | Stop::CrashInTurn)) => {
-                let last = self.last.get(&node).filter(|_| *stop == Stop::CrashInTurn);
+                let last = self.last.get(&node).filter(|_| stop == Stop::CrashInTurn);
                 let after = last.map_or_else(String::new, |last| format!(", right after it {}", last.words()));
-                story.tell('✗', Tone::Bad, format!("{} {}{after}; {}", who(), stop.words(), self.unsynced(node)));
+                let sentence = story.tell('✗', Tone::Bad, format!("{who}{leads} {}{after}", stop.words()));
+                sentence.about(node, Topic::Stops(stop)).append(&format!("; {}", self.unsynced(node)));
+                // The readers of a headline need not know turns.
+                sentence.headline = Some(format!("{who}{leads} crashes{after}"));
             }
-            Point::Pauses => story.tell('‖', Tone::Bad, who() + " pauses: it does nothing, and keeps its memory"),
-            Point::Resumes => story.tell('▲', Tone::Good, format!("S{node} resumes")),
-            Point::Suffers(words) => story.tell('✗', Tone::Bad, format!("S{node} {words}")),
+            Point::Pauses => {
+                let sentence = story.tell('‖', Tone::Bad, format!("{who}{leads} pauses"));
+                sentence.about(node, Topic::Pauses).append(": it does nothing, and keeps its memory");
+            }
+            Point::Resumes => {
+                story.tell('▲', Tone::Good, format!("{who} resumes")).about(node, Topic::Resumes);
+            }
+            Point::Signal(signal) => {
+                story.tell('✗', Tone::Bad, format!("{who} gets {}", signal.name())).about(node, Topic::Signal(signal));
+            }
             _ => {}
         }
     }
@@ -159,17 +189,18 @@ impl Faults {
         let is_up = |node: &NodeId| nodes.get(*node).is_some_and(|node| node.state.is_up());
         match cause {
             Cause::Boot { node, survivors } if nodes.get(*node).is_some_and(|node| !node.state.is_up()) => {
-                let left = self.disk(*node).and_then(|disk| disk.after(survivors));
+                let fate = self.disk(*node).map(|disk| disk.fate(survivors));
                 let last = nodes.get(*node).map_or(0, |node| node.log.last());
-                self.booting.insert(*node, Booting { moment: (story.event, story.at), left, last, cuts: false });
+                self.booting.insert(*node, Booting { moment: story.now(), fate, last, cuts: false });
             }
             Cause::Synced { node, status, boot, sync } if *status != 0 => {
                 if let Some(disk) = self.disk(*node).filter(|disk| disk.awaits(*boot, *sync)) {
+                    let who = Endpoint::of_node(*node);
                     let text = match self.files.as_ref().and_then(|files| files.syncing(*node)) {
-                        Some(file) => format!("S{node}'s sync of {} fails{}", printable(&file), disk.failing()),
-                        None => format!("S{node}'s sync {sync} fails, with status {status}{}", disk.failing()),
+                        Some(file) => format!("{who}'s sync of {} fails", printable(&file)),
+                        None => format!("{who}'s sync {sync} fails, with status {status}"),
                     };
-                    story.tell('✗', Tone::Bad, text);
+                    story.tell('✗', Tone::Bad, text).about(*node, Topic::Disk).append(&disk.failing());
                 }
             }
             // The world ignores what would replace the disk of a running node.
@@ -177,9 +208,10 @@ impl Faults {
             Cause::Disk { node, fault: DiskFault::Swapped { with } } if is_up(node) || is_up(with) => {}
             Cause::Disk { node, fault } => {
                 let (mark, tone) = if fault.mends() { ('✓', Tone::Good) } else { ('✗', Tone::Bad) };
-                let words =
-                    self.files.as_ref().map_or_else(|| fault.words(), |files| files.named(*node, &fault.words()));
-                story.tell(mark, tone, format!("S{node}'s disk {}", printable(&words)));
+                let name =
+                    |file| self.files.as_ref().map_or_else(|| FileName::numbered(file), |all| all.name(*node, file));
+                let text = format!("{}'s disk {}", Endpoint::of_node(*node), printable(&fault.action(&name)));
+                story.tell(mark, tone, text).about(*node, Topic::Disk).append(fault.consequence());
             }
             Cause::Decide { node, decision: Decision::Failed { status: status::FULL }, .. }
                 if self.full.insert(*node, story.at).is_some_and(|last| story.at - last < AGAIN) => {}
@@ -188,19 +220,15 @@ impl Faults {
                 decision: decision @ (Decision::Failed { .. } | Decision::Misdirected { .. }),
                 ..
             } => {
-                story.tell('✗', Tone::Bad, format!("S{node} {}", decision.words()));
+                let text = format!("{} {}", Endpoint::of_node(*node), decision.words());
+                story.tell('✗', Tone::Bad, text).about(*node, Topic::Disk);
             }
-            Cause::Clock { node, jump, ppm } => {
-                let set = self.clocks.get_or_insert_with(|| ((story.event, story.at), Vec::new()));
-                set.1.push((*node, *jump, *ppm));
-            }
+            &Cause::Clock { node, jump, ppm } => self.clocks.push(ClockChange { moment: story.now(), node, jump, ppm }),
             Cause::Link { from, to, up } => {
-                let set = self.links.get_or_insert_with(|| ((story.event, story.at), Vec::new(), Vec::new()));
-                if *up {
-                    set.2.push((*from, *to));
-                } else {
-                    set.1.push((*from, *to));
-                }
+                let changes =
+                    self.links.get_or_insert_with(|| LinkChanges { moment: story.now(), ..Default::default() });
+                let links = if *up { &mut changes.healed } else { &mut changes.cut };
+                links.push((*from, *to));
                 self.cuts.set(*from, *to, *up);
             }
             _ => {}
@@ -219,19 +247,15 @@ impl Faults {
             }
             Effect::Halted { reason, code, .. } => {
                 self.booting.remove(&node);
-                let reason = String::from_utf8_lossy(reason);
-                let build = self.build(node);
-                let text = format!("S{node}{build} halts: {} (code {code})", printable(&reason));
-                story.tell('✗', Tone::Bad, text);
+                let text = format!("{}{} halts", Endpoint::of_node(node), self.build(node));
+                let details = format!(": {} (code {code})", printable(&String::from_utf8_lossy(reason)));
+                story.tell('✗', Tone::Bad, text).about(node, Topic::Stops(Stop::Halt)).append(&details);
             }
             Effect::Trapped { .. } => {
                 self.booting.remove(&node);
-                let build = self.build(node);
-                story.tell(
-                    '✗',
-                    Tone::Bad,
-                    format!("S{node}{build} traps and is down: its guest panicked or broke a rule"),
-                );
+                let text = format!("{}{} traps and is down", Endpoint::of_node(node), self.build(node));
+                let details = ": its guest panicked or broke a rule";
+                story.tell('✗', Tone::Bad, text).about(node, Topic::Stops(Stop::Trap)).append(details);
             }
             Effect::Note { .. } => {
                 if let Some(Body::Recovered { term, vote, last, .. }) = observed.note.map(|note| &note.body) {
@@ -244,14 +268,15 @@ impl Faults {
 
     fn recovered(&mut self, node: NodeId, term: u64, vote: NodeId, last: u64, story: &mut Story) {
         let Some(booting) = self.booting.remove(&node) else { return };
-        if (term, last) == (0, 0) && booting.left.is_none() {
+        let left = booting.fate.and_then(Fate::words);
+        if (term, last) == (0, 0) && left.is_none() {
             self.fresh.push(node);
             return;
         }
         let vote = if vote == 0 { String::new() } else { format!(", a vote for S{vote}") };
-        let mut text = format!("S{node}{} restarts with term {term}{vote}", self.build(node));
+        let mut text = format!("{}{} restarts with term {term}{vote}", Endpoint::of_node(node), self.build(node));
         text += &if last == 0 { " and an empty log".into() } else { format!(" and log 1 to {last}") };
-        if let Some(left) = booting.left {
+        if let Some(left) = left {
             text += &format!("; {left}");
         }
         if booting.cuts {
@@ -262,7 +287,8 @@ impl Faults {
             1 => text += &format!("; entry {} is lost", booting.last),
             _ => text += &format!("; entries {} to {} are lost", last.saturating_add(1), booting.last),
         }
-        story.tell_of(booting.moment, '▲', Tone::Good, text);
+        let has_loss = booting.last > last || booting.fate.is_some_and(|fate| fate.lost > 0);
+        story.tell_of(booting.moment, '▲', Tone::Good, text).about(node, Topic::Restarts { has_loss });
     }
 
     /// Adds the combined sentences, unless `next` may belong to them.
@@ -277,27 +303,34 @@ impl Faults {
             let does = if fresh.len() == 1 { "boots with an empty disk" } else { "boot with empty disks" };
             story.tell('▲', Tone::Good, format!("{} {does}", nodes_of(&fresh)));
         }
-        if let Some((moment, set)) = self.clocks.take() {
-            story.tell_of(moment, '·', Tone::Bad, clocks(&set));
+        if let Some(&ClockChange { moment, node, .. }) = self.clocks.first() {
+            story.tell_of(moment, '·', Tone::Bad, clocks(&self.clocks)).about(node, Topic::Clock);
+            self.clocks.clear();
         }
-        if let Some((moment, cut, healed)) = self.links.take() {
-            let tone = if cut.is_empty() { Tone::Good } else { Tone::Bad };
-            let mark = if cut.is_empty() { '✓' } else { '✗' };
-            story.tell_of(moment, mark, tone, self.network(&cut, &healed));
+        if let Some(changes) = self.links.take() {
+            self.tell_links(&changes, story).topic = Topic::Network { is_whole: self.cuts.is_empty() };
         }
     }
 
-    /// The changes of links, as a sentence.
-    fn network(&self, cut: &[Link], healed: &[Link]) -> String {
+    /// Adds the sentence about some changes of links.
+    fn tell_links<'a>(
+        &self,
+        LinkChanges { moment, cut, healed }: &LinkChanges,
+        story: &'a mut Story,
+    ) -> &'a mut Sentence {
+        let (mark, tone) = if cut.is_empty() { ('✓', Tone::Good) } else { ('✗', Tone::Bad) };
         if self.cuts.is_empty() {
-            return match healed {
-                [(from, to)] => format!("{from} reaches {to} again: all links work"),
-                _ => "the network heals: all links work".into(),
+            let text = match healed[..] {
+                [(from, to)] => format!("{from} reaches {to} again"),
+                _ => "the network heals".into(),
             };
+            return story.tell_of(*moment, mark, tone, text).append(": all links work");
         }
-        if let Some(sides) = self.cuts.sides() {
+        if let (Some(words), Some(sides)) = (self.cuts.sides(), self.cuts.groups()) {
             let how = if cut.is_empty() { "some links heal, the network stays split" } else { "the network splits" };
-            return format!("{how}: {sides}");
+            let sentence = story.tell_of(*moment, mark, tone, how).append(&format!(": {words}"));
+            sentence.details = Details::Sides(sides);
+            return sentence;
         }
         let list = |links: &[Link]| {
             const SHOWN: usize = 6;
@@ -315,9 +348,9 @@ impl Faults {
         let cuts = does(cut, "is cut", "are cut");
         let heals = does(healed, "heals", "heal");
         match (cut.is_empty(), healed.is_empty()) {
-            (true, _) => heals,
-            (false, true) => cuts,
-            (false, false) => format!("{cuts}; {heals}"),
+            (true, _) => story.tell_of(*moment, mark, tone, heals),
+            (false, true) => story.tell_of(*moment, mark, tone, cuts),
+            (false, false) => story.tell_of(*moment, mark, tone, cuts).append(&format!("; {heals}")),
         }
     }
 }
@@ -328,15 +361,15 @@ fn leading(node: NodeId, nodes: &Nodes) -> &'static str {
 }
 
 /// Clock changes, as a sentence.
-fn clocks(set: &[Set]) -> String {
-    if let [(node, jump, ppm)] = set {
-        return format!("S{node}'s clock {}", clock(*jump, *ppm));
+fn clocks(changes: &[ClockChange]) -> String {
+    if let [ClockChange { node, jump, ppm, .. }] = *changes {
+        return format!("{}'s clock {}", Endpoint::of_node(node), clock(jump, ppm));
     }
-    if set.iter().all(|(_, jump, ppm)| (*jump, *ppm) == (0, 0)) {
-        return format!("the clocks of {} run normally again", node_names(set.iter().map(|(node, ..)| node)));
+    if changes.iter().all(|change| (change.jump, change.ppm) == (0, 0)) {
+        return format!("the clocks of {} run normally again", node_names(changes.iter().map(|change| &change.node)));
     }
-    let each: Vec<String> = set.iter().map(|(node, jump, ppm)| format!("S{node}'s {}", clock(*jump, *ppm))).collect();
-    format!("clocks change: {}", each.join("; "))
+    let one = |&ClockChange { node, jump, ppm, .. }| format!("{}'s {}", Endpoint::of_node(node), clock(jump, ppm));
+    format!("clocks change: {}", Vec::from_iter(changes.iter().map(one)).join("; "))
 }
 
 #[cfg(test)]
@@ -351,7 +384,8 @@ mod tests {
 
     #[test]
     fn a_clean_partition_names_its_sides_and_other_cuts_their_links() {
-        let sides = |links: &[(u32, u32)]| cut(links).network(&[(Endpoint::Node(1), Endpoint::Node(2))], &[]);
+        let changes = LinkChanges { cut: vec![(Endpoint::Node(1), Endpoint::Node(2))], ..LinkChanges::default() };
+        let sides = |links: &[(u32, u32)]| cut(links).tell_links(&changes, &mut Story::default()).entry.text.clone();
         assert_eq!(sides(&[(1, 2), (2, 1), (1, 3), (3, 1)]), "the network splits: S1 | S2 S3");
         assert_eq!(sides(&[(1, 2)]), "link S1→S2 is cut");
     }

@@ -2,11 +2,11 @@
 //!
 //! A node can log thousands of lines, so the story has a limited number, and counts the others.
 
-use super::Story;
+use super::{EventRef, Story};
 use crate::phrases::log_line;
 use crate::signs::Tone;
 use raftbox_event::sorted::{Map, Set};
-use raftbox_event::{Effect, Event, Micros, NodeId, one_line};
+use raftbox_event::{Effect, Endpoint, Event, NodeId, one_line};
 use std::collections::VecDeque;
 
 /// The most errors in the story. Each text counts once, because a node often repeats it.
@@ -16,8 +16,14 @@ const LAST_LINES: usize = 3;
 /// The number of traps and halts that have these lines.
 const ENDS_MAX: usize = 5;
 
-/// A sentence with the number and the time of the event before the line, and the level of the line.
-type Line = ((u64, Micros), u32, String);
+/// A logged line as a sentence.
+#[derive(Clone, Debug)]
+struct Line {
+    /// The event before the line.
+    after: EventRef,
+    level: u32,
+    text: String,
+}
 
 /// The log lines that the story may need.
 #[derive(Clone, Debug, Default)]
@@ -32,9 +38,9 @@ pub(super) struct LogLines {
     hidden: u64,
 }
 
-fn tell(story: &mut Story, (moment, number, text): &Line) {
-    let (mark, tone) = if *number == 1 { ('!', Tone::Bad) } else { ('·', Tone::Faint) };
-    story.tell_of(*moment, mark, tone, text.clone());
+fn tell(story: &mut Story, Line { after, level, text }: &Line) {
+    let (mark, tone) = if *level == 1 { ('!', Tone::Bad) } else { ('·', Tone::Faint) };
+    story.tell_of(*after, mark, tone, text.clone());
 }
 
 impl LogLines {
@@ -52,9 +58,13 @@ impl LogLines {
 
     /// Takes a line of a node into account.
     pub(super) fn add(&mut self, node: NodeId, level: u32, text: &str, story: &mut Story) {
-        let sentence = if self.is_trap { format!("S{node}: {}", one_line(text)) } else { log_line(node, level, text) };
-        let line = ((story.event, story.at), level, sentence);
-        if level == 1 && self.errors.len() < ERRORS_MAX && self.errors.insert(line.2.clone()) {
+        let sentence = if self.is_trap {
+            format!("{}: {}", Endpoint::of_node(node), one_line(text))
+        } else {
+            log_line(node, level, text)
+        };
+        let line = Line { after: story.now(), level, text: sentence };
+        if level == 1 && self.errors.len() < ERRORS_MAX && self.errors.insert(line.text.clone()) {
             return tell(story, &line);
         }
         self.hidden += 1;

@@ -1,6 +1,6 @@
 //! Programs in the story: their starts and ends, their output and their connections.
 
-use super::Story;
+use super::{Story, Topic};
 use crate::signs::Tone;
 use raftbox_abi::note::Role;
 use raftbox_check::assertions::{self, Assertion};
@@ -14,15 +14,28 @@ use raftbox_scenario::Scenario;
 /// A connection that changes in the same way within this time is not told again.
 const AGAIN: Micros = 1_000_000;
 
-/// The change of a connection: a program, its peer, the port, and what happened.
-type Change = (NodeId, NodeId, u16, u8);
+/// The changes of connections that count as the same.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+struct Change {
+    node: NodeId,
+    peer: NodeId,
+    port: u16,
+    /// The number of its [`Connection`].
+    kind: u8,
+}
+
+/// The time of the last sentence about a change, and the number of such changes since then.
+#[derive(Clone, Copy, Debug)]
+struct Repeats {
+    since: Micros,
+    count: u32,
+}
 
 #[derive(Clone, Debug, Default)]
 pub(super) struct Programs {
     is_active: bool,
     started: Set<NodeId>,
-    /// The last sentence about each change, and the number of changes since then.
-    told: Map<Change, (Micros, u32)>,
+    told: Map<Change, Repeats>,
     logs: Logs,
     progress: Progress,
 }
@@ -46,22 +59,24 @@ impl Programs {
         match event {
             // The sentence about a restart comes later, when the losses of its files are known.
             Event::Cause(Cause::Boot { .. }) if self.started.insert(node) => {
-                story.tell('▲', Tone::Good, format!("{name} starts"));
+                story.tell('▲', Tone::Good, format!("{name} starts")).about(node, Topic::Starts);
             }
             Event::Effect(Effect::Printed { line, .. }) => {
                 let line = String::from_utf8_lossy(line);
                 if let Some(what) = Assertion::of(&line).and_then(|assertion| assertion.violation()) {
-                    story.tell('✗', Tone::Bad, format!("{name} {what}"));
+                    story.tell('✗', Tone::Bad, format!("{name} {what}")).about(node, Topic::State);
                 } else if !is_entry(&line) && assertions::start(&line) != Some(0) && !self.is_progress(event) {
                     story.tell('·', Tone::Plain, format!("{name}: {}", printable(&line)));
                 }
             }
-            Event::Effect(Effect::Exited { code: 0, .. }) => story.tell('·', Tone::Plain, format!("{name} ends")),
+            Event::Effect(Effect::Exited { code: 0, .. }) => {
+                story.tell('·', Tone::Plain, format!("{name} ends")).about(node, Topic::Exits);
+            }
             Event::Effect(Effect::Exited { code, .. }) => {
-                story.tell('✗', Tone::Bad, format!("{name} ends with exit code {code}"));
+                story.tell('✗', Tone::Bad, format!("{name} ends with exit code {code}")).about(node, Topic::Exits);
             }
             Event::Effect(Effect::Connection { peer, port, change, .. }) => {
-                self.connection((node, *peer, *port, *change as u8), *change, story);
+                self.connection(Change { node, peer: *peer, port: *port, kind: *change as u8 }, *change, story);
             }
             _ => {}
         }
@@ -73,15 +88,15 @@ impl Programs {
     }
 
     fn connection(&mut self, key: Change, change: Connection, story: &mut Story) {
-        let (node, peer, port, _) = key;
-        if let Some((at, more)) = self.told.get_mut(&key)
-            && story.at.saturating_sub(*at) < AGAIN
+        let Change { node, peer, port, .. } = key;
+        if let Some(Repeats { since, count }) = self.told.get_mut(&key)
+            && story.at.saturating_sub(*since) < AGAIN
         {
-            *more += 1;
+            *count += 1;
             return;
         }
-        let more = match self.told.insert(key, (story.at, 0)) {
-            Some((_, more @ 1..)) => format!(" (and {more} like it, not shown)"),
+        let more = match self.told.insert(key, Repeats { since: story.at, count: 0 }) {
+            Some(Repeats { count: more @ 1.., .. }) => format!(" (and {more} like it, not shown)"),
             _ => String::new(),
         };
         let (mark, tone) = if change == Connection::Made { ('·', Tone::Faint) } else { ('✗', Tone::Bad) };
@@ -92,17 +107,20 @@ impl Programs {
 /// Tells the news in a line of a Raft server.
 fn tell(reported: &Reported, story: &mut Story) {
     let Reported { node, meaning, server: Server { role, term, leader, vote, commit }, is_new, .. } = *reported;
+    let name = Endpoint::of_node(node);
     let in_term = if term == 0 { String::new() } else { format!(" in term {term}") };
     let text = match (meaning, role, leader, vote) {
         _ if !is_new => return,
         (Meaning::Commit, ..) | (_, None, ..) => format!("has committed entry {commit}"),
         (Meaning::Vote, Some(Role::Follower), _, Some(vote)) => format!("votes for S{vote}{in_term}"),
         (_, Some(Role::Leader), ..) => {
-            let what = in_term.strip_prefix(" in ").unwrap_or("the cluster");
-            return story.tell('◆', Tone::Term(term.max(1)), format!("S{node} leads {what}"));
+            let what = if term == 0 { "the cluster".into() } else { format!("term {term}") };
+            let topic = Topic::Leadership { term: (term > 0).then_some(term) };
+            story.tell('◆', Tone::Term(term.max(1)), format!("{name} leads {what}")).about(node, topic);
+            return;
         }
         (_, _, Some(leader), _) => format!("follows S{leader}{in_term}"),
         (_, Some(role), ..) => format!("is a {}{in_term}", role.word()),
     };
-    story.tell('·', Tone::Plain, format!("S{node} {text}"));
+    story.tell('·', Tone::Plain, format!("{name} {text}")).about(node, Topic::State);
 }

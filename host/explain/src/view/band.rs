@@ -7,7 +7,7 @@ mod wait;
 use super::{EventRef, Seen, View};
 use crate::phrases::clock;
 use raftbox_event::sorted::Map;
-use raftbox_event::{Cause, Decision, DiskFault, Effect, Event, Micros, NodeId};
+use raftbox_event::{Cause, Decision, DiskFault, Effect, Endpoint, Event, Micros, NodeId};
 use raftbox_observe::links::{Cuts, Link};
 use wait::Waits;
 
@@ -36,14 +36,23 @@ impl Fault {
     /// Its name.
     #[must_use]
     pub fn name(&self) -> String {
+        let Some(node) = self.node() else { return self.label() };
+        let owns = if matches!(self, Self::Down(_) | Self::Paused(_)) { "" } else { "'s" };
+        format!("{}{owns} {}", Endpoint::of_node(node), self.label())
+    }
+
+    /// Its name without its node, for the lane of that node.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn label(&self) -> String {
         match self {
-            Self::Down(node) => format!("S{node} is down"),
-            Self::Paused(node) => format!("S{node} is paused"),
-            Self::Clock(node, ppm) => format!("S{node}'s clock {}", clock(0, *ppm)),
-            Self::Lies(node) => format!("S{node}'s disk lies"),
+            Self::Down(_) => "is down".into(),
+            Self::Paused(_) => "is paused".into(),
+            Self::Clock(_, ppm) => format!("clock {}", clock(0, *ppm)),
+            Self::Lies(_) => "disk lies".into(),
             Self::Split(sides) => format!("the network is split: {sides}"),
             Self::Cut((from, to)) => format!("{from}→{to} is cut"),
-            Self::Stalled(node) => format!("S{node}'s disk does not answer"),
+            Self::Stalled(_) => "disk does not answer".into(),
             Self::Late((from, to)) => format!("{from}→{to} is slow"),
         }
     }
@@ -86,6 +95,8 @@ pub struct Bands {
     pending: Vec<Band>,
     /// The events that erased a disk, each with its node.
     wipes: Vec<(u64, NodeId)>,
+    /// The nodes on each side of each split.
+    sides: Map<Fault, Vec<Vec<NodeId>>>,
 }
 
 impl Bands {
@@ -114,6 +125,21 @@ impl Bands {
         wipe.is_some_and(|(wiped, _)| {
             self.at(event).any(|band| band.fault == Fault::Down(node) && band.from.event < *wiped)
         })
+    }
+
+    /// The nodes on each side of a split of this run. Other faults have no sides.
+    pub(super) fn sides(&self, fault: &Fault) -> &[Vec<NodeId>] {
+        self.sides.get(fault).map_or(&[], Vec::as_slice)
+    }
+
+    /// Returns the faults that the cut links make, and notes the sides of a split.
+    fn faults(&mut self, cuts: &Cuts) -> Vec<Fault> {
+        let (Some(split), Some(sides)) = (cuts.sides().map(Fault::Split), cuts.groups()) else {
+            return cuts.iter().map(Fault::Cut).collect();
+        };
+        let node = |end: &Endpoint| if let Endpoint::Node(node) = end { Some(*node) } else { None };
+        self.sides.insert(split.clone(), sides.iter().map(|side| side.iter().filter_map(node).collect()).collect());
+        vec![split]
     }
 
     fn begin(&mut self, fault: Fault, from: EventRef) {
@@ -199,7 +225,7 @@ impl Bands {
     /// The links that changed together have all changed, so their spans begin and end here.
     fn settle(&mut self, cuts: &Cuts) {
         let Some(moment) = self.links.take() else { return };
-        let faults = faults(cuts);
+        let faults = self.faults(cuts);
         let of_links = |fault: &Fault| matches!(fault, Fault::Split(_) | Fault::Cut(_));
         self.end(moment, |fault| of_links(fault) && !faults.contains(fault));
         faults.into_iter().for_each(|fault| self.begin(fault, moment));
@@ -209,7 +235,7 @@ impl Bands {
     pub(super) fn pause(&mut self, now: &View) {
         self.pending.clear();
         if let Some(from) = self.links {
-            let new = faults(&now.cuts).into_iter().filter(|fault| !self.open.contains_key(fault));
+            let new = self.faults(&now.cuts).into_iter().filter(|fault| !self.open.contains_key(fault));
             self.pending.extend(new.map(|fault| Band { fault, from, until: None }));
         }
         let mut waiting: Map<Fault, Band> = Map::default();
@@ -223,19 +249,11 @@ impl Bands {
     }
 }
 
-/// The faults that the cut links make.
-fn faults(cuts: &Cuts) -> Vec<Fault> {
-    match cuts.sides() {
-        Some(sides) => vec![Fault::Split(sides)],
-        None => cuts.iter().map(Fault::Cut).collect(),
-    }
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;
     use crate::view::entry::Entries;
-    use raftbox_event::{Endpoint, MessageName};
+    use raftbox_event::MessageName;
     use raftbox_observe::Observed;
 
     fn bands(causes: &[(Micros, Cause)]) -> Vec<(String, Micros, Option<Micros>)> {

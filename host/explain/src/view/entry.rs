@@ -94,8 +94,15 @@ pub struct Entries {
     entries: Map<(u64, u64), Entry>,
     /// The increases of the commit index, in order.
     commits: Vec<Commit>,
-    /// For each index from 1: the hashes of the first command applied there, and of its result.
-    applied: Vec<(u64, u64)>,
+    /// For each index from 1: the first command applied there.
+    applied: Vec<Applied>,
+}
+
+/// The hashes of an applied command, and of its result.
+#[derive(Clone, Copy, Debug)]
+struct Applied {
+    command: u64,
+    result: u64,
 }
 
 impl Entries {
@@ -145,6 +152,11 @@ impl Entries {
         self.request(*self.asked.get(&(client, number))?)
     }
 
+    /// The command of a client's operation.
+    pub(super) fn command(&self, client: ClientId, number: u64) -> Option<client::Operation<'_>> {
+        Some(client::Request::decode(&self.request_of(client, number)?.body)?.operation)
+    }
+
     /// The short label of a client's operation.
     #[must_use]
     pub fn asked(&self, client: ClientId, number: u64) -> Option<String> {
@@ -163,7 +175,7 @@ impl Entries {
     pub(super) fn applied(&self, index: u64) -> Option<impl Iterator<Item = (u64, Option<&[u8]>, u64)>> {
         let upto = self.applied.get(..usize::try_from(index).ok()?)?;
         let bytes = |command: u64| self.request(command).map(|request| &*request.body);
-        Some((1..).zip(upto).map(move |(index, (command, result))| (index, bytes(*command), *result)))
+        Some((1..).zip(upto).map(move |(index, Applied { command, result })| (index, bytes(*command), *result)))
     }
 
     /// The increases of the cluster's commit index, in order.
@@ -211,7 +223,7 @@ impl Entries {
                     }
                 }
                 Some(Body::Apply { index, command, result, .. }) if *index == self.applied.len() as u64 + 1 => {
-                    self.applied.push((*command, *result));
+                    self.applied.push(Applied { command: *command, result: *result });
                 }
                 Some(Body::Commit { index }) if self.commits.last().is_none_or(|last| last.index < *index) => {
                     self.commits.push(Commit { index: *index, node: *node, moment: seen.moment() });

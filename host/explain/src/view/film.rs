@@ -7,12 +7,14 @@
 //! |---|---|
 //! | [`beat`] | turning points from notes |
 //! | [`script`] | what happens, in order: a caption for each turning point, and its time on the screen |
+//! | [`narration`] | the captions of a cluster of programs, from its story |
 //! | [`pace`] | the map between the time of the run and the time on the screen |
 //! | `truth` | the fact that a caption needs |
 //! | [`subject`] | the write that the film follows |
 //! | [`reel`] | a part of a film as data, for a page that has no engine yet |
 
 pub mod beat;
+pub mod narration;
 pub mod pace;
 pub mod reel;
 pub mod script;

@@ -14,7 +14,7 @@ pub fn label(operation: &Operation<'_>) -> String {
         Operation::Get(key) | Operation::Read(_, key) => two(key, "?", String::new()),
         Operation::Put(key, value) | Operation::CompareAndSet(key, _, value) => two(key, "=", short_value(value)),
         Operation::Delete(key) => two(key, "=∅", String::new()),
-        Operation::Append(_, value) if value.first().is_some_and(u8::is_ascii_alphabetic) => {
+        Operation::Append(_, value) if is_word(value) => {
             format!("+{}", word(value))
         }
         Operation::Append(key, value) => two(key, "+", short_value(value)),
@@ -23,6 +23,25 @@ pub fn label(operation: &Operation<'_>) -> String {
         Operation::Compact => "snap".into(),
         Operation::Members { .. } => "members".into(),
     }
+}
+
+/// The key that the label of an operation shows; empty if it shows none.
+pub(super) fn key(operation: &Operation<'_>) -> String {
+    match operation {
+        Operation::Append(_, value) if is_word(value) => String::new(),
+        Operation::Get(key)
+        | Operation::Read(_, key)
+        | Operation::Put(key, _)
+        | Operation::CompareAndSet(key, ..)
+        | Operation::Delete(key)
+        | Operation::Append(key, _)
+        | Operation::Increment(key, _) => short(key),
+        Operation::Register | Operation::Transfer(_) | Operation::Compact | Operation::Members { .. } => String::new(),
+    }
+}
+
+fn is_word(value: &[u8]) -> bool {
+    value.first().is_some_and(u8::is_ascii_alphabetic)
 }
 
 fn short(text: &[u8]) -> String {

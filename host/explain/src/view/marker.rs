@@ -7,7 +7,7 @@ use raftbox_abi::client::{Attempt, Reply};
 use raftbox_abi::note::Body;
 use raftbox_check::Verdict;
 use raftbox_event::sorted::Map;
-use raftbox_event::{Cause, Effect, Event, NodeId};
+use raftbox_event::{Cause, Effect, Endpoint, Event, NodeId};
 
 /// The kind of a marker.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -53,10 +53,22 @@ pub struct Tick {
     pub text: Box<str>,
 }
 
+/// The data behind a marker of a violation.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Violation {
+    /// Its event.
+    pub moment: EventRef,
+    /// The violated property.
+    pub property: &'static str,
+    /// The description of the checker.
+    pub what: String,
+}
+
 /// The markers of a run, by kind, each in order.
 #[derive(Clone, Debug, Default)]
 pub struct Ticks {
     kinds: Map<Kind, Vec<Tick>>,
+    violations: Vec<Violation>,
     /// The time and the direction of the last link change. Links that change together have one marker.
     links: Option<(u64, bool)>,
 }
@@ -82,6 +94,13 @@ impl Ticks {
         markers.get(markers.partition_point(|marker| marker.moment.event < event).checked_sub(1)?)
     }
 
+    /// The violations, in order.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn violations(&self) -> &[Violation] {
+        &self.violations
+    }
+
     fn add(&mut self, kind: Kind, moment: EventRef, text: impl Into<Box<str>>) {
         self.kinds.or_default(kind).push(Tick { moment, text: text.into() });
     }
@@ -90,12 +109,16 @@ impl Ticks {
     pub(super) fn judge(&mut self, verdicts: &[(&'static str, Verdict)]) {
         let violated = verdicts.iter().filter_map(|(property, verdict)| match verdict {
             Verdict::Violated { event, at, what } => {
-                let text = format!("{property} is violated: {what}").into();
-                Some(Tick { moment: EventRef { event: *event, at: *at }, text })
+                Some(Violation { moment: EventRef { event: *event, at: *at }, property, what: what.clone() })
             }
             _ => None,
         });
-        self.kinds.insert(Kind::Violation, in_order(violated.collect(), |marker| marker.moment.event));
+        self.violations = in_order(violated.collect(), |violation| violation.moment.event);
+        let marker = |Violation { moment, property, what }: &Violation| Tick {
+            moment: *moment,
+            text: format!("{property} is violated: {what}").into(),
+        };
+        self.kinds.insert(Kind::Violation, self.violations.iter().map(marker).collect());
     }
 
     /// Takes the next event into account; `before` is the state before it.
@@ -107,11 +130,11 @@ impl Ticks {
                 Point::Stops(stop) => (Kind::Fault, stop.words()),
                 Point::Pauses => (Kind::Fault, "pauses"),
                 Point::Resumes => (Kind::Repair, "resumes"),
-                Point::Suffers(words) => (Kind::Fault, words.as_str()),
+                Point::Signal(signal) => (Kind::Fault, &*format!("gets {}", signal.name())),
                 Point::Leads { term } => (Kind::Election, &*format!("leads term {term}")),
                 _ => return,
             };
-            return self.add(kind, moment, format!("S{node} {words}"));
+            return self.add(kind, moment, format!("{} {words}", Endpoint::of_node(*node)));
         }
         match (seen.observed.event, seen.observed.note.map(|note| &note.body)) {
             (Event::Cause(cause), _) if seen.moot.is_none() => self.cause(cause, moment),
@@ -134,18 +157,25 @@ impl Ticks {
 
     fn cause(&mut self, cause: &Cause, moment: EventRef) {
         let (kind, text) = match cause {
-            Cause::Decide { node, decision, .. } => (Kind::Fault, format!("S{node} {}", decision.words())),
-            Cause::Disk { node, fault } => {
-                (if fault.mends() { Kind::Repair } else { Kind::Fault }, format!("S{node}'s disk {}", fault.words()))
+            Cause::Decide { node, decision, .. } => {
+                (Kind::Fault, format!("{} {}", Endpoint::of_node(*node), decision.words()))
             }
+            Cause::Disk { node, fault } => (
+                if fault.mends() { Kind::Repair } else { Kind::Fault },
+                format!("{}'s disk {}", Endpoint::of_node(*node), fault.words()),
+            ),
             Cause::Deliver { message, alterations, .. } if !alterations.is_empty() => {
                 (Kind::Fault, format!("{message} arrives altered"))
             }
             Cause::Synced { node, sync, status, .. } if *status != 0 => {
-                (Kind::Fault, format!("S{node}'s sync {sync} fails"))
+                (Kind::Fault, format!("{}'s sync {sync} fails", Endpoint::of_node(*node)))
             }
-            Cause::Clock { node, jump: 0, ppm: 0 } => (Kind::Repair, format!("S{node}'s clock runs normally")),
-            Cause::Clock { node, jump, ppm } => (Kind::Fault, format!("S{node}'s clock {}", clock(*jump, *ppm))),
+            Cause::Clock { node, jump: 0, ppm: 0 } => {
+                (Kind::Repair, format!("{}'s clock runs normally", Endpoint::of_node(*node)))
+            }
+            Cause::Clock { node, jump, ppm } => {
+                (Kind::Fault, format!("{}'s clock {}", Endpoint::of_node(*node), clock(*jump, *ppm)))
+            }
             Cause::ClientTimeout { client, operation, last: true, .. } => {
                 (Kind::Client, format!("C{client} gives up operation {operation}"))
             }

@@ -5,10 +5,13 @@
 //! uses: a kind, then fields as `name=value`, then flags, as in `append-reply term=1 ok match=43`. The kind and the
 //! flags determine the [`Shape`] of the message in a picture. Other words are shown as they are, with [`Shape::Other`].
 
+mod released;
+
 use super::{EventRef, Seen};
 use crate::phrases::{reply, request};
 use raftbox_abi::client::Reply;
 use raftbox_abi::note::Role;
+use raftbox_event::datagram::{Packet, Purpose};
 use raftbox_event::sorted::{Map, Set};
 use raftbox_event::{Cause, DATAGRAM, Effect, Endpoint, Event, MessageName, Micros, Moot, NodeId};
 use std::sync::Arc;
@@ -117,11 +120,7 @@ impl Message {
     #[must_use]
     pub fn shape(&self) -> Shape {
         if self.operation == DATAGRAM {
-            return match self.kind() {
-                "ok" | "probe" => Shape::Quiet,
-                "connect" | "accept" | "end" | "refuse" | "reset" => Shape::Connection,
-                _ => Shape::Data,
-            };
+            return released::datagram_shape(self);
         }
         match (self.name.from, self.name.to) {
             (Endpoint::Client(_), _) => return Shape::Request,
@@ -183,6 +182,46 @@ pub struct Messages {
     links: Map<(Endpoint, Endpoint), Link>,
     /// The places in `all` of the messages that confirm entries for the first time.
     confirms: Set<u32>,
+    /// The gists of datagrams and replies, by the events that sent them.
+    gists: Map<u64, Gist>,
+}
+
+/// The picture of a message whose bytes raftbox reads itself: a datagram of a program, or a reply to a client.
+#[derive(Clone, Debug)]
+struct Gist {
+    shape: Shape,
+    grants: Option<bool>,
+    label: Box<str>,
+}
+
+impl Gist {
+    /// `words` is the description of the datagram, which labels one that is no packet.
+    fn of_datagram(bytes: &[u8], words: Option<&str>) -> Self {
+        let Some(packet) = Packet::read(bytes) else {
+            let label = words.map_or_else(|| format!("{} B", bytes.len()).into(), Into::into);
+            return Self { shape: Shape::Data, grants: None, label };
+        };
+        // Connections begin and end all the time, so only data and problems have labels.
+        let (shape, grants, label) = match packet.purpose() {
+            Purpose::Data => (Shape::Data, None, &*packet.size("B")),
+            Purpose::Refuse => (Shape::Connection, Some(false), "refuse"),
+            Purpose::Reset => (Shape::Connection, Some(false), "reset"),
+            Purpose::Connect | Purpose::Accept | Purpose::End => (Shape::Connection, None, ""),
+            Purpose::Acknowledge | Purpose::Probe => (Shape::Quiet, None, ""),
+        };
+        Self { shape, grants, label: label.into() }
+    }
+
+    fn of_reply(bytes: &[u8]) -> Self {
+        let reply = Reply::decode(bytes);
+        let label = match reply {
+            Some(Reply::Redirect(0)) => "not me",
+            Some(Reply::Redirect(leader)) => &format!("ask {}", Endpoint::Node(leader)),
+            Some(Reply::Refused(_)) => "no",
+            _ => "done",
+        };
+        Self { shape: Shape::Reply, grants: Some(matches!(reply, Some(Reply::Ok(_)))), label: label.into() }
+    }
 }
 
 /// The messages from one endpoint to another.
@@ -190,10 +229,24 @@ pub struct Messages {
 struct Link {
     /// The places in `all` of its messages, in order.
     sent: Vec<u32>,
-    /// The arrivals that no later message had overtaken: the event and the number of each message.
-    newest: Vec<(u64, u64)>,
-    /// The term and the index of the last confirmation.
-    confirmed: (u64, u64),
+    /// The arrivals that no later message had overtaken.
+    newest: Vec<Arrival>,
+    /// The last confirmation.
+    confirmed: Confirmation,
+}
+
+/// The event at which the message with a number arrives.
+#[derive(Clone, Copy, Debug)]
+struct Arrival {
+    event: u64,
+    n: u64,
+}
+
+/// A follower has the log of a term's leader up to an index.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
+struct Confirmation {
+    term: u64,
+    index: u64,
 }
 
 impl Messages {
@@ -213,6 +266,18 @@ impl Messages {
         self.all.get(self.place(name)?)
     }
 
+    /// The kind of one of these messages in a picture.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn shape(&self, message: &Message) -> Shape {
+        self.gists.get(&message.sent.event).map_or_else(|| message.shape(), |gist| gist.shape)
+    }
+
+    /// The short label of a datagram or a reply.
+    pub(super) fn label(&self, message: &Message) -> Option<&str> {
+        Some(&self.gists.get(&message.sent.event)?.label)
+    }
+
     fn place(&self, name: MessageName) -> Option<usize> {
         let link = self.links.get(&(name.from, name.to))?;
         // The numbers on a link have no gaps, except in a forged run file.
@@ -227,8 +292,8 @@ impl Messages {
     #[must_use]
     pub fn is_overtaken(&self, name: MessageName, event: u64) -> bool {
         let Some(link) = self.links.get(&(name.from, name.to)) else { return false };
-        let place = link.newest.partition_point(|(arrived, _)| *arrived <= event);
-        place.checked_sub(1).is_some_and(|last| link.newest[last].1 > name.n)
+        let place = link.newest.partition_point(|arrival| arrival.event <= event);
+        place.checked_sub(1).is_some_and(|last| link.newest[last].n > name.n)
     }
 
     /// Whether it is the first on its link to confirm an entry.
@@ -290,7 +355,15 @@ impl Messages {
         match seen.observed.event {
             Event::Effect(Effect::Sent { message, operation, bytes }) => {
                 let operation = if self.are_datagrams { DATAGRAM } else { *operation };
-                let (words, grants) = words(*message, operation, bytes, describe);
+                let (words, gist) = read(*message, operation, bytes, describe);
+                let grants = match &gist {
+                    Some(gist) => gist.grants,
+                    None if message.is_between_nodes() => grants(&words),
+                    None => None,
+                };
+                if let Some(gist) = gist {
+                    self.gists.insert(seen.observed.index, gist);
+                }
                 let Ok(place) = u32::try_from(self.all.len()) else { return };
                 let sent = Message {
                     name: *message,
@@ -304,13 +377,13 @@ impl Messages {
                 let link = self.links.or_default((message.from, message.to));
                 link.sent.push(place);
                 if let (Some(term), Some(index)) = (sent.number("term"), sent.number("match"))
-                    && (term, index) > link.confirmed
+                    && (Confirmation { term, index }) > link.confirmed
                 {
                     // The first confirmation to a new leader may only repeat an old one.
-                    if term == link.confirmed.0 || index > link.confirmed.1 {
+                    if term == link.confirmed.term || index > link.confirmed.index {
                         self.confirms.insert(place);
                     }
-                    link.confirmed = (term, index);
+                    link.confirmed = Confirmation { term, index };
                 }
                 self.all.push(sent);
             }
@@ -329,9 +402,9 @@ impl Messages {
     fn becomes(&mut self, name: MessageName, seen: &Seen<'_>, what: What, keep: bool) {
         if matches!(what, What::Arrives { .. })
             && let Some(link) = self.links.get_mut(&(name.from, name.to))
-            && link.newest.last().is_none_or(|(_, newest)| *newest < name.n)
+            && link.newest.last().is_none_or(|newest| newest.n < name.n)
         {
-            link.newest.push((seen.moment().event, name.n));
+            link.newest.push(Arrival { event: seen.moment().event, n: name.n });
         }
         if let Some(place) = self.place(name) {
             self.all[place].fates.push(Fate { moment: seen.moment(), what, keep });
@@ -339,33 +412,30 @@ impl Messages {
     }
 }
 
-/// The content of a message, and whether it grants or rejects something.
-fn words(
+/// The content of a message, and its gist if it has one.
+fn read(
     name: MessageName,
     operation: u64,
     bytes: &[u8],
     describe: &mut dyn FnMut(&[u8]) -> Option<String>,
-) -> (String, Option<bool>) {
-    if operation == DATAGRAM {
-        let words = describe(bytes).unwrap_or_else(|| format!("{} bytes", bytes.len()));
-        let is_refusal = words.starts_with("refuse") || words.ends_with("reset");
-        return (words, is_refusal.then_some(false));
-    }
+) -> (String, Option<Gist>) {
+    let size = || format!("{} bytes", bytes.len());
     match (name.from, name.to) {
+        _ if operation == DATAGRAM => {
+            let words = describe(bytes);
+            let gist = Gist::of_datagram(bytes, words.as_deref());
+            (words.unwrap_or_else(size), Some(gist))
+        }
         (Endpoint::Client(_), _) => (request(bytes), None),
-        (Endpoint::Node(_), Endpoint::Client(_)) => {
-            (reply(bytes), Some(matches!(Reply::decode(bytes), Some(Reply::Ok(_)))))
-        }
-        (Endpoint::Node(_), Endpoint::Node(_)) => {
-            let words = describe(bytes).unwrap_or_else(|| format!("{} bytes", bytes.len()));
-            let says = |flags: &[&str]| words.split(' ').any(|word| flags.contains(&word));
-            let grants = match (says(&["granted", "ok"]), says(&["refused", "short", "conflict", "stale"])) {
-                (true, _) => Some(true),
-                (false, refuses) => refuses.then_some(false),
-            };
-            (words, grants)
-        }
+        (Endpoint::Node(_), Endpoint::Client(_)) => (reply(bytes), Some(Gist::of_reply(bytes))),
+        (Endpoint::Node(_), Endpoint::Node(_)) => (describe(bytes).unwrap_or_else(size), None),
     }
+}
+
+/// Whether a message between nodes grants or rejects something, by the flags in the guest's description.
+fn grants(description: &str) -> Option<bool> {
+    let has = |flags: &[&str]| description.split(' ').any(|word| flags.contains(&word));
+    if has(&["granted", "ok"]) { Some(true) } else { has(&["refused", "short", "conflict", "stale"]).then_some(false) }
 }
 
 #[cfg(test)]

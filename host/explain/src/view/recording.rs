@@ -9,6 +9,7 @@
 
 use super::causality::Cone;
 use super::diagram::{Diagram, Window};
+use super::film::narration::Narration;
 use super::sentence::Scene;
 use super::why::{self, Why};
 use super::{EventRef, Seen, Tables, View, lane};
@@ -52,6 +53,8 @@ pub struct Recording {
     /// The page leaves it out, and has its own story. So it has less to load.
     timeline: Option<Timeline>,
     story: Vec<Entry>,
+    /// The story for the film, in a cluster of programs.
+    narration: Narration,
 }
 
 impl Recording {
@@ -70,6 +73,7 @@ impl Recording {
             tables: Tables::of(scenario),
             timeline: if cfg!(target_family = "wasm") { None } else { Some(Timeline::new(scenario)) },
             story: Vec::new(),
+            narration: Narration::default(),
         }
     }
 
@@ -165,8 +169,11 @@ impl Recording {
     }
 
     fn tell(&mut self) {
-        let Some(new) = self.timeline().map(Timeline::take) else { return };
-        self.story.extend(new);
+        let Some(new) = self.timeline().map(Timeline::take_sentences) else { return };
+        if self.tables.programs.is_some() {
+            self.narration.extend(&new);
+        }
+        self.story.extend(new.into_iter().map(|sentence| sentence.entry));
         // A sentence about several events belongs to the first of them.
         self.story.shared_sort_by_key(|entry| entry.event);
     }
@@ -178,7 +185,22 @@ impl Recording {
 
     /// Adds what an account of this run tells: its story, its history, and a marker for each violated property.
     pub fn add_account(&mut self, account: &Account) {
+        let is_own = |(own, other): (&Entry, &Entry)| (own.event, &own.text) == (other.event, &other.text);
+        // The sentences of an account have no data, so the film shows a foreign story as it is.
+        let mut narration = Narration::default();
+        if self.story.len() == account.story.len() && self.story.iter().zip(&account.story).all(is_own) {
+            narration = std::mem::take(&mut self.narration);
+        } else {
+            narration.extend(&Vec::from_iter(account.story.iter().cloned().map(Into::into)));
+        }
+        self.add_narrated(account, narration);
+    }
+
+    /// The same with the narration of that story.
+    #[doc(hidden)]
+    pub fn add_narrated(&mut self, account: &Account, narration: Narration) {
         self.story.clone_from(&account.story);
+        self.narration = narration;
         let mut operations = std::mem::take(&mut self.tables.operations);
         operations
             .add_printed(&account.history, |event| EventRef { event, at: self.event(event).map_or(0, |(at, _)| at) });
@@ -208,6 +230,10 @@ impl Recording {
     #[must_use]
     pub fn story(&self) -> &[Entry] {
         &self.story
+    }
+
+    pub(super) fn narration(&self) -> &Narration {
+        &self.narration
     }
 
     /// The size of the events in bytes.

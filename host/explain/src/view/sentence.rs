@@ -13,8 +13,7 @@ use crate::view::film::beat::{Reason, What};
 use raftbox_abi::client::Attempt;
 use raftbox_abi::note::{Body, PropertyKind, Role};
 use raftbox_event::{
-    Cause, DATAGRAM, Decision, Effect, Endpoint, Event, FileName, Input, MessageName, Micros, NodeId, SERVERS_MAX,
-    Survivor,
+    Cause, DATAGRAM, Decision, Effect, Endpoint, Event, FileName, Input, MessageName, Micros, NodeId, Survivor,
 };
 
 /// An event and its surroundings.
@@ -38,25 +37,27 @@ impl Scene<'_> {
             (Event::Cause(cause), None) => self.cause(cause),
             (Event::Effect(effect), _) => self.effect(effect),
         };
-        let text = match (&self.tables.programs, observed.event.node()) {
-            (Some(programs), Some(node)) if crate::phrases::is_about_file(observed.event) => {
-                FileName::put_in(&text, &|file| programs.path(node, file, observed.index))
-            }
-            _ => text,
-        };
-        // The nodes after the servers are clients.
-        let text = match observed.event.node().filter(|node| *node > SERVERS_MAX) {
-            Some(node) => text.replacen(&format!("S{node}"), &Endpoint::of_node(node).to_string(), 1),
-            None => text,
-        };
         let (mark, _, tone) = if self.seen.moot.is_some() { ('·', "", Tone::Faint) } else { sign(observed) };
         Entry { event: observed.index, at: observed.at, mark, tone, text: printable(&text).into_owned() }
+    }
+
+    /// The name of the machine whose event this is; empty if the event belongs to none.
+    fn who(&self) -> String {
+        self.seen.observed.event.node().map_or_else(String::new, |node| Endpoint::of_node(node).to_string())
+    }
+
+    /// The name of a file of a machine.
+    fn file(&self, node: NodeId, file: u32) -> String {
+        match &self.tables.programs {
+            Some(programs) => FileName::label(file, programs.path(node, file, self.seen.observed.index)),
+            None => FileName::numbered(file),
+        }
     }
 
     /// The name of a node, and whether it leads.
     fn named(&self, node: NodeId) -> String {
         let leads = self.before.node(node).is_some_and(|node| node.noted.role == Some(Role::Leader));
-        if leads { format!("S{node}, the leader,") } else { format!("S{node}") }
+        if leads { format!("{}, the leader,", Endpoint::of_node(node)) } else { Endpoint::of_node(node).to_string() }
     }
 
     fn unsynced(&self, node: NodeId) -> String {
@@ -76,33 +77,35 @@ impl Scene<'_> {
 
     /// The name of a cause that was ignored.
     fn subject(&self, cause: &Cause) -> String {
+        let who = self.who();
         match cause.input() {
-            Input::Boot { node, .. } => format!("S{node}'s boot"),
-            Input::Crash { node } => format!("S{node}'s crash"),
-            Input::Pause { node } => format!("S{node}'s pause"),
-            Input::Signal { node, signal } => format!("S{node}'s {}", signal.name()),
-            Input::Resume { node } => format!("S{node}'s resume"),
+            Input::Boot { .. } => format!("{who}'s boot"),
+            Input::Crash { .. } => format!("{who}'s crash"),
+            Input::Pause { .. } => format!("{who}'s pause"),
+            Input::Signal { signal, .. } => format!("{who}'s {}", signal.name()),
+            Input::Resume { .. } => format!("{who}'s resume"),
             Input::Deliver { message, .. } => format!("{message} ({})", self.says(message)),
             Input::Lose { message, .. } => format!("the loss of {message}"),
-            Input::Wake { node, alarm, .. } => format!("S{node}'s alarm {alarm}"),
-            Input::Synced { node, sync, .. } => format!("the answer to S{node}'s sync {sync}"),
-            Input::Unknown { node } => format!("an unknown input of S{node}"),
+            Input::Wake { alarm, .. } => format!("{who}'s alarm {alarm}"),
+            Input::Synced { sync, .. } => format!("the answer to {who}'s sync {sync}"),
+            Input::Unknown { .. } => format!("an unknown input of {who}"),
             Input::Request { client, to, .. } => format!("C{client}'s request to S{to}"),
             Input::ClientTimeout { client, .. } => format!("C{client}'s timeout"),
-            Input::Clock { node, .. } => format!("the change of S{node}'s clock"),
+            Input::Clock { .. } => format!("the change of {who}'s clock"),
             Input::Link { from, to, .. } => format!("the change of link {from}→{to}"),
-            Input::Disk { node, .. } => format!("the fault of S{node}'s disk"),
-            Input::Decide { node, .. } => format!("the fault in S{node}'s turn"),
+            Input::Disk { .. } => format!("the fault of {who}'s disk"),
+            Input::Decide { .. } => format!("the fault in {who}'s turn"),
         }
     }
 
     fn cause(&self, cause: &Cause) -> String {
+        let who = self.who();
         match cause.input() {
             Input::Boot { node, survivors } => self.boots(node, survivors),
             Input::Crash { node } => format!("{} crashes{}", self.named(node), self.unsynced(node)),
             Input::Pause { node } => format!("{} pauses: it does nothing, and keeps its memory", self.named(node)),
-            Input::Signal { node, signal } => format!("S{node} gets {}", signal.name()),
-            Input::Resume { node } => format!("S{node} resumes"),
+            Input::Signal { signal, .. } => format!("{who} gets {}", signal.name()),
+            Input::Resume { .. } => format!("{who} resumes"),
             Input::Deliver { message, copy, alterations, .. } => self.arrives(message, copy, alterations.len()),
             Input::Lose { message, keep } => {
                 let why = if self.before.cuts.is_cut(message.from, message.to) { " (the link is cut)" } else { "" };
@@ -112,21 +115,21 @@ impl Scene<'_> {
             Input::Wake { node, .. } => {
                 let set = self.before.node(node).and_then(|node| node.alarm).map(|alarm| alarm.set);
                 let after = set.map_or_else(String::new, |set| format!(", {} after it was set", self.since(set)));
-                format!("S{node}'s alarm rings{after}")
+                format!("{who}'s alarm rings{after}")
             }
             Input::Synced { node, sync, status, .. } => {
                 let asked = self.before.node(node).and_then(|node| node.syncs.front().map(|sync| sync.asked));
                 let after =
                     asked.map_or_else(String::new, |at| format!(" after {}", milliseconds(self.seen.observed.at - at)));
                 match status {
-                    0 => format!("S{node}'s disk reports sync {sync} as done{after}"),
+                    0 => format!("{who}'s disk reports sync {sync} as done{after}"),
                     status => {
                         let lost = self.before.node(node).map(|node| node.unsynced.failing()).unwrap_or_default();
-                        format!("S{node}'s sync {sync} fails{after}, with status {status}{lost}")
+                        format!("{who}'s sync {sync} fails{after}, with status {status}{lost}")
                     }
                 }
             }
-            Input::Unknown { node } => format!("S{node} gets an unknown input"),
+            Input::Unknown { .. } => format!("{who} gets an unknown input"),
             Input::Request { client, operation, attempt, to, body } => {
                 format!("C{client} asks S{to}: {} (operation {operation}, attempt {attempt})", request(body))
             }
@@ -143,15 +146,17 @@ impl Scene<'_> {
                 };
                 format!("C{client} gets no answer{within}, and {then}")
             }
-            Input::Clock { node, jump, ppm } => format!("S{node}'s clock {}", clock(jump, ppm)),
+            Input::Clock { jump, ppm, .. } => format!("{who}'s clock {}", clock(jump, ppm)),
             Input::Link { from, to, up: true } => format!("link {from}→{to} heals"),
             Input::Link { from, to, up: false } => format!("link {from}→{to} is cut"),
             Input::Decide { node, n, decision: Decision::Crash, .. } => {
                 let unsynced = self.unsynced(node);
                 format!("{} crashes during a turn, after effect {n}{unsynced}", self.named(node))
             }
-            Input::Decide { node, decision, .. } => format!("S{node} {}", decision.words()),
-            Input::Disk { node, fault } => format!("S{node}'s disk {}", fault.words()),
+            Input::Decide { decision, .. } => format!("{who} {}", decision.words()),
+            Input::Disk { node, fault } => {
+                format!("{who}'s disk {}{}", fault.action(&|file| self.file(node, file)), fault.consequence())
+            }
         }
     }
 
@@ -161,13 +166,14 @@ impl Scene<'_> {
     }
 
     fn boots(&self, node: NodeId, survivors: &[Survivor]) -> String {
+        let who = self.who();
         match self.before.node(node) {
             Some(before) if before.noted.boots > 0 => {
                 let left = before.unsynced.after(survivors).map_or_else(String::new, |left| format!("; {left}"));
-                format!("S{node} restarts ({} boot){left}", ordinal(before.noted.boots.saturating_add(1)))
+                format!("{who} restarts ({} boot){left}", ordinal(before.noted.boots.saturating_add(1)))
             }
-            _ if self.tables.programs.is_some() => format!("S{node} starts"),
-            _ => format!("S{node} boots with an empty disk"),
+            _ if self.tables.programs.is_some() => format!("{who} starts"),
+            _ => format!("{who} boots with an empty disk"),
         }
     }
 
@@ -186,6 +192,7 @@ impl Scene<'_> {
     }
 
     fn effect(&self, effect: &Effect<'_>) -> String {
+        let who = self.who();
         match *effect {
             Effect::Sent { message: MessageName { from, to, n }, operation, .. } => {
                 let words = self.tables.messages.sent_by(self.seen.observed.index).map_or("", |message| &message.words);
@@ -205,31 +212,33 @@ impl Scene<'_> {
                     asked.map_or_else(String::new, |at| format!(", {} after its first request", self.since(at)));
                 format!("C{client} gets an answer: {}{}{after}", reply(body), attempt(operation))
             }
-            Effect::WakeAt { node, at: u64::MAX, .. } => format!("S{node} turns its alarm off"),
+            Effect::WakeAt { at: u64::MAX, .. } => format!("{who} turns its alarm off"),
             Effect::WakeAt { node, at, .. } => {
                 let rings = self.before.node(node).and_then(|node| node.clock.rings(self.seen.observed.at, at));
                 match rings {
                     Some(rings) => {
-                        format!("S{node} sets its alarm to ring in {}", seconds(rings - self.seen.observed.at))
+                        format!("{who} sets its alarm to ring in {}", seconds(rings - self.seen.observed.at))
                     }
-                    None => format!("S{node} sets an alarm that never rings"),
+                    None => format!("{who} sets an alarm that never rings"),
                 }
             }
             Effect::Write { node, file, offset, len, .. } => {
-                format!("S{node} writes {len} bytes at {offset} of file {file}, not synced yet")
+                format!("{who} writes {len} bytes at {offset} of {}, not synced yet", self.file(node, file))
             }
-            Effect::Truncate { node, file, len } => format!("S{node} truncates file {file} to {len} bytes"),
-            Effect::SyncFile { node, .. } if let Some(scope) = effect.sync_scope() => format!("S{node} syncs {scope}"),
+            Effect::Truncate { node, file, len } => format!("{who} truncates {} to {len} bytes", self.file(node, file)),
+            Effect::SyncFile { node, .. } if let Some(scope) = effect.sync_scope() => {
+                format!("{who} syncs {}", scope.describe(&|file| self.file(node, file)))
+            }
             Effect::Sync { node, sync, .. } | Effect::SyncFile { node, sync, .. } => {
                 let unsynced = self.before.node(node).map(|node| (node.unsynced.operations(), node.unsynced.bytes()));
                 let (count, bytes) = unsynced.unwrap_or_default();
                 let writes = if count == 1 { "write" } else { "writes" };
-                format!("S{node} syncs its last {count} {writes}, {bytes} bytes (sync {sync})")
+                format!("{who} syncs its last {count} {writes}, {bytes} bytes (sync {sync})")
             }
-            _ if let Some((node, name)) = FileName::of(effect) => format!("S{node} {}", name.words()),
+            _ if let Some((_, name)) = FileName::of(effect) => format!("{who} {}", name.words()),
             Effect::Note { node, kind, body } => match self.seen.observed.note {
                 Some(note) => self.note(node, &note.body),
-                None => format!("S{node} logs a custom note: kind {kind:#x}, {} bytes", body.len()),
+                None => format!("{who} logs a custom note: kind {kind:#x}, {} bytes", body.len()),
             },
             Effect::Halted { node, code, reason } => {
                 format!("{} halts: {} (code {code})", self.named(node), String::from_utf8_lossy(reason))
@@ -238,12 +247,12 @@ impl Scene<'_> {
                 format!("{} traps and is down: its guest panicked or broke a rule", self.named(node))
             }
             Effect::Moot { reason } => format!("ignored: {}", reason.words()),
-            Effect::Printed { node, line } => {
-                format!("{} prints: {}", Endpoint::of_node(node), String::from_utf8_lossy(line))
+            Effect::Printed { line, .. } => {
+                format!("{who} prints: {}", String::from_utf8_lossy(line))
             }
-            Effect::Exited { node, code } => format!("{} ends with exit code {code}", Endpoint::of_node(node)),
-            Effect::Connection { node, peer, port, change } => {
-                format!("{} {}", Endpoint::of_node(node), change.words(peer, port))
+            Effect::Exited { code, .. } => format!("{who} ends with exit code {code}"),
+            Effect::Connection { peer, port, change, .. } => {
+                format!("{who} {}", change.words(peer, port))
             }
         }
     }
@@ -259,7 +268,7 @@ impl Scene<'_> {
     }
 
     fn note(&self, node: NodeId, body: &Body) -> String {
-        let who = format!("S{node}");
+        let who = self.who();
         let before = self.before.node(node).map(|node| &node.noted);
         match body {
             Body::Recovered { term, vote, snapshot, last, .. } => {

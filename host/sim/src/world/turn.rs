@@ -98,7 +98,11 @@ impl NodeContext {
 
     #[cold]
     fn overload(&self) -> String {
-        format!("S{} causes more than {} million events per simulated second", self.node, EVENTS_MAX / 1_000_000)
+        format!(
+            "{} causes more than {} million events per simulated second",
+            Endpoint::of_node(self.node),
+            EVENTS_MAX / 1_000_000
+        )
     }
 
     /// Starts the next boot. Resets the random stream, the call counter, the alarms and `has_exited`.

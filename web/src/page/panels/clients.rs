@@ -314,8 +314,9 @@ pub(crate) fn Lanes() -> impl IntoView {
         session::with(|session| shown(session, window)).unwrap_or_default()
     });
     let now = move || percent(place(window.get().1, page.time.get()));
-    let lane = move |(name, bars): (String, Vec<Bar>)| {
-        let class = if name.starts_with("faults") { "row faults" } else { "row" };
+    let lane = move |(place, (name, bars)): (usize, (String, Vec<Bar>))| {
+        // The first lane has the faults.
+        let class = if place == 0 { "row faults" } else { "row" };
         let rows = bars.iter().map(|bar| bar.row + 1).max().unwrap_or(1);
         view! {
             <div class="lane">
@@ -337,7 +338,7 @@ pub(crate) fn Lanes() -> impl IntoView {
             <div class="lane axis" aria-hidden="true"><span></span><div class="ends">
                 <span>{move || seconds(window.get().1.from)}</span><span>{move || seconds(window.get().1.to)}</span>
             </div></div>
-            {move || shown.get().lanes.into_iter().map(lane).collect_view()}
+            {move || shown.get().lanes.into_iter().enumerate().map(lane).collect_view()}
         </div>
         {inspected("operation", Memo::new(move |_| chosen.get()))}
         <table class="operations" id="operations">

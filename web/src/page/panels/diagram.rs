@@ -186,7 +186,7 @@ fn band_name(band: &Band, drawn: &Drawn) -> impl IntoView + use<> {
     let words = band.fault.name();
     let y = drawn.scale.y(band.from.at.max(drawn.window.from)) + 11.0;
     let (x, words) = match band.fault.node().and_then(|node| drawn.x(Endpoint::Node(node))) {
-        Some(x) => (x + 9.0, words.split_once(' ').map_or("", |(_, what)| what).to_owned()),
+        Some(x) => (x + 9.0, band.fault.label()),
         None => (LEFT + 2.0, words),
     };
     view! { <text class="fault-name" x=px(x) y=px(y)>{words}</text> }

@@ -6,7 +6,6 @@ use crate::page::state::session::Session;
 use crate::page::state::{Page, library, page, rule, session};
 use leptos::prelude::*;
 use raftbox::explain::view::film::subject::{Evidence, Subject};
-use raftbox::explain::view::marker::Kind;
 use raftbox::scenario::lesson::Focus;
 
 /// As soon as a promise is broken, shows its subject on the board, and asks whether the rule would have kept it.
@@ -17,8 +16,8 @@ pub(crate) fn Question() -> impl IntoView {
     let subject = Memo::new(move |_| {
         let _ = (page.run.get(), page.known.get());
         let subject = |session: &mut Session| {
-            let tick = session.recording().tables().ticks.of(Kind::Violation).first()?;
-            Some((tick.moment.at, Focus::of_violation(tick.text.split(' ').next()?).to_string()))
+            let first = session.recording().tables().ticks.violations().first()?;
+            Some((first.moment.at, Focus::of_violation(first.property).to_string()))
         };
         let (at, shows) = session::with(subject).flatten()?;
         let is_seen = page.time.get() >= at && !page.playing.get() && page.beside.read().is_none();

@@ -15,7 +15,6 @@ use raftbox::event::trace::{Digest, Keep, Trace};
 use raftbox::event::{Endpoint, Micros, NodeId, datagram};
 use raftbox::explain::account::Account;
 use raftbox::explain::event_lines::log_line;
-use raftbox::explain::view::marker::Kind;
 use raftbox::explain::view::picture::Picture;
 use raftbox::explain::view::{Recording, View};
 use raftbox::scenario::Declaration;
@@ -27,10 +26,18 @@ use raftbox::sim::scheduler::script::{Origin, Remark};
 use raftbox::sim::simulation::Simulation;
 use raftbox::sim::world::turn::{LogLine, Turn};
 use raftbox::tools::run_file::RunFile;
+use raftbox_explain::view::film::narration::Narration;
 use raftbox_guest_bytes::BYTES;
 use std::cell::RefCell;
 use std::rc::Rc;
 use std::sync::Arc;
+
+/// A run that the command has recorded, with the findings of the second module.
+pub(crate) struct RecordedRun {
+    file: RunFile,
+    account: Account,
+    narration: Narration,
+}
 
 /// A run to be shown: what is run, by which guests, and the bytes with which its digest starts.
 #[derive(Clone)]
@@ -38,7 +45,7 @@ pub(crate) struct Opened {
     pub(crate) header: Header,
     pub(crate) identity: Vec<u8>,
     /// A run of programs, with its account.
-    pub(crate) recorded: Option<Arc<(RunFile, Account)>>,
+    pub(crate) recorded: Option<Arc<RecordedRun>>,
 }
 
 impl Opened {
@@ -55,7 +62,15 @@ impl Opened {
     /// The recorded run of programs in a file.
     pub(crate) fn recorded(file: RunFile, account: &str) -> Self {
         let (header, identity) = (file.head.header.clone(), file.identity().to_vec());
-        Self { header, identity, recorded: Some(Arc::new((file, Account::read(account)))) }
+        Self {
+            header,
+            identity,
+            recorded: Some(Arc::new(RecordedRun {
+                file,
+                account: Account::read(account),
+                narration: Narration::read(account),
+            })),
+        }
     }
 
     /// Whether only the command can make this run.
@@ -89,7 +104,7 @@ enum Source {
     /// The browser simulates it. The node never boots; it puts datagrams into words.
     Engine(Box<Simulation<Browser>>, BrowserNode),
     /// The command has recorded it.
-    File(Arc<(RunFile, Account)>),
+    File(Arc<RecordedRun>),
 }
 
 /// A run that is looked at.
@@ -238,8 +253,8 @@ fn begin(Opened { header, identity, recorded }: Opened) -> Result<Session, Strin
     let source = if let Some(recorded) = recorded {
         let words = |bytes: &[u8]| Some(String::from_utf8_lossy(bytes).into_owned());
         let describe = if scenario.has_programs() { datagram::describe } else { words };
-        recording.extend(recorded.0.body(), describe).map_err(|malformed| malformed.to_string())?;
-        recording.add_account(&recorded.1);
+        recording.extend(recorded.file.body(), describe).map_err(|malformed| malformed.to_string())?;
+        recording.add_narrated(&recorded.account, recorded.narration.clone());
         Source::File(recorded)
     } else {
         let engine = engine(&header.guests, scenario.arena.0)?;
@@ -355,7 +370,7 @@ impl Session {
     fn identity(&self) -> &[u8] {
         match &self.source {
             Source::Engine(simulation, _) => simulation.record().trace.identity(),
-            Source::File(recorded) => recorded.0.identity(),
+            Source::File(recorded) => recorded.file.identity(),
         }
     }
 
@@ -373,7 +388,7 @@ impl Session {
     pub(crate) fn digest(&self) -> Digest {
         match &self.source {
             Source::Engine(simulation, _) => simulation.record().trace.digest(),
-            Source::File(recorded) => recorded.0.head.digest.unwrap_or(Digest(0)),
+            Source::File(recorded) => recorded.file.head.digest.unwrap_or(Digest(0)),
         }
     }
 
@@ -389,7 +404,7 @@ impl Session {
     pub(crate) fn contradiction(&self) -> Option<&Contradiction> {
         match &self.source {
             Source::Engine(..) => self.contradiction.as_ref(),
-            Source::File(recorded) => recorded.1.contradiction.as_ref(),
+            Source::File(recorded) => recorded.account.contradiction.as_ref(),
         }
     }
 
@@ -453,10 +468,13 @@ impl Session {
         self.header.plan.scenario.name == scenario
     }
 
-    /// When a property is violated, if it is.
+    /// When a property is violated, if it is. An empty name stands for any property.
     pub(crate) fn violated(&self, property: &str) -> Option<Micros> {
-        let ticks = self.recording.tables().ticks.of(Kind::Violation);
-        ticks.iter().find(|tick| tick.text.starts_with(property)).map(|tick| tick.moment.at)
+        let violations = self.recording.tables().ticks.violations();
+        violations
+            .iter()
+            .find(|violation| property.is_empty() || violation.property == property)
+            .map(|violation| violation.moment.at)
     }
 
     /// Whether a fact is so at the end of the run; nothing while that is not known.
@@ -469,7 +487,7 @@ impl Session {
     pub(crate) fn verdicts(&self) -> Vec<(&'static str, Verdict)> {
         match &self.source {
             Source::Engine(simulation, _) => simulation.record().verdicts(),
-            Source::File(recorded) => recorded.1.verdicts.clone(),
+            Source::File(recorded) => recorded.account.verdicts.clone(),
         }
     }
 
@@ -503,7 +521,7 @@ impl Session {
     pub(crate) fn file(&self) -> RunFile {
         match &self.source {
             Source::Engine(simulation, _) => RunFile::of(self.header.clone(), &simulation.record().trace),
-            Source::File(recorded) => recorded.0.clone(),
+            Source::File(recorded) => recorded.file.clone(),
         }
     }
 }

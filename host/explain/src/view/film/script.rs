@@ -21,7 +21,7 @@ use super::pace::Claim;
 use super::subject::{Evidence, Subject};
 use crate::view::band::{Band, Fault};
 use crate::view::client::{Attempt, Operation};
-use crate::view::marker::Kind as Jump;
+use crate::view::marker::Violation;
 use crate::view::{EventRef, Recording, in_order};
 use leaders::{asks, asks_again, denies, forced_to_ask, hands_over, members, steps_down};
 use raftbox_check::claim;
@@ -168,7 +168,7 @@ enum Happens<'a> {
     /// A leader on the smaller side of a split appends a write.
     Stuck(&'a Operation, NodeId),
     /// A property is violated.
-    Violates(&'a str),
+    Violates(&'a Violation),
 }
 
 /// The state of the script while it is written.
@@ -250,7 +250,7 @@ fn happenings(recording: &Recording) -> Vec<(EventRef, Happens<'_>)> {
             all.extend(tries.map(|pair| (pair[1].asked, Happens::Retries(operation, &pair[0], pair[1].to))));
         }
     }
-    all.extend(tables.ticks.of(Jump::Violation).iter().map(|tick| (tick.moment, Happens::Violates(&tick.text))));
+    all.extend(tables.ticks.violations().iter().map(|violation| (violation.moment, Happens::Violates(violation))));
     all.extend(repairs(recording).into_iter().map(|(moment, repair)| (moment, Happens::Repairs(repair))));
     in_order(all, |(moment, _)| moment.event)
 }
@@ -294,7 +294,7 @@ impl Writer<'_> {
             Happens::Retries(operation, attempt, to) => Some(self.retries(operation, attempt, moment.at, to)),
             Happens::Stuck(operation, node) => Some(self.cannot_commit(operation, node, moment)),
             Happens::Repairs(repair) => Some(self.repaired(&repair)),
-            Happens::Violates(text) => self.violates(moment, text),
+            Happens::Violates(violation) => Some(self.violates(violation)),
         };
         self.script.told.extend(told.map(|told| if told.kind.is_empty() { told.of(usual) } else { told }.at(moment)));
     }
@@ -356,13 +356,12 @@ impl Writer<'_> {
         }
     }
 
-    fn violates(&mut self, moment: EventRef, text: &str) -> Option<Told> {
+    fn violates(&mut self, Violation { moment, property, what }: &Violation) -> Told {
         self.claim(moment.at, moment.at, 2 * lasts::TURN);
-        let (property, what) = text.split_once(" is violated: ").unwrap_or((text, ""));
         // In quotes, or the promise would read as a statement about this run.
         let promised = format!("Promised: “{}.”", claim(property));
         let told = Told::new(Weight::Now, "A promise is broken.", promised, what).mark("✗ broken");
         let evidence = Evidence::of(self.recording, &self.recording.view(moment.event));
-        Some(Told { subject: evidence.map(|evidence| evidence.promised), ..told })
+        Told { subject: evidence.map(|evidence| evidence.promised), ..told }
     }
 }

@@ -6,9 +6,10 @@
 use crate::view::client::{Operation, Outcome};
 use crate::view::entry::{Entries, Request};
 use crate::view::marker::Kind;
-use crate::view::{Recording, View};
+use crate::view::{Recording, View, label};
+use raftbox_abi::client::{self, Operation as Command, Reply};
 use raftbox_abi::note::Role;
-use raftbox_event::{ClientId, NodeId};
+use raftbox_event::{ClientId, Effect, Event, NodeId};
 use serde::Serialize;
 
 /// A write that a film follows.
@@ -29,8 +30,9 @@ pub struct Subject {
 const LOOKED_AT: usize = 30;
 
 /// Whether an operation writes a value.
-pub(super) fn writes(operation: &Operation) -> bool {
-    ["put", "append", "increment"].iter().any(|verb| operation.words.starts_with(verb))
+pub(super) fn writes(entries: &Entries, operation: &Operation) -> bool {
+    let command = entries.command(operation.client, operation.number);
+    matches!(command, Some(Command::Put(..) | Command::Append(..) | Command::Increment(..)))
 }
 
 impl Subject {
@@ -147,13 +149,20 @@ impl Evidence {
                 .max_by_key(|operation| operation.asked.event)
         };
         let subject = |operation: &Operation| Subject::of(&tables.entries, operation);
-        if let Some(lost) = newest(&|operation| writes(operation) && subject(operation).is_lost(recording, view)) {
+        if let Some(lost) =
+            newest(&|operation| writes(&tables.entries, operation) && subject(operation).is_lost(recording, view))
+        {
             return Some(Self { promised: subject(lost), operation: (lost.client, lost.number) });
         }
-        let read = newest(&|operation| operation.words.starts_with("get"))?;
-        let key = subject(read).label.replace('?', "=");
+        let command = |operation: &Operation| tables.entries.command(operation.client, operation.number);
+        let read_key = |operation: &Operation| match command(operation)? {
+            Command::Get(key) | Command::Read(_, key) => Some(key),
+            _ => None,
+        };
+        let read = newest(&|operation| read_key(operation).is_some())?;
         let before = |operation: &Operation| {
-            writes(operation) && is_done(operation, read.asked.event) && subject(operation).label.starts_with(&key)
+            matches!(command(operation), Some(Command::Put(key, _)) if Some(key) == read_key(read))
+                && is_done(operation, read.asked.event)
         };
         Some(Self { promised: subject(newest(&before)?), operation: (read.client, read.number) })
     }
@@ -163,13 +172,14 @@ impl Evidence {
     pub fn fate(&self, recording: &Recording, view: &View) -> Option<(String, bool)> {
         let (client, number) = self.operation;
         let operation = recording.tables().operations.get(client, number)?;
-        let subject = Subject::of(&recording.tables().entries, operation);
-        if writes(operation) {
+        let entries = &recording.tables().entries;
+        if writes(entries, operation) {
+            let subject = Subject::of(entries, operation);
             let (text, more) = subject.sentence(recording, view)?;
             let is_broken = is_done(operation, view.after?.event) && subject.is_lost(recording, view);
             return Some((format!("{text} {more}"), is_broken));
         }
-        let key = subject.label.replace('?', "");
+        let key = label::key(&entries.command(client, number)?);
         // A run without a violation may have a newer value.
         let is_violated = recording
             .tables()
@@ -178,13 +188,23 @@ impl Evidence {
             .iter()
             .any(|tick| tick.moment <= view.after.unwrap_or_default());
         Some(match operation.outcome(view.after?.event) {
-            Some((_, Outcome::Done(value))) => {
-                let (_, promised) = self.promised.label.split_once('=')?;
-                (format!("C{client} reads {key}: {value}."), is_violated && value.trim_matches('"') != promised)
+            Some((moment, Outcome::Done(value))) => {
+                (format!("C{client} reads {key}: {value}."), is_violated && !self.is_kept(recording, moment.event))
             }
             Some(_) => (format!("C{client} got no answer, so it read no old value."), false),
             None => (format!("C{client} waits for an answer."), false),
         })
+    }
+
+    /// Whether the answer in an event has the promised value.
+    fn is_kept(&self, recording: &Recording, event: u64) -> bool {
+        let (client, number) = self.promised.operation;
+        match (recording.tables().entries.command(client, number), recording.event(event)) {
+            (Some(Command::Put(_, value)), Some((_, Event::Effect(Effect::Received { body, .. })))) => {
+                Reply::decode(body) == Some(Reply::Ok(client::Outcome::Value(Some(value))))
+            }
+            _ => false,
+        }
     }
 
     /// The write as it is in another run.

@@ -22,7 +22,7 @@ pub(super) fn flights(recording: &Recording, view: &View, since: Micros) -> Vec<
         ended.is_some_and(|fate| fate.moment.at >= since) && !view.mail.contains(&message.name)
     };
     let recent = messages.sent_between(since.saturating_sub(FLIGHT), now.at + 1);
-    let is_shown = |message: &&Message| message.shape() != Shape::Quiet;
+    let is_shown = |message: &&Message| messages.shape(message) != Shape::Quiet;
     let arrived = recent.iter().take_while(|message| message.sent.event <= now.event).filter(over).filter(is_shown);
     // If too many arrived, the picture shows an even selection, always the same one.
     let every = (arrived.clone().count() / ARRIVED_MAX + 1).next_power_of_two() as u64;
@@ -33,7 +33,7 @@ pub(super) fn flights(recording: &Recording, view: &View, since: Micros) -> Vec<
 
 fn flight(recording: &Recording, view: &View, message: &Message, event: u64) -> Flight {
     let (tables, name) = (recording.tables(), message.name);
-    let held = view.mail.contains(&name);
+    let (held, shape) = (view.mail.contains(&name), tables.messages.shape(message));
     let fate = if held { message.next(event) } else { message.fates.iter().rfind(|fate| fate.moment.event <= event) };
     let lost = |what: What| match what {
         What::Arrives { .. } => None,
@@ -45,10 +45,10 @@ fn flight(recording: &Recording, view: &View, message: &Message, event: u64) -> 
         name,
         from: name.from,
         to: name.to,
-        shape: message.shape(),
+        shape,
         text: text(recording, message),
         grants: message.grants,
-        term: message.number("term").filter(|_| !matches!(message.shape(), Shape::Request | Shape::Reply)).unwrap_or(0),
+        term: message.number("term").filter(|_| !matches!(shape, Shape::Request | Shape::Reply)).unwrap_or(0),
         flies: held,
         sent: message.sent.at,
         ends: fate.map(|fate| fate.moment.at),
@@ -62,34 +62,20 @@ fn flight(recording: &Recording, view: &View, message: &Message, event: u64) -> 
 
 /// The short label of a message's content.
 fn text(recording: &Recording, message: &Message) -> String {
+    if let Some(label) = recording.tables().messages.label(message) {
+        return label.into();
+    }
     let entries = &recording.tables().entries;
     let term = message.number("term").unwrap_or(0);
     let entry = |index: u64| entries.newest(index, term).map(|term| entries.label(index, term));
     let asked = |client| entries.asked(client, Attempt::unpack(message.operation).operation);
-    let text = match (message.shape(), message.name.from, message.name.to) {
-        (Shape::Append(count), ..) => message.number("prev").and_then(|previous| entry(previous + count)),
-        (Shape::AppendReply, ..) if recording.tables().messages.confirms(message.name) => {
+    let text = match (message.shape(), message.name.from) {
+        (Shape::Append(count), _) => message.number("prev").and_then(|previous| entry(previous + count)),
+        (Shape::AppendReply, _) if recording.tables().messages.confirms(message.name) => {
             message.number("match").and_then(entry)
         }
-        (Shape::Request, Endpoint::Client(client), _) => asked(client),
-        (Shape::Reply, _, Endpoint::Client(_)) => Some(answer(&message.words)),
-        // Connections begin and end all the time, so only data and problems have labels.
-        (Shape::Data, ..) => {
-            Some(message.words.split(": ").next().unwrap_or_default().replace(" bytes", " B").replace(" byte", " B"))
-        }
-        (Shape::Connection, ..) if message.grants == Some(false) => Some(message.kind().to_owned()),
+        (Shape::Request, Endpoint::Client(client)) => asked(client),
         _ => None,
     };
     text.unwrap_or_default()
-}
-
-/// The short label of an answer to a client.
-fn answer(words: &str) -> String {
-    let hint = words.strip_prefix("not the leader; ask ").map(|node| format!("ask {node}"));
-    match (hint, words.starts_with("not the leader"), words.starts_with("rejected")) {
-        (Some(hint), ..) => hint,
-        (None, true, _) => "not me".into(),
-        (None, _, true) => "no".into(),
-        _ => "done".into(),
-    }
 }

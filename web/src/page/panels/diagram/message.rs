@@ -48,7 +48,7 @@ impl Letter {
         let sent = (line.sent.event, line.sent.at);
         Some(Self {
             name: line.message,
-            shape: message.shape(),
+            shape: messages.shape(message),
             grants: message.grants,
             words: format!("{}: {}; {becomes}", line.message, message.words),
             sent,

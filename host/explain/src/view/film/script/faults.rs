@@ -1,7 +1,7 @@
 //! Faults and repairs of nodes, links, disks and clocks.
 
 use super::{Told, Weight, Writer, count, kind, lasts, upper};
-use crate::phrases::names;
+use crate::phrases::node_names;
 use crate::view::band::{Band, Fault};
 use crate::view::client::Operation;
 use crate::view::film::subject::{Subject, writes};
@@ -32,7 +32,7 @@ impl Writer<'_> {
                  others can't tell it from a crash.",
             )
             .mark(format!("S{node} pauses")),
-            Fault::Split(sides) => splits(sides, self.nodes),
+            Fault::Split(_) => splits(self.recording.tables().bands.sides(&band.fault), self.nodes),
             Fault::Lies(node) => Told::new(
                 Weight::May,
                 format!("S{node}'s disk begins to lie."),
@@ -189,17 +189,17 @@ impl Writer<'_> {
 
 /// Returns the first write that a node on a small side of a split appends, with that node and the event.
 pub(super) fn stuck<'a>(recording: &'a Recording, band: &Band) -> Option<(&'a Operation, (NodeId, EventRef))> {
-    let Fault::Split(sides) = &band.fault else { return None };
+    let Fault::Split(_) = band.fault else { return None };
     let (tables, nodes) = (recording.tables(), recording.start().shown().count());
+    let sides = tables.bands.sides(&band.fault);
     let is_small = |node: NodeId| {
-        let name = format!("S{node}");
-        let others = sides.split(" | ").filter(|side| side.split(' ').all(|other| other != name));
-        sides.contains(&name) && 2 * others.flat_map(|side| side.matches('S')).count() >= nodes
+        let others: usize = sides.iter().filter(|side| !side.contains(&node)).map(Vec::len).sum();
+        sides.iter().any(|side| side.contains(&node)) && 2 * others >= nodes
     };
     let until = band.until.unwrap_or(EventRef { event: u64::MAX, at: u64::MAX });
     let asked =
         tables.operations.clients().flat_map(|(client, _)| tables.operations.between(client, band.from.at, until.at));
-    let appended = asked.filter(|operation| writes(operation)).filter_map(|operation| {
+    let appended = asked.filter(|operation| writes(&tables.entries, operation)).filter_map(|operation| {
         let (index, term) = tables.entries.request_of(operation.client, operation.number)?.entry?;
         Some((operation, tables.entries.get(index, term)?.first))
     });
@@ -210,11 +210,9 @@ pub(super) fn stuck<'a>(recording: &'a Recording, band: &Band) -> Option<(&'a Op
 }
 
 /// The network splits into sides. Nodes on none of them reach all others.
-fn splits(sides: &str, nodes: usize) -> Told {
-    let nodes_of = |side: &str| side.split(' ').filter(|name| name.starts_with('S')).map(str::to_owned).collect();
-    let mut sides: Vec<Vec<String>> = sides.split(" | ").map(nodes_of).collect();
+fn splits(sides: &[Vec<NodeId>], nodes: usize) -> Told {
     if sides.iter().map(Vec::len).sum::<usize>() < nodes {
-        let sides: Vec<String> = sides.into_iter().filter(|side| !side.is_empty()).map(names).collect();
+        let sides: Vec<String> = sides.iter().filter(|side| !side.is_empty()).map(node_names).collect();
         let because = "Some nodes still reach both sides. So the nodes disagree about who is alive.";
         let text = format!("{} can't reach each other.", sides.join(" and "));
         return Told::new(Weight::Now, text, "The others reach everybody.", because).mark("links break");
@@ -223,14 +221,15 @@ fn splits(sides: &str, nodes: usize) -> Told {
         let because = "Each message between the sides is lost. Only a side with a majority can elect a leader and \
                        store anything.";
         let text = format!("The network splits into {}.", count(sides.len()));
-        let sides: Vec<String> = sides.into_iter().map(names).collect();
+        let sides: Vec<String> = sides.iter().map(node_names).collect();
         return Told::new(Weight::Now, text, format!("{}.", sides.join("; ")), because).mark("split");
     }
     // All but the largest side are cut off.
+    let mut sides = sides.to_vec();
     sides.shared_sort_by_key(Vec::len);
     sides.pop();
     let because = "Each message between the sides is lost. All nodes still run, and neither side can know whether the \
                    other one crashed.";
-    let more = format!("{} can't reach the others.", names(sides.concat()));
+    let more = format!("{} can't reach the others.", node_names(&sides.concat()));
     Told::new(Weight::Now, "The network splits.", more, because).mark("split")
 }

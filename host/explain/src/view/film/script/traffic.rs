@@ -7,7 +7,7 @@ use crate::view::film::beat::{Beat, What};
 use crate::view::film::pace::Claim;
 use crate::view::film::subject;
 use crate::view::message::{Message, Shape};
-use crate::view::{EventRef, in_order};
+use crate::view::{EventRef, in_order, label};
 use raftbox_event::sorted::Set;
 use raftbox_event::{Micros, NodeId};
 
@@ -28,6 +28,7 @@ impl Writer<'_> {
     /// Chooses the writes that are shown in full: one after each election, and fewer later. Before some of them, while only heartbeats
     /// are under way, it is time for an idea of what to try, or for an explanation of the picture.
     pub(super) fn writes(&mut self, detail: u64, ideas: Vec<Told>) {
+        let entries = &self.recording.tables().entries;
         let leads = |beat: &&Beat| matches!(beat.what, What::Leads { .. });
         let turns: Vec<Micros> =
             self.recording.tables().beats.all().iter().filter(leads).map(|beat| beat.moment.at).collect();
@@ -35,7 +36,7 @@ impl Writer<'_> {
         let fits = |operation: &Operation| {
             let done = operation.ended.as_ref().filter(|(_, outcome)| matches!(outcome, Outcome::Done(_)));
             let quick = done.is_some_and(|(ended, _)| ended.at - operation.asked.at < WRITE_WITHIN);
-            quick && subject::writes(operation) && operation.attempts.len() == 1
+            quick && subject::writes(entries, operation) && operation.attempts.len() == 1
         };
         let all = in_order(operations.collect(), |operation| operation.asked.event);
         let (are_few, mut ideas, mut explained) = (all.len() <= FEW, ideas.into_iter().peekable(), 0);
@@ -58,8 +59,7 @@ impl Writer<'_> {
                 (turn, shown, due) = (passed, shown / 2, due.min(asked));
             }
             // Users who write to a new key want to see it. At first every key is new.
-            let label = self.recording.tables().entries.asked(operation.client, operation.number).unwrap_or_default();
-            let is_new = keys.insert(label.split(['=', '+']).next().unwrap_or_default().to_owned());
+            let is_new = keys.insert(entries.command(operation.client, operation.number).as_ref().map(label::key));
             let is_late = is_new && asked > newest + NEW_AFTER;
             newest = if is_new { asked } else { newest };
             if asked < due && !is_late && !are_few {

@@ -25,7 +25,7 @@ pub(in crate::view::film) fn last(recording: &Recording, view: &View) -> Option<
     let event = view.after?.event;
     let operations = recording.tables().operations.clients().filter_map(|(_, operations)| {
         let asked = operations.partition_point(|operation| operation.asked.event <= event);
-        operations[..asked].iter().rfind(|operation| writes(operation))
+        operations[..asked].iter().rfind(|operation| writes(&recording.tables().entries, operation))
     });
     let last = operations.max_by_key(|operation| operation.asked.event)?;
     Some(caption(recording, last))

@@ -1,0 +1,87 @@
+//! A sentence of the story with its data. Accounts of failures and the film read the data, and never the words.
+
+use super::Entry;
+use crate::turning::Stop;
+use raftbox_event::{Endpoint, NodeId, Signal};
+use std::collections::BTreeSet;
+
+/// The topic of a sentence.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Topic {
+    /// A program starts for the first time.
+    Starts,
+    /// A node starts again. `has_loss` says whether its disk lacks data that it had written.
+    Restarts {
+        has_loss: bool,
+    },
+    Stops(Stop),
+    Signal(Signal),
+    /// A program ends by itself.
+    Exits,
+    Pauses,
+    Resumes,
+    /// A fault of a disk, or its end.
+    Disk,
+    /// Links are cut or heal. `is_whole` says whether all links work afterwards.
+    Network {
+        is_whole: bool,
+    },
+    Clock,
+    /// A node campaigns, leads, steps down or changes the members, in this term if the sentence names one.
+    Leadership {
+        term: Option<u64>,
+    },
+    /// A node reports another change of its state.
+    State,
+    /// Output, connections, clients and totals.
+    Other,
+}
+
+/// The part of a sentence after its main clause.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(crate) enum Details {
+    None,
+    Clauses(String),
+    /// The sides of a partition.
+    Sides(Vec<BTreeSet<Endpoint>>),
+}
+
+/// A sentence of the story.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(crate) struct Sentence {
+    pub(crate) entry: Entry,
+    /// The machine that it is about, or the first of several. The network and [`Topic::Other`] have none.
+    pub(crate) node: Option<NodeId>,
+    pub(crate) topic: Topic,
+    /// The main clause, if that is not the whole text.
+    pub(super) headline: Option<String>,
+    pub(crate) details: Details,
+}
+
+impl From<Entry> for Sentence {
+    fn from(entry: Entry) -> Self {
+        Self { entry, node: None, topic: Topic::Other, headline: None, details: Details::None }
+    }
+}
+
+impl Sentence {
+    /// Returns the main clause.
+    pub(crate) fn headline(&self) -> &str {
+        self.headline.as_ref().unwrap_or(&self.entry.text)
+    }
+
+    pub(super) fn about(&mut self, node: NodeId, topic: Topic) -> &mut Self {
+        (self.node, self.topic) = (Some(node), topic);
+        self
+    }
+
+    /// Appends clauses to the main one. They begin with their punctuation, or are empty.
+    pub(super) fn append(&mut self, clauses: &str) -> &mut Self {
+        if !clauses.is_empty() {
+            self.headline = Some(self.entry.text.clone());
+            self.details = Details::Clauses(clauses.trim_start_matches([';', ':', ' ']).into());
+            self.entry.text += clauses;
+        }
+        self
+    }
+}

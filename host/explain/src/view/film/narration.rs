@@ -1,0 +1,113 @@
+//! The story of a cluster of programs, as sentences of its film.
+//!
+//! The page's first module has no story. It gets the narration from the second one, as lines beside an [account](crate::account).
+
+use super::script::{Told, Weight, upper};
+use crate::signs::Tone;
+use crate::timeline::{Details, Entry, Sentence, Topic};
+use crate::turning::Stop;
+use crate::view::EventRef;
+use raftbox_event::sorted::SharedSort as _;
+use raftbox_event::{Endpoint, names, printable};
+use std::collections::BTreeSet;
+
+/// The first field of a line, for each weight. An account has none of them, and skips such lines.
+const TAGS: [(&str, Weight); 3] = [("may", Weight::May), ("must", Weight::Must), ("now", Weight::Now)];
+
+/// The sentences of a film of programs, in order.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct Narration(Vec<Told>);
+
+impl Narration {
+    pub(super) fn all(&self) -> &[Told] {
+        &self.0
+    }
+
+    /// Adds more sentences of the story.
+    pub(crate) fn extend(&mut self, story: &[Sentence]) {
+        // Programs start at the same time, and connect again and again.
+        let shown =
+            story.iter().filter(|sentence| sentence.topic != Topic::Starts && sentence.entry.tone != Tone::Faint);
+        self.0.extend(shown.map(narrate));
+        self.0.shared_sort_by_key(|told| told.moment.event);
+    }
+
+    /// Writes a line for each sentence, with tabs between the fields.
+    #[must_use]
+    pub fn write(&self) -> String {
+        let line = |Told { moment, text, more, because, mark, weight, .. }: &Told| {
+            let (tag, _) = TAGS.iter().find(|(_, other)| other == weight).expect("a narration has only these weights");
+            let texts = [text, more, because, mark.as_deref().unwrap_or("")].map(printable).join("\t");
+            format!("{tag}\t{}\t{}\t{texts}\n", moment.event, moment.at)
+        };
+        self.0.iter().map(line).collect()
+    }
+
+    /// Reads those lines, and skips the lines of an account.
+    #[must_use]
+    pub fn read(lines: &str) -> Self {
+        let told = |line: &str| {
+            let [tag, event, at, text, more, because, mark] = Vec::from_iter(line.split('\t'))[..] else { return None };
+            let (_, weight) = TAGS.iter().find(|(other, _)| *other == tag)?;
+            let moment = EventRef { event: event.parse().ok()?, at: at.parse().ok()? };
+            Some(Told {
+                moment,
+                mark: (!mark.is_empty()).then(|| mark.into()),
+                ..Told::new(*weight, text, more, because)
+            })
+        };
+        Self(lines.lines().filter_map(told).collect())
+    }
+}
+
+fn narrate(sentence: &Sentence) -> Told {
+    let Entry { event, at, mark, tone, ref text } = sentence.entry;
+    let moment = EventRef { event, at };
+    if mark == '·' {
+        // Output is as the program prints it.
+        return Told { moment, ..Told::new(Weight::May, upper(text), "", "") };
+    }
+    // The picture shows faults and repairs at once, so their sentences must not wait.
+    let weight = if matches!(tone, Tone::Bad | Tone::Good) { Weight::Now } else { Weight::Must };
+    let reason = reason(sentence);
+    let mark = reason.map(|_| match (sentence.topic, sentence.node) {
+        (Topic::Stops(_), Some(node)) => format!("{} crashes", Endpoint::of_node(node)),
+        _ => sentence.headline().to_owned(),
+    });
+    let text = format!("{}.", upper(sentence.headline()));
+    Told { moment, mark, ..Told::new(weight, text, more(&sentence.details), reason.unwrap_or("")) }
+}
+
+/// Returns the details as a sentence of their own.
+fn more(details: &Details) -> String {
+    let list = |side: &BTreeSet<Endpoint>, gap| Vec::from_iter(side.iter().map(ToString::to_string)).join(gap);
+    match details {
+        Details::None => String::new(),
+        Details::Clauses(clauses) => format!("{}.", upper(clauses)),
+        Details::Sides(sides) => match &sides[..] {
+            [one, other] => format!("{} can't reach {}.", list(one, " and "), list(other, " and ")),
+            _ => format!("{} can't reach each other.", names(sides.iter().map(|side| list(side, " ")))),
+        },
+    }
+}
+
+/// Explains this simulator to people who run programs in it.
+fn reason(Sentence { topic, details, entry, .. }: &Sentence) -> Option<&'static str> {
+    Some(match (topic, details) {
+        (Topic::Leadership { .. }, _) => {
+            "Its log says so. A majority has voted for it, and each election has a term of its own."
+        }
+        (Topic::Stops(Stop::Crash | Stop::CrashInTurn), _) => {
+            "The program loses its memory. Synced writes survive, and the others may be lost. Its peers notice nothing until the \
+             machine is back."
+        }
+        (Topic::Network { .. }, Details::Sides(_)) if entry.tone == Tone::Bad => {
+            "Messages between the sides are lost. TCP repeats them until the network heals. The client still reaches all servers."
+        }
+        (Topic::Pauses, _) => "The others cannot tell this from a crash or a slow network.",
+        (Topic::Restarts { .. }, _) => {
+            "It finds the files that its last run had synced. Connections of that run are reset."
+        }
+        _ => return None,
+    })
+}
