@@ -71,15 +71,15 @@ impl Environment {
     /// Compiles a program quickly, and returns it with a place for faster code. Another thread makes that, unless the user has chosen a
     /// compiler.
     #[allow(clippy::disallowed_methods, reason = "a seed gives the same run with both compilers")]
-    pub(crate) fn compile_twice(&self, name: &str, module: &[u8]) -> Result<(Program, Faster), Error> {
-        let (program, faster) = (self.compile_with(name, module, Compiler::Baseline)?, Faster::default());
+    pub(crate) fn compile_in_tiers(&self, name: &str, module: &[u8]) -> Result<(Program, Optimized), Error> {
+        let (program, optimized) = (self.compile_with(name, module, Compiler::Baseline)?, Optimized::default());
         if std::env::var_os(COMPILER).is_none_or(|name| name.is_empty()) {
-            let (module, cache, place) = (module.to_vec(), self.cache.clone(), Arc::clone(&faster));
+            let (module, cache, place) = (module.to_vec(), self.cache.clone(), Arc::clone(&optimized));
             std::thread::spawn(move || {
                 Program::new(&module, cache.as_deref()).map(|program| place.set(program).is_ok())
             });
         }
-        Ok((program, faster))
+        Ok((program, optimized))
     }
 
     fn compile_with(&self, name: &str, module: &[u8], usual: Compiler) -> Result<Program, Error> {
@@ -97,7 +97,7 @@ impl Environment {
 }
 
 /// The faster code of a program, as soon as it is compiled.
-pub(crate) type Faster = Arc<OnceLock<Program>>;
+pub(crate) type Optimized = Arc<OnceLock<Program>>;
 
 /// Returns the checkout that contains a folder.
 fn checkout(folder: &Path) -> Option<PathBuf> {

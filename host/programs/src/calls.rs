@@ -37,7 +37,7 @@ use crate::kernel::mappings::Part;
 use crate::kernel::process::Process;
 use crate::memory::Memory;
 use crate::program::EndOfTurn;
-use crate::schedule::threads::{Cause, NEVER};
+use crate::schedule::threads::{NEVER, WaitFor};
 pub(crate) use files::close;
 pub(crate) use poller::Poller;
 pub(crate) use sockets::is_ready;
@@ -83,12 +83,12 @@ fn finish_opening(answer: Answer<u32>, process: &mut Process) -> wasmtime::Resul
     Ok(number.unwrap_or(-1))
 }
 
-/// The number of looks at the clock between two looks at the work of the program.
-const LOOKS: u64 = 1_024;
+/// The number of reads of the clock between two checks of the work of the program.
+const READS_PER_CHECK: u64 = 1_024;
 
 /// Makes the clock fail if the program has almost used up its work. Go then prints the stacks of all goroutines.
 fn watch(caller: &mut Caller<'_, Process>) -> wasmtime::Result<()> {
-    if !caller.data().clock.looks.is_multiple_of(LOOKS) || caller.data().is_ending {
+    if !caller.data().clock.reads.is_multiple_of(READS_PER_CHECK) || caller.data().is_ending {
         return Ok(());
     }
     let unused = caller.get_fuel()?;
@@ -262,7 +262,7 @@ async fn answered(caller: &mut Caller<'_, Process>, number: Answer<Option<u64>>)
             return Ok(answer);
         }
         let waited = match caller.data().threads.are_used() {
-            true => threads::block(caller, Cause::Disk(number), NEVER).await?,
+            true => threads::block(caller, WaitFor::Disk(number), NEVER).await?,
             false => end_turn(caller, NEVER).await,
         };
         if waited.is_err() {

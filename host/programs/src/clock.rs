@@ -6,8 +6,8 @@ use crate::chance::{Chance, Purpose};
 pub(crate) const START: u64 = 1_767_225_600_000_000_000;
 /// The number of the clock that tells the date. The other clocks only measure time.
 pub(crate) const WALL: u32 = 0;
-/// The nanoseconds by which [reads](Clock::read) can be ahead of the clock.
-const READS: u64 = 256;
+/// The nanoseconds by which [peeks](Clock::peek) can be ahead of the clock.
+const PEEKS: u64 = 256;
 /// The parts of a drift.
 const MILLION: i128 = 1_000_000;
 
@@ -58,13 +58,13 @@ impl Skew {
 pub(crate) struct Clock {
     /// The true time.
     pub(crate) now: u64,
-    /// The number of looks at the clock.
-    pub(crate) looks: u64,
+    /// The number of reads of the clock.
+    pub(crate) reads: u64,
     pub(crate) skew: Skew,
-    /// Whether the program has reads that do not move the clock. Each look then passes all of them.
-    pub(crate) has_reads: bool,
-    /// The time of the last read.
-    read: u64,
+    /// Whether the program has peeks that do not move the clock. Each read then passes all of them.
+    pub(crate) has_peeks: bool,
+    /// The time of the last peek.
+    peek: u64,
     steps: Chance,
     sleeps: Chance,
 }
@@ -73,7 +73,7 @@ impl Clock {
     /// Creates the clock of a program that starts now.
     pub(crate) fn new(now: u64, skew: Skew, seed: u64) -> Self {
         let [steps, sleeps] = [Purpose::Clock, Purpose::Sleep].map(|purpose| Chance::new(seed, purpose));
-        Self { now, looks: 0, skew, has_reads: false, read: 0, steps, sleeps }
+        Self { now, reads: 0, skew, has_peeks: false, peek: 0, steps, sleeps }
     }
 
     /// Draws the remaining steps with another seed.
@@ -82,20 +82,20 @@ impl Clock {
         (self.steps, self.sleeps) = (steps, sleeps);
     }
 
-    /// Reads the clock, and does not move it. Each read shows a nanosecond more than the one before, unless it `is_free`. Returns
-    /// `None` if the program must look at the clock first, because it waits in a loop.
-    pub(crate) fn read(&mut self, is_free: bool) -> Option<u64> {
-        let next = self.now.max(self.read + u64::from(!is_free));
+    /// Peeks at the clock, and does not move it. Each peek shows a nanosecond more than the one before, unless it `is_free`. Returns
+    /// `None` if the program must read the clock first, because it waits in a loop.
+    pub(crate) fn peek(&mut self, is_free: bool) -> Option<u64> {
+        let next = self.now.max(self.peek + u64::from(!is_free));
         if !is_free {
-            self.read = Some(next).filter(|next| *next < self.now + READS)?;
+            self.peek = Some(next).filter(|next| *next < self.now + PEEKS)?;
         }
         Some(next)
     }
 
-    /// Looks at the clock, which moves it by less than `step`.
-    pub(crate) fn look(&mut self, step: u64) -> u64 {
-        self.looks += 1;
-        let least = if self.has_reads { READS } else { 0 };
+    /// Reads the clock, which moves it by less than `step`.
+    pub(crate) fn read(&mut self, step: u64) -> u64 {
+        self.reads += 1;
+        let least = if self.has_peeks { PEEKS } else { 0 };
         self.now += least + self.steps.below(step.saturating_sub(least));
         self.now
     }
@@ -137,16 +137,16 @@ mod tests {
     }
 
     #[test]
-    fn reads_increase_and_change_no_later_look() {
-        let after = |reads: u64| {
-            let mut clock = Clock { has_reads: true, ..Clock::new(START, Skew::default(), 1) };
-            let all: Vec<_> = (0..reads).flat_map(|_| [clock.read(false), clock.read(true)]).collect();
-            (all, clock.look(2_000), clock.read(false))
+    fn peeks_increase_and_change_no_later_read() {
+        let after = |peeks: u64| {
+            let mut clock = Clock { has_peeks: true, ..Clock::new(START, Skew::default(), 1) };
+            let all: Vec<_> = (0..peeks).flat_map(|_| [clock.peek(false), clock.peek(true)]).collect();
+            (all, clock.read(2_000), clock.peek(false))
         };
-        let (none, all, more) = (after(0), after(READS), after(READS + 1));
+        let (none, all, more) = (after(0), after(PEEKS), after(PEEKS + 1));
         assert_eq!(all.0[..4], [START, START, START + 1, START + 1].map(Some));
         assert!((none.1, none.2) == (all.1, all.2) && all.2 > *all.0.last().unwrap());
-        assert_eq!(more.0.iter().filter(|read| read.is_none()).count(), 1, "a loop must let time pass");
+        assert_eq!(more.0.iter().filter(|peek| peek.is_none()).count(), 1, "a loop must let time pass");
     }
 
     #[test]

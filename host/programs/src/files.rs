@@ -21,7 +21,7 @@ pub(crate) use kept::Kept;
 pub use kept::WrittenFile;
 pub(crate) use locks::{Lock, Owner};
 pub(crate) use lookup::{End, Last};
-pub(crate) use names::{Journal, Rename};
+pub(crate) use names::{Journal, NameChange};
 pub(crate) use watches::event;
 
 use crate::errno::{Answer, Errno};
@@ -30,20 +30,20 @@ use crate::v0_1_1::durable::Change;
 use std::collections::BTreeMap;
 use std::path::PathBuf;
 
-/// The number of a node in [`Files`], which is also its inode number.
-pub(crate) type NodeId = usize;
+/// The place of an inode in [`Files`].
+pub(crate) type InodeId = usize;
 
 /// The root folder.
-pub(crate) const ROOT: NodeId = 0;
+pub(crate) const ROOT: InodeId = 0;
 
 /// The most bytes of a file.
 const FILE_BYTES_MAX: u64 = 1 << 31;
 
-/// The content of a node in the tree.
+/// The content of an inode in the tree.
 #[derive(Debug)]
-pub(crate) enum Kind {
+pub(crate) enum Content {
     /// The entries by name, and the folder of the machine that is still to be listed.
-    Folder { entries: BTreeMap<String, NodeId>, parent: NodeId, source: Option<PathBuf> },
+    Folder { entries: BTreeMap<String, InodeId>, parent: InodeId, source: Option<PathBuf> },
     /// The bytes, once they are read.
     File { bytes: Vec<u8>, source: Option<(PathBuf, u64)> },
     /// The path that a symbolic link leads to.
@@ -69,8 +69,8 @@ pub(crate) enum Device {
 
 /// A file, a folder or a symbolic link.
 #[derive(Debug)]
-pub(crate) struct Node {
-    pub(crate) kind: Kind,
+pub(crate) struct Inode {
+    pub(crate) content: Content,
     /// The rights, as in `chmod`.
     pub(crate) mode: u16,
     /// The time of the last change, in nanoseconds.
@@ -88,23 +88,23 @@ pub(crate) struct Node {
 /// The place that a path leads to.
 #[derive(Debug, PartialEq, Eq)]
 pub(crate) struct Place {
-    pub(crate) folder: NodeId,
+    pub(crate) folder: InodeId,
     name: String,
-    /// The node, if there is one.
-    pub(crate) node: Option<NodeId>,
+    /// The inode, if there is one.
+    pub(crate) inode: Option<InodeId>,
 }
 
 impl Place {
-    /// Returns the node.
-    pub(crate) fn node(&self) -> Answer<NodeId> {
-        Ok(self.node.ok_or(Errno::NoEntry)?)
+    /// Returns the inode.
+    pub(crate) fn inode(&self) -> Answer<InodeId> {
+        Ok(self.inode.ok_or(Errno::NoEntry)?)
     }
 }
 
 /// All files of a program.
 #[derive(Debug)]
 pub(crate) struct Files {
-    pub(crate) nodes: Vec<Node>,
+    pub(crate) inodes: Vec<Inode>,
     disk: Disk,
     /// Whether a crash can lose what was not synced.
     pub(crate) can_crash: bool,
@@ -118,255 +118,264 @@ pub(crate) struct Files {
 impl Files {
     /// Creates an empty root folder. Folders and files of the machine come from `disk`.
     pub(crate) fn new(disk: Disk, now: u64) -> Self {
-        let kind = Kind::Folder { entries: BTreeMap::new(), parent: ROOT, source: None };
-        let root = Node { kind, mode: 0o755, modified: now, names: 1, open: 1, unsynced: Vec::new(), disk_file: None };
+        let content = Content::Folder { entries: BTreeMap::new(), parent: ROOT, source: None };
+        let root =
+            Inode { content, mode: 0o755, modified: now, names: 1, open: 1, unsynced: Vec::new(), disk_file: None };
         let (locks, mappings, watches) = Default::default();
-        Self { nodes: vec![root], disk, can_crash: false, freed: Vec::new(), locks, mappings, watches }
+        Self { inodes: vec![root], disk, can_crash: false, freed: Vec::new(), locks, mappings, watches }
     }
 
-    /// Returns a node.
-    pub(crate) fn node(&self, id: NodeId) -> &Node {
-        &self.nodes[id]
+    /// Returns an inode.
+    pub(crate) fn inode(&self, id: InodeId) -> &Inode {
+        &self.inodes[id]
     }
 
-    fn add(&mut self, kind: Kind, now: u64) -> NodeId {
-        let mode = match kind {
-            Kind::Folder { .. } => 0o755,
-            Kind::File { .. } => 0o644,
-            Kind::Device(_) => 0o666,
-            Kind::Link(_) => 0o777,
+    fn add(&mut self, content: Content, now: u64) -> InodeId {
+        let mode = match content {
+            Content::Folder { .. } => 0o755,
+            Content::File { .. } => 0o644,
+            Content::Device(_) => 0o666,
+            Content::Link(_) => 0o777,
         };
-        self.nodes.push(Node { kind, mode, modified: now, names: 0, open: 0, unsynced: Vec::new(), disk_file: None });
-        self.nodes.len() - 1
+        self.inodes.push(Inode {
+            content,
+            mode,
+            modified: now,
+            names: 0,
+            open: 0,
+            unsynced: Vec::new(),
+            disk_file: None,
+        });
+        self.inodes.len() - 1
     }
 
-    /// Whether there is a node with this number.
-    pub(crate) fn has(&self, id: NodeId) -> bool {
-        id < self.nodes.len()
+    /// Whether there is an inode with this number.
+    pub(crate) fn has(&self, id: InodeId) -> bool {
+        id < self.inodes.len()
     }
 
-    /// Sets the rights of a node.
-    pub(crate) fn set_mode(&mut self, node: NodeId, mode: u16) {
-        self.nodes[node].mode = mode;
+    /// Sets the rights of an inode.
+    pub(crate) fn set_mode(&mut self, inode: InodeId, mode: u16) {
+        self.inodes[inode].mode = mode;
     }
 
-    /// Fails if the owner of a node lacks a right: 4 to read, 2 to write, 1 to search.
-    pub(crate) fn allow(&self, node: NodeId, right: u16) -> Answer {
-        if self.nodes[node].mode >> 6 & right == right { Ok(()) } else { Err(Errno::Access.into()) }
+    /// Fails if the owner of an inode lacks a right: 4 to read, 2 to write, 1 to search.
+    pub(crate) fn allow(&self, inode: InodeId, right: u16) -> Answer {
+        if self.inodes[inode].mode >> 6 & right == right { Ok(()) } else { Err(Errno::Access.into()) }
     }
 
-    fn entries(&mut self, folder: NodeId) -> Answer<&mut BTreeMap<String, NodeId>> {
+    fn entries(&mut self, folder: InodeId) -> Answer<&mut BTreeMap<String, InodeId>> {
         self.list(folder);
-        match &mut self.nodes[folder].kind {
-            Kind::Folder { entries, .. } => Ok(entries),
+        match &mut self.inodes[folder].content {
+            Content::Folder { entries, .. } => Ok(entries),
             _ => Err(Errno::NotFolder.into()),
         }
     }
 
-    /// Returns the names in a folder, with their nodes.
-    pub(crate) fn names(&mut self, folder: NodeId) -> Answer<Vec<(String, NodeId)>> {
-        Ok(self.entries(folder)?.iter().map(|(name, node)| (name.clone(), *node)).collect())
+    /// Returns the names in a folder, with their inodes.
+    pub(crate) fn names(&mut self, folder: InodeId) -> Answer<Vec<(String, InodeId)>> {
+        Ok(self.entries(folder)?.iter().map(|(name, inode)| (name.clone(), *inode)).collect())
     }
 
-    /// Gives a node a name.
-    fn link(&mut self, place: &Place, node: NodeId, now: u64) -> Answer {
-        self.entries(place.folder)?.insert(place.name.clone(), node);
-        self.nodes[node].names += 1;
-        self.nodes[place.folder].modified = now;
-        if let Kind::Folder { parent, .. } = &mut self.nodes[node].kind {
+    /// Gives an inode a name.
+    fn link(&mut self, place: &Place, inode: InodeId, now: u64) -> Answer {
+        self.entries(place.folder)?.insert(place.name.clone(), inode);
+        self.inodes[inode].names += 1;
+        self.inodes[place.folder].modified = now;
+        if let Content::Folder { parent, .. } = &mut self.inodes[inode].content {
             *parent = place.folder;
         }
         Ok(())
     }
 
-    /// Creates a node at a place that is free.
-    fn create(&mut self, place: &Place, kind: Kind, now: u64) -> Answer<NodeId> {
-        if place.node.is_some() {
+    /// Creates an inode at a place that is free.
+    fn create(&mut self, place: &Place, content: Content, now: u64) -> Answer<InodeId> {
+        if place.inode.is_some() {
             return Err(Errno::Exists.into());
         }
-        let node = self.add(kind, now);
-        self.link(place, node, now)?;
-        self.report_name(place, node, event::CREATE);
-        Ok(node)
+        let inode = self.add(content, now);
+        self.link(place, inode, now)?;
+        self.report_name(place, inode, event::CREATE);
+        Ok(inode)
     }
 
     /// Creates an empty file.
-    pub(crate) fn create_file(&mut self, place: &Place, now: u64) -> Answer<NodeId> {
-        self.create(place, Kind::File { bytes: Vec::new(), source: None }, now)
+    pub(crate) fn create_file(&mut self, place: &Place, now: u64) -> Answer<InodeId> {
+        self.create(place, Content::File { bytes: Vec::new(), source: None }, now)
     }
 
     /// Creates an empty folder.
-    pub(crate) fn create_folder(&mut self, place: &Place, now: u64) -> Answer<NodeId> {
-        self.create(place, Kind::Folder { entries: BTreeMap::new(), parent: place.folder, source: None }, now)
+    pub(crate) fn create_folder(&mut self, place: &Place, now: u64) -> Answer<InodeId> {
+        self.create(place, Content::Folder { entries: BTreeMap::new(), parent: place.folder, source: None }, now)
     }
 
     /// Creates a symbolic link.
-    pub(crate) fn create_link(&mut self, place: &Place, target: &str, now: u64) -> Answer<NodeId> {
-        self.create(place, Kind::Link(target.to_owned()), now)
+    pub(crate) fn create_link(&mut self, place: &Place, target: &str, now: u64) -> Answer<InodeId> {
+        self.create(place, Content::Link(target.to_owned()), now)
     }
 
     /// Gives a file a second name.
     pub(crate) fn create_name(&mut self, old: &Place, new: &Place, now: u64) -> Answer {
-        let node = old.node()?;
-        match &self.nodes[node].kind {
-            _ if new.node.is_some() => Err(Errno::Exists.into()),
-            Kind::Folder { .. } => Err(Errno::NotPermitted.into()),
-            _ => self.link(new, node, now).map(|()| self.report_name(new, node, event::CREATE)),
+        let inode = old.inode()?;
+        match &self.inodes[inode].content {
+            _ if new.inode.is_some() => Err(Errno::Exists.into()),
+            Content::Folder { .. } => Err(Errno::NotPermitted.into()),
+            _ => self.link(new, inode, now).map(|()| self.report_name(new, inode, event::CREATE)),
         }
     }
 
     /// Removes a name. `folder` says whether it must be the name of a folder.
     pub(crate) fn remove(&mut self, place: &Place, folder: bool, now: u64) -> Answer {
         self.unlink(place, folder, now)?;
-        self.report_name(place, place.node()?, event::DELETE);
+        self.report_name(place, place.inode()?, event::DELETE);
         Ok(())
     }
 
     fn unlink(&mut self, place: &Place, folder: bool, now: u64) -> Answer {
-        let node = place.node()?;
-        self.list(node);
-        match (&self.nodes[node].kind, folder) {
-            (Kind::Folder { .. }, false) => return Err(Errno::IsFolder.into()),
-            (Kind::Folder { .. }, true) if place.name == "." => return Err(Errno::Invalid.into()),
-            (Kind::Folder { entries, .. }, true) if !entries.is_empty() || place.name == ".." => {
+        let inode = place.inode()?;
+        self.list(inode);
+        match (&self.inodes[inode].content, folder) {
+            (Content::Folder { .. }, false) => return Err(Errno::IsFolder.into()),
+            (Content::Folder { .. }, true) if place.name == "." => return Err(Errno::Invalid.into()),
+            (Content::Folder { entries, .. }, true) if !entries.is_empty() || place.name == ".." => {
                 return Err(Errno::NotEmpty.into());
             }
-            (Kind::Folder { .. }, true) | (_, false) => {}
+            (Content::Folder { .. }, true) | (_, false) => {}
             (_, true) => return Err(Errno::NotFolder.into()),
         }
         self.entries(place.folder)?.remove(&place.name);
-        self.nodes[place.folder].modified = now;
-        self.nodes[node].names -= 1;
-        self.report_unlinked(node);
-        self.free(node);
+        self.inodes[place.folder].modified = now;
+        self.inodes[inode].names -= 1;
+        self.report_unlinked(inode);
+        self.free(inode);
         Ok(())
     }
 
-    pub(crate) fn is_folder(&self, node: NodeId) -> bool {
-        matches!(self.nodes[node].kind, Kind::Folder { .. })
+    pub(crate) fn is_folder(&self, inode: InodeId) -> bool {
+        matches!(self.inodes[inode].content, Content::Folder { .. })
     }
 
-    /// Whether a folder is another node, or lies below it.
-    fn is_within(&self, folder: NodeId, other: NodeId) -> bool {
-        let parent = |node: &NodeId| match self.nodes[*node].kind {
-            Kind::Folder { parent, .. } if *node != ROOT => Some(parent),
+    /// Whether a folder is another inode, or lies below it.
+    fn is_within(&self, folder: InodeId, other: InodeId) -> bool {
+        let parent = |inode: &InodeId| match self.inodes[*inode].content {
+            Content::Folder { parent, .. } if *inode != ROOT => Some(parent),
             _ => None,
         };
         std::iter::successors(Some(folder), parent).any(|above| above == other)
     }
 
-    /// Renames a node. It replaces a file or an empty folder that has the new name.
+    /// Renames an inode. It replaces a file or an empty folder that has the new name.
     pub(crate) fn rename(&mut self, old: &Place, new: &Place, now: u64) -> Answer {
-        let node = old.node()?;
-        if new.node == Some(node) {
+        let inode = old.inode()?;
+        if new.inode == Some(inode) {
             return Ok(());
         }
-        let is_folder = self.is_folder(node);
-        if self.is_within(new.folder, node) {
+        let is_folder = self.is_folder(inode);
+        if self.is_within(new.folder, inode) {
             return Err(Errno::Invalid.into());
         }
-        if new.node.is_some_and(|replaced| self.is_within(old.folder, replaced)) {
+        if new.inode.is_some_and(|replaced| self.is_within(old.folder, replaced)) {
             return Err(Errno::NotEmpty.into());
         }
-        if new.node.is_some() {
+        if new.inode.is_some() {
             self.unlink(new, is_folder, now)?;
         }
         self.entries(old.folder)?.remove(&old.name);
-        self.nodes[old.folder].modified = now;
-        self.nodes[node].names -= 1;
-        self.link(new, node, now)?;
-        self.report_move(old, new, node);
+        self.inodes[old.folder].modified = now;
+        self.inodes[inode].names -= 1;
+        self.link(new, inode, now)?;
+        self.report_move(old, new, inode);
         Ok(())
     }
 
     /// Notes that a descriptor was opened.
-    pub(crate) fn opened(&mut self, node: NodeId) {
-        self.nodes[node].open += 1;
+    pub(crate) fn opened(&mut self, inode: InodeId) {
+        self.inodes[inode].open += 1;
     }
 
     /// Notes that a descriptor was closed.
-    pub(crate) fn closed(&mut self, node: NodeId) {
-        self.nodes[node].open -= 1;
-        self.free(node);
+    pub(crate) fn closed(&mut self, inode: InodeId) {
+        self.inodes[inode].open -= 1;
+        self.free(inode);
     }
 
     /// Frees the bytes of a file that has neither names nor descriptors.
-    pub(crate) fn free(&mut self, node: NodeId) {
-        let node = &mut self.nodes[node];
-        if node.names == 0
-            && node.open == 0
-            && let Kind::File { bytes, source } = &mut node.kind
+    pub(crate) fn free(&mut self, inode: InodeId) {
+        let inode = &mut self.inodes[inode];
+        if inode.names == 0
+            && inode.open == 0
+            && let Content::File { bytes, source } = &mut inode.content
         {
-            self.freed.extend(node.disk_file.take().map(|file| (file, bytes.len() as u64)));
+            self.freed.extend(inode.disk_file.take().map(|file| (file, bytes.len() as u64)));
             (*bytes, *source) = (Vec::new(), None);
         }
     }
 
-    /// Returns the size of a node.
-    pub(crate) fn size(&self, node: NodeId) -> u64 {
-        match &self.nodes[node].kind {
-            Kind::File { source: Some((_, size)), .. } => *size,
-            Kind::File { bytes, .. } => bytes.len() as u64,
-            Kind::Link(target) => target.len() as u64,
-            Kind::Folder { .. } | Kind::Device(_) => 0,
+    /// Returns the size of an inode.
+    pub(crate) fn size(&self, inode: InodeId) -> u64 {
+        match &self.inodes[inode].content {
+            Content::File { source: Some((_, size)), .. } => *size,
+            Content::File { bytes, .. } => bytes.len() as u64,
+            Content::Link(target) => target.len() as u64,
+            Content::Folder { .. } | Content::Device(_) => 0,
         }
     }
 
     /// Returns the bytes of a file.
-    pub(crate) fn bytes(&mut self, node: NodeId) -> Answer<&mut Vec<u8>> {
-        self.read(node);
-        match &mut self.nodes[node].kind {
-            Kind::File { bytes, .. } => Ok(bytes),
-            Kind::Folder { .. } => Err(Errno::IsFolder.into()),
-            Kind::Link(_) | Kind::Device(_) => Err(Errno::Invalid.into()),
+    pub(crate) fn bytes(&mut self, inode: InodeId) -> Answer<&mut Vec<u8>> {
+        self.read(inode);
+        match &mut self.inodes[inode].content {
+            Content::File { bytes, .. } => Ok(bytes),
+            Content::Folder { .. } => Err(Errno::IsFolder.into()),
+            Content::Link(_) | Content::Device(_) => Err(Errno::Invalid.into()),
         }
     }
 
     /// Checks whether a file can have this size.
-    pub(crate) fn check_size(&self, node: NodeId, size: u64) -> Answer {
-        if size <= FILE_BYTES_MAX || size <= self.size(node) { Ok(()) } else { Err(Errno::Invalid.into()) }
+    pub(crate) fn check_size(&self, inode: InodeId, size: u64) -> Answer {
+        if size <= FILE_BYTES_MAX || size <= self.size(inode) { Ok(()) } else { Err(Errno::Invalid.into()) }
     }
 
     /// Changes the size of a file. New bytes are 0.
-    pub(crate) fn resize(&mut self, node: NodeId, size: u64, now: u64) -> Answer {
+    pub(crate) fn resize(&mut self, inode: InodeId, size: u64, now: u64) -> Answer {
         let len = usize::try_from(size).ok().filter(|_| size <= FILE_BYTES_MAX).ok_or(Errno::Invalid)?;
-        self.remember(node, len, usize::MAX)?;
-        let before = self.size(node);
-        self.mappings.changed(node, size..before);
-        self.report(node, event::MODIFY);
-        let bytes = self.bytes(node)?;
+        self.remember(inode, len, usize::MAX)?;
+        let before = self.size(inode);
+        self.mappings.changed(inode, size..before);
+        self.report(inode, event::MODIFY);
+        let bytes = self.bytes(inode)?;
         if len / 2 > bytes.len() {
             // Databases reserve large files. New memory is zero already, and costs nothing until it is used.
             let old = std::mem::replace(bytes, vec![0; len]);
             bytes[..old.len()].copy_from_slice(&old);
         }
         bytes.resize(len, 0);
-        self.touch(node, now);
+        self.touch(inode, now);
         Ok(())
     }
 
     /// Writes to a file. A gap before `at` is filled with zeros.
-    pub(crate) fn write(&mut self, node: NodeId, at: u64, new: &[u8], now: u64) -> Answer {
+    pub(crate) fn write(&mut self, inode: InodeId, at: u64, new: &[u8], now: u64) -> Answer {
         let end = at.saturating_add(new.len() as u64);
-        let is_allowed = end <= FILE_BYTES_MAX || end <= self.size(node);
+        let is_allowed = end <= FILE_BYTES_MAX || end <= self.size(inode);
         let (start, end) = match (usize::try_from(at), usize::try_from(end)) {
             (Ok(start), Ok(end)) if is_allowed => (start, end),
             _ => return Err(Errno::Invalid.into()),
         };
-        self.remember(node, start, end)?;
-        let bytes = self.bytes(node)?;
+        self.remember(inode, start, end)?;
+        let bytes = self.bytes(inode)?;
         if end > bytes.len() {
             bytes.resize(end, 0);
         }
         bytes[start..end].copy_from_slice(new);
-        self.mappings.changed(node, at..end as u64);
-        self.touch(node, now);
+        self.mappings.changed(inode, at..end as u64);
+        self.touch(inode, now);
         Ok(())
     }
 
     /// Sets the time of the last change.
-    pub(crate) fn touch(&mut self, node: NodeId, now: u64) {
-        self.nodes[node].modified = now;
+    pub(crate) fn touch(&mut self, inode: InodeId, now: u64) {
+        self.inodes[inode].modified = now;
     }
 }
 
@@ -399,9 +408,9 @@ mod tests {
             files.create_link(&at, target, 3).unwrap();
         }
         for path in ["/a/b/file", "a/./b/../b//file", "c/up/b/file", "/c/whole", "/../a/b/file"] {
-            assert_eq!(files.find(ROOT, path, true).unwrap().node, Some(file), "{path}");
+            assert_eq!(files.find(ROOT, path, true).unwrap().inode, Some(file), "{path}");
         }
-        assert_ne!(place(&mut files, "/c/whole").node, Some(file), "the link itself");
+        assert_ne!(place(&mut files, "/c/whole").inode, Some(file), "the link itself");
         assert_eq!(failure(files.find(ROOT, "/loop", true)), Errno::TooManyLinks);
         assert_eq!(failure(files.find(ROOT, "/no/file", true)), Errno::NoEntry);
         assert_eq!(failure(files.find(ROOT, "/a/b/file/x", true)), Errno::NotFolder);
@@ -417,7 +426,7 @@ mod tests {
         files.opened(file);
         let at = place(&mut files, "/file");
         files.remove(&at, false, 3).unwrap();
-        assert_eq!((files.size(file), place(&mut files, "/file").node), (6, None));
+        assert_eq!((files.size(file), place(&mut files, "/file").inode), (6, None));
         files.closed(file);
         assert_eq!(files.size(file), 0);
     }
@@ -433,6 +442,6 @@ mod tests {
         assert_eq!(failure(files.rename(&a, &inside, 2)), Errno::Invalid);
         assert_eq!(failure(files.remove(&a, true, 2)), Errno::NotEmpty);
         files.rename(&a, &c, 2).unwrap();
-        assert_eq!(files.find(ROOT, "/c/b/..", true).unwrap().node, a.node);
+        assert_eq!(files.find(ROOT, "/c/b/..", true).unwrap().inode, a.inode);
     }
 }

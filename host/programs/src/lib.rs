@@ -250,8 +250,8 @@ pub struct Outcome {
     pub output: Vec<u8>,
     /// The virtual time that passed, in nanoseconds.
     pub time: u64,
-    /// The number of looks at the clock.
-    pub looks: u64,
+    /// The number of reads of the clock.
+    pub clock_reads: u64,
     /// A hash of its memory at the end, or 0 if the settings do not ask for it.
     pub memory: u64,
     /// The size of its memory at the end.
@@ -269,16 +269,16 @@ pub struct Outcome {
 impl Outcome {
     /// Creates a result without memory and interruptions.
     #[must_use]
-    pub fn new(ending: Ending, output: Vec<u8>, time: u64, looks: u64) -> Self {
+    pub fn new(ending: Ending, output: Vec<u8>, time: u64, clock_reads: u64) -> Self {
         let (interruptions, files, assertions, course) = Default::default();
-        Self { ending, output, time, looks, memory: 0, memory_bytes: 0, interruptions, files, assertions, course }
+        Self { ending, output, time, clock_reads, memory: 0, memory_bytes: 0, interruptions, files, assertions, course }
     }
 
     /// Returns a hash of the ending, the time and the output.
     #[must_use]
     pub fn digest(&self) -> Digest {
-        let Self { ending, time, looks, output, .. } = self;
-        let end = format!("{ending:?} {time} {looks}");
+        let Self { ending, time, clock_reads, output, .. } = self;
+        let end = format!("{ending:?} {time} {clock_reads}");
         Digest(xxhash_rust::xxh3::xxh3_128(&[end.as_bytes(), output].concat()))
     }
 }

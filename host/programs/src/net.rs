@@ -36,7 +36,7 @@ pub(crate) trait Network {
         Err(Errno::NotSupported.into())
     }
     /// Returns the TCP sockets that may have become ready since the last call.
-    fn take_stirred(&mut self) -> BTreeSet<SocketId> {
+    fn take_changed(&mut self) -> BTreeSet<SocketId> {
         BTreeSet::new()
     }
     /// Returns the UDP sockets.
@@ -132,8 +132,8 @@ impl Network for Stack {
         if Udp::owns(socket) { Ok(()) } else { self.tcp.set(socket, option) }
     }
 
-    fn take_stirred(&mut self) -> BTreeSet<SocketId> {
-        std::mem::take(&mut self.tcp.stirred)
+    fn take_changed(&mut self) -> BTreeSet<SocketId> {
+        std::mem::take(&mut self.tcp.changed)
     }
 
     fn udp(&mut self) -> Answer<&mut Udp> {

@@ -147,7 +147,7 @@ impl Program {
             course,
             ending,
             time: process.clock.now - START,
-            looks: process.clock.looks,
+            clock_reads: process.clock.reads,
             files: process.kept.map(|kept| kept.finish(&mut process.files)).unwrap_or_default(),
             output: process.output,
             interruptions: process.interrupter.finish(),
@@ -171,7 +171,7 @@ impl Program {
         };
         let ready = if process.machine.is_some() { in_cluster.clone() } else { alone.clone() };
         process.has_free_date = calls::rust::is_rust(ready.module());
-        process.clock.has_reads = process.has_free_date || calls::steady::is_used_by(ready.module());
+        process.clock.has_peeks = process.has_free_date || calls::steady::is_used_by(ready.module());
         places.iter().for_each(|places| *process.threads = Threads::new(Arc::clone(places)));
         let execution = async move {
             if process.pid != FIRST {

@@ -100,7 +100,7 @@ impl Tests {
                 sum.course.film = None;
             }
             sum.course.add(std::mem::take(&mut run.course));
-            (sum.time, sum.looks) = (sum.time + run.time, sum.looks + run.looks);
+            (sum.time, sum.clock_reads) = (sum.time + run.time, sum.clock_reads + run.clock_reads);
             (sum.memory, sum.memory_bytes) =
                 (sum.memory.rotate_left(1) ^ run.memory, sum.memory_bytes.max(run.memory_bytes));
             let mut covered = std::mem::take(&mut sum.interruptions.covered);

@@ -1,7 +1,7 @@
 //! Runs a compiled test program under a seed, judges the run, and shrinks its interruptions.
 
 use super::{Binary, Language, Steps, course, go};
-use crate::environment::{ENDS_SEEDS, Environment, Faster, quoted};
+use crate::environment::{ENDS_SEEDS, Environment, Optimized, quoted};
 use crate::{Error, Failure, Outcome};
 use raftbox_check::reasons;
 use raftbox_check::{OWN_PROPERTIES, assertions};
@@ -93,7 +93,7 @@ pub(super) type Start<'a> = &'a dyn Fn(&Settings) -> Result<Run, raftbox_program
 pub(crate) struct Runner {
     pub(crate) binary: Binary,
     program: Program,
-    faster: Faster,
+    optimized: Optimized,
     tests: Tests,
     pub(super) scheduling: Scheduling,
     /// The words of the command that repeats a run, before and after the seed and the schedule.
@@ -124,9 +124,9 @@ impl Binary {
     ) -> Result<Option<Runner>, Error> {
         // A student runs the lab once after each change, so the wait for the first result counts.
         let is_watched = raftbox_programs::is_watched(&self.module);
-        let (program, faster) = match is_watched && scheduling.is_once {
-            true => environment.compile_twice(&self.name, &self.module)?,
-            false => (environment.compile(&self.name, &self.module)?, Faster::default()),
+        let (program, optimized) = match is_watched && scheduling.is_once {
+            true => environment.compile_in_tiers(&self.name, &self.module)?,
+            false => (environment.compile(&self.name, &self.module)?, Optimized::default()),
         };
         if is_watched {
             self.settings.watch.names = course::names(&self.settings)?;
@@ -144,7 +144,7 @@ impl Binary {
         };
         let tests = tests.unwrap_or_default();
         let has_tests = !matches!(&tests, Tests::Rust(tests) if tests.is_empty());
-        Ok(has_tests.then_some(Runner { binary: self, program, faster, tests, scheduling, command }))
+        Ok(has_tests.then_some(Runner { binary: self, program, optimized, tests, scheduling, command }))
     }
 }
 
@@ -175,7 +175,7 @@ impl Runner {
         Self {
             binary,
             program: self.program.clone(),
-            faster: self.faster.clone(),
+            optimized: self.optimized.clone(),
             tests,
             scheduling,
             command: self.command.clone(),
@@ -203,7 +203,7 @@ impl Runner {
         let stepped = self.scheduling.steps.as_ref().map(|steps| steps.settings(settings, seed));
         let settings = stepped.as_ref().unwrap_or(settings);
         let start = |settings: &Settings| {
-            let run = self.faster.get().unwrap_or(&self.program).run(settings, seed, self.scheduling.of(seed));
+            let run = self.optimized.get().unwrap_or(&self.program).run(settings, seed, self.scheduling.of(seed));
             // An empty piece tells the listener that an instance has ended.
             settings.listener.iter().for_each(|listener| drop(listener.send(Vec::new())));
             run
@@ -227,7 +227,8 @@ impl Runner {
                 run.output.splice(run.output.len() - b"PASS\n".len().., *b"FAIL\n");
             }
         }
-        let failures = failed.into_iter().map(|(property, what)| Failure { property, event: Some(run.looks), what });
+        let failures =
+            failed.into_iter().map(|(property, what)| Failure { property, event: Some(run.clock_reads), what });
         let failures = failures.collect();
         Ok((run, failures))
     }
@@ -286,7 +287,7 @@ impl Runner {
 
     fn add(outcome: &mut Outcome, run: &Run, failures: Vec<Failure>) {
         outcome.digest = Digest(outcome.digest.0.rotate_left(1) ^ run.digest().0);
-        outcome.events += run.looks;
+        outcome.events += run.clock_reads;
         outcome.broken.extend(failures);
         for (name, counts) in &run.assertions {
             let sum = outcome.tally.properties.entry(name.clone()).or_default();

@@ -2,7 +2,7 @@
 
 use super::sockets;
 use crate::errno::{Answer, Errno};
-use crate::files::{Descriptor, Device, Kind, NodeId, event};
+use crate::files::{Content, Descriptor, Device, InodeId, event};
 use crate::kernel::mappings::Part;
 use crate::kernel::process::Process;
 use crate::memory::Memory;
@@ -26,12 +26,12 @@ const FOLDER_BYTES: u64 = 4096;
 /// The size of an entry of `fd_readdir` without its name.
 const ENTRY_BYTES: usize = 24;
 
-fn type_of(process: &Process, node: NodeId) -> u8 {
-    match process.files.node(node).kind {
-        Kind::Folder { .. } => file_type::FOLDER,
-        Kind::File { .. } => file_type::FILE,
-        Kind::Link(_) => file_type::LINK,
-        Kind::Device(_) => file_type::DEVICE,
+fn type_of(process: &Process, inode: InodeId) -> u8 {
+    match process.files.inode(inode).content {
+        Content::Folder { .. } => file_type::FOLDER,
+        Content::File { .. } => file_type::FILE,
+        Content::Link(_) => file_type::LINK,
+        Content::Device(_) => file_type::DEVICE,
     }
 }
 
@@ -49,21 +49,21 @@ fn type_of_stream(process: &mut Process, fd: u32) -> Answer<u8> {
     })
 }
 
-/// Writes what is known about a node, or about a stream of a type.
-pub(super) fn put_status(process: &Process, memory: &mut Memory<'_>, node: Result<NodeId, u8>, out: u32) -> Answer {
+/// Writes what is known about an inode, or about a stream of a type.
+pub(super) fn put_status(process: &Process, memory: &mut Memory<'_>, inode: Result<InodeId, u8>, out: u32) -> Answer {
     let mut status = [0; 64];
     let mut put = |at: usize, value: u64| status[at..at + 8].copy_from_slice(&value.to_le_bytes());
     put(0, 1);
-    match node {
+    match inode {
         Ok(id) => {
-            let node = process.files.node(id);
+            let inode = process.files.inode(id);
             put(8, id as u64 + 1);
             put(16, u64::from(type_of(process, id)));
-            put(24, node.names);
-            let is_folder = matches!(node.kind, Kind::Folder { .. }) && !process.is_released_0_1_1;
+            put(24, inode.names);
+            let is_folder = matches!(inode.content, Content::Folder { .. }) && !process.is_released_0_1_1;
             put(32, if is_folder { FOLDER_BYTES } else { process.files.size(id) });
             for at in [40, 48, 56] {
-                put(at, node.modified);
+                put(at, inode.modified);
             }
         }
         Err(kind) => put(16, u64::from(kind)),
@@ -72,10 +72,10 @@ pub(super) fn put_status(process: &Process, memory: &mut Memory<'_>, node: Resul
 }
 
 /// Returns an open file that the program may write to.
-fn writable(process: &mut Process, fd: u32, otherwise: Errno) -> Answer<NodeId> {
+fn writable(process: &mut Process, fd: u32, otherwise: Errno) -> Answer<InodeId> {
     let is_old = process.is_released_0_1_1;
     let open = process.descriptors.open(fd)?;
-    if open.can[1] || is_old { Ok(open.node) } else { Err(otherwise.into()) }
+    if open.can[1] || is_old { Ok(open.inode) } else { Err(otherwise.into()) }
 }
 
 pub(super) fn fd_advise(process: &mut Process, _: &mut Memory<'_>, fd: u32, _: u64, _: u64, _: u32) -> Answer {
@@ -83,17 +83,17 @@ pub(super) fn fd_advise(process: &mut Process, _: &mut Memory<'_>, fd: u32, _: u
 }
 
 pub(super) fn fd_allocate(process: &mut Process, _: &mut Memory<'_>, fd: u32, at: u64, len: u64) -> Answer {
-    let node = writable(process, fd, Errno::BadDescriptor)?;
+    let inode = writable(process, fd, Errno::BadDescriptor)?;
     let size = at.checked_add(len).ok_or(Errno::Invalid)?;
-    if size > process.files.size(node) { process.resize(node, size) } else { Ok(()) }
+    if size > process.files.size(inode) { process.resize(inode, size) } else { Ok(()) }
 }
 
 /// Closes what a descriptor stood for.
 pub(crate) fn close(process: &mut Process, descriptor: &Descriptor) {
     match descriptor {
         Descriptor::Open(open) => {
-            process.files.report(open.node, if open.can[1] { event::CLOSE_WRITE } else { event::CLOSE_NOWRITE });
-            process.files.closed(open.node);
+            process.files.report(open.inode, if open.can[1] { event::CLOSE_WRITE } else { event::CLOSE_NOWRITE });
+            process.files.closed(open.inode);
         }
         _ => sockets::close(process, descriptor),
     }
@@ -102,7 +102,7 @@ pub(crate) fn close(process: &mut Process, descriptor: &Descriptor) {
 pub(super) fn fd_close(process: &mut Process, _: &mut Memory<'_>, fd: u32) -> Answer {
     let closed = process.descriptors.remove(fd)?;
     if let Descriptor::Open(open) = &closed {
-        process.files.locks.release(process.pid, Some((open.node, fd)));
+        process.files.locks.release(process.pid, Some((open.inode, fd)));
     }
     close(process, &closed);
     Ok(())
@@ -117,9 +117,9 @@ pub(super) fn fd_renumber(process: &mut Process, _: &mut Memory<'_>, from: u32, 
 
 /// Begins to make a file durable. Returns the number of the answer, or `None` if it is done.
 pub(super) fn sync(process: &mut Process, memory: &mut Memory<'_>, fd: u32) -> Answer<Option<u64>> {
-    let node = process.descriptors.open(fd)?.node;
-    process.write_back(memory, Part::File(node, 0, u64::MAX))?;
-    process.sync(node)
+    let inode = process.descriptors.open(fd)?.inode;
+    process.write_back(memory, Part::File(inode, 0, u64::MAX))?;
+    process.sync(inode)
 }
 
 /// Does the same after a write to a file that was opened with `O_SYNC`.
@@ -135,8 +135,8 @@ pub(super) fn sync_write(process: &mut Process, memory: &mut Memory<'_>, fd: u32
 pub(super) fn fd_fdstat_get(process: &mut Process, memory: &mut Memory<'_>, fd: u32, out: u32) -> Answer {
     let (kind, flags) = match process.descriptors.get(fd)? {
         Descriptor::Open(open) => {
-            let (node, flags) = (open.node, open.flags);
-            (type_of(process, node), flags)
+            let (inode, flags) = (open.inode, open.flags);
+            (type_of(process, inode), flags)
         }
         Descriptor::Socket(_) | Descriptor::Sync(_) => (file_type::STREAM, 0),
         // A child must know that its input and outputs do not block, and Go must know it of a watcher.
@@ -163,16 +163,16 @@ pub(super) fn fd_fdstat_set_rights(process: &mut Process, _: &mut Memory<'_>, fd
 }
 
 pub(super) fn fd_filestat_get(process: &mut Process, memory: &mut Memory<'_>, fd: u32, out: u32) -> Answer {
-    let node = match process.descriptors.get(fd)? {
-        Descriptor::Open(open) => Ok(open.node),
+    let inode = match process.descriptors.get(fd)? {
+        Descriptor::Open(open) => Ok(open.inode),
         _ => Err(type_of_stream(process, fd)?),
     };
-    put_status(process, memory, node, out)
+    put_status(process, memory, inode, out)
 }
 
 pub(super) fn fd_filestat_set_size(process: &mut Process, _: &mut Memory<'_>, fd: u32, size: u64) -> Answer {
-    let node = writable(process, fd, Errno::Invalid)?;
-    process.resize(node, size)
+    let inode = writable(process, fd, Errno::Invalid)?;
+    process.resize(inode, size)
 }
 
 pub(super) fn fd_filestat_set_times(
@@ -183,16 +183,16 @@ pub(super) fn fd_filestat_set_times(
     modified: u64,
     flags: u32,
 ) -> Answer {
-    let node = process.descriptors.open(fd)?.node;
-    set_times(process, node, modified, flags)
+    let inode = process.descriptors.open(fd)?.inode;
+    set_times(process, inode, modified, flags)
 }
 
-/// Sets the time of the last change of a node. There is no time of the last access.
-pub(super) fn set_times(process: &mut Process, node: NodeId, modified: u64, flags: u32) -> Answer {
+/// Sets the time of the last change of an inode. There is no time of the last access.
+pub(super) fn set_times(process: &mut Process, inode: InodeId, modified: u64, flags: u32) -> Answer {
     match flags & 0b1100 {
         0 => {}
-        0b0100 => process.files.touch(node, modified),
-        0b1000 => process.files.touch(node, process.date()),
+        0b0100 => process.files.touch(inode, modified),
+        0b1000 => process.files.touch(inode, process.date()),
         _ => return Err(Errno::Invalid.into()),
     }
     Ok(())
@@ -236,13 +236,19 @@ fn write_device(process: &mut Process, device: Device, bytes: &[u8]) -> Answer {
 }
 
 /// Reads from a file at a place. Returns the number of bytes.
-fn read(process: &mut Process, memory: &mut Memory<'_>, node: NodeId, at: u64, buffers: &[(u32, u32)]) -> Answer<u32> {
-    if let Kind::Device(device) = process.files.node(node).kind {
+fn read(
+    process: &mut Process,
+    memory: &mut Memory<'_>,
+    inode: InodeId,
+    at: u64,
+    buffers: &[(u32, u32)],
+) -> Answer<u32> {
+    if let Content::Device(device) = process.files.inode(inode).content {
         return read_device(process, memory, device, buffers);
     }
     let len = buffers.iter().map(|(_, len)| u64::from(*len)).sum();
-    process.write_back(memory, Part::File(node, at, at.saturating_add(len)))?;
-    let bytes = process.files.bytes(node)?;
+    process.write_back(memory, Part::File(inode, at, at.saturating_add(len)))?;
+    let bytes = process.files.bytes(inode)?;
     let rest = usize::try_from(at).ok().and_then(|at| bytes.get(at..)).unwrap_or_default();
     memory.scatter(buffers, rest)
 }
@@ -256,11 +262,11 @@ pub(super) fn fd_read(
     out: u32,
 ) -> Answer {
     let (buffers, is_old) = (memory.buffers(at, count)?, process.is_released_0_1_1);
-    let (node, at) = match process.descriptors.get(fd)? {
+    let (inode, at) = match process.descriptors.get(fd)? {
         Descriptor::Input => return memory.put_u32(out, 0),
         Descriptor::Output | Descriptor::Sync(_) => return Err(Errno::BadDescriptor.into()),
         Descriptor::Open(open) if !open.can[0] && !is_old => return Err(Errno::BadDescriptor.into()),
-        Descriptor::Open(open) => open.check_direct(open.at, &buffers).map(|()| (open.node, open.at))?,
+        Descriptor::Open(open) => open.check_direct(open.at, &buffers).map(|()| (open.inode, open.at))?,
         Descriptor::Pipe(end) => {
             let bytes = end.read(buffers.iter().map(|(_, len)| *len as usize).sum())?;
             let read = memory.scatter(&buffers, &bytes)?;
@@ -272,7 +278,7 @@ pub(super) fn fd_read(
             return memory.put_u32(out, read);
         }
     };
-    let read = read(process, memory, node, at, &buffers)?;
+    let read = read(process, memory, inode, at, &buffers)?;
     process.descriptors.open(fd)?.at += u64::from(read);
     memory.put_u32(out, read)
 }
@@ -292,8 +298,8 @@ pub(super) fn fd_pread(
         return Err(Errno::BadDescriptor.into());
     }
     open.check_direct(at, &buffers)?;
-    let node = open.node;
-    let read = read(process, memory, node, at, &buffers)?;
+    let inode = open.inode;
+    let read = read(process, memory, inode, at, &buffers)?;
     memory.put_u32(out, read)
 }
 
@@ -308,16 +314,16 @@ fn gather(memory: &Memory<'_>, buffers: u32, count: u32) -> Answer<Vec<u8>> {
 
 /// Writes to an open file or device at its place.
 fn write_file(process: &mut Process, fd: u32, bytes: &[u8]) -> Answer<usize> {
-    let node = writable(process, fd, Errno::BadDescriptor)?;
-    if let Kind::Device(device) = process.files.node(node).kind {
+    let inode = writable(process, fd, Errno::BadDescriptor)?;
+    if let Content::Device(device) = process.files.inode(inode).content {
         return write_device(process, device, bytes).map(|()| bytes.len());
     }
     if bytes.is_empty() && !process.is_released_0_1_1 {
         return Ok(0);
     }
     let open = process.descriptors.open(fd)?;
-    let (node, at) = (open.node, if open.appends() { process.files.size(open.node) } else { open.at });
-    let count = process.write(node, at, bytes)?;
+    let (inode, at) = (open.inode, if open.appends() { process.files.size(open.inode) } else { open.at });
+    let count = process.write(inode, at, bytes)?;
     process.descriptors.open(fd)?.at = at + count as u64;
     Ok(count)
 }
@@ -365,10 +371,10 @@ pub(super) fn fd_pwrite(
     }
     let open = process.descriptors.open(fd)?;
     open.check_direct(at, &memory.buffers(buffers, count)?)?;
-    let node = open.node;
-    let count = match process.files.node(node).kind {
-        Kind::Device(device) => write_device(process, device, &bytes).map(|()| bytes.len())?,
-        _ => process.write(node, at, &bytes)?,
+    let inode = open.inode;
+    let count = match process.files.inode(inode).content {
+        Content::Device(device) => write_device(process, device, &bytes).map(|()| bytes.len())?,
+        _ => process.write(inode, at, &bytes)?,
     };
     memory.put_u32(out, u32::try_from(count).map_err(|_| Errno::Invalid)?)
 }
@@ -391,7 +397,7 @@ pub(super) fn fd_seek(
     let from = match whence {
         0 => 0,
         1 => open.at,
-        2 => process.files.size(open.node),
+        2 => process.files.size(open.inode),
         _ => return Err(Errno::Invalid.into()),
     };
     open.at = from.checked_add_signed(by).ok_or(Errno::Invalid)?;
@@ -415,19 +421,19 @@ pub(super) fn fd_readdir(
 ) -> Answer {
     let open = process.descriptors.open(fd)?;
     if cookie == 0 {
-        open.names = process.files.names(open.node)?;
+        open.names = process.files.names(open.inode)?;
     }
     let names = std::mem::take(&mut open.names);
     let mut bytes = Vec::new();
-    for (number, (name, node)) in (1_u64..).zip(&names).skip(usize::try_from(cookie).map_err(|_| Errno::Invalid)?) {
+    for (number, (name, inode)) in (1_u64..).zip(&names).skip(usize::try_from(cookie).map_err(|_| Errno::Invalid)?) {
         if bytes.len() >= len as usize {
             break;
         }
         let mut entry = [0; ENTRY_BYTES];
         entry[..8].copy_from_slice(&number.to_le_bytes());
-        entry[8..16].copy_from_slice(&(*node as u64 + 1).to_le_bytes());
+        entry[8..16].copy_from_slice(&(*inode as u64 + 1).to_le_bytes());
         entry[16..20].copy_from_slice(&u32::try_from(name.len()).map_err(|_| Errno::NameTooLong)?.to_le_bytes());
-        entry[20] = type_of(process, *node);
+        entry[20] = type_of(process, *inode);
         bytes.extend_from_slice(&entry);
         bytes.extend_from_slice(name.as_bytes());
     }

@@ -3,8 +3,8 @@
 use super::{RAFTBOX, finish, finish_opening, finish_sync, parts, running_test, sockets};
 use crate::errno::{Answer, Errno};
 use crate::files::pipes::PipeEnd;
-use crate::files::{Descriptor, Lock, NodeId, Owner, event};
-use crate::kernel::mappings::Wish;
+use crate::files::{Descriptor, InodeId, Lock, Owner, event};
+use crate::kernel::mappings::MapOptions;
 use crate::kernel::process::{OnSigterm, Process};
 use crate::memory::Memory;
 use std::sync::Arc;
@@ -13,10 +13,10 @@ use wasmtime::{Caller, Linker};
 /// The bits that `chmod` can set.
 const MODE: u32 = 0o7777;
 
-/// Returns the node with an inode number, as programs see it.
-fn node(process: &Process, inode: u64) -> Answer<NodeId> {
-    let node = usize::try_from(inode).ok().and_then(|inode| inode.checked_sub(1));
-    Ok(node.filter(|node| process.files.has(*node)).ok_or(Errno::NoEntry)?)
+/// Returns the inode with a number, as programs see it.
+fn inode(process: &Process, inode: u64) -> Answer<InodeId> {
+    let inode = usize::try_from(inode).ok().and_then(|inode| inode.checked_sub(1));
+    Ok(inode.filter(|inode| process.files.has(*inode)).ok_or(Errno::NoEntry)?)
 }
 
 fn bits(mode: u32) -> u16 {
@@ -24,9 +24,9 @@ fn bits(mode: u32) -> u16 {
 }
 
 fn set_mode(process: &mut Process, inode: u64, mode: u32) -> Answer {
-    let node = node(process, inode)?;
-    process.files.report(node, event::ATTRIB);
-    process.set_mode(node, None, bits(mode))
+    let inode = inode(process, inode)?;
+    process.files.report(inode, event::ATTRIB);
+    process.set_mode(inode, None, bits(mode))
 }
 
 /// Returns the descriptors of a new pipe: the one to read from, and above 32 bits the one to write to.
@@ -56,7 +56,7 @@ fn lock(process: &mut Process, memory: &mut Memory<'_>, (fd, owner): (u32, u32),
     let owner = [Owner::Whole(fd), Owner::Process, Owner::Descriptor(fd)][owner.min(2) as usize];
     let bytes = start..if len == 0 { u64::MAX } else { start + len };
     let (wanted, locks) = (
-        Lock { node: open.node, pid: process.pid, owner, bytes, is_exclusive: kind == WRITE },
+        Lock { inode: open.inode, pid: process.pid, owner, bytes, is_exclusive: kind == WRITE },
         &mut process.files.locks,
     );
     match (locks.conflict(&wanted), kind) {
@@ -107,8 +107,8 @@ fn define_for_table(linker: &mut Linker<Process>) -> wasmtime::Result<()> {
         finish_opening access(fd: u32) => access(process, fd);
         finish lock(fd: u32, owner: u32, only_asks: u32, at: u32) => lock(process, memory, (fd, owner), only_asks != 0, at);
         finish map(fd: u32, at: u32, room: u32, len: u64, offset: u64, writes: u32, is_shared: u32) => {
-            let wish = Wish { offset, is_cut: len > room.into(), writes: writes != 0, is_shared: is_shared != 0 };
-            process.map(memory, fd, (at, room), wish)
+            let options = MapOptions { offset, is_cut: len > room.into(), writes: writes != 0, is_shared: is_shared != 0 };
+            process.map(memory, fd, (at, room), options)
         };
         finish unmap(at: u32, len: u32) => process.unmap(memory, at, len);
         finish move_mapping(old: u32, old_len: u32, at: u32, len: u32) => process.move_mapping(memory, (old, old_len), (at, len));
@@ -117,7 +117,7 @@ fn define_for_table(linker: &mut Linker<Process>) -> wasmtime::Result<()> {
         finish_sync sync_mapped(at: u32, len: u32) => process.sync_mapped(memory, at, len);
         finish_opening open_watcher() => Ok(process.descriptors.add(Descriptor::Pipe(process.files.watches.open())));
         finish_opening add_watch(fd: u32, inode: u64, mask: u32) =>
-            node(process, inode).and_then(|node| watcher(process, fd).and_then(|end| process.files.watches.add(&end, node, mask)));
+            inode(process, inode).and_then(|inode| watcher(process, fd).and_then(|end| process.files.watches.add(&end, inode, mask)));
         finish remove_watch(fd: u32, number: u32) => watcher(process, fd).and_then(|end| process.files.watches.remove(&end, number));
     );
     linker.func_wrap(RAFTBOX, "room", |caller: Caller<'_, Process>, is_free: u32| {
@@ -141,7 +141,7 @@ pub(super) fn define(linker: &mut Linker<Process>) -> wasmtime::Result<()> {
     define_for_table(linker)?;
     linker.func_wrap(RAFTBOX, "mode", |caller: Caller<'_, Process>, inode: u64| {
         let process = caller.data();
-        node(process, inode).map_or(0o600, |node| u32::from(process.files.node(node).mode))
+        inode(process, inode).map_or(0o600, |inode| u32::from(process.files.inode(inode).mode))
     })?;
     linker.func_wrap(RAFTBOX, "set_mode", |mut caller: Caller<'_, Process>, inode: u64, mode: u32| {
         let answer = set_mode(caller.data_mut(), inode, mode);

@@ -2,7 +2,7 @@
 
 use super::files::{put_status, set_times};
 use crate::errno::{Answer, Errno};
-use crate::files::{Descriptor, End, Kind, Last, NodeId, Open, Place};
+use crate::files::{Content, Descriptor, End, InodeId, Last, Open, Place};
 use crate::kernel::process::Process;
 use crate::memory::Memory;
 
@@ -26,13 +26,13 @@ mod how {
 
 /// Follows a path of the program.
 fn look_up(process: &mut Process, memory: &Memory<'_>, fd: u32, (at, len): (u32, u32), last: Last) -> Answer<End> {
-    let base = process.descriptors.open(fd)?.node;
+    let base = process.descriptors.open(fd)?.inode;
     let path = memory.text(at, len)?;
     if path.is_empty() {
         return Err(Errno::NoEntry.into());
     }
     if process.is_released_0_1_1 {
-        let follows = matches!(last, Last::Node { follows: true } | Last::File { follows: true });
+        let follows = matches!(last, Last::Inode { follows: true } | Last::File { follows: true });
         return Ok(End { place: process.files.find(base, path, follows)?, has_slash: false });
     }
     if path.contains('\0') {
@@ -41,16 +41,16 @@ fn look_up(process: &mut Process, memory: &Memory<'_>, fd: u32, (at, len): (u32,
     process.files.look_up(base, path, last)
 }
 
-/// Returns the place of a node that must exist. `lookup` has the flags of WASI.
+/// Returns the place of an inode that must exist. `lookup` has the flags of WASI.
 fn find(process: &mut Process, memory: &Memory<'_>, fd: u32, path: (u32, u32), lookup: u32) -> Answer<Place> {
-    let place = look_up(process, memory, fd, path, Last::Node { follows: lookup & FOLLOW != 0 })?.place;
-    place.node().map(|_| place)
+    let place = look_up(process, memory, fd, path, Last::Inode { follows: lookup & FOLLOW != 0 })?.place;
+    place.inode().map(|_| place)
 }
 
 /// Returns the place of a name that the program may create.
 fn find_free(process: &mut Process, memory: &Memory<'_>, fd: u32, path: (u32, u32), is_folder: bool) -> Answer<Place> {
     match look_up(process, memory, fd, path, Last::Name)? {
-        End { place: Place { node: Some(_), .. }, .. } => Err(Errno::Exists.into()),
+        End { place: Place { inode: Some(_), .. }, .. } => Err(Errno::Exists.into()),
         End { has_slash: true, .. } if !is_folder => Err(Errno::NoEntry.into()),
         End { place, .. } => process.files.allow(place.folder, WRITE).map(|()| place),
     }
@@ -59,19 +59,19 @@ fn find_free(process: &mut Process, memory: &Memory<'_>, fd: u32, path: (u32, u3
 /// Removes a name.
 fn remove(process: &mut Process, memory: &Memory<'_>, fd: u32, path: (u32, u32), is_folder: bool) -> Answer {
     let end = look_up(process, memory, fd, path, Last::Name)?;
-    if !process.files.is_folder(end.place.node()?) && end.has_slash {
+    if !process.files.is_folder(end.place.inode()?) && end.has_slash {
         return Err(Errno::NotFolder.into());
     }
     process.files.allow(end.place.folder, WRITE)?;
     process.remove(&end.place, is_folder)
 }
 
-/// Gives a new node the rights that the program has asked for.
-fn created(process: &mut Process, place: &Place, node: NodeId) -> Answer<NodeId> {
+/// Gives a new inode the rights that the program has asked for.
+fn created(process: &mut Process, place: &Place, inode: InodeId) -> Answer<InodeId> {
     if let Some(mode) = process.create_mode.take() {
-        process.set_mode(node, Some(place), mode)?;
+        process.set_mode(inode, Some(place), mode)?;
     }
-    Ok(node)
+    Ok(inode)
 }
 
 pub(super) fn path_create_directory(
@@ -95,8 +95,8 @@ pub(super) fn path_filestat_get(
     len: u32,
     out: u32,
 ) -> Answer {
-    let node = find(process, memory, fd, (at, len), lookup)?.node()?;
-    put_status(process, memory, Ok(node), out)
+    let inode = find(process, memory, fd, (at, len), lookup)?.inode()?;
+    put_status(process, memory, Ok(inode), out)
 }
 
 #[allow(clippy::too_many_arguments, reason = "WASI defines the arguments")]
@@ -111,8 +111,8 @@ pub(super) fn path_filestat_set_times(
     modified: u64,
     flags: u32,
 ) -> Answer {
-    let node = find(process, memory, fd, (at, len), lookup)?.node()?;
-    set_times(process, node, modified, flags)
+    let inode = find(process, memory, fd, (at, len), lookup)?.inode()?;
+    set_times(process, inode, modified, flags)
 }
 
 #[allow(clippy::too_many_arguments, reason = "WASI defines the arguments")]
@@ -132,9 +132,9 @@ pub(super) fn path_link(
     process.create_name(&old, &new)
 }
 
-/// Returns the node to open, and creates it if the flags say so.
-fn node_to_open(process: &mut Process, place: &Place, how: u32, [reads, writes]: [bool; 2]) -> Answer<NodeId> {
-    let Some(node) = place.node else {
+/// Returns the inode to open, and creates it if the flags say so.
+fn inode_to_open(process: &mut Process, place: &Place, how: u32, [reads, writes]: [bool; 2]) -> Answer<InodeId> {
+    let Some(inode) = place.inode else {
         if how & how::CREATE == 0 {
             return Err(Errno::NoEntry.into());
         }
@@ -142,23 +142,23 @@ fn node_to_open(process: &mut Process, place: &Place, how: u32, [reads, writes]:
         let file = process.create_file(place)?;
         return created(process, place, file);
     };
-    let kind = &process.files.node(node).kind;
-    match kind {
+    let content = &process.files.inode(inode).content;
+    match content {
         _ if how & how::CREATE != 0 && how & how::NEW != 0 => Err(Errno::Exists.into()),
-        Kind::Link(_) => Err(Errno::TooManyLinks.into()),
-        Kind::File { .. } if how & how::FOLDER != 0 => Err(Errno::NotFolder.into()),
-        Kind::Folder { .. } if how & (how::CREATE | how::EMPTY) != 0 && !process.is_released_0_1_1 => {
+        Content::Link(_) => Err(Errno::TooManyLinks.into()),
+        Content::File { .. } if how & how::FOLDER != 0 => Err(Errno::NotFolder.into()),
+        Content::Folder { .. } if how & (how::CREATE | how::EMPTY) != 0 && !process.is_released_0_1_1 => {
             Err(Errno::IsFolder.into())
         }
-        Kind::Folder { .. } if writes && how & how::FOLDER == 0 => Err(Errno::IsFolder.into()),
+        Content::Folder { .. } if writes && how & how::FOLDER == 0 => Err(Errno::IsFolder.into()),
         _ => {
-            let is_emptied = how & how::EMPTY != 0 && matches!(kind, Kind::File { .. });
+            let is_emptied = how & how::EMPTY != 0 && matches!(content, Content::File { .. });
             let right = if reads { READ } else { 0 } | if writes || is_emptied { WRITE } else { 0 };
-            process.files.allow(node, right)?;
+            process.files.allow(inode, right)?;
             if is_emptied {
-                process.resize(node, 0)?;
+                process.resize(inode, 0)?;
             }
-            Ok(node)
+            Ok(inode)
         }
     }
 }
@@ -179,13 +179,13 @@ pub(super) fn path_open(
 ) -> Answer {
     let (follows, is_exclusive) = (lookup & FOLLOW != 0, how & how::NEW != 0 && !process.is_released_0_1_1);
     let last =
-        if how & how::CREATE == 0 { Last::Node { follows } } else { Last::File { follows: follows && !is_exclusive } };
+        if how & how::CREATE == 0 { Last::Inode { follows } } else { Last::File { follows: follows && !is_exclusive } };
     let place = look_up(process, memory, fd, (at, len), last)?.place;
     let can = RIGHTS.map(|right| rights & right != 0);
-    let node = node_to_open(process, &place, how, can)?;
-    process.files.opened(node);
+    let inode = inode_to_open(process, &place, how, can)?;
+    process.files.opened(inode);
     let flags = u16::try_from(flags).map_err(|_| Errno::Invalid)?;
-    let fd = process.descriptors.add(Descriptor::Open(Open { node, at: 0, can, flags, names: Vec::new() }));
+    let fd = process.descriptors.add(Descriptor::Open(Open { inode, at: 0, can, flags, names: Vec::new() }));
     memory.put_u32(out, fd)
 }
 
@@ -200,8 +200,8 @@ pub(super) fn path_readlink(
     room_len: u32,
     out: u32,
 ) -> Answer {
-    let node = find(process, memory, fd, (at, len), 0)?.node()?;
-    let Kind::Link(target) = &process.files.node(node).kind else { return Err(Errno::Invalid.into()) };
+    let inode = find(process, memory, fd, (at, len), 0)?.inode()?;
+    let Content::Link(target) = &process.files.inode(inode).content else { return Err(Errno::Invalid.into()) };
     let part = &target.as_bytes()[..target.len().min(room_len as usize)];
     memory.write(room, part)?;
     memory.put_u32(out, u32::try_from(part.len()).map_err(|_| Errno::Invalid)?)
@@ -234,7 +234,7 @@ pub(super) fn path_rename(
     if old.is_dots() || new.is_dots() {
         return Err(Errno::Busy.into());
     }
-    if !process.files.is_folder(old.place.node()?) && (old.has_slash || new.has_slash) {
+    if !process.files.is_folder(old.place.inode()?) && (old.has_slash || new.has_slash) {
         return Err(Errno::NotFolder.into());
     }
     process.files.allow(old.place.folder, WRITE)?;

@@ -32,10 +32,10 @@ pub(super) fn define(linker: &mut Linker<Process>) -> wasmtime::Result<()> {
             let (action, others_are_ready) = (memory.read(at, len).unwrap_or_default(), ready != 0);
             let is_due = timer != 0 && process.may_be_due(timer);
             let is_contended = others_are_ready || is_due;
-            let now = process.clock.has_reads.then_some(process.clock.now);
+            let now = process.clock.has_peeks.then_some(process.clock.now);
             let decision =
                 process.interrupter.reach(Point { task, site, object, action, others_are_ready, is_contended, now });
-            // The scheduler looks at the clock at each switch. Many interruptions must not make the machine slow.
+            // The scheduler reads of the clock at each switch. Many interruptions must not make the machine slow.
             process.is_switching = decision == Decision::Interrupt && !is_due;
             decision as u32
         },

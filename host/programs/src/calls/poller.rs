@@ -13,21 +13,21 @@ use wasmtime::{Caller, Linker};
 const MONOTONIC: u32 = 1;
 
 /// A descriptor, and whether a goroutine wants to write to it.
-type Wish = (u32, bool);
+type Interest = (u32, bool);
 
-/// The wishes of a program. Each is reported once.
+/// The interests of a program. Each is reported once.
 #[derive(Default)]
 pub(crate) struct Poller {
-    /// Each wish, with the value that identifies it to the program.
-    armed: BTreeMap<Wish, u32>,
-    /// The descriptor of each TCP socket with a wish.
+    /// Each interest, with the value that identifies it to the program.
+    armed: BTreeMap<Interest, u32>,
+    /// The descriptor of each TCP socket with an interest.
     descriptors: BTreeMap<SocketId, u32>,
-    /// The wishes that may be fulfilled. Those for pipes, syncs and UDP stay here, because nothing reports their changes.
-    suspects: BTreeSet<Wish>,
+    /// The interests that may be fulfilled. Those for pipes, syncs and UDP stay here, because nothing reports their changes.
+    suspects: BTreeSet<Interest>,
 }
 
 impl Poller {
-    /// Looks at each wish from now on, because another process can take the report of a change.
+    /// Looks at each interest from now on, because another process can take the report of a change.
     pub(crate) fn suspect_all(&mut self) {
         self.suspects.extend(self.armed.keys());
     }
@@ -40,12 +40,12 @@ fn tcp_socket(process: &mut Process, fd: u32) -> Option<SocketId> {
     }
 }
 
-fn arm(process: &mut Process, wish: Wish, value: u32) {
-    let socket = tcp_socket(process, wish.0);
+fn arm(process: &mut Process, interest: Interest, value: u32) {
+    let socket = tcp_socket(process, interest.0);
     let Poller { armed, descriptors, suspects } = &mut process.poller;
-    descriptors.extend(socket.map(|socket| (socket, wish.0)));
-    armed.insert(wish, value);
-    suspects.insert(wish);
+    descriptors.extend(socket.map(|socket| (socket, interest.0)));
+    armed.insert(interest, value);
+    suspects.insert(interest);
 }
 
 fn forget(process: &mut Process, fd: u32) {
@@ -57,18 +57,18 @@ fn forget(process: &mut Process, fd: u32) {
     }
 }
 
-/// Returns up to `most` wishes that are fulfilled.
-fn fulfilled(process: &mut Process, most: usize) -> Vec<Wish> {
+/// Returns up to `most` interests that are fulfilled.
+fn fulfilled(process: &mut Process, most: usize) -> Vec<Interest> {
     let (mut suspects, mut found) = (std::mem::take(&mut process.poller.suspects), Vec::new());
-    for socket in process.network().0.take_stirred() {
+    for socket in process.network().0.take_changed() {
         suspects.extend(process.poller.descriptors.get(&socket).into_iter().flat_map(|fd| [(*fd, false), (*fd, true)]));
     }
-    suspects.retain(|wish @ &(fd, writes)| {
-        if found.len() == most || !process.poller.armed.contains_key(wish) {
+    suspects.retain(|interest @ &(fd, writes)| {
+        if found.len() == most || !process.poller.armed.contains_key(interest) {
             return found.len() == most;
         }
         let is_ready = sockets::is_ready(process, fd, writes);
-        found.extend(is_ready.then_some(*wish));
+        found.extend(is_ready.then_some(*interest));
         is_ready || process.family.has_begun() || tcp_socket(process, fd).is_none()
     });
     process.poller.suspects = suspects;
@@ -88,8 +88,8 @@ pub(super) fn define(linker: &mut Linker<Process>) -> wasmtime::Result<()> {
     linker.func_wrap(RAFTBOX, "poll_take", |mut caller: Call<'_>, at: u32, most: u32| {
         let (mut memory, process) = parts(&mut caller);
         let mut count = 0;
-        for wish in fulfilled(process, most as usize) {
-            let value = process.poller.armed.remove(&wish).unwrap_or_default() | u32::from(wish.1);
+        for interest in fulfilled(process, most as usize) {
+            let value = process.poller.armed.remove(&interest).unwrap_or_default() | u32::from(interest.1);
             finish(memory.put_u32(at.wrapping_add(4 * count), value), process)?;
             count += 1;
         }

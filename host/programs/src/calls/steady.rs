@@ -28,7 +28,7 @@ pub(super) fn define(linker: &mut Linker<Process>) -> wasmtime::Result<()> {
         let Some(is_logger) = process.interrupter.sites.is_logger(process.site(site)) else {
             return Ok(UNKNOWN_READER);
         };
-        let Some(now) = process.clock.read(is_logger) else { return Ok(STALE) };
+        let Some(now) = process.clock.peek(is_logger) else { return Ok(STALE) };
         let [date, monotonic] = [0, 1].map(|clock| process.clock.skew.shown(clock, now).to_le_bytes());
         finish(memory.write(out, &[date, monotonic].concat()), process).map(|_| 0)
     })?;

@@ -49,7 +49,7 @@ pub(super) fn clock_time_get(process: &mut Process, memory: &mut Memory<'_>, clo
     if clock > 3 || process.is_ending {
         return Err(Errno::Invalid.into());
     }
-    let now = process.look(clock);
+    let now = process.read_clock(clock);
     memory.put_u64(out, now)
 }
 

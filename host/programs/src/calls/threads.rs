@@ -7,7 +7,7 @@ use crate::kernel::fibers;
 use crate::kernel::process::Process;
 use crate::rewrite::places::AFTER;
 use crate::schedule::interrupt::{Decision, Point, RETURN};
-use crate::schedule::threads::{Cause, NEVER};
+use crate::schedule::threads::{NEVER, WaitFor};
 use wasmtime::{Caller, Linker, Result, WasmBacktrace};
 
 type Call<'a> = Caller<'a, Process>;
@@ -71,9 +71,9 @@ async fn give_way(caller: &mut Call<'_>) -> Result<Answer> {
 }
 
 /// Lets the running thread wait.
-pub(super) async fn block(caller: &mut Call<'_>, cause: Cause, until: u64) -> Result<Answer> {
+pub(super) async fn block(caller: &mut Call<'_>, cause: WaitFor, until: u64) -> Result<Answer> {
     let (memory, process) = parts(caller);
-    let may_close_cycle = matches!(cause, Cause::Futex(_)) && until == NEVER;
+    let may_close_cycle = matches!(cause, WaitFor::Futex(_)) && until == NEVER;
     process.threads.own().slices = 0;
     process.threads.park(cause, until);
     if may_close_cycle {
@@ -88,7 +88,7 @@ async fn pause(caller: &mut Call<'_>, time: u64) -> Result<u32> {
     if time == 0 {
         process.threads.hold();
     } else {
-        process.threads.park(Cause::Time, process.clock.now.saturating_add(time));
+        process.threads.park(WaitFor::Time, process.clock.now.saturating_add(time));
     }
     let answer = give_way(caller).await?;
     finish(answer, caller.data_mut())
@@ -131,7 +131,7 @@ fn define_waiting(linker: &mut Linker<Process>) -> Result<()> {
     linker.func_wrap_async(RAFTBOX, "futex_wait", |mut caller: Call<'_>, (address, time): (u32, i64)| {
         Box::new(async move {
             let until = u64::try_from(time).map_or(NEVER, |time| caller.data().clock.alarm(MONOTONIC, time, false));
-            let answer = block(&mut caller, Cause::Futex(address), until).await?;
+            let answer = block(&mut caller, WaitFor::Futex(address), until).await?;
             finish(answer, caller.data_mut())?;
             Ok(u32::from(caller.data_mut().threads.own().is_timed_out))
         })

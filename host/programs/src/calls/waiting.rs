@@ -4,7 +4,7 @@ use super::sockets;
 use crate::errno::{Answer, Errno};
 use crate::kernel::process::Process;
 use crate::memory::Memory;
-use crate::schedule::threads::Cause;
+use crate::schedule::threads::WaitFor;
 
 /// The size of a subscription of `poll_oneoff`.
 const SUBSCRIPTION_BYTES: u32 = 48;
@@ -58,9 +58,9 @@ impl Wait {
     }
 
     /// Returns what a thread waits for, besides that alarm.
-    pub(super) fn cause(&self) -> Cause {
+    pub(super) fn cause(&self) -> WaitFor {
         let descriptors: Vec<_> = self.descriptors.iter().map(|(fd, (_, kind))| (*fd, *kind == 2)).collect();
-        if descriptors.is_empty() { Cause::Time } else { Cause::Descriptors(descriptors) }
+        if descriptors.is_empty() { WaitFor::Time } else { WaitFor::Descriptors(descriptors) }
     }
 
     /// Returns the events that have happened. Files are always ready, so only clocks and connections let time pass.

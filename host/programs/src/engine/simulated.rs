@@ -7,7 +7,7 @@ use super::storage::{Rules, Storage};
 use crate::Ending;
 use crate::clock::{Clock, START, Skew};
 use crate::errno::{Answer, Errno, Stop};
-use crate::files::{Files, NodeId, Rename};
+use crate::files::{Files, InodeId, NameChange};
 use crate::kernel::machine::Machine;
 use crate::net::tcp;
 use crate::net::{Network, Stack};
@@ -273,33 +273,33 @@ impl Machine for Simulated {
         Ok(true)
     }
 
-    fn write(&mut self, files: &mut Files, node: NodeId, at: u64, bytes: &[u8], _: &mut Clock) -> Answer<usize> {
+    fn write(&mut self, files: &mut Files, inode: InodeId, at: u64, bytes: &[u8], _: &mut Clock) -> Answer<usize> {
         let (storage, turn) = self.storage();
-        storage.write(turn, files, node, at, bytes)
+        storage.write(turn, files, inode, at, bytes)
     }
 
-    fn write_page(&mut self, files: &mut Files, node: NodeId, at: u64, bytes: &[u8]) -> Answer {
+    fn write_page(&mut self, files: &mut Files, inode: InodeId, at: u64, bytes: &[u8]) -> Answer {
         let (storage, turn) = self.storage();
-        storage.write_page(turn, files, node, at, bytes)
+        storage.write_page(turn, files, inode, at, bytes)
     }
 
     fn room(&self) -> Option<[u64; 2]> {
         Some(self.storage.room())
     }
 
-    fn resize(&mut self, files: &mut Files, node: NodeId, len: u64) -> Answer {
+    fn resize(&mut self, files: &mut Files, inode: InodeId, len: u64) -> Answer {
         let (storage, turn) = self.storage();
-        storage.resize(turn, files, node, len)
+        storage.resize(turn, files, inode, len)
     }
 
-    fn renamed(&mut self, files: &mut Files, change: Rename) -> Answer {
+    fn renamed(&mut self, files: &mut Files, change: NameChange) -> Answer {
         let (storage, turn) = self.storage();
         storage.renamed(turn, files, change)
     }
 
-    fn sync(&mut self, files: &mut Files, node: NodeId, _: &mut Clock) -> Answer<Option<u64>> {
+    fn sync(&mut self, files: &mut Files, inode: InodeId, _: &mut Clock) -> Answer<Option<u64>> {
         let (storage, turn) = self.storage();
-        storage.sync(turn, files, node).map(Some)
+        storage.sync(turn, files, inode).map(Some)
     }
 
     fn synced(&mut self, number: u64) -> Option<Answer> {

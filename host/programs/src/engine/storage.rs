@@ -9,7 +9,7 @@
 
 use crate::clock::START;
 use crate::errno::{Answer, Errno};
-use crate::files::{Files, Journal, Kind, NodeId, ROOT, Rename};
+use crate::files::{Content, Files, InodeId, Journal, NameChange, ROOT};
 use raftbox_event::{FileName, NAMES_FILE, SyncScope};
 use raftbox_sim::world::program::Written;
 use raftbox_sim::world::turn::Turn;
@@ -33,7 +33,7 @@ pub(crate) struct Storage {
     /// The number of the last change.
     changes: u64,
     /// The last change that a sync of each file or folder must cover.
-    changed: BTreeMap<NodeId, u64>,
+    changed: BTreeMap<InodeId, u64>,
     /// The last change that every sync must cover, because its place is unknown.
     anywhere: u64,
     /// The last change that is durable.
@@ -61,13 +61,13 @@ impl Storage {
         // A file whose name was lost leaves its number to a new one.
         turn.free_files(&|file| file > last || (changes == 0 && removed.contains_key(&file)));
         let mut used = 0;
-        for (node, file) in files.on_disk() {
-            files.load(node, turn.read_file(file));
-            used += files.size(node);
+        for (inode, file) in files.on_disk() {
+            files.load(inode, turn.read_file(file));
+            used += files.size(inode);
         }
-        for (path, node) in files.paths_below(ROOT, "") {
-            if let Some(file) = files.disk_file(node) {
-                turn.name_file(&FileName::Found { file, size: files.size(node), path: &path });
+        for (path, inode) in files.paths_below(ROOT, "") {
+            if let Some(file) = files.disk_file(inode) {
+                turn.name_file(&FileName::Found { file, size: files.size(inode), path: &path });
             }
         }
         let (changed, covering) = (BTreeMap::new(), BTreeMap::new());
@@ -86,30 +86,30 @@ impl Storage {
     }
 
     /// Notes a change that a sync of this file or folder must cover.
-    fn change(&mut self, node: NodeId) {
+    fn change(&mut self, inode: InodeId) {
         self.changes += 1;
-        self.changed.insert(node, self.changes);
+        self.changed.insert(inode, self.changes);
     }
 
     /// Returns the number of a file on the disk. A file that the machine had from the start gets one when it first changes.
-    fn disk_file(&mut self, turn: &mut Turn, files: &mut Files, node: NodeId) -> Answer<u32> {
-        if let Some(file) = files.disk_file(node) {
+    fn disk_file(&mut self, turn: &mut Turn, files: &mut Files, inode: InodeId) -> Answer<u32> {
+        if let Some(file) = files.disk_file(inode) {
             return Ok(file);
         }
         let file = self.journal.new_file();
-        turn.provide_file(file, files.bytes(node)?);
-        files.set_disk_file(node, file);
-        self.used += files.size(node);
-        if let Some(path) = files.path_to(node) {
+        turn.provide_file(file, files.bytes(inode)?);
+        files.set_disk_file(inode, file);
+        self.used += files.size(inode);
+        if let Some(path) = files.path_to(inode) {
             // Its name is old, so a sync of the file alone must keep the new data.
-            self.change(node);
-            turn.name_file(&FileName::Given { file, size: files.size(node), path: &path });
-            self.record(turn, &Rename::File(path, file))?;
+            self.change(inode);
+            turn.name_file(&FileName::Given { file, size: files.size(inode), path: &path });
+            self.record(turn, &NameChange::File(path, file))?;
         }
         Ok(file)
     }
 
-    fn record(&mut self, turn: &mut Turn, change: &Rename) -> Answer {
+    fn record(&mut self, turn: &mut Turn, change: &NameChange) -> Answer {
         let (at, line) = self.journal.line(change);
         Ok(turn.write_names(at, &line)?)
     }
@@ -124,14 +124,14 @@ impl Storage {
     }
 
     /// Prepares a change of a file. Returns its number, and the largest size that it can have.
-    fn prepare(&mut self, turn: &mut Turn, files: &mut Files, node: NodeId, end: u64) -> Answer<(u32, u64)> {
-        files.check_size(node, end)?;
+    fn prepare(&mut self, turn: &mut Turn, files: &mut Files, inode: InodeId, end: u64) -> Answer<(u32, u64)> {
+        files.check_size(inode, end)?;
         self.free(turn, files);
-        let file = self.disk_file(turn, files, node)?;
+        let file = self.disk_file(turn, files, inode)?;
         if !self.rules.is_posix {
-            self.change(node);
+            self.change(inode);
         }
-        Ok((file, files.size(node) + self.rules.size.saturating_sub(self.used)))
+        Ok((file, files.size(inode) + self.rules.size.saturating_sub(self.used)))
     }
 
     /// Writes to a file. Returns the number of bytes that had room.
@@ -139,11 +139,11 @@ impl Storage {
         &mut self,
         turn: &mut Turn,
         files: &mut Files,
-        node: NodeId,
+        inode: InodeId,
         at: u64,
         bytes: &[u8],
     ) -> Answer<usize> {
-        let (file, most) = self.prepare(turn, files, node, at.saturating_add(bytes.len() as u64))?;
+        let (file, most) = self.prepare(turn, files, inode, at.saturating_add(bytes.len() as u64))?;
         let bytes = match usize::try_from(most.saturating_sub(at)).unwrap_or(usize::MAX) {
             0 if !bytes.is_empty() => return Err(Errno::NoSpace.into()),
             room => &bytes[..room.min(bytes.len())],
@@ -158,7 +158,7 @@ impl Storage {
             }
             _ => answer(written).map(|()| bytes.len())?,
         };
-        self.used += (at + count as u64).saturating_sub(files.size(node));
+        self.used += (at + count as u64).saturating_sub(files.size(inode));
         Ok(count)
     }
 
@@ -167,11 +167,11 @@ impl Storage {
         &mut self,
         turn: &mut Turn,
         files: &mut Files,
-        node: NodeId,
+        inode: InodeId,
         at: u64,
         bytes: &[u8],
     ) -> Answer {
-        let (file, _) = self.prepare(turn, files, node, 0)?;
+        let (file, _) = self.prepare(turn, files, inode, 0)?;
         Ok(turn.write_part(file, at, bytes)?)
     }
 
@@ -181,33 +181,33 @@ impl Storage {
     }
 
     /// Sets the length of a file.
-    pub(crate) fn resize(&mut self, turn: &mut Turn, files: &mut Files, node: NodeId, len: u64) -> Answer {
-        let (file, most) = self.prepare(turn, files, node, len)?;
+    pub(crate) fn resize(&mut self, turn: &mut Turn, files: &mut Files, inode: InodeId, len: u64) -> Answer {
+        let (file, most) = self.prepare(turn, files, inode, len)?;
         if len > most {
             return Err(Errno::NoSpace.into());
         }
-        answer(turn.truncate_file(file, len, len > files.size(node))?)?;
-        self.used = self.used + len - files.size(node);
+        answer(turn.truncate_file(file, len, len > files.size(inode))?)?;
+        self.used = self.used + len - files.size(inode);
         Ok(())
     }
 
     /// Records a change of names that has happened in memory.
-    pub(crate) fn renamed(&mut self, turn: &mut Turn, files: &mut Files, mut change: Rename) -> Answer {
-        if let Rename::File(path, file) = &mut change {
+    pub(crate) fn renamed(&mut self, turn: &mut Turn, files: &mut Files, mut change: NameChange) -> Answer {
+        if let NameChange::File(path, file) = &mut change {
             *file = self.journal.new_file();
-            let node = files.find(ROOT, path, false)?.node()?;
-            files.set_disk_file(node, *file);
+            let inode = files.find(ROOT, path, false)?.inode()?;
+            files.set_disk_file(inode, *file);
         }
-        let is_mode = matches!(change, Rename::Mode(..));
+        let is_mode = matches!(change, NameChange::Mode(..));
         for path in change.paths() {
             match files.find(ROOT, path, false) {
                 Ok(place) => {
                     self.change(place.folder);
                     place
-                        .node
+                        .inode
                         .filter(|_| is_mode || !self.rules.is_posix)
                         .into_iter()
-                        .for_each(|node| self.change(node));
+                        .for_each(|inode| self.change(inode));
                 }
                 // The program has no right to search the path.
                 Err(_) => (self.changes, self.anywhere) = (self.changes + 1, self.changes + 1),
@@ -219,11 +219,11 @@ impl Storage {
     }
 
     /// Begins to make a file or a folder durable. Returns the number of the answer.
-    pub(crate) fn sync(&mut self, turn: &mut Turn, files: &mut Files, node: NodeId) -> Answer<u64> {
+    pub(crate) fn sync(&mut self, turn: &mut Turn, files: &mut Files, inode: InodeId) -> Answer<u64> {
         self.free(turn, files);
-        let (file, is_posix) = (files.disk_file(node).unwrap_or(NAMES_FILE), self.rules.is_posix);
-        let is_folder = matches!(files.node(node).kind, Kind::Folder { .. });
-        let last = self.changed.get(&node).map_or(self.anywhere, |last| self.anywhere.max(*last));
+        let (file, is_posix) = (files.disk_file(inode).unwrap_or(NAMES_FILE), self.rules.is_posix);
+        let is_folder = matches!(files.inode(inode).content, Content::Folder { .. });
+        let last = self.changed.get(&inode).map_or(self.anywhere, |last| self.anywhere.max(*last));
         if last <= self.durable && (is_posix || !is_folder) {
             return Ok(turn.sync_file(SyncScope::alone(file, is_posix))?);
         }
@@ -247,15 +247,15 @@ impl Storage {
 }
 
 /// Records the paths that files have after a change, so that people can read the events of the disk.
-fn tell_names(turn: &mut Turn, files: &mut Files, change: &Rename) {
-    if let Rename::Move(path, _) | Rename::Remove(path, false) = change {
+fn tell_names(turn: &mut Turn, files: &mut Files, change: &NameChange) {
+    if let NameChange::Move(path, _) | NameChange::Remove(path, false) = change {
         turn.name_file(&FileName::Removed { path });
     }
-    let (Rename::File(new, _) | Rename::Move(_, new) | Rename::Name(_, new)) = change else { return };
-    let Ok(node) = files.find(ROOT, new, false).and_then(|place| place.node()) else { return };
-    for (path, node) in files.paths_below(node, new) {
-        if let Some(file) = files.disk_file(node) {
-            turn.name_file(&FileName::Given { file, size: files.size(node), path: &path });
+    let (NameChange::File(new, _) | NameChange::Move(_, new) | NameChange::Name(_, new)) = change else { return };
+    let Ok(inode) = files.find(ROOT, new, false).and_then(|place| place.inode()) else { return };
+    for (path, inode) in files.paths_below(inode, new) {
+        if let Some(file) = files.disk_file(inode) {
+            turn.name_file(&FileName::Given { file, size: files.size(inode), path: &path });
         }
     }
 }

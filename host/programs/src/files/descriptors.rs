@@ -1,6 +1,6 @@
 //! The descriptors of a program.
 
-use super::{Files, NodeId};
+use super::{Files, InodeId};
 use crate::errno::{Answer, Errno};
 use crate::files::pipes::PipeEnd;
 use crate::kernel::machine::SocketId;
@@ -10,7 +10,7 @@ use std::sync::Arc;
 /// An open file or folder.
 #[derive(Debug)]
 pub(crate) struct Open {
-    pub(crate) node: NodeId,
+    pub(crate) inode: InodeId,
     /// The place of the next byte.
     pub(crate) at: u64,
     /// Whether it can be read, and written.
@@ -18,7 +18,7 @@ pub(crate) struct Open {
     /// The flags of the descriptor. The first one appends all that is written.
     pub(crate) flags: u16,
     /// The names of a folder, as they were when the program began to read them.
-    pub(crate) names: Vec<(String, NodeId)>,
+    pub(crate) names: Vec<(String, InodeId)>,
 }
 
 impl Open {
@@ -66,7 +66,7 @@ pub(crate) struct Descriptors(BTreeMap<u32, Descriptor>);
 impl Descriptors {
     /// Creates the descriptors that a program starts with. The last one is the root folder.
     pub(crate) fn new() -> Self {
-        let root = Open { node: super::ROOT, at: 0, can: [true; 2], flags: 0, names: Vec::new() };
+        let root = Open { inode: super::ROOT, at: 0, can: [true; 2], flags: 0, names: Vec::new() };
         let first = [Descriptor::Input, Descriptor::Output, Descriptor::Output, Descriptor::Open(root)];
         Self((0..).zip(first).collect())
     }
@@ -81,7 +81,7 @@ impl Descriptors {
                 Some(Descriptor::Output) => Descriptor::Output,
                 Some(Descriptor::Pipe(end)) => Descriptor::Pipe(Arc::clone(end)),
                 Some(Descriptor::Open(open)) => {
-                    files.opened(open.node);
+                    files.opened(open.inode);
                     Descriptor::Open(Open { flags: open.flags | u16::from(number > 0), names: Vec::new(), ..*open })
                 }
                 Some(_) => return Err(Errno::NotSupported.into()),
@@ -94,7 +94,7 @@ impl Descriptors {
     /// Removes all descriptors but the root folder.
     pub(crate) fn take_all(&mut self) -> impl Iterator<Item = Descriptor> + use<> {
         let is_root =
-            |descriptor: &Descriptor| matches!(descriptor, Descriptor::Open(open) if open.node == super::ROOT);
+            |descriptor: &Descriptor| matches!(descriptor, Descriptor::Open(open) if open.inode == super::ROOT);
         std::mem::take(&mut self.0).into_values().filter(move |descriptor| !is_root(descriptor))
     }
 

@@ -1,6 +1,6 @@
 //! Collects the files that a program writes, so that the user can open them after a failure.
 
-use super::{Files, NodeId, Place};
+use super::{Files, InodeId, Place};
 use std::collections::{BTreeMap, BTreeSet};
 
 /// A file that a program has written.
@@ -17,7 +17,7 @@ pub struct WrittenFile {
 /// The files so far.
 #[derive(Debug)]
 pub(crate) struct Kept {
-    written: BTreeSet<NodeId>,
+    written: BTreeSet<InodeId>,
     /// The last removed file of each path.
     removed: BTreeMap<String, Vec<u8>>,
     /// The bytes that are left for removed files.
@@ -30,16 +30,16 @@ impl Kept {
     }
 
     /// The program changes a file.
-    pub(crate) fn written(&mut self, node: NodeId) {
-        self.written.insert(node);
+    pub(crate) fn written(&mut self, inode: InodeId) {
+        self.written.insert(inode);
     }
 
     /// The program is about to remove a name. A test removes its temporary folder also if it fails.
     pub(crate) fn remove(&mut self, files: &mut Files, place: &Place) {
-        let Some(node) = place.node.filter(|node| self.room > 0 && self.written.contains(node)) else { return };
+        let Some(inode) = place.inode.filter(|inode| self.room > 0 && self.written.contains(inode)) else { return };
         let path = files.path_of(place);
         self.room += self.removed.remove(&path).map_or(0, |earlier| earlier.len());
-        if let Some(bytes) = files.bytes(node).ok().filter(|bytes| bytes.len() <= self.room) {
+        if let Some(bytes) = files.bytes(inode).ok().filter(|bytes| bytes.len() <= self.room) {
             self.room -= bytes.len();
             self.removed.insert(path, bytes.clone());
         }
@@ -47,8 +47,8 @@ impl Kept {
 
     /// Returns all files: those that exist, and then the removed ones.
     pub(crate) fn finish(self, files: &mut Files) -> Vec<WrittenFile> {
-        let named = files.paths_below(super::ROOT, "").into_iter().filter(|(_, node)| self.written.contains(node));
-        let existing = named.filter_map(|(path, node)| Some((path, files.bytes(node).ok()?.clone(), false)));
+        let named = files.paths_below(super::ROOT, "").into_iter().filter(|(_, inode)| self.written.contains(inode));
+        let existing = named.filter_map(|(path, inode)| Some((path, files.bytes(inode).ok()?.clone(), false)));
         let removed = self.removed.into_iter().map(|(path, bytes)| (path, bytes, true));
         existing.chain(removed).map(|(path, bytes, is_removed)| WrittenFile { path, bytes, is_removed }).collect()
     }

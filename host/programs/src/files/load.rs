@@ -1,19 +1,19 @@
 //! Reads folders and files of the machine, when a program first looks at them.
 
 use super::disk::Entry;
-use super::{Device, Files, Kind, NodeId, Place, ROOT};
+use super::{Content, Device, Files, InodeId, Place, ROOT};
 use crate::errno::{Answer, Errno};
 use std::collections::BTreeMap;
 use std::path::Path;
 
 impl Files {
     /// Creates all folders of an absolute path, and returns the last one.
-    pub(crate) fn folders(&mut self, path: &str, now: u64) -> Answer<NodeId> {
+    pub(crate) fn folders(&mut self, path: &str, now: u64) -> Answer<InodeId> {
         let mut at = ROOT;
         for name in path.split('/').filter(|name| !name.is_empty()) {
             let place = self.find(at, name, true)?;
-            at = match place.node {
-                Some(node) => node,
+            at = match place.inode {
+                Some(inode) => inode,
                 None => self.create_folder(&place, now)?,
             };
         }
@@ -31,9 +31,9 @@ impl Files {
     }
 
     fn mount_folder(&mut self, path: &str, folder: &Path, now: u64) -> Answer {
-        let node = self.folders(path, now)?;
-        match &mut self.nodes[node].kind {
-            Kind::Folder { source, .. } => *source = Some(folder.to_owned()),
+        let inode = self.folders(path, now)?;
+        match &mut self.inodes[inode].content {
+            Content::Folder { source, .. } => *source = Some(folder.to_owned()),
             _ => return Err(Errno::NotFolder.into()),
         }
         Ok(())
@@ -41,8 +41,8 @@ impl Files {
 
     fn mount_file(&mut self, path: &str, file: &Path, size: u64, now: u64) -> Answer {
         let (folder, name) = path.rsplit_once('/').ok_or(Errno::Invalid)?;
-        let place = Place { folder: self.folders(folder, now)?, name: name.to_owned(), node: None };
-        self.create(&place, Kind::File { bytes: Vec::new(), source: Some((file.to_owned(), size)) }, now)?;
+        let place = Place { folder: self.folders(folder, now)?, name: name.to_owned(), inode: None };
+        self.create(&place, Content::File { bytes: Vec::new(), source: Some((file.to_owned(), size)) }, now)?;
         Ok(())
     }
 
@@ -51,8 +51,8 @@ impl Files {
         let (folder, name) = path.rsplit_once('/').ok_or(Errno::Invalid)?;
         let folder = self.folders(folder, now)?;
         let place = self.find(folder, name, true)?;
-        if place.node.is_none() {
-            self.create(&place, Kind::File { bytes: bytes.to_owned(), source: None }, now)?;
+        if place.inode.is_none() {
+            self.create(&place, Content::File { bytes: bytes.to_owned(), source: None }, now)?;
         }
         Ok(())
     }
@@ -61,28 +61,28 @@ impl Files {
     pub(crate) fn provide_device(&mut self, name: &str, device: Device, now: u64) -> Answer {
         let folder = self.folders("/dev", now)?;
         let place = self.find(folder, name, true)?;
-        if place.node.is_none() {
-            self.create(&place, Kind::Device(device), now)?;
+        if place.inode.is_none() {
+            self.create(&place, Content::Device(device), now)?;
         }
         Ok(())
     }
 
     /// Lists the folder of the machine behind a folder, if that was not done yet. The names of the program hide those of
     /// the machine.
-    pub(super) fn list(&mut self, folder: NodeId) {
-        let Kind::Folder { source, .. } = &mut self.nodes[folder].kind else { return };
+    pub(super) fn list(&mut self, folder: InodeId) {
+        let Content::Folder { source, .. } = &mut self.inodes[folder].content else { return };
         let Some(source) = source.take() else { return };
-        let now = self.nodes[folder].modified;
+        let now = self.inodes[folder].modified;
         for name in self.disk.names(&source) {
             let path = source.join(&name);
             let Some(entry) = self.disk.entry(&path) else { continue };
             let is_folder = entry.is_folder;
-            let node = self.add(kind(entry, &path, folder), now);
-            let Kind::Folder { entries, .. } = &mut self.nodes[folder].kind else { return };
-            let mine = *entries.entry(name).or_insert(node);
-            if mine == node {
-                self.nodes[node].names = 1;
-            } else if let (Kind::Folder { source, .. }, true) = (&mut self.nodes[mine].kind, is_folder) {
+            let inode = self.add(content(entry, &path, folder), now);
+            let Content::Folder { entries, .. } = &mut self.inodes[folder].content else { return };
+            let mine = *entries.entry(name).or_insert(inode);
+            if mine == inode {
+                self.inodes[inode].names = 1;
+            } else if let (Content::Folder { source, .. }, true) = (&mut self.inodes[mine].content, is_folder) {
                 // The program has this folder already, because something in it is provided.
                 source.get_or_insert(path);
             }
@@ -90,20 +90,20 @@ impl Files {
     }
 
     /// Reads the file of the machine behind a file, if that was not done yet.
-    pub(super) fn read(&mut self, node: NodeId) {
-        let Kind::File { bytes, source } = &mut self.nodes[node].kind else { return };
+    pub(super) fn read(&mut self, inode: InodeId) {
+        let Content::File { bytes, source } = &mut self.inodes[inode].content else { return };
         if let Some((path, _)) = source.take() {
             *bytes = self.disk.read(&path);
         }
     }
 }
 
-fn kind(entry: Entry, path: &Path, parent: NodeId) -> Kind {
+fn content(entry: Entry, path: &Path, parent: InodeId) -> Content {
     match entry {
-        Entry { link: Some(target), .. } => Kind::Link(target),
+        Entry { link: Some(target), .. } => Content::Link(target),
         Entry { is_folder: true, .. } => {
-            Kind::Folder { entries: BTreeMap::new(), parent, source: Some(path.to_owned()) }
+            Content::Folder { entries: BTreeMap::new(), parent, source: Some(path.to_owned()) }
         }
-        Entry { size, .. } => Kind::File { bytes: Vec::new(), source: Some((path.to_owned(), size)) },
+        Entry { size, .. } => Content::File { bytes: Vec::new(), source: Some((path.to_owned(), size)) },
     }
 }

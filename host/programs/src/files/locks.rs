@@ -1,6 +1,6 @@
 //! The locks of `flock` and `fcntl`. They only keep other locks away, and end with their process.
 
-use super::NodeId;
+use super::InodeId;
 use std::ops::Range;
 
 /// The holder of a lock within a process.
@@ -17,7 +17,7 @@ pub(crate) enum Owner {
 /// A lock on some bytes of a file.
 #[derive(Clone, Debug)]
 pub(crate) struct Lock {
-    pub(crate) node: NodeId,
+    pub(crate) inode: InodeId,
     pub(crate) pid: u32,
     pub(crate) owner: Owner,
     pub(crate) bytes: Range<u64>,
@@ -26,7 +26,7 @@ pub(crate) struct Lock {
 
 impl Lock {
     fn is_beside(&self, other: &Self) -> bool {
-        (self.node, self.pid, self.owner) == (other.node, other.pid, other.owner)
+        (self.inode, self.pid, self.owner) == (other.inode, other.pid, other.owner)
     }
 }
 
@@ -38,7 +38,7 @@ impl Locks {
     /// Returns a lock that is in the way of another.
     pub(crate) fn conflict(&self, wanted: &Lock) -> Option<&Lock> {
         let is_whole = |lock: &Lock| matches!(lock.owner, Owner::Whole(_));
-        let others = self.0.iter().filter(|held| held.node == wanted.node && !held.is_beside(wanted));
+        let others = self.0.iter().filter(|held| held.inode == wanted.inode && !held.is_beside(wanted));
         others
             .filter(|held| is_whole(held) == is_whole(wanted) && (held.is_exclusive || wanted.is_exclusive))
             .filter(|held| held.bytes.start < wanted.bytes.end && wanted.bytes.start < held.bytes.end)
@@ -68,9 +68,9 @@ impl Locks {
     }
 
     /// Ends the locks of a process, or those that go with a descriptor of a file. The latter include all of the process on that file.
-    pub(crate) fn release(&mut self, pid: u32, closed: Option<(NodeId, u32)>) {
-        let goes = |lock: &Lock, (node, fd)| {
-            lock.node == node && [Owner::Whole(fd), Owner::Process, Owner::Descriptor(fd)].contains(&lock.owner)
+    pub(crate) fn release(&mut self, pid: u32, closed: Option<(InodeId, u32)>) {
+        let goes = |lock: &Lock, (inode, fd)| {
+            lock.inode == inode && [Owner::Whole(fd), Owner::Process, Owner::Descriptor(fd)].contains(&lock.owner)
         };
         self.0.retain(|lock| lock.pid != pid || closed.is_some_and(|closed| !goes(lock, closed)));
     }

@@ -1,6 +1,6 @@
 //! Follows paths, in the order in which Linux does. That order decides which error a wrong path gets.
 
-use super::{Files, Kind, NodeId, Place, ROOT};
+use super::{Content, Files, InodeId, Place, ROOT};
 use crate::errno::{Answer, Errno};
 
 /// The most symbolic links that a path may lead through.
@@ -12,7 +12,7 @@ pub(crate) enum Last {
     /// The name itself is to change, so it is never followed.
     Name,
     /// It must lead to a folder if a slash follows. Otherwise `follows` says whether a symbolic link is followed.
-    Node { follows: bool },
+    Inode { follows: bool },
     /// It is opened, and becomes a file if it is missing.
     File { follows: bool },
 }
@@ -34,40 +34,40 @@ impl End {
 
 impl Files {
     /// Follows a path from a folder.
-    pub(crate) fn look_up(&mut self, base: NodeId, path: &str, last: Last) -> Answer<End> {
+    pub(crate) fn look_up(&mut self, base: InodeId, path: &str, last: Last) -> Answer<End> {
         let mut links = 0;
         let end = self.walk(base, path, &mut links)?;
         self.follow(end, last, &mut links)
     }
 
     /// Returns the place of a path, without regard to a slash at its end. `follows` says whether a symbolic link there is followed.
-    pub(crate) fn find(&mut self, base: NodeId, path: &str, follows: bool) -> Answer<Place> {
+    pub(crate) fn find(&mut self, base: InodeId, path: &str, follows: bool) -> Answer<Place> {
         let trimmed = Some(path.trim_end_matches('/')).filter(|path| !path.is_empty());
-        Ok(self.look_up(base, trimmed.unwrap_or(path), Last::Node { follows })?.place)
+        Ok(self.look_up(base, trimmed.unwrap_or(path), Last::Inode { follows })?.place)
     }
 
     /// Follows all parts of a path but the last one.
-    fn walk(&mut self, base: NodeId, path: &str, links: &mut u32) -> Answer<End> {
+    fn walk(&mut self, base: InodeId, path: &str, links: &mut u32) -> Answer<End> {
         let mut folder = if path.starts_with('/') { ROOT } else { base };
         let mut names = path.split('/').filter(|name| !name.is_empty());
         let last = names.next_back().unwrap_or(".");
         for name in names {
             let end = End { place: self.child(folder, name)?, has_slash: true };
-            folder = self.follow(end, Last::Node { follows: true }, links)?.place.node()?;
+            folder = self.follow(end, Last::Inode { follows: true }, links)?.place.inode()?;
         }
         Ok(End { place: self.child(folder, last)?, has_slash: path.ends_with('/') })
     }
 
-    fn child(&mut self, folder: NodeId, name: &str) -> Answer<Place> {
-        let Kind::Folder { parent, .. } = self.nodes[folder].kind else { return Err(Errno::NotFolder.into()) };
+    fn child(&mut self, folder: InodeId, name: &str) -> Answer<Place> {
+        let Content::Folder { parent, .. } = self.inodes[folder].content else { return Err(Errno::NotFolder.into()) };
         self.allow(folder, 1)?;
-        let node = match name {
+        let inode = match name {
             "." => Some(folder),
             ".." => Some(parent),
             _ if name.len() > 255 => return Err(Errno::NameTooLong.into()),
             _ => self.entries(folder)?.get(name).copied(),
         };
-        Ok(Place { folder, name: name.to_owned(), node })
+        Ok(Place { folder, name: name.to_owned(), inode })
     }
 
     fn follow(&mut self, mut end: End, last: Last, links: &mut u32) -> Answer<End> {
@@ -75,11 +75,11 @@ impl Files {
             let follows = match last {
                 Last::Name => return Ok(end),
                 Last::File { .. } if end.has_slash && !end.is_dots() => return Err(Errno::IsFolder.into()),
-                Last::Node { follows } | Last::File { follows } => follows || end.has_slash,
+                Last::Inode { follows } | Last::File { follows } => follows || end.has_slash,
             };
-            let target = match end.place.node.map(|node| &self.nodes[node].kind) {
-                Some(Kind::Link(target)) if follows => target.clone(),
-                Some(Kind::File { .. } | Kind::Device(_)) if end.has_slash => return Err(Errno::NotFolder.into()),
+            let target = match end.place.inode.map(|inode| &self.inodes[inode].content) {
+                Some(Content::Link(target)) if follows => target.clone(),
+                Some(Content::File { .. } | Content::Device(_)) if end.has_slash => return Err(Errno::NotFolder.into()),
                 _ => return Ok(end),
             };
             *links += 1;

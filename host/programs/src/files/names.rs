@@ -3,14 +3,14 @@
 //! After a crash, the names are those of the first lines that are whole. A line has the number of its boot and its own number. So
 //! lines behind a lost one, which a later boot has not replaced yet, do not count.
 
-use super::{Files, Kind, NodeId, Place, ROOT};
+use super::{Content, Files, InodeId, Place, ROOT};
 use crate::errno::{Answer, Errno};
 use serde::{Deserialize, Serialize};
 
 /// A change of names, with absolute paths.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "lowercase")]
-pub(crate) enum Rename {
+pub(crate) enum NameChange {
     /// A new folder.
     Folder(String),
     /// A file whose content has this number on the disk.
@@ -27,7 +27,7 @@ pub(crate) enum Rename {
     Mode(String, u16),
 }
 
-impl Rename {
+impl NameChange {
     /// Returns the paths whose names or rights change.
     pub(crate) fn paths(&self) -> Vec<&str> {
         match self {
@@ -43,7 +43,7 @@ impl Rename {
 }
 
 /// A line of the file: the boot, the number of the line, and the change.
-type Line = (u32, u64, Rename);
+type Line = (u32, u64, NameChange);
 
 /// The file with all names.
 #[derive(Clone, Debug, Default)]
@@ -66,7 +66,7 @@ impl Journal {
             if number != journal.lines || written < last {
                 break;
             }
-            if let Rename::File(_, file) = &change {
+            if let NameChange::File(_, file) = &change {
                 journal.last_file = journal.last_file.max(*file);
             }
             // A change that was possible once is possible again, in the same order.
@@ -79,7 +79,7 @@ impl Journal {
     }
 
     /// Returns the place and the bytes of the line for a change.
-    pub(crate) fn line(&mut self, change: &Rename) -> (u64, Vec<u8>) {
+    pub(crate) fn line(&mut self, change: &NameChange) -> (u64, Vec<u8>) {
         let mut line =
             serde_json::to_vec(&(self.boot, self.lines, change)).expect("texts and numbers have a JSON form");
         line.push(b'\n');
@@ -103,12 +103,12 @@ impl Journal {
 
 impl Files {
     /// Returns the absolute path of a name in a folder.
-    fn path(&self, mut folder: NodeId, name: &str) -> String {
+    fn path(&self, mut folder: InodeId, name: &str) -> String {
         let mut path = format!("/{name}");
         while folder != ROOT {
-            let Kind::Folder { parent, .. } = self.nodes[folder].kind else { break };
-            let Kind::Folder { entries, .. } = &self.nodes[parent].kind else { break };
-            let own = entries.iter().find(|(_, node)| **node == folder).map_or("", |(name, _)| name);
+            let Content::Folder { parent, .. } = self.inodes[folder].content else { break };
+            let Content::Folder { entries, .. } = &self.inodes[parent].content else { break };
+            let own = entries.iter().find(|(_, inode)| **inode == folder).map_or("", |(name, _)| name);
             path = format!("/{own}{path}");
             folder = parent;
         }
@@ -121,43 +121,43 @@ impl Files {
     }
 
     /// Returns any path of a file, if it still has one.
-    pub(crate) fn path_to(&self, node: NodeId) -> Option<String> {
-        (0..self.nodes.len()).find_map(|folder| match &self.nodes[folder].kind {
-            Kind::Folder { entries, .. } => {
-                entries.iter().find(|(_, other)| **other == node).map(|(name, _)| self.path(folder, name))
+    pub(crate) fn path_to(&self, inode: InodeId) -> Option<String> {
+        (0..self.inodes.len()).find_map(|folder| match &self.inodes[folder].content {
+            Content::Folder { entries, .. } => {
+                entries.iter().find(|(_, other)| **other == inode).map(|(name, _)| self.path(folder, name))
             }
             _ => None,
         })
     }
 
-    /// Returns the files at and below a node with this path, each with its own path. It lists no folder of the machine.
-    pub(crate) fn paths_below(&self, node: NodeId, path: &str) -> Vec<(String, NodeId)> {
-        let (mut found, mut open) = (Vec::new(), vec![(path.to_owned(), node)]);
-        while let Some((path, node)) = open.pop() {
-            match &self.nodes[node].kind {
-                Kind::Folder { entries, .. } => {
-                    open.extend(entries.iter().rev().map(|(name, node)| (format!("{path}/{name}"), *node)));
+    /// Returns the files at and below an inode with this path, each with its own path. It lists no folder of the machine.
+    pub(crate) fn paths_below(&self, inode: InodeId, path: &str) -> Vec<(String, InodeId)> {
+        let (mut found, mut open) = (Vec::new(), vec![(path.to_owned(), inode)]);
+        while let Some((path, inode)) = open.pop() {
+            match &self.inodes[inode].content {
+                Content::Folder { entries, .. } => {
+                    open.extend(entries.iter().rev().map(|(name, inode)| (format!("{path}/{name}"), *inode)));
                 }
-                Kind::File { .. } => found.push((path, node)),
-                Kind::Link(_) | Kind::Device(_) => {}
+                Content::File { .. } => found.push((path, inode)),
+                Content::Link(_) | Content::Device(_) => {}
             }
         }
         found
     }
 
     /// Returns the number of a file on the disk of the machine.
-    pub(crate) fn disk_file(&self, node: NodeId) -> Option<u32> {
-        self.nodes[node].disk_file
+    pub(crate) fn disk_file(&self, inode: InodeId) -> Option<u32> {
+        self.inodes[inode].disk_file
     }
 
     /// Sets the number of a file on the disk.
-    pub(crate) fn set_disk_file(&mut self, node: NodeId, file: u32) {
-        self.nodes[node].disk_file = Some(file);
+    pub(crate) fn set_disk_file(&mut self, inode: InodeId, file: u32) {
+        self.inodes[inode].disk_file = Some(file);
     }
 
     /// Returns all files that are on the disk, each with its number there.
-    pub(crate) fn on_disk(&self) -> Vec<(NodeId, u32)> {
-        self.nodes.iter().enumerate().filter_map(|(node, about)| Some((node, about.disk_file?))).collect()
+    pub(crate) fn on_disk(&self) -> Vec<(InodeId, u32)> {
+        self.inodes.iter().enumerate().filter_map(|(inode, about)| Some((inode, about.disk_file?))).collect()
     }
 
     /// Returns the files that were freed since the last call, each with its number on the disk and its size.
@@ -166,48 +166,48 @@ impl Files {
     }
 
     /// Sets the content of a file after a boot.
-    pub(crate) fn load(&mut self, node: NodeId, content: Vec<u8>) {
-        if let Kind::File { bytes, source } = &mut self.nodes[node].kind {
+    pub(crate) fn load(&mut self, inode: InodeId, content: Vec<u8>) {
+        if let Content::File { bytes, source } = &mut self.inodes[inode].content {
             (*bytes, *source) = (content, None);
         }
     }
 
     /// Does a recorded change again.
-    fn rename_again(&mut self, change: &Rename, now: u64) -> Answer {
+    fn rename_again(&mut self, change: &NameChange, now: u64) -> Answer {
         let mut place = |path: &str| self.find(ROOT, path, false);
         match change {
-            Rename::Folder(path) => {
+            NameChange::Folder(path) => {
                 let place = place(path)?;
                 self.create_folder(&place, now).map(drop)
             }
-            Rename::File(path, file) => {
+            NameChange::File(path, file) => {
                 let place = place(path)?;
-                let node = match place.node {
-                    Some(node) => node,
+                let inode = match place.inode {
+                    Some(inode) => inode,
                     None => self.create_file(&place, now)?,
                 };
-                self.set_disk_file(node, *file);
+                self.set_disk_file(inode, *file);
                 Ok(())
             }
-            Rename::Link(path, target) => {
+            NameChange::Link(path, target) => {
                 let place = place(path)?;
                 self.create_link(&place, target, now).map(drop)
             }
-            Rename::Name(old, new) => {
+            NameChange::Name(old, new) => {
                 let (old, new) = (place(old)?, place(new)?);
                 self.create_name(&old, &new, now)
             }
-            Rename::Remove(path, is_folder) => {
+            NameChange::Remove(path, is_folder) => {
                 let place = place(path)?;
                 self.remove(&place, *is_folder, now)
             }
-            Rename::Move(old, new) => {
+            NameChange::Move(old, new) => {
                 let (old, new) = (place(old)?, place(new)?);
-                if old.node.is_none() { Err(Errno::NoEntry.into()) } else { self.rename(&old, &new, now) }
+                if old.inode.is_none() { Err(Errno::NoEntry.into()) } else { self.rename(&old, &new, now) }
             }
-            Rename::Mode(path, mode) => {
-                let node = place(path)?.node()?;
-                self.set_mode(node, *mode);
+            NameChange::Mode(path, mode) => {
+                let inode = place(path)?.inode()?;
+                self.set_mode(inode, *mode);
                 Ok(())
             }
         }
@@ -223,20 +223,20 @@ mod tests {
     fn lines(journal: &mut Journal) -> Vec<Vec<u8>> {
         let file = journal.new_file();
         let changes = [
-            Rename::Folder("/data".into()),
-            Rename::File("/data/new".into(), file),
-            Rename::Move("/data/new".into(), "/data/log".into()),
-            Rename::Link("/last".into(), "data/log".into()),
-            Rename::Name("/data/log".into(), "/data/copy".into()),
-            Rename::Remove("/data/log".into(), false),
-            Rename::Mode("/data/copy".into(), 0o600),
+            NameChange::Folder("/data".into()),
+            NameChange::File("/data/new".into(), file),
+            NameChange::Move("/data/new".into(), "/data/log".into()),
+            NameChange::Link("/last".into(), "data/log".into()),
+            NameChange::Name("/data/log".into(), "/data/copy".into()),
+            NameChange::Remove("/data/log".into(), false),
+            NameChange::Mode("/data/copy".into(), 0o600),
         ];
         changes.iter().map(|change| journal.line(change).1).collect()
     }
 
     fn names(files: &mut Files) -> Vec<String> {
         let all = ["/data", "/data/new", "/data/log", "/data/copy", "/last"];
-        let is_there = |path: &&str| files.find(ROOT, path, false).is_ok_and(|place| place.node.is_some());
+        let is_there = |path: &&str| files.find(ROOT, path, false).is_ok_and(|place| place.inode.is_some());
         all.into_iter().filter(is_there).map(str::to_owned).collect()
     }
 
@@ -257,8 +257,8 @@ mod tests {
             assert_eq!(names(&mut files), expected);
             assert_eq!((journal.lines, journal.end), (count as u64, lines[..count].concat().len() as u64));
             assert_eq!(files.on_disk().len(), usize::from(count > 1));
-            let copy = files.find(ROOT, "/data/copy", false).ok().and_then(|place| place.node);
-            assert_eq!(copy.map(|node| files.node(node).mode), (count == 7).then_some(0o600));
+            let copy = files.find(ROOT, "/data/copy", false).ok().and_then(|place| place.inode);
+            assert_eq!(copy.map(|inode| files.inode(inode).mode), (count == 7).then_some(0o600));
         }
     }
 
@@ -272,12 +272,12 @@ mod tests {
         let mut journal = Journal::read(2, &bytes, &mut files, 5);
         assert_eq!(names(&mut files), ["/data"]);
         // The new line fits exactly into the gap.
-        let (at, line) = journal.line(&Rename::File("/data/old".into(), 1));
+        let (at, line) = journal.line(&NameChange::File("/data/old".into(), 1));
         assert_eq!((at, line.len()), (lost as u64, lines[1].len()));
         bytes[lost..lost + line.len()].copy_from_slice(&line);
         let mut files = Files::new(Disk::default(), 0);
         Journal::read(3, &bytes, &mut files, 5);
         assert_eq!(names(&mut files), ["/data"]);
-        assert!(files.find(ROOT, "/data/old", false).unwrap().node.is_some());
+        assert!(files.find(ROOT, "/data/old", false).unwrap().inode.is_some());
     }
 }

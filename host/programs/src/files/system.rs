@@ -73,6 +73,6 @@ impl Files {
         MACHINE.iter().try_for_each(|(path, text)| self.provide(path, text.as_bytes(), now))?;
         self.folders(&format!("/proc/{pid}/fd"), now)?;
         let link = self.find(ROOT, "/proc/self", false)?;
-        link.node.map_or_else(|| self.create_link(&link, &pid.to_string(), now), Ok).map(drop)
+        link.inode.map_or_else(|| self.create_link(&link, &pid.to_string(), now), Ok).map(drop)
     }
 }

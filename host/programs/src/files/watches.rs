@@ -1,6 +1,6 @@
 //! inotify. A *watcher* is a pipe that gets the events of its watches. Reading a file is no event, nor is writing to its mapping.
 
-use super::{Files, Kind, NodeId, Place};
+use super::{Content, Files, InodeId, Place};
 use crate::errno::{Answer, Errno};
 use crate::files::pipes::PipeEnd;
 use std::sync::{Arc, Weak};
@@ -26,8 +26,8 @@ pub(crate) mod event {
 struct Watcher {
     reader: Weak<PipeEnd>,
     writer: PipeEnd,
-    /// The node and the mask of each watch. Its number is its place, from 1. One that has ended has no node.
-    watches: Vec<(Option<NodeId>, u32)>,
+    /// The inode and the mask of each watch. Its number is its place, from 1. One that has ended has no inode.
+    watches: Vec<(Option<InodeId>, u32)>,
 }
 
 impl Watcher {
@@ -66,12 +66,12 @@ impl Watches {
         self.place(reader).is_some()
     }
 
-    /// Adds a watch, or changes that of the same node. Returns its number.
-    pub(crate) fn add(&mut self, reader: &Arc<PipeEnd>, node: NodeId, mask: u32) -> Answer<u32> {
+    /// Adds a watch, or changes that of the same inode. Returns its number.
+    pub(crate) fn add(&mut self, reader: &Arc<PipeEnd>, inode: InodeId, mask: u32) -> Answer<u32> {
         let watcher = self.place(reader).ok_or(Errno::Invalid)?;
         let watches = &mut self.watchers[watcher].watches;
-        let place = watches.iter().position(|(watched, _)| *watched == Some(node)).unwrap_or(watches.len());
-        watches.resize(watches.len().max(place + 1), (Some(node), 0));
+        let place = watches.iter().position(|(watched, _)| *watched == Some(inode)).unwrap_or(watches.len());
+        watches.resize(watches.len().max(place + 1), (Some(inode), 0));
         watches[place].1 = if mask & event::MASK_ADD == 0 { mask } else { mask | watches[place].1 };
         Ok(u32::try_from(place + 1).map_err(|_| Errno::NoSpace)?)
     }
@@ -80,15 +80,15 @@ impl Watches {
         let watcher = self.place(reader).ok_or(Errno::Invalid)?;
         let watcher = &mut self.watchers[watcher];
         let watch = watcher.watches.get_mut((number as usize).wrapping_sub(1));
-        watch.and_then(|(node, _)| node.take()).ok_or(Errno::Invalid)?;
+        watch.and_then(|(inode, _)| inode.take()).ok_or(Errno::Invalid)?;
         watcher.send(number, event::IGNORED, 0, "");
         Ok(())
     }
 
-    fn send(&self, node: NodeId, mask: u32, cookie: u32, name: &str) {
+    fn send(&self, inode: InodeId, mask: u32, cookie: u32, name: &str) {
         for watcher in &self.watchers {
             for (number, (watched, wanted)) in (1..).zip(&watcher.watches) {
-                if *watched == Some(node) && wanted & mask & !event::IS_FOLDER != 0 {
+                if *watched == Some(inode) && wanted & mask & !event::IS_FOLDER != 0 {
                     watcher.send(number, mask, cookie, name);
                 }
             }
@@ -97,45 +97,45 @@ impl Watches {
 }
 
 impl Files {
-    fn mask(&self, node: NodeId, event: u32) -> u32 {
-        if self.is_folder(node) { event | event::IS_FOLDER } else { event }
+    fn mask(&self, inode: InodeId, event: u32) -> u32 {
+        if self.is_folder(inode) { event | event::IS_FOLDER } else { event }
     }
 
-    /// Reports an event of a node to its watches, and to those of the folders that have it.
-    pub(crate) fn report(&self, node: NodeId, event: u32) {
+    /// Reports an event of an inode to its watches, and to those of the folders that have it.
+    pub(crate) fn report(&self, inode: InodeId, event: u32) {
         let watched =
             self.watches.watchers.iter().flat_map(|watcher| &watcher.watches).filter_map(|(folder, _)| *folder);
         for folder in std::collections::BTreeSet::from_iter(watched) {
-            let Kind::Folder { entries, .. } = &self.nodes[folder].kind else { continue };
-            for (name, _) in entries.iter().filter(|(_, other)| **other == node) {
-                self.watches.send(folder, self.mask(node, event), 0, name);
+            let Content::Folder { entries, .. } = &self.inodes[folder].content else { continue };
+            for (name, _) in entries.iter().filter(|(_, other)| **other == inode) {
+                self.watches.send(folder, self.mask(inode, event), 0, name);
             }
         }
-        self.watches.send(node, self.mask(node, event), 0, "");
+        self.watches.send(inode, self.mask(inode, event), 0, "");
     }
 
     /// Reports that a name has come or gone.
-    pub(super) fn report_name(&self, place: &Place, node: NodeId, event: u32) {
-        self.watches.send(place.folder, self.mask(node, event), 0, &place.name);
+    pub(super) fn report_name(&self, place: &Place, inode: InodeId, event: u32) {
+        self.watches.send(place.folder, self.mask(inode, event), 0, &place.name);
     }
 
-    pub(super) fn report_move(&mut self, old: &Place, new: &Place, node: NodeId) {
+    pub(super) fn report_move(&mut self, old: &Place, new: &Place, inode: InodeId) {
         self.watches.moves = self.watches.moves.wrapping_add(1);
         for (place, event) in [(old, event::MOVED_FROM), (new, event::MOVED_TO)] {
-            self.watches.send(place.folder, self.mask(node, event), self.watches.moves, &place.name);
+            self.watches.send(place.folder, self.mask(inode, event), self.watches.moves, &place.name);
         }
-        self.watches.send(node, event::MOVE_SELF, 0, "");
+        self.watches.send(inode, event::MOVE_SELF, 0, "");
     }
 
-    /// Reports that a node has lost a name. Its watches end with the last one.
-    pub(super) fn report_unlinked(&mut self, node: NodeId) {
-        if !self.is_folder(node) {
-            self.watches.send(node, event::ATTRIB, 0, "");
+    /// Reports that an inode has lost a name. Its watches end with the last one.
+    pub(super) fn report_unlinked(&mut self, inode: InodeId) {
+        if !self.is_folder(inode) {
+            self.watches.send(inode, event::ATTRIB, 0, "");
         }
-        if self.nodes[node].names == 0 {
-            self.watches.send(node, event::DELETE_SELF, 0, "");
+        if self.inodes[inode].names == 0 {
+            self.watches.send(inode, event::DELETE_SELF, 0, "");
             for watcher in &mut self.watches.watchers {
-                if let Some((number, watch)) = (1..).zip(&mut watcher.watches).find(|(_, watch)| watch.0 == Some(node))
+                if let Some((number, watch)) = (1..).zip(&mut watcher.watches).find(|(_, watch)| watch.0 == Some(inode))
                 {
                     watch.0 = None;
                     watcher.send(number, event::IGNORED, 0, "");

@@ -8,7 +8,7 @@
 use crate::clock::Clock;
 use crate::engine::simulated::Simulated;
 use crate::errno::Answer;
-use crate::files::{Files, NodeId, Rename};
+use crate::files::{Files, InodeId, NameChange};
 use crate::net::Network;
 pub(crate) use crate::net::tcp::{Address, SocketId};
 use crate::v0_1_1::Released;
@@ -37,9 +37,9 @@ pub(crate) trait Machine: Send {
     }
 
     /// Writes to a file, before it changes in memory. Returns the number of bytes that had room.
-    fn write(&mut self, files: &mut Files, node: NodeId, at: u64, bytes: &[u8], clock: &mut Clock) -> Answer<usize>;
+    fn write(&mut self, files: &mut Files, inode: InodeId, at: u64, bytes: &[u8], clock: &mut Clock) -> Answer<usize>;
     /// Does the same for a part of a dirty page of a mapping.
-    fn write_page(&mut self, _files: &mut Files, _node: NodeId, _at: u64, _bytes: &[u8]) -> Answer {
+    fn write_page(&mut self, _files: &mut Files, _node: InodeId, _at: u64, _bytes: &[u8]) -> Answer {
         Ok(())
     }
     /// Returns the bytes of the disk, and those that are free.
@@ -47,7 +47,7 @@ pub(crate) trait Machine: Send {
         None
     }
     /// Sets the length of a file, before it changes in memory.
-    fn resize(&mut self, _files: &mut Files, _node: NodeId, _len: u64) -> Answer {
+    fn resize(&mut self, _files: &mut Files, _node: InodeId, _len: u64) -> Answer {
         Ok(())
     }
     /// A name is about to change.
@@ -55,11 +55,11 @@ pub(crate) trait Machine: Send {
         Ok(())
     }
     /// Names have changed.
-    fn renamed(&mut self, _files: &mut Files, _change: Rename) -> Answer {
+    fn renamed(&mut self, _files: &mut Files, _change: NameChange) -> Answer {
         Ok(())
     }
     /// Begins to make a file durable. Returns the number of the answer, or `None` if it is done.
-    fn sync(&mut self, files: &mut Files, node: NodeId, clock: &mut Clock) -> Answer<Option<u64>>;
+    fn sync(&mut self, files: &mut Files, inode: InodeId, clock: &mut Clock) -> Answer<Option<u64>>;
     /// Takes the answer with this number, if it is there.
     fn synced(&mut self, _number: u64) -> Option<Answer> {
         None

@@ -9,7 +9,7 @@ mod touched;
 
 use crate::Ending;
 use crate::errno::{Answer, Errno, Stop};
-use crate::files::{Kind, NodeId};
+use crate::files::{Content, InodeId};
 use crate::kernel::process::Process;
 use crate::memory::Memory;
 use std::ops::Range;
@@ -22,7 +22,7 @@ const INTERVAL: u64 = 200_000_000;
 #[derive(Clone, Debug)]
 struct Mapping {
     pid: u32,
-    node: NodeId,
+    inode: InodeId,
     /// Its place in the memory.
     addresses: Range<usize>,
     /// The place of its first byte in the file.
@@ -35,9 +35,9 @@ struct Mapping {
     stale: Vec<Range<usize>>,
 }
 
-/// The wishes of `mmap`.
+/// The arguments of `mmap`.
 #[derive(Clone, Copy)]
-pub(crate) struct Wish {
+pub(crate) struct MapOptions {
     pub(crate) offset: u64,
     pub(crate) is_cut: bool,
     pub(crate) writes: bool,
@@ -49,7 +49,7 @@ pub(crate) struct Wish {
 pub(crate) enum Part {
     All,
     /// Those of a file, from a place up to another.
-    File(NodeId, u64, u64),
+    File(InodeId, u64, u64),
     /// Those from an address up to another.
     Memory(usize, usize),
 }
@@ -73,7 +73,7 @@ impl Mapping {
     fn part(&self, part: Part) -> Option<Self> {
         let addresses = match part {
             Part::All => self.addresses.clone(),
-            Part::File(node, ..) if node != self.node => return None,
+            Part::File(inode, ..) if inode != self.inode => return None,
             Part::File(_, start, end) => {
                 let bytes = common(&self.bytes(), &(small(start)..small(end)));
                 let start = self.addresses.start + (bytes.start - self.offset);
@@ -96,8 +96,8 @@ pub(crate) struct Mappings {
 
 impl Mappings {
     /// Notes that bytes of a file have changed. A private mapping that the program can write to keeps its own.
-    pub(crate) fn changed(&mut self, node: NodeId, bytes: Range<u64>) {
-        let concerned = |mapping: &&mut Mapping| mapping.node == node && (mapping.is_shared || !mapping.writes);
+    pub(crate) fn changed(&mut self, inode: InodeId, bytes: Range<u64>) {
+        let concerned = |mapping: &&mut Mapping| mapping.inode == inode && (mapping.is_shared || !mapping.writes);
         for mapping in self.all.iter_mut().filter(concerned).filter(|_| !bytes.is_empty()) {
             mapping.stale.push(small(bytes.start)..small(bytes.end));
         }
@@ -131,7 +131,7 @@ impl Process {
     }
 
     fn load(&mut self, memory: &mut Memory<'_>, mapping: &Mapping) {
-        let bytes = self.files.bytes(mapping.node).map(|bytes| bytes.as_slice()).unwrap_or_default();
+        let bytes = self.files.bytes(mapping.inode).map(|bytes| bytes.as_slice()).unwrap_or_default();
         copy(bytes.get(mapping.offset..).unwrap_or_default(), &mut memory.0[mapping.addresses.clone()]);
     }
 
@@ -144,7 +144,7 @@ impl Process {
             }
             let (stale, mapping) = (std::mem::take(&mut mapping.stale), mapping.clone());
             for bytes in stale {
-                let part = mapping.part(Part::File(mapping.node, bytes.start as u64, bytes.end as u64));
+                let part = mapping.part(Part::File(mapping.inode, bytes.start as u64, bytes.end as u64));
                 part.iter().for_each(|part| self.load(memory, part));
             }
         }
@@ -160,15 +160,15 @@ impl Process {
                 continue;
             }
             self.refresh(memory);
-            let len = small(self.files.size(mapping.node)).saturating_sub(mapping.offset).min(mapping.addresses.len());
+            let len = small(self.files.size(mapping.inode)).saturating_sub(mapping.offset).min(mapping.addresses.len());
             let shown = &memory.0[mapping.addresses.start..][..len];
             for page in pages(shown) {
                 let (at, new) = (mapping.offset + page.start, &shown[page]);
-                let old = &self.files.bytes(mapping.node)?[at..][..new.len()];
+                let old = &self.files.bytes(mapping.inode)?[at..][..new.len()];
                 let differs = |place: &usize| old[*place] != new[*place];
                 let Some(first) = (old != new).then(|| (0..new.len()).find(differs)).flatten() else { continue };
                 let last = (0..new.len()).rfind(differs).unwrap_or(first);
-                self.write_page(mapping.node, (at + first) as u64, &new[first..=last])?;
+                self.write_page(mapping.inode, (at + first) as u64, &new[first..=last])?;
             }
         }
         self.refresh(memory);
@@ -187,7 +187,7 @@ impl Process {
 
     /// Ends the program if a file has outgrown the memory of its mapping.
     fn check_room(&self, mapping: &Mapping) -> Answer {
-        if mapping.is_cut && small(self.files.size(mapping.node)) > mapping.bytes().end {
+        if mapping.is_cut && small(self.files.size(mapping.inode)) > mapping.bytes().end {
             let room = mapping.addresses.len() >> 20;
             let text = format!("a limit of raftbox: a file with a mapping of 4 GiB or more can have only {room} MiB");
             return Err(Stop::Ended(Ending::Trap(text)));
@@ -196,29 +196,35 @@ impl Process {
     }
 
     /// Maps an open file to memory that is zero.
-    pub(crate) fn map(&mut self, memory: &mut Memory<'_>, fd: u32, (at, len): (u32, u32), wish: Wish) -> Answer {
-        let Wish { offset, is_cut, writes, is_shared } = wish;
+    pub(crate) fn map(
+        &mut self,
+        memory: &mut Memory<'_>,
+        fd: u32,
+        (at, len): (u32, u32),
+        options: MapOptions,
+    ) -> Answer {
+        let MapOptions { offset, is_cut, writes, is_shared } = options;
         memory.read(at, len)?;
         let open = self.descriptors.open(fd)?;
-        let node = open.node;
+        let inode = open.inode;
         if !open.can[0] || writes && is_shared && !open.can[1] {
             return Err(Errno::Access.into());
-        } else if !matches!(self.files.node(node).kind, Kind::File { .. }) {
+        } else if !matches!(self.files.inode(inode).content, Content::File { .. }) {
             return Err(Errno::NoDevice.into());
         }
         let offset = small(offset.min(1 << 48));
         let addresses = at as usize..at as usize + len as usize;
-        self.write_back(memory, Part::File(node, offset as u64, offset as u64 + u64::from(len)))?;
+        self.write_back(memory, Part::File(inode, offset as u64, offset as u64 + u64::from(len)))?;
         self.add_mapping(
             memory,
-            Mapping { pid: self.pid, node, addresses, offset, is_cut, writes, is_shared, stale: Vec::new() },
+            Mapping { pid: self.pid, inode, addresses, offset, is_cut, writes, is_shared, stale: Vec::new() },
         )
     }
 
     fn add_mapping(&mut self, memory: &mut Memory<'_>, mapping: Mapping) -> Answer {
         self.check_room(&mapping)?;
         self.load(memory, &mapping);
-        self.files.opened(mapping.node);
+        self.files.opened(mapping.inode);
         self.files.mappings.all.push(mapping);
         Ok(())
     }
@@ -232,10 +238,10 @@ impl Process {
                 .into_iter()
                 .filter_map(|part| mapping.part(part))
             {
-                self.files.opened(rest.node);
+                self.files.opened(rest.inode);
                 self.files.mappings.all.push(rest);
             }
-            self.files.closed(mapping.node);
+            self.files.closed(mapping.inode);
         }
     }
 
@@ -291,6 +297,6 @@ impl Process {
     pub(crate) fn sync_mapped(&mut self, memory: &mut Memory<'_>, at: u32, len: u32) -> Answer<Option<u64>> {
         self.write_back(memory, Self::part(at, len))?;
         let shared = self.mapped(Self::part(at, len)).into_iter().find(|mapping| mapping.is_shared);
-        shared.map_or(Ok(None), |mapping| self.sync(mapping.node))
+        shared.map_or(Ok(None), |mapping| self.sync(mapping.inode))
     }
 }

@@ -4,7 +4,7 @@ use crate::calls::Poller;
 use crate::chance::{Chance, Purpose};
 use crate::clock::{Clock, START, Skew, WALL};
 use crate::errno::{Answer, Errno, Stop};
-use crate::files::{Descriptor, Descriptors, Disk, Files, Kept, NodeId, Place, Rename, event};
+use crate::files::{Descriptor, Descriptors, Disk, Files, InodeId, Kept, NameChange, Place, event};
 use crate::kernel::family::{FIRST, Family, Rest};
 use crate::kernel::machine::Machine;
 use crate::kernel::machine::{SIGKILL, SIGTERM};
@@ -49,7 +49,7 @@ pub(crate) struct Process {
     pub(crate) has_free_date: bool,
     pub(crate) interrupter: Interrupter,
     pub(crate) rests: Rests,
-    /// Whether the next look at the clock is due to an interruption, and so takes no time.
+    /// Whether the next read of the clock is due to an interruption, and so takes no time.
     pub(crate) is_switching: bool,
     pub(crate) files: Files,
     pub(crate) descriptors: Descriptors,
@@ -225,16 +225,16 @@ impl Process {
     }
 
     /// Looks at a clock, which moves it.
-    pub(crate) fn look(&mut self, clock: u32) -> u64 {
-        if let Some(now) = (self.has_free_date && clock == WALL).then(|| self.clock.read(false)).flatten() {
+    pub(crate) fn read_clock(&mut self, clock: u32) -> u64 {
+        if let Some(now) = (self.has_free_date && clock == WALL).then(|| self.clock.peek(false)).flatten() {
             return self.clock.skew.shown(clock, now);
         }
         let now =
-            if std::mem::take(&mut self.is_switching) { self.clock.now } else { self.clock.look(self.schedule.look) };
+            if std::mem::take(&mut self.is_switching) { self.clock.now } else { self.clock.read(self.schedule.look) };
         self.clock.skew.shown(clock, now)
     }
 
-    /// Whether the next look at the monotonic clock can show this time.
+    /// Whether the next read of the monotonic clock can show this time.
     pub(crate) fn may_be_due(&self, time: u64) -> bool {
         time <= self.clock.now.saturating_add(self.schedule.look)
     }
@@ -262,32 +262,32 @@ impl Process {
     }
 
     /// Writes to a file, and to the disk of the machine.
-    pub(crate) fn write(&mut self, node: NodeId, at: u64, bytes: &[u8]) -> Answer<usize> {
+    pub(crate) fn write(&mut self, inode: InodeId, at: u64, bytes: &[u8]) -> Answer<usize> {
         let count = match &mut self.machine {
-            Some(machine) => machine.write(&mut self.files, node, at, bytes, &mut self.clock)?,
+            Some(machine) => machine.write(&mut self.files, inode, at, bytes, &mut self.clock)?,
             None => bytes.len(),
         };
-        self.kept.iter_mut().for_each(|kept| kept.written(node));
-        self.files.report(node, event::MODIFY);
-        self.files.write(node, at, &bytes[..count], self.date()).map(|()| count)
+        self.kept.iter_mut().for_each(|kept| kept.written(inode));
+        self.files.report(inode, event::MODIFY);
+        self.files.write(inode, at, &bytes[..count], self.date()).map(|()| count)
     }
 
     /// Writes back a part of a dirty page. It is in the cache already, so only a sync can fail.
-    pub(crate) fn write_page(&mut self, node: NodeId, at: u64, bytes: &[u8]) -> Answer {
+    pub(crate) fn write_page(&mut self, inode: InodeId, at: u64, bytes: &[u8]) -> Answer {
         if let Some(machine) = &mut self.machine {
-            machine.write_page(&mut self.files, node, at, bytes)?;
+            machine.write_page(&mut self.files, inode, at, bytes)?;
         }
-        self.kept.iter_mut().for_each(|kept| kept.written(node));
-        self.files.write(node, at, bytes, self.date())
+        self.kept.iter_mut().for_each(|kept| kept.written(inode));
+        self.files.write(inode, at, bytes, self.date())
     }
 
     /// Sets the length of a file, also on the disk of the machine.
-    pub(crate) fn resize(&mut self, node: NodeId, len: u64) -> Answer {
+    pub(crate) fn resize(&mut self, inode: InodeId, len: u64) -> Answer {
         if let Some(machine) = &mut self.machine {
-            machine.resize(&mut self.files, node, len)?;
+            machine.resize(&mut self.files, inode, len)?;
         }
-        self.kept.iter_mut().for_each(|kept| kept.written(node));
-        self.files.resize(node, len, self.date())
+        self.kept.iter_mut().for_each(|kept| kept.written(inode));
+        self.files.resize(inode, len, self.date())
     }
 
     /// The program asks to replace or to remove a name.
@@ -295,7 +295,7 @@ impl Process {
         self.machine.as_mut().map_or(Ok(()), |machine| machine.begin_rename(&mut self.clock))
     }
 
-    fn renamed(&mut self, change: impl FnOnce() -> Rename) -> Answer {
+    fn renamed(&mut self, change: impl FnOnce() -> NameChange) -> Answer {
         match &mut self.machine {
             Some(machine) => machine.renamed(&mut self.files, change()),
             None => Ok(()),
@@ -303,46 +303,46 @@ impl Process {
     }
 
     /// Creates an empty file.
-    pub(crate) fn create_file(&mut self, place: &Place) -> Answer<NodeId> {
-        let node = self.files.create_file(place, self.date())?;
+    pub(crate) fn create_file(&mut self, place: &Place) -> Answer<InodeId> {
+        let inode = self.files.create_file(place, self.date())?;
         let path = self.files.path_of(place);
-        self.renamed(|| Rename::File(path, 0))?;
-        Ok(node)
+        self.renamed(|| NameChange::File(path, 0))?;
+        Ok(inode)
     }
 
     /// Creates a folder.
-    pub(crate) fn create_folder(&mut self, place: &Place) -> Answer<NodeId> {
-        let node = self.files.create_folder(place, self.date())?;
+    pub(crate) fn create_folder(&mut self, place: &Place) -> Answer<InodeId> {
+        let inode = self.files.create_folder(place, self.date())?;
         let path = self.files.path_of(place);
-        self.renamed(|| Rename::Folder(path))?;
-        Ok(node)
+        self.renamed(|| NameChange::Folder(path))?;
+        Ok(inode)
     }
 
     /// Sets the rights of a file or a folder, one of whose names is `place`.
-    pub(crate) fn set_mode(&mut self, node: NodeId, place: Option<&Place>, mode: u16) -> Answer {
-        if self.files.node(node).mode == mode {
+    pub(crate) fn set_mode(&mut self, inode: InodeId, place: Option<&Place>, mode: u16) -> Answer {
+        if self.files.inode(inode).mode == mode {
             return Ok(());
         }
-        self.files.set_mode(node, mode);
+        self.files.set_mode(inode, mode);
         if self.machine.is_none() {
             return Ok(());
         }
-        let path = place.map(|place| self.files.path_of(place)).or_else(|| self.files.path_to(node));
-        path.map_or(Ok(()), |path| self.renamed(|| Rename::Mode(path, mode)))
+        let path = place.map(|place| self.files.path_of(place)).or_else(|| self.files.path_to(inode));
+        path.map_or(Ok(()), |path| self.renamed(|| NameChange::Mode(path, mode)))
     }
 
     /// Creates a symbolic link.
     pub(crate) fn create_link(&mut self, place: &Place, target: &str) -> Answer {
         self.files.create_link(place, target, self.date())?;
         let path = self.files.path_of(place);
-        self.renamed(|| Rename::Link(path, target.to_owned()))
+        self.renamed(|| NameChange::Link(path, target.to_owned()))
     }
 
     /// Gives a file a second name.
     pub(crate) fn create_name(&mut self, old: &Place, new: &Place) -> Answer {
         self.files.create_name(old, new, self.date())?;
         let paths = (self.files.path_of(old), self.files.path_of(new));
-        self.renamed(|| Rename::Name(paths.0, paths.1))
+        self.renamed(|| NameChange::Name(paths.0, paths.1))
     }
 
     /// Removes a name. `is_folder` says whether it must be the name of a folder.
@@ -350,7 +350,7 @@ impl Process {
         self.kept.iter_mut().for_each(|kept| kept.remove(&mut self.files, place));
         self.files.remove(place, is_folder, self.date())?;
         let path = self.files.path_of(place);
-        self.renamed(|| Rename::Remove(path, is_folder))
+        self.renamed(|| NameChange::Remove(path, is_folder))
     }
 
     /// Replaces a name.
@@ -358,13 +358,13 @@ impl Process {
         let old_path = self.files.path_of(old);
         self.files.rename(old, new, self.date())?;
         let new_path = self.files.path_of(new);
-        self.renamed(|| Rename::Move(old_path, new_path))
+        self.renamed(|| NameChange::Move(old_path, new_path))
     }
 
     /// Begins to make a file durable. Returns the number of the answer, or `None` if it is done.
-    pub(crate) fn sync(&mut self, node: NodeId) -> Answer<Option<u64>> {
+    pub(crate) fn sync(&mut self, inode: InodeId) -> Answer<Option<u64>> {
         match &mut self.machine {
-            Some(machine) => machine.sync(&mut self.files, node, &mut self.clock),
+            Some(machine) => machine.sync(&mut self.files, inode, &mut self.clock),
             None => Ok(None),
         }
     }

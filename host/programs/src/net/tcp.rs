@@ -137,7 +137,7 @@ pub(crate) struct Sockets {
     outbox: Vec<(Ip, Vec<u8>)>,
     changes: Vec<Change>,
     /// The sockets that may have become ready since the program last asked.
-    pub(crate) stirred: BTreeSet<SocketId>,
+    pub(crate) changed: BTreeSet<SocketId>,
     /// Segments to this machine, with the addresses of their sender and receiver.
     inside: VecDeque<(Ip, Ip, Segment)>,
 }
@@ -162,7 +162,7 @@ impl Sockets {
             busy_inside: Vec::new(),
             outbox: Vec::new(),
             changes: Vec::new(),
-            stirred: BTreeSet::new(),
+            changed: BTreeSet::new(),
             inside: VecDeque::new(),
         };
         sockets.choose_first_port();
@@ -267,7 +267,7 @@ impl Sockets {
         }
         self.connection(socket)?.set(option);
         self.schedule(socket);
-        self.stirred.insert(socket);
+        self.changed.insert(socket);
         Ok(())
     }
 
@@ -275,7 +275,7 @@ impl Sockets {
     pub(crate) fn close(&mut self, socket: SocketId, now: u64) {
         if let Some(listener) = self.listeners.remove(&socket) {
             self.listening.remove(&listener.at);
-            self.stirred.remove(&socket);
+            self.changed.remove(&socket);
             let is_opening =
                 |entry: &Entry| entry.listener == Some(socket) && entry.connection.stage == Stage::Answering;
             let opening: Vec<_> =

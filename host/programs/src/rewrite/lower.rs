@@ -161,7 +161,7 @@ impl Reencode for Lowering<'_> {
                     self.call(&mut function, from, |to| _ = to.instruction(&I::Call(survey.functions() + helper)));
                 }
                 (Operator::Call { .. } | Operator::CallIndirect { .. }, _) => {
-                    if matches!(operator, Operator::Call { function_index } if survey.looks.contains(&function_index)) {
+                    if matches!(operator, Operator::Call { function_index } if survey.polls.contains(&function_index)) {
                         atomics::spend(function.instructions().i32_const(1), self.globals.used, survey)?;
                     }
                     self.call(&mut function, from, copy);

@@ -35,7 +35,7 @@ const HELPERS: [&str; 2] = ["context", "io"];
 /// The action of a thread that returns to a library. A story has it only with an interruption.
 pub(crate) const RETURN: &str = "return";
 
-/// The wishes of a caller for one run.
+/// The options of a caller for one run.
 #[derive(Clone, Debug, Default)]
 pub struct Plan {
     /// The interruptions, if the seed does not choose them.

@@ -14,11 +14,11 @@ pub(crate) const MAIN: u32 = 1;
 /// A time that never comes.
 pub(crate) const NEVER: u64 = u64::MAX;
 /// The number of switches after which an interrupted thread continues, even if others are ready.
-const PATIENCE: u32 = 200;
+const OVERTAKEN_MAX: u32 = 200;
 
 /// What a thread waits for, besides a time.
 #[derive(Debug, Default)]
-pub(crate) enum Cause {
+pub(crate) enum WaitFor {
     #[default]
     Time,
     Futex(u32),
@@ -42,7 +42,7 @@ pub(crate) struct Thread {
     ancestor: String,
     pub(crate) start: Start,
     /// What it waits for, and until when.
-    waits: Option<(Cause, u64)>,
+    waits: Option<(WaitFor, u64)>,
     pub(crate) is_timed_out: bool,
     /// The address of its list of locks, or 0.
     pub(crate) locks: u32,
@@ -102,11 +102,11 @@ impl Threads {
     }
 
     /// Lets the running thread wait.
-    pub(crate) fn park(&mut self, cause: Cause, until: u64) {
+    pub(crate) fn park(&mut self, cause: WaitFor, until: u64) {
         match cause {
-            Cause::Time => {}
-            Cause::Futex(address) => self.futexes.entry(address).or_default().push(self.running),
-            Cause::Descriptors(_) | Cause::Disk(_) => _ = self.polling.insert(self.running),
+            WaitFor::Time => {}
+            WaitFor::Futex(address) => self.futexes.entry(address).or_default().push(self.running),
+            WaitFor::Descriptors(_) | WaitFor::Disk(_) => _ = self.polling.insert(self.running),
         }
         self.alarms.extend((until != NEVER).then_some((until, self.running)));
         self.own().waits = Some((cause, until));
@@ -125,7 +125,7 @@ impl Threads {
     /// Makes the next thread the running one. Returns `false` if all wait.
     pub(crate) fn choose(&mut self) -> bool {
         self.overtaken = if self.held.is_empty() { 0 } else { self.overtaken + 1 };
-        let next = if self.ready.is_empty() || self.overtaken > PATIENCE {
+        let next = if self.ready.is_empty() || self.overtaken > OVERTAKEN_MAX {
             self.overtaken = 0;
             self.held.pop_front()
         } else {
@@ -141,7 +141,7 @@ impl Threads {
         let Some((cause, until)) = thread.waits.take() else { return };
         self.alarms.remove(&(until, number));
         self.polling.remove(&number);
-        if let Cause::Futex(address) = cause
+        if let WaitFor::Futex(address) = cause
             && let Some(waiting) = self.futexes.get_mut(&address)
         {
             waiting.retain(|one| *one != number);
@@ -194,8 +194,8 @@ impl Process {
         while let Some(&number) = self.threads.polling.range(from..).next() {
             let waits = self.threads.all.get_mut(&number).and_then(|thread| thread.waits.take());
             let is_over = match &waits {
-                Some((Cause::Descriptors(all), _)) => all.iter().any(|(fd, writes)| is_ready(self, *fd, *writes)),
-                Some((Cause::Disk(sync), _)) => self.machine.as_ref().is_none_or(|machine| machine.is_synced(*sync)),
+                Some((WaitFor::Descriptors(all), _)) => all.iter().any(|(fd, writes)| is_ready(self, *fd, *writes)),
+                Some((WaitFor::Disk(sync), _)) => self.machine.as_ref().is_none_or(|machine| machine.is_synced(*sync)),
                 _ => false,
             };
             self.threads.all.entry(number).or_default().waits = waits;

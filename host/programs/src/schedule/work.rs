@@ -1,6 +1,6 @@
 //! The limit for the work of a program that never waits. The engine counts instructions as fuel.
 
-/// The most instructions between two looks at the clock. A program without looks is in an endless loop earlier than others,
+/// The most instructions between two reads of the clock. A program without reads is in an endless loop earlier than others,
 /// because its own timeouts cannot work.
 const PART: u64 = 100_000_000_000;
 /// The part of the work that remains for the messages of a program in an endless loop.

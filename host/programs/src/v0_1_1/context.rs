@@ -6,7 +6,7 @@ use crate::Ending;
 use crate::chance::{Chance, Purpose};
 use crate::clock::Clock;
 use crate::errno::{Answer, Errno, Stop};
-use crate::files::{Files, NodeId};
+use crate::files::{Files, InodeId};
 use crate::kernel::machine::{Address, Machine, SocketId};
 use crate::net::Network;
 use serde::{Deserialize, Serialize};
@@ -188,7 +188,7 @@ impl Machine for Released {
         Some(self)
     }
 
-    fn write(&mut self, _: &mut Files, _: NodeId, _: u64, bytes: &[u8], clock: &mut Clock) -> Answer<usize> {
+    fn write(&mut self, _: &mut Files, _: InodeId, _: u64, bytes: &[u8], clock: &mut Clock) -> Answer<usize> {
         self.before(Effect::Write, clock).map(|()| bytes.len())
     }
 
@@ -196,9 +196,9 @@ impl Machine for Released {
         self.before(Effect::Other, clock)
     }
 
-    fn sync(&mut self, files: &mut Files, node: NodeId, clock: &mut Clock) -> Answer<Option<u64>> {
+    fn sync(&mut self, files: &mut Files, inode: InodeId, clock: &mut Clock) -> Answer<Option<u64>> {
         self.before(Effect::Sync, clock)?;
-        files.sync(node);
+        files.sync(inode);
         Ok(None)
     }
 

@@ -4,7 +4,7 @@
 
 use crate::chance::Chance;
 use crate::errno::Answer;
-use crate::files::{Files, Kind, NodeId};
+use crate::files::{Content, Files, InodeId};
 
 /// A change of a file that is not durable yet: what it replaced.
 #[derive(Debug)]
@@ -23,31 +23,31 @@ impl Files {
     }
 
     /// Remembers the bytes from `start` to `end` before they change.
-    pub(crate) fn remember(&mut self, node: NodeId, start: usize, end: usize) -> Answer {
+    pub(crate) fn remember(&mut self, inode: InodeId, start: usize, end: usize) -> Answer {
         if !self.can_crash {
             return Ok(());
         }
-        let bytes = self.bytes(node)?;
+        let bytes = self.bytes(inode)?;
         let len = bytes.len();
         let at = start.min(len);
         let replaced = bytes[at..end.clamp(at, len)].to_vec();
-        self.nodes[node].unsynced.push(Change { at, replaced, len });
+        self.inodes[inode].unsynced.push(Change { at, replaced, len });
         Ok(())
     }
 
     /// Makes all changes of a file durable.
-    pub(crate) fn sync(&mut self, node: NodeId) {
-        self.nodes[node].unsynced.clear();
+    pub(crate) fn sync(&mut self, inode: InodeId) {
+        self.inodes[inode].unsynced.clear();
     }
 
     /// Loses what was not synced, and all descriptors. Half of the crashes lose all of it, and the others the last part of
     /// it, a whole number of writes.
     pub(crate) fn crash(&mut self, chance: &mut Chance) {
-        for node in 1..self.nodes.len() {
-            let unsynced = std::mem::take(&mut self.nodes[node].unsynced);
+        for inode in 1..self.inodes.len() {
+            let unsynced = std::mem::take(&mut self.inodes[inode].unsynced);
             let most = if chance.below(2) == 0 { 0 } else { unsynced.len() as u64 };
             let kept = usize::try_from(chance.below(most + 1)).unwrap_or_default();
-            if let Kind::File { bytes, .. } = &mut self.nodes[node].kind {
+            if let Content::File { bytes, .. } = &mut self.inodes[inode].content {
                 for Change { at, replaced, len } in unsynced.into_iter().skip(kept).rev() {
                     bytes.resize(len, 0);
                     bytes[at..at + replaced.len()].copy_from_slice(&replaced);
@@ -59,9 +59,9 @@ impl Files {
 
     /// Closes all descriptors, as the operating system does when a program ends.
     pub(crate) fn close_all(&mut self) {
-        for node in 1..self.nodes.len() {
-            self.nodes[node].open = 0;
-            self.free(node);
+        for inode in 1..self.inodes.len() {
+            self.inodes[inode].open = 0;
+            self.free(inode);
         }
     }
 }

@@ -55,7 +55,7 @@ impl Sites {
 
 /// The kind of occurrence that the last number of a [`Site`] counts.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-enum Kind {
+enum Occurrence {
     Effect,
     Visit,
     Operation,
@@ -71,7 +71,7 @@ pub struct Injector {
     sites: Option<Sites>,
     /// A bit for each of the first 64 sites that is inactive in this run. Visits to them need no draw.
     inactive: u64,
-    recorded: Map<(Kind, Site), Decision>,
+    recorded: Map<(Occurrence, Site), Decision>,
 }
 
 impl Injector {
@@ -79,9 +79,9 @@ impl Injector {
     #[must_use]
     pub fn recorded(decisions: impl IntoIterator<Item = (Site, Decision)>) -> Self {
         let kind = |decision| match decision {
-            Decision::Crash => Kind::Effect,
-            Decision::Chance { .. } => Kind::Visit,
-            Decision::Failed { .. } | Decision::Misdirected { .. } => Kind::Operation,
+            Decision::Crash => Occurrence::Effect,
+            Decision::Chance { .. } => Occurrence::Visit,
+            Decision::Failed { .. } | Decision::Misdirected { .. } => Occurrence::Operation,
         };
         let recorded = decisions.into_iter().map(|(site, decision)| ((kind(decision), site), decision));
         Self { recorded: recorded.collect(), ..Self::default() }
@@ -122,7 +122,7 @@ impl Injector {
 
     /// Does the same for an effect that crash points count as the `nth` one, or not at all.
     pub(super) fn crashes_as(&mut self, site: Site, nth: Option<u32>, effect: &Effect<'_>) -> bool {
-        if self.recorded.contains_key(&(Kind::Effect, site)) {
+        if self.recorded.contains_key(&(Occurrence::Effect, site)) {
             return true;
         }
         let crashes = self.crashes.get(&site.0).zip(nth).is_some_and(|(point, nth)| point.is(nth, effect));
@@ -135,7 +135,7 @@ impl Injector {
     /// Whether the named fault happens at this visit.
     #[inline]
     pub fn chance(&mut self, at: Site, name: u32) -> bool {
-        if self.recorded.get(&(Kind::Visit, at)) == Some(&Decision::Chance { site: name }) {
+        if self.recorded.get(&(Occurrence::Visit, at)) == Some(&Decision::Chance { site: name }) {
             return true;
         }
         let is_inactive = self.inactive.unbounded_shr(name) & 1 == 1;
@@ -149,7 +149,7 @@ impl Injector {
     /// Decides the fault of a disk operation, if any. `begins` is the offset of a write, and `None` for other operations.
     #[inline]
     pub fn operation(&mut self, site: Site, begins: Option<u64>) -> Option<Decision> {
-        if let Some(decision) = self.recorded.get(&(Kind::Operation, site)) {
+        if let Some(decision) = self.recorded.get(&(Occurrence::Operation, site)) {
             return Some(*decision);
         }
         if self.full.contains(&site.0) {

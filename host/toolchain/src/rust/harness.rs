@@ -206,7 +206,7 @@ impl Tests {
             if failed_before == 0 && !failures.is_empty() {
                 sum.interruptions = Report { covered: BTreeSet::new(), ..one.interruptions };
             }
-            (sum.time, sum.looks) = (sum.time + one.time, sum.looks + one.looks);
+            (sum.time, sum.clock_reads) = (sum.time + one.time, sum.clock_reads + one.clock_reads);
             sum.memory = sum.memory.rotate_left(1) ^ one.memory;
             sum.memory_bytes = sum.memory_bytes.max(one.memory_bytes);
             if one.ending == Ending::Interrupted {

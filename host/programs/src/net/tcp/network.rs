@@ -79,7 +79,7 @@ impl Sockets {
     /// Remembers that a connection may have something to send.
     fn touch(&mut self, id: SocketId, now: u64) {
         let Some(entry) = self.connections.get_mut(&id) else { return };
-        self.stirred.insert(id);
+        self.changed.insert(id);
         if let Some(news) = entry.connection.news.take().filter(|_| !entry.connection.is_local) {
             let Route { own, other } = entry.connection.route;
             let port = if entry.connection.is_dialled { other.port } else { own.port };
@@ -143,7 +143,7 @@ impl Sockets {
         let Some(remnant) = entry.connection.ended(now) else { return };
         let route = entry.connection.route;
         entry.connection.stage = Stage::Over;
-        self.stirred.insert(id);
+        self.changed.insert(id);
         let is_released = entry.connection.is_released;
         if self.routes.get(&route) == Some(&id) {
             self.routes.remove(&route);
@@ -154,7 +154,7 @@ impl Sockets {
         self.schedule(id);
         if is_released {
             self.connections.remove(&id);
-            self.stirred.remove(&id);
+            self.changed.remove(&id);
         }
     }
 
@@ -229,7 +229,7 @@ impl Sockets {
         if was_answering && entry.connection.stage == Stage::Open {
             entry.connection.is_released = false;
             listener.iter_mut().for_each(|listener| listener.waiting.push_back(id));
-            self.stirred.extend(entry.listener);
+            self.changed.extend(entry.listener);
         }
         if is_refused {
             self.send(route.own.ip, route.other.ip, segment.reset());

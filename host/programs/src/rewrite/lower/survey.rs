@@ -19,7 +19,7 @@ use xxhash_rust::xxh3::xxh3_64_with_seed;
 const COUNTING: [&str; 5] = ["upgrade", "strong_count", "weak_count", "Arc::try_unwrap", "Arc::get_mut"];
 
 /// The calls of the host by which a loop can poll a file or a socket. They use up its slice of time.
-const LOOKS: [&str; 8] =
+const POLLS: [&str; 8] =
     ["fd_filestat_get", "fd_pread", "fd_read", "lock", "path_filestat_get", "path_open", "sock_accept", "udp_receive"];
 
 type Lines<'a> = addr2line::Context<EndianSlice<'a, LittleEndian>>;
@@ -88,8 +88,8 @@ impl Spreading {
 #[derive(Default)]
 pub(super) struct Survey<'a> {
     pub(super) imports: u32,
-    /// The numbers of the imports in [`LOOKS`].
-    pub(super) looks: Vec<u32>,
+    /// The numbers of the imports in [`POLLS`].
+    pub(super) polls: Vec<u32>,
     pub(super) globals: u32,
     /// Whether the user's code asks for the count of an `Arc`.
     sees_counts: bool,
@@ -130,7 +130,7 @@ impl<'a> Survey<'a> {
                     let kind = |import| if let TypeRef::Func(kind) = import { Some(kind) } else { None };
                     for (name, kind) in imports.into_imports().flatten().filter_map(|it| Some((it.name, kind(it.ty)?)))
                     {
-                        survey.looks.extend(LOOKS.contains(&name).then_some(count(&survey.kinds)));
+                        survey.polls.extend(POLLS.contains(&name).then_some(count(&survey.kinds)));
                         survey.kinds.push(kind);
                     }
                     survey.imports = count(&survey.kinds);

@@ -18,7 +18,7 @@ pub(super) struct Late {
     /// One of this many call sites can be late.
     sites: u64,
     /// The time until which each call site is punctual.
-    rested: BTreeMap<u64, u64>,
+    cooldowns: BTreeMap<u64, u64>,
     /// The time at which all delays so far are paid for.
     paid: u64,
 }
@@ -41,7 +41,7 @@ impl Late {
         if self.most == 0
             || self.paid > now.saturating_add(self.most.saturating_mul(BURST * TOTAL_SHARE))
             || chance([0, site, 0]).below(self.sites) != 0
-            || self.rested.get(&site).is_some_and(|until| now < *until)
+            || self.cooldowns.get(&site).is_some_and(|until| now < *until)
         {
             return None;
         }
@@ -52,7 +52,7 @@ impl Late {
 
     /// A goroutine is late at a call site.
     pub(super) fn spend(&mut self, site: u64, now: u64, delay: u64) {
-        self.rested.insert(site, now.saturating_add(delay.saturating_mul(SITE_SHARE)));
+        self.cooldowns.insert(site, now.saturating_add(delay.saturating_mul(SITE_SHARE)));
         self.paid = self.paid.max(now).saturating_add(delay.saturating_mul(TOTAL_SHARE));
     }
 }

@@ -2,7 +2,7 @@
 //!
 //! Only a running thread can see its stack. So each stuck thread runs once more, and adds its part to the report.
 
-use super::{Cause, MAIN, NEVER, Threads};
+use super::{MAIN, NEVER, Threads, WaitFor};
 use crate::Ending;
 use crate::memory::Memory;
 use std::collections::{BTreeMap, VecDeque};
@@ -48,7 +48,8 @@ impl Threads {
 
     /// Returns the threads that a thread waits for without a limit, each with whether it waits for its end.
     fn awaited(&self, number: u32, memory: &Memory<'_>) -> Vec<(u32, bool)> {
-        let waits = self.all.get(&number).is_some_and(|thread| matches!(thread.waits, Some((Cause::Futex(_), NEVER))));
+        let waits =
+            self.all.get(&number).is_some_and(|thread| matches!(thread.waits, Some((WaitFor::Futex(_), NEVER))));
         let wanted = self.locks(number, memory).map_or(0, |locks| locks.wanted);
         let holds = |other: &u32| {
             let Locks { itself, held, .. } = self.locks(*other, memory)?;
