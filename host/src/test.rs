@@ -5,16 +5,21 @@
 //! | `build` | builds test programs |
 //! | `runner` | runs, judges and shrinks one of them |
 //! | `go` | runs each Go test alone, and finds the failed ones |
-//! | `course` | the Raft lab of a course |
+//! | `judge` | the interface for those who know more about a failure than its output |
+//! | `lab` | the judge for the Raft lab of a course, and raftbox's own faults in it |
+//! | `course` | shrinks those faults, and records a run for the page |
 
 pub(crate) mod build;
 mod course;
 mod go;
+mod judge;
+mod lab;
 mod runner;
 
 pub(crate) use build::{Binary, Language};
-pub(crate) use course::{Fewest, Steps};
-pub(crate) use runner::{Reduced, Runner, Scheduling};
+pub(crate) use course::Fewest;
+pub(crate) use lab::Steps;
+pub(crate) use runner::{Reduced, Runner, Scheduling, See};
 
 use crate::environment::{Environment, quoted, spaced};
 use crate::{Error, Outcome, Search, pack};
@@ -130,7 +135,7 @@ impl Test {
 
     /// Returns a search over these seeds.
     pub fn search(&self, seeds: Range<u64>) -> Search<'_> {
-        Search::new(self.built().map(|runners| Runner::subject(runners, "test", &|_| ())), seeds)
+        Search::new(self.built().map(|runners| Runner::subject(runners, "test", &|_, _| ())), seeds)
     }
 
     /// Runs one seed.
@@ -138,7 +143,7 @@ impl Test {
     /// # Errors
     /// If the tests do not build, or cannot run. The same holds for all methods below.
     pub fn run(&self, seed: u64) -> Result<Outcome, Error> {
-        Ok(Runner::outcome(self.built()?, seed, false, &|_| ())?)
+        Ok(Runner::outcome(self.built()?, seed, false, &|_, _| ())?)
     }
 
     /// Returns what the tests print in a seed.

@@ -13,13 +13,16 @@
 //! | `poller` | the same for Go, with many connections |
 //! | `sockets` | TCP, UDP and Unix sockets |
 //! | `children` | programs that a test starts |
-//! | `course` | the watcher of a course's Raft |
+//! | `monitor` | reports to a monitor |
 //! | `rust` | the two functions of WASI 0.2 that Rust's standard library calls |
+//!
+//! All of them use `abi` for their arguments and results, and `yielding` to wait.
 
+mod abi;
 mod children;
-mod course;
 mod files;
 mod linux;
+pub(crate) mod monitor;
 mod paths;
 mod points;
 mod poller;
@@ -29,74 +32,29 @@ pub(crate) mod steady;
 mod system;
 pub(crate) mod threads;
 mod waiting;
+mod yielding;
 
-use crate::Ending;
 use crate::errno::{Answer, Errno, Stop};
 use crate::files::Descriptor;
-use crate::kernel::mappings::Part;
-use crate::kernel::process::Process;
-use crate::memory::Memory;
-use crate::program::EndOfTurn;
-use crate::schedule::threads::{NEVER, WaitFor};
-pub(crate) use files::close;
-pub(crate) use poller::Poller;
-pub(crate) use sockets::is_ready;
-use waiting::Wait;
-use wasmtime::{Caller, Linker, WasmBacktrace};
-
-/// The module name of WASI preview 1.
-const WASI: &str = "wasi_snapshot_preview1";
-/// The module name of the functions for Go. See [`crate::go`].
-const RAFTBOX: &str = "raftbox";
-
-/// Returns the memory and the process of a call.
-fn parts<'a>(caller: &'a mut Caller<'_, Process>) -> (Memory<'a>, &'a mut Process) {
-    match caller.data().memory {
-        Some(memory) => {
-            let (bytes, process) = memory.data_and_store_mut(caller);
-            (Memory(bytes), process)
-        }
-        None => (Memory(&mut []), caller.data_mut()),
-    }
-}
-
-/// Returns the error code of a call, or the trap that ends the program.
-fn finish(answer: Answer, process: &mut Process) -> wasmtime::Result<u32> {
-    process.threads.is_stale = true;
-    let ending = match answer {
-        _ if process.is_interrupted() => Ending::Interrupted,
-        Ok(()) => return Ok(0),
-        Err(Stop::Failed(errno)) if process.is_as_linux => return Ok(errno.of_linux()),
-        Err(Stop::Failed(errno)) => return Ok(errno as u32),
-        Err(Stop::Exit(code)) => Ending::Exit(code),
-        Err(Stop::Ended(ending)) => ending,
-    };
-    process.ending = Some(ending);
-    Err(wasmtime::Error::msg("the program has ended"))
-}
-
-/// Returns the number of a new descriptor, or the error as a negative number; or the trap that ends the program.
-fn finish_opening(answer: Answer<u32>, process: &mut Process) -> wasmtime::Result<i32> {
-    let (number, answer) = answer.map_or_else(|stop| (0, Err(stop)), |number| (number, Ok(())));
-    let errno = finish(answer, process)?;
-    let number = if errno == 0 { i32::try_from(number) } else { i32::try_from(errno).map(|errno| -errno) };
-    Ok(number.unwrap_or(-1))
-}
+use crate::process::Process;
+use abi::{Caller, RAFTBOX, WASI, finish, finish_opening, finish_sync, parts, running_test};
+use waiting::answered;
+use wasmtime::Linker;
+use yielding::end_turn;
 
 /// The number of reads of the clock between two checks of the work of the program.
 const READS_PER_CHECK: u64 = 1_024;
 
 /// Makes the clock fail if the program has almost used up its work. Go then prints the stacks of all goroutines.
-fn watch(caller: &mut Caller<'_, Process>) -> wasmtime::Result<()> {
-    if !caller.data().clock.reads.is_multiple_of(READS_PER_CHECK) || caller.data().is_ending {
+fn check_work(caller: &mut Caller<'_>) -> wasmtime::Result<()> {
+    if !caller.data().kernel.clock.reads.is_multiple_of(READS_PER_CHECK) || caller.data().work.is_exhausted() {
         return Ok(());
     }
     let unused = caller.get_fuel()?;
     let process = caller.data_mut();
     let left = process.work.use_part(unused);
-    if process.work.is_almost_used() {
-        process.is_ending = true;
-        process.say("endless loop: the program does not stop working, so its clock fails now");
+    if process.work.is_exhausted() {
+        process.kernel.console.say("endless loop: the program does not stop working, so its clock fails now");
     }
     caller.set_fuel(left)
 }
@@ -104,7 +62,7 @@ fn watch(caller: &mut Caller<'_, Process>) -> wasmtime::Result<()> {
 /// Defines functions of WASI, each by the function of the same name.
 macro_rules! define {
     ($linker:expr, $file:ident: $($name:ident($($arg:ident: $kind:ty),*);)*) => {$(
-        $linker.func_wrap(WASI, stringify!($name), |mut caller: Caller<'_, Process>, $($arg: $kind),*| {
+        $linker.func_wrap(WASI, stringify!($name), |mut caller: Caller<'_>, $($arg: $kind),*| {
             let (mut memory, process) = parts(&mut caller);
             let answer = $file::$name(process, &mut memory, $($arg),*);
             process.refresh(&mut memory);
@@ -116,9 +74,9 @@ macro_rules! define {
 /// Defines functions of WASI that fail, and say so.
 macro_rules! refuse {
     ($linker:expr, $($name:ident($($kind:ty),*);)*) => {$(
-        $linker.func_wrap(WASI, stringify!($name), |mut caller: Caller<'_, Process>, $(_: $kind),*| {
+        $linker.func_wrap(WASI, stringify!($name), |mut caller: Caller<'_>, $(_: $kind),*| {
             let test = running_test(&caller);
-            let answer = caller.data_mut().refuse(stringify!($name), test.as_deref());
+            let answer = caller.data_mut().kernel.console.refuse(stringify!($name), test.as_deref());
             finish(answer, caller.data_mut())
         })?;
     )*};
@@ -182,114 +140,32 @@ pub(crate) fn define(linker: &mut Linker<Process>, in_cluster: bool) -> wasmtime
     steady::define(linker)?;
     poller::define(linker)?;
     children::define(linker)?;
-    course::define(linker)?;
+    monitor::define(linker)?;
     sockets::define_unix(linker)?;
     sockets::define_udp(linker)?;
     define_for_go(linker)
 }
 
-/// Waits until `is_over` says so, which it must at the time `until`. Other programs run meanwhile.
-async fn wait_until(
-    caller: &mut Caller<'_, Process>,
-    until: u64,
-    mut is_over: impl FnMut(&mut Process) -> bool,
-) -> wasmtime::Result<Answer> {
-    let (before, mut answer) = (caller.data().clock.now, Ok(()));
-    while answer.is_ok() && !is_over(caller.data_mut()) {
-        let process = caller.data_mut();
-        answer = if process.machine.is_some() {
-            end_turn(caller, until).await
-        } else if process.family.is_crowded() {
-            let (mut memory, process) = parts(caller);
-            let written = process.write_back(&mut memory, Part::All);
-            process.leave(until);
-            EndOfTurn::default().await;
-            let (mut memory, process) = parts(caller);
-            let entered = process.enter();
-            process.refresh(&mut memory);
-            written.and(entered)
-        } else {
-            process.sleep(until)
-        };
-    }
-    caller.data_mut().family.stir();
-    if caller.data().clock.now > before {
-        let work = caller.data_mut().work.renew();
-        caller.set_fuel(work)?;
-    }
-    Ok(answer)
-}
-
-/// Waits for the first of several events.
-async fn wait(
-    caller: &mut Caller<'_, Process>,
-    (wanted, events, count, out): (u32, u32, u32, u32),
-) -> wasmtime::Result<Answer> {
-    let (memory, process) = parts(caller);
-    let (wait, mut happened) = match Wait::new(process, &memory, wanted, count) {
-        Ok(wait) => (wait, Vec::new()),
-        Err(stop) => return Ok(Err(stop)),
-    };
-    let mut is_over = |process: &mut Process| {
-        happened = wait.happened(process);
-        !happened.is_empty()
-    };
-    let mut answer = Ok(());
-    if caller.data().threads.are_used() {
-        while answer.is_ok() && !is_over(caller.data_mut()) {
-            answer = threads::block(caller, wait.cause(), wait.until()).await?;
-        }
-    } else {
-        answer = wait_until(caller, wait.until(), is_over).await?;
-    }
-    Ok(answer.and_then(|()| waiting::report(&mut parts(caller).0, events, out, &happened)))
-}
-
-/// Lets other programs run until a time, or the next input.
-async fn end_turn(caller: &mut Caller<'_, Process>, until: u64) -> Answer {
-    let (mut memory, process) = parts(caller);
-    process.write_back_if_due(&mut memory)?;
-    process.suspend(until)?;
-    EndOfTurn::default().await;
-    caller.data_mut().resume(until)
-}
-
-/// Waits for the answer of the disk with this number, if there is one to wait for.
-async fn answered(caller: &mut Caller<'_, Process>, number: Answer<Option<u64>>) -> wasmtime::Result<Answer> {
-    let Ok(Some(number)) = number else { return Ok(number.map(drop)) };
-    loop {
-        if let Some(answer) = caller.data_mut().machine.as_mut().and_then(|machine| machine.synced(number)) {
-            return Ok(answer);
-        }
-        let waited = match caller.data().threads.are_used() {
-            true => threads::block(caller, WaitFor::Disk(number), NEVER).await?,
-            false => end_turn(caller, NEVER).await,
-        };
-        if waited.is_err() {
-            return Ok(waited);
-        }
-    }
-}
-
 /// Defines the functions that look at the work of the program or end it.
 fn define_special(linker: &mut Linker<Process>) -> wasmtime::Result<()> {
-    linker.func_wrap_async(WASI, "poll_oneoff", |mut caller: Caller<'_, Process>, args: (u32, u32, u32, u32)| {
+    linker.func_wrap_async(WASI, "poll_oneoff", |mut caller: Caller<'_>, args: (u32, u32, u32, u32)| {
         Box::new(async move {
-            let answer = wait(&mut caller, args).await?;
+            let (wanted, events, count, out) = args;
+            let answer = waiting::poll_oneoff(&mut caller, wanted, events, count, out).await?;
             finish(answer, caller.data_mut())
         })
     })?;
-    linker.func_wrap(WASI, "proc_exit", |mut caller: Caller<'_, Process>, code: u32| {
+    linker.func_wrap(WASI, "proc_exit", |mut caller: Caller<'_>, code: u32| {
         // As on Linux, only the last 8 bits of the code count.
-        let code = if caller.data().is_released_0_1_1 { code } else { code & 0xff };
+        let code = if caller.data().kernel.is_released_0_1_1 { code } else { code & 0xff };
         finish(Err(Stop::Exit(code)), caller.data_mut()).map(drop)
     })?;
     Ok(())
 }
 
 /// Reads a clock.
-fn read_clock(caller: &mut Caller<'_, Process>, clock: u32, out: u32) -> wasmtime::Result<u32> {
-    watch(caller)?;
+fn read_clock(caller: &mut Caller<'_>, clock: u32, out: u32) -> wasmtime::Result<u32> {
+    check_work(caller)?;
     let (mut memory, process) = parts(caller);
     finish(system::clock_time_get(process, &mut memory, clock, out), process)
 }
@@ -297,11 +173,11 @@ fn read_clock(caller: &mut Caller<'_, Process>, clock: u32, out: u32) -> wasmtim
 /// Defines the functions that can wait for the disk of the machine, or for other programs.
 fn define_waiting(linker: &mut Linker<Process>, in_cluster: bool) -> wasmtime::Result<()> {
     if in_cluster {
-        linker.func_wrap_async(WASI, "clock_time_get", |mut caller: Caller<'_, Process>, args: (u32, u64, u32)| {
+        linker.func_wrap_async(WASI, "clock_time_get", |mut caller: Caller<'_>, args: (u32, u64, u32)| {
             Box::new(async move {
                 let process = caller.data();
-                if process.machine.as_ref().is_some_and(|machine| machine.is_over(&process.clock)) {
-                    let now = process.clock.now;
+                if process.kernel.machine.as_ref().is_some_and(|machine| machine.is_over(&process.kernel.clock)) {
+                    let now = process.kernel.clock.now;
                     if let Err(stop) = end_turn(&mut caller, now).await {
                         return finish(Err(stop), caller.data_mut());
                     }
@@ -310,12 +186,12 @@ fn define_waiting(linker: &mut Linker<Process>, in_cluster: bool) -> wasmtime::R
             })
         })?;
     } else {
-        linker.func_wrap(WASI, "clock_time_get", |mut caller: Caller<'_, Process>, clock: u32, _: u64, out: u32| {
+        linker.func_wrap(WASI, "clock_time_get", |mut caller: Caller<'_>, clock: u32, _: u64, out: u32| {
             read_clock(&mut caller, clock, out)
         })?;
     }
     for name in ["fd_sync", "fd_datasync"] {
-        linker.func_wrap_async(WASI, name, |mut caller: Caller<'_, Process>, (fd,): (u32,)| {
+        linker.func_wrap_async(WASI, name, |mut caller: Caller<'_>, (fd,): (u32,)| {
             Box::new(async move {
                 let (mut memory, process) = parts(&mut caller);
                 let number = files::sync(process, &mut memory, fd);
@@ -324,7 +200,7 @@ fn define_waiting(linker: &mut Linker<Process>, in_cluster: bool) -> wasmtime::R
             })
         })?;
     }
-    linker.func_wrap_async(WASI, "fd_write", |mut caller: Caller<'_, Process>, args: (u32, u32, u32, u32)| {
+    linker.func_wrap_async(WASI, "fd_write", |mut caller: Caller<'_>, args: (u32, u32, u32, u32)| {
         Box::new(async move {
             let (fd, at, count, out) = args;
             let (mut memory, process) = parts(&mut caller);
@@ -334,7 +210,7 @@ fn define_waiting(linker: &mut Linker<Process>, in_cluster: bool) -> wasmtime::R
             finish(answer, caller.data_mut())
         })
     })?;
-    linker.func_wrap_async(WASI, "fd_pwrite", |mut caller: Caller<'_, Process>, args: (u32, u32, u32, u64, u32)| {
+    linker.func_wrap_async(WASI, "fd_pwrite", |mut caller: Caller<'_>, args: (u32, u32, u32, u64, u32)| {
         Box::new(async move {
             let (fd, buffers, count, at, out) = args;
             let (mut memory, process) = parts(&mut caller);
@@ -349,71 +225,54 @@ fn define_waiting(linker: &mut Linker<Process>, in_cluster: bool) -> wasmtime::R
 
 /// Defines the functions for the changed copies of Go's files.
 fn define_for_go(linker: &mut Linker<Process>) -> wasmtime::Result<()> {
-    linker.func_wrap(RAFTBOX, "reorder", |mut caller: Caller<'_, Process>, ready: u32| {
-        caller.data_mut().reorder(ready)
-    })?;
     linker
-        .func_wrap(RAFTBOX, "in_cluster", |caller: Caller<'_, Process>| u32::from(caller.data().machine.is_some()))?;
-    linker.func_wrap(RAFTBOX, "listen", |mut caller: Caller<'_, Process>, port: u32| {
+        .func_wrap(RAFTBOX, "reorder", |mut caller: Caller<'_>, ready: u32| caller.data_mut().choices.reorder(ready))?;
+    linker.func_wrap(RAFTBOX, "in_cluster", |caller: Caller<'_>| u32::from(caller.data().kernel.machine.is_some()))?;
+    linker.func_wrap(RAFTBOX, "listen", |mut caller: Caller<'_>, port: u32| {
         let answer = sockets::listen(caller.data_mut(), 0, port);
         finish_opening(answer, caller.data_mut())
     })?;
-    linker.func_wrap(RAFTBOX, "listen_at", |mut caller: Caller<'_, Process>, ip: u32, port: u32| {
+    linker.func_wrap(RAFTBOX, "listen_at", |mut caller: Caller<'_>, ip: u32, port: u32| {
         let answer = sockets::listen(caller.data_mut(), ip, port);
         finish_opening(answer, caller.data_mut())
     })?;
-    linker.func_wrap(RAFTBOX, "dial", |mut caller: Caller<'_, Process>, ip: u32, port: u32| {
-        let answer = sockets::dial(caller.data_mut(), (0, 0), (ip, port));
+    linker.func_wrap(RAFTBOX, "dial", |mut caller: Caller<'_>, ip: u32, port: u32| {
+        let answer = sockets::dial(caller.data_mut(), 0, 0, ip, port);
         finish_opening(answer, caller.data_mut())
     })?;
     linker.func_wrap(
         RAFTBOX,
         "dial_from",
-        |mut caller: Caller<'_, Process>, own_ip: u32, own_port: u32, ip: u32, port: u32| {
-            let answer = sockets::dial(caller.data_mut(), (own_ip, own_port), (ip, port));
+        |mut caller: Caller<'_>, own_ip: u32, own_port: u32, ip: u32, port: u32| {
+            let answer = sockets::dial(caller.data_mut(), own_ip, own_port, ip, port);
             finish_opening(answer, caller.data_mut())
         },
     )?;
-    linker.func_wrap(RAFTBOX, "connected", |mut caller: Caller<'_, Process>, fd: u32| {
+    linker.func_wrap(RAFTBOX, "connected", |mut caller: Caller<'_>, fd: u32| {
         let answer = sockets::connected(caller.data_mut(), fd);
         finish(answer, caller.data_mut())
     })?;
-    linker.func_wrap(RAFTBOX, "address", |mut caller: Caller<'_, Process>, fd: u32, is_remote: u32| {
+    linker.func_wrap(RAFTBOX, "address", |mut caller: Caller<'_>, fd: u32, is_remote: u32| {
         sockets::address(caller.data_mut(), fd, is_remote != 0).unwrap_or_default()
     })?;
-    linker.func_wrap(RAFTBOX, "option", |mut caller: Caller<'_, Process>, fd: u32, option: u32, value: u64| {
+    linker.func_wrap(RAFTBOX, "option", |mut caller: Caller<'_>, fd: u32, option: u32, value: u64| {
         let answer = sockets::option(caller.data_mut(), fd, option, value);
         finish(answer, caller.data_mut())
     })?;
-    linker.func_wrap(RAFTBOX, "sync", |mut caller: Caller<'_, Process>, fd: u32| {
+    linker.func_wrap(RAFTBOX, "sync", |mut caller: Caller<'_>, fd: u32| {
         let (mut memory, process) = parts(&mut caller);
         let number = files::sync(process, &mut memory, fd);
         finish_sync(number, process)
     })?;
-    linker.func_wrap(RAFTBOX, "synced", |mut caller: Caller<'_, Process>, fd: u32| {
+    linker.func_wrap(RAFTBOX, "synced", |mut caller: Caller<'_>, fd: u32| {
         let answer = end_sync(caller.data_mut(), fd);
         finish(answer, caller.data_mut())
     })?;
     Ok(())
 }
 
-/// Returns a descriptor that is readable when the disk has answered a sync, or 0 if there is nothing to wait for.
-fn finish_sync(number: Answer<Option<u64>>, process: &mut Process) -> wasmtime::Result<i32> {
-    let fd = number.map(|number| number.map_or(0, |number| process.descriptors.add(Descriptor::Sync(number))));
-    finish_opening(fd, process)
-}
-
 /// Returns the answer of the disk to a sync.
 fn end_sync(process: &mut Process, fd: u32) -> Answer {
     let Descriptor::Sync(number) = *process.descriptors.get(fd)? else { return Err(Errno::BadDescriptor.into()) };
-    let answer = process.machine.as_mut().and_then(|machine| machine.synced(number));
-    answer.unwrap_or_else(|| Err(Errno::Again.into()))
-}
-
-/// Returns the name of the Go test that makes the current call, if the stack shows it.
-fn running_test(caller: &Caller<'_, Process>) -> Option<String> {
-    let stack = WasmBacktrace::force_capture(caller);
-    let names = stack.frames().iter().filter_map(wasmtime::FrameInfo::func_name);
-    let mut tests = names.filter_map(|name| name.split('.').find(|part| part.starts_with("Test") && part.len() > 4));
-    tests.next().map(str::to_owned)
+    process.kernel.synced(number).unwrap_or_else(|| Err(Errno::Again.into()))
 }

@@ -19,13 +19,12 @@ mod protocol;
 mod registers;
 mod workload;
 
-use crate::Ending;
 use crate::chance::Chance;
 use crate::clock::START;
+use crate::ending::Ending;
 use crate::errno::{Answer, Errno, Stop};
-use crate::kernel::process::Process;
 use crate::net::tcp::{Address, SocketId};
-use crate::program::{EndOfTurn, Ended, Execution};
+use crate::process::{Ended, Execution, Process};
 pub use protocol::{Dialect, Protocol};
 use protocol::{Operation, Reply};
 use raftbox_observe::client_line::ClientLine;
@@ -171,14 +170,14 @@ pub(crate) fn start(config: Config, mut plan: Plan, mut process: Process) -> Exe
     Box::pin(async move {
         plan.servers.retain(|(number, _)| config.servers.is_empty() || config.servers.contains(number));
         let mut seed = [0; 8];
-        process.fill(&mut seed);
+        process.choices.fill(&mut seed);
         let seed = u64::from_le_bytes(seed);
         let mut client = Client {
             workload: match config.kind {
                 Kind::Register | Kind::None => Box::new(Registers::new(&config, seed, plan.first_number())),
                 kind => Box::new(Collections::new(kind, seed, plan.first_number())),
             },
-            errands: Errands::new(&config, &plan, seed, process.clock.now),
+            errands: Errands::new(&config, &plan, seed, process.kernel.clock.now),
             etcd: (matches!(config.protocol, Protocol::Etcd) && config.kind != Kind::None)
                 .then(|| Etcd::new(&plan, seed)),
             error: "no server answered".into(),
@@ -193,7 +192,7 @@ pub(crate) fn start(config: Config, mut plan: Plan, mut process: Process) -> Exe
             Err(Stop::Ended(ending)) => ending,
             Err(Stop::Failed(errno)) => Ending::Trap(describe(errno).into()),
         };
-        Ok(Ended { ending, process, memory: 0, memory_bytes: 0 })
+        Ok(Ended::new(ending, process.kernel))
     })
 }
 
@@ -221,13 +220,13 @@ impl Client<'_> {
                 has_burst |= self.advance(worker)?;
             }
             if has_burst {
-                let now = self.process.clock.now;
+                let now = self.process.kernel.clock.now;
                 workers
                     .iter_mut()
                     .filter(|worker| matches!(worker.stage, Stage::Pausing))
                     .for_each(|worker| worker.until = now);
             }
-            let now = self.process.clock.now;
+            let now = self.process.kernel.clock.now;
             if self.workload.is_done() || count == 0 && self.is_healed() {
                 // An operation that is under way is left without a result.
                 workers.clear();
@@ -248,14 +247,12 @@ impl Client<'_> {
             let healed = Some(START + self.plan.healed).filter(|healed| count == 0 && now < *healed);
             let others = self.etcd.iter().map(Etcd::until).chain([self.errands.until()]).chain(healed);
             let until = workers.iter().map(|worker| worker.until).chain(others).fold(end, u64::min);
-            self.process.suspend(until)?;
-            EndOfTurn::default().await;
-            let seed = self.process.seed();
-            self.process.resume(until)?;
-            if self.process.seed() != seed {
-                self.workload.reseed(self.process.seed());
-                self.errands.reseed(self.process.seed());
-                self.etcd.iter_mut().for_each(|etcd| etcd.reseed(self.process.seed()));
+            let seed = self.process.choices.seed();
+            self.process.yield_to_cluster(until).await?;
+            if self.process.choices.seed() != seed {
+                self.workload.reseed(self.process.choices.seed());
+                self.errands.reseed(self.process.choices.seed());
+                self.etcd.iter_mut().for_each(|etcd| etcd.reseed(self.process.choices.seed()));
             }
         }
     }
@@ -279,17 +276,20 @@ impl Client<'_> {
         // Followers only refuse, so the reason is often that of another server.
         let others = self.errors.iter().filter(|(_, text)| !self.error.ends_with(*text));
         let errors = others.fold(self.error.clone(), |all, (server, text)| format!("{all}; s{server}: {text}"));
-        self.process.say(&format!("no {what} succeeds at the end, without any fault; last error: {errors}"));
+        self.process
+            .kernel
+            .console
+            .say(&format!("no {what} succeeds at the end, without any fault; last error: {errors}"));
         Err(Stop::Exit(1))
     }
 
     fn is_healed(&self) -> bool {
-        self.process.clock.now >= START + self.plan.healed
+        self.process.kernel.clock.now >= START + self.plan.healed
     }
 
     /// Does all that a worker can do without waiting. Returns whether a burst begins.
     fn advance(&mut self, worker: &mut Worker) -> Answer<bool> {
-        let now = self.process.clock.now;
+        let now = self.process.kernel.clock.now;
         let (reply, text) = match self.poll(worker) {
             Ok(reply) => reply,
             Err(Stop::Failed(Errno::Again)) if now < worker.until => return Ok(false),
@@ -316,7 +316,7 @@ impl Client<'_> {
         }
         if let Reply::Rejected | Reply::Unknown = reply {
             self.workload.calm_down();
-            worker.idle.take().into_iter().for_each(|socket| self.process.network().0.close(socket, now));
+            worker.idle.take().into_iter().for_each(|socket| self.process.kernel.network().0.close(socket, now));
             worker.server = (worker.server + 1) % self.plan.servers.len();
         }
         let (pause, has_burst) = self.workload.pause(self.is_healed());
@@ -328,7 +328,7 @@ impl Client<'_> {
     fn poll(&mut self, worker: &mut Worker) -> Answer<(Reply, String)> {
         let (number, ip) = self.plan.servers[worker.server];
         loop {
-            let (network, clock) = self.process.network();
+            let (network, clock) = self.process.kernel.network();
             let now = clock.now;
             match &mut worker.stage {
                 Stage::Pausing if now < worker.until => return Err(Errno::Again.into()),

@@ -6,6 +6,10 @@ use crate::chance::{Chance, Purpose};
 pub(crate) const START: u64 = 1_767_225_600_000_000_000;
 /// The number of the clock that tells the date. The other clocks only measure time.
 pub(crate) const WALL: u32 = 0;
+/// The number of the monotonic clock.
+pub(crate) const MONOTONIC: u32 = 1;
+/// A time that never comes.
+pub(crate) const NEVER: u64 = u64::MAX;
 /// The nanoseconds by which [peeks](Clock::peek) can be ahead of the clock.
 const PEEKS: u64 = 256;
 /// The parts of a drift.

@@ -2,14 +2,11 @@
 //!
 //! A program that waits has a native stack, so its state cannot be copied. A branch of such a run begins at the start.
 
-pub(crate) mod simulated;
+mod simulated;
 mod storage;
 
 use crate::clock::Clock;
-use crate::kernel::machine::Machine;
-use crate::kernel::machine::{SIGKILL, SIGTERM};
-use crate::kernel::process::Process;
-use crate::program::{self, Execution, run_turn};
+use crate::process::{self, Execution, Process, run_turn};
 use crate::schedule::interrupt::Choice;
 use crate::{Ending, Order, Program, Schedule, Settings, client};
 use raftbox_abi::Boot;
@@ -156,11 +153,10 @@ impl ProgramNode {
             (setting(lines, "names") == Some("posix"), setting(lines, "stale") == Some("true"));
         let rules = Rules { is_posix, has_stale_cache, size };
         let later = setting(lines, "later").and_then(|seconds| seconds.parse::<i64>().ok()).expect("each boot has it");
-        let own = (u32::from_be_bytes(address(node)), rules, later.saturating_mul(1_000_000_000));
-        let Process { files, clock, .. } = &mut process;
-        let machine = Simulated::boot(turn, self.exchange.clone(), machines, own, files, clock);
-        process.machine = Some(Box::new(machine));
-        process.interrupter.covers = false;
+        let (own, later) = (u32::from_be_bytes(address(node)), later.saturating_mul(1_000_000_000));
+        let machine = Simulated::boot(turn, self.exchange.clone(), machines, own, rules, later, &mut process.kernel);
+        process.kernel.machine = Some(Box::new(machine));
+        process.kernel.interrupter.covers = false;
         self.state = State::Runs(program.start_in_cluster(process, &plan));
         Ok(())
     }
@@ -176,18 +172,18 @@ impl ProgramNode {
             },
         };
         self.state = State::Off;
-        let program::Ended { ending, mut process, .. } = ended?;
-        let machine = process.machine.take().and_then(Machine::into_simulated);
-        let mut machine = machine.expect("a program in a cluster keeps its machine");
+        let process::Ended { ending, kernel, .. } = ended?;
+        let mut kernel = kernel.into_inner();
+        let mut machine = kernel.take_machine::<Simulated>();
         let stop = match ending {
-            Ending::Exit(code) => machine.exit(code, &process.output, process.clock.now),
+            Ending::Exit(code) => machine.exit(code, &kernel.console.take(), kernel.clock.now),
             Ending::Crash => Err(Stop::Down),
             Ending::Interrupted => return Err(Abort("the run was interrupted".into())),
             other => Err(Stop::Forbidden(other.describe().unwrap_or_default())),
         };
         let end = end_of(stop, &mut machine);
         if end == Ended::Returned {
-            self.state = State::Ended(machine, process.clock);
+            self.state = State::Ended(machine, kernel.clock);
         }
         Ok(end)
     }
@@ -209,8 +205,7 @@ impl Node<Turn> for ProgramNode {
     fn call(&mut self, turn: Box<Turn>, call: Call<'_>) -> (Box<Turn>, Result<Ended, Abort>) {
         let input = match call {
             Call::Boot(_) => None,
-            Call::SIGTERM => Some(Input::Signal(SIGTERM)),
-            Call::SIGKILL => Some(Input::Signal(SIGKILL)),
+            _ if let Some(signal) = call.signal() => Some(Input::Signal(signal)),
             Call::Deliver(from, datagram) => Some(Input::Datagram(from, datagram.to_vec())),
             Call::Wake => Some(Input::Wake),
             Call::Synced(sync, answer) => Some(Input::Synced(sync, answer == status::OK)),

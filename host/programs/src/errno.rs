@@ -86,7 +86,7 @@ pub(crate) enum Stop {
     /// The program ends with this exit code.
     Exit(u32),
     /// The host ends the program.
-    Ended(crate::Ending),
+    Ended(crate::ending::Ending),
 }
 
 impl From<Errno> for Stop {

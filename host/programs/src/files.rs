@@ -10,12 +10,14 @@ mod kept;
 mod load;
 mod locks;
 mod lookup;
+pub(crate) mod mappings;
 mod names;
 pub(crate) mod pipes;
 mod system;
+mod undo;
 mod watches;
 
-pub(crate) use descriptors::{Descriptor, Descriptors, Open};
+pub(crate) use descriptors::{Descriptor, Descriptors, Interest, Open};
 pub use disk::{Disk, Recording};
 pub(crate) use kept::Kept;
 pub use kept::WrittenFile;
@@ -25,10 +27,10 @@ pub(crate) use names::{Journal, NameChange};
 pub(crate) use watches::event;
 
 use crate::errno::{Answer, Errno};
-use crate::kernel::mappings::Mappings;
-use crate::v0_1_1::durable::Change;
+use mappings::Mappings;
 use std::collections::BTreeMap;
 use std::path::PathBuf;
+use undo::Change;
 
 /// The place of an inode in [`Files`].
 pub(crate) type InodeId = usize;
@@ -78,9 +80,9 @@ pub(crate) struct Inode {
     /// The number of names.
     pub(crate) names: u64,
     /// The number of open descriptors.
-    pub(crate) open: u64,
+    open: u64,
     /// The changes that a crash can undo, in their order. Only saved runs of release 0.1.1 need them.
-    pub(crate) unsynced: Vec<Change>,
+    unsynced: Vec<Change>,
     /// The number of the content on the disk of the machine, once it is there.
     disk_file: Option<u32>,
 }
@@ -104,10 +106,10 @@ impl Place {
 /// All files of a program.
 #[derive(Debug)]
 pub(crate) struct Files {
-    pub(crate) inodes: Vec<Inode>,
+    inodes: Vec<Inode>,
     disk: Disk,
     /// Whether a crash can lose what was not synced.
-    pub(crate) can_crash: bool,
+    can_crash: bool,
     /// The freed files that the disk of the machine still has.
     freed: Vec<(u32, u64)>,
     pub(crate) locks: locks::Locks,
@@ -300,7 +302,7 @@ impl Files {
     }
 
     /// Frees the bytes of a file that has neither names nor descriptors.
-    pub(crate) fn free(&mut self, inode: InodeId) {
+    fn free(&mut self, inode: InodeId) {
         let inode = &mut self.inodes[inode];
         if inode.names == 0
             && inode.open == 0

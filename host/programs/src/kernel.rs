@@ -1,7 +1,206 @@
-//! Processes, and the kernel that they share.
+//! All that the processes of a machine share. Only a test has several processes.
+//!
+//! | file | contents |
+//! |---|---|
+//! | `filesystem` | changes of files |
+//! | `console` | the output |
+//! | `family` | the table of processes |
+//! | `failpoints` | the failpoints of gofail |
+//! | `machine` | the interface to a cluster |
+//! | `monitor` | the interface to a caller that follows a test |
 
+mod console;
+mod failpoints;
 pub(crate) mod family;
-pub(crate) mod fibers;
+mod filesystem;
 pub(crate) mod machine;
-pub(crate) mod mappings;
-pub(crate) mod process;
+mod monitor;
+
+pub use failpoints::has_failpoints;
+pub use monitor::Monitor;
+
+use crate::clock::{Clock, NEVER, START, Skew, WALL};
+use crate::ending::Ending;
+use crate::errno::{Answer, Stop};
+use crate::files::{Descriptor, Descriptors, Files, Interest, Kept, event};
+use crate::net::tcp::LOCALHOST;
+use crate::net::{Network, Stack};
+use crate::schedule::Schedule;
+use crate::schedule::interrupt::Interrupter;
+use crate::settings::Settings;
+use console::Console;
+use family::Family;
+use machine::Machine;
+use std::any::Any;
+use std::collections::BTreeMap;
+use std::sync::atomic::{AtomicBool, Ordering};
+
+/// The time by which `sched_yield` moves the clock, in nanoseconds. A program that waits in a loop needs few rounds then.
+const YIELD: u64 = 20_000;
+
+pub(crate) struct Kernel {
+    pub(crate) clock: Clock,
+    schedule: Schedule,
+    pub(crate) interrupter: Interrupter,
+    /// The time of the next draw of each failpoint.
+    cooldowns: BTreeMap<u32, u64>,
+    pub(crate) files: Files,
+    /// The files that the programs have written, if they are wanted.
+    pub(crate) kept: Option<Kept>,
+    pub(crate) console: Console,
+    pub(crate) family: Family,
+    /// The disk and the network, in a cluster.
+    pub(crate) machine: Option<Box<dyn Machine>>,
+    /// The sockets, without a cluster.
+    loopback: Stack,
+    pub(crate) monitor: Option<Box<dyn Monitor>>,
+    /// The virtual time at which a test is ended.
+    deadline: u64,
+    /// Whether the user ends the run.
+    ends: Option<&'static AtomicBool>,
+    /// Whether programs see what release 0.1.1 showed them.
+    pub(crate) is_released_0_1_1: bool,
+}
+
+impl Kernel {
+    pub(crate) fn new(settings: &Settings, seed: u64, schedule: Schedule) -> Answer<Self> {
+        Ok(Self {
+            clock: Clock::new(START, Skew::default(), seed),
+            schedule,
+            interrupter: Interrupter::new(&settings.interrupt, schedule.interrupt, schedule.late, seed),
+            cooldowns: BTreeMap::new(),
+            files: settings.files()?,
+            kept: settings.keeps_files.map(Kept::new),
+            console: Console::new(settings.listener.clone()),
+            family: Family::default(),
+            machine: None,
+            loopback: Stack::new(LOCALHOST, 1),
+            monitor: None,
+            deadline: START.saturating_add(settings.timeout),
+            ends: settings.ends,
+            is_released_0_1_1: settings.is_released_0_1_1,
+        })
+    }
+
+    /// Returns the machine to the cluster that has provided it.
+    pub(crate) fn take_machine<M: Machine>(&mut self) -> Box<M> {
+        let machine: Box<dyn Any> = self.machine.take().expect("a program in a cluster keeps its machine");
+        machine.downcast().expect("a cluster gets its own machine back")
+    }
+
+    /// Returns the microseconds since the start of a test.
+    fn micros(&self) -> u64 {
+        (self.clock.now - START) / 1_000
+    }
+
+    /// Returns the sockets of the machine, and its clock.
+    pub(crate) fn network(&mut self) -> (&mut dyn Network, &mut Clock) {
+        match &mut self.machine {
+            Some(machine) => (machine.network(), &mut self.clock),
+            None => (&mut self.loopback, &mut self.clock),
+        }
+    }
+
+    /// Whether the user has ended the run.
+    pub(crate) fn is_interrupted(&self) -> bool {
+        self.ends.is_some_and(|ends| ends.load(Ordering::Relaxed))
+    }
+
+    /// Returns the true time after a read of the clock, which moves it.
+    pub(crate) fn read_clock(&mut self) -> u64 {
+        self.clock.read(self.schedule.look)
+    }
+
+    /// Whether the next read of the monotonic clock can show this time.
+    pub(crate) fn may_be_due(&self, time: u64) -> bool {
+        time <= self.clock.now.saturating_add(self.schedule.look)
+    }
+
+    /// Returns the date that the clock of the program shows, and does not move the clock. Files have this time.
+    pub(crate) fn date(&self) -> u64 {
+        if self.is_released_0_1_1 { self.clock.now } else { self.clock.skew.shown(WALL, self.clock.now) }
+    }
+
+    /// Lets the time of a `sched_yield` pass.
+    pub(crate) fn yield_now(&mut self) {
+        self.clock.now += YIELD;
+    }
+
+    /// Sleeps until a time. Nothing else can happen, so the clock jumps.
+    pub(crate) fn sleep(&mut self, until: u64) -> Answer {
+        if until == NEVER {
+            return Err(Stop::Ended(Ending::Deadlock));
+        }
+        if until > self.deadline {
+            return Err(Stop::Ended(Ending::Timeout));
+        }
+        self.clock.sleep(until, self.schedule.oversleep);
+        Ok(())
+    }
+
+    /// Gives the turn back to the cluster, until a time or the next input.
+    pub(crate) fn suspend(&mut self, until: u64) -> Answer {
+        let machine = self.machine.as_mut().expect("only a cluster has turns");
+        machine.suspend(self.clock.now, until, self.console.take())
+    }
+
+    /// Begins a turn in a cluster, after a wait until a time at most. Returns the seed for the remaining choices, if there is a new one.
+    pub(crate) fn resume(&mut self, until: u64) -> Answer<Option<u64>> {
+        let machine = self.machine.as_mut().expect("only a cluster has turns");
+        let now = machine.resume(&mut self.clock)?;
+        if now >= until {
+            self.clock.sleep(until, self.schedule.oversleep);
+        }
+        self.clock.now = self.clock.now.max(now);
+        Ok(machine.take_seed().inspect(|seed| {
+            self.clock.reseed(*seed);
+            self.interrupter.reseed(*seed);
+        }))
+    }
+
+    /// Whether a read or a write of a descriptor returns at once.
+    pub(crate) fn is_ready(&mut self, descriptors: &mut Descriptors, Interest { fd, writes }: Interest) -> bool {
+        match descriptors.get(fd) {
+            Ok(Descriptor::Pipe(end)) => end.is_ready(writes),
+            Ok(Descriptor::Socket(socket)) => self.network().0.is_ready(*socket, writes),
+            Ok(Descriptor::Sync(number)) => self.is_synced(*number),
+            _ => true,
+        }
+    }
+
+    /// Closes the file or the socket of a descriptor.
+    pub(crate) fn close(&mut self, descriptor: &Descriptor) {
+        match descriptor {
+            Descriptor::Open(open) => {
+                self.files.report(open.inode, if open.can_write { event::CLOSE_WRITE } else { event::CLOSE_NOWRITE });
+                self.files.closed(open.inode);
+            }
+            Descriptor::Socket(socket) => {
+                let (network, clock) = self.network();
+                network.close(*socket, clock.now);
+            }
+            Descriptor::Input | Descriptor::Output | Descriptor::Sync(_) | Descriptor::Pipe(_) => {}
+        }
+    }
+
+    /// Prints bytes of a process.
+    pub(crate) fn print(&mut self, pid: u32, bytes: &[u8]) -> Answer {
+        if let Some(machine) = &mut self.machine
+            && machine.print(bytes)?
+        {
+            return Ok(());
+        }
+        self.console.print(bytes)?;
+        let now = self.micros();
+        self.monitor.iter_mut().for_each(|monitor| monitor.printed(now, pid, bytes));
+        Ok(())
+    }
+
+    /// Passes a report of a process to the monitor, and returns its answer. Without a monitor, that is yes.
+    pub(crate) fn report(&mut self, pid: u32, report: &[u8], attachment: &[u8]) -> Answer<bool> {
+        let now = self.micros();
+        let Some(monitor) = &mut self.monitor else { return Ok(true) };
+        let answer = monitor.report(now, pid, report, attachment);
+        if monitor.stops() { Err(Stop::Ended(Ending::WrongStep)) } else { Ok(answer) }
+    }
+}

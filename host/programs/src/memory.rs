@@ -1,6 +1,25 @@
 //! Reads and writes the memory of a program. An address outside the memory is an error of the call, never of the host.
 
 use crate::errno::{Answer, Errno};
+use std::ops::Range;
+
+/// Some bytes in the memory of a program, as a call names them. They may lie outside it.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct Buffer {
+    pub(crate) at: u32,
+    pub(crate) len: u32,
+}
+
+impl Buffer {
+    pub(crate) fn addresses(self) -> Range<usize> {
+        self.at as usize..self.at as usize + self.len as usize
+    }
+
+    /// Returns the number of bytes in several buffers.
+    pub(crate) fn total(buffers: &[Self]) -> usize {
+        buffers.iter().map(|buffer| buffer.len as usize).sum()
+    }
+}
 
 /// The memory of a program during a call.
 pub(crate) struct Memory<'a>(pub(crate) &'a mut [u8]);
@@ -8,14 +27,12 @@ pub(crate) struct Memory<'a>(pub(crate) &'a mut [u8]);
 impl Memory<'_> {
     /// Returns `len` bytes at an address.
     pub(crate) fn read(&self, at: u32, len: u32) -> Answer<&[u8]> {
-        let (start, end) = (at as usize, at as usize + len as usize);
-        Ok(self.0.get(start..end).ok_or(Errno::Fault)?)
+        Ok(self.0.get(Buffer { at, len }.addresses()).ok_or(Errno::Fault)?)
     }
 
     /// Returns `len` bytes at an address, to write to.
     pub(crate) fn room(&mut self, at: u32, len: u32) -> Answer<&mut [u8]> {
-        let (start, end) = (at as usize, at as usize + len as usize);
-        Ok(self.0.get_mut(start..end).ok_or(Errno::Fault)?)
+        Ok(self.0.get_mut(Buffer { at, len }.addresses()).ok_or(Errno::Fault)?)
     }
 
     /// Writes bytes to an address.
@@ -41,20 +58,20 @@ impl Memory<'_> {
     }
 
     /// Writes bytes to several buffers, one after the other, as far as they fit. Returns the number of bytes.
-    pub(crate) fn scatter(&mut self, buffers: &[(u32, u32)], bytes: &[u8]) -> Answer<u32> {
+    pub(crate) fn scatter(&mut self, buffers: &[Buffer], bytes: &[u8]) -> Answer<u32> {
         let (mut rest, mut total) = (bytes, 0);
-        for (room, len) in buffers {
+        for Buffer { at, len } in buffers {
             let (part, after) = rest.split_at(rest.len().min(*len as usize));
-            self.write(*room, part)?;
+            self.write(*at, part)?;
             (rest, total) = (after, total + part.len());
         }
         Ok(u32::try_from(total).map_err(|_| Errno::Invalid)?)
     }
 
-    /// Returns the address and length of each buffer in a list of buffers.
-    pub(crate) fn buffers(&self, at: u32, count: u32) -> Answer<Vec<(u32, u32)>> {
+    /// Reads a list of buffers.
+    pub(crate) fn buffers(&self, at: u32, count: u32) -> Answer<Vec<Buffer>> {
         let list = self.read(at, count.checked_mul(8).ok_or(Errno::Fault)?)?;
         let number = |bytes: &[u8]| bytes.iter().rev().fold(0, |sum, byte| sum << 8 | u32::from(*byte));
-        Ok(list.chunks_exact(8).map(|pair| (number(&pair[..4]), number(&pair[4..]))).collect())
+        Ok(list.chunks_exact(8).map(|pair| Buffer { at: number(&pair[..4]), len: number(&pair[4..]) }).collect())
     }
 }

@@ -1,23 +1,31 @@
 //! A compiled program, and its runs.
 
+mod outcome;
+mod rounds;
+
+pub use outcome::Outcome;
+
+use crate::calls;
+use crate::client;
 use crate::clock::START;
+use crate::ending::{Ending, Failure};
 use crate::errno::Stop;
-use crate::kernel::family::{self, FIRST, Programs};
-use crate::kernel::fibers::{self, memory};
-use crate::kernel::mappings::Part;
-use crate::kernel::process::Process;
+use crate::files::mappings::Part;
+use crate::kernel::Monitor;
+use crate::kernel::family::{Executable, Family};
 use crate::memory::Memory;
-use crate::rewrite::jumps;
+use crate::process::fibers::{self, LastCall, memory};
+use crate::process::{Ended, Execution, Process};
 use crate::rewrite::places::Places;
+use crate::rewrite::{bundle, jumps};
 use crate::schedule::Schedule;
 use crate::schedule::threads::Threads;
-use crate::{Ending, Failure, Outcome, Settings, calls, client};
+use crate::settings::Settings;
 use raftbox_sim::cache;
+use std::any::Any;
+use std::collections::BTreeMap;
 use std::path::Path;
-use std::pin::Pin;
 use std::sync::Arc;
-use std::task::{Context, Poll, Waker};
-use wasmparser::Payload;
 use wasmtime::{Config, Engine, InstancePre, Linker, Store, Strategy, Trap, WasmBacktrace};
 
 /// The bytes of native stack that a program may use. Go keeps its own stacks in memory, but its calls nest on this one too.
@@ -34,6 +42,9 @@ const FRAMES_MAX: usize = 24;
 /// A compiled program. Threads can share it.
 #[derive(Clone)]
 pub struct Program(Code);
+
+/// The programs that a test can start, by name. One that does not build has the reason.
+type Programs = BTreeMap<String, Result<Program, String>>;
 
 #[derive(Clone)]
 enum Code {
@@ -96,7 +107,7 @@ impl Program {
             return Ok(Self(Code::Client(client.into())));
         }
         let failure = |error: wasmtime::Error| Failure(format!("{error:#}"));
-        let (bytes, children) = family::split(bytes);
+        let (bytes, children) = bundle::split(bytes);
         let child = |(name, bytes): (&str, &[u8])| match bytes.starts_with(b"\0asm") {
             true => Ok((name.to_owned(), Ok(Self::with_compiler(bytes, cache, compiler)?))),
             false => Ok((name.to_owned(), Err(String::from_utf8_lossy(bytes).into_owned()))),
@@ -126,7 +137,7 @@ impl Program {
     }
 
     /// Returns the programs that it can start.
-    pub(crate) fn children(&self) -> Arc<Programs> {
+    fn children(&self) -> Arc<Programs> {
         if let Code::Module { children, .. } = &self.0 { Arc::clone(children) } else { Arc::default() }
     }
 
@@ -135,22 +146,62 @@ impl Program {
     /// # Errors
     /// If the machine has not enough memory, or a file of the settings does not exist.
     pub fn run(&self, settings: &Settings, seed: u64, schedule: Schedule) -> Result<Outcome, Failure> {
-        let process = Process::new(settings, seed, schedule)
+        self.run_with(settings, seed, schedule, &mut None)
+    }
+
+    /// Does the same as [`run`](Self::run), and passes the reports of the program to a monitor. Returns that too.
+    ///
+    /// # Errors
+    /// As for `run`.
+    pub fn run_monitored<M: Monitor>(
+        &self,
+        settings: &Settings,
+        seed: u64,
+        schedule: Schedule,
+        monitor: M,
+    ) -> Result<(Outcome, M), Failure> {
+        let mut lent = Some(Box::new(monitor) as Box<dyn Monitor>);
+        let outcome = self.run_with(settings, seed, schedule, &mut lent)?;
+        let monitor = lent.and_then(|monitor| (monitor as Box<dyn Any>).downcast().ok());
+        Ok((outcome, *monitor.expect("a run returns its monitor")))
+    }
+
+    fn run_with(
+        &self,
+        settings: &Settings,
+        seed: u64,
+        schedule: Schedule,
+        monitor: &mut Option<Box<dyn Monitor>>,
+    ) -> Result<Outcome, Failure> {
+        let mut process = Process::new(settings, seed, schedule)
             .map_err(|stop| Failure(format!("cannot provide the files of the program: {stop:?}")))?;
-        let Ended { ending, mut process, memory, memory_bytes } = family::run(self, process, settings, schedule)?;
-        let course = process.watcher.finish(process.micros(), ending != Ending::Exit(0));
-        if let Some(text) = ending.describe().filter(|_| !process.is_explained) {
-            process.say(&text);
+        let (name, children) = (settings.args.first().cloned().unwrap_or_default(), self.children());
+        let executables = children
+            .iter()
+            .map(|(name, built)| Executable { name: name.clone(), errors: built.as_ref().err().cloned() });
+        process.kernel.family = Family::new(name, executables.collect());
+        process.kernel.monitor = monitor.take();
+        let programs =
+            Vec::from_iter([Some(self)].into_iter().chain(children.values().map(|built| built.as_ref().ok())));
+        let start = |program: usize, process: Process| {
+            let hashes = settings.hashes && !process.is_child();
+            programs[program].expect("only a program that builds can start").start(process, hashes)
+        };
+        let Ended { ending, kernel, memory, memory_bytes } =
+            rounds::run(process, schedule.order, settings.work, start)?;
+        let mut kernel = kernel.into_inner();
+        *monitor = kernel.monitor;
+        if let Some(reason) = ending.describe() {
+            kernel.console.explain(&reason);
         }
         Ok(Outcome {
             assertions: Default::default(),
-            course,
             ending,
-            time: process.clock.now - START,
-            clock_reads: process.clock.reads,
-            files: process.kept.map(|kept| kept.finish(&mut process.files)).unwrap_or_default(),
-            output: process.output,
-            interruptions: process.interrupter.finish(),
+            time: kernel.clock.now - START,
+            clock_reads: kernel.clock.reads,
+            files: kernel.kept.map(|kept| kept.finish(&mut kernel.files)).unwrap_or_default(),
+            output: kernel.console.take(),
+            interruptions: kernel.interrupter.finish(),
             memory,
             memory_bytes,
         })
@@ -164,21 +215,24 @@ impl Program {
         }
     }
 
-    /// Starts a process. [`run_turn`] runs it. `hashes` says whether its memory is hashed at the end.
+    /// Starts a process. `hashes` says whether its memory is hashed at the end.
     pub(crate) fn start(&self, mut process: Process, hashes: bool) -> Execution {
         let Code::Module { alone, in_cluster, places, .. } = &self.0 else {
             return Box::pin(async { Err(Failure("a client needs a cluster".into())) });
         };
-        let ready = if process.machine.is_some() { in_cluster.clone() } else { alone.clone() };
-        process.has_free_date = calls::rust::is_rust(ready.module());
-        process.clock.has_peeks = process.has_free_date || calls::steady::is_used_by(ready.module());
+        let ready =
+            if !process.is_child() && process.kernel.machine.is_some() { in_cluster.clone() } else { alone.clone() };
+        process.runtime.has_free_date = calls::rust::is_rust(ready.module());
+        if !process.is_child() {
+            process.kernel.clock.has_peeks = process.runtime.has_free_date || calls::steady::is_used_by(ready.module());
+        }
         places.iter().for_each(|places| *process.threads = Threads::new(Arc::clone(places)));
         let execution = async move {
-            if process.pid != FIRST {
-                process.trade();
-                process.family.stir();
+            if process.is_child() {
+                process.kernel.acquire();
+                process.kernel.family.note_progress();
             }
-            let (called, mut store) = match process.threads.are_used() {
+            let LastCall { called, mut store } = match process.threads.are_used() {
                 true => fibers::run(&ready, process).await?,
                 false => run_alone(&ready, process).await?,
             };
@@ -197,63 +251,25 @@ impl Program {
             let memory = memory.map_or(&[][..], |memory| memory.data(&store));
             let hash = if hashes { xxhash_rust::xxh3::xxh3_64(memory) } else { 0 };
             let memory_bytes = memory.len() as u64;
-            Ok(Ended { ending, process: store.into_data(), memory: hash, memory_bytes })
+            let mut process = store.into_data();
+            if let (Ending::Exit(code), true) = (&ending, process.is_child()) {
+                process.end_child(*code);
+            }
+            Ok(Ended { ending, kernel: process.kernel, memory: hash, memory_bytes })
         };
         Box::pin(async { execution.await.map_err(|error: wasmtime::Error| Failure(format!("{error:#}"))) })
     }
 }
 
 /// Runs a process without threads to its end.
-async fn run_alone(ready: &InstancePre<Process>, process: Process) -> wasmtime::Result<fibers::Last> {
+async fn run_alone(ready: &InstancePre<Process>, process: Process) -> wasmtime::Result<LastCall> {
     let mut store = Store::new(ready.module().engine(), process);
     let work = store.data_mut().work.renew();
     store.set_fuel(work)?;
     let instance = ready.instantiate_async(&mut store).await?;
     store.data_mut().memory = instance.get_memory(&mut store, "memory");
     let called = instance.get_typed_func::<(), ()>(&mut store, "_start")?.call_async(&mut store, ()).await;
-    Ok((called, store))
-}
-
-/// Whether a module is the lab of a course, with the watcher.
-#[doc(hidden)]
-#[must_use]
-pub fn is_watched(module: &[u8]) -> bool {
-    let mut payloads = wasmparser::Parser::new(0).parse_all(module).flatten();
-    let imports = payloads.find_map(|payload| if let Payload::ImportSection(all) = payload { Some(all) } else { None });
-    imports.is_some_and(|all| {
-        all.into_imports().flatten().any(|import| (import.module, import.name) == ("raftbox", "watch"))
-    })
-}
-
-/// A process that has ended.
-pub(crate) struct Ended {
-    pub(crate) ending: Ending,
-    pub(crate) process: Process,
-    /// A hash of its memory, if one was wanted.
-    pub(crate) memory: u64,
-    pub(crate) memory_bytes: u64,
-}
-
-/// A started process. It runs in turns, each until the process waits for its cluster.
-pub(crate) type Execution = Pin<Box<dyn Future<Output = Result<Ended, Failure>> + Send>>;
-
-/// Runs a process until it waits for its cluster, or ends.
-pub(crate) fn run_turn(execution: &mut Execution) -> Poll<Result<Ended, Failure>> {
-    execution.as_mut().poll(&mut Context::from_waker(Waker::noop()))
-}
-
-/// Ends a turn. The process continues with the next one.
-#[derive(Default)]
-pub(crate) struct EndOfTurn {
-    is_over: bool,
-}
-
-impl Future for EndOfTurn {
-    type Output = ();
-
-    fn poll(mut self: Pin<&mut Self>, _: &mut Context<'_>) -> Poll<()> {
-        if std::mem::replace(&mut self.is_over, true) { Poll::Ready(()) } else { Poll::Pending }
-    }
+    Ok(LastCall { called, store })
 }
 
 /// Returns the ending of a program that did not end by itself.

@@ -4,7 +4,7 @@
 //! the order in which they became ready. Few bugs show there. So each seed draws a schedule of its own, because no single
 //! kind of schedule finds all bugs. Seed 0 has the usual one.
 
-pub(crate) mod failpoints;
+pub(crate) mod choices;
 pub mod interrupt;
 pub(crate) mod threads;
 pub(crate) mod work;

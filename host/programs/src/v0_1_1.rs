@@ -12,19 +12,15 @@
 //! | `network` | delivery times of packets, and broken links |
 //! | `sockets` | the connections of a program |
 //! | `context` | the connection between a running program and the cluster |
-//! | `durable` | the effect of a crash on files |
 //! | `log` | the events of a run, for people |
 
 mod cluster;
 mod context;
-pub(crate) mod durable;
 mod failed;
 mod log;
 mod machine;
 mod network;
 mod sockets;
-
-pub(crate) use context::Released;
 
 use crate::{Disk, Ending, Failure, Outcome, Program, Recording, Schedule, Settings};
 use cluster::{Cluster, Member, Report, Step};

@@ -11,6 +11,8 @@ pub mod native;
 #[cfg(feature = "wasmtime")]
 pub mod wasmtime;
 
+use raftbox_event::Signal;
+
 /// Serves the imports of a guest during a turn. See [`raftbox_abi::Imports`] for what each means.
 ///
 /// # Errors
@@ -62,6 +64,21 @@ impl Call<'_> {
     pub const SIGTERM: Self = Self::Deliver(0, b"SIGTERM");
     /// The signal that ends a program at once.
     pub const SIGKILL: Self = Self::Deliver(0, b"SIGKILL");
+
+    /// Returns the call that delivers a signal to a program.
+    pub(crate) fn of_signal(signal: Signal) -> Self {
+        match signal {
+            Signal::Terminate => Self::SIGTERM,
+            Signal::Kill => Self::SIGKILL,
+        }
+    }
+
+    /// Returns the signal that the call delivers.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn signal(self) -> Option<Signal> {
+        [Signal::Terminate, Signal::Kill].into_iter().find(|signal| self == Self::of_signal(*signal))
+    }
 }
 
 /// How a turn ended.

@@ -287,17 +287,16 @@ impl<E: Engine<Turn>> World<E> {
                 },
                 Err(reason) => Ok(Err(reason)),
             },
-            Input::Signal { node, signal: Signal::Terminate } => self.signal(node, Call::SIGTERM),
-            Input::Signal { node, signal: Signal::Kill } => self.signal(node, Call::SIGKILL),
+            Input::Signal { node, signal } => self.signal(node, signal),
             _ => Ok(self.set(cause)),
         }
     }
 
     /// Sends a signal to a program.
     #[cold]
-    fn signal(&mut self, node: NodeId, signal: Call<'_>) -> Result<Applied, Abort> {
+    fn signal(&mut self, node: NodeId, signal: Signal) -> Result<Applied, Abort> {
         match self.up(node) {
-            Ok(index) => self.call(index, signal).map(Ok),
+            Ok(index) => self.call(index, Call::of_signal(signal)).map(Ok),
             Err(reason) => Ok(Err(reason)),
         }
     }

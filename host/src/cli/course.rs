@@ -78,7 +78,7 @@ pub(super) fn tell(Report { counts, off, .. }: &Report, is_text: bool, out: &mut
 
 /// Prints the few steps that a seed of `--faults` needs.
 pub(super) fn tell_steps(seed: u64, fewest: &Fewest, is_text: bool, out: &mut dyn Write) -> Result<(), Error> {
-    let Fewest { runner, plan, counts: (before, runs), run, failure } = fewest;
+    let Fewest { runner, plan, before, runs, finding, failure } = fewest;
     let (command, message) = (runner.repeating(seed), failure.as_ref().map_or("", |failure| &failure.what));
     if !is_text {
         let steps = Vec::from_iter(
@@ -99,6 +99,6 @@ pub(super) fn tell_steps(seed: u64, fewest: &Fewest, is_text: bool, out: &mut dy
         "\nseed {seed} needs {count} of its {before} steps, with {servers} servers and {snapshots} (shrunk in {runs} runs)"
     )?;
     plan.steps.iter().try_for_each(|step| writeln!(out, "{:>10}    {step}", seconds(step.at)))?;
-    let account = run.course.finding.as_ref().map_or_else(|| format!("  ✗ {message}\n"), ToString::to_string);
+    let account = finding.as_ref().map_or_else(|| format!("  ✗ {message}\n"), ToString::to_string);
     Ok(writeln!(out, "\n{account}  {FAINT}{command}{FAINT:#}")?)
 }

@@ -8,7 +8,7 @@ use super::schedules::Shrink;
 use super::seeds::Execution;
 use super::{EXIT_CODES, Environment, Error, code, files, interrupts, kept, notes, number_range, quantity, wrong};
 use crate::environment::{quoted, spaced};
-use crate::test::{Binary, Runner, Scheduling, build};
+use crate::test::{Binary, Runner, Scheduling, See, build};
 use crate::{Outcome, Summary, pack};
 use clap::{ValueEnum, ValueHint};
 use raftbox_course::Report;
@@ -177,16 +177,15 @@ impl<'a> Session<'a> {
         };
         self.course.admit(&runner)?;
         let (last, out) = (Mutex::new((None, Report::default())), &mut Patient::new(out));
-        let keep = |mut run: Run| {
+        let keep = |run: Run, report: Report| {
             let (last, watched) = &mut *last.lock().expect("no thread fails with it");
-            watched.add(std::mem::take(&mut run.course));
+            watched.add(report);
             *last = Some(run);
         };
         let mut subject = Runner::subject(std::slice::from_ref(&runner), self.tool, &keep);
         let is_live = is_text && runner.binary.is_verbose && !options.twice && execution.is_plain();
         let watched = options.single().filter(|_| is_text && !options.twice && execution.is_plain());
-        if let Some((outcome, run)) = watched.map(|seed| watch(&runner, seed, is_live, out)).transpose()? {
-            keep(run);
+        if let Some(outcome) = watched.map(|seed| watch(&runner, seed, is_live, &keep, out)).transpose()? {
             let outcome = Some(outcome).filter(|_| !interrupts::ends_seeds().load(Ordering::Relaxed));
             subject.worker = Box::new(move |_| {
                 let outcome = outcome.clone();
@@ -267,11 +266,11 @@ impl<'a> Session<'a> {
 }
 
 /// Runs a single seed. If it `is_live`, its output is printed while it runs.
-fn watch(runner: &Runner, seed: u64, is_live: bool, out: &mut dyn Write) -> Result<(Outcome, Run), Error> {
+fn watch(runner: &Runner, seed: u64, is_live: bool, see: See<'_>, out: &mut dyn Write) -> Result<Outcome, Error> {
     interrupts::ends_seeds_at_once();
     // The output keeps its first error itself.
     let print = &mut |bytes: &[u8]| drop(is_live.then(|| out.write_all(bytes).and_then(|()| out.flush())));
-    Ok(runner.watch(seed, print)?)
+    Ok(runner.watch(seed, print, see)?)
 }
 
 /// Prints the output of a single run if it is wanted, and its exit code, as `go test` does.

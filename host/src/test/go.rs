@@ -1,9 +1,9 @@
 //! Runs the tests of a Go program under a seed, and finds the failed ones in their output.
 
-use super::runner::{PROGRAM, Start};
+use super::judge::{Failed, Judge, PROGRAM, ended};
 use raftbox_check::reasons;
 use raftbox_programs::interrupt::Report;
-use raftbox_programs::{Ending, Outcome as Run, Program, Schedule, Settings, WrittenFile};
+use raftbox_programs::{Ending, Failure, Outcome as Run, Program, Schedule, Settings, WrittenFile};
 use raftbox_sim::engine::Abort;
 use raftbox_toolchain::go::harness::{self, Test, selecting};
 use raftbox_tools::hunt::causes::key;
@@ -15,8 +15,8 @@ const SAMPLES: u64 = 4;
 /// The line of a run without tests.
 const NO_TESTS: &str = "testing: warning: no tests to run\n";
 
-/// The failed tests of a run, each with its reason.
-pub(super) type Failed = Vec<(String, String)>;
+/// Runs one instance of a program under a seed.
+pub(super) type Start<'a> = &'a dyn Fn(&Settings) -> Result<Run, Failure>;
 
 /// The tests of a program that each run in an instance of their own.
 pub(super) struct Tests {
@@ -56,12 +56,12 @@ impl Tests {
     }
 
     /// Whether a test always fails alone, and passes after the earlier ones, as it does in `go test`.
-    fn is_dependent(&self, place: usize, program: &Program, settings: &Settings) -> bool {
+    fn is_dependent(&self, place: usize, judge: &impl Judge, program: &Program, settings: &Settings) -> bool {
         let (test, known) = &self.all[place];
         let plain = Settings { interrupt: Default::default(), listener: None, keeps_files: None, ..settings.clone() };
         let passes = |pattern: &str, seed| {
-            let run = program.run(&selecting(&plain, pattern), seed, Schedule::USUAL).ok();
-            run.is_some_and(|run| {
+            let run = judge.run(program, &selecting(&plain, pattern), seed, Schedule::USUAL).ok();
+            run.is_some_and(|(run, _)| {
                 let failed = failed_in(&run, &plain, &|| None);
                 failed
                     .iter()
@@ -73,7 +73,13 @@ impl Tests {
     }
 
     /// Runs the tests. Returns their sum, with an output like that of `go test`. The interruptions are those of the first failed test.
-    pub(super) fn run(&self, program: &Program, settings: &Settings, start: Start<'_>) -> Result<(Run, Failed), Abort> {
+    pub(super) fn run<J: Judge>(
+        &self,
+        judge: &mut J,
+        program: &Program,
+        settings: &Settings,
+        start: impl Fn(&J, &Settings) -> Result<(Run, J::Notes), Failure>,
+    ) -> Result<(Run, Failed), Abort> {
         let (mut sum, mut failures) = (Run::new(Ending::Exit(0), Vec::new(), 0, 0), Failed::new());
         let tell = |sum: &mut Run, text: &str| {
             sum.output.extend(text.as_bytes());
@@ -81,25 +87,22 @@ impl Tests {
         };
         let mut has_run = false;
         for (place, (Test { name, pattern }, _)) in self.all.iter().enumerate() {
-            let (mut run, mut is_alone) = (start(&selecting(settings, pattern))?, true);
-            // The tests of a lab are independent, and too long to try that.
-            if run.ending != Ending::Exit(0) && run.course.counts[0] == 0 && self.is_dependent(place, program, settings)
-            {
+            let (mut run, mut notes) = start(judge, &selecting(settings, pattern))?;
+            let is_alone = run.ending == Ending::Exit(0)
+                || J::is_independent(&notes)
+                || !self.is_dependent(place, judge, program, settings);
+            if !is_alone {
                 tell(&mut sum, &format!("note: {name} passes only after the tests before it, so they run together\n"));
-                (run, is_alone) = (start(&selecting(settings, &self.up_to(place)))?, false);
+                (run, notes) = start(judge, &selecting(settings, &self.up_to(place)))?;
             }
             let mut failed = failed_in(&run, settings, &|| Some(name.clone()));
             failed.retain(|(test, _)| is_alone || self.all[..place].iter().all(|(other, _)| other.name != *test));
             has_run |= !run.output.ends_with(format!("{NO_TESTS}PASS\n").as_bytes());
             sum.output.extend(without_result(&run.output));
-            let account = super::course::explain(&mut run, name, &mut failed);
+            let account = judge.review(notes, &run, name, &mut failed);
             if !account.is_empty() {
                 tell(&mut sum, &account);
             }
-            if failures.is_empty() && !failed.is_empty() {
-                sum.course.film = None;
-            }
-            sum.course.add(std::mem::take(&mut run.course));
             (sum.time, sum.clock_reads) = (sum.time + run.time, sum.clock_reads + run.clock_reads);
             (sum.memory, sum.memory_bytes) =
                 (sum.memory.rotate_left(1) ^ run.memory, sum.memory_bytes.max(run.memory_bytes));
@@ -127,7 +130,7 @@ impl Tests {
 /// Returns the failed tests of one instance. `exiting` returns the test that has ended the program, if that is known.
 pub(super) fn failed_in(run: &Run, settings: &Settings, exiting: &dyn Fn() -> Option<String>) -> Failed {
     let output = String::from_utf8_lossy(&run.output);
-    let Some(ended) = super::runner::ended(run) else { return Vec::new() };
+    let Some(ended) = ended(run) else { return Vec::new() };
     let mut failed = reasons::failed_tests(&output, &|file, line| is_log(settings, file, line));
     // `log.Fatal` and `os.Exit` end the program in the middle of a test.
     if failed.is_empty() || !output.ends_with("FAIL\n") && reasons::crash(&output).is_none() {
@@ -165,6 +168,6 @@ pub(super) fn exiting(run: &Run, settings: &Settings, start: Start<'_>) -> Optio
         let tests: Vec<&str> = list.lines().filter(|line| line.starts_with("Test")).collect();
         (ending == Ending::Exit(0) && tests.len() == 1 && !run.output.ends_with(b"PASS\n")).then(|| tests[0].to_owned())
     };
-    let cause = |run: &Run| super::runner::ended(run).map(|ended| key("", &ended));
+    let cause = |run: &Run| ended(run).map(|ended| key("", &ended));
     running(run).or_else(only).or_else(|| running(&with("-test.v=true").filter(|again| cause(again) == cause(run))?))
 }

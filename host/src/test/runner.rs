@@ -1,14 +1,18 @@
 //! Runs a compiled test program under a seed, judges the run, and shrinks its interruptions.
 
-use super::{Binary, Language, Steps, course, go};
+use super::build::{Binary, Language};
+use super::go::{self, Start};
+use super::judge::{ByOutput, Failed, Judge, PROGRAM, ended};
+use super::lab::{self, Lab, Steps};
 use crate::environment::{ENDS_SEEDS, Environment, Optimized, quoted};
 use crate::{Error, Failure, Outcome};
 use raftbox_check::reasons;
 use raftbox_check::{OWN_PROPERTIES, assertions};
+use raftbox_course::{Names, Report};
 use raftbox_event::trace::Digest;
 use raftbox_event::units::Span;
 use raftbox_programs::interrupt::{Choice, Plan, Step};
-use raftbox_programs::{Ending, Order, Outcome as Run, Program, Schedule, Settings, WrittenFile};
+use raftbox_programs::{Order, Outcome as Run, Program, Schedule, Settings, WrittenFile};
 use raftbox_scenario::plan::sha256;
 use raftbox_sim::engine::Abort;
 use raftbox_toolchain::rust::harness;
@@ -86,8 +90,13 @@ enum Tests {
     Rust(harness::Tests),
 }
 
-/// Runs one instance of a program under a seed.
-pub(super) type Start<'a> = &'a dyn Fn(&Settings) -> Result<Run, raftbox_programs::Failure>;
+/// The run of a seed, with its failures.
+pub(super) struct Judged {
+    run: Run,
+    pub(super) failures: Vec<Failure>,
+    /// The report of the watcher, if the program is a lab.
+    pub(super) watched: Report,
+}
 
 /// A compiled test program.
 pub(crate) struct Runner {
@@ -95,6 +104,8 @@ pub(crate) struct Runner {
     program: Program,
     optimized: Optimized,
     tests: Tests,
+    /// The names of the fields in its messages, if it is the lab of a course.
+    pub(super) lab: Option<Names>,
     pub(super) scheduling: Scheduling,
     /// The words of the command that repeats a run, before and after the seed and the schedule.
     command: [String; 2],
@@ -111,26 +122,24 @@ pub(crate) struct Reduced {
     pub(crate) command: String,
 }
 
-/// Gets each run of a search.
-pub(crate) type See<'a> = &'a (dyn Fn(Run) + Sync);
+/// Gets each run of a search, with the report of its watcher.
+pub(crate) type See<'a> = &'a (dyn Fn(Run, Report) + Sync);
 
 impl Binary {
     /// Compiles the program to machine code. Returns `None` if its arguments select no Rust test.
     pub(crate) fn compile(
-        mut self,
+        self,
         command: [String; 2],
         scheduling: Scheduling,
         environment: &Environment,
     ) -> Result<Option<Runner>, Error> {
         // A student runs the lab once after each change, so the wait for the first result counts.
-        let is_watched = raftbox_programs::is_watched(&self.module);
+        let is_watched = raftbox_programs::has_reports(&self.module);
         let (program, optimized) = match is_watched && scheduling.is_once {
             true => environment.compile_in_tiers(&self.name, &self.module)?,
             false => (environment.compile(&self.name, &self.module)?, Optimized::default()),
         };
-        if is_watched {
-            self.settings.watch.names = course::names(&self.settings)?;
-        }
+        let lab = is_watched.then(|| lab::names(&self.settings)).transpose()?;
         let only_prints = self.settings.args.iter().any(|arg| ["--list", "--help", "-h"].contains(&arg.as_str()));
         let tests = match self.language {
             Language::Rust if !only_prints => {
@@ -144,7 +153,7 @@ impl Binary {
         };
         let tests = tests.unwrap_or_default();
         let has_tests = !matches!(&tests, Tests::Rust(tests) if tests.is_empty());
-        Ok(has_tests.then_some(Runner { binary: self, program, optimized, tests, scheduling, command }))
+        Ok(has_tests.then_some(Runner { binary: self, program, optimized, tests, lab, scheduling, command }))
     }
 }
 
@@ -177,6 +186,7 @@ impl Runner {
             program: self.program.clone(),
             optimized: self.optimized.clone(),
             tests,
+            lab: self.lab.clone(),
             scheduling,
             command: self.command.clone(),
         }
@@ -184,7 +194,7 @@ impl Runner {
 
     /// Whether it is the lab of a course.
     pub(crate) fn is_watched(&self) -> bool {
-        raftbox_programs::is_watched(&self.binary.module)
+        self.lab.is_some()
     }
 
     /// Returns the command that repeats a seed.
@@ -199,23 +209,33 @@ impl Runner {
     }
 
     /// Runs a seed, and returns the run with its failures.
-    pub(super) fn run(&self, seed: u64, settings: &Settings) -> Result<(Run, Vec<Failure>), Abort> {
+    pub(super) fn run(&self, seed: u64, settings: &Settings) -> Result<Judged, Abort> {
+        let Some(names) = &self.lab else { return self.run_with(&mut ByOutput, seed, settings) };
+        let mut lab = Lab::new(names, false);
+        let judged = self.run_with(&mut lab, seed, settings)?;
+        Ok(Judged { watched: lab.report, ..judged })
+    }
+
+    /// Does the same with this judge.
+    pub(super) fn run_with<J: Judge>(&self, judge: &mut J, seed: u64, settings: &Settings) -> Result<Judged, Abort> {
         let stepped = self.scheduling.steps.as_ref().map(|steps| steps.settings(settings, seed));
         let settings = stepped.as_ref().unwrap_or(settings);
-        let start = |settings: &Settings| {
-            let run = self.optimized.get().unwrap_or(&self.program).run(settings, seed, self.scheduling.of(seed));
+        let start = |judge: &J, settings: &Settings| {
+            let run =
+                judge.run(self.optimized.get().unwrap_or(&self.program), settings, seed, self.scheduling.of(seed));
             // An empty piece tells the listener that an instance has ended.
             settings.listener.iter().for_each(|listener| drop(listener.send(Vec::new())));
             run
         };
+        let without_notes = |settings: &Settings| start(judge, settings).map(|(run, _)| run);
         let (mut run, mut failed) = match &self.tests {
-            Tests::Rust(tests) => tests.run_seed(seed, settings, start)?,
-            Tests::Go(tests) => tests.run(&self.program, settings, &start)?,
+            Tests::Rust(tests) => tests.run_seed(seed, settings, without_notes)?,
+            Tests::Go(tests) => tests.run(judge, &self.program, settings, start)?,
             Tests::Together => {
-                let mut run = start(settings)?;
-                let mut failed = self.failed(&run, settings, &start);
+                let (mut run, notes) = start(judge, settings)?;
+                let mut failed = self.failed(&run, settings, &without_notes);
                 let name = failed.first().map_or(PROGRAM, |(name, _)| name).to_owned();
-                let account = course::explain(&mut run, &name, &mut failed);
+                let account = judge.review(notes, &run, &name, &mut failed);
                 run.output.extend(account.as_bytes());
                 settings.listener.iter().for_each(|listener| drop(listener.send(account.clone().into())));
                 (run, failed)
@@ -229,12 +249,11 @@ impl Runner {
         }
         let failures =
             failed.into_iter().map(|(property, what)| Failure { property, event: Some(run.clock_reads), what });
-        let failures = failures.collect();
-        Ok((run, failures))
+        Ok(Judged { failures: failures.collect(), run, watched: Report::default() })
     }
 
     /// Returns the failed tests of a program that runs them all in one instance, each with its reason.
-    fn failed(&self, run: &Run, settings: &Settings, start: Start<'_>) -> go::Failed {
+    fn failed(&self, run: &Run, settings: &Settings, start: Start<'_>) -> Failed {
         let Some(ended) = ended(run) else { return Vec::new() };
         let output = String::from_utf8_lossy(&run.output);
         let what = match self.binary.language {
@@ -242,7 +261,7 @@ impl Runner {
             Language::Wasi => reasons::crash(&output).filter(|reason| !reason.starts_with("raftbox: ")),
             Language::Go if self.scheduling.steps.is_some() => {
                 let what = reasons::crash(&output).or_else(|| reasons::last_line(&output));
-                return vec![(course::FAULTS.into(), what.unwrap_or(ended))];
+                return vec![(lab::FAULTS.into(), what.unwrap_or(ended))];
             }
             Language::Go => return go::failed_in(run, settings, &|| go::exiting(run, settings, start)),
         };
@@ -251,7 +270,7 @@ impl Runner {
 
     /// Runs a seed, and passes its output to `print` while it runs. The run has the files that it wrote and did not remove.
     #[allow(clippy::disallowed_methods, reason = "the run has one thread, and the other one only prints")]
-    pub(crate) fn watch(&self, seed: u64, print: &mut dyn FnMut(&[u8])) -> Result<(Outcome, Run), Abort> {
+    pub(crate) fn watch(&self, seed: u64, print: &mut dyn FnMut(&[u8]), see: See<'_>) -> Result<Outcome, Abort> {
         let ((listener, pieces), mut held) = (mpsc::channel::<Vec<u8>>(), Vec::new());
         let settings = Settings { listener: Some(listener), keeps_files: Some(0), ..self.settings(false) };
         let is_split = matches!(self.tests, Tests::Go(_));
@@ -267,18 +286,19 @@ impl Runner {
             }
             running.join().unwrap_or_else(|panic| std::panic::resume_unwind(panic))
         });
-        let (run, failures) = ran?;
+        let Judged { run, failures, watched } = ran?;
         if is_split {
             print(&run.output[go::without_result(&run.output).len()..]);
         }
         let mut outcome = Self::nothing(seed);
         Self::add(&mut outcome, &run, failures);
-        Ok((outcome, run))
+        see(run, watched);
+        Ok(outcome)
     }
 
     /// Returns the files that the failed tests of a seed write, with those that they remove.
     pub(crate) fn files(&self, seed: u64) -> Result<Vec<WrittenFile>, Abort> {
-        Ok(self.run(seed, &Settings { keeps_files: Some(REMOVED_BYTES_MAX), ..self.settings(false) })?.0.files)
+        Ok(self.run(seed, &Settings { keeps_files: Some(REMOVED_BYTES_MAX), ..self.settings(false) })?.run.files)
     }
 
     fn nothing(seed: u64) -> Outcome {
@@ -301,13 +321,14 @@ impl Runner {
         let mut outcome = Self::nothing(seed);
         for runner in all {
             let settings = runner.settings(twice);
-            let (run, failures) = runner.run(seed, &settings)?;
-            if twice && runner.run(seed, &settings)?.0 != run {
+            let Judged { run, failures, watched } = runner.run(seed, &settings)?;
+            let again = twice.then(|| runner.run(seed, &settings)).transpose()?;
+            if again.is_some_and(|again| again.run != run || again.watched != watched) {
                 let what = "two runs of this seed differ in their output, time or memory".to_owned();
                 outcome.broken.insert(0, Failure { property: DETERMINISM.into(), event: Some(0), what });
             }
             Self::add(&mut outcome, &run, failures);
-            see(run);
+            see(run, watched);
         }
         Ok(outcome)
     }
@@ -315,7 +336,7 @@ impl Runner {
     /// Returns what several programs print in a seed.
     pub(crate) fn output(all: &[Self], seed: u64) -> Result<String, Abort> {
         let output =
-            |one: &Self| Ok(String::from_utf8_lossy(&one.run(seed, &one.settings(false))?.0.output).into_owned());
+            |one: &Self| Ok(String::from_utf8_lossy(&one.run(seed, &one.settings(false))?.run.output).into_owned());
         all.iter().map(output).collect()
     }
 
@@ -352,7 +373,7 @@ impl Runner {
     /// Reduces the first failure of a seed to the fewest interruptions. `ends` stops the search with its best result.
     pub(crate) fn shrink(&self, seed: u64, threads: usize, ends: &AtomicBool) -> Result<Option<Reduced>, Abort> {
         let with = |choice, tells| Settings { interrupt: Plan { choice, lists: true, tells }, ..self.settings(false) };
-        let (first, failures) = self.run(seed, &with(self.scheduling.interrupt.clone(), false))?;
+        let Judged { run: first, failures, .. } = self.run(seed, &with(self.scheduling.interrupt.clone(), false))?;
         let Some(failure) = failures.into_iter().next() else { return Ok(None) };
         let pattern = if let Tests::Go(tests) = &self.tests { tests.pattern(&failure.property) } else { None };
         let alone = pattern.as_ref().map(|pattern| self.selecting(pattern));
@@ -363,14 +384,17 @@ impl Runner {
         let mut points = first.interruptions.points;
         let before = points.len();
         let fails = |points| {
-            Ok(run(Some(Choice::At(points)), false)?.1.first().is_some_and(|one| one.property == failure.property))
+            Ok(run(Some(Choice::At(points)), false)?
+                .failures
+                .first()
+                .is_some_and(|one| one.property == failure.property))
         };
-        let runs = keep_needed(&mut points, (threads, ends), &fails)?;
+        let runs = keep_needed(&mut points, threads, ends, &fails)?;
         let (after, mut scheduling) = (points.len(), self.scheduling.clone());
         if after <= SHOWN_MAX {
             scheduling.interrupt = Some(Choice::At(points));
         }
-        let (last, again) = run(scheduling.interrupt.clone(), after <= SHOWN_MAX)?;
+        let Judged { run: last, failures: again, .. } = run(scheduling.interrupt.clone(), after <= SHOWN_MAX)?;
         let selected = pattern.map(|pattern| format!(" -run {}", quoted(&pattern))).unwrap_or_default();
         let command = self.command(&scheduling).join(&seed.to_string()) + &selected;
         let failure = again.into_iter().next().unwrap_or(failure);
@@ -381,7 +405,8 @@ impl Runner {
 /// Removes items as long as a run with the others `fails`. Returns the number of runs, with the first one.
 pub(super) fn keep_needed<T: Clone + Send>(
     items: &mut Vec<T>,
-    (threads, ends): (usize, &AtomicBool),
+    threads: usize,
+    ends: &AtomicBool,
     fails: &(dyn Fn(Vec<T>) -> Result<bool, Abort> + Sync),
 ) -> Result<u32, Abort> {
     let (mut runs, start) = (1, || -> trials::Runner<'_, _, _> { Box::new(|items, _| fails(items)) });
@@ -404,19 +429,4 @@ pub(super) fn keep_needed<T: Clone + Send>(
         minimize(items, first)
     });
     reduced.err().flatten().map_or(Ok(runs), Err)
-}
-
-/// The name of a failure that belongs to no test.
-pub(super) const PROGRAM: &str = "program";
-
-/// Describes the end of a run that has failed. An exit has the line before it, which often has the reason.
-pub(super) fn ended(run: &Run) -> Option<String> {
-    Some(match &run.ending {
-        Ending::Exit(0) => return None,
-        Ending::Exit(code) => {
-            let line = reasons::last_line(&String::from_utf8_lossy(&run.output));
-            format!("exit code {code}{}", line.map(|line| format!("; its last line: {line}")).unwrap_or_default())
-        }
-        ending => ending.describe().unwrap_or_default().lines().next().unwrap_or_default().to_owned(),
-    })
 }

@@ -2,10 +2,10 @@
 
 use super::sockets;
 use crate::errno::{Answer, Errno};
-use crate::files::{Content, Descriptor, Device, InodeId, event};
-use crate::kernel::mappings::Part;
-use crate::kernel::process::Process;
-use crate::memory::Memory;
+use crate::files::mappings::Part;
+use crate::files::{Content, Descriptor, Device, InodeId};
+use crate::memory::{Buffer, Memory};
+use crate::process::Process;
 
 /// The types of files in WASI.
 mod file_type {
@@ -27,7 +27,7 @@ const FOLDER_BYTES: u64 = 4096;
 const ENTRY_BYTES: usize = 24;
 
 fn type_of(process: &Process, inode: InodeId) -> u8 {
-    match process.files.inode(inode).content {
+    match process.kernel.files.inode(inode).content {
         Content::Folder { .. } => file_type::FOLDER,
         Content::File { .. } => file_type::FILE,
         Content::Link(_) => file_type::LINK,
@@ -38,7 +38,7 @@ fn type_of(process: &Process, inode: InodeId) -> u8 {
 /// Returns the type of a descriptor that is no file. As in `go test`, the outputs are pipes, for which WASI has no type. A
 /// terminal would be a device.
 fn type_of_stream(process: &mut Process, fd: u32) -> Answer<u8> {
-    let is_old = process.is_released_0_1_1;
+    let is_old = process.kernel.is_released_0_1_1;
     Ok(match process.descriptors.get(fd)? {
         Descriptor::Input => file_type::DEVICE,
         Descriptor::Output if is_old => file_type::DEVICE,
@@ -56,12 +56,12 @@ pub(super) fn put_status(process: &Process, memory: &mut Memory<'_>, inode: Resu
     put(0, 1);
     match inode {
         Ok(id) => {
-            let inode = process.files.inode(id);
+            let inode = process.kernel.files.inode(id);
             put(8, id as u64 + 1);
             put(16, u64::from(type_of(process, id)));
             put(24, inode.names);
-            let is_folder = matches!(inode.content, Content::Folder { .. }) && !process.is_released_0_1_1;
-            put(32, if is_folder { FOLDER_BYTES } else { process.files.size(id) });
+            let is_folder = matches!(inode.content, Content::Folder { .. }) && !process.kernel.is_released_0_1_1;
+            put(32, if is_folder { FOLDER_BYTES } else { process.kernel.files.size(id) });
             for at in [40, 48, 56] {
                 put(at, inode.modified);
             }
@@ -73,9 +73,9 @@ pub(super) fn put_status(process: &Process, memory: &mut Memory<'_>, inode: Resu
 
 /// Returns an open file that the program may write to.
 fn writable(process: &mut Process, fd: u32, otherwise: Errno) -> Answer<InodeId> {
-    let is_old = process.is_released_0_1_1;
+    let is_old = process.kernel.is_released_0_1_1;
     let open = process.descriptors.open(fd)?;
-    if open.can[1] || is_old { Ok(open.inode) } else { Err(otherwise.into()) }
+    if open.can_write || is_old { Ok(open.inode) } else { Err(otherwise.into()) }
 }
 
 pub(super) fn fd_advise(process: &mut Process, _: &mut Memory<'_>, fd: u32, _: u64, _: u64, _: u32) -> Answer {
@@ -85,32 +85,21 @@ pub(super) fn fd_advise(process: &mut Process, _: &mut Memory<'_>, fd: u32, _: u
 pub(super) fn fd_allocate(process: &mut Process, _: &mut Memory<'_>, fd: u32, at: u64, len: u64) -> Answer {
     let inode = writable(process, fd, Errno::BadDescriptor)?;
     let size = at.checked_add(len).ok_or(Errno::Invalid)?;
-    if size > process.files.size(inode) { process.resize(inode, size) } else { Ok(()) }
-}
-
-/// Closes what a descriptor stood for.
-pub(crate) fn close(process: &mut Process, descriptor: &Descriptor) {
-    match descriptor {
-        Descriptor::Open(open) => {
-            process.files.report(open.inode, if open.can[1] { event::CLOSE_WRITE } else { event::CLOSE_NOWRITE });
-            process.files.closed(open.inode);
-        }
-        _ => sockets::close(process, descriptor),
-    }
+    if size > process.kernel.files.size(inode) { process.kernel.resize(inode, size) } else { Ok(()) }
 }
 
 pub(super) fn fd_close(process: &mut Process, _: &mut Memory<'_>, fd: u32) -> Answer {
     let closed = process.descriptors.remove(fd)?;
     if let Descriptor::Open(open) = &closed {
-        process.files.locks.release(process.pid, Some((open.inode, fd)));
+        process.kernel.files.locks.release(process.pid, Some((open.inode, fd)));
     }
-    close(process, &closed);
+    process.kernel.close(&closed);
     Ok(())
 }
 
 pub(super) fn fd_renumber(process: &mut Process, _: &mut Memory<'_>, from: u32, to: u32) -> Answer {
     if let Some(replaced) = process.descriptors.renumber(from, to)? {
-        close(process, &replaced);
+        process.kernel.close(&replaced);
     }
     Ok(())
 }
@@ -119,13 +108,13 @@ pub(super) fn fd_renumber(process: &mut Process, _: &mut Memory<'_>, from: u32, 
 pub(super) fn sync(process: &mut Process, memory: &mut Memory<'_>, fd: u32) -> Answer<Option<u64>> {
     let inode = process.descriptors.open(fd)?.inode;
     process.write_back(memory, Part::File(inode, 0, u64::MAX))?;
-    process.sync(inode)
+    process.kernel.sync(inode)
 }
 
 /// Does the same after a write to a file that was opened with `O_SYNC`.
 pub(super) fn sync_write(process: &mut Process, memory: &mut Memory<'_>, fd: u32) -> Answer<Option<u64>> {
     process.refresh(memory);
-    let waits = process.machine.as_ref().is_some_and(|machine| machine.has_synchronous_writes());
+    let waits = process.kernel.machine.as_ref().is_some_and(|machine| machine.has_synchronous_writes());
     match process.descriptors.get(fd)? {
         Descriptor::Open(open) if waits && open.is_synchronous() => sync(process, memory, fd),
         _ => Ok(None),
@@ -140,7 +129,7 @@ pub(super) fn fd_fdstat_get(process: &mut Process, memory: &mut Memory<'_>, fd: 
         }
         Descriptor::Socket(_) | Descriptor::Sync(_) => (file_type::STREAM, 0),
         // A child must know that its input and outputs do not block, and Go must know it of a watcher.
-        Descriptor::Pipe(end) if fd <= 2 || process.files.watches.is_watcher(end) => (file_type::UNKNOWN, 4),
+        Descriptor::Pipe(end) if fd <= 2 || process.kernel.files.watches.is_watcher(end) => (file_type::UNKNOWN, 4),
         _ => (type_of_stream(process, fd)?, 0),
     };
     let mut status = [0; 24];
@@ -172,7 +161,7 @@ pub(super) fn fd_filestat_get(process: &mut Process, memory: &mut Memory<'_>, fd
 
 pub(super) fn fd_filestat_set_size(process: &mut Process, _: &mut Memory<'_>, fd: u32, size: u64) -> Answer {
     let inode = writable(process, fd, Errno::Invalid)?;
-    process.resize(inode, size)
+    process.kernel.resize(inode, size)
 }
 
 pub(super) fn fd_filestat_set_times(
@@ -189,10 +178,11 @@ pub(super) fn fd_filestat_set_times(
 
 /// Sets the time of the last change of an inode. There is no time of the last access.
 pub(super) fn set_times(process: &mut Process, inode: InodeId, modified: u64, flags: u32) -> Answer {
+    let now = process.kernel.date();
     match flags & 0b1100 {
         0 => {}
-        0b0100 => process.files.touch(inode, modified),
-        0b1000 => process.files.touch(inode, process.date()),
+        0b0100 => process.kernel.files.touch(inode, modified),
+        0b1000 => process.kernel.files.touch(inode, now),
         _ => return Err(Errno::Invalid.into()),
     }
     Ok(())
@@ -215,13 +205,13 @@ pub(super) fn fd_prestat_dir_name(_: &mut Process, memory: &mut Memory<'_>, fd: 
 }
 
 /// Reads from a device. Returns the number of bytes.
-fn read_device(process: &mut Process, memory: &mut Memory<'_>, device: Device, buffers: &[(u32, u32)]) -> Answer<u32> {
+fn read_device(process: &mut Process, memory: &mut Memory<'_>, device: Device, buffers: &[Buffer]) -> Answer<u32> {
     let mut bytes = match device {
         Device::Null | Device::Output => Vec::new(),
-        Device::Zero | Device::Full | Device::Random => vec![0; buffers.iter().map(|(_, len)| *len as usize).sum()],
+        Device::Zero | Device::Full | Device::Random => vec![0; Buffer::total(buffers)],
     };
     if device == Device::Random {
-        process.fill(&mut bytes);
+        process.choices.fill(&mut bytes);
     }
     memory.scatter(buffers, &bytes)
 }
@@ -236,19 +226,13 @@ fn write_device(process: &mut Process, device: Device, bytes: &[u8]) -> Answer {
 }
 
 /// Reads from a file at a place. Returns the number of bytes.
-fn read(
-    process: &mut Process,
-    memory: &mut Memory<'_>,
-    inode: InodeId,
-    at: u64,
-    buffers: &[(u32, u32)],
-) -> Answer<u32> {
-    if let Content::Device(device) = process.files.inode(inode).content {
+fn read(process: &mut Process, memory: &mut Memory<'_>, inode: InodeId, at: u64, buffers: &[Buffer]) -> Answer<u32> {
+    if let Content::Device(device) = process.kernel.files.inode(inode).content {
         return read_device(process, memory, device, buffers);
     }
-    let len = buffers.iter().map(|(_, len)| u64::from(*len)).sum();
+    let len = Buffer::total(buffers) as u64;
     process.write_back(memory, Part::File(inode, at, at.saturating_add(len)))?;
-    let bytes = process.files.bytes(inode)?;
+    let bytes = process.kernel.files.bytes(inode)?;
     let rest = usize::try_from(at).ok().and_then(|at| bytes.get(at..)).unwrap_or_default();
     memory.scatter(buffers, rest)
 }
@@ -261,14 +245,14 @@ pub(super) fn fd_read(
     count: u32,
     out: u32,
 ) -> Answer {
-    let (buffers, is_old) = (memory.buffers(at, count)?, process.is_released_0_1_1);
+    let (buffers, is_old) = (memory.buffers(at, count)?, process.kernel.is_released_0_1_1);
     let (inode, at) = match process.descriptors.get(fd)? {
         Descriptor::Input => return memory.put_u32(out, 0),
         Descriptor::Output | Descriptor::Sync(_) => return Err(Errno::BadDescriptor.into()),
-        Descriptor::Open(open) if !open.can[0] && !is_old => return Err(Errno::BadDescriptor.into()),
+        Descriptor::Open(open) if !open.can_read && !is_old => return Err(Errno::BadDescriptor.into()),
         Descriptor::Open(open) => open.check_direct(open.at, &buffers).map(|()| (open.inode, open.at))?,
         Descriptor::Pipe(end) => {
-            let bytes = end.read(buffers.iter().map(|(_, len)| *len as usize).sum())?;
+            let bytes = end.read(Buffer::total(&buffers))?;
             let read = memory.scatter(&buffers, &bytes)?;
             return memory.put_u32(out, read);
         }
@@ -292,9 +276,9 @@ pub(super) fn fd_pread(
     at: u64,
     out: u32,
 ) -> Answer {
-    let (is_old, buffers) = (process.is_released_0_1_1, memory.buffers(buffers, count)?);
+    let (is_old, buffers) = (process.kernel.is_released_0_1_1, memory.buffers(buffers, count)?);
     let open = process.descriptors.open(fd)?;
-    if !open.can[0] && !is_old {
+    if !open.can_read && !is_old {
         return Err(Errno::BadDescriptor.into());
     }
     open.check_direct(at, &buffers)?;
@@ -306,7 +290,7 @@ pub(super) fn fd_pread(
 /// Returns the bytes of several buffers.
 fn gather(memory: &Memory<'_>, buffers: u32, count: u32) -> Answer<Vec<u8>> {
     let mut bytes = Vec::new();
-    for (at, len) in memory.buffers(buffers, count)? {
+    for Buffer { at, len } in memory.buffers(buffers, count)? {
         bytes.extend_from_slice(memory.read(at, len)?);
     }
     Ok(bytes)
@@ -315,15 +299,15 @@ fn gather(memory: &Memory<'_>, buffers: u32, count: u32) -> Answer<Vec<u8>> {
 /// Writes to an open file or device at its place.
 fn write_file(process: &mut Process, fd: u32, bytes: &[u8]) -> Answer<usize> {
     let inode = writable(process, fd, Errno::BadDescriptor)?;
-    if let Content::Device(device) = process.files.inode(inode).content {
+    if let Content::Device(device) = process.kernel.files.inode(inode).content {
         return write_device(process, device, bytes).map(|()| bytes.len());
     }
-    if bytes.is_empty() && !process.is_released_0_1_1 {
+    if bytes.is_empty() && !process.kernel.is_released_0_1_1 {
         return Ok(0);
     }
     let open = process.descriptors.open(fd)?;
-    let (inode, at) = (open.inode, if open.appends() { process.files.size(open.inode) } else { open.at });
-    let count = process.write(inode, at, bytes)?;
+    let (inode, at) = (open.inode, if open.appends() { process.kernel.files.size(open.inode) } else { open.at });
+    let count = process.kernel.write(inode, at, bytes)?;
     process.descriptors.open(fd)?.at = at + count as u64;
     Ok(count)
 }
@@ -366,15 +350,15 @@ pub(super) fn fd_pwrite(
     out: u32,
 ) -> Answer {
     let bytes = gather(memory, buffers, count)?;
-    if !process.is_released_0_1_1 {
+    if !process.kernel.is_released_0_1_1 {
         writable(process, fd, Errno::BadDescriptor)?;
     }
     let open = process.descriptors.open(fd)?;
     open.check_direct(at, &memory.buffers(buffers, count)?)?;
     let inode = open.inode;
-    let count = match process.files.inode(inode).content {
+    let count = match process.kernel.files.inode(inode).content {
         Content::Device(device) => write_device(process, device, &bytes).map(|()| bytes.len())?,
-        _ => process.write(inode, at, &bytes)?,
+        _ => process.kernel.write(inode, at, &bytes)?,
     };
     memory.put_u32(out, u32::try_from(count).map_err(|_| Errno::Invalid)?)
 }
@@ -388,7 +372,7 @@ pub(super) fn fd_seek(
     out: u32,
 ) -> Answer {
     match process.descriptors.get(fd)? {
-        _ if process.is_released_0_1_1 => {}
+        _ if process.kernel.is_released_0_1_1 => {}
         Descriptor::Open(_) => {}
         Descriptor::Input => return memory.put_u64(out, 0),
         _ => return Err(Errno::IllegalSeek.into()),
@@ -397,7 +381,7 @@ pub(super) fn fd_seek(
     let from = match whence {
         0 => 0,
         1 => open.at,
-        2 => process.files.size(open.inode),
+        2 => process.kernel.files.size(open.inode),
         _ => return Err(Errno::Invalid.into()),
     };
     open.at = from.checked_add_signed(by).ok_or(Errno::Invalid)?;
@@ -421,7 +405,7 @@ pub(super) fn fd_readdir(
 ) -> Answer {
     let open = process.descriptors.open(fd)?;
     if cookie == 0 {
-        open.names = process.files.names(open.inode)?;
+        open.names = process.kernel.files.names(open.inode)?;
     }
     let names = std::mem::take(&mut open.names);
     let mut bytes = Vec::new();

@@ -1,22 +1,21 @@
 //! Calls that Linux has and WASI lacks, for Go and Rust: rights of files, pipes, signals, locks, mappings and watches.
 
-use super::{RAFTBOX, finish, finish_opening, finish_sync, parts, running_test, sockets};
+use super::abi::{Caller, RAFTBOX, finish, finish_opening, finish_sync, parts, running_test};
 use crate::errno::{Answer, Errno};
 use crate::files::pipes::PipeEnd;
-use crate::files::{Descriptor, InodeId, Lock, Owner, event};
-use crate::kernel::mappings::MapOptions;
-use crate::kernel::process::{OnSigterm, Process};
-use crate::memory::Memory;
+use crate::files::{Descriptor, InodeId, Interest, Lock, Owner, event};
+use crate::memory::{Buffer, Memory};
+use crate::process::{Disposition, MapOptions, Process};
 use std::sync::Arc;
-use wasmtime::{Caller, Linker};
+use wasmtime::Linker;
 
 /// The bits that `chmod` can set.
 const MODE: u32 = 0o7777;
 
 /// Returns the inode with a number, as programs see it.
-fn inode(process: &Process, inode: u64) -> Answer<InodeId> {
+fn find_inode(process: &Process, inode: u64) -> Answer<InodeId> {
     let inode = usize::try_from(inode).ok().and_then(|inode| inode.checked_sub(1));
-    Ok(inode.filter(|inode| process.files.has(*inode)).ok_or(Errno::NoEntry)?)
+    Ok(inode.filter(|inode| process.kernel.files.has(*inode)).ok_or(Errno::NoEntry)?)
 }
 
 fn bits(mode: u32) -> u16 {
@@ -24,9 +23,9 @@ fn bits(mode: u32) -> u16 {
 }
 
 fn set_mode(process: &mut Process, inode: u64, mode: u32) -> Answer {
-    let inode = inode(process, inode)?;
-    process.files.report(inode, event::ATTRIB);
-    process.set_mode(inode, None, bits(mode))
+    let inode = find_inode(process, inode)?;
+    process.kernel.files.report(inode, event::ATTRIB);
+    process.kernel.set_mode(inode, None, bits(mode))
 }
 
 /// Returns the descriptors of a new pipe: the one to read from, and above 32 bits the one to write to.
@@ -38,13 +37,13 @@ fn pipe(process: &mut Process) -> u64 {
 /// Returns `O_RDONLY`, `O_WRONLY` or `O_RDWR`.
 fn access(process: &mut Process, fd: u32) -> Answer<u32> {
     match process.descriptors.get(fd)? {
-        Descriptor::Open(open) => Ok(u32::from(open.can[1]) << u32::from(open.can[0])),
+        Descriptor::Open(open) => Ok(u32::from(open.can_write) << u32::from(open.can_read)),
         _ => Err(Errno::IllegalSeek.into()),
     }
 }
 
 /// Sets the lock in a `struct flock`, or writes the one that is in its way there.
-fn lock(process: &mut Process, memory: &mut Memory<'_>, (fd, owner): (u32, u32), only_asks: bool, at: u32) -> Answer {
+fn lock(process: &mut Process, memory: &mut Memory<'_>, fd: u32, owner: u32, only_asks: bool, at: u32) -> Answer {
     const READ: u8 = 0;
     const WRITE: u8 = 1;
     const NONE: u8 = 2;
@@ -57,8 +56,9 @@ fn lock(process: &mut Process, memory: &mut Memory<'_>, (fd, owner): (u32, u32),
     let bytes = start..if len == 0 { u64::MAX } else { start + len };
     let (wanted, locks) = (
         Lock { inode: open.inode, pid: process.pid, owner, bytes, is_exclusive: kind == WRITE },
-        &mut process.files.locks,
+        &mut process.kernel.files.locks,
     );
+    let is_allowed = if kind == WRITE { open.can_write } else { open.can_read };
     match (locks.conflict(&wanted), kind) {
         (None, _) if only_asks => fields[0] = NONE,
         (Some(Lock { pid, owner, bytes, is_exclusive, .. }), _) if only_asks => {
@@ -68,7 +68,7 @@ fn lock(process: &mut Process, memory: &mut Memory<'_>, (fd, owner): (u32, u32),
             fields[24..].copy_from_slice(&if *owner == Owner::Process { *pid } else { u32::MAX }.to_le_bytes());
         }
         (_, NONE) => locks.clear(&wanted),
-        _ if owner != Owner::Whole(fd) && !open.can[usize::from(kind)] => return Err(Errno::BadDescriptor.into()),
+        _ if owner != Owner::Whole(fd) && !is_allowed => return Err(Errno::BadDescriptor.into()),
         (Some(_), _) => return Err(Errno::Again.into()),
         (None, _) => locks.set(wanted),
     }
@@ -85,7 +85,7 @@ fn watcher(process: &mut Process, fd: u32) -> Answer<Arc<PipeEnd>> {
 /// Defines functions that return an error number. `$finish` makes it from the answer.
 macro_rules! with_memory {
     ($linker:expr, |$process:ident, $memory:ident| $($finish:ident $name:ident($($arg:ident: $kind:ty),*) => $answer:expr;)*) => {$(
-        $linker.func_wrap(RAFTBOX, stringify!($name), |mut caller: Caller<'_, Process>, $($arg: $kind),*| {
+        $linker.func_wrap(RAFTBOX, stringify!($name), |mut caller: Caller<'_>, $($arg: $kind),*| {
             let (mut own, $process) = parts(&mut caller);
             let $memory = &mut own;
             let _ = &$memory;
@@ -101,37 +101,45 @@ fn define_for_table(linker: &mut Linker<Process>) -> wasmtime::Result<()> {
     const DISK: u64 = 64 << 30;
     with_memory!(linker, |process, memory|
         finish as_linux() => {
-            process.is_as_linux = true;
-            process.files.provide_system(process.pid, &process.args, process.date())
+            process.runtime.has_linux_errors = true;
+            let now = process.kernel.date();
+            process.kernel.files.provide_system(process.pid, &process.arguments.args, now)
         };
         finish_opening access(fd: u32) => access(process, fd);
-        finish lock(fd: u32, owner: u32, only_asks: u32, at: u32) => lock(process, memory, (fd, owner), only_asks != 0, at);
+        finish lock(fd: u32, owner: u32, only_asks: u32, at: u32) => lock(process, memory, fd, owner, only_asks != 0, at);
         finish map(fd: u32, at: u32, room: u32, len: u64, offset: u64, writes: u32, is_shared: u32) => {
             let options = MapOptions { offset, is_cut: len > room.into(), writes: writes != 0, is_shared: is_shared != 0 };
-            process.map(memory, fd, (at, room), options)
+            process.map(memory, fd, Buffer { at, len: room }, options)
         };
-        finish unmap(at: u32, len: u32) => process.unmap(memory, at, len);
-        finish move_mapping(old: u32, old_len: u32, at: u32, len: u32) => process.move_mapping(memory, (old, old_len), (at, len));
-        finish allow_writes(at: u32, len: u32) => memory.read(at, len).map(|_| process.allow_writes(at, len));
-        finish drop_pages(at: u32, len: u32) => process.drop_pages(memory, at, len);
-        finish_sync sync_mapped(at: u32, len: u32) => process.sync_mapped(memory, at, len);
-        finish_opening open_watcher() => Ok(process.descriptors.add(Descriptor::Pipe(process.files.watches.open())));
-        finish_opening add_watch(fd: u32, inode: u64, mask: u32) =>
-            inode(process, inode).and_then(|inode| watcher(process, fd).and_then(|end| process.files.watches.add(&end, inode, mask)));
-        finish remove_watch(fd: u32, number: u32) => watcher(process, fd).and_then(|end| process.files.watches.remove(&end, number));
+        finish unmap(at: u32, len: u32) => process.unmap(memory, Buffer { at, len });
+        finish move_mapping(old: u32, old_len: u32, at: u32, len: u32) =>
+            process.move_mapping(memory, Buffer { at: old, len: old_len }, Buffer { at, len });
+        finish allow_writes(at: u32, len: u32) => memory.read(at, len).map(|_| process.allow_writes(Buffer { at, len }));
+        finish drop_pages(at: u32, len: u32) => process.drop_pages(memory, Buffer { at, len });
+        finish_sync sync_mapped(at: u32, len: u32) => process.sync_mapped(memory, Buffer { at, len });
+        finish_opening open_watcher() => Ok(process.descriptors.add(Descriptor::Pipe(process.kernel.files.watches.open())));
+        finish_opening add_watch(fd: u32, number: u64, mask: u32) =>
+            find_inode(process, number).and_then(|inode| watcher(process, fd).and_then(|end| process.kernel.files.watches.add(&end, inode, mask)));
+        finish remove_watch(fd: u32, number: u32) => watcher(process, fd).and_then(|end| process.kernel.files.watches.remove(&end, number));
     );
-    linker.func_wrap(RAFTBOX, "room", |caller: Caller<'_, Process>, is_free: u32| {
-        let room = caller.data().machine.as_ref().and_then(|machine| machine.room());
+    linker.func_wrap(RAFTBOX, "room", |caller: Caller<'_>, is_free: u32| {
+        let room = caller.data().kernel.machine.as_ref().and_then(|machine| machine.room());
         room.map_or(DISK, |room| room[usize::from(is_free != 0)])
     })?;
-    linker.func_wrap(RAFTBOX, "is_ready", |mut caller: Caller<'_, Process>, fd: u32, writes: u32| {
-        u32::from(sockets::is_ready(caller.data_mut(), fd, writes != 0))
+    linker.func_wrap(RAFTBOX, "is_ready", |mut caller: Caller<'_>, fd: u32, writes: u32| {
+        let Process { kernel, descriptors, .. } = caller.data_mut();
+        u32::from(kernel.is_ready(descriptors, Interest { fd, writes: writes != 0 }))
     })?;
-    linker.func_wrap(RAFTBOX, "unknown_call", |mut caller: Caller<'_, Process>, at: u32, len: u32, number: u32| {
+    linker.func_wrap(RAFTBOX, "unknown_call", |mut caller: Caller<'_>, at: u32, len: u32, number: u32| {
         let test = running_test(&caller);
         let (memory, process) = parts(&mut caller);
         let name = memory.text(at, len).ok().filter(|name| !name.is_empty());
-        drop(process.refuse(&name.map_or_else(|| format!("system call {number}"), str::to_owned), test.as_deref()));
+        drop(
+            process
+                .kernel
+                .console
+                .refuse(&name.map_or_else(|| format!("system call {number}"), str::to_owned), test.as_deref()),
+        );
     })?;
     Ok(())
 }
@@ -139,26 +147,26 @@ fn define_for_table(linker: &mut Linker<Process>) -> wasmtime::Result<()> {
 /// Defines the functions.
 pub(super) fn define(linker: &mut Linker<Process>) -> wasmtime::Result<()> {
     define_for_table(linker)?;
-    linker.func_wrap(RAFTBOX, "mode", |caller: Caller<'_, Process>, inode: u64| {
+    linker.func_wrap(RAFTBOX, "mode", |caller: Caller<'_>, inode: u64| {
         let process = caller.data();
-        inode(process, inode).map_or(0o600, |inode| u32::from(process.files.inode(inode).mode))
+        find_inode(process, inode).map_or(0o600, |inode| u32::from(process.kernel.files.inode(inode).mode))
     })?;
-    linker.func_wrap(RAFTBOX, "set_mode", |mut caller: Caller<'_, Process>, inode: u64, mode: u32| {
+    linker.func_wrap(RAFTBOX, "set_mode", |mut caller: Caller<'_>, inode: u64, mode: u32| {
         let answer = set_mode(caller.data_mut(), inode, mode);
         finish(answer, caller.data_mut())
     })?;
-    linker.func_wrap(RAFTBOX, "create_mode", |mut caller: Caller<'_, Process>, mode: u32| {
-        caller.data_mut().create_mode = Some(bits(mode));
+    linker.func_wrap(RAFTBOX, "create_mode", |mut caller: Caller<'_>, mode: u32| {
+        caller.data_mut().runtime.create_mode = Some(bits(mode));
     })?;
-    linker.func_wrap(RAFTBOX, "pipe", |mut caller: Caller<'_, Process>| pipe(caller.data_mut()))?;
-    linker.func_wrap(RAFTBOX, "on_signals", |mut caller: Caller<'_, Process>, fd: u32| {
-        caller.data_mut().on_signals = Some(fd);
+    linker.func_wrap(RAFTBOX, "pipe", |mut caller: Caller<'_>| pipe(caller.data_mut()))?;
+    linker.func_wrap(RAFTBOX, "on_signals", |mut caller: Caller<'_>, fd: u32| {
+        caller.data_mut().signals.on_others = Disposition::Write(fd);
     })?;
-    linker.func_wrap(RAFTBOX, "on_sigterm", |mut caller: Caller<'_, Process>, how: u32| {
-        caller.data_mut().on_sigterm = match how {
-            0 => OnSigterm::Exit,
-            1 => OnSigterm::Ignore,
-            fd => OnSigterm::Write(fd),
+    linker.func_wrap(RAFTBOX, "on_sigterm", |mut caller: Caller<'_>, how: u32| {
+        caller.data_mut().signals.on_sigterm = match how {
+            0 => Disposition::Exit,
+            1 => Disposition::Ignore,
+            fd => Disposition::Write(fd),
         };
     })?;
     Ok(())

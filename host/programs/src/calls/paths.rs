@@ -3,8 +3,8 @@
 use super::files::{put_status, set_times};
 use crate::errno::{Answer, Errno};
 use crate::files::{Content, Descriptor, End, InodeId, Last, Open, Place};
-use crate::kernel::process::Process;
-use crate::memory::Memory;
+use crate::memory::{Buffer, Memory};
+use crate::process::Process;
 
 /// The flag of a lookup that follows a symbolic link at the end of a path.
 const FOLLOW: u32 = 1;
@@ -25,51 +25,51 @@ mod how {
 }
 
 /// Follows a path of the program.
-fn look_up(process: &mut Process, memory: &Memory<'_>, fd: u32, (at, len): (u32, u32), last: Last) -> Answer<End> {
+fn look_up(process: &mut Process, memory: &Memory<'_>, fd: u32, path: Buffer, last: Last) -> Answer<End> {
     let base = process.descriptors.open(fd)?.inode;
-    let path = memory.text(at, len)?;
+    let path = memory.text(path.at, path.len)?;
     if path.is_empty() {
         return Err(Errno::NoEntry.into());
     }
-    if process.is_released_0_1_1 {
+    if process.kernel.is_released_0_1_1 {
         let follows = matches!(last, Last::Inode { follows: true } | Last::File { follows: true });
-        return Ok(End { place: process.files.find(base, path, follows)?, has_slash: false });
+        return Ok(End { place: process.kernel.files.find(base, path, follows)?, has_slash: false });
     }
     if path.contains('\0') {
         return Err(Errno::Invalid.into());
     }
-    process.files.look_up(base, path, last)
+    process.kernel.files.look_up(base, path, last)
 }
 
 /// Returns the place of an inode that must exist. `lookup` has the flags of WASI.
-fn find(process: &mut Process, memory: &Memory<'_>, fd: u32, path: (u32, u32), lookup: u32) -> Answer<Place> {
+fn find(process: &mut Process, memory: &Memory<'_>, fd: u32, path: Buffer, lookup: u32) -> Answer<Place> {
     let place = look_up(process, memory, fd, path, Last::Inode { follows: lookup & FOLLOW != 0 })?.place;
     place.inode().map(|_| place)
 }
 
 /// Returns the place of a name that the program may create.
-fn find_free(process: &mut Process, memory: &Memory<'_>, fd: u32, path: (u32, u32), is_folder: bool) -> Answer<Place> {
+fn find_free(process: &mut Process, memory: &Memory<'_>, fd: u32, path: Buffer, is_folder: bool) -> Answer<Place> {
     match look_up(process, memory, fd, path, Last::Name)? {
         End { place: Place { inode: Some(_), .. }, .. } => Err(Errno::Exists.into()),
         End { has_slash: true, .. } if !is_folder => Err(Errno::NoEntry.into()),
-        End { place, .. } => process.files.allow(place.folder, WRITE).map(|()| place),
+        End { place, .. } => process.kernel.files.allow(place.folder, WRITE).map(|()| place),
     }
 }
 
 /// Removes a name.
-fn remove(process: &mut Process, memory: &Memory<'_>, fd: u32, path: (u32, u32), is_folder: bool) -> Answer {
+fn remove(process: &mut Process, memory: &Memory<'_>, fd: u32, path: Buffer, is_folder: bool) -> Answer {
     let end = look_up(process, memory, fd, path, Last::Name)?;
-    if !process.files.is_folder(end.place.inode()?) && end.has_slash {
+    if !process.kernel.files.is_folder(end.place.inode()?) && end.has_slash {
         return Err(Errno::NotFolder.into());
     }
-    process.files.allow(end.place.folder, WRITE)?;
-    process.remove(&end.place, is_folder)
+    process.kernel.files.allow(end.place.folder, WRITE)?;
+    process.kernel.remove(&end.place, is_folder)
 }
 
 /// Gives a new inode the rights that the program has asked for.
 fn created(process: &mut Process, place: &Place, inode: InodeId) -> Answer<InodeId> {
-    if let Some(mode) = process.create_mode.take() {
-        process.set_mode(inode, Some(place), mode)?;
+    if let Some(mode) = process.runtime.create_mode.take() {
+        process.kernel.set_mode(inode, Some(place), mode)?;
     }
     Ok(inode)
 }
@@ -81,8 +81,8 @@ pub(super) fn path_create_directory(
     at: u32,
     len: u32,
 ) -> Answer {
-    let place = find_free(process, memory, fd, (at, len), true)?;
-    let folder = process.create_folder(&place)?;
+    let place = find_free(process, memory, fd, Buffer { at, len }, true)?;
+    let folder = process.kernel.create_folder(&place)?;
     created(process, &place, folder).map(drop)
 }
 
@@ -95,7 +95,7 @@ pub(super) fn path_filestat_get(
     len: u32,
     out: u32,
 ) -> Answer {
-    let inode = find(process, memory, fd, (at, len), lookup)?.inode()?;
+    let inode = find(process, memory, fd, Buffer { at, len }, lookup)?.inode()?;
     put_status(process, memory, Ok(inode), out)
 }
 
@@ -111,7 +111,7 @@ pub(super) fn path_filestat_set_times(
     modified: u64,
     flags: u32,
 ) -> Answer {
-    let inode = find(process, memory, fd, (at, len), lookup)?.inode()?;
+    let inode = find(process, memory, fd, Buffer { at, len }, lookup)?.inode()?;
     set_times(process, inode, modified, flags)
 }
 
@@ -127,36 +127,36 @@ pub(super) fn path_link(
     new_at: u32,
     new_len: u32,
 ) -> Answer {
-    let old = find(process, memory, fd, (at, len), lookup)?;
-    let new = find_free(process, memory, new_fd, (new_at, new_len), false)?;
-    process.create_name(&old, &new)
+    let old = find(process, memory, fd, Buffer { at, len }, lookup)?;
+    let new = find_free(process, memory, new_fd, Buffer { at: new_at, len: new_len }, false)?;
+    process.kernel.create_name(&old, &new)
 }
 
 /// Returns the inode to open, and creates it if the flags say so.
-fn inode_to_open(process: &mut Process, place: &Place, how: u32, [reads, writes]: [bool; 2]) -> Answer<InodeId> {
+fn inode_to_open(process: &mut Process, place: &Place, how: u32, reads: bool, writes: bool) -> Answer<InodeId> {
     let Some(inode) = place.inode else {
         if how & how::CREATE == 0 {
             return Err(Errno::NoEntry.into());
         }
-        process.files.allow(place.folder, WRITE)?;
-        let file = process.create_file(place)?;
+        process.kernel.files.allow(place.folder, WRITE)?;
+        let file = process.kernel.create_file(place)?;
         return created(process, place, file);
     };
-    let content = &process.files.inode(inode).content;
+    let content = &process.kernel.files.inode(inode).content;
     match content {
         _ if how & how::CREATE != 0 && how & how::NEW != 0 => Err(Errno::Exists.into()),
         Content::Link(_) => Err(Errno::TooManyLinks.into()),
         Content::File { .. } if how & how::FOLDER != 0 => Err(Errno::NotFolder.into()),
-        Content::Folder { .. } if how & (how::CREATE | how::EMPTY) != 0 && !process.is_released_0_1_1 => {
+        Content::Folder { .. } if how & (how::CREATE | how::EMPTY) != 0 && !process.kernel.is_released_0_1_1 => {
             Err(Errno::IsFolder.into())
         }
         Content::Folder { .. } if writes && how & how::FOLDER == 0 => Err(Errno::IsFolder.into()),
         _ => {
             let is_emptied = how & how::EMPTY != 0 && matches!(content, Content::File { .. });
             let right = if reads { READ } else { 0 } | if writes || is_emptied { WRITE } else { 0 };
-            process.files.allow(inode, right)?;
+            process.kernel.files.allow(inode, right)?;
             if is_emptied {
-                process.resize(inode, 0)?;
+                process.kernel.resize(inode, 0)?;
             }
             Ok(inode)
         }
@@ -177,15 +177,16 @@ pub(super) fn path_open(
     flags: u32,
     out: u32,
 ) -> Answer {
-    let (follows, is_exclusive) = (lookup & FOLLOW != 0, how & how::NEW != 0 && !process.is_released_0_1_1);
+    let (follows, is_exclusive) = (lookup & FOLLOW != 0, how & how::NEW != 0 && !process.kernel.is_released_0_1_1);
     let last =
         if how & how::CREATE == 0 { Last::Inode { follows } } else { Last::File { follows: follows && !is_exclusive } };
-    let place = look_up(process, memory, fd, (at, len), last)?.place;
-    let can = RIGHTS.map(|right| rights & right != 0);
-    let inode = inode_to_open(process, &place, how, can)?;
-    process.files.opened(inode);
+    let place = look_up(process, memory, fd, Buffer { at, len }, last)?.place;
+    let [can_read, can_write] = RIGHTS.map(|right| rights & right != 0);
+    let inode = inode_to_open(process, &place, how, can_read, can_write)?;
+    process.kernel.files.opened(inode);
     let flags = u16::try_from(flags).map_err(|_| Errno::Invalid)?;
-    let fd = process.descriptors.add(Descriptor::Open(Open { inode, at: 0, can, flags, names: Vec::new() }));
+    let fd =
+        process.descriptors.add(Descriptor::Open(Open { inode, at: 0, can_read, can_write, flags, names: Vec::new() }));
     memory.put_u32(out, fd)
 }
 
@@ -200,8 +201,8 @@ pub(super) fn path_readlink(
     room_len: u32,
     out: u32,
 ) -> Answer {
-    let inode = find(process, memory, fd, (at, len), 0)?.inode()?;
-    let Content::Link(target) = &process.files.inode(inode).content else { return Err(Errno::Invalid.into()) };
+    let inode = find(process, memory, fd, Buffer { at, len }, 0)?.inode()?;
+    let Content::Link(target) = &process.kernel.files.inode(inode).content else { return Err(Errno::Invalid.into()) };
     let part = &target.as_bytes()[..target.len().min(room_len as usize)];
     memory.write(room, part)?;
     memory.put_u32(out, u32::try_from(part.len()).map_err(|_| Errno::Invalid)?)
@@ -214,7 +215,7 @@ pub(super) fn path_remove_directory(
     at: u32,
     len: u32,
 ) -> Answer {
-    remove(process, memory, fd, (at, len), true)
+    remove(process, memory, fd, Buffer { at, len }, true)
 }
 
 #[allow(clippy::too_many_arguments, reason = "WASI defines the arguments")]
@@ -228,18 +229,18 @@ pub(super) fn path_rename(
     new_at: u32,
     new_len: u32,
 ) -> Answer {
-    process.begin_rename()?;
-    let old = look_up(process, memory, fd, (at, len), Last::Name)?;
-    let new = look_up(process, memory, new_fd, (new_at, new_len), Last::Name)?;
+    process.kernel.begin_rename()?;
+    let old = look_up(process, memory, fd, Buffer { at, len }, Last::Name)?;
+    let new = look_up(process, memory, new_fd, Buffer { at: new_at, len: new_len }, Last::Name)?;
     if old.is_dots() || new.is_dots() {
         return Err(Errno::Busy.into());
     }
-    if !process.files.is_folder(old.place.inode()?) && (old.has_slash || new.has_slash) {
+    if !process.kernel.files.is_folder(old.place.inode()?) && (old.has_slash || new.has_slash) {
         return Err(Errno::NotFolder.into());
     }
-    process.files.allow(old.place.folder, WRITE)?;
-    process.files.allow(new.place.folder, WRITE)?;
-    process.rename(&old.place, &new.place)
+    process.kernel.files.allow(old.place.folder, WRITE)?;
+    process.kernel.files.allow(new.place.folder, WRITE)?;
+    process.kernel.rename(&old.place, &new.place)
 }
 
 pub(super) fn path_symlink(
@@ -251,12 +252,12 @@ pub(super) fn path_symlink(
     at: u32,
     len: u32,
 ) -> Answer {
-    let place = find_free(process, memory, fd, (at, len), false)?;
+    let place = find_free(process, memory, fd, Buffer { at, len }, false)?;
     let target = memory.text(target, target_len)?;
-    process.create_link(&place, target)
+    process.kernel.create_link(&place, target)
 }
 
 pub(super) fn path_unlink_file(process: &mut Process, memory: &mut Memory<'_>, fd: u32, at: u32, len: u32) -> Answer {
-    process.begin_rename()?;
-    remove(process, memory, fd, (at, len), false)
+    process.kernel.begin_rename()?;
+    remove(process, memory, fd, Buffer { at, len }, false)
 }

@@ -1,14 +1,12 @@
 //! The functions by which Go and tokio report their [points](crate::schedule::interrupt).
 
-use super::{RAFTBOX, parts};
-use crate::kernel::process::Process;
+use super::abi::{Caller, RAFTBOX, parts};
+use crate::process::Process;
 use crate::schedule::interrupt::{Decision, Point};
-use wasmtime::{Caller, Linker, WasmBacktrace};
-
-type Call<'a> = Caller<'a, Process>;
+use wasmtime::{Linker, WasmBacktrace};
 
 /// Returns the innermost function of a Rust program that belongs neither to tokio nor to the standard library.
-fn function(caller: &Call<'_>) -> String {
+fn function(caller: &Caller<'_>) -> String {
     let stack = WasmBacktrace::force_capture(caller);
     let names = stack.frames().iter().filter_map(wasmtime::FrameInfo::func_name);
     let mut names = names.map(|name| format!("{:#}", rustc_demangle::demangle(name)));
@@ -21,47 +19,62 @@ fn function(caller: &Call<'_>) -> String {
 
 /// Defines the functions.
 pub(super) fn define(linker: &mut Linker<Process>) -> wasmtime::Result<()> {
-    linker.func_wrap(RAFTBOX, "has_points", |caller: Call<'_>| u32::from(caller.data().interrupter.is_active()))?;
+    linker.func_wrap(RAFTBOX, "has_points", |caller: Caller<'_>| {
+        u32::from(caller.data().kernel.interrupter.is_active())
+    })?;
     linker.func_wrap(
         RAFTBOX,
         "point",
-        |mut caller: Call<'_>, task: u64, site: u64, object: u64, at: u32, len: u32, ready: u32, timer: u64| {
+        |mut caller: Caller<'_>, task: u64, site: u64, object: u64, at: u32, len: u32, ready: u32, timer: u64| {
             let (memory, process) = parts(&mut caller);
             let (task, site) = (process.mark() | task, process.site(site));
             let object = if object == 0 { 0 } else { process.mark() | object };
             let (action, others_are_ready) = (memory.read(at, len).unwrap_or_default(), ready != 0);
-            let is_due = timer != 0 && process.may_be_due(timer);
+            let is_due = timer != 0 && process.kernel.may_be_due(timer);
             let is_contended = others_are_ready || is_due;
-            let now = process.clock.has_peeks.then_some(process.clock.now);
-            let decision =
-                process.interrupter.reach(Point { task, site, object, action, others_are_ready, is_contended, now });
-            // The scheduler reads of the clock at each switch. Many interruptions must not make the machine slow.
-            process.is_switching = decision == Decision::Interrupt && !is_due;
+            let now = process.kernel.clock.has_peeks.then_some(process.kernel.clock.now);
+            let decision = process.kernel.interrupter.reach(Point {
+                task,
+                site,
+                object,
+                action,
+                others_are_ready,
+                is_contended,
+                now,
+            });
+            // The scheduler reads the clock at each switch. Many interruptions must not make the machine slow.
+            process.runtime.is_switching = decision == Decision::Interrupt && !is_due;
             decision as u32
         },
     )?;
     linker.func_wrap(
         RAFTBOX,
         "frame",
-        |mut caller: Call<'_>, name: u32, name_len: u32, file: u32, file_len: u32, line: u32| {
+        |mut caller: Caller<'_>, name: u32, name_len: u32, file: u32, file_len: u32, line: u32| {
             let (memory, process) = parts(&mut caller);
             let [name, file] =
                 [memory.text(name, name_len), memory.text(file, file_len)].map(Result::unwrap_or_default);
-            u32::from(process.interrupter.frame(name, file, line))
+            u32::from(process.kernel.interrupter.frame(name, file, line))
         },
     )?;
-    linker.func_wrap(RAFTBOX, "resumed", |mut caller: Call<'_>, task: u64| {
+    linker.func_wrap(RAFTBOX, "resumed", |mut caller: Caller<'_>, task: u64| {
         let process = caller.data_mut();
-        process.interrupter.resumed(process.mark() | task);
+        let task = process.mark() | task;
+        process.kernel.interrupter.resumed(task);
     })?;
-    linker.func_wrap(RAFTBOX, "delay", |caller: Call<'_>| caller.data().interrupter.delay)?;
-    linker.func_wrap(RAFTBOX, "task_point", |mut caller: Call<'_>, task: u64, at: u32, len: u32, can_yield: u32| {
-        let place = if caller.data().interrupter.tells() { function(&caller) } else { String::new() };
-        let (memory, process) = parts(&mut caller);
-        // Tokio knows neither the line nor the object, so the action stands for the call site.
-        let (action, site, is_contended) = (memory.read(at, len).unwrap_or_default(), at.into(), can_yield != 0);
-        let point = Point { task, site, object: 0, action, others_are_ready: is_contended, is_contended, now: None };
-        process.interrupter.decide(point, place) as u32
-    })?;
+    linker.func_wrap(RAFTBOX, "delay", |caller: Caller<'_>| caller.data().kernel.interrupter.delay)?;
+    linker.func_wrap(
+        RAFTBOX,
+        "task_point",
+        |mut caller: Caller<'_>, task: u64, at: u32, len: u32, can_yield: u32| {
+            let place = if caller.data().kernel.interrupter.tells() { function(&caller) } else { String::new() };
+            let (memory, process) = parts(&mut caller);
+            // Tokio knows neither the line nor the object, so the action stands for the call site.
+            let (action, site, is_contended) = (memory.read(at, len).unwrap_or_default(), at.into(), can_yield != 0);
+            let point =
+                Point { task, site, object: 0, action, others_are_ready: is_contended, is_contended, now: None };
+            process.kernel.interrupter.decide(point, place) as u32
+        },
+    )?;
     Ok(())
 }

@@ -1,14 +1,14 @@
-//! The two functions of WASI 0.2 that Rust's standard library calls without its C library. See [`crate::rust`].
+//! The two functions of WASI 0.2 that Rust's standard library calls without its C library.
 
-use super::{finish, parts};
-use crate::kernel::process::Process;
-use wasmtime::{Caller, Extern, Linker, Module};
+use super::abi::{Caller, finish, parts};
+use crate::process::Process;
+use wasmtime::{Extern, Linker, Module};
 
 /// The export that allocates memory in a program for WASI 0.2.
 const ALLOCATE: &str = "cabi_realloc";
 
 /// Copies bytes to new memory of the program. Returns their address and `count`, as WASI 0.2 encodes a list.
-async fn give(caller: &mut Caller<'_, Process>, bytes: &[u8], count: usize) -> wasmtime::Result<Vec<u8>> {
+async fn give(caller: &mut Caller<'_>, bytes: &[u8], count: usize) -> wasmtime::Result<Vec<u8>> {
     let allocate = caller.get_export(ALLOCATE).and_then(Extern::into_func);
     let allocate = allocate.ok_or_else(|| wasmtime::Error::msg("the program cannot allocate memory"))?;
     let allocate = allocate.typed::<(u32, u32, u32, u32), u32>(&*caller)?;
@@ -17,7 +17,7 @@ async fn give(caller: &mut Caller<'_, Process>, bytes: &[u8], count: usize) -> w
     Ok([at.to_le_bytes(), u32::try_from(count)?.to_le_bytes()].concat())
 }
 
-fn write(caller: &mut Caller<'_, Process>, at: u32, bytes: &[u8]) -> wasmtime::Result<()> {
+fn write(caller: &mut Caller<'_>, at: u32, bytes: &[u8]) -> wasmtime::Result<()> {
     let (mut memory, process) = parts(caller);
     match finish(memory.write(at, bytes), process)? {
         0 => Ok(()),
@@ -25,8 +25,8 @@ fn write(caller: &mut Caller<'_, Process>, at: u32, bytes: &[u8]) -> wasmtime::R
     }
 }
 
-async fn arguments(caller: &mut Caller<'_, Process>, out: u32) -> wasmtime::Result<()> {
-    let (args, mut list) = (caller.data().args.clone(), Vec::new());
+async fn arguments(caller: &mut Caller<'_>, out: u32) -> wasmtime::Result<()> {
+    let (args, mut list) = (caller.data().arguments.args.clone(), Vec::new());
     for arg in &args {
         let text = arg.strip_suffix(b"\0").unwrap_or(arg);
         list.extend(give(caller, text, text.len()).await?);
@@ -50,14 +50,14 @@ pub(crate) fn define(linker: &mut Linker<Process>, module: &Module) -> wasmtime:
     for (interface, name) in module.imports().map(|import| (import.module(), import.name())) {
         match (interface.split_once("@0.2.").map(|(interface, _)| interface), name) {
             (Some("wasi:cli/environment"), "get-arguments") => {
-                linker.func_wrap_async(interface, name, |mut caller: Caller<'_, Process>, (out,): (u32,)| {
+                linker.func_wrap_async(interface, name, |mut caller: Caller<'_>, (out,): (u32,)| {
                     Box::new(async move { arguments(&mut caller, out).await })
                 })?;
             }
             (Some("wasi:random/insecure-seed"), "insecure-seed") => {
-                linker.func_wrap(interface, name, |mut caller: Caller<'_, Process>, out: u32| {
+                linker.func_wrap(interface, name, |mut caller: Caller<'_>, out: u32| {
                     let mut seed = [0; 16];
-                    caller.data_mut().fill(&mut seed);
+                    caller.data_mut().choices.fill(&mut seed);
                     write(&mut caller, out, &seed)
                 })?;
             }

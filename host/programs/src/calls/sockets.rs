@@ -1,26 +1,16 @@
 //! Sockets: TCP, UDP, and Unix sockets between the programs of a test.
 
-use super::{RAFTBOX, finish, finish_opening, parts};
+use super::abi::{Caller, RAFTBOX, finish, finish_opening, parts};
 use crate::errno::{Answer, Errno};
 use crate::files::Descriptor;
-use crate::kernel::machine::{Address, SocketId};
-use crate::kernel::process::Process;
-use crate::memory::Memory;
+use crate::memory::{Buffer, Memory};
 use crate::net::Network;
-use wasmtime::{Caller, Linker};
+use crate::net::tcp::{Address, SocketId};
+use crate::process::Process;
+use wasmtime::Linker;
 
 fn network(process: &mut Process) -> &mut dyn Network {
-    process.network().0
-}
-
-/// Whether a read or a write of a descriptor returns at once.
-pub(crate) fn is_ready(process: &mut Process, fd: u32, writes: bool) -> bool {
-    match process.descriptors.get(fd) {
-        Ok(Descriptor::Pipe(end)) => end.is_ready(writes),
-        Ok(&mut Descriptor::Socket(socket)) => network(process).is_ready(socket, writes),
-        Ok(Descriptor::Sync(number)) => process.machine.as_ref().is_none_or(|machine| machine.is_synced(*number)),
-        _ => true,
-    }
+    process.kernel.network().0
 }
 
 /// Returns an address as a number: the IP address, and 16 bits for the port.
@@ -38,9 +28,9 @@ pub(super) fn listen(process: &mut Process, ip: u32, port: u32) -> Answer<u32> {
     Ok(process.descriptors.add(Descriptor::Socket(socket)))
 }
 
-/// Connects to a port of another program, or of this one. 0 in `from` means any address or port.
-pub(super) fn dial(process: &mut Process, from: (u32, u32), to: (u32, u32)) -> Answer<u32> {
-    let (now, from, to) = (process.clock.now, address_of(from.0, from.1)?, address_of(to.0, to.1)?);
+/// Connects to a port of another program, or of this one. 0 for its own address or port means any.
+pub(super) fn dial(process: &mut Process, own_ip: u32, own_port: u32, ip: u32, port: u32) -> Answer<u32> {
+    let (now, from, to) = (process.kernel.clock.now, address_of(own_ip, own_port)?, address_of(ip, port)?);
     let socket = network(process).dial(from, to, now)?;
     Ok(process.descriptors.add(Descriptor::Socket(socket)))
 }
@@ -81,7 +71,7 @@ pub(super) fn sock_shutdown(process: &mut Process, _: &mut Memory<'_>, fd: u32, 
     /// The flags for the end of reading and of writing.
     const READING: u32 = 1;
     const WRITING: u32 = 2;
-    let (socket, now) = (socket(process, fd)?, process.clock.now);
+    let (socket, now) = (socket(process, fd)?, process.kernel.clock.now);
     network(process).shut_down(socket, how & READING != 0, how & WRITING != 0, now)
 }
 
@@ -90,25 +80,17 @@ pub(super) fn read(
     process: &mut Process,
     memory: &mut Memory<'_>,
     socket: SocketId,
-    buffers: &[(u32, u32)],
+    buffers: &[Buffer],
 ) -> Answer<u32> {
-    let (most, now) = (buffers.iter().map(|(_, len)| *len as usize).sum(), process.clock.now);
+    let (most, now) = (Buffer::total(buffers), process.kernel.clock.now);
     let bytes = network(process).receive(socket, most, now)?;
     memory.scatter(buffers, &bytes)
 }
 
 /// Writes to a connection, as much as fits.
 pub(super) fn write(process: &mut Process, socket: SocketId, bytes: &[u8]) -> Answer<usize> {
-    let (network, clock) = process.network();
+    let (network, clock) = process.kernel.network();
     network.send(socket, bytes, clock)
-}
-
-/// Closes a port or a connection.
-pub(super) fn close(process: &mut Process, descriptor: &Descriptor) {
-    if let Descriptor::Socket(socket) = descriptor {
-        let (network, clock) = process.network();
-        network.close(*socket, clock.now);
-    }
 }
 
 fn udp_open(process: &mut Process, ip: u32, port: u32) -> Answer<u32> {
@@ -121,35 +103,38 @@ fn udp_connect(process: &mut Process, fd: u32, ip: u32, port: u32) -> Answer {
     network(process).udp()?.connect(socket, address_of(ip, port)?)
 }
 
-fn udp_send(process: &mut Process, fd: u32, (ip, port): (u32, u32), data: &[u8]) -> Answer {
+fn udp_send(process: &mut Process, fd: u32, ip: u32, port: u32, data: &[u8]) -> Answer {
     let socket = socket(process, fd)?;
     network(process).udp()?.write(socket, Some(address_of(ip, port)?), data).map(drop)
 }
 
 /// Receives a datagram, and writes its sender to `from`. Returns the number of bytes.
-fn udp_receive(process: &mut Process, memory: &mut Memory<'_>, fd: u32, room: (u32, u32), from: u32) -> Answer<u32> {
+fn udp_receive(process: &mut Process, memory: &mut Memory<'_>, fd: u32, room: Buffer, from: u32) -> Answer<u32> {
     let socket = socket(process, fd)?;
-    let (sender, data) = network(process).udp()?.read(socket, room.1 as usize)?;
+    let (sender, data) = network(process).udp()?.read(socket, room.len as usize)?;
     memory.put_u64(from, packed(sender))?;
     memory.scatter(&[room], &data)
 }
 
 /// Defines the functions for UDP.
 pub(super) fn define_udp(linker: &mut Linker<Process>) -> wasmtime::Result<()> {
-    type Call<'a> = Caller<'a, Process>;
-    linker.func_wrap(RAFTBOX, "udp_open", |mut caller: Call<'_>, ip: u32, port: u32| {
+    linker.func_wrap(RAFTBOX, "udp_open", |mut caller: Caller<'_>, ip: u32, port: u32| {
         finish_opening(udp_open(caller.data_mut(), ip, port), caller.data_mut())
     })?;
-    linker.func_wrap(RAFTBOX, "udp_connect", |mut caller: Call<'_>, fd: u32, ip: u32, port: u32| {
+    linker.func_wrap(RAFTBOX, "udp_connect", |mut caller: Caller<'_>, fd: u32, ip: u32, port: u32| {
         finish(udp_connect(caller.data_mut(), fd, ip, port), caller.data_mut())
     })?;
-    linker.func_wrap(RAFTBOX, "udp_send", |mut caller: Call<'_>, fd: u32, ip: u32, port: u32, at: u32, len: u32| {
-        let (memory, process) = parts(&mut caller);
-        finish(memory.read(at, len).and_then(|data| udp_send(process, fd, (ip, port), data)), process)
-    })?;
-    linker.func_wrap(RAFTBOX, "udp_receive", |mut caller: Call<'_>, fd: u32, at: u32, len: u32, from: u32| {
+    linker.func_wrap(
+        RAFTBOX,
+        "udp_send",
+        |mut caller: Caller<'_>, fd: u32, ip: u32, port: u32, at: u32, len: u32| {
+            let (memory, process) = parts(&mut caller);
+            finish(memory.read(at, len).and_then(|data| udp_send(process, fd, ip, port, data)), process)
+        },
+    )?;
+    linker.func_wrap(RAFTBOX, "udp_receive", |mut caller: Caller<'_>, fd: u32, at: u32, len: u32, from: u32| {
         let (mut memory, process) = parts(&mut caller);
-        finish_opening(udp_receive(process, &mut memory, fd, (at, len), from), process)
+        finish_opening(udp_receive(process, &mut memory, fd, Buffer { at, len }, from), process)
     })?;
     Ok(())
 }
@@ -159,23 +144,23 @@ const UNIX: u32 = 0x7fff_ff07;
 
 fn open_unix(process: &mut Process, path: &str, listens: bool) -> Answer<u32> {
     if !listens {
-        let port = *process.family.unix.get(path).ok_or(Errno::NoEntry)?;
-        return dial(process, (0, 0), (UNIX, port.into()));
+        let port = *process.kernel.family.unix.get(path).ok_or(Errno::NoEntry)?;
+        return dial(process, 0, 0, UNIX, port.into());
     }
     let fd = listen(process, UNIX, 0)?;
     let listener = socket(process, fd)?;
     let port = network(process).address(listener, false)?.port;
-    process.family.unix.retain(|_, earlier| *earlier != port);
-    process.family.unix.insert(path.to_owned(), port);
+    process.kernel.family.unix.retain(|_, earlier| *earlier != port);
+    process.kernel.family.unix.insert(path.to_owned(), port);
     Ok(fd)
 }
 
 /// Defines the functions for Unix sockets.
 pub(super) fn define_unix(linker: &mut Linker<Process>) -> wasmtime::Result<()> {
-    type Call<'a> = Caller<'a, Process>;
-    linker
-        .func_wrap(RAFTBOX, "shares_unix", |caller: Call<'_>| u32::from(!caller.data().family.programs.is_empty()))?;
-    linker.func_wrap(RAFTBOX, "open_unix", |mut caller: Call<'_>, at: u32, len: u32, listens: u32| {
+    linker.func_wrap(RAFTBOX, "shares_unix", |caller: Caller<'_>| {
+        u32::from(caller.data().kernel.family.has_executables())
+    })?;
+    linker.func_wrap(RAFTBOX, "open_unix", |mut caller: Caller<'_>, at: u32, len: u32, listens: u32| {
         let (memory, process) = parts(&mut caller);
         finish_opening(memory.text(at, len).and_then(|path| open_unix(process, path, listens != 0)), process)
     })?;

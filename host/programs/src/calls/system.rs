@@ -1,8 +1,8 @@
 //! Arguments, environment, time and random numbers.
 
 use crate::errno::{Answer, Errno};
-use crate::kernel::process::Process;
 use crate::memory::Memory;
+use crate::process::Process;
 
 /// Writes texts one after another, and their addresses to a list.
 fn put_texts(memory: &mut Memory<'_>, texts: &[Vec<u8>], mut list: u32, mut room: u32) -> Answer {
@@ -22,19 +22,19 @@ fn put_sizes(memory: &mut Memory<'_>, texts: &[Vec<u8>], count: u32, size: u32) 
 }
 
 pub(super) fn args_get(process: &mut Process, memory: &mut Memory<'_>, list: u32, room: u32) -> Answer {
-    put_texts(memory, &process.args, list, room)
+    put_texts(memory, &process.arguments.args, list, room)
 }
 
 pub(super) fn args_sizes_get(process: &mut Process, memory: &mut Memory<'_>, count: u32, size: u32) -> Answer {
-    put_sizes(memory, &process.args, count, size)
+    put_sizes(memory, &process.arguments.args, count, size)
 }
 
 pub(super) fn environ_get(process: &mut Process, memory: &mut Memory<'_>, list: u32, room: u32) -> Answer {
-    put_texts(memory, &process.environment, list, room)
+    put_texts(memory, &process.arguments.environment, list, room)
 }
 
 pub(super) fn environ_sizes_get(process: &mut Process, memory: &mut Memory<'_>, count: u32, size: u32) -> Answer {
-    put_sizes(memory, &process.environment, count, size)
+    put_sizes(memory, &process.arguments.environment, count, size)
 }
 
 pub(super) fn clock_res_get(_: &mut Process, memory: &mut Memory<'_>, clock: u32, out: u32) -> Answer {
@@ -46,19 +46,19 @@ pub(super) fn clock_res_get(_: &mut Process, memory: &mut Memory<'_>, clock: u32
 
 /// Returns the virtual time. Outside a cluster all clocks show the same one.
 pub(super) fn clock_time_get(process: &mut Process, memory: &mut Memory<'_>, clock: u32, out: u32) -> Answer {
-    if clock > 3 || process.is_ending {
+    if clock > 3 || process.work.is_exhausted() {
         return Err(Errno::Invalid.into());
     }
-    let now = process.read_clock(clock);
+    let now = process.runtime.read_clock(&mut process.kernel, clock);
     memory.put_u64(out, now)
 }
 
 pub(super) fn random_get(process: &mut Process, memory: &mut Memory<'_>, at: u32, len: u32) -> Answer {
-    process.fill(memory.room(at, len)?);
+    process.choices.fill(memory.room(at, len)?);
     Ok(())
 }
 
 pub(super) fn sched_yield(process: &mut Process, _: &mut Memory<'_>) -> Answer {
-    process.yield_now();
+    process.kernel.yield_now();
     Ok(())
 }

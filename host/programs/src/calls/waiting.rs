@@ -1,9 +1,13 @@
-//! Waiting for several events with `poll_oneoff`.
+//! Waiting for several events with `poll_oneoff`, and for the disk.
 
-use super::sockets;
+use super::abi::{Caller, parts};
+use super::threads;
+use super::yielding::{end_turn, wait_until};
+use crate::clock::NEVER;
 use crate::errno::{Answer, Errno};
-use crate::kernel::process::Process;
+use crate::files::Interest;
 use crate::memory::Memory;
+use crate::process::Process;
 use crate::schedule::threads::WaitFor;
 
 /// The size of a subscription of `poll_oneoff`.
@@ -13,21 +17,25 @@ const EVENT_BYTES: u32 = 32;
 /// The kind of an event of a clock. The other kinds are 1 and 2: a descriptor can be read, or written.
 const CLOCK: u8 = 0;
 
-/// An event: the value that identifies it to the program, and its kind.
-type Event = (u64, u8);
+#[derive(Clone, Copy)]
+struct Event {
+    /// The value that identifies it to the program.
+    user: u64,
+    kind: u8,
+}
 
 /// The events that a program waits for.
-pub(super) struct Wait {
-    /// The time of the earliest alarm, with the value that identifies it.
-    alarm: Option<(u64, u64)>,
+struct Wait {
+    /// The time of the earliest alarm, with its event.
+    alarm: Option<(u64, Event)>,
     /// The descriptors, each with its event.
-    descriptors: Vec<(u32, Event)>,
+    descriptors: Vec<(Interest, Event)>,
 }
 
 impl Wait {
     /// Reads the subscriptions.
-    pub(super) fn new(process: &Process, memory: &Memory<'_>, wanted: u32, count: u32) -> Answer<Self> {
-        if count == 0 || process.is_ending {
+    fn new(process: &Process, memory: &Memory<'_>, wanted: u32, count: u32) -> Answer<Self> {
+        if count == 0 || process.work.is_exhausted() {
             return Err(Errno::Invalid.into());
         }
         let mut wait = Self { alarm: None, descriptors: Vec::new() };
@@ -41,42 +49,44 @@ impl Wait {
             // A clock or a descriptor.
             let subject = bytes[16..20].iter().rev().fold(0, |sum, byte| sum << 8 | u32::from(*byte));
             if kind != CLOCK {
-                wait.descriptors.push((subject, (user, kind)));
+                wait.descriptors.push((Interest { fd: subject, writes: kind == 2 }, Event { user, kind }));
                 continue;
             }
-            let until = process.clock.alarm(subject, word(24), bytes[40] & 1 != 0);
+            let until = process.kernel.clock.alarm(subject, word(24), bytes[40] & 1 != 0);
             if wait.alarm.is_none_or(|(earliest, _)| until < earliest) {
-                wait.alarm = Some((until, user));
+                wait.alarm = Some((until, Event { user, kind }));
             }
         }
         Ok(wait)
     }
 
     /// Returns the time of the earliest alarm.
-    pub(super) fn until(&self) -> u64 {
-        self.alarm.map_or(u64::MAX, |(until, _)| until)
+    fn until(&self) -> u64 {
+        self.alarm.map_or(NEVER, |(until, _)| until)
     }
 
     /// Returns what a thread waits for, besides that alarm.
-    pub(super) fn cause(&self) -> WaitFor {
-        let descriptors: Vec<_> = self.descriptors.iter().map(|(fd, (_, kind))| (*fd, *kind == 2)).collect();
+    fn awaited(&self) -> WaitFor {
+        let descriptors: Vec<_> = self.descriptors.iter().map(|(interest, _)| *interest).collect();
         if descriptors.is_empty() { WaitFor::Time } else { WaitFor::Descriptors(descriptors) }
     }
 
     /// Returns the events that have happened. Files are always ready, so only clocks and connections let time pass.
-    pub(super) fn happened(&self, process: &mut Process) -> Vec<Event> {
-        let ready = |(fd, event): &(u32, Event)| sockets::is_ready(process, *fd, event.1 == 2).then_some(*event);
+    fn happened(&self, process: &mut Process) -> Vec<Event> {
+        let ready = |(interest, event): &(Interest, Event)| {
+            process.kernel.is_ready(&mut process.descriptors, *interest).then_some(*event)
+        };
         let ready: Vec<Event> = self.descriptors.iter().filter_map(ready).collect();
         match self.alarm {
-            Some((until, user)) if ready.is_empty() && until <= process.clock.now => vec![(user, CLOCK)],
+            Some((until, event)) if ready.is_empty() && until <= process.kernel.clock.now => vec![event],
             _ => ready,
         }
     }
 }
 
 /// Tells the program which events have happened.
-pub(super) fn report(memory: &mut Memory<'_>, events: u32, out: u32, happened: &[Event]) -> Answer {
-    for (number, (user, kind)) in (0..).zip(happened) {
+fn report(memory: &mut Memory<'_>, events: u32, out: u32, happened: &[Event]) -> Answer {
+    for (number, Event { user, kind }) in (0..).zip(happened) {
         let mut event = [0; EVENT_BYTES as usize];
         event[..8].copy_from_slice(&user.to_le_bytes());
         event[10] = *kind;
@@ -85,4 +95,49 @@ pub(super) fn report(memory: &mut Memory<'_>, events: u32, out: u32, happened: &
         memory.write(events.wrapping_add(number * EVENT_BYTES), &event)?;
     }
     memory.put_u32(out, u32::try_from(happened.len()).map_err(|_| Errno::Fault)?)
+}
+
+/// Waits for the first of several events.
+pub(super) async fn poll_oneoff(
+    caller: &mut Caller<'_>,
+    wanted: u32,
+    events: u32,
+    count: u32,
+    out: u32,
+) -> wasmtime::Result<Answer> {
+    let (memory, process) = parts(caller);
+    let (wait, mut happened) = match Wait::new(process, &memory, wanted, count) {
+        Ok(wait) => (wait, Vec::new()),
+        Err(stop) => return Ok(Err(stop)),
+    };
+    let mut is_over = |process: &mut Process| {
+        happened = wait.happened(process);
+        !happened.is_empty()
+    };
+    let mut answer = Ok(());
+    if caller.data().threads.are_used() {
+        while answer.is_ok() && !is_over(caller.data_mut()) {
+            answer = threads::block(caller, wait.awaited(), wait.until()).await?;
+        }
+    } else {
+        answer = wait_until(caller, wait.until(), is_over).await?;
+    }
+    Ok(answer.and_then(|()| report(&mut parts(caller).0, events, out, &happened)))
+}
+
+/// Waits for the answer of the disk with this number, if there is one to wait for.
+pub(super) async fn answered(caller: &mut Caller<'_>, number: Answer<Option<u64>>) -> wasmtime::Result<Answer> {
+    let Ok(Some(number)) = number else { return Ok(number.map(drop)) };
+    loop {
+        if let Some(answer) = caller.data_mut().kernel.synced(number) {
+            return Ok(answer);
+        }
+        let waited = match caller.data().threads.are_used() {
+            true => threads::block(caller, WaitFor::Disk(number), NEVER).await?,
+            false => end_turn(caller, NEVER).await,
+        };
+        if waited.is_err() {
+            return Ok(waited);
+        }
+    }
 }

@@ -2,8 +2,8 @@
 
 use super::{Config, REPLY_BYTES_MAX, describe};
 use crate::errno::{Answer, Errno, Stop};
-use crate::kernel::process::Process;
 use crate::net::tcp::{Address, SocketId};
+use crate::process::Process;
 
 pub(super) struct Call {
     /// The number of the server.
@@ -24,7 +24,7 @@ impl Call {
         (server, ip): (u32, u32),
         request: &str,
     ) -> Answer<Self> {
-        let (network, clock) = process.network();
+        let (network, clock) = process.kernel.network();
         let socket = network.dial(Address::default(), Address { ip, port: config.port }, clock.now)?;
         let unsent = config.protocol.encode(request, &format!("s{server}:{}", config.port), &config.dialect);
         Ok(Self { server, until: clock.now.saturating_add(config.timeout), received: Vec::new(), socket, unsent })
@@ -34,14 +34,14 @@ impl Call {
     pub(super) fn advance(&mut self, process: &mut Process) -> Answer<Option<&'static str>> {
         match self.transfer(process) {
             Ok(()) => Ok(Some(describe(Errno::Reset))),
-            Err(Stop::Failed(Errno::Again)) if process.clock.now < self.until => Ok(None),
+            Err(Stop::Failed(Errno::Again)) if process.kernel.clock.now < self.until => Ok(None),
             Err(Stop::Failed(errno)) => Ok(Some(describe(errno))),
             Err(stop) => Err(stop),
         }
     }
 
     fn transfer(&mut self, process: &mut Process) -> Answer {
-        let (network, clock) = process.network();
+        let (network, clock) = process.kernel.network();
         network.connected(self.socket)?;
         while !self.unsent.is_empty() {
             let sent = network.send(self.socket, &self.unsent, clock)?;
@@ -65,7 +65,7 @@ impl Call {
     }
 
     pub(super) fn close(self, process: &mut Process) {
-        let (network, clock) = process.network();
+        let (network, clock) = process.kernel.network();
         network.close(self.socket, clock.now);
     }
 }

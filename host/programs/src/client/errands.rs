@@ -6,7 +6,7 @@ use super::{Config, Plan};
 use crate::chance::{Chance, Purpose};
 use crate::clock::START;
 use crate::errno::Answer;
-use crate::kernel::process::Process;
+use crate::process::Process;
 use raftbox_observe::client_line::ClientLine;
 use raftbox_observe::logs::progress::{APPLIED, Goal, Progress};
 use std::collections::BTreeSet;
@@ -94,7 +94,7 @@ impl Errands {
     ) -> Answer {
         let mut all = std::mem::take(&mut self.all);
         for errand in &mut all {
-            if errand.call.is_none() && process.clock.now >= errand.next {
+            if errand.call.is_none() && process.kernel.clock.now >= errand.next {
                 errand.call = self.begin(errand, process, setup, (is_idle, revision))?.map(|call| (call, is_idle));
             }
             let Some((call, _)) = &mut errand.call else { continue };
@@ -116,7 +116,7 @@ impl Errands {
         (config, plan): (&Config, &Plan),
         (is_idle, revision): (bool, u64),
     ) -> Answer<Option<Call>> {
-        let now = process.clock.now;
+        let now = process.kernel.clock.now;
         let request = match errand.job {
             Job::Admin(..) if now >= START + plan.healed => {
                 errand.next = u64::MAX;
@@ -148,7 +148,7 @@ impl Errands {
         (config, plan): (&Config, &Plan),
         (is_ok, text): &(bool, String),
     ) -> Answer {
-        let (now, server) = (process.clock.now, plan.servers[errand.server].0);
+        let (now, server) = (process.kernel.clock.now, plan.servers[errand.server].0);
         errand.next = now + ASK_EVERY;
         let line = match &mut errand.job {
             Job::Admin(_, refusals) if !is_ok && *refusals + 1 < plan.servers.len() => {

@@ -14,7 +14,7 @@ use super::protocol::{Action, Operation};
 use super::{Config, Plan, http};
 use crate::chance::{Chance, Purpose};
 use crate::errno::Answer;
-use crate::kernel::process::Process;
+use crate::process::Process;
 use raftbox_observe::client_line::ClientLine;
 use raftbox_observe::client_line::etcd::{REVISIONS, TRANSACTIONS, WATCH};
 use record::Record;

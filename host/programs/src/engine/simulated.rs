@@ -4,14 +4,15 @@
 //! simulated disk, where a crash can lose it.
 
 use super::storage::{Rules, Storage};
-use crate::Ending;
 use crate::clock::{Clock, START, Skew};
+use crate::ending::Ending;
 use crate::errno::{Answer, Errno, Stop};
 use crate::files::{Files, InodeId, NameChange};
+use crate::kernel::Kernel;
 use crate::kernel::machine::Machine;
 use crate::net::tcp;
 use crate::net::{Network, Stack};
-use raftbox_event::Connection;
+use raftbox_event::{Connection, Signal};
 use raftbox_sim::engine::{self, Host as _};
 use raftbox_sim::world::turn::Turn;
 use std::collections::BTreeMap;
@@ -35,8 +36,8 @@ pub(crate) enum Input {
     Datagram(u32, Vec<u8>),
     /// The disk answers a sync, with success or not.
     Synced(u64, bool),
-    /// The program gets the signal with this number.
-    Signal(u8),
+    /// The program gets a signal.
+    Signal(Signal),
 }
 
 /// The data that a program and its node exchange between two turns.
@@ -79,7 +80,7 @@ pub(crate) struct Simulated {
     nobody: BTreeMap<u32, u64>,
     stack: Stack,
     /// A signal that has arrived, and that the program has not got yet.
-    signal: Option<u8>,
+    signal: Option<Signal>,
     storage: Storage,
     /// How far its date is ahead of the usual one, in nanoseconds.
     later: i64,
@@ -99,10 +100,12 @@ impl Simulated {
         mut turn: Box<Turn>,
         exchange: SharedExchange,
         machines: Machines,
-        (own, rules, later): (u32, Rules, i64),
-        files: &mut Files,
-        clock: &mut Clock,
+        own: tcp::Ip,
+        rules: Rules,
+        later: i64,
+        kernel: &mut Kernel,
     ) -> Self {
+        let Kernel { files, clock, .. } = kernel;
         let (boot, storage) = (turn.boot(), Storage::open(&mut turn, files, rules));
         let mut machine = Self {
             exchange,
@@ -249,10 +252,6 @@ impl Simulated {
 }
 
 impl Machine for Simulated {
-    fn into_simulated(self: Box<Self>) -> Option<Box<Simulated>> {
-        Some(self)
-    }
-
     fn suspend(&mut self, now: u64, until: u64, printed: Vec<u8>) -> Answer {
         self.lines(&printed)?;
         self.end(now, until)?;
@@ -323,7 +322,7 @@ impl Machine for Simulated {
         self.turn().fires(site)
     }
 
-    fn take_signal(&mut self) -> Option<u8> {
+    fn take_signal(&mut self) -> Option<Signal> {
         self.signal.take()
     }
 }

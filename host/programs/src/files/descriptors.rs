@@ -3,7 +3,8 @@
 use super::{Files, InodeId};
 use crate::errno::{Answer, Errno};
 use crate::files::pipes::PipeEnd;
-use crate::kernel::machine::SocketId;
+use crate::memory::Buffer;
+use crate::net::tcp::SocketId;
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
@@ -13,8 +14,8 @@ pub(crate) struct Open {
     pub(crate) inode: InodeId,
     /// The place of the next byte.
     pub(crate) at: u64,
-    /// Whether it can be read, and written.
-    pub(crate) can: [bool; 2],
+    pub(crate) can_read: bool,
+    pub(crate) can_write: bool,
     /// The flags of the descriptor. The first one appends all that is written.
     pub(crate) flags: u16,
     /// The names of a folder, as they were when the program began to read them.
@@ -28,10 +29,10 @@ impl Open {
     }
 
     /// Fails if the file was opened with `O_DIRECT`, and a transfer does not consist of whole sectors. WASI has no such flag.
-    pub(crate) fn check_direct(&self, at: u64, buffers: &[(u32, u32)]) -> Answer {
+    pub(crate) fn check_direct(&self, at: u64, buffers: &[Buffer]) -> Answer {
         const DIRECT: u16 = 0x100;
         const SECTOR: u64 = 512;
-        let numbers = || buffers.iter().flat_map(|(address, len)| [*address, *len].map(u64::from)).chain([at]);
+        let numbers = || buffers.iter().flat_map(|buffer| [buffer.at, buffer.len].map(u64::from)).chain([at]);
         let fits = self.flags & DIRECT == 0 || numbers().all(|number| number.is_multiple_of(SECTOR));
         if fits { Ok(()) } else { Err(Errno::Invalid.into()) }
     }
@@ -59,6 +60,13 @@ pub(crate) enum Descriptor {
     Pipe(Arc<PipeEnd>),
 }
 
+/// A descriptor that a program wants to read from, or to write to.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) struct Interest {
+    pub(crate) fd: u32,
+    pub(crate) writes: bool,
+}
+
 /// All descriptors of a program.
 #[derive(Debug)]
 pub(crate) struct Descriptors(BTreeMap<u32, Descriptor>);
@@ -66,7 +74,7 @@ pub(crate) struct Descriptors(BTreeMap<u32, Descriptor>);
 impl Descriptors {
     /// Creates the descriptors that a program starts with. The last one is the root folder.
     pub(crate) fn new() -> Self {
-        let root = Open { inode: super::ROOT, at: 0, can: [true; 2], flags: 0, names: Vec::new() };
+        let root = Open { inode: super::ROOT, at: 0, can_read: true, can_write: true, flags: 0, names: Vec::new() };
         let first = [Descriptor::Input, Descriptor::Output, Descriptor::Output, Descriptor::Open(root)];
         Self((0..).zip(first).collect())
     }

@@ -1,85 +1,74 @@
-//! A test and the programs that it starts. Each is an instance of its own, and one runs at a time, until it waits.
-//!
-//! They share a machine: its clock, files, sockets and output. The process that runs has these, and passes them on when it waits.
+//! A test and the programs that it starts. They run in rounds: one after the other, each until it waits.
 
-use crate::chance::{Chance, Purpose};
-use crate::errno::{Answer, Errno, Stop};
+use super::console::Console;
+use crate::clock::NEVER;
+use crate::errno::{Answer, Errno};
 use crate::files::pipes::PipeEnd;
 use crate::files::{Descriptor, Descriptors};
-use crate::kernel::process::Process;
-use crate::program::{Ended, Execution, run_turn};
-use crate::{Ending, Failure, Order, Program, Schedule, Settings};
-use std::borrow::Cow;
+use crate::settings::Arguments;
 use std::collections::{BTreeMap, BTreeSet};
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
-use std::task::Poll;
-use wasm_encoder::{CustomSection, Section as _};
+use std::sync::Arc;
 
 /// The number of the first process.
 pub(crate) const FIRST: u32 = 3;
-/// The most processes that run at once.
-const PROCESSES_MAX: usize = 64;
-/// The start of the name of a section with a program.
-const SECTION: &str = "raftbox-program:";
+/// The most children that run at once.
+const CHILDREN_MAX: usize = 64;
 
-/// Adds a program that a test can start to its module. In place of a module, `program` can be the reason why it does not build.
-#[doc(hidden)]
-pub fn add_program(module: &mut Vec<u8>, name: &str, program: &[u8]) {
-    CustomSection { name: Cow::Owned(format!("{SECTION}{name}")), data: Cow::Borrowed(program) }.append_to(module);
+/// A program that a test can start.
+pub(crate) struct Executable {
+    pub(crate) name: String,
+    /// The errors of the compiler, if it does not build.
+    pub(crate) errors: Option<String>,
 }
-
-/// Returns a module without its added programs, and these.
-pub(crate) fn split(module: &[u8]) -> (&[u8], Vec<(&str, &[u8])>) {
-    let (mut end, mut programs) = (module.len(), Vec::new());
-    let mut sections = wasmparser::BinaryReader::new(module.get(8..).unwrap_or_default(), 8);
-    while let (start, Ok(id), Ok(mut body)) = (sections.original_position(), sections.read_u8(), sections.read_reader())
-    {
-        if let Some(name) = body.read_string().ok().filter(|_| id == 0).and_then(|name| name.strip_prefix(SECTION)) {
-            programs.push((name, body.read_bytes(body.bytes_remaining()).unwrap_or_default()));
-            end = end.min(start);
-        }
-    }
-    (&module[..end], programs)
-}
-
-/// The programs that a test can start, by name. One that does not build has the reason.
-pub(crate) type Programs = BTreeMap<String, Result<Program, String>>;
-
-/// Holds the machine while no process runs.
-pub(crate) type Rest = Arc<Mutex<Option<Process>>>;
 
 /// A child that has not run yet.
-struct Start {
-    pid: u32,
-    /// The number and the code of its program. `None` stands for the test itself.
-    program: Option<(u64, Program)>,
-    settings: Settings,
-    descriptors: Descriptors,
+pub(crate) struct Spawn {
+    pub(crate) pid: u32,
+    /// The number of its executable, from 1. The test itself has 0.
+    pub(crate) program: usize,
+    pub(crate) arguments: Arguments,
+    pub(crate) descriptors: Descriptors,
 }
 
 struct Child {
-    /// A pipe whose writer is closed at the exit.
-    exit: (Arc<PipeEnd>, Option<PipeEnd>),
-    /// The signals that it has not seen yet, and the last one that was sent.
-    signals: (Vec<u8>, u8),
+    /// A pipe that becomes readable at the exit, because its writer is closed then.
+    exit_reader: Arc<PipeEnd>,
+    exit_writer: Option<PipeEnd>,
+    /// The signals that it has not seen yet.
+    pending: Vec<u8>,
+    last_signal: Option<u8>,
     /// The status of `wait`.
     status: Option<u32>,
+}
+
+/// The events of a round.
+#[derive(Default)]
+pub(crate) struct Round {
+    pub(crate) spawns: Vec<Spawn>,
+    /// The earliest time for which a process waits.
+    until: u64,
+    /// Whether a process has done more than to wait.
+    has_progress: bool,
+}
+
+impl Round {
+    /// Returns the time until which the machine sleeps, if no process can go on.
+    pub(crate) fn idle_until(&self) -> Option<u64> {
+        (!self.has_progress && self.spawns.is_empty()).then_some(self.until)
+    }
 }
 
 /// The processes of a machine.
 #[derive(Default)]
 pub(crate) struct Family {
-    pub(crate) programs: Arc<Programs>,
     /// The name of the test.
-    pub(crate) name: String,
-    starts: Vec<Start>,
+    name: String,
+    executables: Vec<Executable>,
     children: BTreeMap<u32, Child>,
-    /// The number of children so far, and of those that run.
-    count: (u32, usize),
-    /// The earliest time for which a process waits in this round.
-    until: u64,
-    /// Whether a process has run in this round.
-    is_stirred: bool,
+    /// The number of children so far.
+    spawned: u32,
+    running: usize,
+    round: Round,
     /// The port of TCP that stands for each Unix socket.
     pub(crate) unix: BTreeMap<String, u16>,
     /// The paths that are no program, and were reported.
@@ -91,24 +80,74 @@ fn base(path: &str) -> &str {
 }
 
 impl Family {
-    /// Whether there are children, so that a process which waits must let others run.
-    pub(crate) fn is_crowded(&self) -> bool {
-        self.count.1 > 0
+    /// Creates the family of a test.
+    pub(crate) fn new(name: String, executables: Vec<Executable>) -> Self {
+        Self { name, executables, ..Self::default() }
+    }
+
+    /// Returns the number of children that run.
+    pub(crate) fn running(&self) -> usize {
+        self.running
     }
 
     /// Whether a child was ever started.
-    pub(crate) fn has_begun(&self) -> bool {
-        self.count.0 > 0
+    pub(crate) fn has_spawned(&self) -> bool {
+        self.spawned > 0
     }
 
-    /// Whether a path names a program.
-    pub(crate) fn has(&self, path: &str) -> bool {
-        !self.name.is_empty() && base(path) == base(&self.name) || self.programs.contains_key(base(path))
+    /// Whether the test has other programs than itself.
+    pub(crate) fn has_executables(&self) -> bool {
+        !self.executables.is_empty()
+    }
+
+    /// Returns the number of the program at a path.
+    pub(crate) fn find(&self, path: &str) -> Option<usize> {
+        let is_test = !self.name.is_empty() && base(path) == base(&self.name);
+        let place = self.executables.iter().position(|executable| executable.name == base(path));
+        place.map(|place| place + 1).or(is_test.then_some(0))
+    }
+
+    /// Does the same for a program that can start now. If it never can, this prints the reason once.
+    pub(crate) fn admit(&mut self, path: &str, console: &mut Console) -> Answer<usize> {
+        let program = self.find(path);
+        let errors = program.and_then(|program| self.executables[program.checked_sub(1)?].errors.as_ref());
+        let why = match (program, errors) {
+            (Some(_), None) if self.running >= CHILDREN_MAX => return Err(Errno::Again.into()),
+            (Some(program), None) => return Ok(program),
+            (Some(_), Some(errors)) => format!("it does not build:\n{errors}"),
+            (None, _) => "only the test itself, and programs of its module that its sources name, can start".into(),
+        };
+        if self.has_executables() && self.unknown.insert(path.to_owned()) {
+            console.say(&format!("the test starts {path}, but {why}"));
+        }
+        Err(Errno::NotSupported.into())
+    }
+
+    /// Adds a child, which runs from the next round on. Returns its number.
+    pub(crate) fn spawn(&mut self, program: usize, arguments: Arguments, descriptors: Descriptors) -> u32 {
+        self.spawned += 1;
+        self.running += 1;
+        let (pid, [reader, writer]) = (FIRST + self.spawned, PipeEnd::pair());
+        let (exit_reader, exit_writer) = (reader.into(), Some(writer));
+        self.children
+            .insert(pid, Child { exit_reader, exit_writer, pending: Vec::new(), last_signal: None, status: None });
+        self.round.spawns.push(Spawn { pid, program, arguments, descriptors });
+        pid
+    }
+
+    /// A child has ended with an exit code.
+    pub(crate) fn exited(&mut self, pid: u32, code: u32) {
+        let child = self.children.get_mut(&pid).expect("a child is known until its parent has its status");
+        assert_eq!(child.status, None, "a child ends once");
+        let fatal = child.last_signal.map(u32::from).filter(|signal| code == 128 + signal);
+        (child.status, child.exit_writer) = (Some(fatal.unwrap_or(code << 8)), None);
+        self.running -= 1;
+        self.note_progress();
     }
 
     /// Returns a pipe that is readable when a child has ended.
-    pub(crate) fn exit(&self, pid: u32) -> Answer<Descriptor> {
-        Ok(Descriptor::Pipe(Arc::clone(&self.children.get(&pid).ok_or(Errno::NoChild)?.exit.0)))
+    pub(crate) fn exit_pipe(&self, pid: u32) -> Answer<Descriptor> {
+        Ok(Descriptor::Pipe(Arc::clone(&self.children.get(&pid).ok_or(Errno::NoChild)?.exit_reader)))
     }
 
     /// Returns the status of a child that has ended, and forgets the child.
@@ -122,146 +161,29 @@ impl Family {
     pub(crate) fn signal(&mut self, pid: u32, signal: u8) -> Answer {
         let child = self.children.get_mut(&pid).ok_or(Errno::NoProcess)?;
         if signal != 0 {
-            child.signals.0.push(signal);
-            child.signals.1 = signal;
+            child.pending.push(signal);
+            child.last_signal = Some(signal);
         }
         Ok(())
     }
 
+    /// Takes the signals that a process has not seen yet.
+    pub(crate) fn take_signals(&mut self, pid: u32) -> Vec<u8> {
+        self.children.get_mut(&pid).map_or(Vec::new(), |child| std::mem::take(&mut child.pending))
+    }
+
     /// A process has started, or has left its wait.
-    pub(crate) fn stir(&mut self) {
-        self.is_stirred = true;
-    }
-}
-
-fn lock(rest: &Rest) -> MutexGuard<'_, Option<Process>> {
-    rest.lock().unwrap_or_else(PoisonError::into_inner)
-}
-
-impl Process {
-    /// Starts a child with these descriptors as its input and outputs. Returns its number.
-    pub(crate) fn start_child(&mut self, path: &str, settings: Settings, streams: [u32; 3]) -> Answer<u32> {
-        let program = self.family.programs.get(base(path)).cloned().transpose();
-        if !self.family.has(path) || program.is_err() {
-            let why = program.err().map_or_else(
-                || "only the test itself, and programs of its module that its sources name, can start".into(),
-                |errors| format!("it does not build:\n{errors}"),
-            );
-            if !self.family.programs.is_empty() && self.family.unknown.insert(path.to_owned()) {
-                self.say(&format!("the test starts {path}, but {why}"));
-            }
-            return Err(Errno::NotSupported.into());
-        }
-        if self.family.count.1 >= PROCESSES_MAX {
-            return Err(Errno::Again.into());
-        }
-        let descriptors = self.descriptors.inherited(streams, &mut self.files)?;
-        let mut rest = lock(&self.rest);
-        if rest.is_none() {
-            *rest = Some(Self::new(&Settings::new(String::new()), 0, Schedule::USUAL)?);
-        }
-        let family = &mut self.family;
-        family.count = (family.count.0 + 1, family.count.1 + 1);
-        let (pid, [reader, writer]) = (FIRST + family.count.0, PipeEnd::pair());
-        family
-            .children
-            .insert(pid, Child { exit: (reader.into(), Some(writer)), signals: Default::default(), status: None });
-        let number = family.programs.keys().take_while(|name| *name != base(path)).count() as u64 + 1;
-        let program = program.unwrap_or_default().map(|program| (number, program));
-        family.starts.push(Start { pid, program, settings, descriptors });
-        self.poller.suspect_all();
-        Ok(pid)
+    pub(crate) fn note_progress(&mut self) {
+        self.round.has_progress = true;
     }
 
-    /// Takes the machine, or puts it back.
-    pub(crate) fn trade(&mut self) {
-        let rest = Arc::clone(&self.rest);
-        lock(&rest).iter_mut().for_each(|other| self.swap_machine(other));
+    /// A process waits, until a time at most.
+    pub(crate) fn note_wait(&mut self, until: u64) {
+        self.round.until = self.round.until.min(until);
     }
 
-    /// Puts the machine back, and waits until a time at most.
-    pub(crate) fn leave(&mut self, until: u64) {
-        self.family.until = self.family.until.min(until);
-        self.trade();
-    }
-
-    /// Takes the machine, and the signals that have come.
-    pub(crate) fn enter(&mut self) -> Answer {
-        self.trade();
-        let signals = self.family.children.get_mut(&self.pid).map(|child| std::mem::take(&mut child.signals.0));
-        signals.into_iter().flatten().try_for_each(|signal| self.deliver(signal))
-    }
-
-    /// Closes the descriptors of a child that has ended, and tells its parent.
-    fn end_child(&mut self, code: u32) {
-        self.descriptors.take_all().for_each(|descriptor| crate::calls::close(self, &descriptor));
-        self.files.locks.release(self.pid, None);
-        self.end_mappings(0, usize::MAX);
-        let family = &mut self.family;
-        if let Some(child) = family.children.get_mut(&self.pid) {
-            let signal = u32::from(child.signals.1);
-            (child.status, child.exit.1) =
-                (Some(if signal != 0 && code == 128 + signal { signal } else { code << 8 }), None);
-        }
-        (family.count.1, family.is_stirred) = (family.count.1 - 1, true);
-    }
-}
-
-/// Runs a test and its children until the test ends.
-pub(crate) fn run(
-    test: &Program,
-    mut process: Process,
-    settings: &Settings,
-    schedule: Schedule,
-) -> Result<Ended, Failure> {
-    (process.family.programs, process.family.name) =
-        (test.children(), settings.args.first().cloned().unwrap_or_default());
-    let (rest, seed) = (Arc::clone(&process.rest), process.seed());
-    let (mut running, mut order): (Vec<Execution>, _) =
-        (vec![test.start(process, settings.hashes)], Chance::new(seed, Purpose::Order));
-    loop {
-        let mut place = 0;
-        while let Some(execution) = running.get_mut(place) {
-            let Poll::Ready(ended) = run_turn(execution) else {
-                place += 1;
-                continue;
-            };
-            let mut ended = ended?;
-            match ended.ending {
-                Ending::Exit(code) if ended.process.pid != FIRST => ended.process.end_child(code),
-                _ => return Ok(ended),
-            }
-            ended.process.trade();
-            drop(running.remove(place));
-        }
-        let mut resting = lock(&rest);
-        let machine =
-            resting.as_mut().ok_or_else(|| Failure("the program waits for a cluster, but has none".into()))?;
-        let (until, starts) =
-            (std::mem::replace(&mut machine.family.until, u64::MAX), std::mem::take(&mut machine.family.starts));
-        if !std::mem::take(&mut machine.family.is_stirred) && starts.is_empty() {
-            machine.adopt(settings, schedule);
-            if let Err(Stop::Ended(ending)) = machine.sleep(until) {
-                return Ok(Ended {
-                    ending,
-                    process: resting.take().expect("it has the machine"),
-                    memory: 0,
-                    memory_bytes: 0,
-                });
-            }
-        }
-        for Start { pid, program, settings: own, descriptors } in starts {
-            let own = Settings { work: settings.work, ends: settings.ends, timeout: settings.timeout, ..own };
-            let seed = Chance::keyed(seed, Purpose::Program, [pid.into(), 0, 0]).number();
-            let mut child = Process::new(&own, seed, schedule)
-                .map_err(|stop| Failure(format!("cannot start a program: {stop:?}")))?;
-            (child.pid, child.rest, child.descriptors) = (pid, Arc::clone(&rest), descriptors);
-            child.program = program.as_ref().map_or(0, |(number, _)| *number);
-            running.push(program.as_ref().map_or(test, |(_, program)| program).start(child, false));
-        }
-        if schedule.order == Order::Shuffled {
-            let first = order.below(running.len() as u64);
-            running.rotate_left(usize::try_from(first).unwrap_or_default());
-        }
+    /// Ends a round, and begins the next one.
+    pub(crate) fn end_round(&mut self) -> Round {
+        std::mem::replace(&mut self.round, Round { until: NEVER, ..Round::default() })
     }
 }

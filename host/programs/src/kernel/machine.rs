@@ -2,31 +2,22 @@
 //!
 //! | implementation | use |
 //! |---|---|
-//! | [`Simulated`] | all runs of clusters |
-//! | [`Released`] | saved runs of release 0.1.1 |
+//! | `engine::simulated` | all runs of clusters |
+//! | `v0_1_1::context` | saved runs of release 0.1.1 |
 
 use crate::clock::Clock;
-use crate::engine::simulated::Simulated;
 use crate::errno::Answer;
 use crate::files::{Files, InodeId, NameChange};
 use crate::net::Network;
-pub(crate) use crate::net::tcp::{Address, SocketId};
-use crate::v0_1_1::Released;
+use raftbox_event::Signal;
+use std::any::Any;
 
 /// The machine of a program.
-pub(crate) trait Machine: Send {
+pub(crate) trait Machine: Any + Send {
     /// Ends a turn. The program continues at `until`, or at the next input.
     fn suspend(&mut self, now: u64, until: u64, printed: Vec<u8>) -> Answer;
     /// Begins a turn, and returns its time.
     fn resume(&mut self, clock: &mut Clock) -> Answer<u64>;
-    /// Returns the machine if it is one of a simulated cluster.
-    fn into_simulated(self: Box<Self>) -> Option<Box<Simulated>> {
-        None
-    }
-    /// Returns the machine if it is one of release 0.1.1.
-    fn into_released(self: Box<Self>) -> Option<Box<Released>> {
-        None
-    }
     /// Whether the program has worked so long that others must have their turn.
     fn is_over(&self, _clock: &Clock) -> bool {
         false
@@ -84,12 +75,7 @@ pub(crate) trait Machine: Send {
         false
     }
     /// Returns the signal that has arrived since the last call.
-    fn take_signal(&mut self) -> Option<u8> {
+    fn take_signal(&mut self) -> Option<Signal> {
         None
     }
 }
-
-/// The signal that ends a program at once.
-pub(crate) const SIGKILL: u8 = 9;
-/// The signal that asks a program to end.
-pub(crate) const SIGTERM: u8 = 15;

@@ -5,21 +5,18 @@
 //! | file | contents |
 //! |---|---|
 //! | `survey` | finds the calls at which a thread can be interrupted, and their lines |
-//! | `origins` | tells the user's code from libraries, and names their functions |
 //! | `atomics` | replaces atomic instructions |
 //! | `unwinding` | replaces exceptions |
 
 mod atomics;
-pub(crate) mod origins;
 mod survey;
 mod unwinding;
 
-pub use origins::Workspace;
+pub use super::origins::Workspace;
 
-use crate::Failure;
+use crate::ending::Failure;
 use crate::rewrite::places::{self, Places};
-use atomics::{ATOMIC, FENCE};
-use survey::{Mark, Survey};
+use survey::{ATOMIC, FENCE, Mark, Survey};
 use unwinding::Blocks;
 use wasm_encoder::reencode::{Error, Reencode, utils};
 use wasm_encoder::{
@@ -35,7 +32,7 @@ type Done<T = ()> = Result<T, Error<&'static str>>;
 pub const LOWERING: &str = concat!(
     include_str!("lower.rs"),
     include_str!("lower/atomics.rs"),
-    include_str!("lower/origins.rs"),
+    include_str!("origins.rs"),
     include_str!("lower/survey.rs"),
     include_str!("lower/unwinding.rs"),
     include_str!("places.rs"),

@@ -1,6 +1,6 @@
 //! The call sites of a Rust program, with their lines. The rewrite stores them in the module.
 
-use crate::rewrite::lower::origins::path_of;
+use super::origins::path_of;
 use rustc_demangle::demangle;
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;

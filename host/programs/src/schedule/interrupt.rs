@@ -96,6 +96,25 @@ struct Task {
     demoted_until: u64,
 }
 
+/// A use of a lock or a channel.
+#[derive(Clone, Copy, Debug)]
+struct Access {
+    task: u64,
+    site: u64,
+    /// The key of the call site.
+    key: u64,
+}
+
+/// A call site whose stack the program is describing.
+#[derive(Debug)]
+struct Description {
+    site: u64,
+    /// Whether its object is a context.
+    is_context: bool,
+    /// The line for the story.
+    place: String,
+}
+
 /// Decides at each point of a run.
 #[derive(Debug)]
 pub(crate) struct Interrupter {
@@ -112,14 +131,13 @@ pub(crate) struct Interrupter {
     /// Whether each known call site is ignored.
     ignored: BTreeMap<u64, bool>,
     pub(crate) sites: Sites,
-    /// The goroutine, the call site and its key, of the last use of each object.
-    objects: BTreeMap<u64, (u64, u64, u64)>,
+    /// The last use of each object.
+    objects: BTreeMap<u64, Access>,
     /// Whether the report has the coverage.
     pub(crate) covers: bool,
     /// The number of visits of each call site, or pair of them.
     visits: BTreeMap<(u64, u64), u64>,
-    /// The call site that the program describes, whether its object is a context, and the line for the story.
-    described: Option<(u64, bool, String)>,
+    described: Option<Description>,
     late: Late,
     /// The nanoseconds for which the last interrupted goroutine stands still.
     pub(crate) delay: u64,
@@ -128,7 +146,7 @@ pub(crate) struct Interrupter {
 }
 
 impl Interrupter {
-    pub(crate) fn new(plan: &Plan, (drawn, late): (Strategy, u64), seed: u64) -> Self {
+    pub(crate) fn new(plan: &Plan, drawn: Strategy, late: u64, seed: u64) -> Self {
         let (strategy, wanted) = match &plan.choice {
             None => (drawn, BTreeSet::new()),
             Some(Choice::Drawn(strategy)) => (*strategy, BTreeSet::new()),
@@ -175,10 +193,11 @@ impl Interrupter {
     pub(crate) fn reach(&mut self, point: Point<'_>) -> Decision {
         let place = match (self.ignored.get(&point.site), self.described.take()) {
             (Some(true), _) => return Decision::Ignore,
-            (_, Some((.., place))) => place,
+            (_, Some(Description { place, .. })) => place,
             (Some(false), None) if !self.tells() => String::new(),
             (_, None) => {
-                self.described = Some((point.site, point.action.starts_with(b"Context."), String::new()));
+                let is_context = point.action.starts_with(b"Context.");
+                self.described = Some(Description { site: point.site, is_context, place: String::new() });
                 return if self.tells() { Decision::Describe } else { Decision::Name };
             }
         };
@@ -187,7 +206,7 @@ impl Interrupter {
 
     /// Takes a call on the stack of a goroutine, the innermost first. Returns whether its caller is wanted too.
     pub(crate) fn frame(&mut self, function: &str, file: &str, line: u32) -> bool {
-        let Some((site, is_context, place)) = &mut self.described else { return false };
+        let Some(Description { site, is_context, place }) = &mut self.described else { return false };
         let (package, is_quiet) = (sites::package(function), sites::is_quiet(function));
         let is_named_quiet = self.sites.is_quiet(*site);
         let is_ignored =
@@ -206,8 +225,9 @@ impl Interrupter {
         (state.points, self.points) = (state.points + 1, self.points + 1);
         let id = (task, state.points);
         let keyed = Point { site: self.sites.key(site), ..point };
-        let before = (object != 0).then(|| self.objects.insert(object, (task, site, keyed.site))).flatten();
-        let last = before.map(|(.., key)| key);
+        let before =
+            (object != 0).then(|| self.objects.insert(object, Access { task, site, key: keyed.site })).flatten();
+        let last = before.map(|before| before.key);
         let is_wanted = self.wanted.contains(&id);
         let now = point.now.filter(|_| is_wanted || self.wanted.is_empty());
         let late = now.and_then(|now| Some((now, self.late.draw(id, keyed.site, now)?)));
@@ -216,8 +236,7 @@ impl Interrupter {
         let interrupts = late.is_some() || point.is_contended && (is_wanted || self.draw(&keyed, last));
         if self.covers {
             let covered = &mut self.report.covered;
-            covered
-                .extend(before.filter(|(other, ..)| *other != task).map(|(_, first, _)| Covered::Order(first, site)));
+            covered.extend(before.filter(|first| first.task != task).map(|first| Covered::Order(first.site, site)));
             covered.extend((point.is_contended || interrupts).then_some(Covered::Reached(site)));
             covered.extend(interrupts.then_some(Covered::Interrupted(site)));
         }
@@ -291,7 +310,7 @@ mod tests {
     /// The interruptions of one goroutine that passes 40 call sites, each with the object that `object` gives it.
     fn interrupted(choice: &str, seed: u64, is_contended: bool, object: fn(u64) -> u64) -> Vec<u64> {
         let plan = Plan { choice: choice.parse().ok(), lists: true, tells: false };
-        let mut interrupter = Interrupter::new(&plan, (Strategy::of(seed), 0), seed);
+        let mut interrupter = Interrupter::new(&plan, Strategy::of(seed), 0, seed);
         for site in 1..=40 {
             let point = Point {
                 task: 7,

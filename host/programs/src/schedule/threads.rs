@@ -1,31 +1,43 @@
 //! The threads of a Rust program. One runs at a time, until it waits or is [interrupted](crate::schedule::interrupt). The seed chooses the next.
 
-pub(crate) mod stuck;
+mod stuck;
 
-use crate::calls::is_ready;
-use crate::kernel::fibers;
-use crate::kernel::process::Process;
+use super::choices::Choices;
+use crate::clock::NEVER;
+use crate::files::Interest;
 use crate::rewrite::places::Places;
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
-use std::sync::{Arc, Mutex, Weak};
+use std::sync::Arc;
 
 /// The number of the first thread.
 pub(crate) const MAIN: u32 = 1;
-/// A time that never comes.
-pub(crate) const NEVER: u64 = u64::MAX;
 /// The number of switches after which an interrupted thread continues, even if others are ready.
 const OVERTAKEN_MAX: u32 = 200;
+/// After this many slices in a row, only every [`RARE`]th point of a thread counts.
+const BUSY: u32 = 25;
+const RARE: u32 = 64;
 
 /// What a thread waits for, besides a time.
-#[derive(Debug, Default)]
+#[derive(Debug, PartialEq, Eq)]
 pub(crate) enum WaitFor {
-    #[default]
     Time,
     Futex(u32),
-    /// Descriptors, each with whether it wants to write.
-    Descriptors(Vec<(u32, bool)>),
+    Descriptors(Vec<Interest>),
     /// The sync with this number.
     Disk(u64),
+}
+
+#[derive(Debug, Default, PartialEq, Eq)]
+enum State {
+    #[default]
+    Ready,
+    Running,
+    /// It is interrupted.
+    Held,
+    Waiting {
+        event: WaitFor,
+        until: u64,
+    },
 }
 
 /// The argument of a new thread, and the size of its stack if that is known.
@@ -41,44 +53,62 @@ pub(crate) struct Thread {
     /// The name of its ancestor that the main thread has started. In a test program, that is its test.
     ancestor: String,
     pub(crate) start: Start,
-    /// What it waits for, and until when.
-    waits: Option<(WaitFor, u64)>,
+    state: State,
     pub(crate) is_timed_out: bool,
     /// The address of its list of locks, or 0.
     pub(crate) locks: u32,
     /// The number of slices of time that it has ended since it last waited for something else.
-    pub(crate) slices: u32,
-    pub(crate) points: u32,
+    slices: u32,
+    points: u32,
 }
 
+impl Thread {
+    /// Counts a point. Returns whether the thread can be interrupted there.
+    pub(crate) fn pass_point(&mut self) -> bool {
+        self.points = self.points.wrapping_add(1);
+        self.slices <= BUSY || self.points.is_multiple_of(RARE)
+    }
+
+    /// Ends a slice of time. Returns whether the thread has worked through all of it.
+    pub(crate) fn end_slice(&mut self) -> bool {
+        self.slices = self.slices.saturating_add(1);
+        self.slices > 1
+    }
+}
+
+/// The scheduler of threads.
 #[derive(Default)]
 pub(crate) struct Threads {
     /// Only a program with threads has places.
     pub(crate) places: Option<Arc<Places>>,
-    pub(crate) baton: Weak<Mutex<fibers::Passed>>,
     all: BTreeMap<u32, Thread>,
-    pub(crate) running: u32,
+    running: u32,
     newest: u32,
     ready: VecDeque<u32>,
     /// The interrupted threads. They run after all others.
     held: VecDeque<u32>,
     overtaken: u32,
+    /// The number of threads that wait.
+    waiting: usize,
+    /// The threads that wait for each address.
     futexes: BTreeMap<u32, Vec<u32>>,
+    /// The times at which waits end, each with its thread.
     alarms: BTreeSet<(u64, u32)>,
     /// The threads that wait for descriptors or the disk.
     polling: BTreeSet<u32>,
-    /// Whether a descriptor can have become ready since the last look.
+    /// Whether a descriptor can have become ready since the last check.
     pub(crate) is_stale: bool,
     /// The size of the stack of the next thread.
     pub(crate) next_stack: u32,
     /// The first thread that has reached a point, and whether another one has too.
-    pub(crate) users: Option<(u32, bool)>,
-    pub(crate) stuck: Option<stuck::Stuck>,
+    first_at_point: Option<u32>,
+    have_two_reached_points: bool,
+    stuck: Option<stuck::Stuck>,
 }
 
 impl Threads {
     pub(crate) fn new(places: Arc<Places>) -> Self {
-        let all = [(MAIN, Thread { name: "main".into(), ..Thread::default() })].into();
+        let all = [(MAIN, Thread { name: "main".into(), state: State::Running, ..Thread::default() })].into();
         Self { places: Some(places), all, running: MAIN, newest: MAIN, ..Self::default() }
     }
 
@@ -86,14 +116,30 @@ impl Threads {
         self.places.is_some()
     }
 
-    /// Returns the running thread.
-    pub(crate) fn own(&mut self) -> &mut Thread {
-        self.all.entry(self.running).or_default()
+    /// Returns the number of the running thread.
+    pub(crate) fn running(&self) -> u32 {
+        self.running
     }
 
-    /// Whether another thread can run: one that is not interrupted, and one that is.
-    pub(crate) fn others(&self) -> (bool, bool) {
-        (!self.ready.is_empty(), !self.held.is_empty())
+    /// Returns the running thread.
+    pub(crate) fn own(&mut self) -> &mut Thread {
+        self.all.get_mut(&self.running).expect("a thread that has ended does not run")
+    }
+
+    /// Whether another thread can run that is not interrupted.
+    pub(crate) fn has_ready(&self) -> bool {
+        !self.ready.is_empty()
+    }
+
+    /// Whether another thread can run.
+    pub(crate) fn is_contended(&self) -> bool {
+        self.has_ready() || !self.held.is_empty()
+    }
+
+    /// The running thread reaches a point. Returns whether more than one thread has done so.
+    pub(crate) fn reach_point(&mut self) -> bool {
+        self.have_two_reached_points |= *self.first_at_point.get_or_insert(self.running) != self.running;
+        self.have_two_reached_points
     }
 
     /// Returns the time of the next alarm.
@@ -101,111 +147,125 @@ impl Threads {
         self.alarms.first().map_or(NEVER, |(until, _)| *until)
     }
 
+    /// Adds a thread, and returns its number.
+    pub(crate) fn spawn(&mut self, argument: u32, choices: &mut Choices) -> u32 {
+        self.newest += 1;
+        let start = Start { argument, stack: std::mem::take(&mut self.next_stack) };
+        let (is_main, parent) = (self.running == MAIN, self.own());
+        let ancestor = if is_main || !parent.ancestor.is_empty() { &parent.ancestor } else { &parent.name }.clone();
+        self.all.insert(self.newest, Thread { ancestor, start, ..Thread::default() });
+        self.enqueue(self.newest, choices);
+        self.newest
+    }
+
+    /// Lets the running thread wait, because it asks for that.
+    pub(crate) fn block(&mut self, event: WaitFor, until: u64) {
+        self.own().slices = 0;
+        self.park(event, until);
+    }
+
     /// Lets the running thread wait.
-    pub(crate) fn park(&mut self, cause: WaitFor, until: u64) {
-        match cause {
+    pub(crate) fn park(&mut self, event: WaitFor, until: u64) {
+        match event {
             WaitFor::Time => {}
             WaitFor::Futex(address) => self.futexes.entry(address).or_default().push(self.running),
             WaitFor::Descriptors(_) | WaitFor::Disk(_) => _ = self.polling.insert(self.running),
         }
         self.alarms.extend((until != NEVER).then_some((until, self.running)));
-        self.own().waits = Some((cause, until));
+        self.waiting += 1;
+        self.stop(State::Waiting { event, until });
     }
 
     /// Lets all ready threads overtake the running one.
     pub(crate) fn hold(&mut self) {
         self.held.push_back(self.running);
+        self.stop(State::Held);
+    }
+
+    fn stop(&mut self, state: State) {
+        let before = std::mem::replace(&mut self.own().state, state);
+        assert_eq!(before, State::Running, "only the chosen thread runs");
     }
 
     /// Removes the running thread.
     pub(crate) fn leave(&mut self) {
+        assert_eq!(self.own().state, State::Running, "a thread that ends is in no queue");
         self.all.remove(&self.running);
     }
 
     /// Makes the next thread the running one. Returns `false` if all wait.
     pub(crate) fn choose(&mut self) -> bool {
+        let last = self.all.get(&self.running);
+        assert!(last.is_none_or(|last| last.state != State::Running), "one thread runs at a time");
         self.overtaken = if self.held.is_empty() { 0 } else { self.overtaken + 1 };
-        let next = if self.ready.is_empty() || self.overtaken > OVERTAKEN_MAX {
+        let (next, expected) = if self.ready.is_empty() || self.overtaken > OVERTAKEN_MAX {
             self.overtaken = 0;
-            self.held.pop_front()
+            (self.held.pop_front(), State::Held)
         } else {
-            self.ready.pop_front()
+            (self.ready.pop_front(), State::Ready)
         };
-        next.map(|next| self.running = next).is_some()
+        let Some(next) = next else {
+            assert_eq!(self.waiting, self.all.len(), "time passes only while all threads wait");
+            return false;
+        };
+        self.running = next;
+        let before = std::mem::replace(&mut self.own().state, State::Running);
+        assert_eq!(before, expected, "a thread is only in the queue of its state");
+        true
     }
 
-    /// Removes a thread from all lists of those that wait.
-    fn unpark(&mut self, number: u32, is_timed_out: bool) {
-        let Some(thread) = self.all.get_mut(&number) else { return };
+    /// Wakes threads that wait for a futex, and returns their number. A futex promises no order.
+    pub(crate) fn notify(&mut self, address: u32, most: u32, choices: &mut Choices) -> u32 {
+        for woken in 0..most {
+            let Some(waiting) = self.futexes.get(&address) else { return woken };
+            self.wake(waiting[choices.place(waiting.len() - 1)], false, choices);
+        }
+        most
+    }
+
+    /// Wakes the threads whose descriptor or sync `is_ready`, or whose time is over.
+    pub(crate) fn wake_due(&mut self, now: u64, choices: &mut Choices, mut is_ready: impl FnMut(&WaitFor) -> bool) {
+        let mut from = if std::mem::take(&mut self.is_stale) { 0 } else { u32::MAX };
+        while let Some(&number) = self.polling.range(from..).next() {
+            let State::Waiting { event, .. } = &self.all[&number].state else {
+                unreachable!("a thread that polls waits")
+            };
+            if is_ready(event) {
+                self.wake(number, false, choices);
+            }
+            from = number + 1;
+        }
+        while let Some(&(until, number)) = self.alarms.first().filter(|(until, _)| *until <= now) {
+            let is_current = matches!(self.all[&number].state, State::Waiting { until: own, .. } if own == until);
+            assert!(is_current, "no wait ends by the alarm of an earlier one");
+            self.wake(number, true, choices);
+        }
+    }
+
+    /// Moves a thread from the lists of those that wait to the queue.
+    fn wake(&mut self, number: u32, is_timed_out: bool, choices: &mut Choices) {
+        let thread = self.all.get_mut(&number).expect("a thread that has ended does not wait");
         thread.is_timed_out = is_timed_out;
-        let Some((cause, until)) = thread.waits.take() else { return };
-        self.alarms.remove(&(until, number));
+        let State::Waiting { event, until } = std::mem::replace(&mut thread.state, State::Ready) else {
+            unreachable!("a wait ends once")
+        };
+        let had_alarm = self.alarms.remove(&(until, number));
+        assert_eq!(had_alarm, until != NEVER, "each wait with a limit has its alarm");
         self.polling.remove(&number);
-        if let WaitFor::Futex(address) = cause
-            && let Some(waiting) = self.futexes.get_mut(&address)
-        {
+        if let WaitFor::Futex(address) = event {
+            let waiting = self.futexes.get_mut(&address).expect("a futex knows the threads that wait for it");
             waiting.retain(|one| *one != number);
             if waiting.is_empty() {
                 self.futexes.remove(&address);
             }
         }
-    }
-}
-
-impl Process {
-    /// Draws a place in a queue whose last place is `last`. The usual schedule draws 0.
-    fn draw_place(&mut self, last: usize) -> usize {
-        if last == 0 { 0 } else { self.reorder(u32::try_from(last).unwrap_or(u32::MAX)) as usize }
+        self.waiting -= 1;
+        self.enqueue(number, choices);
     }
 
-    fn wake(&mut self, number: u32, is_timed_out: bool) {
-        self.threads.unpark(number, is_timed_out);
-        let last = self.threads.ready.len();
-        let place = last - self.draw_place(last);
-        self.threads.ready.push_back(number);
-        self.threads.ready.swap(last, place);
-    }
-
-    /// Adds a thread, and returns its number.
-    pub(crate) fn spawn(&mut self, argument: u32) -> u32 {
-        let threads = &mut self.threads;
-        threads.newest += 1;
-        let start = Start { argument, stack: std::mem::take(&mut threads.next_stack) };
-        let (is_main, parent) = (threads.running == MAIN, threads.own());
-        let ancestor = if is_main || !parent.ancestor.is_empty() { &parent.ancestor } else { &parent.name }.clone();
-        threads.all.insert(threads.newest, Thread { ancestor, start, ..Thread::default() });
-        self.wake(self.threads.newest, false);
-        self.threads.newest
-    }
-
-    /// Wakes threads that wait for a futex, and returns their number. A futex promises no order.
-    pub(crate) fn notify(&mut self, address: u32, most: u32) -> u32 {
-        for woken in 0..most {
-            let Some(count) = self.threads.futexes.get(&address).map(Vec::len) else { return woken };
-            let place = self.draw_place(count - 1);
-            self.wake(self.threads.futexes[&address][place], false);
-        }
-        most
-    }
-
-    /// Wakes the threads whose descriptor is ready, or whose time is over.
-    pub(crate) fn wake_threads(&mut self) {
-        let mut from = if std::mem::take(&mut self.threads.is_stale) { 0 } else { u32::MAX };
-        while let Some(&number) = self.threads.polling.range(from..).next() {
-            let waits = self.threads.all.get_mut(&number).and_then(|thread| thread.waits.take());
-            let is_over = match &waits {
-                Some((WaitFor::Descriptors(all), _)) => all.iter().any(|(fd, writes)| is_ready(self, *fd, *writes)),
-                Some((WaitFor::Disk(sync), _)) => self.machine.as_ref().is_none_or(|machine| machine.is_synced(*sync)),
-                _ => false,
-            };
-            self.threads.all.entry(number).or_default().waits = waits;
-            if is_over {
-                self.wake(number, false);
-            }
-            from = number + 1;
-        }
-        while let Some(&(_, number)) = self.threads.alarms.first().filter(|(until, _)| *until <= self.clock.now) {
-            self.wake(number, true);
-        }
+    fn enqueue(&mut self, number: u32, choices: &mut Choices) {
+        let last = self.ready.len();
+        self.ready.push_back(number);
+        self.ready.swap(last, last - choices.place(last));
     }
 }

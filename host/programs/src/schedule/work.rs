@@ -13,11 +13,12 @@ pub(crate) struct Work {
     left: u64,
     /// The fuel that the engine has.
     part: u64,
+    is_exhausted: bool,
 }
 
 impl Work {
     pub(crate) fn new(most: u64) -> Self {
-        Self { most, left: most, part: 0 }
+        Self { most, left: most, part: 0, is_exhausted: false }
     }
 
     fn next_part(&mut self) -> u64 {
@@ -34,12 +35,13 @@ impl Work {
     /// Subtracts the used part of the fuel. Returns the fuel for the engine.
     pub(crate) fn use_part(&mut self, unused: u64) -> u64 {
         self.left -= self.part.saturating_sub(unused);
+        self.is_exhausted |= self.left < self.most / RESERVE;
         self.next_part()
     }
 
-    /// Whether only the reserve is left.
-    pub(crate) fn is_almost_used(&self) -> bool {
-        self.left < self.most / RESERVE
+    /// Whether the program has reached the reserve. Its clock fails from then on, so that it ends itself and prints its stacks.
+    pub(crate) fn is_exhausted(&self) -> bool {
+        self.is_exhausted
     }
 }
 
@@ -52,8 +54,8 @@ mod tests {
         let mut work = Work::new(2 * PART + PART / 2);
         assert_eq!(work.renew(), PART);
         assert_eq!(work.use_part(0), PART);
-        assert_eq!((work.use_part(PART / 2), work.is_almost_used()), (PART, false));
-        assert_eq!((work.use_part(PART / 10), work.is_almost_used()), (PART / 10, true));
-        assert_eq!((work.renew(), work.is_almost_used()), (PART, false));
+        assert_eq!((work.use_part(PART / 2), work.is_exhausted()), (PART, false));
+        assert_eq!((work.use_part(PART / 10), work.is_exhausted()), (PART / 10, true));
+        assert_eq!((work.renew(), work.is_exhausted()), (PART, true));
     }
 }

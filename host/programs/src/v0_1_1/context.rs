@@ -2,13 +2,14 @@
 //! both exchange while the program waits.
 
 use super::sockets::{self, End, Packet, Sockets};
-use crate::Ending;
 use crate::chance::{Chance, Purpose};
 use crate::clock::Clock;
+use crate::ending::Ending;
 use crate::errno::{Answer, Errno, Stop};
 use crate::files::{Files, InodeId};
-use crate::kernel::machine::{Address, Machine, SocketId};
+use crate::kernel::machine::Machine;
 use crate::net::Network;
+use crate::net::tcp::{Address, SocketId};
 use serde::{Deserialize, Serialize};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
@@ -182,10 +183,6 @@ impl Machine for Released {
             }
         }
         Ok(now)
-    }
-
-    fn into_released(self: Box<Self>) -> Option<Box<Released>> {
-        Some(self)
     }
 
     fn write(&mut self, _: &mut Files, _: InodeId, _: u64, bytes: &[u8], clock: &mut Clock) -> Answer<usize> {

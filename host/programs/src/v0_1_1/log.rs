@@ -1,8 +1,8 @@
 //! The events of a run: output, connections, steps, and the ends of programs.
 
 use super::sockets::{End, MachineId, Packet, Segment};
-use crate::Ending;
 use crate::clock::START;
+use crate::ending::Ending;
 use std::collections::BTreeMap;
 
 /// The kind of an event.

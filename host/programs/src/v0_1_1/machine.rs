@@ -6,8 +6,7 @@ use super::sockets::{MachineId, Packet, Sockets};
 use crate::chance::{Chance, Purpose};
 use crate::clock::{Clock, Skew};
 use crate::files::Files;
-use crate::kernel::process::Process;
-use crate::program::{Ended, Execution, run_turn};
+use crate::process::{Ended, Execution, Process, run_turn};
 use crate::{Ending, Failure};
 use std::task::Poll;
 
@@ -89,15 +88,15 @@ impl Machine {
         self.seed = Chance::keyed(run.seed, Purpose::Member, key).number();
         let mut process = Process::new(&member.settings, self.seed, run.schedule)
             .map_err(|stop| Failure(format!("cannot provide the files of {}: {stop:?}", member.name)))?;
-        process.clock = Clock::new(now, self.skew, self.seed);
+        process.kernel.clock = Clock::new(now, self.skew, self.seed);
         if let Some(files) = self.files.take() {
-            process.files = files;
+            process.kernel.files = files;
         }
-        process.files.can_crash();
+        process.kernel.files.can_crash();
         let sockets = Sockets::new(self.id, self.boots);
         self.exchange = SharedExchange::default();
         let (exchange, hosts) = (self.exchange.clone(), run.hosts.clone());
-        process.machine = Some(Box::new(Released::new(exchange, sockets, hosts, run.cluster.sync, self.seed)));
+        process.kernel.machine = Some(Box::new(Released::new(exchange, sockets, hosts, run.cluster.sync, self.seed)));
         self.execution = Some(member.program.start(process, run.hashes));
         self.boots += 1;
         (self.now, self.wakes_at) = (now, now);
@@ -156,25 +155,25 @@ impl Machine {
 
     /// Keeps the state of the machine after the program has ended.
     fn end(&mut self, ended: Ended, now: u64) -> TurnResult {
-        let Ended { ending, mut process, memory, memory_bytes } = ended;
+        let Ended { ending, kernel, memory, memory_bytes } = ended;
+        let mut kernel = kernel.into_inner();
         self.execution = None;
         self.missed = None;
-        let now = process.clock.now.max(now);
-        self.skew = process.clock.skew;
-        let machine = process.machine.take().and_then(crate::kernel::machine::Machine::into_released);
-        let mut sockets = machine.map(|machine| machine.sockets);
+        let now = kernel.clock.now.max(now);
+        self.skew = kernel.clock.skew;
+        let mut sockets = kernel.take_machine::<Released>().sockets;
         if ending == Ending::Crash {
-            process.files.crash(&mut Chance::new(self.seed, Purpose::Disk));
+            kernel.files.crash(&mut Chance::new(self.seed, Purpose::Disk));
         } else {
-            process.files.close_all();
-            sockets.iter_mut().for_each(|sockets| sockets.close_all(now));
+            kernel.files.close_all();
+            sockets.close_all(now);
             if let Some(text) = ending.describe() {
-                process.say(&text);
+                kernel.console.say(&text);
             }
         }
-        let sent = sockets.as_mut().map(|sockets| std::mem::take(&mut sockets.outbox)).unwrap_or_default();
-        self.sockets = sockets.filter(|_| ending != Ending::Crash);
-        self.files = Some(process.files);
-        TurnResult { sent, printed: process.output, ended: Some((ending, memory, memory_bytes)), now }
+        let sent = std::mem::take(&mut sockets.outbox);
+        self.sockets = (ending != Ending::Crash).then_some(sockets);
+        self.files = Some(kernel.files);
+        TurnResult { sent, printed: kernel.console.take(), ended: Some((ending, memory, memory_bytes)), now }
     }
 }

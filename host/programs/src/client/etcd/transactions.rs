@@ -5,7 +5,7 @@ use crate::chance::Chance;
 use crate::client::call::Call;
 use crate::client::{Config, Plan};
 use crate::errno::Answer;
-use crate::kernel::process::Process;
+use crate::process::Process;
 use base64::Engine as _;
 use base64::prelude::BASE64_STANDARD;
 use raftbox_observe::client_line::etcd::TRANSACTIONS;
@@ -61,7 +61,7 @@ impl Transactions {
         (record, chance): (&mut Record, &mut Chance),
         is_idle: bool,
     ) -> Answer {
-        let now = process.clock.now;
+        let now = process.kernel.clock.now;
         if is_idle {
             self.due = u64::MAX;
         }

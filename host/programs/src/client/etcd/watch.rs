@@ -6,7 +6,7 @@ use crate::chance::Chance;
 use crate::client::call::Call;
 use crate::client::{Config, Plan, http};
 use crate::errno::Answer;
-use crate::kernel::process::Process;
+use crate::process::Process;
 use base64::Engine as _;
 use base64::prelude::BASE64_STANDARD;
 use raftbox_observe::client_line::etcd::{TRANSACTIONS, WATCH};
@@ -53,7 +53,7 @@ impl Watch {
         (config, plan): (&Config, &Plan),
         (record, chance): (&mut Record, &mut Chance),
     ) -> Answer {
-        let now = process.clock.now;
+        let now = process.kernel.clock.now;
         if self.call.is_none() && now >= self.due {
             let request = self.request(record.revision, chance);
             let mut call = Call::start(process, config, plan.any_server(chance), &request)?;

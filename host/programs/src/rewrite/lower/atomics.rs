@@ -1,18 +1,16 @@
 //! Replaces each atomic instruction with the call of a helper. One thread runs at a time, so the helper uses plain loads and stores.
 //! Before that, it lets the host interrupt the thread.
 
-use super::survey::Survey;
+use super::survey::{Survey, Weight};
 use super::{Done, Globals};
 use wasm_encoder::ValType::{I32, I64};
 use wasm_encoder::reencode::Error;
 use wasm_encoder::{BlockType, Function, Instruction as I, InstructionSink, MemArg, ValType};
 use wasmparser::BinaryReader;
 
-/// The byte before each atomic instruction, and the numbers that follow it.
-pub(super) const ATOMIC: u8 = 0xfe;
+/// The numbers of atomic instructions.
 const NOTIFY: u8 = 0;
 const WAIT: u8 = 1;
-pub(super) const FENCE: u8 = 3;
 /// From here on there are nine operations, each in the seven [`SHAPES`].
 const FIRST: u8 = 0x10;
 const LAST: u8 = 0x4e;
@@ -25,17 +23,6 @@ const SHAPES: [(ValType, u32); 7] = [(I32, 32), (I64, 64), (I32, 8), (I32, 16), 
 /// The number of atomic instructions and polls of files or sockets in a slice of time. It is a prime, so the slices of a loop end at each of its steps in turn, and
 /// not always while it holds a lock.
 const SLICE: i32 = 4_001;
-
-/// What can happen before an atomic instruction.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum Weight {
-    /// Nothing.
-    Quiet = 0,
-    /// A point. Inside a lock a slice may end only there, or a thread could seem to wait for a free lock.
-    Point = 1,
-    /// A point, or the end of a slice.
-    Full = 2,
-}
 
 /// Returns the instructions that have a helper, in the order of the helpers.
 pub(super) fn codes() -> impl Iterator<Item = u8> {

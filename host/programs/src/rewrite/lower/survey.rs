@@ -5,8 +5,7 @@
 //! code an instruction is, also after inlining.
 
 use super::Done;
-use super::atomics::{ATOMIC, FENCE, Weight};
-use super::origins::{self, Origin, Workspace};
+use crate::rewrite::origins::{self, Origin, Workspace};
 use crate::rewrite::places::{Places, Site};
 use addr2line::gimli::{self, Dwarf, EndianSlice, LittleEndian};
 use std::collections::BTreeMap;
@@ -18,9 +17,23 @@ use xxhash_rust::xxh3::xxh3_64_with_seed;
 /// The calls whose result depends on the count of an `Arc`.
 const COUNTING: [&str; 5] = ["upgrade", "strong_count", "weak_count", "Arc::try_unwrap", "Arc::get_mut"];
 
+/// The byte before each atomic instruction, and the number that follows it in a fence.
+pub(super) const ATOMIC: u8 = 0xfe;
+pub(super) const FENCE: u8 = 3;
 /// The calls of the host by which a loop can poll a file or a socket. They use up its slice of time.
 const POLLS: [&str; 8] =
     ["fd_filestat_get", "fd_pread", "fd_read", "lock", "path_filestat_get", "path_open", "sock_accept", "udp_receive"];
+
+/// What can happen before an atomic instruction.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum Weight {
+    /// Nothing.
+    Quiet = 0,
+    /// A point. Inside a lock a slice may end only there, or a thread could seem to wait for a free lock.
+    Point = 1,
+    /// A point, or the end of a slice.
+    Full = 2,
+}
 
 type Lines<'a> = addr2line::Context<EndianSlice<'a, LittleEndian>>;
 

@@ -2,8 +2,8 @@
 //!
 //! Only a running thread can see its stack. So each stuck thread runs once more, and adds its part to the report.
 
-use super::{MAIN, NEVER, Threads, WaitFor};
-use crate::Ending;
+use super::{MAIN, NEVER, State, Threads, WaitFor};
+use crate::ending::Ending;
 use crate::memory::Memory;
 use std::collections::{BTreeMap, VecDeque};
 use std::fmt::Write as _;
@@ -21,7 +21,7 @@ struct Locks {
 }
 
 /// A report in the making.
-pub(crate) struct Stuck {
+pub(super) struct Stuck {
     ending: Ending,
     is_cycle: bool,
     /// The threads that have not described themselves yet.
@@ -39,6 +39,11 @@ struct Part {
 }
 
 impl Threads {
+    /// Whether a report has begun.
+    pub(crate) fn are_stuck(&self) -> bool {
+        self.stuck.is_some()
+    }
+
     fn locks(&self, number: u32, memory: &Memory<'_>) -> Option<Locks> {
         let at = self.all.get(&number).map(|thread| thread.locks).filter(|at| *at != 0)?;
         let word =
@@ -48,8 +53,10 @@ impl Threads {
 
     /// Returns the threads that a thread waits for without a limit, each with whether it waits for its end.
     fn awaited(&self, number: u32, memory: &Memory<'_>) -> Vec<(u32, bool)> {
-        let waits =
-            self.all.get(&number).is_some_and(|thread| matches!(thread.waits, Some((WaitFor::Futex(_), NEVER))));
+        let waits = self
+            .all
+            .get(&number)
+            .is_some_and(|thread| matches!(thread.state, State::Waiting { event: WaitFor::Futex(_), until: NEVER }));
         let wanted = self.locks(number, memory).map_or(0, |locks| locks.wanted);
         let holds = |other: &u32| {
             let Locks { itself, held, .. } = self.locks(*other, memory)?;
@@ -81,6 +88,18 @@ impl Threads {
 
     /// Begins a report on all threads.
     pub(crate) fn give_up(&mut self, ending: Ending) {
+        for (number, thread) in &self.all {
+            let State::Waiting { event, until } = &thread.state else {
+                unreachable!("a thread that can run is not stuck")
+            };
+            assert!(ending != Ending::Deadlock || *until == NEVER, "no wait in a deadlock has a limit");
+            let can_be_woken = match event {
+                WaitFor::Time => true,
+                WaitFor::Futex(address) => self.futexes.get(address).is_some_and(|waiting| waiting.contains(number)),
+                WaitFor::Descriptors(_) | WaitFor::Disk(_) => self.polling.contains(number),
+            };
+            assert!(can_be_woken, "no thread is stuck because the scheduler has lost it");
+        }
         let left = self.all.keys().copied().take(THREADS_MAX).collect();
         self.stuck = Some(Stuck { ending, is_cycle: false, left, parts: Vec::new() });
     }
@@ -99,9 +118,10 @@ impl Threads {
         self.name(number) + &ancestor.map(|name| format!(" of '{name}'")).unwrap_or_default()
     }
 
-    /// Adds the running thread to the report, if that wants it. Returns the next one that it wants.
-    pub(crate) fn describe(&mut self, stack: &WasmBacktrace, memory: &Memory<'_>) -> Option<u32> {
-        let places = self.places.clone()?;
+    /// Adds the running thread to the report, if that wants it. The next one that it wants becomes the running one.
+    /// Returns the report and the ending of the program after the last one.
+    pub(crate) fn describe(&mut self, stack: &WasmBacktrace, memory: &Memory<'_>) -> Option<(String, Ending)> {
+        let places = self.places.clone().expect("a program with threads has places");
         let own = places.own_call(stack);
         let mut text = own.map_or("waits".into(), |site| format!("waits in {}", places.text(site.action)));
         for (place, (other, is_end)) in self.awaited(self.running, memory).into_iter().enumerate() {
@@ -113,7 +133,7 @@ impl Threads {
                 write!(text, "{and} for a lock held by {other}")
             };
         }
-        let (stuck, lines) = (self.stuck.as_mut()?, places.lines(stack));
+        let (stuck, lines) = (self.stuck.as_mut().expect("a report has begun"), places.lines(stack));
         if stuck.left.front() == Some(&self.running) {
             stuck.left.pop_front();
             match stuck.parts.iter_mut().find(|part| part.text == text && part.stack == lines) {
@@ -123,12 +143,14 @@ impl Threads {
                 }
             }
         }
-        stuck.left.front().copied()
+        let Some(&next) = stuck.left.front() else { return self.stuck.take().map(|stuck| self.report(stuck)) };
+        self.running = next;
+        None
     }
 
     /// Returns the report, and the ending of the program.
-    pub(crate) fn report(&mut self) -> Option<(String, Ending)> {
-        let Stuck { ending, is_cycle, mut parts, .. } = self.stuck.take()?;
+    fn report(&self, stuck: Stuck) -> (String, Ending) {
+        let Stuck { ending, is_cycle, mut parts, .. } = stuck;
         let brief = |part: &Part| {
             let place = part.stack.first().map_or("", |line| line.split(' ').next().unwrap_or(line));
             (place.to_owned(), part.threads[0], part.text.clone())
@@ -153,6 +175,6 @@ impl Threads {
             let _ = write!(text, "\n  {} {what}{more}", self.full_name(threads[0]));
             text.extend(stack.iter().flat_map(|line| ["\n      ", line]));
         }
-        Some((text, ending))
+        (text, ending)
     }
 }

@@ -4,18 +4,18 @@
 
 pub(crate) mod memory;
 
-use crate::kernel::process::Process;
-use crate::program::EndOfTurn;
+use super::Process;
+use super::execution::EndOfTurn;
 use crate::rewrite::lower::{STACK_END, STACK_MARGIN};
 use crate::schedule::threads::{MAIN, Start};
 use memory::Shared;
 use std::collections::BTreeMap;
 use std::pin::Pin;
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError, Weak};
 use std::task::Poll;
 use wasmtime::{AsContextMut, Caller, Error, InstancePre, Memory, Result, Store};
 
-pub(crate) struct Passed {
+pub(super) struct Passed {
     process: Process,
     fuel: u64,
     /// The pages of the memory.
@@ -28,6 +28,9 @@ pub(crate) struct Passed {
 #[derive(Clone)]
 struct Baton(Arc<Mutex<Passed>>);
 
+/// The baton as the process has it. The baton can have the process, too.
+pub(super) type WeakBaton = Weak<Mutex<Passed>>;
+
 impl Baton {
     fn lock(&self) -> MutexGuard<'_, Passed> {
         self.0.lock().unwrap_or_else(PoisonError::into_inner)
@@ -36,7 +39,7 @@ impl Baton {
     fn give(&self, mut store: impl AsContextMut<Data = Process>, memory: Memory) -> Result<()> {
         let (mut store, mut passed) = (store.as_context_mut(), self.lock());
         (passed.fuel, passed.pages, passed.next) =
-            (store.get_fuel()?, memory.size(&store), Some(store.data().threads.running));
+            (store.get_fuel()?, memory.size(&store), Some(store.data().threads.running()));
         std::mem::swap(store.data_mut(), &mut passed.process);
         Ok(())
     }
@@ -54,18 +57,21 @@ impl Baton {
 
 /// Passes the process to the thread that the scheduler has chosen, and returns when this one is chosen again.
 pub(crate) async fn switch(caller: &mut Caller<'_, Process>) -> Result<()> {
-    let both = caller.data().threads.baton.upgrade().map(Baton).zip(caller.data().memory);
-    let (baton, memory) = both.ok_or_else(|| Error::msg("the program has no threads"))?;
+    let both = caller.data().baton.upgrade().map(Baton).zip(caller.data().memory);
+    let (baton, memory) = both.expect("only a program with threads switches");
     baton.give(&mut *caller, memory)?;
     EndOfTurn::default().await;
     baton.take(caller, memory)
 }
 
 /// The result of the call that has ended a process, and the store that has the process.
-pub(crate) type Last = (Result<()>, Store<Process>);
+pub(crate) struct LastCall {
+    pub(crate) called: Result<()>,
+    pub(crate) store: Store<Process>,
+}
 
 /// Runs a thread to its end. Returns `None` if the process goes on.
-async fn thread(ready: InstancePre<Process>, shared: Shared, baton: Baton, number: u32) -> Result<Option<Last>> {
+async fn thread(ready: InstancePre<Process>, shared: Shared, baton: Baton, number: u32) -> Result<Option<LastCall>> {
     let mut store = Store::new(ready.module().engine(), Process::vacant());
     store.set_fuel(u64::MAX)?;
     shared.offer();
@@ -74,7 +80,7 @@ async fn thread(ready: InstancePre<Process>, shared: Shared, baton: Baton, numbe
     baton.take(&mut store, memory)?;
     if number == MAIN {
         let called = instance.get_typed_func::<(), ()>(&mut store, "_start")?.call_async(&mut store, ()).await;
-        return Ok(Some((called, store)));
+        return Ok(Some(LastCall { called, store }));
     }
     // The argument begins with the top of the stack.
     let (Start { argument, stack }, mut top) = (store.data_mut().threads.own().start, [0; 4]);
@@ -88,15 +94,15 @@ async fn thread(ready: InstancePre<Process>, shared: Shared, baton: Baton, numbe
         Ok(()) => leave.call_async(&mut store, ()).await,
         failed => failed,
     };
-    if called.is_err() { Ok(Some((called, store))) } else { baton.give(&mut store, memory).map(|()| None) }
+    if called.is_err() { Ok(Some(LastCall { called, store })) } else { baton.give(&mut store, memory).map(|()| None) }
 }
 
 /// Runs a process to its end.
-pub(crate) async fn run(ready: &InstancePre<Process>, mut process: Process) -> Result<Last> {
+pub(crate) async fn run(ready: &InstancePre<Process>, mut process: Process) -> Result<LastCall> {
     let (shared, fuel) = (Shared::new()?, process.work.renew());
     let baton = Baton(Arc::new(Mutex::new(Passed { process, fuel, pages: 0, next: None })));
-    baton.lock().process.threads.baton = Arc::downgrade(&baton.0);
-    let mut futures = BTreeMap::<u32, Pin<Box<dyn Future<Output = Result<Option<Last>>> + Send>>>::new();
+    baton.lock().process.baton = Arc::downgrade(&baton.0);
+    let mut futures = BTreeMap::<u32, Pin<Box<dyn Future<Output = Result<Option<LastCall>>> + Send>>>::new();
     let mut running = MAIN;
     let poll = std::future::poll_fn(|context| {
         loop {

@@ -1,14 +1,14 @@
-//! The effect of a crash on files. Synced writes survive, and possibly the first ones after them.
+//! The effect of a crash on files, in saved runs of release 0.1.1. Synced writes survive, and possibly the first ones after them.
 //!
 //! Names are durable at once, in the order of their changes, as on a file system with a journal.
 
+use super::{Content, Files, InodeId};
 use crate::chance::Chance;
 use crate::errno::Answer;
-use crate::files::{Content, Files, InodeId};
 
 /// A change of a file that is not durable yet: what it replaced.
 #[derive(Debug)]
-pub(crate) struct Change {
+pub(super) struct Change {
     /// The place of the replaced bytes.
     at: usize,
     replaced: Vec<u8>,

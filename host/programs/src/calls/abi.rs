@@ -1,0 +1,63 @@
+//! The arguments and results of calls, as wasmtime passes them.
+
+use crate::ending::Ending;
+use crate::errno::{Answer, Stop};
+use crate::files::Descriptor;
+use crate::memory::Memory;
+use crate::process::Process;
+use wasmtime::WasmBacktrace;
+
+/// The instance that makes a call.
+pub(super) type Caller<'a> = wasmtime::Caller<'a, Process>;
+
+/// The module name of WASI preview 1.
+pub(super) const WASI: &str = "wasi_snapshot_preview1";
+/// The module name of the functions that raftbox adds.
+pub(super) const RAFTBOX: &str = "raftbox";
+
+/// Returns the memory and the process of a call.
+pub(super) fn parts<'a>(caller: &'a mut Caller<'_>) -> (Memory<'a>, &'a mut Process) {
+    match caller.data().memory {
+        Some(memory) => {
+            let (bytes, process) = memory.data_and_store_mut(caller);
+            (Memory(bytes), process)
+        }
+        None => (Memory(&mut []), caller.data_mut()),
+    }
+}
+
+/// Returns the error code of a call, or the trap that ends the program.
+pub(super) fn finish(answer: Answer, process: &mut Process) -> wasmtime::Result<u32> {
+    process.threads.is_stale = true;
+    let ending = match answer {
+        _ if process.kernel.is_interrupted() => Ending::Interrupted,
+        Ok(()) => return Ok(0),
+        Err(Stop::Failed(errno)) => return Ok(process.runtime.number(errno)),
+        Err(Stop::Exit(code)) => Ending::Exit(code),
+        Err(Stop::Ended(ending)) => ending,
+    };
+    process.ending = Some(ending);
+    Err(wasmtime::Error::msg("the program has ended"))
+}
+
+/// Returns the number of a new descriptor, or the error as a negative number; or the trap that ends the program.
+pub(super) fn finish_opening(answer: Answer<u32>, process: &mut Process) -> wasmtime::Result<i32> {
+    let (number, answer) = answer.map_or_else(|stop| (0, Err(stop)), |number| (number, Ok(())));
+    let errno = finish(answer, process)?;
+    let number = if errno == 0 { i32::try_from(number) } else { i32::try_from(errno).map(|errno| -errno) };
+    Ok(number.unwrap_or(-1))
+}
+
+/// Returns a descriptor that is readable when the disk has answered a sync, or 0 if there is nothing to wait for.
+pub(super) fn finish_sync(number: Answer<Option<u64>>, process: &mut Process) -> wasmtime::Result<i32> {
+    let fd = number.map(|number| number.map_or(0, |number| process.descriptors.add(Descriptor::Sync(number))));
+    finish_opening(fd, process)
+}
+
+/// Returns the name of the Go test that makes the current call, if the stack shows it.
+pub(super) fn running_test(caller: &Caller<'_>) -> Option<String> {
+    let stack = WasmBacktrace::force_capture(caller);
+    let names = stack.frames().iter().filter_map(wasmtime::FrameInfo::func_name);
+    let mut tests = names.filter_map(|name| name.split('.').find(|part| part.starts_with("Test") && part.len() > 4));
+    tests.next().map(str::to_owned)
+}

@@ -1,0 +1,34 @@
+//! The functions by which a test reports to its [monitor](crate::Monitor).
+
+use super::abi::{Caller, RAFTBOX, finish, parts};
+use crate::process::Process;
+use wasmparser::Payload;
+use wasmtime::Linker;
+
+/// The name of the function that sends a report.
+const REPORT: &str = "watch";
+
+/// Whether a module sends reports to a monitor.
+#[must_use]
+pub fn has_reports(module: &[u8]) -> bool {
+    let mut payloads = wasmparser::Parser::new(0).parse_all(module).flatten();
+    let imports = payloads.find_map(|payload| if let Payload::ImportSection(all) = payload { Some(all) } else { None });
+    imports
+        .is_some_and(|all| all.into_imports().flatten().any(|import| (import.module, import.name) == (RAFTBOX, REPORT)))
+}
+
+/// Defines the functions.
+pub(super) fn define(linker: &mut Linker<Process>) -> wasmtime::Result<()> {
+    linker.func_wrap(RAFTBOX, "printer", |mut caller: Caller<'_>, label: u64| {
+        let Process { kernel, pid, .. } = caller.data_mut();
+        kernel.monitor.iter_mut().for_each(|monitor| monitor.label(*pid, label));
+    })?;
+    linker.func_wrap(RAFTBOX, REPORT, |mut caller: Caller<'_>, at: u32, len: u32, more: u32, more_len: u32| {
+        let (memory, process) = parts(&mut caller);
+        let [report, attachment] = [memory.read(at, len), memory.read(more, more_len)].map(Result::unwrap_or_default);
+        let answer = process.kernel.report(process.pid, report, attachment);
+        let is_yes = answer == Ok(true);
+        finish(answer.map(drop), process).map(|_| u32::from(is_yes))
+    })?;
+    Ok(())
+}

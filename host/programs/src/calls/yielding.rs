@@ -1,0 +1,43 @@
+//! Lets time pass, or other programs run, while a whole process waits.
+
+use super::abi::{Caller, parts};
+use crate::errno::Answer;
+use crate::files::mappings::Part;
+use crate::process::Process;
+
+/// Waits until `is_over` says so, which it must at the time `until`. Other programs run meanwhile.
+pub(super) async fn wait_until(
+    caller: &mut Caller<'_>,
+    until: u64,
+    mut is_over: impl FnMut(&mut Process) -> bool,
+) -> wasmtime::Result<Answer> {
+    let (before, mut answer) = (caller.data().kernel.clock.now, Ok(()));
+    while answer.is_ok() && !is_over(caller.data_mut()) {
+        let process = caller.data_mut();
+        answer = if process.kernel.machine.is_some() {
+            end_turn(caller, until).await
+        } else if process.kernel.family.running() > 0 {
+            let (mut memory, process) = parts(caller);
+            let written = process.write_back(&mut memory, Part::All);
+            let entered = process.yield_to_family(until).await;
+            let (mut memory, process) = parts(caller);
+            process.refresh(&mut memory);
+            written.and(entered)
+        } else {
+            process.kernel.sleep(until)
+        };
+    }
+    caller.data_mut().kernel.family.note_progress();
+    if caller.data().kernel.clock.now > before {
+        let work = caller.data_mut().work.renew();
+        caller.set_fuel(work)?;
+    }
+    Ok(answer)
+}
+
+/// Lets other programs run until a time, or the next input.
+pub(super) async fn end_turn(caller: &mut Caller<'_>, until: u64) -> Answer {
+    let (mut memory, process) = parts(caller);
+    process.write_back_if_due(&mut memory)?;
+    process.yield_to_cluster(until).await
+}

@@ -1,0 +1,62 @@
+//! How a program ends, or why it has no result.
+
+use raftbox_sim::engine::Abort;
+use std::fmt;
+
+/// How a program ended.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum Ending {
+    /// It ended by itself, with this exit code.
+    Exit(u32),
+    /// It waits for something that can never happen.
+    Deadlock,
+    /// It ran for longer than the settings allow.
+    Timeout,
+    /// It does not stop working, and never waits. The text is the stack.
+    Endless(String),
+    /// It prints too much.
+    Output,
+    /// The machine of the program crashed. Only a cluster does that.
+    Crash,
+    /// The user ended the run.
+    Interrupted,
+    /// It did something that WebAssembly forbids. The text says what, with the stack.
+    Trap(String),
+    /// Its monitor has stopped it.
+    WrongStep,
+}
+
+impl Ending {
+    /// Describes an ending by the host.
+    #[must_use]
+    pub fn describe(&self) -> Option<String> {
+        Some(match self {
+            Self::Exit(_) | Self::WrongStep => return None,
+            Self::Deadlock => "deadlock: the program waits for ever".into(),
+            Self::Timeout => "timeout: the program still runs after its virtual time is over".into(),
+            Self::Endless(stack) => format!("endless loop: the program does not stop working{stack}"),
+            Self::Output => "the program prints more than 64 MiB".into(),
+            Self::Crash => "the machine crashed".into(),
+            Self::Interrupted => "the run was interrupted".into(),
+            Self::Trap(what) => format!("the program crashed: {what}"),
+        })
+    }
+}
+
+/// The reason why a program has no result.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Failure(pub String);
+
+impl fmt::Display for Failure {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str(&self.0)
+    }
+}
+
+impl std::error::Error for Failure {}
+
+impl From<Failure> for Abort {
+    fn from(failure: Failure) -> Self {
+        Self(failure.0)
+    }
+}

@@ -1,0 +1,142 @@
+//! The parts of files that are mapped to memory, and the bytes that have changed since they were copied there.
+
+use super::{Files, InodeId};
+use crate::memory::Buffer;
+use std::ops::Range;
+
+/// The time after which dirty pages are written back, in nanoseconds. Linux usually waits longer, but does not have to.
+const INTERVAL: u64 = 200_000_000;
+
+/// A part of a file in the memory of a process.
+#[derive(Clone, Debug)]
+pub(crate) struct Mapping {
+    pub(crate) pid: u32,
+    pub(crate) inode: InodeId,
+    /// Its place in the memory.
+    pub(crate) addresses: Range<usize>,
+    /// The place of its first byte in the file.
+    pub(crate) offset: usize,
+    /// Whether the program has asked for more than there is memory for.
+    pub(crate) is_cut: bool,
+    pub(crate) writes: bool,
+    pub(crate) is_shared: bool,
+    /// The bytes of the file that have changed since they were copied.
+    pub(crate) stale: Vec<Range<usize>>,
+}
+
+/// Selects mapped bytes.
+#[derive(Clone, Copy)]
+pub(crate) enum Part {
+    All,
+    /// Those of a file, from a place up to another.
+    File(InodeId, u64, u64),
+    /// Those from an address up to another.
+    Memory(usize, usize),
+}
+
+impl From<Buffer> for Part {
+    fn from(buffer: Buffer) -> Self {
+        Self::Memory(buffer.addresses().start, buffer.addresses().end)
+    }
+}
+
+pub(crate) fn small(number: u64) -> usize {
+    usize::try_from(number).unwrap_or(usize::MAX)
+}
+
+fn common(one: &Range<usize>, other: &Range<usize>) -> Range<usize> {
+    let start = one.start.max(other.start);
+    start..one.end.min(other.end).max(start)
+}
+
+impl Mapping {
+    /// Returns its place in the file.
+    pub(crate) fn bytes(&self) -> Range<usize> {
+        self.offset..self.offset + self.addresses.len()
+    }
+
+    /// Returns the part of it that is selected.
+    fn part(&self, part: Part) -> Option<Self> {
+        let addresses = match part {
+            Part::All => self.addresses.clone(),
+            Part::File(inode, ..) if inode != self.inode => return None,
+            Part::File(_, start, end) => {
+                let bytes = common(&self.bytes(), &(small(start)..small(end)));
+                let start = self.addresses.start + (bytes.start - self.offset);
+                start..start + bytes.len()
+            }
+            Part::Memory(start, end) => common(&self.addresses, &(start..end)),
+        };
+        let offset = self.offset + (addresses.start - self.addresses.start);
+        (!addresses.is_empty()).then(|| Self { addresses, offset, ..self.clone() })
+    }
+}
+
+/// The mappings of a machine.
+#[derive(Debug, Default)]
+pub(crate) struct Mappings {
+    all: Vec<Mapping>,
+    /// The time of the last periodic write-back.
+    written: u64,
+}
+
+impl Mappings {
+    /// Notes that bytes of a file have changed. A private mapping that the program can write to keeps its own.
+    pub(super) fn changed(&mut self, inode: InodeId, bytes: Range<u64>) {
+        let concerned = |mapping: &&mut Mapping| mapping.inode == inode && (mapping.is_shared || !mapping.writes);
+        for mapping in self.all.iter_mut().filter(concerned).filter(|_| !bytes.is_empty()) {
+            mapping.stale.push(small(bytes.start)..small(bytes.end));
+        }
+    }
+
+    /// Returns the selected parts of the mappings of a process.
+    pub(crate) fn select(&self, pid: u32, part: Part) -> Vec<Mapping> {
+        self.all.iter().filter(|mapping| mapping.pid == pid).filter_map(|mapping| mapping.part(part)).collect()
+    }
+
+    /// Returns the parts that a process must copy again.
+    pub(crate) fn take_stale(&mut self, pid: u32) -> Vec<Mapping> {
+        let mut parts = Vec::new();
+        for mapping in self.all.iter_mut().filter(|mapping| mapping.pid == pid) {
+            for bytes in std::mem::take(&mut mapping.stale) {
+                parts.extend(mapping.part(Part::File(mapping.inode, bytes.start as u64, bytes.end as u64)));
+            }
+        }
+        parts
+    }
+
+    /// Whether the periodic write-back is due. The next period then begins.
+    pub(crate) fn take_due(&mut self, now: u64) -> bool {
+        let is_due = !self.all.is_empty() && now >= self.written + INTERVAL;
+        if is_due {
+            self.written = now;
+        }
+        is_due
+    }
+
+    /// Lets a process write to the mappings that reach into a part of its memory.
+    pub(crate) fn allow_writes(&mut self, pid: u32, part: Part) {
+        for mapping in self.all.iter_mut().filter(|mapping| mapping.pid == pid) {
+            mapping.writes |= mapping.part(part).is_some();
+        }
+    }
+}
+
+impl Files {
+    /// Adds a mapping. It keeps its file open.
+    pub(crate) fn map(&mut self, mapping: Mapping) {
+        self.opened(mapping.inode);
+        self.mappings.all.push(mapping);
+    }
+
+    /// Ends the mappings of a process at some addresses. Those that reach further keep the rest.
+    pub(crate) fn unmap(&mut self, pid: u32, addresses: Range<usize>) {
+        let ended = Part::Memory(addresses.start, addresses.end);
+        let around = [Part::Memory(0, addresses.start), Part::Memory(addresses.end, usize::MAX)];
+        let ends = |mapping: &mut Mapping| mapping.pid == pid && mapping.part(ended).is_some();
+        for mapping in Vec::from_iter(self.mappings.all.extract_if(.., ends)) {
+            around.into_iter().filter_map(|part| mapping.part(part)).for_each(|rest| self.map(rest));
+            self.closed(mapping.inode);
+        }
+    }
+}

@@ -1,0 +1,69 @@
+//! The output of a machine: that of its programs, and the messages of the host.
+
+use crate::ending::Ending;
+use crate::errno::{Answer, Errno, Stop};
+use std::collections::BTreeSet;
+use std::sync::mpsc::Sender;
+
+/// The most bytes of output. A program that prints more is ended.
+const BYTES_MAX: usize = 64 << 20;
+
+pub(crate) struct Console {
+    output: Vec<u8>,
+    /// Gets the output while the program runs.
+    listener: Option<Sender<Vec<u8>>>,
+    /// The unsupported calls that were reported.
+    unsupported: BTreeSet<String>,
+    /// Whether the output already says how the host has ended the program.
+    is_explained: bool,
+}
+
+impl Console {
+    pub(super) fn new(listener: Option<Sender<Vec<u8>>>) -> Self {
+        Self { output: Vec::new(), listener, unsupported: BTreeSet::new(), is_explained: false }
+    }
+
+    /// Takes the output so far.
+    pub(crate) fn take(&mut self) -> Vec<u8> {
+        std::mem::take(&mut self.output)
+    }
+
+    /// Prints bytes of a program.
+    pub(super) fn print(&mut self, bytes: &[u8]) -> Answer {
+        if self.output.len() + bytes.len() > BYTES_MAX {
+            return Err(Stop::Ended(Ending::Output));
+        }
+        self.append(bytes);
+        Ok(())
+    }
+
+    /// Prints why the host has ended the program, unless the output has a reason already.
+    pub(crate) fn explain(&mut self, reason: &str) {
+        if !std::mem::replace(&mut self.is_explained, true) {
+            self.say(reason);
+        }
+    }
+
+    fn append(&mut self, bytes: &[u8]) {
+        self.output.extend_from_slice(bytes);
+        // The listener may have gone, which changes no run.
+        self.listener.iter().for_each(|listener| drop(listener.send(bytes.to_vec())));
+    }
+
+    /// Prints a line of the host, on a line of its own.
+    pub(crate) fn say(&mut self, line: &str) {
+        if !self.output.is_empty() && !self.output.ends_with(b"\n") {
+            self.append(b"\n");
+        }
+        self.append(format!("raftbox: {line}\n").as_bytes());
+    }
+
+    /// Reports a call that the host does not support. The call fails.
+    pub(crate) fn refuse(&mut self, name: &str, test: Option<&str>) -> Answer {
+        if self.unsupported.insert(name.to_owned()) {
+            let place = test.map(|test| format!(" in {test}")).unwrap_or_default();
+            self.say(&format!("the program calls {name}{place}, which raftbox does not support; the call fails"));
+        }
+        Err(Errno::NotSupported.into())
+    }
+}

@@ -1,0 +1,164 @@
+//! One running program.
+//!
+//! | file | contents |
+//! |---|---|
+//! | `execution` | its turns |
+//! | `lease` | its access to the kernel |
+//! | `runtime` | how it wants its calls answered |
+//! | `signals` | its reactions to signals |
+//! | `poller` | the descriptors that its goroutines wait for |
+//! | `mmap` | the files in its memory |
+//! | `fibers` | the call stacks of its threads |
+
+mod execution;
+pub(crate) mod fibers;
+mod lease;
+mod mmap;
+mod poller;
+mod runtime;
+mod signals;
+
+pub(crate) use execution::{Ended, Execution, run_turn};
+pub(crate) use mmap::MapOptions;
+pub(crate) use signals::Disposition;
+
+use crate::ending::Ending;
+use crate::errno::Answer;
+use crate::files::Descriptors;
+use crate::kernel::Kernel;
+use crate::kernel::family::{FIRST, Spawn};
+use crate::schedule::choices::Choices;
+use crate::schedule::threads::{Threads, WaitFor};
+use crate::schedule::work::Work;
+use crate::schedule::{Order, Schedule};
+use crate::settings::{Arguments, Settings};
+use execution::EndOfTurn;
+use lease::Lease;
+use poller::Poller;
+use runtime::Runtime;
+use signals::Signals;
+
+/// Everything that a program can reach.
+pub(crate) struct Process {
+    pub(crate) pid: u32,
+    /// The number of its program among those of the test, which has 0 itself.
+    program: usize,
+    pub(crate) kernel: Lease,
+    pub(crate) memory: Option<wasmtime::Memory>,
+    pub(crate) arguments: Arguments,
+    pub(crate) runtime: Runtime,
+    pub(crate) choices: Choices,
+    pub(crate) descriptors: Descriptors,
+    pub(crate) poller: Poller,
+    pub(crate) signals: Signals,
+    pub(crate) threads: Box<Threads>,
+    baton: fibers::WeakBaton,
+    pub(crate) work: Work,
+    /// Its ending, once a call has ended it.
+    pub(crate) ending: Option<Ending>,
+}
+
+impl Process {
+    /// Creates the first process of a machine, with a new kernel.
+    pub(crate) fn new(settings: &Settings, seed: u64, schedule: Schedule) -> Answer<Self> {
+        Ok(Self {
+            kernel: Lease::new(Kernel::new(settings, seed, schedule)?),
+            arguments: Arguments::new(&settings.args, &settings.environment),
+            choices: Choices::new(seed, schedule.order),
+            work: Work::new(settings.work),
+            ..Self::vacant()
+        })
+    }
+
+    /// Creates a process that another one has started.
+    pub(crate) fn child(spawn: Spawn, kernel: Lease, choices: Choices, work: Work) -> Self {
+        let Spawn { pid, program, arguments, descriptors } = spawn;
+        Self { pid, program, kernel, arguments, choices, descriptors, work, ..Self::vacant() }
+    }
+
+    /// Creates a process without a kernel. It stands in for the real one while another thread has that.
+    fn vacant() -> Self {
+        Self {
+            pid: FIRST,
+            program: 0,
+            kernel: Lease::default(),
+            memory: None,
+            arguments: Arguments::default(),
+            runtime: Runtime::default(),
+            choices: Choices::new(0, Order::Queue),
+            descriptors: Descriptors::new(),
+            poller: Poller::default(),
+            signals: Signals::default(),
+            threads: Box::default(),
+            baton: fibers::WeakBaton::new(),
+            work: Work::new(0),
+            ending: None,
+        }
+    }
+
+    pub(crate) fn is_child(&self) -> bool {
+        self.pid != FIRST
+    }
+
+    /// Returns the bits that tell its goroutines and addresses from those of other processes.
+    pub(crate) fn mark(&self) -> u64 {
+        u64::from(self.pid - FIRST) << 40
+    }
+
+    /// Returns a call site with the bits of its program.
+    pub(crate) fn site(&self, site: u64) -> u64 {
+        (self.program as u64) << 48 | site
+    }
+
+    pub(crate) fn print(&mut self, bytes: &[u8]) -> Answer {
+        self.kernel.print(self.pid, bytes)
+    }
+
+    /// Lets the other machines of its cluster run, until a time or the next input.
+    pub(crate) async fn yield_to_cluster(&mut self, until: u64) -> Answer {
+        self.kernel.suspend(until)?;
+        EndOfTurn::default().await;
+        if let Some(seed) = self.kernel.resume(until)? {
+            self.choices.reseed(seed);
+        }
+        let signal = self.kernel.machine.as_mut().and_then(|machine| machine.take_signal());
+        signal.map_or(Ok(()), |signal| self.signals.deliver(signals::number(signal), &mut self.descriptors))
+    }
+
+    /// Lets the other processes of its test run for a round. The machine sleeps until a time at most.
+    pub(crate) async fn yield_to_family(&mut self, until: u64) -> Answer {
+        self.kernel.family.note_wait(until);
+        self.kernel.release();
+        EndOfTurn::default().await;
+        self.kernel.acquire();
+        let signals = self.kernel.family.take_signals(self.pid);
+        signals.into_iter().try_for_each(|signal| self.signals.deliver(signal, &mut self.descriptors))
+    }
+
+    /// Wakes the threads whose descriptor or sync is ready, or whose time is over.
+    pub(crate) fn wake_threads(&mut self) {
+        let Self { kernel, descriptors, choices, threads, .. } = self;
+        threads.wake_due(kernel.clock.now, choices, |event| match event {
+            WaitFor::Descriptors(all) => all.iter().any(|interest| kernel.is_ready(descriptors, *interest)),
+            WaitFor::Disk(sync) => kernel.is_synced(*sync),
+            WaitFor::Time | WaitFor::Futex(_) => unreachable!("only descriptors and syncs are polled"),
+        });
+    }
+
+    /// Starts a child with these descriptors as its input and outputs. Returns its number.
+    pub(crate) fn start_child(&mut self, path: &str, arguments: Arguments, streams: [u32; 3]) -> Answer<u32> {
+        let Kernel { family, files, console, .. } = &mut *self.kernel;
+        let program = family.admit(path, console)?;
+        let descriptors = self.descriptors.inherited(streams, files)?;
+        self.poller.check_all();
+        Ok(family.spawn(program, arguments, descriptors))
+    }
+
+    /// Frees the descriptors, locks and mappings of a child that has ended, and reports its exit code to its parent.
+    pub(crate) fn end_child(&mut self, code: u32) {
+        self.descriptors.take_all().for_each(|descriptor| self.kernel.close(&descriptor));
+        self.kernel.files.locks.release(self.pid, None);
+        self.kernel.files.unmap(self.pid, 0..usize::MAX);
+        self.kernel.family.exited(self.pid, code);
+    }
+}

@@ -1,0 +1,44 @@
+//! A started process as a future, which is polled once for each turn.
+
+use super::lease::Lease;
+use crate::ending::{Ending, Failure};
+use std::pin::Pin;
+use std::task::{Context, Poll, Waker};
+
+/// A process that has ended.
+pub(crate) struct Ended {
+    pub(crate) ending: Ending,
+    pub(crate) kernel: Lease,
+    /// A hash of its memory, if one was wanted.
+    pub(crate) memory: u64,
+    pub(crate) memory_bytes: u64,
+}
+
+impl Ended {
+    /// Creates an end without a memory.
+    pub(crate) fn new(ending: Ending, kernel: Lease) -> Self {
+        Self { ending, kernel, memory: 0, memory_bytes: 0 }
+    }
+}
+
+/// A started process. It runs in turns, each until the process waits for its cluster.
+pub(crate) type Execution = Pin<Box<dyn Future<Output = Result<Ended, Failure>> + Send>>;
+
+/// Runs a process until it waits for its cluster, or ends.
+pub(crate) fn run_turn(execution: &mut Execution) -> Poll<Result<Ended, Failure>> {
+    execution.as_mut().poll(&mut Context::from_waker(Waker::noop()))
+}
+
+/// Ends a turn. The process continues with the next one.
+#[derive(Default)]
+pub(crate) struct EndOfTurn {
+    is_over: bool,
+}
+
+impl Future for EndOfTurn {
+    type Output = ();
+
+    fn poll(mut self: Pin<&mut Self>, _: &mut Context<'_>) -> Poll<()> {
+        if std::mem::replace(&mut self.is_over, true) { Poll::Ready(()) } else { Poll::Pending }
+    }
+}

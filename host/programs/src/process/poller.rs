@@ -1,0 +1,74 @@
+//! The descriptors that goroutines wait for, as with `epoll`. A poll costs time only for the connections that have changed.
+
+use crate::files::{Descriptor, Descriptors, Interest};
+use crate::kernel::Kernel;
+use crate::net::tcp::SocketId;
+use crate::net::udp::Udp;
+use std::collections::{BTreeMap, BTreeSet};
+
+/// The interests of a process. Each is reported once.
+#[derive(Default)]
+pub(crate) struct Poller {
+    /// Each interest, with the token that identifies it to the program.
+    armed: BTreeMap<Interest, u32>,
+    /// The descriptor of each TCP socket with an interest.
+    sockets: BTreeMap<SocketId, u32>,
+    /// The interests that may be ready. Those for pipes, syncs and UDP stay here, because nothing reports their changes.
+    candidates: BTreeSet<Interest>,
+}
+
+fn tcp_socket(descriptors: &mut Descriptors, fd: u32) -> Option<SocketId> {
+    match descriptors.get(fd) {
+        Ok(&mut Descriptor::Socket(socket)) if !Udp::owns(socket) => Some(socket),
+        _ => None,
+    }
+}
+
+fn both_directions(fd: u32) -> [Interest; 2] {
+    [false, true].map(|writes| Interest { fd, writes })
+}
+
+impl Poller {
+    pub(crate) fn arm(&mut self, descriptors: &mut Descriptors, interest: Interest, token: u32) {
+        self.sockets.extend(tcp_socket(descriptors, interest.fd).map(|socket| (socket, interest.fd)));
+        self.armed.insert(interest, token);
+        self.candidates.insert(interest);
+    }
+
+    /// Removes an interest that is ready, and returns its token.
+    pub(crate) fn disarm(&mut self, interest: Interest) -> u32 {
+        self.armed.remove(&interest).expect("only an armed interest is reported, and only once")
+    }
+
+    /// Removes the interests in a descriptor.
+    pub(crate) fn forget(&mut self, descriptors: &mut Descriptors, fd: u32) {
+        if let Some(socket) = tcp_socket(descriptors, fd) {
+            self.sockets.remove(&socket);
+        }
+        for interest in both_directions(fd) {
+            self.armed.remove(&interest);
+        }
+    }
+
+    /// Checks each interest from now on, because another process can take the report of a change.
+    pub(super) fn check_all(&mut self) {
+        self.candidates.extend(self.armed.keys());
+    }
+
+    /// Returns up to `most` interests that are ready.
+    pub(crate) fn poll(&mut self, kernel: &mut Kernel, descriptors: &mut Descriptors, most: usize) -> Vec<Interest> {
+        for socket in kernel.network().0.take_changed() {
+            self.candidates.extend(self.sockets.get(&socket).copied().into_iter().flat_map(both_directions));
+        }
+        let mut ready = Vec::new();
+        self.candidates.retain(|interest| {
+            if ready.len() == most || !self.armed.contains_key(interest) {
+                return ready.len() == most;
+            }
+            let is_ready = kernel.is_ready(descriptors, *interest);
+            ready.extend(is_ready.then_some(*interest));
+            is_ready || kernel.family.has_spawned() || tcp_socket(descriptors, interest.fd).is_none()
+        });
+        ready
+    }
+}

@@ -1,0 +1,35 @@
+//! The ways in which the runtime of Go or Rust wants its calls answered.
+
+use crate::clock::WALL;
+use crate::errno::Errno;
+use crate::kernel::Kernel;
+
+#[derive(Default)]
+pub(crate) struct Runtime {
+    /// Whether it gets Linux's numbers of errors instead of those of WASI.
+    pub(crate) has_linux_errors: bool,
+    /// Whether reads of the date do not move the clock. Loggers in Rust read it, and timers do not.
+    pub(crate) has_free_date: bool,
+    /// Whether the next read of the clock is due to an interruption, and so takes no time.
+    pub(crate) is_switching: bool,
+    /// The rights of the next file or folder that it creates, if it says so.
+    pub(crate) create_mode: Option<u16>,
+}
+
+impl Runtime {
+    /// Returns its number for an error.
+    pub(crate) fn number(&self, errno: Errno) -> u32 {
+        if self.has_linux_errors { errno.of_linux() } else { errno as u32 }
+    }
+
+    /// Returns the time that a clock shows.
+    pub(crate) fn read_clock(&mut self, kernel: &mut Kernel, clock: u32) -> u64 {
+        let peeked = if self.has_free_date && clock == WALL { kernel.clock.peek(false) } else { None };
+        let now = match peeked {
+            Some(now) => now,
+            None if std::mem::take(&mut self.is_switching) => kernel.clock.now,
+            None => kernel.read_clock(),
+        };
+        kernel.clock.skew.shown(clock, now)
+    }
+}

@@ -1,0 +1,46 @@
+//! The result of a run without a cluster.
+
+use crate::ending::Ending;
+use crate::files::WrittenFile;
+use crate::schedule::interrupt;
+use raftbox_event::trace::Digest;
+
+/// The result of a run.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Outcome {
+    /// How the program ended.
+    pub ending: Ending,
+    /// Everything that it printed, and the messages of the host.
+    pub output: Vec<u8>,
+    /// The virtual time that passed, in nanoseconds.
+    pub time: u64,
+    /// The number of reads of the clock.
+    pub clock_reads: u64,
+    /// A hash of its memory at the end, or 0 if the settings do not ask for it.
+    pub memory: u64,
+    /// The size of its memory at the end.
+    pub memory_bytes: u64,
+    /// Its interruptions.
+    pub interruptions: interrupt::Report,
+    /// The files that it wrote, if the settings ask for them.
+    pub files: Vec<WrittenFile>,
+    /// The reports of its own assertions, once they are taken out of its output.
+    pub assertions: raftbox_check::assertions::Counts,
+}
+
+impl Outcome {
+    /// Creates a result without memory and interruptions.
+    #[must_use]
+    pub fn new(ending: Ending, output: Vec<u8>, time: u64, clock_reads: u64) -> Self {
+        let (interruptions, files, assertions) = Default::default();
+        Self { ending, output, time, clock_reads, memory: 0, memory_bytes: 0, interruptions, files, assertions }
+    }
+
+    /// Returns a hash of the ending, the time and the output.
+    #[must_use]
+    pub fn digest(&self) -> Digest {
+        let Self { ending, time, clock_reads, output, .. } = self;
+        let end = format!("{ending:?} {time} {clock_reads}");
+        Digest(xxhash_rust::xxh3::xxh3_128(&[end.as_bytes(), output].concat()))
+    }
+}

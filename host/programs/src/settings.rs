@@ -1,0 +1,152 @@
+//! The environment of a program when it starts.
+
+use crate::clock;
+use crate::errno::Answer;
+use crate::files::{Device, Disk, Files};
+use crate::schedule::interrupt;
+use serde::{Deserialize, Serialize};
+use std::fmt::Display;
+use std::path::PathBuf;
+use std::sync::atomic::AtomicBool;
+use std::sync::mpsc::Sender;
+
+/// The environment of a program when it starts.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct Settings {
+    /// The arguments. The first one is the name of the program.
+    pub args: Vec<String>,
+    /// The environment: names and values.
+    pub environment: Vec<(String, String)>,
+    /// The folders and files of the machine that the program sees, by their path in the program.
+    pub mounts: Vec<(String, PathBuf)>,
+    /// The source of these folders and files.
+    #[serde(skip)]
+    pub disk: Disk,
+    /// The names of other machines, in the form of `/etc/hosts`.
+    pub hosts: String,
+    /// The name of the machine.
+    #[serde(default)]
+    pub host_name: String,
+    /// Whether the program sees what release 0.1.1 showed it. Replays of its runs need that.
+    #[serde(default = "yes")]
+    pub is_released_0_1_1: bool,
+    /// The most instructions that the program may run without waiting. A program that runs more is in an endless loop.
+    pub work: u64,
+    /// The virtual time after which the program is ended, in nanoseconds.
+    pub timeout: u64,
+    /// The interruptions, if the schedule does not choose them, and the report on them.
+    #[serde(skip)]
+    pub interrupt: interrupt::Plan,
+    /// Whether the memory at the end is hashed.
+    pub hashes: bool,
+    /// Ends the program at its next call of the host when this is true. The run then has no meaningful result.
+    #[serde(skip)]
+    pub ends: Option<&'static AtomicBool>,
+    /// Gets the output of a program without a cluster, while it runs.
+    #[serde(skip)]
+    pub listener: Option<Sender<Vec<u8>>>,
+    /// Whether the result has the files that the program wrote. The number is the room for those that it removed, in bytes.
+    #[serde(skip)]
+    pub keeps_files: Option<usize>,
+}
+
+/// Runs that release 0.1.1 saved do not say that they are old.
+fn yes() -> bool {
+    true
+}
+
+/// The users of the machine. The program runs as the last one.
+const USERS: &str = "root:x:0:0:root:/root:/bin/sh\nuser:x:1000:1000:user:/home/user:/bin/sh\n";
+/// The groups of the machine.
+const GROUPS: &str = "root:x:0:\nuser:x:1000:\n";
+/// The files in `/dev`.
+const DEVICES: [(&str, Device); 8] = [
+    ("full", Device::Full),
+    ("null", Device::Null),
+    ("random", Device::Random),
+    ("stderr", Device::Output),
+    ("stdin", Device::Null),
+    ("stdout", Device::Output),
+    ("urandom", Device::Random),
+    ("zero", Device::Zero),
+];
+/// The most instructions that a program may run without waiting, unless the settings have another limit.
+const WORK_MAX: u64 = 100_000_000_000;
+/// The virtual time after which a program is ended, unless the settings have another limit: 10 minutes, as in `go test`.
+const TIMEOUT: u64 = 600_000_000_000;
+
+impl Settings {
+    /// The home folder of a program.
+    pub const HOME: &str = "/home/user";
+
+    /// Creates the settings of a program without arguments and mounts.
+    #[must_use]
+    pub fn new(name: String) -> Self {
+        const PATH: &str = "/usr/local/bin:/usr/bin:/bin";
+        let environment = [("HOME", Self::HOME), ("PATH", PATH), ("TMPDIR", "/tmp"), ("USER", "user"), ("TZ", "UTC")];
+        let environment = environment.map(|(name, value)| (name.to_owned(), value.to_owned())).to_vec();
+        Self {
+            args: vec![name],
+            environment,
+            mounts: Vec::new(),
+            disk: Disk::default(),
+            hosts: String::new(),
+            host_name: "localhost".into(),
+            is_released_0_1_1: false,
+            work: WORK_MAX,
+            timeout: TIMEOUT,
+            interrupt: interrupt::Plan::default(),
+            hashes: false,
+            ends: None,
+            listener: None,
+            keeps_files: None,
+        }
+    }
+
+    /// Returns the files at the start of a run.
+    pub(crate) fn files(&self) -> Answer<Files> {
+        let now = clock::START;
+        let mut files = Files::new(self.disk.clone(), now);
+        for (path, source) in &self.mounts {
+            files.mount(path, source, now)?;
+        }
+        for folder in ["/tmp", Self::HOME] {
+            files.folders(folder, now)?;
+        }
+        files.provide("/etc/hosts", format!("127.0.0.1 localhost\n{}", self.hosts).as_bytes(), now)?;
+        if !self.is_released_0_1_1 {
+            let texts = [
+                ("group", GROUPS.into()),
+                ("hostname", format!("{}\n", self.host_name)),
+                // There is no server for other names, so they are unknown at once.
+                ("nsswitch.conf", "hosts: files\n".into()),
+                ("passwd", USERS.into()),
+            ];
+            for (name, text) in texts {
+                files.provide(&format!("/etc/{name}"), text.as_bytes(), now)?;
+            }
+            for (name, device) in DEVICES {
+                files.provide_device(name, device, now)?;
+            }
+        }
+        Ok(files)
+    }
+}
+
+/// The arguments and the environment as a process reads them. Each text has a final 0.
+#[derive(Default)]
+pub(crate) struct Arguments {
+    pub(crate) args: Vec<Vec<u8>>,
+    /// The variables, as `NAME=VALUE`.
+    pub(crate) environment: Vec<Vec<u8>>,
+}
+
+impl Arguments {
+    pub(crate) fn new(args: &[impl Display], environment: &[(impl Display, impl Display)]) -> Self {
+        Self {
+            args: args.iter().map(|arg| format!("{arg}\0").into()).collect(),
+            environment: environment.iter().map(|(name, value)| format!("{name}={value}\0").into()).collect(),
+        }
+    }
+}

@@ -1,0 +1,56 @@
+//! A judge runs the instances of a test program, and may know more about a failure than the output shows.
+
+use raftbox_check::reasons;
+use raftbox_programs::{Ending, Failure, Outcome as Run, Program, Schedule, Settings};
+
+/// The failed tests of a run, each with its reason.
+pub(super) type Failed = Vec<(String, String)>;
+
+pub(super) trait Judge {
+    /// Its observations of one instance.
+    type Notes;
+
+    fn run(
+        &self,
+        program: &Program,
+        settings: &Settings,
+        seed: u64,
+        schedule: Schedule,
+    ) -> Result<(Run, Self::Notes), Failure>;
+
+    /// Whether the test of an instance cannot depend on earlier tests.
+    fn is_independent(_notes: &Self::Notes) -> bool {
+        false
+    }
+
+    /// Amends the failures of the instance that counts for a test. Returns the text to print after its output.
+    fn review(&mut self, _notes: Self::Notes, _run: &Run, _test: &str, _failed: &mut Failed) -> String {
+        String::new()
+    }
+}
+
+/// The judge of ordinary tests, for which only the output counts.
+pub(super) struct ByOutput;
+
+impl Judge for ByOutput {
+    type Notes = ();
+
+    fn run(&self, program: &Program, settings: &Settings, seed: u64, schedule: Schedule) -> Result<(Run, ()), Failure> {
+        Ok((program.run(settings, seed, schedule)?, ()))
+    }
+}
+
+/// The name of a failure that belongs to no test.
+pub(super) const PROGRAM: &str = "program";
+
+/// Describes the end of a run that has failed. An exit has the line before it, which often has the reason.
+pub(super) fn ended(run: &Run) -> Option<String> {
+    Some(match &run.ending {
+        Ending::Exit(0) => return None,
+        Ending::Exit(code) => {
+            let line = reasons::last_line(&String::from_utf8_lossy(&run.output));
+            format!("exit code {code}{}", line.map(|line| format!("; its last line: {line}")).unwrap_or_default())
+        }
+        ending => ending.describe().unwrap_or_default().lines().next().unwrap_or_default().to_owned(),
+    })
+}
