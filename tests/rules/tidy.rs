@@ -191,6 +191,16 @@ fn only_the_events_know_how_signals_and_scopes_are_stored() {
 }
 
 #[test]
+fn the_story_and_the_film_never_read_their_own_words() {
+    let words = [".starts_with(", ".ends_with(", ".strip_prefix(", ".split_once(", ".contains(\"", ".replacen("];
+    // Guests describe their messages in a fixed form.
+    let readers = ["host/explain/src/view/message.rs"];
+    for folder in ["host/explain/src/timeline", "host/explain/src/view"] {
+        absent(folder, &words, &readers, "text is made last: read the data of a sentence or a message");
+    }
+}
+
+#[test]
 fn runs_are_explained_from_their_events_alone() {
     // The compiler keeps the direction of all other layers.
     assert!(!fs::read_to_string(root().join("host/explain/Cargo.toml")).unwrap().contains("raftbox-sim"));

@@ -13,7 +13,7 @@ use std::str::FromStr;
 type Wrong = String;
 
 /// A kind of quantity, with a number and a unit.
-struct Kind {
+struct Dimension {
     /// The valid forms.
     expected: &'static str,
     /// Examples for a text without a number.
@@ -25,7 +25,7 @@ struct Kind {
     spellings: &'static [(&'static str, &'static str)],
 }
 
-impl Kind {
+impl Dimension {
     /// Reads `12.5ms` as an exact number of the smallest unit. A zero needs no unit.
     fn read(&self, text: &str) -> Result<u64, Wrong> {
         let trimmed = text.trim();
@@ -85,7 +85,7 @@ fn shortest(value: u64, units: &[(&str, u64)], f: &mut fmt::Formatter<'_>) -> fm
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Default)]
 pub struct Span(pub Micros);
 
-const TIMES: Kind = Kind {
+const TIMES: Dimension = Dimension {
     expected: "a time with its unit (us, ms, s, m or h)",
     examples: "\"150ms\" or \"1.5s\"",
     units: &[("us", 1), ("ms", 1_000), ("s", 1_000_000), ("m", 60_000_000), ("h", 3_600_000_000)],
@@ -243,7 +243,7 @@ impl Size {
     }
 }
 
-const SIZES: Kind = Kind {
+const SIZES: Dimension = Dimension {
     expected: "a size with its unit (B, KiB, MiB or GiB)",
     examples: "\"64KiB\" or \"4MiB\"",
     units: &[("B", 1), ("KiB", 1 << 10), ("MiB", 1 << 20), ("GiB", 1 << 30)],

@@ -5,8 +5,9 @@
 
 use crate::event_lines::Text;
 use crate::evidence::Evidence;
+use crate::view::EventRef;
 use raftbox_abi::Note;
-use raftbox_event::{Cause, Decision, Effect, Endpoint, Event, Micros, NodeId};
+use raftbox_event::{Cause, Decision, Effect, Endpoint, Event, Input, Micros, NodeId};
 use raftbox_observe::Observed;
 use serde_json::{Value, json};
 use std::collections::{BTreeMap, BTreeSet};
@@ -16,34 +17,65 @@ pub const MARK: &str = "{\"raftbox\":1,";
 /// The most events of a run that can be exported. Perfetto's page cannot open much more.
 pub const EVENTS_MAX: u64 = 1_000_000;
 
+/// A track of a machine.
+#[derive(Clone, Copy)]
+enum Track {
+    Events,
+    Messages,
+    Disk,
+    Faults,
+}
+
+/// The names of the tracks, in their order.
 const TRACKS: [&str; 4] = ["events", "messages", "disk", "faults"];
 
 /// Returns the machine and the track of an event.
-fn place(event: &Event<'_>) -> Option<(NodeId, usize)> {
+fn place(event: &Event<'_>) -> Option<(NodeId, Track)> {
     Some(match event {
         Event::Cause(Cause::Wake { .. }) | Event::Effect(Effect::WakeAt { .. } | Effect::Moot { .. }) => return None,
-        Event::Effect(Effect::Sent { message, .. }) => (message.from.program(), 1),
-        Event::Cause(Cause::Deliver { message, .. } | Cause::Lose { message, .. }) => (message.to.program(), 1),
-        Event::Cause(Cause::Link { from, .. }) => (from.program(), 3),
-        _ if let Some(client) = event.client() => (Endpoint::Client(client).program(), 0),
+        Event::Effect(Effect::Sent { message, .. }) => (message.from.program(), Track::Messages),
+        Event::Cause(Cause::Deliver { message, .. } | Cause::Lose { message, .. }) => {
+            (message.to.program(), Track::Messages)
+        }
+        Event::Cause(Cause::Link { from, .. }) => (from.program(), Track::Faults),
+        _ if let Some(client) = event.client() => (Endpoint::Client(client).program(), Track::Events),
         Event::Effect(
             Effect::Write { node, .. }
             | Effect::Truncate { node, .. }
             | Effect::Sync { node, .. }
             | Effect::SyncFile { node, .. },
         )
-        | Event::Cause(Cause::Synced { node, .. }) => (*node, 2),
-        Event::Cause(_) => (event.node()?, 3),
-        Event::Effect(_) => (event.node()?, 0),
+        | Event::Cause(Cause::Synced { node, .. }) => (*node, Track::Disk),
+        Event::Cause(_) => (event.node()?, Track::Faults),
+        Event::Effect(_) => (event.node()?, Track::Events),
     })
+}
+
+/// A state of a machine that lasts for some time.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+enum Phase {
+    /// The sync with this number is pending.
+    Sync(u64),
+    Down,
+    Paused,
+}
+
+/// A phase or an operation.
+struct Span<'a> {
+    node: NodeId,
+    category: &'a str,
+    name: &'a str,
+    from: EventRef,
+    until: Micros,
+    args: Value,
 }
 
 /// A trace that is being written.
 #[derive(Default)]
 struct Trace {
     text: String,
-    /// The spans that have begun, by their machine and their name. Each has its first event, its time and its title.
-    open: BTreeMap<(NodeId, String), (u64, Micros, String)>,
+    /// The first event of each phase that has not ended.
+    open: BTreeMap<(NodeId, Phase), EventRef>,
 }
 
 impl Trace {
@@ -52,18 +84,23 @@ impl Trace {
         self.text += &event.to_string();
     }
 
-    fn span(&mut self, (node, id): (NodeId, u64), (kind, name): (&str, &str), times: [Micros; 2], args: &Value) {
-        for (phase, at) in ["b", "e"].into_iter().zip(times) {
-            let id = json!({ "local": format!("{id:#x}") });
-            self.add(&json!({ "ph": phase, "cat": kind, "id2": id, "name": name, "pid": node, "tid": 0, "ts": at, "args": args }));
+    fn span(&mut self, Span { node, category, name, from, until, args }: &Span<'_>) {
+        for (edge, at) in [("b", from.at), ("e", *until)] {
+            let id = json!({ "local": format!("{:#x}", from.event) });
+            self.add(&json!({ "ph": edge, "cat": category, "id2": id, "name": name, "pid": node, "tid": 0, "ts": at, "args": args }));
         }
     }
 
-    /// Ends the spans of a machine whose names have a prefix.
-    fn close(&mut self, node: NodeId, is_over: &dyn Fn(&str) -> bool, at: Micros) {
-        let over = Vec::from_iter(self.open.extract_if(.., |(of, name), _| *of == node && is_over(name)));
-        for (_, (id, from, title)) in over {
-            self.span((node, id), ("machine", &title), [from, at], &json!({}));
+    /// Ends some phases of a machine.
+    fn close(&mut self, node: NodeId, is_over: &dyn Fn(Phase) -> bool, until: Micros) {
+        let over = Vec::from_iter(self.open.extract_if(.., |(of, phase), _| *of == node && is_over(*phase)));
+        for ((_, phase), from) in over {
+            let name = match phase {
+                Phase::Sync(_) => "sync",
+                Phase::Down => "down",
+                Phase::Paused => "paused",
+            };
+            self.span(&Span { node, category: "machine", name, from, until, args: json!({}) });
         }
     }
 
@@ -72,17 +109,19 @@ impl Trace {
         let begins = match event {
             Event::Cause(Cause::Crash { .. } | Cause::Decide { decision: Decision::Crash, .. })
             | Event::Effect(Effect::Halted { .. } | Effect::Trapped { .. } | Effect::Exited { .. }) => {
-                self.close(node, &|name| name != "down", at);
-                ("down".to_owned(), "down")
+                self.close(node, &|phase| phase != Phase::Down, at);
+                Phase::Down
             }
-            Event::Cause(Cause::Pause { .. }) => ("paused".into(), "paused"),
-            Event::Effect(Effect::Sync { sync, .. } | Effect::SyncFile { sync, .. }) => (sync.to_string(), "sync"),
-            Event::Cause(Cause::Boot { .. }) => return self.close(node, &|name| name == "down", at),
-            Event::Cause(Cause::Resume { .. }) => return self.close(node, &|name| name == "paused", at),
-            Event::Cause(Cause::Synced { sync, .. }) => return self.close(node, &|name| name == sync.to_string(), at),
+            Event::Cause(Cause::Pause { .. }) => Phase::Paused,
+            Event::Effect(Effect::Sync { sync, .. } | Effect::SyncFile { sync, .. }) => Phase::Sync(*sync),
+            Event::Cause(Cause::Boot { .. }) => return self.close(node, &|phase| phase == Phase::Down, at),
+            Event::Cause(Cause::Resume { .. }) => return self.close(node, &|phase| phase == Phase::Paused, at),
+            Event::Cause(Cause::Synced { sync, .. }) => {
+                return self.close(node, &|phase| phase == Phase::Sync(*sync), at);
+            }
             _ => return,
         };
-        self.open.entry((node, begins.0)).or_insert((index, at, begins.1.to_owned()));
+        self.open.entry((node, begins)).or_insert(EventRef { event: index, at });
     }
 }
 
@@ -100,15 +139,17 @@ pub fn write<'a>(
         let observed = Observed { index, at, event: &event, note: note.as_ref() };
         let line = text.line(&observed);
         trace.follow_spans(&observed);
-        let Some((pid, tid)) = place(&event) else { continue };
+        let Some((pid, track)) = place(&event) else { continue };
         (_, end) = (machines.insert(pid), at);
-        let name = if tid == 1 || line.who.contains('→') {
+        let is_on_link = matches!(track, Track::Messages)
+            || matches!(event.input(), Some(Input::Link { .. } | Input::Request { .. }));
+        let name = if is_on_link {
             format!("{} {} {}", line.what, line.who, line.detail)
         } else {
             format!("{} {}", line.what, line.detail)
         };
         // Each thread needs a number of its own.
-        let tid = u64::from(pid) * 1_000 + tid as u64;
+        let tid = u64::from(pid) * 1_000 + track as u64;
         let mut slice = json!({ "ph": "X", "dur": 0, "name": name.trim_end(), "pid": pid, "tid": tid, "ts": at, "args": { "event": index } });
         match event {
             Event::Effect(Effect::Sent { message, .. }) => {
@@ -128,12 +169,8 @@ pub fn write<'a>(
         let Some(details) = evidence.details(asked.began.event) else { continue };
         let args = json!({ "result": details.line.text, "server": details.server, "reply": details.reply });
         let client = evidence.traffic.client(asked.began.event).unwrap_or(1);
-        trace.span(
-            (client, asked.began.event),
-            ("operation", &evidence.name(asked)),
-            [asked.began.at, asked.ended.map_or(end, |ended| ended.at)],
-            &args,
-        );
+        let (name, until) = (&evidence.name(asked), asked.ended.map_or(end, |ended| ended.at));
+        trace.span(&Span { node: client, category: "operation", name, from: asked.began, until, args });
     }
     for pid in machines {
         trace.close(pid, &|_| true, end);

@@ -73,6 +73,24 @@ fn compare(of: Subject, before: &Fields, after: &Fields, rows: &mut Vec<Row>) {
 /// The fields of a node with their values as texts.
 #[must_use]
 pub fn node_fields(node: &Node) -> Vec<(String, String)> {
+    let mut fields = state_fields(node);
+    match node.machine.values() {
+        _ if node.program.is_some() => {}
+        None => fields.push(("values".into(), "unknown".into())),
+        Some(values) => {
+            let shown = |value: &[u8]| match value {
+                [head @ .., _] if head.len() >= VALUE_SHOWN => format!("({} bytes)", value.len()),
+                value => format!("\"{}\"", value.escape_ascii()),
+            };
+            fields.extend(values.map(|(key, value)| (format!("value of {}", key.escape_ascii()), shown(value))));
+        }
+    }
+    fields
+}
+
+/// The same without the values of its state machine.
+#[must_use]
+pub fn state_fields(node: &Node) -> Vec<(String, String)> {
     let noted = &node.noted;
     if let Some(program) = node.program {
         let ended = program.exited.filter(|_| noted.state.is_up()).map(Program::end);
@@ -132,18 +150,7 @@ pub fn node_fields(node: &Node) -> Vec<(String, String)> {
     if node.lease > 0 {
         fields.push(("lease", format!("until {} on its clock", seconds(node.lease).trim())));
     }
-    let mut fields: Fields = fields.into_iter().map(|(field, value)| (field.to_owned(), value)).collect();
-    match node.machine.values() {
-        None => fields.push(("values".into(), "unknown".into())),
-        Some(values) => {
-            let shown = |value: &[u8]| match value {
-                [head @ .., _] if head.len() >= VALUE_SHOWN => format!("({} bytes)", value.len()),
-                value => format!("\"{}\"", value.escape_ascii()),
-            };
-            fields.extend(values.map(|(key, value)| (format!("value of {}", key.escape_ascii()), shown(value))));
-        }
-    }
-    fields
+    fields.into_iter().map(|(field, value)| (field.to_owned(), value)).collect()
 }
 
 fn network_fields(view: &View) -> Fields {

@@ -16,8 +16,8 @@ use std::sync::Arc;
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Machine {
     values: Map<Arc<[u8]>, Arc<[u8]>>,
-    /// The last sequence number of each session, and the hash of its reply.
-    sessions: Map<u64, (u64, u64)>,
+    /// The last command of each session.
+    sessions: Map<u64, LastCommand>,
     /// The index from which the values are unknown.
     lost: Option<u64>,
 }
@@ -27,6 +27,13 @@ enum Change {
     Nothing,
     Set(Vec<u8>),
     Remove,
+}
+
+/// The sequence number of a command, and the hash of its reply.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+struct LastCommand {
+    sequence: u64,
+    result: u64,
 }
 
 impl Machine {
@@ -79,13 +86,13 @@ impl Machine {
         if operation == Operation::Register {
             let opened = result == hash_of(&Reply::Ok(Outcome::Session(index)));
             if opened {
-                self.sessions.insert(index, (0, 0));
+                self.sessions.insert(index, LastCommand::default());
             }
             return opened || refused(result);
         }
         match self.sessions.get(&session) {
             // A duplicate gets the first answer again, and has no effect.
-            Some((last, reply)) if *last == sequence && *reply == result => return true,
+            Some(last) if last.sequence == sequence && last.result == result => return true,
             _ if refused(result) => return true,
             None => return false,
             Some(_) => {}
@@ -100,7 +107,7 @@ impl Machine {
         } else if result != hash_of(&Reply::Ok(Outcome::Undefined)) {
             return false;
         }
-        self.sessions.insert(session, (sequence, result));
+        self.sessions.insert(session, LastCommand { sequence, result });
         true
     }
 

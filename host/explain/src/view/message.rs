@@ -503,6 +503,21 @@ mod tests {
     }
 
     #[test]
+    fn the_flags_of_a_packet_decide_its_picture_and_never_its_data() {
+        use raftbox_event::datagram::wire::{ACK, END, HEADER, PROTOCOL, RESET, SYN};
+        for (flags, data, expected) in [
+            (ACK, "GET /reset HTTP/1.1\r\n", (Shape::Data, None, "21 B")),
+            (ACK | END, "x", (Shape::Data, None, "1 B, end")),
+            (RESET, "", (Shape::Connection, Some(false), "reset")),
+            (SYN | RESET, "", (Shape::Connection, Some(false), "refuse")),
+            (ACK, "", (Shape::Quiet, None, "")),
+        ] {
+            let gist = Gist::of_datagram(&[&[PROTOCOL, flags], &[0; HEADER - 2][..], data.as_bytes()].concat(), None);
+            assert_eq!((gist.shape, gist.grants, &*gist.label), expected);
+        }
+    }
+
+    #[test]
     fn words_determine_shape_and_outcome() {
         let of = |words: &str| {
             let messages = sent(words);

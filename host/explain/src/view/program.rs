@@ -34,7 +34,21 @@ impl Program {
 }
 
 /// A start of a client, or its end with the exit code.
-type Life = (NodeId, EventRef, Option<u32>);
+#[derive(Clone, Copy, Debug)]
+struct ClientChange {
+    node: NodeId,
+    event: u64,
+    exit: Option<u32>,
+}
+
+/// A file of a machine gets a path.
+#[derive(Clone, Debug)]
+struct Naming {
+    node: NodeId,
+    file: u32,
+    event: u64,
+    path: String,
+}
 
 /// The state of a Raft server after a line of its log, or after a start.
 #[derive(Clone, Copy, Debug)]
@@ -51,9 +65,8 @@ pub(super) struct Report {
 #[derive(Clone, Debug, Default)]
 pub struct Programs {
     printed: Vec<(NodeId, EventRef)>,
-    clients: Vec<Life>,
-    /// The paths that files get: the machine, the file, the event and the path.
-    paths: Vec<(NodeId, u32, u64, String)>,
+    clients: Vec<ClientChange>,
+    paths: Vec<Naming>,
     logs: Logs,
     /// The reports of each server, from S1 on.
     reports: Vec<Vec<Report>>,
@@ -69,8 +82,8 @@ impl Programs {
 
     /// The last path that a file has got up to an event.
     pub(super) fn path(&self, node: NodeId, file: u32, event: u64) -> Option<&str> {
-        let found = self.paths.iter().rfind(|(of, number, since, _)| (*of, *number) == (node, file) && *since <= event);
-        found.map(|(.., path)| path.as_str())
+        let found = self.paths.iter().rfind(|one| (one.node, one.file) == (node, file) && one.event <= event);
+        found.map(|naming| naming.path.as_str())
     }
 
     /// The reports of a node. A client has none.
@@ -135,9 +148,9 @@ impl Programs {
 
     /// The clients that have started up to an event, each with its exit code if it has ended.
     pub fn clients(&self, event: u64) -> impl Iterator<Item = (NodeId, Option<u32>)> {
-        let known = move || self.clients.iter().filter(move |(_, moment, _)| moment.event <= event);
-        let starts = known().filter(|(_, _, end)| end.is_none());
-        starts.map(move |(node, ..)| (*node, known().filter(|(other, ..)| other == node).find_map(|(.., end)| *end)))
+        let known = move || self.clients.iter().filter(move |change| change.event <= event);
+        let exit = move |node| known().filter(|change| change.node == node).find_map(|change| change.exit);
+        known().filter(|change| change.exit.is_none()).map(move |start| (start.node, exit(start.node)))
     }
 
     /// Takes the next event into account.
@@ -152,13 +165,15 @@ impl Programs {
                 if let Some((node, FileName::Found { file, path, .. } | FileName::Given { file, path, .. })) =
                     FileName::of(&effect) =>
             {
-                self.paths.push((node, file, moment.event, path.to_owned()));
+                self.paths.push(Naming { node, file, event: moment.event, path: path.to_owned() });
             }
             Event::Effect(Effect::Printed { node, .. }) => self.printed.push((node, moment)),
             Event::Effect(Effect::Exited { node, code }) if node > SERVERS_MAX => {
-                self.clients.push((node, moment, Some(code)));
+                self.clients.push(ClientChange { node, event: moment.event, exit: Some(code) });
             }
-            Event::Cause(Cause::Boot { node, .. }) if node > SERVERS_MAX => self.clients.push((node, moment, None)),
+            Event::Cause(Cause::Boot { node, .. }) if node > SERVERS_MAX => {
+                self.clients.push(ClientChange { node, event: moment.event, exit: None });
+            }
             Event::Cause(Cause::Boot { node, .. }) => self.add_report(node, moment, Server::default(), false),
             _ => {}
         }

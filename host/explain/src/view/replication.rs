@@ -58,11 +58,17 @@ struct Step {
     mode: Mode,
 }
 
+/// A leader and one of its followers.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+struct Pair {
+    leader: NodeId,
+    follower: NodeId,
+}
+
 /// The progress of every follower of a run, in order.
 #[derive(Clone, Debug, Default)]
 pub struct Replications {
-    /// By leader and follower.
-    pairs: Map<(NodeId, NodeId), Vec<Step>>,
+    pairs: Map<Pair, Vec<Step>>,
 }
 
 impl Replications {
@@ -77,7 +83,7 @@ impl Replications {
                 continue;
             }
             let term = node.noted.term;
-            for ((_, follower), steps) in self.pairs.iter().filter(|((of, _), _)| *of == leader) {
+            for (Pair { follower, .. }, steps) in self.pairs.iter().filter(|(pair, _)| pair.leader == leader) {
                 let place = steps.partition_point(|step| step.event <= now.event);
                 let step = place.checked_sub(1).map(|place| steps[place]).filter(|step| step.term == term);
                 all.extend(step.map(|Step { matched, next, mode, .. }| Progress {
@@ -107,16 +113,17 @@ impl Replications {
         };
         let MessageName { from: Endpoint::Node(from), to: Endpoint::Node(to), .. } = name else { return };
         let Some(message) = messages.get(name) else { return };
+        let pair = if arrives { Pair { leader: to, follower: from } } else { Pair { leader: from, follower: to } };
         match (message.kind(), arrives) {
-            ("append", false) => self.sends((from, to), event, message),
-            ("append-reply", true) => self.gets((to, from), event, message),
-            ("snapshot", false) => self.sends_snapshot((from, to), event, message),
-            ("snapshot-reply", true) => self.gets_snapshot_reply((to, from), event, message),
+            ("append", false) => self.sends(pair, event, message),
+            ("append-reply", true) => self.gets(pair, event, message),
+            ("snapshot", false) => self.sends_snapshot(pair, event, message),
+            ("snapshot-reply", true) => self.gets_snapshot_reply(pair, event, message),
             _ => {}
         }
     }
 
-    fn sends(&mut self, pair: (NodeId, NodeId), event: u64, message: &Message) {
+    fn sends(&mut self, pair: Pair, event: u64, message: &Message) {
         let (Some(term), Some(prev)) = (message.number("term"), message.number("prev")) else { return };
         let last = self.last(pair, term);
         let (matched, mode) = last.map_or((0, Mode::Probing), |step| (step.matched, step.mode));
@@ -125,7 +132,7 @@ impl Replications {
         self.step(pair, Step { event, term, matched, next, mode });
     }
 
-    fn sends_snapshot(&mut self, pair: (NodeId, NodeId), event: u64, message: &Message) {
+    fn sends_snapshot(&mut self, pair: Pair, event: u64, message: &Message) {
         let (Some(term), Some(last)) = (message.number("term"), message.number("last")) else { return };
         let (Some(of), next) = (message.number("of"), last.saturating_add(1)) else { return };
         let before = self.last(pair, term);
@@ -139,7 +146,7 @@ impl Replications {
         self.step(pair, Step { event, term, matched, next, mode });
     }
 
-    fn gets_snapshot_reply(&mut self, pair: (NodeId, NodeId), event: u64, message: &Message) {
+    fn gets_snapshot_reply(&mut self, pair: Pair, event: u64, message: &Message) {
         let Some(received) = message.number("received") else { return };
         let Some(last) = message.number("term").and_then(|term| self.last(pair, term)) else { return };
         if let (Mode::Snapshot { of, .. }, Some(end)) = (last.mode, message.number("last"))
@@ -149,7 +156,7 @@ impl Replications {
         }
     }
 
-    fn gets(&mut self, pair: (NodeId, NodeId), event: u64, message: &Message) {
+    fn gets(&mut self, pair: Pair, event: u64, message: &Message) {
         let Some(term) = message.number("term") else { return };
         let Some(last) = self.last(pair, term) else { return };
         if let Some(index) = message.number("match") {
@@ -174,11 +181,11 @@ impl Replications {
     }
 
     /// The last state of the pair in this term, if there is one.
-    fn last(&self, pair: (NodeId, NodeId), term: u64) -> Option<Step> {
+    fn last(&self, pair: Pair, term: u64) -> Option<Step> {
         self.pairs.get(&pair)?.last().copied().filter(|step| step.term == term)
     }
 
-    fn step(&mut self, pair: (NodeId, NodeId), step: Step) {
+    fn step(&mut self, pair: Pair, step: Step) {
         let steps = self.pairs.or_default(pair);
         let same = |last: &Step| Step { event: step.event, ..*last } == step;
         if !steps.last().is_some_and(same) {

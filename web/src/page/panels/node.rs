@@ -4,7 +4,7 @@ use crate::page::inspector::inspected;
 use crate::page::state::{Selected, page, session};
 use leptos::prelude::*;
 use raftbox::event::NodeId;
-use raftbox::explain::view::diff::{Subject, diff, node_fields};
+use raftbox_explain::view::diff::{Subject, diff, state_fields};
 
 /// Of a value that is longer, head and tail are shown, and the whole on demand.
 const SHORT: usize = 72;
@@ -24,7 +24,7 @@ fn fields(id: NodeId, events: u64) -> Vec<Field> {
             let row = rows.iter().find(|row| row.of == Subject::Node(id) && row.field == field);
             row.map(|row| if row.before.is_empty() { "nothing".to_owned() } else { row.before.clone() })
         };
-        let fields = now.node(id).map(node_fields).unwrap_or_default();
+        let fields = now.node(id).map(state_fields).unwrap_or_default();
         let mut fields: Vec<Field> = fields
             .into_iter()
             .map(|(field, value)| (was(&field), field, value))
@@ -74,9 +74,7 @@ pub(crate) fn NodePanel() -> impl IntoView {
     });
     let fields = Memo::new(move |_| {
         let _ = page.picture.read();
-        let mut fields = fields(id.get(), page.cursor.get_untracked());
-        fields.retain(|(field, ..)| !field.starts_with("value"));
-        fields
+        fields(id.get(), page.cursor.get_untracked())
     });
     let held = Memo::new(move |_| {
         let _ = page.picture.read();

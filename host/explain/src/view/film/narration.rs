@@ -111,3 +111,29 @@ fn reason(Sentence { topic, details, entry, .. }: &Sentence) -> Option<&'static 
         _ => return None,
     })
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::account::Account;
+
+    #[test]
+    fn the_topic_decides_and_the_narration_survives_its_lines() {
+        let sentence = |mark, text: &str, topic| {
+            let mut sentence = Sentence::from(Entry { event: 7, at: 9, mark, tone: Tone::Bad, text: text.into() });
+            sentence.topic = topic;
+            sentence
+        };
+        let mut narration = Narration::default();
+        narration.extend(&[
+            sentence('▲', "S1 starts", Topic::Starts),
+            sentence('·', "S1: the election starts", Topic::Other),
+            sentence('✗', "S1 violates the assertion \"one leads\"", Topic::State),
+            sentence('‖', "S1 pauses", Topic::Pauses),
+        ]);
+        let marks = Vec::from_iter(narration.all().iter().map(|told| (told.weight, told.mark.as_deref())));
+        assert_eq!(marks, [(Weight::May, None), (Weight::Now, None), (Weight::Now, Some("S1 pauses"))]);
+        let lines = narration.write();
+        assert_eq!((Narration::read(&lines), Account::read(&lines)), (narration, Account::default()));
+    }
+}

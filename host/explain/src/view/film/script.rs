@@ -23,7 +23,7 @@ use crate::view::band::{Band, Fault};
 use crate::view::client::{Attempt, Operation};
 use crate::view::marker::Violation;
 use crate::view::{EventRef, Recording, in_order};
-use leaders::{asks, asks_again, denies, forced_to_ask, hands_over, members, steps_down};
+use leaders::{Election, Reach, asks, asks_again, denies, forced_to_ask, hands_over, members, steps_down};
 use raftbox_check::claim;
 use raftbox_event::sorted::Set;
 use raftbox_event::{Endpoint, Micros, NodeId};
@@ -302,25 +302,26 @@ impl Writer<'_> {
     fn beat(&mut self, Beat { moment, node, what }: &Beat) -> Option<Told> {
         let (node, at) = (*node, moment.at);
         match what {
-            What::Asks { since, tries, forced, told_by, first, reach, .. } => {
+            What::Asks { since, tries, forced, told_by, first, reach: (reached, voters), .. } => {
+                let reach = Reach { reached: *reached, voters: *voters };
                 self.claim(*since, at, lasts::SILENCE / Micros::from(*tries));
-                if *tries == 1 && reach.0 <= reach.1 / 2 && at >= self.denied {
+                if *tries == 1 && !reach.is_majority() && at >= self.denied {
                     self.denied = at + DENIAL_EVERY;
                     self.claim(at, at, 3 * lasts::TURN);
                 }
                 match (told_by, forced, tries) {
                     (Some(leader), ..) => Some(hands_over(*leader, node)),
-                    (None, true, _) => Some(forced_to_ask(node, *reach)),
-                    (None, false, 1) => Some(asks(node, *first, *reach)),
-                    (None, false, 2) => Some(asks_again(node, *reach)),
+                    (None, true, _) => Some(forced_to_ask(node, reach)),
+                    (None, false, 1) => Some(asks(node, *first, reach)),
+                    (None, false, 2) => Some(asks_again(node, reach)),
                     _ => None,
                 }
             }
-            What::Leads { term, voters, since, rival, after } => {
-                self.claim(*since, at, lasts::VOTES);
+            &What::Leads { term, voters, since, rival, after } => {
+                self.claim(since, at, lasts::VOTES);
                 self.claim(at, at, lasts::TURN);
                 self.leader = Some(node);
-                Some(self.leads(node, (*term, *voters), (moment.event, *since), *rival, *after))
+                Some(self.leads(node, moment.event, &Election { term, voters, since, rival, after }))
             }
             What::Denies { candidate, since, tries, refusal } => {
                 // A denied vote does not matter if the candidate wins anyway.

@@ -16,7 +16,7 @@ pub(super) fn of(scene: &Scene<'_>, node: NodeId, body: &Body, headline: impl Fn
     let why = |rule| Why::new(headline(), rule);
     Some(match body {
         Body::Refused { refusal, .. } => super::refusal::of(headline(), refusal),
-        Body::Role { role, term, leader } => of_role(scene, node, (*role, *term, *leader), before, headline()),
+        Body::Role { role, term, leader } => of_role(scene, node, *role, *term, *leader, before, headline()),
         Body::HardState { term, vote } => {
             let vote = if *vote == 0 { "nobody".to_owned() } else { format!("S{vote}") };
             why(rule::PERSISTENT).row("currentTerm", term).row("votedFor", vote)
@@ -76,7 +76,9 @@ pub(super) fn of(scene: &Scene<'_>, node: NodeId, body: &Body, headline: impl Fn
 fn of_role(
     scene: &Scene<'_>,
     node: NodeId,
-    (role, term, leader): (Role, u64, NodeId),
+    role: Role,
+    term: u64,
+    leader: NodeId,
     before: &nodes::Node,
     headline: String,
 ) -> Why {

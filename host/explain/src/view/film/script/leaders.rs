@@ -11,15 +11,31 @@ use raftbox_event::sorted::SharedSort as _;
 use raftbox_event::units::seconds;
 use raftbox_event::{Micros, NodeId};
 
+/// An election that a node has won. [`What::Leads`](crate::view::film::beat::What::Leads) describes the fields.
+pub(super) struct Election {
+    pub(super) term: u64,
+    pub(super) voters: usize,
+    pub(super) since: Micros,
+    pub(super) rival: Option<NodeId>,
+    pub(super) after: Option<Micros>,
+}
+
+/// The number of voters that a candidate reaches, with itself, and the number of all voters.
+#[derive(Clone, Copy)]
+pub(super) struct Reach {
+    pub(super) reached: usize,
+    pub(super) voters: usize,
+}
+
+impl Reach {
+    pub(super) fn is_majority(self) -> bool {
+        self.reached > self.voters / 2
+    }
+}
+
 impl Writer<'_> {
-    pub(super) fn leads(
-        &self,
-        node: NodeId,
-        (term, voters): (u64, usize),
-        (event, since): (u64, Micros),
-        rival: Option<NodeId>,
-        after: Option<Micros>,
-    ) -> Told {
+    pub(super) fn leads(&self, node: NodeId, event: u64, election: &Election) -> Told {
+        let Election { term, voters, since, rival, after } = *election;
         let mut voted = self.recording.tables().messages.granted(node, Shape::VoteReply, since, event);
         voted.shared_sort();
         let more = match (rival, after) {
@@ -70,16 +86,16 @@ impl Writer<'_> {
 }
 
 /// The votes that a candidate needs, and whether it can get them.
-fn needs((reach, voters): (usize, usize)) -> String {
+fn needs(Reach { reached, voters }: Reach) -> String {
     let need = voters / 2 + 1;
-    match reach {
+    match reached {
         1 if need > 1 => "It reaches nobody, so it can't win.".into(),
-        reach if reach < need => format!("It reaches only {} of {}, so it can't win.", count(reach), count(voters)),
+        _ if reached < need => format!("It reaches only {} of {}, so it can't win.", count(reached), count(voters)),
         _ => format!("It asks for votes, and needs {}.", count(need)),
     }
 }
 
-pub(super) fn asks(node: NodeId, first: bool, reach: (usize, usize)) -> Told {
+pub(super) fn asks(node: NodeId, first: bool, reach: Reach) -> Told {
     let how = if first {
         "First it only asks whether it would win, so it doesn't disturb the others (a pre-vote; thesis, 9.6)."
     } else {
@@ -90,16 +106,18 @@ pub(super) fn asks(node: NodeId, first: bool, reach: (usize, usize)) -> Told {
     Told::new(Weight::Must, format!("S{node} hears no leader."), needs(reach), because)
 }
 
-pub(super) fn asks_again(node: NodeId, reach: (usize, usize)) -> Told {
-    let can_win = reach.0 > reach.1 / 2;
-    let (weight, more) =
-        if can_win { (Weight::Must, "Nobody got enough votes.".into()) } else { (Weight::Once, needs(reach)) };
+pub(super) fn asks_again(node: NodeId, reach: Reach) -> Told {
+    let (weight, more) = if reach.is_majority() {
+        (Weight::Must, "Nobody got enough votes.".into())
+    } else {
+        (Weight::Once, needs(reach))
+    };
     let because =
         "Each attempt is for a new term. Timeouts are random, so two nodes rarely keep asking at the same time.";
     Told::new(weight, format!("S{node} asks again."), more, because).of(kind::ASKS_AGAIN)
 }
 
-pub(super) fn forced_to_ask(node: NodeId, reach: (usize, usize)) -> Told {
+pub(super) fn forced_to_ask(node: NodeId, reach: Reach) -> Told {
     let because = "Any node may ask for votes at any time. It starts a new term, so the others leave their leader. \
                    They vote for it if its log is as complete as their own (paper, 5.4.1).";
     Told::new(Weight::Now, format!("S{node}'s timer runs out early."), needs(reach), because)

@@ -67,7 +67,7 @@ fn after(recording: &Recording, node: NodeId, since: EventRef) -> Option<(EventR
     let committed = commits[..passed].last()?.index;
     let (message, prev, _) = arrivals(recording, node, since.at).next()?;
     let missed = committed.checked_sub(prev).filter(|missed| *missed > 0)?;
-    repair(recording, message, (node, committed), (missed, false))
+    repair(recording, message, node, committed, missed, false)
 }
 
 /// The message that brings the entries of a lost one.
@@ -75,7 +75,7 @@ fn again(recording: &Recording, lost: &Message) -> Option<(EventRef, Repair)> {
     let (Endpoint::Node(node), Shape::Append(entries)) = (lost.name.to, lost.shape()) else { return None };
     let first = lost.number("prev")?;
     let (message, ..) = arrivals(recording, node, lost.sent.at + 1).find(|(_, prev, _)| *prev <= first)?;
-    repair(recording, message, (node, first + entries), (entries, true))
+    repair(recording, message, node, first + entries, entries, true)
 }
 
 /// The next messages that bring entries to a node, each with the index before them, and their number.
@@ -96,8 +96,10 @@ fn arrival(message: &Message) -> Option<EventRef> {
 fn repair(
     recording: &Recording,
     message: &Message,
-    (node, last): (NodeId, u64),
-    (missed, was_lost): (u64, bool),
+    node: NodeId,
+    last: u64,
+    missed: u64,
+    was_lost: bool,
 ) -> Option<(EventRef, Repair)> {
     let brought = arrival(message)?;
     let answers = recording.tables().messages.sent_between(brought.at, brought.at + WITHIN).iter();
