@@ -4,6 +4,7 @@
 //! rules of well-known servers are built in, and a cluster file can add its own. Rules see a line without its colours. They see a line
 //! of JSON also as `name=value name=value`.
 
+mod built_in;
 #[doc(hidden)]
 pub mod progress;
 mod rule;
@@ -11,7 +12,7 @@ mod rule;
 use raftbox_abi::note::Role;
 use raftbox_event::sorted::Map;
 use raftbox_event::{Cause, Effect, Event, NodeId, place_of};
-use rule::{fields, find, is_in_name, without_colours};
+use rule::{fields, find, without_colours};
 
 /// The meaning of a rule.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -36,68 +37,6 @@ pub const KEYS: [(&str, Meaning); 5] = [
     ("vote", Meaning::Vote),
     ("commit", Meaning::Commit),
 ];
-
-/// The built-in rules. The first one that matches counts.
-const RULES: &[(&str, Meaning)] = &[
-    // etcd and raft-rs
-    ("became leader at term {term}", LEADER),
-    ("became follower at term {term}", FOLLOWER),
-    ("became candidate at term {term}", CANDIDATE),
-    ("became pre-candidate at term {term}", Meaning::Role(Role::PreCandidate)),
-    ("elected leader {node} at term {term}", FOLLOWER),
-    ("changed leader from * to {node} at term {term}", FOLLOWER),
-    ("cast MsgVote for {node} * at term {term}", Meaning::Vote),
-    ("newRaft *, commit: {index}", Meaning::Commit),
-    // hashicorp/raft
-    (": election won: term={term}", LEADER),
-    (": entering leader state: ", LEADER),
-    (": entering follower state: ", FOLLOWER),
-    (": entering candidate state: * term={term}", CANDIDATE),
-    ("@message=election won * term={term}", LEADER),
-    ("@message=entering leader state", LEADER),
-    ("@message=entering follower state", FOLLOWER),
-    ("@message=entering candidate state * term={term}", CANDIDATE),
-    // NATS
-    ("Switching to leader", LEADER),
-    ("Switching to follower", FOLLOWER),
-    ("Switching to candidate", CANDIDATE),
-    ("Switching to observer", Meaning::Role(Role::Learner)),
-    // openraft
-    ("vote is changing from * to T{term}-N{node}:committed", FOLLOWER),
-    ("vote is changing from * to T{term}-N{node}:uncommitted", Meaning::Vote),
-    ("become leader id=", LEADER),
-    ("quit leader id=", FOLLOWER),
-    // Tube
-    ("becomeLeader of term {term}", LEADER),
-    ("becomeFollower. new term = {term}", FOLLOWER),
-];
-
-/// Each built-in rule has one of these words. Most lines have none.
-const WORDS: [&str; 6] = ["term", "Switching", " state", "vote is", "leader id", "newRaft"];
-
-/// The lines that a library prints once for each of its groups, when that starts.
-const STARTS: [&str; 2] = ["newRaft ", "initial configuration"];
-
-/// Returns the group in a line of a well-known server: that of NATS, or the name of the logger of hashicorp/raft.
-///
-/// A logger that is named after its server names no group.
-fn built_in_group(line: &str, node: NodeId) -> &str {
-    if let Some(values) = find("RAFT [* - {group}", line).or_else(|| find("@module={group}", line)) {
-        return plain_group(values.group.unwrap_or_default(), node);
-    }
-    let before = [": election won", ": entering "].iter().find_map(|text| line.split_once(text));
-    plain_group(
-        before.and_then(|(before, _)| before.rsplit(|letter| !is_in_name(letter)).next()).unwrap_or_default(),
-        node,
-    )
-}
-
-fn plain_group(logger: &str, node: NodeId) -> &str {
-    let name = logger.trim_end_matches("raft").trim_end_matches(['.', '-', '_']);
-    let kind = name.strip_suffix(&node.to_string()).map(|kind| kind.trim_end_matches(['.', '-', '_']));
-    let kinds = ["", "s", "n", "node", "server", "peer", "member", "raft", "10.0.0"];
-    if kind.is_some_and(|kind| kinds.contains(&kind.to_ascii_lowercase().as_str())) { "" } else { name }
-}
 
 /// The state of a server since its start.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
@@ -231,17 +170,18 @@ impl Logs {
             *has_matched = true;
             Some((found, *meaning))
         });
-        self.servers[place_of(node)].starts += u32::from(STARTS.iter().any(|start| line.contains(start)));
-        let may_match = own.is_none() && !self.has_only_own_rules && WORDS.iter().any(|word| line.contains(word));
-        let built_in =
-            || RULES.iter().filter(|_| may_match).find_map(|(rule, meaning)| Some((matched(rule)?, *meaning)));
-        let ((values, line), meaning) = own.or_else(built_in)?;
+        self.servers[place_of(node)].starts += u32::from(built_in::starts_a_group(&line));
+        let ((values, line), meaning) = match own {
+            Some(own) => own,
+            None if self.has_only_own_rules => return None,
+            None => built_in::rules_for(&line).find_map(|(rule, meaning)| Some((matched(rule)?, *meaning)))?,
+        };
         let other = values.node.and_then(|name| self.named(name));
         let log = &mut self.servers[place_of(node)];
-        if let Some((before, _)) = line.split_once(" became ") {
-            log.name = before.rsplit(|letter| !is_in_name(letter)).next().unwrap_or_default().into();
+        if let Some(name) = built_in::own_name(line) {
+            log.name = name.into();
         }
-        log.group = if own.is_some() { values.group.unwrap_or_default() } else { built_in_group(line, node) }.into();
+        log.group = if own.is_some() { values.group.unwrap_or_default() } else { built_in::group(line, node) }.into();
         let server = log.groups.or_default(log.group.clone());
         let before = *server;
         if let Some(term) = values.term.filter(|term| *term != server.term) {
@@ -262,10 +202,7 @@ impl Logs {
         if values.term.is_none() && server.role != before.role && !keeps_term {
             server.term = 0;
         }
-        // These are the loggers of raft-rs, of etcd and its library, and of hashicorp/raft.
-        let is_known = ["became", "raft2"].iter().any(|start| line.starts_with(start))
-            || ["election won", "\"logger\":\"raft\""].iter().any(|text| line.contains(text));
-        let names_its_group = is_known && (log.starts <= 1 || !log.group.is_empty());
+        let names_its_group = built_in::has_known_logger(line) && (log.starts <= 1 || !log.group.is_empty());
         let is_only = meaning == LEADER && values.term.is_some() && (own.is_some() || names_its_group);
         Some(Reported { node, meaning, server: *server, is_new: *server != before, is_only })
     }

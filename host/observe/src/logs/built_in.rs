@@ -1,0 +1,126 @@
+//! The logs of well-known Raft libraries.
+
+use super::rule::{find, is_in_name};
+use super::{CANDIDATE, FOLLOWER, LEADER, Meaning};
+use raftbox_abi::note::Role;
+use raftbox_event::NodeId;
+
+/// The form of a library's log.
+struct Library {
+    rules: &'static [(&'static str, Meaning)],
+    /// The text that it prints once for each of its groups, when that starts.
+    start: Option<&'static str>,
+    /// Whether a line is from a logger whose groups raftbox can tell apart. Only such lines are checked for Election Safety.
+    is_own_logger: fn(&str) -> bool,
+}
+
+const LIBRARIES: &[Library] = &[ETCD, HASHICORP, NATS, OPENRAFT, TUBE];
+
+/// The log of etcd and raft-rs.
+const ETCD: Library = Library {
+    rules: &[
+        ("became leader at term {term}", LEADER),
+        ("became follower at term {term}", FOLLOWER),
+        ("became candidate at term {term}", CANDIDATE),
+        ("became pre-candidate at term {term}", Meaning::Role(Role::PreCandidate)),
+        ("elected leader {node} at term {term}", FOLLOWER),
+        ("changed leader from * to {node} at term {term}", FOLLOWER),
+        ("cast MsgVote for {node} * at term {term}", Meaning::Vote),
+        ("newRaft *, commit: {index}", Meaning::Commit),
+    ],
+    start: Some("newRaft "),
+    // raft-rs has no prefix. The default logger of etcd's library prints `raft` and then the date, and etcd itself prints JSON.
+    is_own_logger: |line| {
+        line.starts_with("became") || line.starts_with("raft2") || line.contains(r#""logger":"raft""#)
+    },
+};
+
+/// The log of hashicorp/raft.
+const HASHICORP: Library = Library {
+    rules: &[
+        (": election won: term={term}", LEADER),
+        (": entering leader state: ", LEADER),
+        (": entering follower state: ", FOLLOWER),
+        (": entering candidate state: * term={term}", CANDIDATE),
+        ("@message=election won * term={term}", LEADER),
+        ("@message=entering leader state", LEADER),
+        ("@message=entering follower state", FOLLOWER),
+        ("@message=entering candidate state * term={term}", CANDIDATE),
+    ],
+    start: Some("initial configuration"),
+    is_own_logger: |line| line.contains("election won"),
+};
+
+/// The log of NATS.
+const NATS: Library = Library {
+    rules: &[
+        ("Switching to leader", LEADER),
+        ("Switching to follower", FOLLOWER),
+        ("Switching to candidate", CANDIDATE),
+        ("Switching to observer", Meaning::Role(Role::Learner)),
+    ],
+    start: None,
+    is_own_logger: |_| false,
+};
+
+/// The log of openraft.
+const OPENRAFT: Library = Library {
+    rules: &[
+        ("vote is changing from * to T{term}-N{node}:committed", FOLLOWER),
+        ("vote is changing from * to T{term}-N{node}:uncommitted", Meaning::Vote),
+        ("become leader id=", LEADER),
+        ("quit leader id=", FOLLOWER),
+    ],
+    start: None,
+    is_own_logger: |_| false,
+};
+
+/// The log of Tube.
+const TUBE: Library = Library {
+    rules: &[("becomeLeader of term {term}", LEADER), ("becomeFollower. new term = {term}", FOLLOWER)],
+    start: None,
+    is_own_logger: |_| false,
+};
+
+/// Each built-in rule has one of these words. Most lines have none.
+const WORDS: [&str; 6] = ["term", "Switching", " state", "vote is", "leader id", "newRaft"];
+
+/// Returns the rules that can match a line. The first one that matches counts.
+pub(super) fn rules_for(line: &str) -> impl Iterator<Item = &'static (&'static str, Meaning)> + use<> {
+    let libraries = if WORDS.iter().any(|word| line.contains(word)) { LIBRARIES } else { &[] };
+    libraries.iter().flat_map(|library| library.rules)
+}
+
+pub(super) fn starts_a_group(line: &str) -> bool {
+    LIBRARIES.iter().filter_map(|library| library.start).any(|start| line.contains(start))
+}
+
+pub(super) fn has_known_logger(line: &str) -> bool {
+    LIBRARIES.iter().any(|library| (library.is_own_logger)(line))
+}
+
+/// Returns the name that a server has for itself in a line, as in etcd's `8e9e05 became leader`.
+pub(super) fn own_name(line: &str) -> Option<&str> {
+    line.split_once(" became ")?.0.rsplit(|letter| !is_in_name(letter)).next()
+}
+
+/// Returns the group in a line of a well-known server: that of NATS, or the name of the logger of hashicorp/raft.
+///
+/// A logger that is named after its server names no group.
+pub(super) fn group(line: &str, node: NodeId) -> &str {
+    if let Some(values) = find("RAFT [* - {group}", line).or_else(|| find("@module={group}", line)) {
+        return plain_group(values.group.unwrap_or_default(), node);
+    }
+    let before = [": election won", ": entering "].iter().find_map(|text| line.split_once(text));
+    plain_group(
+        before.and_then(|(before, _)| before.rsplit(|letter| !is_in_name(letter)).next()).unwrap_or_default(),
+        node,
+    )
+}
+
+fn plain_group(logger: &str, node: NodeId) -> &str {
+    let name = logger.trim_end_matches("raft").trim_end_matches(['.', '-', '_']);
+    let kind = name.strip_suffix(&node.to_string()).map(|kind| kind.trim_end_matches(['.', '-', '_']));
+    let kinds = ["", "s", "n", "node", "server", "peer", "member", "raft", "10.0.0"];
+    if kind.is_some_and(|kind| kinds.contains(&kind.to_ascii_lowercase().as_str())) { "" } else { name }
+}
