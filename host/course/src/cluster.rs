@@ -18,9 +18,9 @@ mod diagnosis;
 mod elections;
 mod replication;
 
-pub(crate) use calls::{Call, Place};
+pub(crate) use calls::{Place, ReportedCall};
 
-use crate::journal::{Journal, Told, Weight};
+use crate::journal::{Journal, Known, Told, Weight};
 use crate::logs::{Logs, Tip};
 use crate::rules::{self, APPLYING, HAS_VOTES, KEEPS, Level, OF_CHECKERS, ONE_VOTE, Rule};
 use crate::{Film, Options, Report};
@@ -37,11 +37,14 @@ const CHANGE: Micros = 5_000;
 
 /// The size and the hash of a server's saved state.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub(crate) struct Saved(usize, u64);
+pub(crate) struct Saved {
+    size: usize,
+    hash: u64,
+}
 
 impl Saved {
     pub(crate) fn of(bytes: &[u8]) -> Self {
-        Self(bytes.len(), xxh3_64(bytes))
+        Self { size: bytes.len(), hash: xxh3_64(bytes) }
     }
 }
 
@@ -54,15 +57,15 @@ struct Server {
     term: u64,
     vote: NodeId,
     /// The lowest term that it can have now, after a crash, and at its last start. Each has the line that shows it.
-    least_term: (u64, Option<Told>),
-    saved_term: (u64, Option<Told>),
-    boot_term: (u64, Option<Told>),
+    least_term: Known<u64>,
+    saved_term: Known<u64>,
+    boot_term: Known<u64>,
     /// The newest term in which a leader's request has reached it.
     offered: u64,
     /// The log that it probably has, which the notes show.
     log: Tip,
     /// The log that it must have, and the line in which it has acknowledged that.
-    kept: (Tip, Option<Told>),
+    kept: Known<Tip>,
     /// For each term, the index up to which it can have had the log of that term's leader.
     ever: BTreeMap<u64, u64>,
     /// The log that it can have from a snapshot.
@@ -96,7 +99,8 @@ pub(crate) struct Cluster {
     calm: Calm,
     /// The links that the tester has cut, those in the events, and the time of the last change.
     cut: BTreeSet<(NodeId, NodeId)>,
-    shown: (BTreeSet<(NodeId, NodeId)>, Option<Micros>),
+    shown: BTreeSet<(NodeId, NodeId)>,
+    changed: Option<Micros>,
     level: Level,
     off: BTreeSet<String>,
     pub(crate) finding: Option<Finding>,
@@ -117,7 +121,8 @@ impl Cluster {
             numbering: replication::Numbering::default(),
             calm: Calm::default(),
             cut: BTreeSet::new(),
-            shown: Default::default(),
+            shown: BTreeSet::new(),
+            changed: None,
             level: Level::Logs,
             off: BTreeSet::new(),
             finding: None,
@@ -153,28 +158,28 @@ impl Cluster {
 
     /// Whether a server that starts belongs to this cluster. With an empty persister in place of its own, it begins another one.
     pub(crate) fn continues(&self, id: NodeId, servers: NodeId, saved: Saved) -> bool {
-        !self.is_over && self.ids().last() == Some(servers) && (saved.0 > 0 || !self.get(id).has_saved)
+        !self.is_over && self.ids().last() == Some(servers) && (saved.size > 0 || !self.get(id).has_saved)
     }
 
     /// Sets the time of the next record. Changes of the network become events when they are complete, or `must` be.
     pub(crate) fn advance(&mut self, now: Micros, must: bool) {
-        if let Some(at) = self.shown.1.take_if(|at| must || now > *at + CHANGE).filter(|_| self.cut != self.shown.0) {
-            for (from, to) in Vec::from_iter(self.cut.symmetric_difference(&self.shown.0).copied()) {
+        if let Some(at) = self.changed.take_if(|at| must || now > *at + CHANGE).filter(|_| self.cut != self.shown) {
+            for (from, to) in Vec::from_iter(self.cut.symmetric_difference(&self.shown).copied()) {
                 let up = !self.cut.contains(&(from, to));
                 self.journal.cause_at(at, Cause::Link { from: Endpoint::Node(from), to: Endpoint::Node(to), up });
             }
-            self.shown.0.clone_from(&self.cut);
+            self.shown.clone_from(&self.cut);
             let group = |id| Vec::from_iter(self.ids().filter(|other| *other == id || self.is_linked(id, *other)));
             let groups = BTreeSet::from_iter(self.ids().map(group));
             let parts = Vec::from_iter(
                 groups.iter().map(|group| Vec::from_iter(group.iter().map(|id| format!("S{id}"))).join(" ")),
             );
-            let text = if parts.len() == 1 {
-                "the network heals".into()
+            let (weight, text) = if parts.len() == 1 {
+                (Weight::Healing, "the network heals".into())
             } else {
-                format!("the network splits: {}", parts.join(" | "))
+                (Weight::Fault, format!("the network splits: {}", parts.join(" | ")))
             };
-            self.journal.tell(Weight::Fault, [0, 0], &text);
+            self.journal.tell(weight, [0, 0], &text);
         }
         self.journal.now = now;
     }
@@ -185,7 +190,7 @@ impl Cluster {
 
     pub(crate) fn link(&mut self, from: NodeId, to: NodeId, is_up: bool) {
         if from != to && if is_up { self.cut.remove(&(from, to)) } else { self.cut.insert((from, to)) } {
-            self.shown.1 = Some(self.journal.now);
+            self.changed = Some(self.journal.now);
             self.disturb();
         }
     }
@@ -202,7 +207,7 @@ impl Cluster {
                 self.logs.command(entry).map_or(0, |one| one.noted),
             )
         });
-        let (term, log) = (self.get(id).saved_term.0, self.get(id).log);
+        let (term, log) = (self.get(id).saved_term.value, self.get(id).log);
         let vote = self.elections.vote_of(id, term).unwrap_or(0);
         let server = self.server(id);
         (server.boots, server.is_up, server.least_term) = (server.boots + 1, true, server.saved_term.clone());
@@ -211,7 +216,7 @@ impl Cluster {
         server.service = applying::Service::new(server.boots > 1);
         self.journal.cause(Cause::Boot { node: id, survivors: Vec::new() });
         if self.get(id).boots > 1 {
-            self.journal.tell(Weight::Fault, [id, 0], &format!("S{id} restarts"));
+            self.journal.tell(Weight::Restart, [id, 0], &format!("S{id} restarts"));
         }
         self.journal.note(id, Body::Recovered { term, vote, snapshot: (0, 0), last: (log.index, log.term), prefix });
         self.journal.note(id, Body::Config { index: 0, voters, outgoing: Vec::new(), learners: Vec::new() });
@@ -269,9 +274,9 @@ impl Cluster {
     /// Records that a server has been in a term. With `is_saved`, it must have saved that term.
     fn been_in(&mut self, id: NodeId, term: u64, is_saved: bool, told: &Told) {
         let Server { least_term, saved_term, .. } = self.server(id);
-        for (least, line) in [least_term].into_iter().chain(is_saved.then_some(saved_term)) {
-            if term > *least {
-                (*least, *line) = (term, Some(told.clone()));
+        for least in [least_term].into_iter().chain(is_saved.then_some(saved_term)) {
+            if term > least.value {
+                *least = Known { value: term, evidence: Some(told.clone()) };
             }
         }
     }
@@ -301,25 +306,30 @@ impl Cluster {
     }
 
     /// Reports a wrong step of a server, unless there is an earlier one or the rule is off.
-    fn fail(&mut self, rule: Rule, (id, place): (NodeId, &Place), broken: String, evidence: &[Option<Told>]) {
+    fn fail(&mut self, rule: Rule, id: NodeId, place: &Place, broken: String, evidence: &[Option<Told>]) {
         if self.finding.is_none() && rule.needs <= self.level {
             let evidence = Vec::from_iter(evidence.iter().flatten().cloned());
             let chain = self.journal.account(id, &evidence);
             // These rules see only the result of a change of the log.
             let suspect = if [KEEPS, APPLYING].contains(&rule) { self.journal.suspected(id, &evidence) } else { "" };
             // That lesson is about a crash.
-            let has_restarted = chain.iter().any(|line| line.text == format!("S{id} restarts"));
+            let has_restarted = chain.iter().any(|told| told.is_restart_of(id));
             let lesson = if rule == ONE_VOTE && !has_restarted { HAS_VOTES.lesson } else { rule.lesson };
-            let finding = Finding::new(self.journal.moment(), [rule.name, rule.text, lesson], broken, chain);
+            let finding = Finding::new(
+                self.journal.moment(),
+                [rule.name, rule.text, lesson],
+                broken,
+                chain.into_iter().map(Into::into).collect(),
+            );
             self.finding = Some(finding.at(id, [place, suspect]));
         }
     }
 
     /// Reports what the checkers have found in the notes of a server's step.
-    fn consult(&mut self, step: (NodeId, &Place), evidence: &[Option<Told>]) {
+    fn consult(&mut self, id: NodeId, place: &Place, evidence: &[Option<Told>]) {
         for rule in OF_CHECKERS {
             if let Some(what) = self.journal.checkers.violation_of(rule.name).map(|violation| violation.what.clone()) {
-                self.fail(rule, step, plain(&what), evidence);
+                self.fail(rule, id, place, plain(&what), evidence);
             }
         }
     }

@@ -12,22 +12,38 @@ pub const VARIABLE: &str = "RAFTBOX_STEPS";
 /// The milliseconds in which steps begin.
 const LENGTH: u64 = 10_000;
 
-/// A kind of step: its name in Go, its longest time and its highest amount, and its sentence. In that, `S` is the server, `T` the time
-/// and `N` the amount.
-type Kind = (&'static str, u64, u64, &'static str);
+/// A kind of step.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+struct StepKind {
+    /// Its name in Go.
+    name: &'static str,
+    longest_ms: u64,
+    highest_amount: u64,
+    /// Its sentence, with placeholders.
+    template: &'static str,
+}
 
-const WRITE: Kind = ("write", 0, 4, "N commands go to each server that takes them");
-const FAULTS: [Kind; 10] = [
-    ("isolate", 1_500, 1, "S is cut off for T"),
-    ("split", 1_500, 1, "S and the next server are cut off from the others for T"),
-    ("crash", 1_000, 1, "S crashes for T"),
-    ("crash-after-vote", 2_000, 1, "for T, S crashes right after each reply to a vote request, and restarts"),
-    ("crash-after-reply", 300, 1, "for T, S can crash right after a reply, and restarts"),
-    ("late-requests", 2_500, 900, "for T, requests to S are up to N ms late"),
-    ("late-replies", 2_500, 1_500, "for T, replies of S are up to N ms late"),
-    ("double", 2_500, 1_500, "for T, requests to S can come again up to N ms later"),
-    ("lose", 2_000, 1, "for T, a third of the requests to S and of its replies are lost"),
-    ("stall", 2_000, 200, "for T, goroutines of S stand still for up to N ms"),
+const fn kind(name: &'static str, longest_ms: u64, highest_amount: u64, template: &'static str) -> StepKind {
+    StepKind { name, longest_ms, highest_amount, template }
+}
+
+const WRITE: StepKind = kind("write", 0, 4, "{amount} {commands go} to each server that accepts");
+const FAULTS: [StepKind; 10] = [
+    kind("isolate", 1_500, 1, "{server} is cut off for {time}"),
+    kind("split", 1_500, 1, "{server} and the next server are cut off from the others for {time}"),
+    kind("crash", 1_000, 1, "{server} crashes for {time}"),
+    kind(
+        "crash-after-vote",
+        2_000,
+        1,
+        "for {time}, {server} crashes right after each reply to a vote request, and restarts",
+    ),
+    kind("crash-after-reply", 300, 1, "for {time}, {server} can crash right after a reply, and restarts"),
+    kind("late-requests", 2_500, 900, "for {time}, requests to {server} are up to {amount} ms late"),
+    kind("late-replies", 2_500, 1_500, "for {time}, replies of {server} are up to {amount} ms late"),
+    kind("double", 2_500, 1_500, "for {time}, requests to {server} can come again up to {amount} ms later"),
+    kind("lose", 2_000, 1, "for {time}, a third of the requests to {server} and of its replies are lost"),
+    kind("stall", 2_000, 200, "for {time}, goroutines of {server} stand still for up to {amount} ms"),
 ];
 /// The servers of a step that are no numbers.
 const LEADER: i64 = -1;
@@ -40,7 +56,7 @@ pub struct Step {
     pub number: usize,
     /// Its time.
     pub at: Micros,
-    kind: Kind,
+    kind: StepKind,
     lasts: Micros,
     server: i64,
     amount: u64,
@@ -54,10 +70,14 @@ impl fmt::Display for Step {
             ALL => "each server".to_owned(),
             number => format!("S{}", number + 1),
         };
-        let text = self.kind.3.replace('N', &self.amount.to_string()).replace('T', &seconds(self.lasts));
-        f.write_str(
-            &text.replace('S', &server).replace("1 commands go", "1 command goes").replace("takes them", "accepts"),
-        )
+        let go = if self.amount == 1 { "command goes" } else { "commands go" };
+        let values = [
+            ("{server}", server),
+            ("{time}", seconds(self.lasts)),
+            ("{amount}", self.amount.to_string()),
+            ("{commands go}", go.into()),
+        ];
+        f.write_str(&values.iter().fold(self.kind.template.to_owned(), |text, (name, value)| text.replace(name, value)))
     }
 }
 
@@ -87,14 +107,16 @@ impl Plan {
             let mut at = draw.below(pause);
             while at < LENGTH {
                 let kind = kinds[usize::try_from(draw.below(kinds.len() as u64)).unwrap_or_default()];
-                let server = match (kind.0, draw.below(6)) {
+                let server = match (kind.name, draw.below(6)) {
                     ("write", _) | ("crash", 0) => ALL,
                     ("isolate" | "split" | "crash", 0..4) => LEADER,
                     ("isolate" | "split" | "crash", _) | (_, 0..2) => draw.below(servers).cast_signed(),
                     _ => ALL,
                 };
-                let (lasts, amount) =
-                    (kind.1 / 8 + draw.below(kind.1 - kind.1 / 8 + 1), 1 + (draw.below(kind.2) >> draw.below(3)));
+                let (lasts, amount) = (
+                    kind.longest_ms / 8 + draw.below(kind.longest_ms - kind.longest_ms / 8 + 1),
+                    1 + (draw.below(kind.highest_amount) >> draw.below(3)),
+                );
                 steps.push(Step {
                     number: 0,
                     at: at * 1_000,
@@ -117,9 +139,9 @@ impl Plan {
     pub fn encode(&self) -> String {
         let mut text = format!("{} {}", self.servers, self.snapshots);
         for Step { at, kind, lasts, server, amount, random, .. } in &self.steps {
-            write!(text, " {} {at}000 {lasts}000 {server} {amount} {random}", kind.0)
-                .expect("a string takes everything");
+            let [at, lasts] = [at, lasts].map(|micros| micros * 1_000);
+            write!(text, " {} {at} {lasts} {server} {amount} {random}", kind.name).expect("a string takes everything");
         }
-        text.replace(" 0000", " 0")
+        text
     }
 }

@@ -25,8 +25,11 @@ pub(crate) enum Weight {
     /// A heartbeat that changes nothing.
     Routine,
     Rpc,
-    /// A crash, a restart, or a change of the network.
+    /// A crash, or a split of the network.
     Fault,
+    Restart,
+    /// All links work again.
+    Healing,
     /// A step that is probably wrong, but can be harmless.
     Sign,
 }
@@ -42,6 +45,25 @@ pub(crate) struct Told {
     place: Option<Arc<str>>,
 }
 
+impl Told {
+    pub(crate) fn is_restart_of(&self, server: NodeId) -> bool {
+        self.weight == Weight::Restart && self.servers[0] == server
+    }
+}
+
+impl From<Told> for Line {
+    fn from(told: Told) -> Self {
+        told.line
+    }
+}
+
+/// A fact about a server, with the line that shows it.
+#[derive(Clone, Debug, Default)]
+pub(crate) struct Known<T> {
+    pub(crate) value: T,
+    pub(crate) evidence: Option<Told>,
+}
+
 pub(crate) struct Journal {
     pub(crate) now: Micros,
     pub(crate) checkers: Checkers,
@@ -49,35 +71,36 @@ pub(crate) struct Journal {
     pub(crate) steps: Option<Vec<(Micros, Encoder)>>,
     events: u64,
     /// The time and the server of the last cause.
-    turn: (Micros, Option<NodeId>),
+    turn_began: Micros,
+    turn_server: Option<NodeId>,
     lines: VecDeque<Told>,
 }
 
 impl Journal {
     pub(crate) fn new(servers: NodeId, records: bool) -> Self {
         let (checkers, steps) = (Checkers::new(servers, 1), records.then(Vec::new));
-        Self { now: 0, checkers, steps, events: 0, turn: (0, None), lines: VecDeque::new() }
+        Self { now: 0, checkers, steps, events: 0, turn_began: 0, turn_server: None, lines: VecDeque::new() }
     }
 
     /// Returns the last event.
     pub(crate) fn moment(&self) -> EventRef {
-        EventRef { event: self.events.saturating_sub(1), at: self.turn.0 }
+        EventRef { event: self.events.saturating_sub(1), at: self.turn_began }
     }
 
     fn check(&mut self, event: &Event<'_>, note: Option<&Note>) {
-        self.checkers.observe(&Observed { index: self.events, at: self.turn.0, event, note });
+        self.checkers.observe(&Observed { index: self.events, at: self.turn_began, event, note });
     }
 
     /// Adds a cause at a time, or right after the last one.
     pub(crate) fn cause_at(&mut self, at: Micros, cause: Cause) {
-        let at = at.max(self.turn.0);
+        let at = at.max(self.turn_began);
         if let Some(steps) = &mut self.steps {
             let mut step = Encoder::default();
-            step.cause(at - self.turn.0, &cause);
+            step.cause(at - self.turn_began, &cause);
             steps.push((at, step));
         }
         let event = Event::Cause(cause);
-        self.turn = (at, event.node());
+        (self.turn_began, self.turn_server) = (at, event.node());
         if matches!(event, Event::Cause(Cause::Boot { .. } | Cause::Crash { .. })) {
             self.check(&event, None);
         }
@@ -90,7 +113,7 @@ impl Journal {
 
     /// Begins a turn of a server, unless the last cause was its own a moment ago. A goroutine that acts by itself counts as an alarm.
     fn turn_of(&mut self, node: NodeId) {
-        if self.turn.1 != Some(node) || self.now > self.turn.0 + TURN {
+        if self.turn_server != Some(node) || self.now > self.turn_began + TURN {
             self.cause(Cause::Wake { node, boot: 0, alarm: 0 });
         }
     }
@@ -113,8 +136,8 @@ impl Journal {
     pub(crate) fn tell(&mut self, weight: Weight, servers: [NodeId; 2], text: &str) -> Told {
         let mark = match weight {
             Weight::Routine | Weight::Rpc => '·',
-            Weight::Fault if text.ends_with("heals") => '✓',
-            Weight::Fault if text.ends_with("restarts") => '▲',
+            Weight::Healing => '✓',
+            Weight::Restart => '▲',
             Weight::Fault => '✗',
             Weight::Sign => '!',
         };
@@ -149,19 +172,19 @@ impl Journal {
     }
 
     /// Returns the account of a server's step: the evidence, the faults and signs since then, and its last RPCs.
-    pub(crate) fn account(&self, server: NodeId, evidence: &[Told]) -> Vec<Line> {
+    pub(crate) fn account(&self, server: NodeId, evidence: &[Told]) -> Vec<Told> {
         let own = || self.lines.iter().rev().filter(|told| told.servers.contains(&server) || told.servers == [0, 0]);
         let (since, last) = (evidence.iter().map(|told| told.number).min(), self.lines.back());
         let recent = own().filter(|told| told.weight != Weight::Routine).take(RECENT);
         let signs = self.signs(server, evidence).last();
-        let faults =
-            own().filter(|told| told.weight == Weight::Fault && since.is_some_and(|since| told.number > since)).take(3);
+        let is_fault = |told: &Told| matches!(told.weight, Weight::Fault | Weight::Restart | Weight::Healing);
+        let faults = own().filter(|told| is_fault(told) && since.is_some_and(|since| told.number > since)).take(3);
         let mut all: Vec<&Told> = Vec::new();
         for told in evidence.iter().chain(last).chain(signs).chain(faults).chain(recent) {
             let is_new = all.len() < ACCOUNT_MAX && all.iter().all(|known| known.number != told.number);
             all.extend(is_new.then_some(told));
         }
         all.sort_by_key(|told| told.number);
-        all.into_iter().map(|told| told.line.clone()).collect()
+        all.into_iter().cloned().collect()
     }
 }

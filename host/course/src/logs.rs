@@ -14,6 +14,18 @@ pub(crate) struct Tip {
     pub(crate) index: u64,
 }
 
+impl Tip {
+    /// Describes the log that ends with it, to follow "its log".
+    pub(crate) fn as_log(self) -> String {
+        if self.index == 0 { "is empty".into() } else { format!("ends with {self}") }
+    }
+
+    /// Describes it as the last entry in a vote request.
+    pub(crate) fn as_last(self) -> String {
+        if self.index == 0 { "empty log".into() } else { format!("last: {self}") }
+    }
+}
+
 impl fmt::Display for Tip {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self.index {

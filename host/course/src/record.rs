@@ -2,7 +2,7 @@
 
 /// The kind of a record.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Kind {
+pub(crate) enum RecordKind {
     Shape,
     Place,
     Connect,
@@ -25,9 +25,11 @@ pub(crate) enum Kind {
 pub(crate) struct Record<'a>(pub(crate) &'a [u8]);
 
 impl<'a> Record<'a> {
-    pub(crate) fn kind(&mut self) -> Option<Kind> {
-        use Kind::{Alive, Apply, Call, Cleanup, Connect, Delete, Enable, Handle, Kill, Make, Place, Reply, Return};
-        use Kind::{Send, Shape, Start};
+    pub(crate) fn kind(&mut self) -> Option<RecordKind> {
+        use RecordKind::{
+            Alive, Apply, Call, Cleanup, Connect, Delete, Enable, Handle, Kill, Make, Place, Reply, Return,
+        };
+        use RecordKind::{Send, Shape, Start};
         let all = [
             Shape, Place, Connect, Enable, Delete, Cleanup, Make, Alive, Kill, Start, Call, Return, Handle, Reply,
             Send, Apply,

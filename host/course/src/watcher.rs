@@ -1,14 +1,14 @@
 //! Finds the cluster and the server of each record. A test can have several clusters, and several processes.
 
-use crate::cluster::{Call, Cluster, Place, Saved};
+use crate::cluster::{Cluster, Place, ReportedCall, Saved};
 use crate::fields::{Message, Shape};
-use crate::record::{Kind, Record};
+use crate::record::{Record, RecordKind};
 use crate::{Options, Report};
 use raftbox_event::{Micros, NodeId, SERVERS_MAX};
 use std::collections::BTreeMap;
 
 /// A number that one process has given out, with that process.
-type Key = (u32, u64);
+pub(crate) type Key = (u32, u64);
 
 /// One start of a server.
 #[derive(Clone, Copy)]
@@ -89,10 +89,10 @@ impl Watcher {
     fn read(&mut self, now: Micros, process: u32, record: &mut Record<'_>, saved: &[u8]) -> Option<()> {
         let (kind, key) = (record.kind()?, (process, record.number()?));
         match kind {
-            Kind::Shape => {
+            RecordKind::Shape => {
                 self.shapes.insert(key, Shape::new(&record.text()?, &record.text()?, &self.options.names));
             }
-            Kind::Place => {
+            RecordKind::Place => {
                 let (line, function, file) = (record.number()?, record.text()?, record.text()?);
                 let mut names = function.rsplit('/').next()?.split('.').skip(1);
                 let (name, file) =
@@ -104,11 +104,11 @@ impl Watcher {
                 };
                 self.places.insert(key, (name.to_owned(), place.into()));
             }
-            Kind::Connect => {
+            RecordKind::Connect => {
                 let end = self.ends.entry(record.text()?.into()).or_default();
                 end.target = (key.1, record.text()?.into());
             }
-            Kind::Enable => {
+            RecordKind::Enable => {
                 let end = self.ends.get_mut(&*record.text()?)?;
                 end.is_enabled = key.1 != 0;
                 let (from, to) = end.link?;
@@ -117,20 +117,20 @@ impl Watcher {
                 cluster.advance(now, false);
                 cluster.link(from.id, to, end.is_enabled);
             }
-            Kind::Delete => {
+            RecordKind::Delete => {
                 let (cluster, id) = *self.names.get(&(key.1, record.text()?.into()))?;
                 let cluster = Some(&mut self.clusters[cluster]).filter(|cluster| !cluster.is_over)?;
                 cluster.advance(now, false);
                 cluster.crash(id);
             }
-            Kind::Cleanup => {
+            RecordKind::Cleanup => {
                 for (_, (cluster, _)) in self.names.extract_if(.., |(network, _), _| *network == key.1) {
                     self.clusters[cluster].advance(now, false);
                     self.clusters[cluster].end();
                 }
             }
-            Kind::Make => self.has_stray |= self.make(now, key, record, Saved::of(saved)).is_none(),
-            _ => self.of_server(now, (kind, key), record, saved)?,
+            RecordKind::Make => self.has_stray |= self.make(now, key, record, Saved::of(saved)).is_none(),
+            _ => self.of_server(now, kind, key, record, saved)?,
         }
         Some(())
     }
@@ -164,22 +164,23 @@ impl Watcher {
     fn of_server(
         &mut self,
         now: Micros,
-        (kind, key): (Kind, Key),
+        kind: RecordKind,
+        key: Key,
         record: &mut Record<'_>,
         saved: &[u8],
     ) -> Option<()> {
         let (Instance { cluster, id, boot }, process) = (*self.instances.get(&key)?, key.0);
         let cluster = &mut self.clusters[cluster];
         let counts = match kind {
-            Kind::Call | Kind::Return => !cluster.is_over,
+            RecordKind::Call | RecordKind::Return => !cluster.is_over,
             // The tester cuts a server off before it copies its state, so a handler can still save something.
-            Kind::Handle => cluster.is_latest(id, boot),
+            RecordKind::Handle => cluster.is_latest(id, boot),
             _ => cluster.is_alive(id, boot),
         };
         if !counts {
             return None;
         }
-        cluster.advance(now, matches!(kind, Kind::Call | Kind::Handle));
+        cluster.advance(now, matches!(kind, RecordKind::Call | RecordKind::Handle));
         let named = |record: &mut Record<'_>| {
             record.number().filter(|site| *site != 0).and_then(|site| self.places.get(&(process, site)))
         };
@@ -189,9 +190,11 @@ impl Watcher {
             Some((shape, shape.read(record)?))
         };
         match kind {
-            Kind::Kill => cluster.end(),
-            Kind::Start => cluster.start(id, [record.number()?, record.number()?, record.number()?], &record.text()?),
-            Kind::Call => {
+            RecordKind::Kill => cluster.end(),
+            RecordKind::Start => {
+                cluster.start(id, [record.number()?, record.number()?, record.number()?], &record.text()?);
+            }
+            RecordKind::Call => {
                 let (key, to) = ((process, record.number()?), NodeId::try_from(record.size()?).ok()?.checked_add(1)?);
                 let (inner, outer, lock, method) = (named(record), named(record), place(record), record.text()?);
                 // The skeleton has a function around each call that does nothing else.
@@ -203,21 +206,21 @@ impl Watcher {
                     outer.filter(|(name, _)| inner.is_some_and(|(name, _)| is_wrapper(name)) && name != "goexit");
                 let (place, (shape, message)) =
                     (outer.or(inner).map(|(_, place)| place.clone()).unwrap_or_default(), message(record)?);
-                cluster
-                    .has(to)
-                    .then(|| cluster.call(id, Call { key, to, boot, method: &method, place, lock }, shape, &message))?;
+                cluster.has(to).then(|| {
+                    cluster.call(id, ReportedCall { key, to, boot, method: &method, place, lock }, shape, &message);
+                })?;
             }
-            Kind::Return => cluster.returned((process, record.number()?), record.number()? != 0),
-            Kind::Handle => {
-                let (number, places) = (record.number()?, (place(record).unwrap_or_default(), place(record)));
-                cluster.handle((id, number), places, &message(record)?.1, Saved::of(saved));
+            RecordKind::Return => cluster.returned((process, record.number()?), record.number()? != 0),
+            RecordKind::Handle => {
+                let (number, place, lock) = (record.number()?, place(record).unwrap_or_default(), place(record));
+                cluster.handle(id, number, place, lock, &message(record)?.1, Saved::of(saved));
             }
-            Kind::Reply => {
+            RecordKind::Reply => {
                 let (number, (shape, message)) = (record.number()?, message(record)?);
-                cluster.reply((id, number), shape, &message, Saved::of(saved));
+                cluster.reply(id, number, shape, &message, Saved::of(saved));
             }
-            Kind::Send => cluster.send_on_channel(id, record.number()?, place(record), place(record)),
-            Kind::Apply => cluster.apply(id, &message(record)?.1),
+            RecordKind::Send => cluster.send_on_channel(id, record.number()?, place(record), place(record)),
+            RecordKind::Apply => cluster.apply(id, &message(record)?.1),
             _ => {}
         }
         self.has_found |= cluster.finding.is_some();

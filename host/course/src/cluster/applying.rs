@@ -17,10 +17,19 @@ pub(super) struct Service {
     /// Whether it may have a snapshot that is newer than the last index, and whether it may ever have had one.
     has_new_snapshot: bool,
     had_snapshot: bool,
-    /// The sends that wait, by goroutine: the time, the place, and the place where that goroutine took the lock.
-    pub(super) sends: BTreeMap<u64, (Micros, Place, Option<Place>)>,
+    /// The sends that wait, by goroutine.
+    pub(super) sends: BTreeMap<u64, WaitingSend>,
     /// The place of the last send.
     place: Option<Place>,
+}
+
+/// A send on `applyCh` that the service has not received yet.
+#[derive(Debug)]
+pub(super) struct WaitingSend {
+    pub(super) at: Micros,
+    pub(super) place: Place,
+    /// The place where its goroutine took the lock, if it holds it.
+    pub(super) lock: Option<Place>,
 }
 
 impl Service {
@@ -41,7 +50,7 @@ impl Cluster {
         match place {
             Some(place) => {
                 service.place = Some(place.clone());
-                service.sends.insert(goroutine, (now, place, lock));
+                service.sends.insert(goroutine, WaitingSend { at: now, place, lock });
             }
             None => drop(service.sends.remove(&goroutine)),
         }
@@ -72,30 +81,30 @@ impl Cluster {
         if self.level < Level::Logs {
             return;
         }
-        let (step, hash) = ((id, &place), message.get(Meaning::Command).map(i64::cast_unsigned));
+        let hash = message.get(Meaning::Command).map(i64::cast_unsigned);
         if !is_in_order {
-            return self.doubt(APPLYING, step, format!("S{id} applies index {index} after index {last}"), &[]);
+            return self.doubt(APPLYING, id, &place, format!("S{id} applies index {index} after index {last}"), &[]);
         }
         let (entry, own) = (self.logs.up_to(self.decided, index), self.logs.up_to(self.get(id).log, index));
         if entry.index < index {
-            return self.commit(id, (own, index), &place, "applies index");
+            return self.commit(id, own, index, &place, "applies index");
         }
         let sent = self.logs.command(entry).and_then(|command| command.sent);
         if hash.zip(sent).is_some_and(|(hash, sent)| hash != sent) {
             let is_own =
                 own.index == index && self.logs.command(own).is_some_and(|one| one.sent.or(Some(one.noted)) == hash);
             let applied = if is_own { format!("its own {own}") } else { format!("another command at index {index}") };
-            return self.doubt(APPLYING, step, format!("S{id} applies {applied}, but {entry} is committed"), &[]);
+            return self.doubt(APPLYING, id, &place, format!("S{id} applies {applied}, but {entry} is committed"), &[]);
         }
         self.numbering.is_confirmed = true;
         self.merge_log(id, entry);
-        self.commit(id, (entry, index), &place, "applies index");
+        self.commit(id, entry, index, &place, "applies index");
         // The entries in a snapshot count as applied one by one.
         for entry in self.logs.after(self.logs.up_to(entry, self.get(id).commit), self.get(id).applied) {
             let command = self.logs.command(entry).map_or(0, |command| command.noted);
             self.journal.note(id, Body::Apply { index: entry.index, term: entry.term, command, result: 0 });
             self.server(id).applied = entry.index;
         }
-        self.consult(step, &[]);
+        self.consult(id, &place, &[]);
     }
 }

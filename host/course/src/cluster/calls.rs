@@ -5,9 +5,10 @@
 use super::{Cluster, Saved};
 use crate::Names;
 use crate::fields::{Meaning, Message, Shape};
-use crate::journal::{Told, Weight};
+use crate::journal::{Known, Weight};
 use crate::logs::Tip;
 use crate::rules::{Level, STALE_TERM};
+use crate::watcher::Key;
 use raftbox_abi::note::Role;
 use raftbox_event::{Cause, Effect, Endpoint, MessageName, Micros, NodeId};
 use std::collections::{BTreeMap, VecDeque};
@@ -21,7 +22,7 @@ pub(crate) type Place = Arc<str>;
 
 /// The kind of a request.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum Kind {
+pub(super) enum RpcKind {
     Vote,
     Append,
     Snapshot,
@@ -32,8 +33,8 @@ pub(super) enum Kind {
 }
 
 /// A call, as the lab reports it.
-pub(crate) struct Call<'a> {
-    pub(crate) key: (u32, u64),
+pub(crate) struct ReportedCall<'a> {
+    pub(crate) key: Key,
     pub(crate) to: NodeId,
     /// The boot of its sender.
     pub(crate) boot: u32,
@@ -46,7 +47,7 @@ pub(crate) struct Call<'a> {
 /// A request.
 #[derive(Clone, Debug)]
 pub(super) struct Request {
-    pub(super) kind: Kind,
+    pub(super) kind: RpcKind,
     pub(super) from: NodeId,
     pub(super) to: NodeId,
     pub(super) term: u64,
@@ -65,25 +66,24 @@ impl Request {
     /// Describes it, to follow the names of both servers.
     fn text(&self, has_logs: bool) -> String {
         let Self { method, term, prev, tip, commit, .. } = self;
+        let after = if prev.index == 0 { "from the start".into() } else { format!("after {prev}") };
         match (self.kind, tip.index - prev.index) {
-            (Kind::Vote, _) if has_logs => format!("{method} in term {term}, last: {tip}"),
-            (Kind::Append, 0) if has_logs => format!("{method} in term {term}, nothing after {prev}, commit {commit}"),
-            (Kind::Append, _) if has_logs => {
-                format!("{method} in term {term}, up to {tip} after {prev}, commit {commit}")
+            (RpcKind::Vote, _) if has_logs => format!("{method} in term {term}, {}", tip.as_last()),
+            (RpcKind::Append, 0) if has_logs => format!("{method} in term {term}, nothing {after}, commit {commit}"),
+            (RpcKind::Append, _) if has_logs => {
+                format!("{method} in term {term}, up to {tip} {after}, commit {commit}")
             }
-            (Kind::Other | Kind::Ghost, _) => method.clone(),
+            (RpcKind::Other | RpcKind::Ghost, _) => method.clone(),
             _ => format!("{method} in term {term}"),
         }
-        .replace("after no entry", "from the start")
-        .replace("last: no entry", "empty log")
     }
 
     /// Describes it in the words that the page knows.
     fn words(&self) -> String {
         let Self { term, prev, tip, commit, .. } = self;
         match self.kind {
-            Kind::Vote => format!("vote term={term} last={}@{}", tip.index, tip.term),
-            Kind::Append => {
+            RpcKind::Vote => format!("vote term={term} last={}@{}", tip.index, tip.term),
+            RpcKind::Append => {
                 format!(
                     "append term={term} prev={}@{} entries={} commit={commit}",
                     prev.index,
@@ -91,20 +91,20 @@ impl Request {
                     tip.index - prev.index
                 )
             }
-            Kind::Snapshot => format!("snapshot term={term}"),
-            Kind::Other | Kind::Ghost => self.method.clone(),
+            RpcKind::Snapshot => format!("snapshot term={term}"),
+            RpcKind::Other | RpcKind::Ghost => self.method.clone(),
         }
     }
 
     fn reply_words(&self, term: u64, is_accepted: bool) -> String {
         match (self.kind, is_accepted) {
-            (Kind::Vote, _) => format!("vote-reply term={term} {}", if is_accepted { "granted" } else { "refused" }),
-            (Kind::Append, true) => format!("append-reply term={term} ok match={}", self.tip.index),
-            (Kind::Append, false) => {
+            (RpcKind::Vote, _) => format!("vote-reply term={term} {}", if is_accepted { "granted" } else { "refused" }),
+            (RpcKind::Append, true) => format!("append-reply term={term} ok match={}", self.tip.index),
+            (RpcKind::Append, false) => {
                 format!("append-reply term={term} {}", if term > self.term { "stale" } else { "refused" })
             }
-            (Kind::Snapshot, _) => format!("snapshot-reply term={term}"),
-            (Kind::Other | Kind::Ghost, _) => format!("{}-reply", self.method),
+            (RpcKind::Snapshot, _) => format!("snapshot-reply term={term}"),
+            (RpcKind::Other | RpcKind::Ghost, _) => format!("{}-reply", self.method),
         }
     }
 }
@@ -130,19 +130,19 @@ pub(super) struct Handler {
     pub(super) at: Micros,
     pub(super) place: Place,
     /// The server's least term, the log that it must have, and its saved state, when the handler began.
-    least_term: (u64, Option<Told>),
-    pub(super) kept: (Tip, Option<Told>),
+    least_term: Known<u64>,
+    pub(super) kept: Known<Tip>,
     pub(super) saved: Saved,
-    key: (u32, u64),
+    key: Key,
 }
 
 #[derive(Default)]
 pub(super) struct Calls {
     pub(super) count: u64,
-    pub(super) pending: BTreeMap<(u32, u64), Pending>,
+    pub(super) pending: BTreeMap<Key, Pending>,
     /// Their keys in order, and by receiver and content.
-    order: VecDeque<(u32, u64)>,
-    by_content: BTreeMap<(NodeId, u64), VecDeque<(u32, u64)>>,
+    order: VecDeque<Key>,
+    by_content: BTreeMap<(NodeId, u64), VecDeque<Key>>,
     /// The number of messages on each link.
     sent: BTreeMap<(NodeId, NodeId), u64>,
 }
@@ -153,7 +153,7 @@ impl Calls {
         MessageName { from: Endpoint::Node(from), to: Endpoint::Node(to), n }
     }
 
-    fn add(&mut self, key: (u32, u64), call: Pending) {
+    fn add(&mut self, key: Key, call: Pending) {
         while let Some(old) = self.order.pop_front_if(|old| self.pending[old].at + LIFE < call.at) {
             let content = (self.pending[&old].request.to, self.pending[&old].print);
             if self.by_content.get_mut(&content).is_some_and(|all| all.pop_front().is_none() || all.is_empty()) {
@@ -171,16 +171,16 @@ impl Calls {
     }
 }
 
-fn kind_of(method: &str, shape: &Shape, message: &Message) -> Kind {
+fn kind_of(method: &str, shape: &Shape, message: &Message) -> RpcKind {
     let method = method.to_lowercase();
     let is = |words: &[&str]| words.iter().any(|word| method.contains(word));
     match () {
-        () if is(&["prevote", "reply", "resp", "result"]) || message.get(Meaning::PreVote) == Some(1) => Kind::Other,
-        () if is(&["vote"]) => Kind::Vote,
-        () if shape.has(Meaning::PrevLogIndex) || is(&["append", "heartbeat"]) => Kind::Append,
-        () if is(&["snapshot"]) => Kind::Snapshot,
-        () if shape.has(Meaning::LastLogIndex) && !is(&["pre"]) => Kind::Vote,
-        () => Kind::Other,
+        () if is(&["prevote", "reply", "resp", "result"]) || message.get(Meaning::PreVote) == Some(1) => RpcKind::Other,
+        () if is(&["vote"]) => RpcKind::Vote,
+        () if shape.has(Meaning::PrevLogIndex) || is(&["append", "heartbeat"]) => RpcKind::Append,
+        () if is(&["snapshot"]) => RpcKind::Snapshot,
+        () if shape.has(Meaning::LastLogIndex) && !is(&["pre"]) => RpcKind::Vote,
+        () => RpcKind::Other,
     }
 }
 
@@ -201,20 +201,20 @@ impl Cluster {
     }
 
     /// A server calls another one.
-    pub(crate) fn call(&mut self, from: NodeId, call: Call<'_>, shape: &Shape, message: &Message) {
+    pub(crate) fn call(&mut self, from: NodeId, call: ReportedCall<'_>, shape: &Shape, message: &Message) {
         let method = call.method.rsplit('.').next().unwrap_or_default();
         let (kind, term) = (kind_of(method, shape, message), message.get(Meaning::Term).unwrap_or(0));
-        if kind != Kind::Other {
+        if kind != RpcKind::Other {
             self.demand(shape, Level::Nothing, &[Meaning::Term]);
         }
-        if kind == Kind::Vote && term <= 0 && self.logs.reigns.is_empty() {
+        if kind == RpcKind::Vote && term <= 0 && self.logs.reigns.is_empty() {
             self.lower(Level::Nothing, "the first election is not for a term above 0");
         }
-        if kind != Kind::Append && !message.entries.is_empty() {
+        if kind != RpcKind::Append && !message.entries.is_empty() {
             self.lower(Level::Votes, &format!("{method} has entries, but no known field for prev_log_index"));
         }
         let mut request = Request {
-            kind: if self.level == Level::Nothing { Kind::Other } else { kind },
+            kind: if self.level == Level::Nothing { RpcKind::Other } else { kind },
             from,
             to: call.to,
             term: term.try_into().unwrap_or(0),
@@ -228,10 +228,10 @@ impl Cluster {
         };
         match request.kind {
             _ if !self.is_alive(from, call.boot) => self.complete_late(&mut request, message),
-            Kind::Vote => self.campaign(&mut request, shape, message),
-            Kind::Append => self.replicate(&mut request, shape, message),
-            Kind::Snapshot => self.lead(from, request.term, &request.place),
-            Kind::Other | Kind::Ghost => {}
+            RpcKind::Vote => self.campaign(&mut request, shape, message),
+            RpcKind::Append => self.replicate(&mut request, shape, message),
+            RpcKind::Snapshot => self.lead(from, request.term, &request.place),
+            RpcKind::Other | RpcKind::Ghost => {}
         }
         self.send(from, request.name, &|| request.words());
         if self.cut.contains(&(from, call.to)) {
@@ -246,11 +246,11 @@ impl Cluster {
     }
 
     /// Returns the call that a handler gets.
-    fn call_for(&mut self, to: NodeId, print: u64) -> Option<(u32, u64)> {
+    fn call_for(&mut self, to: NodeId, print: u64) -> Option<Key> {
         let Calls { pending, by_content, .. } = &self.calls;
         let all = || by_content.get(&(to, print)).into_iter().flatten().rev().map(|key| (*key, &pending[key]));
         let (key, call) = all().find(|(_, call)| call.copies == 0 && !call.has_returned).or_else(|| all().next())?;
-        if call.request.kind == Kind::Vote && all().any(|(_, other)| other.request.from != call.request.from) {
+        if call.request.kind == RpcKind::Vote && all().any(|(_, other)| other.request.from != call.request.from) {
             self.lower(Level::Terms, "the vote requests of two candidates have the same exported fields");
         }
         Some(key)
@@ -259,8 +259,10 @@ impl Cluster {
     /// A handler begins. `lock` is the place where the server's lock was taken, if it is held.
     pub(crate) fn handle(
         &mut self,
-        (id, number): (NodeId, u64),
-        places: (Place, Option<Place>),
+        id: NodeId,
+        number: u64,
+        place: Place,
+        lock: Option<Place>,
         message: &Message,
         saved: Saved,
     ) {
@@ -272,58 +274,59 @@ impl Cluster {
         call.copies += 1;
         let (request, copy, at) = (Arc::clone(&call.request), call.copies - 1, self.journal.now);
         self.journal.cause(Cause::Deliver { message: request.name, copy, keep: false, alterations: Vec::new() });
-        if request.kind == Kind::Ghost {
+        if request.kind == RpcKind::Ghost {
             return self.lower(
                 Level::Nothing,
                 "a server went on as a leader after its crash; its loops must end when killed() is true",
             );
-        } else if request.kind == Kind::Vote {
+        } else if request.kind == RpcKind::Vote {
             self.server(id).before_vote.entry((request.term, request.from)).or_insert(saved);
         } else {
-            self.offer(&request, request.has_bytes || request.kind == Kind::Snapshot, saved);
+            self.offer(&request, request.has_bytes || request.kind == RpcKind::Snapshot, saved);
         }
         let server = self.server(id);
         let (least_term, kept) = (server.least_term.clone(), server.kept.clone());
-        (server.locked_at, server.has_saved) = (places.1, server.has_saved || saved.0 > 0);
+        (server.locked_at, server.has_saved) = (lock, server.has_saved || saved.size > 0);
         if server.is_up {
-            server.handlers.insert(number, Handler { request, at, place: places.0, least_term, kept, saved, key });
+            server.handlers.insert(number, Handler { request, at, place, least_term, kept, saved, key });
         }
     }
 
     /// A handler returns.
-    pub(crate) fn reply(&mut self, (id, number): (NodeId, u64), shape: &Shape, message: &Message, saved: Saved) {
+    pub(crate) fn reply(&mut self, id: NodeId, number: u64, shape: &Shape, message: &Message, saved: Saved) {
         let Some(handler) = self.server(id).handlers.remove(&number) else { return };
         let Request { kind, from, term, .. } = *handler.request;
         let (meaning, level, words) = match kind {
-            Kind::Vote => (Meaning::VoteGranted, Level::Terms, ["denied", "granted"]),
+            RpcKind::Vote => (Meaning::VoteGranted, Level::Terms, ["denied", "granted"]),
             _ => (Meaning::Success, Level::Votes, ["rejected", "accepted"]),
         };
-        let has_answer = matches!(kind, Kind::Vote | Kind::Append) && shape.has(meaning);
+        let has_answer = matches!(kind, RpcKind::Vote | RpcKind::Append) && shape.has(meaning);
         // A heartbeat of its own needs no answer.
-        if kind == Kind::Vote || kind == Kind::Append && handler.request.tip.index > 0 {
+        if kind == RpcKind::Vote || kind == RpcKind::Append && handler.request.tip.index > 0 {
             self.demand(shape, level, &[meaning]);
         }
         let is_accepted = has_answer && message.get(meaning) == Some(1);
-        let own = message.get(Meaning::Term).and_then(|own| u64::try_from(own).ok()).filter(|_| kind != Kind::Other);
+        let own = message.get(Meaning::Term).and_then(|own| u64::try_from(own).ok()).filter(|_| kind != RpcKind::Other);
         let answer = if has_answer { words[usize::from(is_accepted)] } else { "answered" };
         let answer = own.filter(|own| *own > term).map_or(answer.to_owned(), |own| format!("{answer} with term {own}"));
-        let is_routine = kind == Kind::Append && is_accepted && handler.request.tip == handler.request.prev;
+        let is_routine = kind == RpcKind::Append && is_accepted && handler.request.tip == handler.request.prev;
         let text = format!("S{from} → S{id} {}: {answer}", handler.request.text(self.level == Level::Logs));
         let told = self.journal.tell(if is_routine { Weight::Routine } else { Weight::Rpc }, [from, id], &text);
         if let Some(own) = own.filter(|own| *own > self.get(id).term) {
-            self.show(id, Role::Follower, own, if kind != Kind::Vote && own == term { from } else { 0 });
+            self.show(id, Role::Follower, own, if kind != RpcKind::Vote && own == term { from } else { 0 });
         }
-        if let (true, (least, line)) = (is_accepted && term < handler.least_term.0, &handler.least_term) {
+        let Known { value: least, evidence } = &handler.least_term;
+        if is_accepted && term < *least {
             let broken = format!("S{id} accepts a request of term {term}, but has been in term {least}");
-            self.fail(STALE_TERM, (id, &handler.place), broken, std::slice::from_ref(line));
+            self.fail(STALE_TERM, id, &handler.place, broken, std::slice::from_ref(evidence));
         }
         if is_accepted {
             self.been_in(id, term, true, &told);
         }
         match (kind, is_accepted) {
-            (Kind::Vote, true) => self.grant(&handler, saved, told),
-            (Kind::Append, true) => self.acknowledge(&handler, message.hint, saved, told),
-            (Kind::Append, false) if own == Some(term) => self.reject(&handler),
+            (RpcKind::Vote, true) => self.grant(&handler, saved, told),
+            (RpcKind::Append, true) => self.acknowledge(&handler, message.hint, saved, told),
+            (RpcKind::Append, false) if own == Some(term) => self.reject(&handler),
             _ => {}
         }
         self.calm.answered(self.journal.now, &handler.request, is_accepted, own.is_none_or(|own| own <= term));
@@ -336,7 +339,7 @@ impl Cluster {
     }
 
     /// A call returns, also one of a server that has crashed.
-    pub(crate) fn returned(&mut self, key: (u32, u64), has_reply: bool) {
+    pub(crate) fn returned(&mut self, key: Key, has_reply: bool) {
         let Some(call) = self.calls.pending.get_mut(&key) else { return };
         call.has_returned = true;
         let (request, reply, is_lost, boot) = (Arc::clone(&call.request), call.reply, call.copies == 0, call.boot);

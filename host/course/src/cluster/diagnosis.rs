@@ -1,6 +1,7 @@
 //! The reasons for a standstill, such as `failed to reach agreement`. Each is a fact of the time before the test failed.
 
-use super::calls::{Kind, Place, Request};
+use super::applying::WaitingSend;
+use super::calls::{Place, Request, RpcKind};
 use super::{Cluster, Server};
 use crate::logs::Tip;
 use crate::rules::Level;
@@ -25,13 +26,37 @@ const REJECTIONS: u64 = 12;
 #[derive(Clone, Debug)]
 struct Search {
     /// The times of the first and of the last rejection, and whether the follower has accepted a request after that.
-    times: (Micros, Micros),
+    began: Micros,
+    latest: Micros,
     is_over: bool,
-    /// The first and the last index before the entries.
-    indexes: (u64, u64),
-    /// The numbers of rejections, and of different indexes.
-    counts: (u64, u64),
+    /// The first and the lowest index before the entries.
+    first_index: u64,
+    lowest_index: u64,
+    /// The numbers of rejections, and of those for a lower index.
+    rejections: u64,
+    steps: u64,
     place: Place,
+}
+
+/// A request of a leader.
+struct Sent {
+    at: Micros,
+    leader: NodeId,
+    term: u64,
+}
+
+/// A time in which a leader sent nothing to a follower.
+#[derive(Clone, Copy, Default, PartialEq, Eq, PartialOrd, Ord)]
+struct Silence {
+    time: Micros,
+    leader: NodeId,
+}
+
+/// A time for which a server held its lock during calls, the place of a call, and the place where it took the lock.
+struct Held {
+    time: Micros,
+    place: Place,
+    lock: Place,
 }
 
 /// The time since the last fault.
@@ -42,11 +67,13 @@ pub(super) struct Calm {
     pub(super) leaders: u64,
     pub(super) denied: u64,
     /// The number of elections that a server began right after it had heard its leader, and the shortest such time.
-    hasty: (u64, Option<Micros>),
-    /// The number of elections after a leader was silent, and the longest silence with its leader.
-    silences: (u64, Micros, NodeId),
-    /// The last request of a leader to each server: its time, its sender and its term. And the time of the last one that each has accepted.
-    sent: BTreeMap<NodeId, (Micros, NodeId, u64)>,
+    hasty: u64,
+    shortest_quiet: Option<Micros>,
+    /// The number of elections after a leader was silent, and the longest silence.
+    silences: u64,
+    longest_silence: Silence,
+    /// The last request of a leader to each server, and the time of the last one that each has accepted.
+    sent: BTreeMap<NodeId, Sent>,
     heard: BTreeMap<NodeId, Micros>,
     /// The commit index that each server has, and since when.
     commits: BTreeMap<NodeId, (u64, Micros)>,
@@ -57,7 +84,7 @@ pub(super) struct Calm {
     /// These three outlast a fault: the searches by leader, term and follower; the time with a lock held in calls; and the number of
     /// acknowledged requests.
     searches: BTreeMap<(NodeId, u64, NodeId), Search>,
-    held: BTreeMap<NodeId, (Micros, Place, Place)>,
+    held: BTreeMap<NodeId, Held>,
     pub(super) acknowledged: u64,
     /// The event and the diagnosis before the last faults, which may be those of the cleanup.
     before: Option<(EventRef, Option<Finding>)>,
@@ -70,8 +97,8 @@ impl Calm {
     }
 
     pub(super) fn sent(&mut self, now: Micros, request: &Request) {
-        if matches!(request.kind, Kind::Append | Kind::Snapshot) {
-            self.sent.insert(request.to, (now, request.from, request.term));
+        if matches!(request.kind, RpcKind::Append | RpcKind::Snapshot) {
+            self.sent.insert(request.to, Sent { at: now, leader: request.from, term: request.term });
             self.started.take_if(|(_, entry)| request.tip >= *entry);
             self.learns(request.from, request.commit, now);
         }
@@ -85,27 +112,31 @@ impl Calm {
     pub(super) fn answered(&mut self, now: Micros, request: &Request, is_accepted: bool, is_current: bool) {
         let (key, index) = ((request.from, request.term, request.to), request.prev.index);
         match (request.kind, is_accepted) {
-            (Kind::Vote, false) => self.denied += 1,
-            (Kind::Append, true) => {
+            (RpcKind::Vote, false) => self.denied += 1,
+            (RpcKind::Append, true) => {
                 self.heard.insert(request.to, now);
                 self.learns(request.to, request.commit.min(request.tip.index), now);
                 self.searches.entry(key).and_modify(|search| search.is_over = true);
             }
-            (Kind::Append, false) if is_current => {
+            (RpcKind::Append, false) if is_current => {
                 let new = Search {
-                    times: (now, now),
+                    began: now,
+                    latest: now,
                     is_over: false,
-                    indexes: (index, index),
-                    counts: (0, 1),
+                    first_index: index,
+                    lowest_index: index,
+                    rejections: 0,
+                    steps: 0,
                     place: request.place.clone(),
                 };
                 let search = self.searches.entry(key).or_insert_with(|| new.clone());
-                if search.is_over || now > search.times.1 + PATIENCE {
+                if search.is_over || now > search.latest + PATIENCE {
                     *search = new;
                 }
-                search.times.1 = now;
-                search.counts = (search.counts.0 + 1, search.counts.1 + u64::from(index < search.indexes.1));
-                search.indexes.1 = search.indexes.1.min(index);
+                search.latest = now;
+                search.rejections += 1;
+                search.steps += u64::from(index < search.lowest_index);
+                search.lowest_index = search.lowest_index.min(index);
             }
             _ => {}
         }
@@ -115,28 +146,32 @@ impl Calm {
     pub(super) fn campaigned(&mut self, now: Micros, id: NodeId, terms: &[u64]) {
         self.elections += 1;
         // A leader that has learned of a newer term is silent rightly.
-        let still_leads = |(_, leader, term): &(Micros, NodeId, u64)| {
-            terms[place_of(*leader)] == *term && terms[place_of(id)] == term + 1
-        };
+        let still_leads =
+            |Sent { leader, term, .. }: &Sent| terms[place_of(*leader)] == *term && terms[place_of(id)] == term + 1;
         if let Some(quiet) = self.heard.remove(&id).map(|at| now - at).filter(|quiet| *quiet < 120_000) {
-            self.hasty = (self.hasty.0 + 1, Some(self.hasty.1.map_or(quiet, |least| least.min(quiet))));
-        } else if let Some((silence, leader)) =
-            self.sent.remove(&id).filter(still_leads).map(|(at, leader, _)| (now - at, leader))
-        {
-            let longest = (silence, leader).max((self.silences.1, self.silences.2));
-            self.silences = (self.silences.0 + u64::from(silence >= 150_000), longest.0, longest.1);
+            self.hasty += 1;
+            self.shortest_quiet = Some(self.shortest_quiet.map_or(quiet, |least| least.min(quiet)));
+        } else if let Some(Sent { at, leader, .. }) = self.sent.remove(&id).filter(still_leads) {
+            let silence = Silence { time: now - at, leader };
+            self.silences += u64::from(silence.time >= 150_000);
+            self.longest_silence = self.longest_silence.max(silence);
         }
     }
 
     /// A call has returned during which its goroutine held the lock.
     pub(super) fn held(&mut self, time: Micros, request: &Request, lock: &Place) {
-        let sum = self.held.get(&request.from).map_or(0, |held| held.0) + time;
-        self.held.insert(request.from, (sum, request.place.clone(), lock.clone()));
+        let sum = self.held.get(&request.from).map_or(0, |held| held.time) + time;
+        self.held.insert(request.from, Held { time: sum, place: request.place.clone(), lock: lock.clone() });
     }
 }
 
-/// A reason: the name of a lesson, the server, the place if there is one, and the sentence.
-type Reason = (&'static str, NodeId, Option<Place>, String);
+/// A reason for a standstill.
+struct Reason {
+    lesson: &'static str,
+    id: NodeId,
+    place: Option<Place>,
+    text: String,
+}
 
 impl Cluster {
     /// A fault ends the calm time.
@@ -170,33 +205,42 @@ impl Cluster {
         let reasons =
             if lock.is_some() { [lock, None] } else { [self.search_reason(now), is_calm.then(of_calm).flatten()] };
         let mut reasons = reasons.into_iter().flatten();
-        let (lesson, id, place, text) = reasons.next()?;
-        let broken = reasons.fold(text, |text, (.., more)| format!("{text}. Also, {more}"));
+        let Reason { lesson, id, place, text } = reasons.next()?;
+        let broken = reasons.fold(text, |text, more| format!("{text}. Also, {}", more.text));
         let rule = ["liveness", "A connected majority elects a leader and commits new entries", lesson];
-        let finding = Finding::new(self.journal.moment(), rule, broken, self.journal.account(id, &[]));
+        let finding = Finding::new(
+            self.journal.moment(),
+            rule,
+            broken,
+            self.journal.account(id, &[]).into_iter().map(Into::into).collect(),
+        );
         Some(finding.at(id, [place.as_deref().unwrap_or_default(), ""]))
     }
 
     fn lock_reason(&self, now: Micros, id: NodeId, server: &Server) -> Option<Reason> {
-        let reason = |place: &Place, text: String| Some(("", id, Some(place.clone()), format!("S{id} {text}")));
+        let reason = |place: &Place, text: String| {
+            Some(Reason { lesson: "", id, place: Some(place.clone()), text: format!("S{id} {text}") })
+        };
         let calls = self
             .calls
             .pending
             .values()
             .filter(|call| !call.has_returned && (call.request.from, call.boot) == (id, server.boots));
         let open = calls
-            .filter_map(|call| Some((now - call.at, call.request.place.clone(), call.lock.clone()?)))
-            .min_by_key(|call| !call.0);
+            .filter_map(|call| {
+                Some(Held { time: now - call.at, place: call.request.place.clone(), lock: call.lock.clone()? })
+            })
+            .min_by_key(|call| !call.time);
         let (held, stuck) = (self.calm.held.get(&id), server.handlers.values().map(|handler| now - handler.at).max());
-        let time = open.as_ref().map_or(0, |call| call.0) + held.map_or(0, |held| held.0);
-        if let Some((_, place, lock)) = open.as_ref().or(held).filter(|_| time >= LONG / 2) {
+        let time = open.as_ref().map_or(0, |call| call.time) + held.map_or(0, |held| held.time);
+        if let Some(Held { place, lock, .. }) = open.as_ref().or(held).filter(|_| time >= LONG / 2) {
             return reason(
                 place,
                 format!("holds its lock during calls, for {} in all; it takes the lock at {lock}", seconds(time)),
             );
         }
-        if let Some((at, place, Some(lock))) =
-            server.service.sends.values().find(|send| send.2.is_some() && now >= send.0 + LONG)
+        if let Some(WaitingSend { at, place, lock: Some(lock) }) =
+            server.service.sends.values().find(|send| send.lock.is_some() && now >= send.at + LONG)
         {
             let text = format!(
                 "has held its lock for {} during a send on applyCh; it took the lock at {lock}",
@@ -212,12 +256,14 @@ impl Cluster {
     }
 
     fn search_reason(&self, now: Micros) -> Option<Reason> {
-        let is_slow = |search: &Search| search.counts.0 >= REJECTIONS && search.times.1 >= search.times.0 + LONG;
+        let is_slow = |search: &Search| search.rejections >= REJECTIONS && search.latest >= search.began + LONG;
         let slow =
-            self.calm.searches.iter().filter(|(_, search)| is_slow(search) && now < search.times.1 + PATIENCE / 2);
-        let (&(leader, term, to), Search { times, indexes: (first, last), counts, place, .. }) =
-            slow.max_by_key(|(_, search)| search.counts)?;
-        let how = match counts.1 - 1 {
+            self.calm.searches.iter().filter(|(_, search)| is_slow(search) && now < search.latest + PATIENCE / 2);
+        let (
+            &(leader, term, to),
+            Search { began, latest, first_index: first, lowest_index: last, rejections, steps, place, .. },
+        ) = slow.max_by_key(|(_, search)| (search.rejections, search.steps))?;
+        let how = match *steps {
             0 => format!("nextIndex stays at {}", first + 1),
             steps if first - last <= steps + steps / 4 => {
                 format!("nextIndex falls by one each time, from {} to {}", first + 1, last + 1)
@@ -226,41 +272,42 @@ impl Cluster {
         };
         let text = format!(
             "S{to} has rejected {} requests of S{leader} in a row, during {} of term {term}: {how}",
-            counts.0,
-            seconds(times.1 - times.0)
+            rejections,
+            seconds(latest - began)
         );
-        (self.level == Level::Logs).then(|| ("figure-7", leader, Some(place.clone()), text))
+        (self.level == Level::Logs).then(|| Reason { lesson: "figure-7", id: leader, place: Some(place.clone()), text })
     }
 
     fn elections_reason(&self, now: Micros, majority: &[(NodeId, &Server)]) -> Option<Reason> {
-        let Calm { since, elections, leaders, denied, hasty, silences, sent, .. } = &self.calm;
+        let Calm { since, elections, leaders, denied, hasty, shortest_quiet, silences, longest_silence, sent, .. } =
+            &self.calm;
         let (time, (id, newest)) =
             (seconds(now - since), majority.iter().max_by_key(|(_, server)| (server.term, server.role))?);
         let many = format!("{elections} elections began in {time} without a fault");
         let leader =
             majority.iter().filter(|(_, server)| server.role == Role::Leader).max_by_key(|(_, server)| server.term);
-        let silent = |(to, _): &(NodeId, &Server)| Some((now - sent.get(to).map_or(*since, |sent| sent.0), *to));
+        let silent = |(to, _): &(NodeId, &Server)| Some((now - sent.get(to).map_or(*since, |sent| sent.at), *to));
         let silence =
             leader.and_then(|(leader, _)| majority.iter().filter(|(to, _)| to != leader).filter_map(silent).max());
-        let (lesson, id, text) = match (leader, silence, hasty.1) {
+        let (lesson, id, text) = match (leader, silence, *shortest_quiet) {
             (Some((id, _)), Some((time @ LONG.., to)), _) if newest.role == Role::Leader => {
                 ("heartbeat", *id, format!("S{id}, the leader, has sent nothing to S{to} for {}", seconds(time)))
             }
-            _ if silences.0 > 0
+            _ if *silences > 0
                 && (*leaders > 1 || majority.len() == self.servers.len() && *leaders > 0)
-                && hasty.0 <= 1 =>
+                && *hasty <= 1 =>
             {
                 let text = format!(
                     "S{}, a leader, stopped sending for {}, so a follower began an election",
-                    silences.2,
-                    seconds(silences.1)
+                    longest_silence.leader,
+                    seconds(longest_silence.time)
                 );
-                ("election-timeout", silences.2, format!("{text}; {many}"))
+                ("election-timeout", longest_silence.leader, format!("{text}; {many}"))
             }
-            (_, _, Some(quiet)) if hasty.0 > 1 => {
+            (_, _, Some(quiet)) if *hasty > 1 => {
                 let text = format!(
                     "{} of them began right after a request of the leader, one after {}",
-                    hasty.0,
+                    hasty,
                     seconds(quiet)
                 );
                 ("election-timeout", *id, format!("{many}; {text}"))
@@ -276,7 +323,7 @@ impl Cluster {
             }
             _ => return None,
         };
-        Some((lesson, id, None, text))
+        Some(Reason { lesson, id, place: None, text })
     }
 
     fn entries_reason(&self, now: Micros, majority: &[(NodeId, &Server)]) -> Option<Reason> {
@@ -288,12 +335,8 @@ impl Cluster {
                 .filter(|((commit, _), applied)| applied < commit)
             {
                 let text = format!("S{id} has known for {} that index {commit} is committed", seconds(now - at));
-                return Some((
-                    "log-replication",
-                    *id,
-                    None,
-                    format!("{text}, but has applied nothing after index {applied}"),
-                ));
+                let text = format!("{text}, but has applied nothing after index {applied}");
+                return Some(Reason { lesson: "log-replication", id: *id, place: None, text });
             }
         }
         let (id, _) =
@@ -312,6 +355,6 @@ impl Cluster {
             }
             _ => return None,
         };
-        Some(("log-replication", *id, None, text))
+        Some(Reason { lesson: "log-replication", id: *id, place: None, text })
     }
 }

@@ -3,7 +3,7 @@
 use super::calls::{Handler, Place, Request};
 use super::{Cluster, Saved};
 use crate::fields::{Meaning, Message, Shape};
-use crate::journal::{Told, Weight};
+use crate::journal::{Known, Told, Weight};
 use crate::logs::{Reign, Tip};
 use crate::rules::{DURABLE_TERM, ELECTION_SAFETY, HAS_VOTES, KEEPS, LAST_ENTRY, Level, RESTRICTION, SAVES};
 use raftbox_abi::note::{Body, Role};
@@ -43,22 +43,18 @@ impl Cluster {
         if self.elections.candidates.get(&(term, id)).is_some_and(|(_, asked)| *asked == boot) {
             return;
         }
-        let (saved, evidence) = self.get(id).boot_term.clone();
-        let is_new = term > self.get(id).least_term.0;
+        let Known { value: saved, evidence } = self.get(id).boot_term.clone();
+        let is_new = term > self.get(id).least_term.value;
         if term > self.get(id).term || term <= saved && boot > 1 {
             self.show(id, Role::Candidate, term, 0);
             self.calm.campaigned(self.journal.now, id, &Vec::from_iter(self.servers.iter().map(|server| server.term)));
         }
-        let log = if self.level == Level::Logs {
-            format!(", last: {tip}").replace("last: no entry", "empty log")
-        } else {
-            String::new()
-        };
+        let log = if self.level == Level::Logs { format!(", {}", tip.as_last()) } else { String::new() };
         let told = self.journal.tell(Weight::Rpc, [id, 0], &format!("S{id} asks for votes in term {term}{log}"));
         if term <= saved && boot > 1 {
             let broken =
                 format!("S{id} starts an election for term {term}, but has accepted a request of term {saved}");
-            self.fail(DURABLE_TERM, (id, &request.place), broken, &[evidence]);
+            self.fail(DURABLE_TERM, id, &request.place, broken, &[evidence]);
         }
         self.been_in(id, term, false, &told);
         let is_known = self.level == Level::Logs && self.check_claim(request, is_new);
@@ -74,21 +70,21 @@ impl Cluster {
         if self.logs.reigns.get(&tip.term).is_some_and(|reign| reign.leader == *id) {
             self.logs.extend(tip.term, tip.index, None);
         }
-        let (kept, evidence) = self.get(*id).kept.clone();
+        let Known { value: kept, evidence } = self.get(*id).kept.clone();
         if !self.can_have(*id, *tip) {
             let broken = format!("S{id} says that its log ends with {tip}, but it has never had that entry");
             let same = self.logs.up_to(self.get(*id).log.max(self.get(*id).snapshot), tip.index);
             let broken =
                 if same.index == tip.index && same != *tip { format!("{broken}; it has {same}") } else { broken };
-            self.doubt(LAST_ENTRY, (*id, place), broken, &[evidence]);
+            self.doubt(LAST_ENTRY, *id, place, broken, &[evidence]);
             return false;
         }
         if self.get(*id).offered < *term && is_new {
             self.set_log(*id, *tip);
         }
         if self.get(*id).offered < *term && !self.logs.holds(*tip, kept) {
-            let broken = format!("S{id} says that its log ends with {tip}, but it has acknowledged {kept}");
-            self.doubt(KEEPS, (*id, place), broken.replace("ends with no entry", "is empty"), &[evidence]);
+            let broken = format!("S{id} says that its log {}, but it has acknowledged {kept}", tip.as_log());
+            self.doubt(KEEPS, *id, place, broken, &[evidence]);
         }
         true
     }
@@ -108,19 +104,20 @@ impl Cluster {
     /// A handler grants a vote.
     pub(super) fn grant(&mut self, handler: &Handler, saved: Saved, told: Told) {
         let Request { from: candidate, to: id, term, tip, .. } = *handler.request;
-        let (earlier, step) = (self.elections.votes.get(&(term, id)).cloned(), (id, &handler.place));
+        let (earlier, place) = (self.elections.votes.get(&(term, id)).cloned(), &handler.place);
         let has_won = self.logs.reigns.get(&term).is_some_and(|reign| reign.leader == candidate);
         if candidate == id || earlier.as_ref().is_some_and(|(vote, _)| *vote == candidate) {
             return;
         }
         self.note_vote(id, term, candidate);
-        self.consult(step, &[earlier.map(|(_, told)| told)]);
+        self.consult(id, place, &[earlier.map(|(_, told)| told)]);
         self.elections.votes.entry((term, id)).or_insert((candidate, told));
-        let (kept, evidence) = std::cmp::min_by_key(&handler.kept, &self.get(id).kept, |kept| kept.0).clone();
+        let Known { value: kept, evidence } =
+            std::cmp::min_by_key(&handler.kept, &self.get(id).kept, |kept| kept.value).clone();
         if !has_won && tip < kept {
             let broken =
-                format!("S{id} votes for S{candidate}, whose log ends with {tip}, but S{id} has acknowledged {kept}");
-            self.doubt(RESTRICTION, step, broken.replace("ends with no entry", "is empty"), &[evidence]);
+                format!("S{id} votes for S{candidate}, whose log {}, but S{id} has acknowledged {kept}", tip.as_log());
+            self.doubt(RESTRICTION, id, place, broken, &[evidence]);
         }
         let may_be_saved = std::mem::replace(&mut self.server(id).named, [candidate].into()).contains(&candidate);
         if !has_won
@@ -129,7 +126,8 @@ impl Cluster {
         {
             self.fail(
                 SAVES,
-                step,
+                id,
+                place,
                 format!("S{id} grants its vote in term {term}, and its saved state has not changed"),
                 &[],
             );
@@ -173,7 +171,8 @@ impl Cluster {
             let rule = if rival.is_some() { ELECTION_SAFETY } else { HAS_VOTES };
             self.fail(
                 rule,
-                (id, place),
+                id,
+                place,
                 format!("S{id} acts as the leader of term {term}, in which it was no candidate{led}"),
                 &evidence,
             );
@@ -186,10 +185,10 @@ impl Cluster {
             }
             self.note_vote(id, term, id);
             self.show(id, Role::Leader, term, id);
-            self.consult((id, place), &evidence);
+            self.consult(id, place, &evidence);
         }
         if let Some(rival) = rival.filter(|rival| *rival != id) {
-            self.fail(ELECTION_SAFETY, (id, place), format!("S{rival} and S{id} both led term {term}"), &evidence);
+            self.fail(ELECTION_SAFETY, id, place, format!("S{rival} and S{id} both led term {term}"), &evidence);
         }
         self.been_in(id, term, false, &told);
         self.elections.votes.entry((term, id)).or_insert((id, told.clone()));

@@ -1,9 +1,9 @@
 //! Entries and commits.
 
-use super::calls::{Handler, Kind, Place, Request};
+use super::calls::{Handler, Place, Request, RpcKind};
 use super::{Cluster, Saved};
 use crate::fields::{Meaning, Message, Shape};
-use crate::journal::{Told, Weight};
+use crate::journal::{Known, Told, Weight};
 use crate::logs::Tip;
 use crate::rules::{COMMIT_RULE, LOG_MATCHING, Level, MAJORITY, PREVIOUS, Rule, SAVES};
 use raftbox_abi::note::{Body, Role};
@@ -55,9 +55,9 @@ impl Numbering {
 
 impl Cluster {
     /// Reports a wrong step that rests on the numbers of entries. Before these are confirmed, the watcher may have misread them.
-    pub(super) fn doubt(&mut self, rule: Rule, step: (NodeId, &Place), broken: String, evidence: &[Option<Told>]) {
+    pub(super) fn doubt(&mut self, rule: Rule, id: NodeId, place: &Place, broken: String, evidence: &[Option<Told>]) {
         match self.numbering.is_confirmed {
-            true => self.fail(rule, step, broken, evidence),
+            true => self.fail(rule, id, place, broken, evidence),
             false => self.lower(Level::Votes, &format!("the first entries do not fit figure 2: {broken}")),
         }
     }
@@ -135,7 +135,7 @@ impl Cluster {
             self.merge_log(id, self.logs.of(term));
         }
         request.commit = tip(commit.map_or(0, |commit| commit.saturating_add(self.numbering.commit)), 0).index;
-        self.commit(id, (self.logs.of(term), request.commit), &request.place, "sends the commit index");
+        self.commit(id, self.logs.of(term), request.commit, &request.place, "sends the commit index");
     }
 
     /// Completes a request that a server sends after its crash. It counts as a late one, unless it has something new.
@@ -149,13 +149,13 @@ impl Cluster {
         let prev = tip(prev, 0).index;
         let last = prev + entries.len() as u64;
         match request.kind {
-            Kind::Vote => {
+            RpcKind::Vote => {
                 request.tip = self
                     .numbering
                     .last([Meaning::LastLogIndex, Meaning::LastLogTerm].map(number), self.get(request.from).log);
             }
-            Kind::Append | Kind::Snapshot if !is_own || last > log.index && self.level == Level::Logs => {
-                request.kind = Kind::Ghost;
+            RpcKind::Append | RpcKind::Snapshot if !is_own || last > log.index && self.level == Level::Logs => {
+                request.kind = RpcKind::Ghost;
             }
             _ => (request.prev, request.tip) = (self.logs.up_to(log, prev), self.logs.up_to(log, last)),
         }
@@ -194,12 +194,12 @@ impl Cluster {
                 }
                 _ => continue,
             };
-            return self.doubt(LOG_MATCHING, (*id, place), format!("S{id}, the leader of term {term}, {broken}"), &[]);
+            return self.doubt(LOG_MATCHING, *id, place, format!("S{id}, the leader of term {term}, {broken}"), &[]);
         }
     }
 
     /// A server treats its log as committed up to an index. `how` has the words before that index.
-    pub(super) fn commit(&mut self, id: NodeId, (log, index): (Tip, u64), place: &Place, how: &str) {
+    pub(super) fn commit(&mut self, id: NodeId, log: Tip, index: u64, place: &Place, how: &str) {
         let entry = self.logs.up_to(log, index);
         let is_decided = entry.index == index && self.logs.holds(self.decided, entry);
         let copies = self.servers.iter().filter(|server| self.logs.holds(server.log, entry)).count();
@@ -217,12 +217,13 @@ impl Cluster {
         if can_note && entry.index > self.get(id).commit {
             self.server(id).commit = entry.index;
             self.journal.note(id, Body::Commit { index: entry.index });
-            self.consult((id, place), &[]);
+            self.consult(id, place, &[]);
         }
         if entry.index < index {
             self.doubt(
                 MAJORITY,
-                (id, place),
+                id,
+                place,
                 format!("S{id} treats index {index} as committed, but its log ends with {entry}"),
                 &[],
             );
@@ -232,7 +233,7 @@ impl Cluster {
                 true => "a majority has not acknowledged it".to_owned(),
                 false => format!("no entry of term {term} after it is acknowledged by a majority"),
             };
-            self.fail(COMMIT_RULE, (id, place), format!("S{id} treats {entry} as committed, but {why}"), &[]);
+            self.fail(COMMIT_RULE, id, place, format!("S{id} treats {entry} as committed, but {why}"), &[]);
         }
     }
 
@@ -243,17 +244,17 @@ impl Cluster {
         if has_snapshot || !self.logs.reigns.contains_key(term) {
             self.server(*id).snapshot = self.decided;
         }
-        if !self.logs.reigns.contains_key(term) || *term < self.get(*id).least_term.0 {
+        if !self.logs.reigns.contains_key(term) || *term < self.get(*id).least_term.value {
             return;
         }
-        let kept = self.logs.common(self.get(*id).kept.0, self.logs.of(*term));
+        let kept = self.logs.common(self.get(*id).kept.value, self.logs.of(*term));
         let server = self.server(*id);
-        (server.offered, server.kept.0) = (server.offered.max(*term), kept);
+        (server.offered, server.kept.value) = (server.offered.max(*term), kept);
         // A handler that began earlier can run later, so its entries can follow these.
         let waiting = Vec::from_iter(server.handlers.values().map(|handler| Arc::clone(&handler.request)));
         let mut is_longer = self.reach(request, saved) || has_snapshot;
         while is_longer {
-            is_longer = waiting.iter().any(|request| request.kind == Kind::Append && self.reach(request, saved));
+            is_longer = waiting.iter().any(|request| request.kind == RpcKind::Append && self.reach(request, saved));
         }
     }
 
@@ -276,15 +277,15 @@ impl Cluster {
         if self.level < Level::Logs || id == leader {
             return;
         }
-        let (step, log) = ((id, &handler.place), self.get(id).log);
+        let (place, log) = (&handler.place, self.get(id).log);
         if !self.can_have(id, prev) {
             let own = self.logs.up_to(log, prev.index);
-            let own = if own.index < prev.index { format!("its log ends with {own}") } else { format!("it has {own}") };
-            let broken = format!("S{id} accepts a request that follows {prev}, but {own}")
-                .replace("ends with no entry", "is empty");
+            let own =
+                if own.index < prev.index { format!("its log {}", own.as_log()) } else { format!("it has {own}") };
+            let broken = format!("S{id} accepts a request that follows {prev}, but {own}");
             return match tip == prev {
                 true => self.journal.suspect(id, &broken, &handler.place),
-                false => self.doubt(PREVIOUS, step, broken, &[]),
+                false => self.doubt(PREVIOUS, id, place, broken, &[]),
             };
         }
         self.reach(&handler.request, handler.saved);
@@ -307,20 +308,20 @@ impl Cluster {
             && !self.logs.holds(log, own)
             && self.is_unsaved(before, saved)
         {
-            self.doubt(SAVES, step, format!("S{id} acknowledges {own}, and its saved state has not changed"), &[]);
+            self.doubt(SAVES, id, place, format!("S{id} acknowledges {own}, and its saved state has not changed"), &[]);
         }
-        if saved.0 < handler.saved.0 && tip != log && self.logs.holds(log, tip) && log.term == term {
-            let sizes = format!("from {} to {} bytes", handler.saved.0, saved.0);
+        if saved.size < handler.saved.size && tip != log && self.logs.holds(log, tip) && log.term == term {
+            let sizes = format!("from {} to {} bytes", handler.saved.size, saved.size);
             let text = format!("S{id} had {log}, which does not conflict, but its saved state shrinks {sizes}");
             self.journal.suspect(id, &text, &handler.place);
         }
         let is_current = self.get(id).offered == term;
-        if is_current && own.index > self.get(id).kept.0.index {
-            self.server(id).kept = (own, Some(told));
+        if is_current && own.index > self.get(id).kept.value.index {
+            self.server(id).kept = Known { value: own, evidence: Some(told) };
         }
         if self.get(id).role != Role::Leader && (is_current || self.logs.holds(own, log)) {
             self.merge_log(id, own);
-            self.commit(id, (own, commit.min(own.index)), &handler.place, "gets the commit index");
+            self.commit(id, own, commit.min(own.index), &handler.place, "gets the commit index");
         }
     }
 
@@ -332,7 +333,7 @@ impl Cluster {
         }
         if self.level == Level::Logs
             && prev.index > self.decided.index.min(self.get(id).service.highest)
-            && prev == handler.kept.0
+            && prev == handler.kept.value
         {
             let text = format!("S{id} rejects a request that follows {prev}, which it has acknowledged");
             self.journal.suspect(id, &text, &handler.place);
