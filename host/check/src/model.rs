@@ -471,8 +471,8 @@ impl Model {
                 self.applies = true;
                 (Transition::Applied { index, term, command, result, before }, None)
             }
-            Body::Snapshot { index, term, prefix, state } => self.snapshot(node, (index, term), prefix, state),
-            Body::Install { index, term, prefix, state } => self.install(node, (index, term), prefix, state),
+            Body::Snapshot { index, term, prefix, state } => self.snapshot(node, index, term, prefix, state),
+            Body::Install { index, term, prefix, state } => self.install(node, index, term, prefix, state),
             _ => TOLD,
         }
     }

@@ -88,13 +88,13 @@ impl Log {
     }
 
     /// Sets the length of the log, and keeps the terms that are known.
-    fn resize(&mut self, base: u64, last: (u64, u64)) {
+    fn resize(&mut self, base: u64, last: u64, last_term: u64) {
         self.base = base;
-        self.cut(last.0.saturating_add(1));
-        if self.term(last.0) != last.1 {
-            self.append(last.0, last.1);
+        self.cut(last.saturating_add(1));
+        if self.term(last) != last_term {
+            self.append(last, last_term);
         }
-        self.last = last.0;
+        self.last = last;
     }
 }
 
@@ -216,7 +216,7 @@ impl Node {
         match *body {
             Body::Recovered { term, vote, snapshot, last, .. } => {
                 (self.term, self.hard) = (term, (term, vote));
-                self.log.resize(snapshot.0, last);
+                self.log.resize(snapshot.0, last.0, last.1);
                 self.durable = last.0;
                 self.commit = self.commit.max(snapshot.0);
                 self.applied = self.applied.max(snapshot.0);
@@ -239,7 +239,7 @@ impl Node {
             Body::Snapshot { index, .. } => self.log.base = index,
             Body::Install { index, term, .. } => {
                 self.log = Log::default();
-                self.log.resize(index, (index, term));
+                self.log.resize(index, index, term);
                 (self.durable, self.commit, self.applied) = (index, index, index);
             }
             _ => {}
@@ -366,9 +366,9 @@ mod tests {
         log.cut(3);
         assert_eq!((log.first(), log.last(), log.term(2), log.term(3)), (1, 2, 1, 0));
         log.append(3, 4);
-        log.resize(0, (2, 1));
+        log.resize(0, 2, 1);
         assert_eq!((log.last(), log.term(2), log.term(3)), (2, 1, 0));
-        log.resize(7, (9, 5));
+        log.resize(7, 9, 5);
         assert_eq!((log.first(), log.last(), log.term(9)), (8, 9, 5));
     }
 }

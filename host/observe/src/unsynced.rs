@@ -80,7 +80,8 @@ pub struct Unsynced {
     /// The number of operations since the boot that the disk has confirmed, truly or not.
     confirmed: u64,
     /// The operations whose sync failed in this boot, and their bytes. They never become durable.
-    failed: (u64, u64),
+    failed: u64,
+    failed_bytes: u64,
     pending: VecDeque<Pending>,
     files: Map<u32, Durable>,
     /// How often the durable data has changed.
@@ -293,7 +294,8 @@ impl Unsynced {
         if succeeds {
             self.save(operation);
         } else {
-            self.failed = (self.failed.0 + 1, self.failed.1 + operation.bytes);
+            self.failed += 1;
+            self.failed_bytes += operation.bytes;
         }
     }
 
@@ -354,7 +356,7 @@ impl Unsynced {
     pub fn words(&self) -> String {
         let bytes = self.bytes();
         let in_doubt = match self.operations.len() {
-            0 if self.failed.0 == 0 => "all its writes are on disk".into(),
+            0 if self.failed == 0 => "all its writes are on disk".into(),
             0 => String::new(),
             _ if self.operations.iter().all(|operation| operation.truncates) => {
                 "a new size of a file is not on disk yet".into()
@@ -362,7 +364,7 @@ impl Unsynced {
             1 => format!("its last write ({bytes} bytes) is not on disk yet"),
             count => format!("its last {count} writes ({bytes} bytes) are not on disk yet"),
         };
-        let failed = match self.failed {
+        let failed = match (self.failed, self.failed_bytes) {
             (0, _) => return in_doubt,
             (1, bytes) => format!("a write ({bytes} bytes) is lost, because its sync failed"),
             (count, bytes) => format!("{count} writes ({bytes} bytes) are lost, because their sync failed"),
@@ -385,7 +387,7 @@ impl Unsynced {
     /// The fate of all writes that were not on the disk before a crash, if these survive it.
     #[must_use]
     pub fn fate(&self, survivors: &[Survivor]) -> Fate {
-        let failed = Fate { lost: self.failed.0, ..Fate::default() };
+        let failed = Fate { lost: self.failed, ..Fate::default() };
         self.each(survivors).fold(failed, |all, one| Fate {
             saved: all.saved + one.saved,
             torn: all.torn + one.torn,

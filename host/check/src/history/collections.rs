@@ -9,7 +9,7 @@
 //! A read of a set shows many elements, but stays one operation: it reads the element that it has wrong, or else one that it has right.
 
 use super::edn::Mistake;
-use super::entry::{Entry, Kind};
+use super::entry::{Entry, EntryType};
 use super::form::Form;
 use super::linearizability::Initial;
 use super::pairing::{bytes, is_pair};
@@ -55,7 +55,7 @@ pub(super) fn rewrite(entries: &mut [Entry<'_>]) -> Result<Option<Initial>, Mist
         ("read", Form::List(pair)) if has_pairs && entry.key.is_none() => {
             matches!(pair[..], [_, Form::List(_) | Form::Set(_)])
         }
-        ("read", value) => entry.kind == Kind::Ok && matches!(value, Form::List(_) | Form::Set(_)),
+        ("read", value) => entry.kind == EntryType::Ok && matches!(value, Form::List(_) | Form::Set(_)),
         _ => false,
     };
     if !has_lists && !entries.iter().any(shows_collection) {
@@ -69,7 +69,7 @@ pub(super) fn rewrite(entries: &mut [Entry<'_>]) -> Result<Option<Initial>, Mist
             let value = pair.remove(1);
             (entry.key, entry.value) = (pair.pop(), value);
         }
-        if entry.kind == Kind::Invoke {
+        if entry.kind == EntryType::Invoke {
             let key = entry.key.as_ref().map(text);
             let pairs = objects.entry(key.clone()).or_default();
             open.insert(entry.process.clone(), (key, pairs.len()));
@@ -120,12 +120,12 @@ impl<'a> Object<'a, '_> {
         self.pairs.iter().copied().filter(|pair| names.contains(&&*self.entries[pair.asked].f)).collect()
     }
 
-    fn result(&self, pair: Pair) -> Kind {
-        pair.ended.map_or(Kind::Info, |ended| self.entries[ended].kind)
+    fn result(&self, pair: Pair) -> EntryType {
+        pair.ended.map_or(EntryType::Info, |ended| self.entries[ended].kind)
     }
 
     fn answer(&self, pair: Pair) -> Option<&Form<'a>> {
-        Some(&self.entries[pair.ended.filter(|_| self.result(pair) == Kind::Ok)?].value)
+        Some(&self.entries[pair.ended.filter(|_| self.result(pair) == EntryType::Ok)?].value)
     }
 
     fn argument(&self, pair: Pair) -> String {
@@ -133,7 +133,7 @@ impl<'a> Object<'a, '_> {
     }
 
     /// Replaces an operation. With an element, it uses the register of that element.
-    fn replace(&mut self, pair: Pair, (f, element): (&'static str, Option<&str>), value: Form<'a>) {
+    fn replace(&mut self, pair: Pair, f: &'static str, element: Option<&str>, value: Form<'a>) {
         let of = self.key.as_ref().map_or_else(String::new, |key| format!(" of {key}"));
         let key = element.map(|element| format!("element {element}{of}")).or_else(|| self.key.clone());
         for (place, value) in [pair.asked].into_iter().chain(pair.ended).zip([value.clone(), value]) {
@@ -148,7 +148,7 @@ impl<'a> Object<'a, '_> {
             let owner =
                 if entry.value == Form::Nil { "held".into() } else { format!("held by {}", self.argument(pair)) };
             let change = if entry.f == "acquire" { [FREE, &owner] } else { [&owner, FREE] };
-            self.replace(pair, ("cas", None), Form::List(change.map(form).into()));
+            self.replace(pair, "cas", None, Form::List(change.map(form).into()));
         }
         Initial::Value(FREE.into())
     }
@@ -156,11 +156,11 @@ impl<'a> Object<'a, '_> {
     fn list(&mut self) {
         let joined = |all: &[String]| form(&all.iter().flat_map(|one| [one, " "]).collect::<String>());
         for pair in self.named(&["append"]) {
-            self.replace(pair, ("append", None), joined(&[self.argument(pair)]));
+            self.replace(pair, "append", None, joined(&[self.argument(pair)]));
         }
         for pair in self.named(&["read"]) {
             let all = self.answer(pair).and_then(elements).filter(|all| !all.is_empty());
-            self.replace(pair, ("read", None), all.map_or(Form::Nil, |all| joined(&all)));
+            self.replace(pair, "read", None, all.map_or(Form::Nil, |all| joined(&all)));
         }
     }
 
@@ -169,8 +169,8 @@ impl<'a> Object<'a, '_> {
         let mut all = BTreeMap::<_, Vec<_>>::new();
         for pair in self.named(&[name]) {
             let element = self.argument(pair);
-            self.replace(pair, ("write", Some(&element)), form(value));
-            if self.result(pair) != Kind::Fail {
+            self.replace(pair, "write", Some(&element), form(value));
+            if self.result(pair) != EntryType::Fail {
                 all.entry(element).or_default().push(pair);
             }
         }
@@ -179,7 +179,7 @@ impl<'a> Object<'a, '_> {
 
     /// Returns the place of the first acknowledgement of these operations.
     fn acknowledged(&self, pairs: &[Pair]) -> Option<usize> {
-        pairs.iter().filter(|pair| self.result(**pair) == Kind::Ok).filter_map(|pair| pair.ended).min()
+        pairs.iter().filter(|pair| self.result(**pair) == EntryType::Ok).filter_map(|pair| pair.ended).min()
     }
 
     fn set(&mut self) {
@@ -187,7 +187,7 @@ impl<'a> Object<'a, '_> {
         let read = |pair: &Pair| Some((*pair, self.answer(*pair).map(|all| elements(all).unwrap_or_default())?));
         let reads = Vec::from_iter(pairs.iter().filter_map(read));
         for pair in pairs {
-            self.replace(pair, ("read", None), Form::Nil);
+            self.replace(pair, "read", None, Form::Nil);
         }
         // The first place after which each element must be there, with the read that has shown it.
         let mut known = BTreeMap::from_iter(
@@ -200,7 +200,8 @@ impl<'a> Object<'a, '_> {
             if let Some(element) = twice.or_else(|| all.iter().find(is_unknown)).or(all.last()) {
                 self.replace(
                     *pair,
-                    ("read", Some(element)),
+                    "read",
+                    Some(element),
                     form(if twice.is_some() { "present twice" } else { PRESENT }),
                 );
             }
@@ -219,8 +220,8 @@ impl<'a> Object<'a, '_> {
             let all = BTreeSet::from_iter(all);
             let mut earlier = by_time.iter().take_while(|(_, (place, _))| *place < pair.asked);
             if let Some((element, (_, witness))) = earlier.find(|(element, _)| !all.contains(element)) {
-                witness.iter().for_each(|witness| self.replace(*witness, ("read", Some(element)), form(PRESENT)));
-                return self.replace(*pair, ("read", Some(element)), Form::Nil);
+                witness.iter().for_each(|witness| self.replace(*witness, "read", Some(element), form(PRESENT)));
+                return self.replace(*pair, "read", Some(element), Form::Nil);
             }
         }
     }
@@ -236,14 +237,14 @@ impl<'a> Object<'a, '_> {
         let is_drain = |pair: &Pair| self.entries[pair.asked].f == "drain";
         let drains = BTreeSet::from_iter(pairs.iter().filter(|pair| is_drain(pair)).map(|pair| pair.asked));
         // Each dequeue without a result can have taken any element, and such a drain all of them.
-        let unknown = pairs.iter().filter(|pair| self.result(**pair) == Kind::Info);
+        let unknown = pairs.iter().filter(|pair| self.result(**pair) == EntryType::Info);
         let excused =
             unknown.fold(0, |sum: usize, pair| sum.saturating_add(if is_drain(pair) { usize::MAX } else { 1 }));
         let left = enqueues.iter().filter(|(element, _)| !counts.contains_key(element));
         let mut left = Vec::from_iter(left.filter_map(|(element, pairs)| Some((self.acknowledged(pairs)?, element))));
         left.sort_unstable();
         for pair in pairs {
-            self.replace(pair, ("read", None), Form::Nil);
+            self.replace(pair, "read", None, Form::Nil);
         }
         for (pair, all) in &takes {
             let offered = |element: &String| enqueues.get(element).map_or(0, Vec::len);
@@ -251,12 +252,12 @@ impl<'a> Object<'a, '_> {
             let lost = left.get(excused).filter(|(place, _)| (is_drain || all.is_empty()) && *place < pair.asked);
             match (all.iter().find(|element| counts[element] > offered(element)), lost, all.first()) {
                 (_, _, Some(element)) if !is_drain && offered(element) <= 1 => {
-                    self.replace(*pair, ("cas", Some(element)), Form::List([QUEUED, "taken"].map(form).into()));
+                    self.replace(*pair, "cas", Some(element), Form::List([QUEUED, "taken"].map(form).into()));
                 }
                 (Some(element), ..) => {
-                    self.replace(*pair, ("read", Some(element)), form("taken more often than queued"));
+                    self.replace(*pair, "read", Some(element), form("taken more often than queued"));
                 }
-                (None, Some((_, element)), _) => self.replace(*pair, ("read", Some(element)), Form::Nil),
+                (None, Some((_, element)), _) => self.replace(*pair, "read", Some(element), Form::Nil),
                 (None, None, _) => {}
             }
         }

@@ -19,7 +19,7 @@ pub(super) struct Entry<'a> {
     /// Its line, from 1.
     pub(super) line: u64,
     pub(super) process: Process<'a>,
-    pub(super) kind: Kind,
+    pub(super) kind: EntryType,
     /// The operation: `read`, `write`, ...
     pub(super) f: Cow<'a, str>,
     pub(super) key: Option<Form<'a>>,
@@ -48,7 +48,7 @@ impl fmt::Display for Process<'_> {
 
 /// The kind of an entry.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum Kind {
+pub(super) enum EntryType {
     Invoke,
     Ok,
     /// It did not happen.
@@ -57,7 +57,7 @@ pub(super) enum Kind {
     Info,
 }
 
-impl Kind {
+impl EntryType {
     fn word(self) -> &'static str {
         match self {
             Self::Invoke => ":invoke",
@@ -196,7 +196,7 @@ fn entry(form: Form<'_>, line: u64) -> Result<Option<Entry<'_>>, String> {
     }
     let kind = word(kind).ok_or("this entry has no type, for example invoke or ok")?;
     let kind =
-        Kind::of(&kind).ok_or_else(|| format!("expected the type invoke, ok, fail or info, but found {kind}"))?;
+        EntryType::of(&kind).ok_or_else(|| format!("expected the type invoke, ok, fail or info, but found {kind}"))?;
     let f = word(f.or(op)).ok_or("this entry has no f, for example read or write")?;
     let [time, index] = [time, index].map(|form| Time::of(&form?));
     Ok(Some(Entry { line, process, kind, f, key, value: value.unwrap_or(Form::Nil), unequal: false, time, index }))
@@ -224,7 +224,7 @@ fn operation<'a>(form: &Form<'a>, line: u64) -> Result<[Entry<'a>; 2], String> {
         let (process, f, key, value) = (process.clone(), f.clone(), inner("Input", "Key"), value.unwrap_or(Form::Nil));
         Entry { line, process, kind, f, key, value, unequal: false, time, index: None }
     };
-    Ok([entry(Kind::Invoke, inner("Input", "Value"), call), entry(Kind::Ok, read, ret)])
+    Ok([entry(EntryType::Invoke, inner("Input", "Value"), call), entry(EntryType::Ok, read, ret)])
 }
 
 fn named(name: Cow<'_, str>) -> Process<'_> {
@@ -293,7 +293,7 @@ fn lines(text: &str) -> Result<Entries<'_>, Mistake> {
 struct Event<'a> {
     before: &'a str,
     process: &'a str,
-    kind: Kind,
+    kind: EntryType,
     rest: &'a str,
 }
 
@@ -306,7 +306,7 @@ fn event(line: &str) -> Option<Event<'_>> {
         }
         // A map that is printed over several lines has `:type :invoke` in one of them.
         let is_kind = word.starts_with(':') && !["", ":type"].contains(&process);
-        if let Some(kind) = Kind::of(word).filter(|_| is_kind) {
+        if let Some(kind) = EntryType::of(word).filter(|_| is_kind) {
             return Some(Event { before, process, kind, rest: after });
         }
         before = &line[..line.len() - rest.trim_start_matches(is_space).len()];
@@ -327,16 +327,16 @@ fn is_old(before: &str) -> bool {
 }
 
 /// Reads the value at the end of a line. Also returns whether no error follows it.
-fn result(kind: Kind, rest: &str) -> Result<(Form<'_>, bool), String> {
+fn result(kind: EntryType, rest: &str) -> Result<(Form<'_>, bool), String> {
     let mut reader = Reader::new(rest, Syntax::Edn);
     let value = match (reader.read(), kind) {
         (Ok(value), _) => value.unwrap_or(Form::Nil),
         // The log has an error message here, so the value does not matter.
-        (Err(_), Kind::Fail | Kind::Info) => return Ok((Form::Nil, false)),
+        (Err(_), EntryType::Fail | EntryType::Info) => return Ok((Form::Nil, false)),
         (Err(Mistake { what, .. }), _) => return Err(what),
     };
     let after = reader.rest();
-    if matches!(kind, Kind::Invoke | Kind::Ok) && !after.is_empty() && !after.starts_with(is_space) {
+    if matches!(kind, EntryType::Invoke | EntryType::Ok) && !after.is_empty() && !after.starts_with(is_space) {
         let after: String = after.chars().take(10).collect();
         let cause = "if a spreadsheet added quotes, save the history as plain text";
         return Err(format!("expected a space before {after}: {cause}"));

@@ -190,7 +190,7 @@ pub(crate) fn check_until(
         return each_key(history, keys, initial, bounds);
     }
     let all: Vec<usize> = (0..history.operations.len()).collect();
-    let mut part = Part::new(history, initial, (&all, false), bounds);
+    let mut part = Part::new(history, initial, &all, false, bounds);
     let found = part.is_linearizable();
     if found == Found::Nothing {
         // Then one of the keys is not linearizable either, and gives a shorter reason.
@@ -206,7 +206,7 @@ fn each_key(history: &History, parts: &[(&[u8], Vec<usize>)], initial: &Initial,
     let mut report = Report { verdict: Verdict::Linearizable, parts: parts.len() as u64, configurations: 0, bytes: 0 };
     let (mut unknown, mut worst, mut decided) = (None, None::<(u64, Pieces, Part<'_>)>, 0);
     for (key, places) in parts {
-        let mut part = Part::new(history, initial, (places, true), bounds);
+        let mut part = Part::new(history, initial, places, true, bounds);
         // Only the earliest impossible answer is reported, so later ones do not matter.
         let until = worst.as_ref().map_or(u64::MAX, |(earliest, ..)| *earliest);
         let mut pieces = Pieces::new(&part, until);

@@ -1,7 +1,7 @@
 //! Joins the entries of a history to operations: a request of a process with its result.
 
 use super::edn::Mistake;
-use super::entry::{Entry, Kind, Process};
+use super::entry::{Entry, EntryType, Process};
 use super::form::Form;
 use super::{Answer, Call, History, Operation, REGISTER};
 use std::collections::{BTreeMap, BTreeSet};
@@ -41,7 +41,7 @@ pub(super) fn is_pair(entry: &Entry<'_>) -> bool {
         ("cas", Form::List(forms)) => forms.get(1).unwrap_or(&Form::Nil),
         (_, value) => value,
     };
-    entry.kind == Kind::Invoke && entry.key.is_none() && of_two(value)
+    entry.kind == EntryType::Invoke && entry.key.is_none() && of_two(value)
 }
 
 /// Numbers for processes that have names, above all others.
@@ -111,7 +111,7 @@ impl Pairing {
             (None, value) => (None, value),
         };
         let key = key.map(|key| bytes(&key).unwrap_or_else(|| key.to_string().into_bytes()));
-        if kind == Kind::Invoke {
+        if kind == EntryType::Invoke {
             if self.has_pairs && key.is_none() {
                 return Err(format!("this :{f} has no key, but other entries have one: [key value]"));
             }
@@ -132,12 +132,12 @@ impl Pairing {
             return Err(format!("{who} gets an answer for a different key than in its request"));
         }
         match (kind, &operation.call) {
-            (Kind::Ok, call) => operation.answered = Some((place, answer(call, &value)?)),
-            (Kind::Fail, Call::CompareAndSet(..)) if unequal => {
+            (EntryType::Ok, call) => operation.answered = Some((place, answer(call, &value)?)),
+            (EntryType::Fail, Call::CompareAndSet(..)) if unequal => {
                 operation.answered = Some((place, Answer::Swapped(false)));
             }
-            (Kind::Fail, _) => drop(self.void.insert(number)),
-            (Kind::Info | Kind::Invoke, _) => {}
+            (EntryType::Fail, _) => drop(self.void.insert(number)),
+            (EntryType::Info | EntryType::Invoke, _) => {}
         }
         Ok(())
     }

@@ -1,6 +1,6 @@
 //! Puts the entries of a history in the order of their times, for example after the logs of several clients were joined.
 
-use super::entry::{Entry, Kind};
+use super::entry::{Entry, EntryType};
 use super::form::Form;
 use raftbox_event::sorted::SharedSort as _;
 use std::collections::BTreeMap;
@@ -61,7 +61,7 @@ pub(super) fn sort(entries: &mut Vec<Entry<'_>>) {
     let mut key = |(place, entry): (usize, &Entry<'_>)| {
         let rank: &mut u64 = ranks.entry((entry.process.to_string(), entry.time)).or_default();
         // Requests have even ranks, and answers odd ones.
-        *rank += u64::from(rank.is_multiple_of(2) != (entry.kind == Kind::Invoke));
+        *rank += u64::from(rank.is_multiple_of(2) != (entry.kind == EntryType::Invoke));
         (entry.time, *rank, place)
     };
     let mut keys: Vec<_> = entries.iter().enumerate().map(&mut key).collect();

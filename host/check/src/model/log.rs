@@ -154,7 +154,7 @@ impl Model {
         from + (from + 1..=node.last()).take_while(has_no_command).count() as u64
     }
 
-    pub(super) fn snapshot(&mut self, id: NodeId, (index, term): (u64, u64), prefix: u64, state: u64) -> Change {
+    pub(super) fn snapshot(&mut self, id: NodeId, index: u64, term: u64, prefix: u64, state: u64) -> Change {
         let found = self.tree.find(index, term, prefix);
         let applied = if self.applies { self.applied_to(id) } else { index };
         let node = self.node_mut(id);
@@ -168,7 +168,7 @@ impl Model {
         (Transition::Snapshot { index, term, image, own, applied }, odd)
     }
 
-    pub(super) fn install(&mut self, id: NodeId, (index, term): (u64, u64), prefix: u64, state: u64) -> Change {
+    pub(super) fn install(&mut self, id: NodeId, index: u64, term: u64, prefix: u64, state: u64) -> Change {
         let Some(found) = self.tree.find(index, term, prefix) else {
             let clash = self.tree.twin(index, term, ROOT);
             self.lose(id, || format!("the log behind the snapshot that S{id} installed"));

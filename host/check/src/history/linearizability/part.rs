@@ -50,7 +50,8 @@ impl<'a> Part<'a> {
     pub(super) fn new(
         history: &History,
         initial: &Initial,
-        (places, is_one_key): (&[usize], bool),
+        places: &[usize],
+        is_one_key: bool,
         bounds: Bounds<'a>,
     ) -> Self {
         let mut values = Values::new(history.empty_is_absent);

@@ -79,7 +79,7 @@ pub(super) fn counterexample(pieces: &mut Pieces, part: &mut Part<'_>, history: 
     let answer = pieces.answers.partition_point(|answer| *answer < last);
     let window = window(pieces, part, &effort, answer, culprit);
     let conflict = conflict(part, &effort, window.clone(), culprit);
-    let instead = instead(pieces, part, &effort, history, &window, (answer, culprit));
+    let instead = instead(pieces, part, &effort, history, &window, answer, culprit);
     let seen = writers(part, &conflict, culprit);
     let named = |numbers: Vec<usize>| numbers.into_iter().map(|number| part.whose[number]).collect();
     Counterexample { culprit: part.whose[culprit], conflict: named(conflict), seen: named(seen), instead }
@@ -167,7 +167,8 @@ fn instead(
     effort: &Effort,
     history: &History,
     window: &Selection,
-    (answer, culprit): (usize, usize),
+    answer: usize,
+    culprit: usize,
 ) -> Vec<Answer> {
     let mut watch = Some(Watch { of: culprit, op: culprit, held: Vec::new() });
     effort.order(part, window, &mut watch);

@@ -146,7 +146,7 @@ pub(super) fn first_impossible(history: &History, is_linearizable: impl Fn(&Hist
 pub(super) fn in_pieces(history: &History, initial: &Initial, size: usize) -> Option<u64> {
     let places: Vec<usize> = (0..history.operations.len()).collect();
     let bounds = Bounds { memory: 1 << 20, steps: u64::MAX, is_over: &|| false };
-    let mut part = Part::new(history, initial, (&places, true), bounds);
+    let mut part = Part::new(history, initial, &places, true, bounds);
     match Pieces::of_size(&part, u64::MAX, size).run(&mut part) {
         Outcome::Linearizable => None,
         Outcome::Impossible(time) => Some(time),
@@ -270,7 +270,7 @@ fn the_work_grows_with_the_number_of_writes_that_nobody_reads() {
         let history = History { operations: puts.chain([get]).collect(), empty_is_absent: false };
         let bounds = Bounds { memory: 64 << 20, steps: u64::MAX, is_over: &|| false };
         let all: Vec<usize> = (0..history.operations.len()).collect();
-        let mut part = Part::new(&history, &Initial::Absent, (&all, true), bounds);
+        let mut part = Part::new(&history, &Initial::Absent, &all, true, bounds);
         (Pieces::new(&part, u64::MAX).run(&mut part), part.used.steps)
     };
     let [short, long] = [2_000, 20_000].map(|writes| steps(writes, writes - 1));
