@@ -48,7 +48,7 @@ fn engine(guest: &[u8], arena: u64) -> Rc<Wasmtime<Turn>> {
     Rc::new(Wasmtime::new(&Compiled::new(vec![admitted], &options).unwrap()).unwrap())
 }
 
-/// For each release a scenario whose run differs with the scheduler of a later one.
+/// For each release with an older scheduler, a scenario whose run differs with that of today.
 const DIFFERENT: [&str; 3] = [
     // Clients that each node refuses, more than once, while there is no leader.
     r#"
@@ -145,6 +145,11 @@ fn built_in_scenarios_of_0_1_2_run_as_they_did() {
     built_in_scenarios_run_as_they_did(&KEPT[2]);
 }
 
+#[test]
+fn built_in_scenarios_of_0_1_3_run_as_they_did() {
+    built_in_scenarios_run_as_they_did(&KEPT[3]);
+}
+
 fn built_in_scenarios_run_as_they_did(release: &Release) {
     // They have most steps and faults. One engine runs them all, which is faster than a command for each.
     let (_, node) = raftbox::release::guest(release.kept().guest).unwrap();
@@ -160,6 +165,12 @@ fn built_in_scenarios_run_as_they_did(release: &Release) {
         assert_eq!(run.record().trace.digest().to_string(), *digest, "{name}");
     }
     assert!(all.len() > 90);
+}
+
+#[test]
+fn a_lesson_is_still_true() {
+    let (out, err, code) = raftbox(&["lesson", &KEPT[3].file("lesson.toml").display().to_string()]);
+    assert!(code == 0 && out.contains("Only S1 has x=2, so C1 waits."), "{out}{err}");
 }
 
 #[test]
@@ -195,7 +206,8 @@ fn the_current_node_runs_an_old_plan_and_is_compared() {
 
 #[test]
 fn a_ledger_tells_which_seeds_broke_also_when_the_scenario_changed() {
-    for (release, seeds, broke) in [(&KEPT[0], 10, vec![0, 7]), (&KEPT[1], 6, vec![0]), (&KEPT[2], 6, vec![0])] {
+    let ledgers: [_; KEPT.len()] = [(10, vec![0, 7]), (6, vec![0]), (6, vec![0]), (6, vec![0])];
+    for (release, (seeds, broke)) in KEPT.iter().zip(ledgers) {
         let text = fs::read_to_string(release.file("hunt.ledger")).unwrap();
         let mut scenario = Scenario::built_in("chaos", None).unwrap();
         (scenario.expect, _) = (None, scenario.node.insert("check_quorum".into(), Setting::Switch(false)));

@@ -6,14 +6,16 @@
 //! | `api` | each documented item has its types and traits, each enum its variants, and each struct its fields |
 //! | `items` | the paths of earlier releases lead to their items |
 //! | `program` | a program as README, rustdoc and docs/guests.md show it |
-//! | `files` | run files, links and ledgers |
+//! | `files` | run files, links, ledgers and lessons |
+//! | `failures` | the digests of runs that fail, with their accounts |
 //! | `command` | flags, exit codes, scenario keys, and the fields of JSON and JUnit |
-//! | `reports` | the JSON that a release printed, and its ledgers of programs |
+//! | `reports` | the JSON that a release printed, and its ledgers and packs of programs |
 //!
 //! Each release has a folder here with what it wrote, and its [`Release`] below. Promises are only ever added.
 
 mod api;
 mod command;
+mod failures;
 mod files;
 mod items;
 mod program;
@@ -53,6 +55,7 @@ releases! {
     "0.1.0" 1
     "0.1.1" 2
     "0.1.2" 3
+    "0.1.3" 4
 }
 
 impl Release {

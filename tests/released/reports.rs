@@ -1,11 +1,13 @@
-//! The commands that wrote the JSON and the ledgers of 0.1.2 print the same fields today, and continue those ledgers.
+//! The commands that wrote the JSON and the ledgers of 0.1.2 and later print the same fields today, and continue those ledgers.
 //!
 //! The inputs are in `0.1.2/programs`. `tests/system` checks the JSON of Go and Rust tests.
 
-use super::KEPT;
 use super::command::raftbox;
+use super::{KEPT, Release};
 use raftbox_test_support::json::lost_fields;
+use std::collections::BTreeMap;
 use std::fs;
+use std::path::Path;
 
 /// Runs a command with `--format json`, and returns its output.
 fn json(line: &str) -> String {
@@ -17,8 +19,11 @@ fn json(line: &str) -> String {
 
 #[test]
 fn runs_and_hunts_have_their_fields() {
-    assert_eq!(lost_fields("0.1.2/run.json", &json("run figure-8")), []);
-    assert_eq!(lost_fields("0.1.2/hunt.json", &json("hunt chaos --set check_quorum=false --seeds 0..2")), []);
+    let (run, hunt) = (json("run figure-8"), json("hunt chaos --set check_quorum=false --seeds 0..2"));
+    for Release { version, .. } in &KEPT[2..] {
+        assert_eq!(lost_fields(&format!("{version}/run.json"), &run), []);
+        assert_eq!(lost_fields(&format!("{version}/hunt.json"), &hunt), []);
+    }
 }
 
 #[test]
@@ -30,11 +35,16 @@ fn a_field_that_is_gone_or_has_another_type_is_found() {
 /// The name of a run in these ledgers depends on the path as it was typed. No other test here has relative paths.
 #[test]
 fn programs_have_their_fields_and_continue_their_ledgers() {
-    let (release, folder) = (&KEPT[2], tempfile::tempdir().unwrap());
+    let folder = tempfile::tempdir().unwrap();
     std::env::set_current_dir(folder.path()).unwrap();
     for name in ["coin.wasm", "coin.toml"] {
-        fs::copy(release.file("programs").join(name), name).unwrap();
+        fs::copy(KEPT[2].file("programs").join(name), name).unwrap();
     }
+    KEPT[2..].iter().for_each(continue_ledgers);
+    std::env::set_current_dir(env!("CARGO_MANIFEST_DIR")).unwrap();
+}
+
+fn continue_ledgers(release: &Release) {
     // Continues a ledger, which must keep its lines. Returns the number of seeds that ran.
     let continued = |command: &str, ledger: &str| {
         let before = fs::read_to_string(release.file(ledger)).unwrap();
@@ -45,12 +55,31 @@ fn programs_have_their_fields_and_continue_their_ledgers() {
     };
     for (kind, file, failed) in [("cluster", "coin.toml", 4), ("test", "coin.wasm", 3)] {
         let command = format!("{kind} {file}");
-        assert_eq!(lost_fields(&format!("0.1.2/{kind}.json"), &json(&format!("{command} --seeds 0..6"))), []);
+        assert_eq!(
+            lost_fields(&format!("{}/{kind}.json", release.version), &json(&format!("{command} --seeds 0..6"))),
+            []
+        );
         assert_eq!(continued(&command, &format!("{kind}.ledger")), failed + 1, "failed seeds and the new one run");
     }
     // The runs of Go and Rust tests have other names in each folder. Their ledgers still open.
     for ledger in ["go-test.ledger", "cargo-test.ledger"] {
         assert_eq!(continued("test coin.wasm", ledger), 7);
     }
-    std::env::set_current_dir(env!("CARGO_MANIFEST_DIR")).unwrap();
+}
+
+#[test]
+fn a_pack_gives_the_runs_in_the_ledger_of_its_sources() {
+    let digests = |ledger: &Path| {
+        let entry = |line: &str| serde_json::from_str::<serde_json::Value>(line).unwrap();
+        let text = fs::read_to_string(ledger).unwrap();
+        BTreeMap::from_iter(text.lines().map(entry).map(|entry| (entry["seed"].as_u64(), entry["digest"].clone())))
+    };
+    let (release, folder) = (&KEPT[3], tempfile::tempdir().unwrap());
+    for kind in ["cluster", "test"] {
+        let (pack, ledger) = (release.file(&format!("{kind}.pack")), folder.path().join(kind));
+        let (out, err, code) =
+            raftbox(&[kind, pack.to_str().unwrap(), "--seeds=0..6", "--ledger", ledger.to_str().unwrap()]);
+        assert_eq!(code, 1, "{out}{err}");
+        assert_eq!(digests(&ledger), digests(&release.file(&format!("{kind}.ledger"))), "{kind}");
+    }
 }

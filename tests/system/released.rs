@@ -11,7 +11,10 @@ fn go_tests_have_their_fields() {
     needs_go();
     let mut test = raftbox(&["go", "test", "./coin", "--seeds=0..60", "--format=json"]);
     let output = test.current_dir(in_checkout("tests/released/0.1.2/programs")).output().unwrap();
-    assert_eq!(lost_fields("0.1.2/go-test.json", &String::from_utf8(output.stdout).unwrap()), []);
+    let json = String::from_utf8(output.stdout).unwrap();
+    for release in &RELEASES[2..] {
+        assert_eq!(lost_fields(&format!("{}/go-test.json", release.version), &json), []);
+    }
 }
 
 #[test]

@@ -51,6 +51,7 @@ releases! {
     "0.1.0" "45de79635803c95c0104543f6f1b177428767820acb6569a7faf7bee7ad60705"
     "0.1.1" "0c84e486041e947200a1bc4901c876f4ce3b2c8e9ff07804b98fad13fa53a02e"
     "0.1.2" "e75215d3ee0fc6c97a00c153d6f6c65262a15b2c919bf048dbfbce605e4d15e3"
+    "0.1.3" "e75215d3ee0fc6c97a00c153d6f6c65262a15b2c919bf048dbfbce605e4d15e3"
 }
 
 /// The texts of a release, by name.
@@ -177,7 +178,7 @@ pub fn of(header: &Header) -> Option<&'static Release> {
     earlier().find(|release| release.texts().guests.iter().any(|(_, sha256)| sha256 == guest))
 }
 
-/// The guest of a release with this SHA-256, in hex.
+/// The guest with this SHA-256, in hex, and the first release that has it.
 #[cfg(feature = "archive")]
 #[must_use]
 pub fn guest(sha256: &str) -> Option<(&'static Release, Vec<u8>)> {
@@ -220,7 +221,8 @@ mod tests {
             for (name, sha256) in [&texts.guests[0], &texts.guests[7]] {
                 let bytes = release.guest(Some(name)).unwrap_or_default();
                 assert_eq!(&crate::plan::sha256(&bytes), sha256, "{name}");
-                assert_eq!(guest(sha256), Some((release, bytes)));
+                let first = RELEASES.iter().find(|first| first.guest == release.guest);
+                assert_eq!(guest(sha256), first.zip(Some(bytes)), "releases can share their guests");
             }
             assert_eq!(with_guest([0x45, 0xde, 0x79, 0x63]).map(|release| release.version), Some("0.1.0"));
             assert_eq!(with_guest([0; 4]), None);

@@ -85,8 +85,12 @@ fn released(guests: &Path, gzip: fn(&[u8]) -> Vec<u8>) -> Result<()> {
     for release in RELEASES {
         for (_, bytes) in release.guests() {
             let name = format!("{}.wasm.gz", &sha256(&bytes)[..8]);
-            fs::write(guests.join(&name), gzip(&bytes))?;
-            list.push(format!("guests/{name}"));
+            let path = format!("guests/{name}");
+            // Releases can share their guests.
+            if !list.contains(&path) {
+                fs::write(guests.join(&name), gzip(&bytes))?;
+                list.push(path);
+            }
         }
     }
     Ok(fs::write(guests.join("list.json"), serde_json::to_vec(&list)?)?)

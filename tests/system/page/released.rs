@@ -4,7 +4,7 @@ use super::guests::pick;
 use super::stage::with_page;
 use raftbox::scenario::plan::sha256;
 use raftbox::scenario::release::{RELEASES, Release};
-use raftbox::tools::run_file::RunFile;
+use raftbox::tools::run_file::{FORMAT, RunFile};
 use serde_json::json;
 use std::fs;
 use std::path::PathBuf;
@@ -23,9 +23,14 @@ fn run_files_of_each_release_open_with_their_node_and_their_digest() {
             // The page runs no clusters of programs.
             for name in names.filter(|name| name.ends_with(".run") && !name.ends_with("-cluster.run")) {
                 let bytes = fs::read(file(release, &name)).unwrap();
-                let recorded = RunFile::read(&bytes).unwrap().head.digest.unwrap().to_string();
+                let head = RunFile::read(&bytes).unwrap().head;
+                let recorded = head.digest.unwrap().to_string();
                 pick(page, &folder, "#open", &name, &bytes);
                 page.wait_for("#digest", &recorded);
+                // Nothing tells a run with today's format and node from a new one.
+                if head.raftbox_run == FORMAT && release.guest == sha256(raftbox_guest_bytes::BYTES) {
+                    continue;
+                }
                 let told = format!("recorded by raftbox {}", release.version);
                 assert!(page.text("#release").contains(&told), "{told}: {name}");
             }

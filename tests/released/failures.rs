@@ -1,0 +1,49 @@
+//! Runs that fail keep their digests, and their accounts change only on purpose.
+//!
+//! A digest is an argument in `0.1.3/failures.txt`, so `UPDATE_GOLDENFILES=1` replaces only the accounts.
+
+use super::command::raftbox;
+use super::{KEPT, Release};
+use goldenscript::{Command, Context, Runner};
+use raftbox::scenario::Scenario;
+use raftbox::scenario::plan::Plan;
+use raftbox::tools::share_link::{ShareLink, Written};
+use std::error::Error;
+
+struct Accounts(&'static Release);
+
+impl Accounts {
+    /// Returns a link to a built-in scenario of the release. Without expectations, its violations are failures.
+    fn link(&self, name: &str) -> String {
+        let kept = self.0.kept();
+        let scenario = kept.version_of(&Scenario::built_in(name, None).unwrap()).unwrap();
+        let guests = kept.guests_of(&scenario).unwrap();
+        let plan = Plan { scenario: Scenario { expect: None, ..scenario }, seed: 1, interventions: Vec::new() };
+        Written { link: ShareLink::new(plan, &guests[0]), format: self.0.format }.encode()
+    }
+}
+
+impl Runner for Accounts {
+    type Command = Command;
+
+    fn run(&mut self, command: &Command, _: &Context) -> Result<String, Box<dyn Error>> {
+        let mut arguments = command.consume_args();
+        let mut args: Vec<&str> = std::iter::from_fn(|| arguments.next_pos()).collect();
+        let digest = args.pop().ok_or("expected a digest")?;
+        let (out, err, code) = match (command.name.as_str(), args.as_slice()) {
+            ("scenario", [name]) => raftbox(&["run", "--link", &self.link(name)]),
+            ("cluster", [file, seed]) => {
+                raftbox(&["run", self.0.file("programs").join(file).to_str().unwrap(), "--seed", seed])
+            }
+            _ => return Err("expected `scenario NAME DIGEST` or `cluster FILE SEED DIGEST`".into()),
+        };
+        assert!(code == 1 && out.contains(&format!("digest      {digest}")), "{args:?}: {out}{err}");
+        Ok(out.split("\n\n").find(|part| part.starts_with("Account of")).ok_or("the run has no account")?.into())
+    }
+}
+
+#[test]
+fn failures_keep_their_digests_and_accounts() {
+    let release = &KEPT[3];
+    goldenscript::run(&mut Accounts(release), release.file("failures.txt")).unwrap();
+}
