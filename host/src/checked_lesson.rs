@@ -79,7 +79,7 @@ impl Checked {
             let recipe = Recipe::read(&of(&source), has_own_scenario, &Changes::default());
             let mistake = |error: Error| wrong(file.mistake(&key, error.to_string()).to_string());
             let mut scenario = Scenario { name: of(&name), ..recipe.map_err(mistake)?.scenario };
-            file.check_scenario(variant, &scenario).map_err(|mistake| wrong(mistake.to_string()))?;
+            file.check_against(variant, &scenario).map_err(|mistake| wrong(mistake.to_string()))?;
             // A run keeps the facts that answer questions only if its scenario expects something.
             scenario.expect.get_or_insert_default();
             let guests = match Guests::read(&scenario, None, environment) {
@@ -115,14 +115,14 @@ impl Checked {
         let facts = Facts::new(scenario.nodes).counting_only_requested(scenario.has_no_own_entries());
         let mut ends: Vec<(usize, Facts)> = steps.map(|place| (place, facts.clone())).collect();
         let engine = guests.engine(scenario.arena.0, environment)?;
-        let (mut describer, mut simulation) = (engine.node(0)?, Simulation::new(engine, header, Keep::All)?);
+        let (mut describer, mut simulation) = (engine.node(0)?, Simulation::start(engine, header, Keep::All)?);
         while simulation.step(|observed| {
             for (_, facts) in ends.iter_mut().filter(|(place, _)| observed.at <= lesson.step[*place].until.0) {
                 facts.observe(observed);
                 facts.decide(facts.elected().unwrap_or(1), 1);
             }
         })? {}
-        let mut recording = Recording::new(scenario);
+        let mut recording = Recording::of(scenario);
         recording.follow(&simulation.record().trace, |datagram| describer.describe(datagram));
         for (place, facts) in ends {
             let (until, scene) = (lesson.step[place].until, &self.file.scenes[place]);
@@ -156,7 +156,7 @@ impl Checked {
         let Some(run) = self.runs.iter().find(|run| run.variant == goal.variant) else { return Ok(()) };
         let engine = run.guests.engine(run.header.plan.scenario.arena.0, environment)?;
         let is_reached = |by: &[Step]| {
-            let mut simulation = Simulation::new(engine.clone(), &run.with(by), Keep::Nothing)?;
+            let mut simulation = Simulation::start(engine.clone(), &run.with(by), Keep::Nothing)?;
             simulation.run()?;
             let facts = simulation.facts().expect("the scenario expects something");
             let value =
@@ -166,7 +166,7 @@ impl Checked {
                 value.unwrap_or_default(),
             ))
         };
-        match (is_reached(&[])?, is_reached(&goal.by)?) {
+        match (is_reached(&[])?, is_reached(&goal.steps())?) {
             ((true, _), _) => Err(self.wrong("goal", "the run reaches this goal by itself".into())),
             (_, (false, value)) => Err(self.wrong("goal.by", format!("these steps do not reach the goal{value}"))),
             _ => Ok(()),

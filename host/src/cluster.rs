@@ -234,7 +234,7 @@ impl Cluster {
     pub fn replay(file: impl AsRef<Path>) -> Result<Outcome, Error> {
         let run = files::read_run(file.as_ref())?;
         let nodes = Nodes::recorded(file.as_ref(), &run, None, &Environment::of_library())?;
-        let mut outcome = Outcome::of(&run.head.header, &nodes.replay(&run, Keep::Nothing)?, None);
+        let mut outcome = Outcome::of(&run.header(), &nodes.replay(&run, Keep::Nothing)?, None);
         if let Some(recorded) = run.head.digest.filter(|recorded| *recorded != outcome.digest) {
             let what = format!("the file has the digest {recorded}; `raftbox replay` shows the first difference");
             outcome.broken.insert(0, Failure { property: DETERMINISM.into(), event: Some(0), what });

@@ -9,8 +9,8 @@ use crate::cluster::{Built, Nodes, PackedServers};
 use crate::environment::Environment;
 use crate::test::Binary;
 use raftbox_programs::{Disk, Recording};
-use raftbox_scenario::Scenario;
 use raftbox_scenario::release::gzip;
+use raftbox_scenario::{Scenario, stored};
 use raftbox_tools::error::wrong;
 use raftbox_tools::files::{self, PACK_MARK};
 use serde::{Deserialize, Serialize};
@@ -27,7 +27,7 @@ const BYTES_MAX: usize = 2 << 30;
 #[serde(rename_all = "lowercase")]
 enum Head {
     /// The parts are its guests. For programs they are those of a run file.
-    Cluster { scenario: Box<Scenario>, seed: Option<u64> },
+    Cluster { scenario: Box<stored::Scenario>, seed: Option<u64> },
     /// The parts are the module of each test program, and then the files with these paths.
     Tests { binaries: Vec<Binary>, machine: Recording, files: Vec<PathBuf> },
 }
@@ -80,7 +80,7 @@ fn everything(disk: &Disk, paths: impl IntoIterator<Item = PathBuf>) -> Result<D
 
 /// Writes a cluster, and returns the size of the file.
 pub(crate) fn write_cluster(file: &Path, built: &Built) -> Result<u64, Error> {
-    let head = Head::Cluster { scenario: Box::new(built.scenario.clone()), seed: built.seed };
+    let head = Head::Cluster { scenario: Box::new(built.scenario.store()), seed: built.seed };
     match &built.nodes {
         Nodes::Guests(guests, _) => write(file, &head, &guests.modules()),
         Nodes::Programs(servers) => {
@@ -107,9 +107,9 @@ pub(crate) fn read_cluster(file: &Path) -> Result<(Scenario, Option<u64>, Packed
             file.display()
         )));
     };
-    scenario.check().map_err(|_| damaged(file))?;
+    let scenario = scenario.load_checked().map_err(|_| damaged(file))?;
     let names = scenario.guests().into_iter().map(|name| name.map(str::to_owned)).collect();
-    Ok((*scenario, seed, Packed { file: file.to_owned(), names, parts }))
+    Ok((scenario, seed, Packed { file: file.to_owned(), names, parts }))
 }
 
 impl Packed {

@@ -95,15 +95,17 @@ fn each_better_result_is_reported_and_threads_change_none() {
     let (header, property) = violating(lies);
     let results = |threads| {
         let mut better = Vec::new();
-        let progress = &mut |best: &Shrunk, is_new: bool| better.extend(is_new.then(|| best.plan.clone()));
-        let last = shrink_on((threads, &|| Ok((wasmtime(), None))), (&header, None), progress, &AtomicBool::new(false));
+        let progress =
+            &mut |best: &raftbox_tools::shrink::Shrunk, is_new: bool| better.extend(is_new.then(|| best.plan.clone()));
+        let last =
+            shrink_on((threads, &|| Ok((wasmtime(), None))), (&header.load(), None), progress, &AtomicBool::new(false));
         assert_eq!(Some(&last.unwrap().unwrap().plan), better.last());
         better
     };
     let better = results(1);
     assert!(
         better.len() > 2
-            && better.iter().all(|plan| violates(&Header { plan: plan.clone(), ..header.clone() }, &property))
+            && better.iter().all(|plan| violates(&Header { plan: plan.store(), ..header.clone() }, &property))
     );
     assert_eq!(results(3), better);
 }

@@ -1,4 +1,4 @@
-//! The page: what it shows of a run, and what it lets people do to it. It draws what [`raftbox::explain::view`] says, and decides
+//! The page: what it shows of a run, and what it lets people do to it. It draws what [`raftbox_explain::view`] says, and decides
 //! nothing.
 //!
 //! The folders follow the screen. Each uses only those above it in this table, and `panels` and `actions` never use each other.
@@ -29,9 +29,9 @@ mod state;
 mod time;
 
 use leptos::prelude::*;
-use raftbox::event::Micros;
-use raftbox::explain::view::board::Board;
-use raftbox::scenario::lesson::Focus;
+use raftbox_event::Micros;
+use raftbox_explain::view::board::Board;
+use raftbox_scenario::lesson::Focus;
 use state::{Page, address, beside, branches, library, session};
 
 /// The mark of the project: five nodes, each of which knows the others.

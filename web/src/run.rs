@@ -7,13 +7,13 @@
 use crate::built_in::built_in;
 use crate::engine::{Browser, Image};
 use crate::guest::Admitted;
-use raftbox::check::Verdict;
-use raftbox::event::trace::Keep;
-use raftbox::scenario::fact::Fact;
-use raftbox::scenario::plan::{Header, sha256};
-use raftbox::sim::simulation::{self, Simulation};
-use raftbox::tools::run_file::RunFile;
+use raftbox_check::Verdict;
+use raftbox_event::trace::Keep;
 use raftbox_guest_bytes::BYTES;
+use raftbox_scenario::fact::Fact;
+use raftbox_scenario::plan::{Header, sha256};
+use raftbox_sim::simulation::{self, Simulation};
+use raftbox_tools::run_file::RunFile;
 use std::cell::RefCell;
 use std::rc::Rc;
 use wasm_bindgen::JsError;
@@ -123,7 +123,7 @@ impl Plan {
         Ok(Self {
             identity,
             digest: head.digest.filter(|_| head.events > 0).map(|digest| digest.to_string()),
-            header: head.header,
+            header: head.header.load(),
         })
     }
 
@@ -214,7 +214,7 @@ impl Run {
             return Err(JsError::new(&told));
         }
         let engine = engine(&ours, arena, || brought.unwrap_or_else(|| built_in(arena)))?;
-        let simulation = Simulation::with_identity(engine, &plan.header, &plan.identity, Keep::All)?;
+        let simulation = Simulation::start_as(engine, &plan.header, &plan.identity, Keep::All)?;
         Ok(Self { header: plan.header.clone(), simulation })
     }
 
@@ -287,7 +287,7 @@ impl Run {
     /// The run so far as a run file, with every event.
     #[must_use]
     pub fn file(&self) -> Vec<u8> {
-        RunFile::of(self.header.clone(), &self.simulation.record().trace).write()
+        RunFile::of(self.header.store(), &self.simulation.record().trace).write()
     }
 
     /// All of the run now, to come back to.

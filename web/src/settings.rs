@@ -1,7 +1,7 @@
 //! The settings of a run that differ from those of its built-in scenario. Without them, a failure of a changed run looks like one of
 //! the scenario.
 
-use raftbox::scenario::Scenario;
+use raftbox_scenario::Scenario;
 
 /// Lists the settings of a scenario that differ from another one, such as `check_quorum = false`: those that flags of the command can
 /// change.
@@ -22,8 +22,8 @@ pub fn changed(from: &Scenario, to: &Scenario) -> Vec<String> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use raftbox::event::units::Span;
-    use raftbox::scenario::Setting;
+    use raftbox_event::units::Span;
+    use raftbox_scenario::Setting;
 
     #[test]
     fn changed_settings_are_listed_and_texts_are_not() {

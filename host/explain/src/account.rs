@@ -55,16 +55,10 @@ fn property(name: &str) -> &'static str {
 const TONES: [(char, Tone); 4] = [('p', Tone::Plain), ('f', Tone::Faint), ('g', Tone::Good), ('b', Tone::Bad)];
 
 impl Account {
-    /// Reads the events of a run.
-    #[must_use]
-    pub fn of<'a>(plan: &Plan, events: impl Iterator<Item = (Micros, Event<'a>)>) -> Self {
-        Self::narrated(plan, events).0
-    }
-
-    /// The same with the narration for the film.
+    /// Reads the events of a run, and also returns the narration for the film.
     #[doc(hidden)]
     pub fn narrated<'a>(plan: &Plan, events: impl Iterator<Item = (Micros, Event<'a>)>) -> (Self, Narration) {
-        let (mut timeline, mut programs) = (Timeline::new(&plan.scenario), plan.program_checks());
+        let (mut timeline, mut programs) = (Timeline::of(&plan.scenario), plan.program_checks());
         for (index, (at, event)) in (0..).zip(events) {
             let observed = Observed { index, at, event: &event, note: None };
             timeline.observe(&observed);
@@ -95,7 +89,7 @@ impl Account {
     #[doc(hidden)]
     #[must_use]
     pub fn of_recorded<'a>(plan: &Plan, events: impl Iterator<Item = (Micros, Event<'a>)>) -> Self {
-        let (mut timeline, mut last) = (Timeline::new(&plan.scenario), None);
+        let (mut timeline, mut last) = (Timeline::of(&plan.scenario), None);
         for (index, (at, event)) in (0..).zip(events) {
             let note = if let Event::Effect(Effect::Note { kind, body, .. }) = event {
                 Note::decode(kind, body)

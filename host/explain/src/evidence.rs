@@ -106,10 +106,15 @@ pub(crate) fn named_in(text: &str) -> impl Iterator<Item = NodeId> {
 impl Evidence {
     /// Reads the events of a run. For Raft guests it keeps only what this failure needs.
     #[must_use]
-    pub fn of<'a>(plan: &Plan, events: impl Iterator<Item = (Micros, Event<'a>)>, failure: Option<&Broken>) -> Self {
+    #[doc(hidden)]
+    pub fn of_run<'a>(
+        plan: &Plan,
+        events: impl Iterator<Item = (Micros, Event<'a>)>,
+        failure: Option<&Broken>,
+    ) -> Self {
         let (servers, has_programs) = (plan.scenario.nodes, plan.scenario.has_programs());
         let mut all = Self { servers, has_programs, ..Self::default() };
-        let (mut timeline, mut kinds, mut files) = (Timeline::new(&plan.scenario), BTreeMap::new(), Files::default());
+        let (mut timeline, mut kinds, mut files) = (Timeline::of(&plan.scenario), BTreeMap::new(), Files::default());
         let mut programs = has_programs.then(|| plan.program_checks());
         let mut recorder =
             failure.filter(|failure| !has_programs && failure.property == LINEARIZABILITY).map(|_| Recorder::default());

@@ -24,6 +24,7 @@ mod phrases;
 #[doc(hidden)]
 pub mod recorded;
 mod refusals;
+pub mod released;
 mod signs;
 #[doc(hidden)]
 pub mod summary;

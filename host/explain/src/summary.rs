@@ -29,7 +29,7 @@ impl Summary {
     #[must_use]
     pub fn new(scenario: &Scenario, keeps_entries: bool) -> Self {
         Self {
-            timeline: Timeline::new(scenario),
+            timeline: Timeline::of(scenario),
             entries: Vec::new(),
             notes: NoteKinds::default(),
             halted: None,

@@ -116,7 +116,8 @@ pub struct Timeline {
 impl Timeline {
     /// The story of a run of this scenario, before its first event.
     #[must_use]
-    pub fn new(scenario: &Scenario) -> Self {
+    #[doc(hidden)]
+    pub fn of(scenario: &Scenario) -> Self {
         Self {
             nodes: Nodes::new(scenario.nodes),
             elections: Elections::default(),

@@ -48,7 +48,7 @@
 //!     trace.append(at, &step);
 //! }
 //!
-//! let mut recording = Recording::new(&Scenario { nodes: 3, ..Scenario::default() });
+//! let mut recording = Recording::of(&Scenario { nodes: 3, ..Scenario::default() });
 //! recording.follow(&trace, |_| None);
 //! assert_eq!(recording.events(), 2);
 //! assert_eq!(recording.view(0).node(1).unwrap().noted.state.word(), "up");

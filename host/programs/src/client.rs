@@ -28,11 +28,11 @@ use crate::process::{Ended, Execution, Process};
 pub use protocol::{Dialect, Protocol};
 use protocol::{Operation, Reply};
 use raftbox_observe::client_line::ClientLine;
+use raftbox_scenario::Workload;
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
 use std::collections::BTreeMap;
-pub use workload::Kind;
-use workload::Workload;
+use workload::Generator;
 use {collections::Collections, errands::Errands, etcd::Etcd, registers::Registers};
 
 /// The start of an encoded client. Run files contain it. A change of its behaviour is one of the [corrections](crate::corrections).
@@ -67,7 +67,7 @@ pub struct Config {
     pub dialect: Dialect,
     /// The kind of data.
     #[serde(default)]
-    pub kind: Kind,
+    pub kind: Workload,
     /// The requests that administer the servers, each with the mean time between two of them.
     #[serde(default)]
     pub admin: Vec<(String, u64)>,
@@ -156,7 +156,7 @@ struct Client<'a> {
     config: Config,
     plan: Plan,
     process: &'a mut Process,
-    workload: Box<dyn Workload>,
+    workload: Box<dyn Generator>,
     errands: Errands,
     etcd: Option<Etcd>,
     /// The reason of the last failure.
@@ -174,11 +174,11 @@ pub(crate) fn start(config: Config, mut plan: Plan, mut process: Process) -> Exe
         let seed = u64::from_le_bytes(seed);
         let mut client = Client {
             workload: match config.kind {
-                Kind::Register | Kind::None => Box::new(Registers::new(&config, seed, plan.first_number())),
+                Workload::Register | Workload::None => Box::new(Registers::new(&config, seed, plan.first_number())),
                 kind => Box::new(Collections::new(kind, seed, plan.first_number())),
             },
             errands: Errands::new(&config, &plan, seed, process.kernel.clock.now),
-            etcd: (matches!(config.protocol, Protocol::Etcd) && config.kind != Kind::None)
+            etcd: (matches!(config.protocol, Protocol::Etcd) && config.kind != Workload::None)
                 .then(|| Etcd::new(&plan, seed)),
             error: "no server answered".into(),
             errors: BTreeMap::new(),
@@ -206,7 +206,7 @@ fn describe(errno: Errno) -> &'static str {
 
 impl Client<'_> {
     async fn run(&mut self) -> Answer {
-        let count = if self.config.kind == Kind::None { 0 } else { self.config.workers as usize };
+        let count = if self.config.kind == Workload::None { 0 } else { self.config.workers as usize };
         let workers = (self.plan.first_number()..).zip((0..self.plan.servers.len()).cycle()).take(count);
         let worker = |(process, server)| Worker { process, server, idle: None, stage: Stage::Pausing, until: 0 };
         let mut workers: Vec<Worker> = workers.map(worker).collect();
@@ -260,7 +260,7 @@ impl Client<'_> {
     /// Prints the numbers of operations, and the reason if the servers have not worked. `has_waited` says whether the last operation was
     /// long ago.
     fn finish(&mut self, has_waited: bool) -> Answer {
-        let has_operations = self.config.kind != Kind::None;
+        let has_operations = self.config.kind != Workload::None;
         if has_operations {
             self.process.print(format!("{}\n", self.workload.counts()).as_bytes())?;
         }

@@ -7,11 +7,11 @@ mod storage;
 
 use crate::clock::Clock;
 use crate::process::{self, Execution, Process, run_turn};
-use crate::schedule::interrupt::Choice;
-use crate::{Ending, Order, Program, Schedule, Settings, client};
+use crate::{Ending, Program, Schedule, Settings, client};
 use raftbox_abi::Boot;
 use raftbox_abi::boundary::status;
 use raftbox_event::{Endpoint, NodeId, SERVERS_MAX};
+use raftbox_scenario::ProgramBoot;
 use raftbox_sim::engine::{Abort, Call, Ended, Engine, Host as _, Node, Stop};
 use raftbox_sim::simulation::Simulation;
 use raftbox_sim::world::injector::Injector;
@@ -20,7 +20,6 @@ use simulated::{Exchange, Input, SharedExchange, Simulated};
 use std::rc::Rc;
 use std::sync::Arc;
 use std::task::Poll;
-use storage::Rules;
 
 /// Compiles the loop here, where the optimiser is on. `instances.rs` in `raftbox-sim` explains it.
 #[used]
@@ -69,37 +68,6 @@ pub fn address(node: NodeId) -> [u8; 4] {
     [10, 0, net, u8::try_from(number).unwrap_or(u8::MAX)]
 }
 
-/// Reads a setting of a boot.
-fn setting<'a>(settings: &'a str, wanted: &str) -> Option<&'a str> {
-    let pairs = settings.lines().filter_map(|line| line.split_once('='));
-    pairs.filter(|(name, _)| *name == wanted).map(|(_, value)| value).next_back()
-}
-
-/// Reads a setting that is a time, in nanoseconds.
-fn time(settings: &str, name: &str) -> Option<u64> {
-    Some(setting(settings, name)?.parse::<u64>().ok()?.saturating_mul(1_000))
-}
-
-/// Reads the schedule of a run: that of its seed, with the settings of the scenario.
-fn schedule(settings: &str) -> Schedule {
-    let number = |name: &str| setting(settings, name).and_then(|value| value.parse::<u64>().ok());
-    let drawn = Schedule::of(number("seed").unwrap_or_default());
-    Schedule {
-        look: time(settings, "look").unwrap_or(drawn.look),
-        oversleep: time(settings, "oversleep").unwrap_or(drawn.oversleep),
-        late: time(settings, "late").unwrap_or(drawn.late),
-        order: match setting(settings, "order") {
-            Some("queue") => Order::Queue,
-            Some("shuffled") => Order::Shuffled,
-            _ => drawn.order,
-        },
-        interrupt: match setting(settings, "interrupt").map(str::parse) {
-            Some(Ok(Choice::Drawn(strategy))) => strategy,
-            _ => drawn.interrupt,
-        },
-    }
-}
-
 /// A program, or the machine on which it has ended.
 enum State {
     Off,
@@ -118,14 +86,15 @@ pub struct ProgramNode {
 impl ProgramNode {
     /// Starts the program. It takes the turn out of the exchange, unless it cannot start.
     fn boot(&mut self, argument: &[u8]) -> Result<(), Abort> {
-        let Boot { node, voters, settings: lines, .. } = Boot::decode(argument).expect("the world encodes boots");
+        let Boot { node, voters, settings, .. } = Boot::decode(argument).expect("the world encodes boots");
+        let boot = ProgramBoot::decode(settings).ok_or_else(|| Abort("the scenario has no [program]".into()))?;
         let Kind { program, settings } =
             self.kinds.get(self.kind).ok_or_else(|| Abort("a node without a program boots".into()))?;
         let name = |node: NodeId| Endpoint::of_node(node).to_string().to_lowercase();
         let (Endpoint::Node(number) | Endpoint::Client(number)) = Endpoint::of_node(node);
-        let own = lines.lines().filter(|line| line.starts_with('{')).filter_map(|line| line.split_once('='));
         let filled = |text: &String| {
-            own.clone()
+            boot.placeholders
+                .iter()
                 .fold(text.replace("{node}", &number.to_string()), |text, (name, value)| text.replace(name, value))
         };
         let mut settings = settings.clone();
@@ -140,21 +109,17 @@ impl ProgramNode {
         let plan = client::Plan {
             client: number,
             servers: machines.iter().copied().filter(|(node, _)| *node <= SERVERS_MAX).collect(),
-            healed: time(lines, "for").expect("each boot has it"),
-            settle: time(lines, "settle").expect("each boot has it"),
+            healed: boot.healed.saturating_mul(1_000),
+            settle: boot.settle.saturating_mul(1_000),
         };
         let mut exchange = self.exchange.lock();
         let seed = exchange.turn.as_mut().expect("the turn has begun").random();
-        let mut process = Process::new(&settings, seed, schedule(lines))
+        let mut process = Process::new(&settings, seed, Schedule::of(boot.seed).with(&boot.schedule))
             .map_err(|stop| Abort(format!("cannot provide the files: {stop:?}")))?;
         let turn = exchange.turn.take().expect("the turn has begun");
-        let size = setting(lines, "disk").and_then(|size| size.parse().ok()).expect("each boot has it");
-        let (is_posix, has_stale_cache) =
-            (setting(lines, "names") == Some("posix"), setting(lines, "stale") == Some("true"));
-        let rules = Rules { is_posix, has_stale_cache, size };
-        let later = setting(lines, "later").and_then(|seconds| seconds.parse::<i64>().ok()).expect("each boot has it");
-        let (own, later) = (u32::from_be_bytes(address(node)), later.saturating_mul(1_000_000_000));
-        let machine = Simulated::boot(turn, self.exchange.clone(), machines, own, rules, later, &mut process.kernel);
+        let (own, later) = (u32::from_be_bytes(address(node)), boot.date_offset.saturating_mul(1_000_000_000));
+        let machine =
+            Simulated::boot(turn, self.exchange.clone(), machines, own, boot.disk, later, &mut process.kernel);
         process.kernel.machine = Some(Box::new(machine));
         process.kernel.interrupter.covers = false;
         self.state = State::Runs(program.start_in_cluster(process, &plan));

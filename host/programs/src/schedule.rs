@@ -10,22 +10,14 @@ pub(crate) mod threads;
 pub(crate) mod work;
 
 use crate::chance::{Chance, Purpose};
-use interrupt::Strategy;
+use raftbox_event::units::Span;
+pub use raftbox_scenario::schedule::Order;
+use raftbox_scenario::schedule::{Choice, Overrides, Strategy};
 use serde::{Deserialize, Serialize};
 use std::fmt;
 
 /// A microsecond in nanoseconds.
 const MICROSECOND: u64 = 1_000;
-
-/// The order in which ready goroutines run.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
-#[serde(rename_all = "lowercase")]
-pub enum Order {
-    /// The first that became ready runs first.
-    Queue,
-    /// Each of them can be the next.
-    Shuffled,
-}
 
 /// A schedule.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -70,14 +62,24 @@ impl Schedule {
         let late = one_of(&[0, 0, 20_000 * MICROSECOND]);
         Self { look, oversleep, order, interrupt: Strategy::of(seed), late }
     }
+
+    /// Replaces the parts that a user has fixed. A list of points is no strategy: the settings of the run have it.
+    #[must_use]
+    pub fn with(self, fixed: &Overrides) -> Self {
+        let time = |span: Option<Span>, drawn: u64| span.map_or(drawn, |span| span.0.saturating_mul(MICROSECOND));
+        Self {
+            look: time(fixed.look, self.look),
+            oversleep: time(fixed.oversleep, self.oversleep),
+            late: time(fixed.late, self.late),
+            order: fixed.order.unwrap_or(self.order),
+            interrupt: if let Some(Choice::Drawn(strategy)) = fixed.interrupt { strategy } else { self.interrupt },
+        }
+    }
 }
 
 impl fmt::Display for Schedule {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let order = match self.order {
-            Order::Queue => "queue",
-            Order::Shuffled => "shuffled",
-        };
+        let order = self.order;
         write!(f, "look {}, oversleep {}, order {order}", nanoseconds(self.look), nanoseconds(self.oversleep))
     }
 }

@@ -43,20 +43,17 @@ impl Scenario {
     }
 
     /// Changes the names of modules.
-    #[doc(hidden)]
     pub fn rename_modules(&mut self, new: impl Fn(&str) -> String) {
         self.guest_names().filter(|name| is_module(name)).for_each(|name| *name = new(name));
     }
 
     /// Makes the paths of modules relative to the current folder, if the scenario is a file in this one.
-    #[doc(hidden)]
     pub fn locate_modules(&mut self, folder: &Path) {
         self.rename_modules(|name| named(&folder.join(name)));
     }
 
     /// Sets the modules of the command line: the usual one, and an older one. If the scenario does not say which nodes run
     /// the older one, every second node does.
-    #[doc(hidden)]
     pub fn set_builds(&mut self, usual: Option<&Path>, old: Option<&Path>) {
         if let Some(old) = old.map(named) {
             let mut is_placed = false;

@@ -50,7 +50,7 @@ impl Declaration {
         if let Some(kind) = declaration.survives.iter().find(|kind| !DECLARED.contains(&kind.as_str())) {
             return Err(mistake("survives", unknown("random fault to declare", kind, DECLARED)));
         }
-        version::check_draws(&declaration.draw).map_err(|(key, what)| mistake(&key, what))?;
+        version::check_draws(&declaration.draw).map_err(|wrong| mistake(&wrong.key, wrong.what))?;
         if let Some((key, _)) = declaration.draw.iter().find(|(_, values)| values.is_empty()) {
             return Err(mistake(&format!("draw.{key}"), format!("{key} has no values; expected at least one")));
         }

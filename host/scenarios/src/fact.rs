@@ -11,7 +11,8 @@ mod membership;
 mod quantity;
 mod subject;
 
-use crate::step::{AddedAct, Name, Target};
+use crate::step::{Name, Target};
+use crate::stored::Carried;
 pub use facts::Facts;
 pub use quantity::{OfNode, Quantity, Value};
 use raftbox_event::as_text;
@@ -59,8 +60,8 @@ pub struct Fact {
     subject: Subject,
     relation: Relation,
     value: Operand,
-    /// The action of a step that [`Act`](crate::step::Act) has no variant for.
-    carried: Option<Box<AddedAct>>,
+    /// Only the facts of [stored](crate::stored) steps have this.
+    pub(crate) carried: Option<Box<Carried>>,
 }
 
 impl Fact {
@@ -70,15 +71,6 @@ impl Fact {
 
     fn of(subject: Subject, relation: Relation, value: Operand) -> Self {
         Self { subject, relation, value, carried: None }
-    }
-
-    /// A fact that is always true, and carries an action.
-    pub(crate) fn carrying(added: AddedAct) -> Self {
-        Self { carried: Some(Box::new(added)), ..Self::always() }
-    }
-
-    pub(crate) fn carried(&self) -> Option<&AddedAct> {
-        self.carried.as_deref()
     }
 
     /// A fact that is true in every run.

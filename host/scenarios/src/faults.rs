@@ -38,40 +38,12 @@
 //! removal, since an empty disk does not remember a vote.
 
 use super::fact::Fact;
-use super::mistake::unknown;
+use super::mistake::{Checked, unknown, wrong};
 use raftbox_event::sorted::SharedSort as _;
 use raftbox_event::units::Ratio;
 use raftbox_event::units::{Size, Span, Spans};
 use serde::{Deserialize, Serialize};
 use std::ops::Not;
-
-/// Defines the functions that go through the kinds of a table.
-macro_rules! list_kinds {
-    ($table:ident: $($kind:ident)*) => {
-        impl $table {
-            /// The names of all kinds.
-            pub const KINDS: &[&str] = &[$(stringify!($kind)),*];
-
-            /// Whether the scenario has a kind, which `without` can switch off.
-            #[must_use]
-            pub fn has(&self, kind: &str) -> bool {
-                false $(|| kind == stringify!($kind) && self.$kind.is_some())*
-            }
-
-            /// The kinds that the scenario has, each with its mean interval.
-            #[doc(hidden)] pub fn every(&mut self) -> Vec<(&'static str, &mut Span)> {
-                let mut every = Vec::new();
-                $(every.extend(self.$kind.as_mut().and_then(Kind::every).map(|every| (stringify!($kind), every)));)*
-                every
-            }
-
-            /// Leaves out a kind.
-            #[doc(hidden)] pub fn leave_out(&mut self, kind: &str) {
-                $(if kind == stringify!($kind) { self.$kind = None; })*
-            }
-        }
-    };
-}
 
 /// Makes the table of kinds.
 macro_rules! faults {
@@ -102,7 +74,28 @@ macro_rules! faults {
             $($(#[$about])* #[serde(skip_serializing_if = "Option::is_none")] pub $kind: Option<$type>,)*
         }
 
-        list_kinds!(Faults: $($kind)*);
+        impl Faults {
+            /// The names of all kinds.
+            pub const KINDS: &[&str] = &[$(stringify!($kind)),*];
+
+            /// Whether the scenario has a kind, which `without` can switch off.
+            #[must_use]
+            pub fn has(&self, kind: &str) -> bool {
+                false $(|| kind == stringify!($kind) && self.$kind.is_some())*
+            }
+
+            /// The kinds that the scenario has, each with its mean interval.
+            pub fn every(&mut self) -> Vec<(&'static str, &mut Span)> {
+                let mut every = Vec::new();
+                $(every.extend(self.$kind.as_mut().and_then(Recurs::every).map(|every| (stringify!($kind), every)));)*
+                every
+            }
+
+            /// Leaves out a kind.
+            pub fn leave_out(&mut self, kind: &str) {
+                $(if kind == stringify!($kind) { self.$kind = None; })*
+            }
+        }
     };
 }
 
@@ -161,33 +154,18 @@ faults! {
     compact: Compactions,
     /// Faults of other kinds happen within a short time.
     burst: Bursts,
-}
-
-/// The kinds of random faults that [`Faults`] has no field for. A file has them in the same table.
-///
-/// Each has draws of its own, so it changes no other fault of a seed. Bursts do not have them.
-#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-#[serde(default, deny_unknown_fields)]
-#[non_exhaustive]
-pub struct AddedFaults {
     /// A program gets SIGKILL, and restarts.
-    #[serde(skip_serializing_if = "Option::is_none")]
-    pub kill: Option<Recurring>,
+    kill: Recurring,
     /// A program gets SIGTERM, and restarts. If it still runs then, it gets SIGKILL first.
-    #[serde(skip_serializing_if = "Option::is_none")]
-    pub terminate: Option<Recurring>,
+    terminate: Recurring,
     /// A majority of the machines, or more, crash at once.
-    #[serde(skip_serializing_if = "Option::is_none")]
-    pub blackout: Option<Recurring>,
+    blackout: Recurring,
     /// Two groups are connected only through one server.
-    #[serde(skip_serializing_if = "Option::is_none")]
-    pub bridge: Option<Recurring>,
+    bridge: Recurring,
     /// The leader crashes, pauses or is cut off.
-    #[serde(skip_serializing_if = "Option::is_none")]
-    pub leader: Option<Recurring>,
+    leader: Recurring,
     /// A server crashes, pauses or is cut off right after it has printed a line.
-    #[serde(skip_serializing_if = "Option::is_none")]
-    pub after: Option<AfterLines>,
+    after: AfterLines,
 }
 
 /// Faults that wait for a line.
@@ -203,48 +181,14 @@ pub struct AfterLines {
     pub lines: Vec<String>,
 }
 
-impl Kind for AfterLines {
+impl Recurs for AfterLines {
     fn every(&mut self) -> Option<&mut Span> {
         Some(&mut self.every)
     }
 }
 
-list_kinds!(AddedFaults: kill terminate blackout bridge leader after);
-
-impl AddedFaults {
-    /// Checks the faults. The error has the wrong key, and the mistake.
-    pub(super) fn check(mut self, has_programs: bool) -> Result<(), (String, String)> {
-        let is_wrong = |line: &String| line.trim().is_empty() || line.contains(char::is_control);
-        if self.after.as_ref().is_some_and(|after| after.lines.is_empty() || after.lines.iter().any(is_wrong)) {
-            return Err(("faults.after".into(), "expected parts of lines, such as lines = [\"election won\"]".into()));
-        }
-        let every = self.every();
-        match every.first().filter(|_| !has_programs) {
-            Some((kind @ ("kill" | "terminate"), _)) => {
-                Err((format!("faults.{kind}"), "only programs get signals; use crash".into()))
-            }
-            Some((kind, _)) => Err((format!("faults.{kind}"), format!("only programs have the fault {kind}"))),
-            None => check_intervals(every),
-        }
-    }
-}
-
-/// The names of all kinds, also the added ones.
-pub(super) fn all_kinds() -> Vec<&'static str> {
-    [Faults::KINDS, AddedFaults::KINDS].concat()
-}
-
-fn check_intervals(every: Vec<(&str, &mut Span)>) -> Result<(), (String, String)> {
-    match every.into_iter().find(|(_, every)| **every < Span(1_000)) {
-        Some((kind, every)) => {
-            Err((format!("faults.{kind}"), format!("every of {kind} is {every}; expected at least 1ms")))
-        }
-        None => Ok(()),
-    }
-}
-
 /// A kind of fault in a file.
-trait Kind {
+trait Recurs {
     /// The mean time between two faults of the kind.
     fn every(&mut self) -> Option<&mut Span>;
 }
@@ -261,7 +205,7 @@ macro_rules! kinds {
             $($(#[$key_about])* pub $key: $type,)*
         }
 
-        impl Kind for $name {
+        impl Recurs for $name {
             fn every(&mut self) -> Option<&mut Span> {
                 Some(&mut self.every)
             }
@@ -340,7 +284,7 @@ pub struct Sites {
     pub fires: Ratio,
 }
 
-impl Kind for Sites {
+impl Recurs for Sites {
     fn every(&mut self) -> Option<&mut Span> {
         None
     }
@@ -363,15 +307,19 @@ fn is_two(groups: &u32) -> bool {
 pub(super) const DRIFT_MAX: u32 = 900_000;
 
 impl Faults {
+    /// The kinds that only programs have. Each has draws of its own, so it changes no other fault of a seed. Bursts do not have them.
+    pub const OF_PROGRAMS: &[&str] = &["kill", "terminate", "blackout", "bridge", "leader", "after"];
+
     /// Switches a kind off, if the scenario has it.
     ///
     /// # Errors
     /// If there is no such kind. The message has the names of all kinds, or the similar one.
     pub fn switch_off(&mut self, kind: &str) -> Result<(), String> {
-        if !all_kinds().contains(&kind) {
-            return Err(unknown("random fault", kind, &all_kinds()));
+        if !Self::KINDS.contains(&kind) {
+            return Err(unknown("random fault", kind, Self::KINDS));
         }
-        if (self.has(kind) || AddedFaults::KINDS.contains(&kind)) && !self.without.iter().any(|off| off == kind) {
+        // A cluster gets the kinds of programs only when its pace is known, which can be later.
+        if (self.has(kind) || Self::OF_PROGRAMS.contains(&kind)) && !self.without.iter().any(|off| off == kind) {
             self.without.push(kind.to_owned());
             self.without.shared_sort();
         }
@@ -379,7 +327,6 @@ impl Faults {
     }
 
     /// Removes the kinds that are switched off.
-    #[doc(hidden)]
     pub fn leave_out_switched_off(&mut self) {
         std::mem::take(&mut self.without).iter().for_each(|kind| self.leave_out(kind));
     }
@@ -388,16 +335,27 @@ impl Faults {
     ///
     /// # Errors
     /// The wrong key, and the mistake.
-    pub(super) fn check(&self, nodes: u32) -> Result<(), (String, String)> {
-        let no = |key: &str, what: String| Err((format!("faults.{key}"), what));
+    pub(super) fn check(&self, nodes: u32, has_programs: bool) -> Checked {
+        let no = |key: &str, what: String| wrong(format!("faults.{key}"), what);
         let Self { from, until, .. } = self;
         if until.0 != 0 && until < from {
             return no("until", format!("until is {until}; expected a time after from, {from}"));
         }
-        if let Some(kind) = self.without.iter().find(|kind| !all_kinds().contains(&kind.as_str())) {
-            return no("without", unknown("random fault", kind, &all_kinds()));
+        if let Some(kind) = self.without.iter().find(|kind| !Self::KINDS.contains(&kind.as_str())) {
+            return no("without", unknown("random fault", kind, Self::KINDS));
         }
-        check_intervals(self.clone().every())?;
+        match Self::OF_PROGRAMS.iter().find(|kind| !has_programs && self.has(kind)) {
+            Some(kind @ (&"kill" | &"terminate")) => return no(kind, "only programs get signals; use crash".into()),
+            Some(kind) => return no(kind, format!("only programs have the fault {kind}")),
+            None => {}
+        }
+        if let Some((kind, every)) = self.clone().every().into_iter().find(|(_, every)| **every < Span(1_000)) {
+            return no(kind, format!("every of {kind} is {every}; expected at least 1ms"));
+        }
+        let is_wrong = |line: &String| line.trim().is_empty() || line.contains(char::is_control);
+        if self.after.as_ref().is_some_and(|after| after.lines.is_empty() || after.lines.iter().any(is_wrong)) {
+            return no("after", "expected parts of lines, such as lines = [\"election won\"]".into());
+        }
         if let Some(drift) = self.clock.as_ref().map(|clock| clock.drift).filter(|drift| *drift > DRIFT_MAX) {
             return no("clock", format!("drift is {drift}; expected at most {DRIFT_MAX} ppm"));
         }

@@ -23,7 +23,7 @@ pub use file::{LessonFile, Scene};
 pub use focus::Focus;
 
 use crate::fact::{Fact, Facts};
-use crate::step::Step;
+use crate::stored;
 use crate::{Mistake, whole};
 use raftbox_check::Verdict;
 use raftbox_event::units::Span;
@@ -152,7 +152,7 @@ pub struct Goal {
     /// The fact that must be true.
     pub fact: Option<Fact>,
     /// A solution.
-    pub by: Vec<Step>,
+    pub by: Vec<stored::Step>,
 }
 
 impl Lesson {
@@ -184,6 +184,13 @@ fn of(lesson: &str, variant: Option<&String>) -> String {
 }
 
 impl Goal {
+    /// Returns [`by`](Self::by) in its open form.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn steps(&self) -> Vec<crate::step::Step> {
+        stored::load_steps(&self.by)
+    }
+
     /// The name of the scenario or variant of the task, for the lesson with this name.
     #[must_use]
     pub fn scenario(&self, lesson: &str) -> String {

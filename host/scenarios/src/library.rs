@@ -1,7 +1,7 @@
 //! The built-in scenarios, and the profiles with the defaults for scenarios.
 
 use super::mistake::nearest;
-use super::{Mistake, Scenario, parted};
+use super::{Mistake, Scenario, parted, stored};
 
 /// The profiles: a name, and the text with the defaults.
 pub const PROFILES: &[(&str, &str)] = &[
@@ -126,6 +126,11 @@ impl Library<'_> {
         profile: Option<&str>,
     ) -> Result<Scenario, Mistake> {
         Scenario::read_over(self.profiles, file, text, variant, profile).map(|(scenario, _)| scenario)
+    }
+
+    /// Reads the text in a link. The caller checks the result as it checks any stored scenario.
+    pub fn read_stored(&self, file: &str, text: &str) -> Result<stored::Scenario, Mistake> {
+        Scenario::parse(self.profiles, file, text, None, None).map(|(scenario, _)| scenario.store())
     }
 
     /// A built-in scenario, or a variant of one.

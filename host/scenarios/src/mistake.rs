@@ -34,6 +34,36 @@ impl Mistake {
     }
 }
 
+/// A mistake in the value of a key. [`find`] gives its place in a file.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct WrongKey {
+    /// The path of the key, such as `clients.count`, or `step.2` for the third step.
+    pub key: String,
+    /// The mistake, and the valid alternatives.
+    pub what: String,
+}
+
+impl WrongKey {
+    /// Puts a table before the path. An empty path means the table itself.
+    pub(crate) fn within(self, table: impl std::fmt::Display) -> Self {
+        let dot = if self.key.is_empty() { "" } else { "." };
+        Self { key: format!("{table}{dot}{}", self.key), ..self }
+    }
+}
+
+/// The result of a check.
+pub type Checked = Result<(), WrongKey>;
+
+pub(crate) fn wrong(key: impl Into<String>, what: impl Into<String>) -> Checked {
+    Err(WrongKey { key: key.into(), what: what.into() })
+}
+
+/// Refuses the first of these keys of a table that is given, unless the nodes are programs.
+pub(crate) fn of_programs(has_programs: bool, table: &str, keys: &[(&str, bool)]) -> Checked {
+    let given = keys.iter().find(|(_, is_given)| *is_given && !has_programs);
+    given.map_or(Ok(()), |(key, _)| wrong(format!("{table}.{key}"), format!("only programs have `{key}`")))
+}
+
 /// The start of the step whose keys do not fit together, if that is the error. The TOML reader points at the first step.
 fn wrong_step(text: &str, error: &toml::de::Error) -> Option<usize> {
     let file = toml::de::DeTable::parse(text).ok()?;
@@ -72,6 +102,7 @@ fn usual_mistake(text: &str, offset: usize) -> Option<&'static str> {
     let (key, value) = line.trim().split_once('=').unwrap_or((line.trim(), ""));
     Some(match (table, key) {
         (_, "[[program]]") => "write [program]; tables [[program.other]] follow it if some servers run another program",
+        (_, "[[setup]]") => "expected one table, [setup]",
         ("[program]" | "[client]", "nodes") if value.parse::<u32>().is_ok() => {
             "the number of servers belongs at the top of the file, before the first table"
         }
@@ -125,8 +156,7 @@ pub(super) fn in_words(message: &str) -> String {
 /// The answer to an unknown key, for the message of the TOML reader that lists all keys.
 fn unknown_key(message: &str) -> Option<String> {
     let (key, known) = message.strip_prefix("unknown field `")?.split_once("`, expected ")?;
-    let mut known: Vec<&str> = known.split('`').skip(1).step_by(2).collect();
-    known.extend(crate::added::beside(&known));
+    let known: Vec<&str> = known.split('`').skip(1).step_by(2).collect();
     Some(format!("unknown key `{key}`; {}", alternatives(key, &known)))
 }
 

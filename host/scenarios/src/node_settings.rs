@@ -10,6 +10,7 @@
 
 use super::mistake::nearest;
 use super::{Scenario, Setting};
+use crate::mistake::{Checked, wrong};
 use raftbox_event::units::{Size, Span};
 
 /// The kind of a setting.
@@ -100,7 +101,6 @@ pub fn check(key: &str, setting: &Setting) -> Result<(), String> {
 
 impl Scenario {
     /// Whether leaders should append no entries of their own.
-    #[doc(hidden)]
     pub fn has_no_own_entries(&self) -> bool {
         self.node.get("no_op").is_some_and(|setting| setting.value().as_deref() == Ok("false"))
     }
@@ -110,8 +110,7 @@ impl Scenario {
     /// # Errors
     /// The first setting whose value has no unit or the wrong one, or whose name is misspelt; or values of clients that
     /// no node would ever accept.
-    #[doc(hidden)]
-    pub fn check_node_settings(&self) -> Result<(), (String, String)> {
+    pub fn check_node_settings(&self) -> Checked {
         let (value, most) = (self.clients.value, Size(self.arena.0 / COMMANDS_IN_ARENA));
         let is_written = self.clients.mix[3] > 0 || self.clients.mix[5] > 0;
         if value.0 + COMMAND_HEAD_BYTES > most.0 && is_written {
@@ -120,17 +119,17 @@ impl Scenario {
                 "value is {value}, and nodes refuse each command above 1/{COMMANDS_IN_ARENA} of their memory, {most} with its \
                  key; use a smaller value, or arena = \"{enough}\""
             );
-            return Err(("clients.value".into(), what));
+            return wrong("clients.value", what);
         }
-        for (key, setting) in &self.node_settings() {
-            check(key, setting).map_err(|what| (format!("node.{key}"), what))?;
+        for (key, setting) in &self.node {
+            check(key, setting).or_else(|what| wrong(format!("node.{key}"), what))?;
         }
         for (key, setting) in self.draws() {
-            check(key, setting).map_err(|what| (format!("draw.{key}"), what))?;
+            check(key, setting).or_else(|what| wrong(format!("draw.{key}"), what))?;
         }
         for (number, version) in self.version.iter().enumerate() {
             for (key, setting) in &version.set {
-                check(key, setting).map_err(|what| (format!("version.{number}.set.{key}"), what))?;
+                check(key, setting).or_else(|what| wrong(format!("version.{number}.set.{key}"), what))?;
             }
         }
         Ok(())
@@ -142,7 +141,6 @@ impl Scenario {
     }
 
     /// The times of the built-in node that are written without a unit, each with the text to replace it.
-    #[doc(hidden)]
     pub fn times_without_unit(&self) -> Vec<String> {
         let settings = self.version.iter().flat_map(|version| &version.set).chain(&self.node).chain(self.draws());
         let told = settings.filter_map(|(key, setting)| {
@@ -153,7 +151,6 @@ impl Scenario {
     }
 
     /// The same scenario, with a unit for each time of the built-in node. It makes the same run.
-    #[doc(hidden)]
     pub fn with_units(mut self) -> Self {
         let versions = self.version.iter_mut().map(|version| &mut version.set);
         let draws = self.draw.iter_mut().flat_map(|(key, values)| values.iter_mut().map(move |setting| (key, setting)));
@@ -167,7 +164,6 @@ impl Scenario {
 
     /// The reason why no built-in node can ever win an election, if there is one: its election timeouts end before an
     /// answer can arrive.
-    #[doc(hidden)]
     pub fn no_leader_possible(&self) -> Option<String> {
         if self.draw.get("election_max").is_some_and(|values| !values.is_empty()) {
             return None;
@@ -251,7 +247,7 @@ mod tests {
     #[test]
     fn a_value_that_every_node_refuses_is_refused_first() {
         let check = |text: &str| Scenario::read("a", text, None).unwrap().check_node_settings();
-        let (key, what) = check("[clients]\nvalue = \"64KiB\"").unwrap_err();
+        let crate::WrongKey { key, what } = check("[clients]\nvalue = \"64KiB\"").unwrap_err();
         assert_eq!(key, "clients.value");
         assert!(what.ends_with("64KiB with its key; use a smaller value, or arena = \"5MiB\""), "{what}");
         assert_eq!(check("arena = \"5MiB\"\n[clients]\nvalue = \"64KiB\""), Ok(()));

@@ -5,28 +5,24 @@
 
 mod identity;
 
-use crate::Scenario;
 use crate::step::Step;
-use serde::{Deserialize, Serialize};
+use crate::{Scenario, stored};
 use sha2::{Digest as _, Sha256};
 use std::fmt::Write as _;
 
 /// The inputs of a run.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-#[serde(deny_unknown_fields)]
+#[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Plan {
     /// The scenario, with all defaults filled in.
     pub scenario: Scenario,
     /// The seed of all random choices.
     pub seed: u64,
     /// Manual steps, in addition to those of the scenario.
-    #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub interventions: Vec<Step>,
 }
 
 /// A plan, with the guests that run it.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-#[serde(deny_unknown_fields)]
+#[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Header {
     /// The version of the boundary.
     pub abi: u32,
@@ -62,14 +58,11 @@ impl Header {
         Self { abi: raftbox_abi::VERSION, guests, plan }
     }
 
-    /// The identity of the run, with which its digest starts: the JSON of everything that determines the run. It has no
+    /// The identity of the run, with which its digest starts: the [stored] form of everything that determines the run. It has no
     /// names, descriptions or expectations, so these do not change a digest.
     ///
     /// It also names the rules of the scheduler. When they change, the same plan makes another run, so `RULES` and the
     /// formats of run files and links get a new number, and the older rules stay for the older formats.
-    ///
-    /// A new field of a scenario must be skipped while it has its default value, so that the identity of older plans
-    /// stays.
     ///
     /// # Panics
     /// Never: every field has a JSON form.
@@ -79,12 +72,13 @@ impl Header {
     }
 
     /// The header in an identity of any format. `None` if the bytes are none.
-    #[doc(hidden)]
     pub fn of_identity(identity: &[u8]) -> Option<Self> {
-        match identity.strip_prefix(RULES).or_else(|| identity.strip_prefix(RULES_OF_FORMAT_3)) {
-            Some(rest) => serde_json::from_slice(&[b"{", rest].concat()).ok(),
-            None => serde_json::from_slice(identity).ok(),
-        }
+        let stored: stored::Header =
+            match identity.strip_prefix(RULES).or_else(|| identity.strip_prefix(RULES_OF_FORMAT_3)) {
+                Some(rest) => serde_json::from_slice(&[b"{", rest].concat()).ok()?,
+                None => serde_json::from_slice(identity).ok()?,
+            };
+        Some(stored.load())
     }
 
     /// The format of run files and links that first had this form of identity.
@@ -95,6 +89,17 @@ impl Header {
             _ if identity.starts_with(RULES_OF_FORMAT_3) => 3,
             _ if identity == self.bytes_of_format_1() => 1,
             _ => 2,
+        }
+    }
+
+    /// The identity in a format of run files and links.
+    #[must_use]
+    pub fn identity(&self, format: u8) -> Vec<u8> {
+        match format {
+            1 => self.bytes_of_format_1(),
+            2 => self.bytes_of_format_2(),
+            3 => self.bytes_of_format_3(),
+            _ => self.bytes(),
         }
     }
 
@@ -110,7 +115,7 @@ impl Header {
     /// Never: every field has a JSON form.
     #[must_use]
     pub fn bytes_of_format_2(&self) -> Vec<u8> {
-        serde_json::to_vec(&identity::of(self)).expect("every field has a JSON form")
+        serde_json::to_vec(&identity::of(self).store()).expect("every field has a JSON form")
     }
 
     /// The identity in format 1, of release 0.1.0: the JSON of the whole header, descriptions included.
@@ -119,7 +124,7 @@ impl Header {
     /// Never: every field has a JSON form.
     #[must_use]
     pub fn bytes_of_format_1(&self) -> Vec<u8> {
-        serde_json::to_vec(self).expect("every field has a JSON form")
+        serde_json::to_vec(&self.store()).expect("every field has a JSON form")
     }
 
     /// The number of clients, including the auditor.

@@ -85,12 +85,7 @@ impl Release {
     /// Returns a scenario as this release has it: the built-in scenario of the same name in this release, with the
     /// changes that `scenario` makes to today's. A user's own scenario gets the profile of this release instead. Returns
     /// `None` if this release cannot read the result.
-    #[must_use]
-    pub fn version_of(&self, scenario: &Scenario) -> Option<Scenario> {
-        self.version_from(Library::CURRENT, scenario)
-    }
-
-    /// The same, if the texts of today are those of `today`.
+    /// `today` has the texts of this version.
     #[doc(hidden)]
     pub fn version_from(&self, today: Library<'_>, scenario: &Scenario) -> Option<Scenario> {
         let profile = Some(&*scenario.profile);
@@ -105,8 +100,9 @@ impl Release {
     }
 
     /// The SHA-256 of its guests for a scenario, in the order of [`Scenario::guests`]. `None` if it lacks one of them.
+    #[doc(hidden)]
     #[must_use]
-    pub fn guests_of(&self, scenario: &Scenario) -> Option<Vec<String>> {
+    pub fn guest_hashes(&self, scenario: &Scenario) -> Option<Vec<String>> {
         let guests = self.texts().guests;
         let hash = |name: &Option<&str>| {
             let (_, sha256) = guests.iter().find(|(known, _)| known == name.unwrap_or(NODE))?;

@@ -43,14 +43,13 @@ impl<'de> Deserialize<'de> for Seed {
     }
 }
 
-/// Reads a file without its seed, its switches and its added keys, but checks the seed.
+/// Reads a file without its seed and its switches, but checks the seed.
 pub(super) fn without(text: &str) -> Result<Scenario, toml::de::Error> {
     let mut file = DeTable::parse(text)?;
     if let Some(seed) = file.get_mut().remove(KEY) {
         Seed::deserialize(ValueDeserializer::from(seed))?;
     }
     super::switches::removed(file.get_mut());
-    super::added::removed(file.get_mut());
     Scenario::deserialize(toml::Deserializer::from(file))
 }
 

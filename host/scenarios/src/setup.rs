@@ -2,7 +2,7 @@
 
 use crate::plan::Header;
 use crate::swarm::mix;
-use crate::{Scenario, Setting};
+use crate::{ProgramBoot, Scenario, Setting};
 use raftbox_abi::Boot;
 use raftbox_event::{Endpoint, NodeId, SERVERS_MAX};
 use std::collections::BTreeMap;
@@ -84,7 +84,7 @@ impl Header {
         };
         // A browser runs no programs.
         if scenario.has_programs() && !cfg!(target_family = "wasm") {
-            return self.setup_of_programs(scenario, &lines(&scenario.node_settings()));
+            return self.setup_of_programs(scenario);
         }
         let voters: Vec<u32> = (1..=scenario.voters.unwrap_or(scenario.nodes)).collect();
         let boot = |node, settings: &str| {
@@ -114,20 +114,14 @@ impl Header {
         }
     }
 
-    /// The world of programs. Each boots with the numbers of all machines, the seed, the times of the run and its schedule.
-    fn setup_of_programs(&self, scenario: &Scenario, settings: &str) -> Setup {
-        let (clients, seed) = (scenario.client_programs(), self.plan.seed);
+    /// The world of programs. Each boots with the numbers of all machines, and a [`ProgramBoot`].
+    fn setup_of_programs(&self, scenario: &Scenario) -> Setup {
+        let (clients, seed) = (scenario.client_machines(), self.plan.seed);
         let all = |node| scenario.programs_of(node).into_iter().map(move |(boot, program)| (node, boot, program));
         let (first, changes): (Vec<_>, Vec<_>) = scenario.machines().flat_map(all).partition(|(_, boot, _)| *boot == 1);
         let machines: Vec<(u32, usize)> = first.into_iter().map(|(node, _, program)| (node, program)).collect();
         let ids: Vec<u32> = machines.iter().map(|(node, _)| *node).collect();
-        // A program gets its own settings as the user wrote them, with their units.
-        let own = scenario.node_settings().into_iter().filter(|(name, _)| scenario.passes_on(name));
-        let (own, machine) =
-            (own.map(|(name, value)| format!("{{{name}}}={value}\n")), scenario.machine_settings(seed));
-        let machine = machine + &own.collect::<String>();
-        let settings =
-            format!("{settings}{machine}seed={seed}\nfor={}\nsettle={}\n", scenario.duration.0, scenario.settle.0);
+        let settings = ProgramBoot::of(scenario, seed).encode();
         let boots = |(node, program): &(u32, usize)| {
             let (version, voters, learners) = (raftbox_abi::VERSION, ids.clone(), Vec::new());
             let boot = Boot { version, node: *node, voters, learners, settings: &settings };

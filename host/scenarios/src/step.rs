@@ -16,7 +16,6 @@
 //! mistake, but is reported as a remark of the scheduler.
 
 mod act;
-mod added;
 mod describe;
 #[doc(hidden)]
 pub mod encode;
@@ -32,7 +31,6 @@ use std::fmt;
 pub use act::{Act, Ask, Damage, Later, Mail, Place, Question, Syncs};
 #[doc(hidden)]
 pub use act::{READ_MODES, isolated, separated};
-pub use added::AddedAct;
 pub use names::{CrashPoint, CrashPoint as Moment, Jump, Message, Name, Survive, Sync, Target};
 pub use raftbox_abi::note::ReadMode;
 pub(crate) use verbs::Table;
@@ -86,16 +84,17 @@ impl Step {
     }
 
     /// The facts that the step waits for, and expects.
-    #[doc(hidden)]
     pub fn facts(&self) -> impl Iterator<Item = &Fact> {
         let awaited = if let When::Once(fact) = &self.when { Some(fact) } else { None };
         let expected = if let Act::Expect(fact) = &self.act { Some(fact) } else { None };
-        awaited.into_iter().chain(expected.filter(|_| self.act.added().is_none()))
+        awaited.into_iter().chain(expected)
     }
 
+    /// Checks the step against its scenario.
+    ///
     /// # Errors
     /// If a node, client or key does not exist.
-    pub(super) fn check(&self, scenario: &Scenario) -> Result<(), String> {
+    pub fn check(&self, scenario: &Scenario) -> Result<(), String> {
         self.facts().try_for_each(|fact| fact.check_kind(scenario.has_programs()))?;
         if let When::Once(fact) = &self.when {
             fact.check(scenario.nodes, scenario.client_count())?;

@@ -4,7 +4,7 @@
 //! A run in which everything happens all the time never gets to what takes a quiet hour. So some kinds are left out, and what
 //! is there is more or less of it, as the seed draws it.
 
-use crate::{AddedFaults, Scenario, Setting};
+use crate::{Faults, Scenario, Setting};
 use raftbox_abi::hash;
 use raftbox_event::draw::{Concern, Draw};
 use raftbox_event::units::Span;
@@ -27,11 +27,9 @@ pub const FAULTS_OF_GUESTS: [&str; 4] = ["compact", "members", "replace", "trans
 #[must_use]
 pub fn mix(scenario: &Scenario, seed: u64) -> Scenario {
     let mut mixed = scenario.clone();
-    let mut added = scenario.added();
     if scenario.faults.swarm {
-        swarm(&mut mixed, &mut added.faults, seed);
+        swarm(&mut mixed, seed);
     }
-    mixed.set_added(&added);
     mixed.faults.leave_out_switched_off();
     if mixed.has_programs() {
         FAULTS_OF_GUESTS.into_iter().for_each(|kind| mixed.faults.leave_out(kind));
@@ -56,18 +54,18 @@ pub fn mix(scenario: &Scenario, seed: u64) -> Scenario {
 }
 
 /// Leaves out some kinds of faults, and changes how often the others come.
-fn swarm(mixed: &mut Scenario, added: &mut AddedFaults, seed: u64) {
+fn swarm(mixed: &mut Scenario, seed: u64) {
     let mut kinds = 0;
     let mut next = || {
         kinds += 1;
         Draw::new(seed, Concern::Swarm, [kinds, 0, 0])
     };
     let mut gone = Vec::new();
-    for (kind, every) in mixed.faults.every().into_iter().chain(added.every()) {
-        // The numbers of the other draws stay the same without bursts, and without added kinds.
+    for (kind, every) in mixed.faults.every() {
+        // The numbers of the other draws stay the same without bursts, and without the kinds of programs.
         let mut draw = match kind {
             "burst" => Draw::new(seed, Concern::Burst, [0; 3]),
-            _ if AddedFaults::KINDS.contains(&kind) => Draw::new(seed, Concern::Swarm, [hash(kind.as_bytes()), 2, 0]),
+            _ if Faults::OF_PROGRAMS.contains(&kind) => Draw::new(seed, Concern::Swarm, [hash(kind.as_bytes()), 2, 0]),
             _ => next(),
         };
         if draw.happens(if matches!(kind, "members" | "replace") { MEMBERS_STAY } else { LEFT_OUT }) {
@@ -79,7 +77,6 @@ fn swarm(mixed: &mut Scenario, added: &mut AddedFaults, seed: u64) {
     }
     for kind in gone {
         mixed.faults.leave_out(kind);
-        added.leave_out(kind);
     }
     let network = &mut mixed.network;
     for ratio in [
@@ -128,11 +125,10 @@ pub fn told(scenario: &Scenario, seed: u64) -> String {
             ("survive", mixed.disk.survive),
         ];
         told.extend(ratios.iter().filter(|(_, ratio)| ratio.times > 0).map(|(name, ratio)| format!("{name} {ratio}")));
-        let mut added = mixed.added();
-        let kinds = mixed.faults.every().into_iter().chain(added.faults.every());
+        let kinds = mixed.faults.every().into_iter();
         told.extend(kinds.map(|(kind, every)| format!("{kind} every {every}")));
     }
-    let drawn = mixed.node_settings().into_iter().filter(|(key, setting)| scenario.node.get(key) != Some(setting));
+    let drawn = mixed.node.into_iter().filter(|(key, setting)| scenario.node.get(key) != Some(setting));
     told.extend(drawn.map(|(key, setting)| format!("{key}={setting}")));
     told.join(", ")
 }

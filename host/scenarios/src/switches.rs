@@ -3,7 +3,7 @@
 //!
 //! A kind that is off stays in the scenario, with its name in `faults.without`. So a seed mixes the other kinds as before.
 
-use crate::faults::all_kinds;
+use crate::Faults;
 use toml::de::{DeTable, DeValue};
 use toml::{Table, Value};
 
@@ -15,7 +15,7 @@ const WITHOUT: &str = "without";
 /// Removes the switches from a file that is read without its profile, so that the rest can be checked.
 pub(super) fn removed(file: &mut DeTable<'_>) {
     if let Some(DeValue::Table(faults)) = file.get_mut(FAULTS).map(toml::Spanned::get_mut) {
-        for kind in all_kinds() {
+        for &kind in Faults::KINDS {
             if faults.get(kind).is_some_and(|value| value.get_ref().is_bool()) {
                 faults.remove(kind);
             }
@@ -35,7 +35,7 @@ pub(super) fn apply(under: &mut Table, over: &mut Table) -> Result<(), String> {
     let before = off.clone();
     let mut unknown = None;
     own.retain(|key, value| {
-        if !all_kinds().contains(&key) {
+        if !Faults::KINDS.contains(&key) {
             return true;
         }
         off.retain(|kind| kind.as_str() != Some(key));

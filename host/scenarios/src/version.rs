@@ -1,5 +1,6 @@
 //! Versions: nodes with different settings or another guest from some boot on, for example during a rolling upgrade.
 
+use super::mistake::{Checked, wrong};
 use super::step::Name;
 use super::{Scenario, Setting};
 use raftbox_event::sorted::SharedSort as _;
@@ -37,43 +38,42 @@ fn first() -> u32 {
     1
 }
 
-/// Checks a setting of a node. The error has the wrong key, and the mistake.
-pub(super) fn check_setting(table: &str, key: &str, setting: &Setting) -> Result<(), (String, String)> {
-    let no = |key: String, what: String| Err((key, what));
+/// Checks a setting of a node.
+pub(super) fn check_setting(table: &str, key: &str, setting: &Setting) -> Checked {
     if key.is_empty() || !key.chars().all(|c| c.is_ascii_lowercase() || c.is_ascii_digit() || c == '_') {
         let what = format!("{key:?} is not a setting name: use only lowercase letters, digits and _");
-        return no(table.to_owned(), what);
+        return wrong(table, what);
     }
     if key == "arena" {
         let what = "arena is not a node setting; set it at the top level of the scenario";
-        return no(format!("{table}.arena"), what.into());
+        return wrong(format!("{table}.arena"), what);
     }
     match setting.value() {
         Ok(_) => Ok(()),
-        Err(what) => no(format!("{table}.{key}"), format!("invalid {key}: {what}")),
+        Err(what) => wrong(format!("{table}.{key}"), format!("invalid {key}: {what}")),
     }
 }
 
-/// Checks the settings that seeds draw. The error has the wrong key, and the mistake.
-pub(super) fn check_draws(draw: &BTreeMap<String, Vec<Setting>>) -> Result<(), (String, String)> {
+/// Checks the settings that seeds draw.
+pub(super) fn check_draws(draw: &BTreeMap<String, Vec<Setting>>) -> Checked {
     let mut settings = draw.iter().flat_map(|(key, values)| values.iter().map(move |setting| (key, setting)));
     settings.try_for_each(|(key, setting)| check_setting("draw", key, setting))
 }
 
 impl Scenario {
-    pub(super) fn check_versions(&self) -> Result<(), (String, String)> {
+    pub(super) fn check_versions(&self) -> Checked {
         for version in &self.version {
             for name in &version.nodes {
                 if let Name(Endpoint::Client(_)) = name {
-                    return Err(("version".into(), format!("{name} is not a node")));
+                    return wrong("version", format!("{name} is not a node"));
                 }
-                name.check(self.nodes, self.clients.count).map_err(|what| ("version".to_owned(), what))?;
+                name.check(self.nodes, self.clients.count).or_else(|what| wrong("version", what))?;
             }
             if version.boot == 0 {
-                return Err(("version".into(), "boot is 0; the first boot is 1".into()));
+                return wrong("version", "boot is 0; the first boot is 1");
             }
             for (key, setting) in &version.set {
-                check_setting("version", key, setting).map_err(|(_, what)| ("version".to_owned(), what))?;
+                check_setting("version", key, setting).or_else(|mistake| wrong("version", mistake.what))?;
             }
         }
         Ok(())
@@ -87,7 +87,7 @@ impl Scenario {
         boots.shared_sort();
         boots.dedup();
         let at = |boot: u32| {
-            let mut settings = self.node_settings();
+            let mut settings = self.node.clone();
             // If several versions apply, the last one in the file wins.
             for version in self.version.iter().filter(own).filter(|version| version.boot <= boot) {
                 settings.extend(version.set.clone());

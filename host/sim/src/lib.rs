@@ -9,6 +9,7 @@ pub mod cache;
 pub mod engine;
 #[cfg(feature = "wasmtime")]
 mod instances;
+pub mod released;
 pub mod scheduler;
 pub mod simulation;
 pub mod world;

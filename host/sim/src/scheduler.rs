@@ -82,6 +82,19 @@ pub enum Action {
     Order(Injection),
 }
 
+/// The rules of the scheduler in a release, so that its links give the same runs. Each also has the differences of the later ones.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) enum Rules {
+    /// A client gives up its session when every node that it asked has refused the request.
+    V0_1_0,
+    /// Messages reach a node in any order after a pause. A run ends `settle` after the fault window, even if the auditor has more to
+    /// read. Facts count the entries that a leader appends by itself.
+    V0_1_1,
+    /// A client follows every redirect at once.
+    V0_1_2,
+    Current,
+}
+
 /// The scheduler's view of a node.
 #[derive(Clone, Debug, Default)]
 struct NodeTracker {
@@ -153,19 +166,27 @@ pub struct Scheduler {
 
 impl Scheduler {
     /// Creates the scheduler of a plan, and schedules the boots of all nodes, the first client requests and the steps.
-    ///
-    /// # Panics
-    /// If there are 2³² steps or more.
-    #[must_use]
-    pub fn new(plan: &Plan) -> Self {
+    pub(crate) fn of(plan: &Plan, rules: Rules) -> Self {
         let scenario = &swarm::mix(&plan.scenario, plan.seed);
-        Self::with_faults(plan, scenario, fault_schedule::draw(scenario, plan.seed))
+        let mut scheduler = Self::with_faults(plan, scenario, fault_schedule::draw(scenario, plan.seed));
+        if rules <= Rules::V0_1_2 {
+            scheduler.workload.follows_as_0_1_2();
+        }
+        if rules <= Rules::V0_1_1 {
+            scheduler.keeps_order = false;
+            scheduler.ending.as_0_1_1();
+            scheduler.script.counts_all_entries();
+        }
+        if rules <= Rules::V0_1_0 {
+            scheduler.workload.counts_as_0_1_0();
+        }
+        scheduler
     }
 
     /// Creates the scheduler of a plan whose random faults after a time are those of another seed. The time counts from their start.
     pub(crate) fn forked(plan: &Plan, other: u64, at: Micros) -> Self {
         let scenario = &swarm::mix(&plan.scenario, plan.seed);
-        Self::with_faults(plan, scenario, fault_schedule::spliced(scenario, (plan.seed, other), at))
+        Self::with_faults(plan, scenario, fault_schedule::spliced(scenario, plan.seed, other, at))
     }
 
     /// Draws the remaining messages, syncs, crashes and requests with another seed.
@@ -177,7 +198,7 @@ impl Scheduler {
         let seed = plan.seed;
         let mut script = Script::new(scenario, plan, faults);
         let mut queue = Queue::new(seed);
-        let programs = scenario.has_programs().then(|| scenario.client_programs());
+        let programs = scenario.has_programs().then(|| scenario.client_machines());
         // A browser opens recorded runs of programs, and begins none.
         let starts = if programs.is_some() && !cfg!(target_family = "wasm") {
             Starts::new(scenario, &mut queue)
@@ -192,7 +213,7 @@ impl Scheduler {
         let ending =
             Ending::new(scenario.duration.0, scenario.settle.0, nodes_to_heal.len() == scenario.nodes as usize);
         // Without client programs, there is nothing to observe after the fault window.
-        let is_unused = programs.is_some() && scenario.testing_clients() == 0;
+        let is_unused = programs.is_some() && scenario.client_programs() == 0;
         if !is_unused {
             queue.push(scenario.duration.0, Item::Heal);
         }
@@ -213,7 +234,7 @@ impl Scheduler {
             disk: scenario.disk.clone(),
             nodes: vec![NodeTracker::default(); (scenario.nodes + programs.unwrap_or(0)) as usize],
             servers: scenario.nodes,
-            programs: programs.map(|_| scenario.testing_clients()),
+            programs: programs.map(|_| scenario.client_programs()),
             starts,
             failpoints: of_programs.map(|sites| failpoints::Failpoints::new(scenario, sites)).unwrap_or_default(),
             replicas: programs
@@ -239,34 +260,6 @@ impl Scheduler {
             keeps_order: true,
         };
         scheduler.schedule_next_step(None);
-        scheduler
-    }
-
-    /// The scheduler of release 0.1.0, so that its links reproduce the same runs. In that release, a client gave up its session when
-    /// every node that it asked refused the request.
-    #[must_use]
-    pub fn of_0_1_0(plan: &Plan) -> Self {
-        let mut scheduler = Self::of_0_1_1(plan);
-        scheduler.workload.counts_as_0_1_0();
-        scheduler
-    }
-
-    /// The scheduler of release 0.1.1, for its links. In that release, messages reached a node in any order after a pause. A run
-    /// ended `settle` after the fault window, even if the auditor had more to read. Facts counted the entries that a leader appends
-    /// by itself.
-    #[must_use]
-    pub fn of_0_1_1(plan: &Plan) -> Self {
-        let mut scheduler = Self { keeps_order: false, ..Self::of_0_1_2(plan) };
-        scheduler.ending.as_0_1_1();
-        scheduler.script.counts_all_entries();
-        scheduler
-    }
-
-    /// The scheduler of release 0.1.2, for its links. In that release, a client followed every redirect at once.
-    #[must_use]
-    pub fn of_0_1_2(plan: &Plan) -> Self {
-        let mut scheduler = Self::new(plan);
-        scheduler.workload.follows_as_0_1_2();
         scheduler
     }
 
@@ -306,6 +299,11 @@ impl Scheduler {
     #[must_use]
     pub fn remarks(&self) -> &[Remark] {
         self.script.remarks()
+    }
+
+    /// The remarks about steps that did nothing.
+    pub(crate) fn ignored_steps(&self) -> &[Remark] {
+        &self.script.ignored
     }
 
     /// Removes the earliest item from the queue or the alarms.

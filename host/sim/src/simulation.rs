@@ -6,7 +6,7 @@
 use crate::engine::{Abort, Engine};
 use crate::scheduler::healed_majority::{core, members_change};
 use crate::scheduler::script::Remark;
-use crate::scheduler::{Action, Scheduler};
+use crate::scheduler::{Action, Rules, Scheduler};
 use crate::world::injector::Injector;
 use crate::world::turn::{LogLine, Turn};
 use crate::world::{Image, World};
@@ -68,12 +68,7 @@ const LINE_BYTES: usize = 1_000;
 
 impl Record {
     /// Creates an empty record.
-    #[must_use]
-    pub fn new(header: &Header, keep: Keep) -> Self {
-        Self::with_identity(header, &header.bytes(), keep)
-    }
-
-    fn with_identity(header: &Header, identity: &[u8], keep: Keep) -> Self {
+    pub(crate) fn with_identity(header: &Header, identity: &[u8], keep: Keep) -> Self {
         let checkers = Checkers::new(header.plan.scenario.nodes, header.clients());
         let Scenario { node, expect, .. } = &header.plan.scenario;
         let drift = node.get("lease_drift").and_then(|drift| drift.value().ok()?.parse().ok());
@@ -89,7 +84,8 @@ impl Record {
     /// Judges the events of a saved run of programs, without running it.
     #[doc(hidden)]
     pub fn of_events<'a>(
-        (header, identity): (&Header, &[u8]),
+        header: &Header,
+        identity: &[u8],
         events: impl Iterator<Item = (Micros, Event<'a>)>,
         see: &mut dyn FnMut(&Observed<'_>),
     ) -> Self {
@@ -224,28 +220,31 @@ impl<E: Engine<Turn>> Simulation<E> {
     ///
     /// # Errors
     /// If the engine has no room for its nodes.
-    pub fn new(engine: Rc<E>, header: &Header, keep: Keep) -> Result<Self, Abort> {
-        Self::with_identity(engine, header, &header.bytes(), keep)
+    #[doc(hidden)]
+    pub fn start(engine: Rc<E>, header: &Header, keep: Keep) -> Result<Self, Abort> {
+        Self::start_as(engine, header, &header.bytes(), keep)
     }
 
-    /// Like [`new`](Self::new), but with the run's recorded identity, so that the digest matches the recorded one.
+    /// Like [`start`](Self::start), but with the run's recorded identity, so that the digest matches the recorded one.
     ///
     /// # Errors
     /// If the engine has no room for its nodes.
-    pub fn with_identity(engine: Rc<E>, header: &Header, identity: &[u8], keep: Keep) -> Result<Self, Abort> {
+    #[doc(hidden)]
+    pub fn start_as(engine: Rc<E>, header: &Header, identity: &[u8], keep: Keep) -> Result<Self, Abort> {
         // Release 0.1.1 ran the node of 0.1.0 with its scheduler.
         let has_first_node = header.guests.iter().any(|guest| *guest == RELEASES[0].guest);
+        let rules = match header.format_of(identity) {
+            1 => Rules::V0_1_0,
+            2 if has_first_node => Rules::V0_1_0,
+            2 => Rules::V0_1_1,
+            3 => Rules::V0_1_2,
+            _ => Rules::Current,
+        };
         Ok(Self {
             // The expectations of a scenario do not apply to a run with interventions.
             expect: header.plan.scenario.expect.clone().filter(|_| header.plan.interventions.is_empty()),
             world: World::new(engine, Rc::new(header.setup()), Injector::default())?,
-            scheduler: match header.format_of(identity) {
-                1 => Scheduler::of_0_1_0(&header.plan),
-                2 if has_first_node => Scheduler::of_0_1_0(&header.plan),
-                2 => Scheduler::of_0_1_1(&header.plan),
-                3 => Scheduler::of_0_1_2(&header.plan),
-                _ => Scheduler::new(&header.plan),
-            },
+            scheduler: Scheduler::of(&header.plan, rules),
             record: Record::with_identity(header, identity, keep),
         })
     }
@@ -262,7 +261,7 @@ impl<E: Engine<Turn>> Simulation<E> {
         (events, faults_for): (u64, Micros),
         seed: u64,
     ) -> Result<Self, Abort> {
-        let mut run = Self::new(engine, header, Keep::Nothing)?;
+        let mut run = Self::start(engine, header, Keep::Nothing)?;
         run.scheduler = Scheduler::forked(&header.plan, seed, faults_for);
         while run.record.trace.events() < events && run.step(|_| ())? {}
         run.scheduler.reseed(seed);
@@ -329,6 +328,13 @@ impl<E: Engine<Turn>> Simulation<E> {
         self.scheduler.remarks()
     }
 
+    /// The remarks about steps that did nothing.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn ignored_steps(&self) -> &[Remark] {
+        self.scheduler.ignored_steps()
+    }
+
     /// The time at which the fact `once` of the random faults became true, if it has.
     #[must_use]
     pub fn faults_began(&self) -> Option<Micros> {
@@ -370,41 +376,14 @@ impl<E: Engine<Turn>> Simulation<E> {
     }
 }
 
-/// Runs recorded causes again, in a fresh world, with no scheduler.
+/// Runs recorded causes again, in a fresh world, with no scheduler. The digest starts with `identity`.
 ///
 /// # Errors
 /// If the engine failed.
 pub fn replay<E: Engine<Turn>>(
     engine: Rc<E>,
     header: &Header,
-    causes: &[(Micros, Cause)],
-    keep: Keep,
-    see: impl FnMut(&Observed<'_>),
-) -> Result<(Record, u64), Abort> {
-    replay_with_identity(engine, (header, &header.bytes()), causes, keep, see)
-}
-
-/// Like [`replay`], but with the run's recorded identity, so that the digest matches the recorded one.
-///
-/// # Errors
-/// If the engine failed.
-pub fn replay_with_identity<E: Engine<Turn>>(
-    engine: Rc<E>,
-    run: (&Header, &[u8]),
-    causes: &[(Micros, Cause)],
-    keep: Keep,
-    mut see: impl FnMut(&Observed<'_>),
-) -> Result<(Record, u64), Abort> {
-    replay_with_log(engine, run, causes, keep, |observed, _| see(observed))
-}
-
-/// Like [`replay_with_identity`], but also passes the lines that guests logged right after each event.
-///
-/// # Errors
-/// If the engine failed.
-pub fn replay_with_log<E: Engine<Turn>>(
-    engine: Rc<E>,
-    (header, identity): (&Header, &[u8]),
+    identity: &[u8],
     causes: &[(Micros, Cause)],
     keep: Keep,
     mut see: impl FnMut(&Observed<'_>, &[LogLine]),

@@ -3,11 +3,13 @@
 //!
 //! Details: [`raftbox_scenario`].
 
+pub use raftbox_scenario::stored::{
+    AddedClient, AddedClock, AddedDisk, AddedFaults, AddedKeys, Clocks, Disk, Faults, Program, Scenario,
+};
 pub use raftbox_scenario::{
-    AddedClient, AddedClock, AddedDisk, AddedFaults, AddedKeys, Admin, AfterLines, CLIENTS_MAX, Clients, ClockFaults,
-    Clocks, Crashes, Declaration, Disk, Faults, Flaps, GUIDE, LIBRARY, LinkLatency, Mistake, NODES_MAX, Network,
-    NodeDisk, PROFILES, Partitions, Program, Rare, Recurring, Scenario, Setting, Sites, Slows, Variant, Version,
-    parted, text_of, variants,
+    Admin, AfterLines, CLIENTS_MAX, Clients, ClockFaults, Crashes, Declaration, Flaps, GUIDE, LIBRARY, LinkLatency,
+    Mistake, NODES_MAX, Network, NodeDisk, PROFILES, Partitions, Rare, Recurring, Setting, Sites, Slows, Variant,
+    Version, parted, text_of, variants,
 };
 #[doc(hidden)]
 pub use raftbox_scenario::{Library, OwnFile};
@@ -35,7 +37,8 @@ pub mod fact {
 
 /// Decides whether a run succeeded. Every command and search uses this rule, for guests and for programs.
 pub mod judgement {
-    pub use raftbox_scenario::judgement::{Broken, EXPECTATION, broken};
+    pub use raftbox_scenario::judgement::{Broken, EXPECTATION};
+    pub use raftbox_scenario::released::plans::broken;
 }
 
 /// Lessons: explanations of a scenario, step by step with its run.
@@ -63,7 +66,8 @@ pub mod node_settings {
 
 /// The inputs of a run: a scenario, a seed, and interventions.
 pub mod plan {
-    pub use raftbox_scenario::plan::{Header, Plan, sha256};
+    pub use raftbox_scenario::plan::sha256;
+    pub use raftbox_scenario::stored::{Header, Plan};
 }
 
 /// Scenarios and guests of earlier releases, so that their links and run files always work.
@@ -72,7 +76,8 @@ pub mod release {
     pub use raftbox_scenario::release::guest;
     #[doc(hidden)]
     pub use raftbox_scenario::release::strip;
-    pub use raftbox_scenario::release::{NODE, RELEASES, Release, Texts, of, with_guest};
+    pub use raftbox_scenario::release::{NODE, RELEASES, Release, Texts, with_guest};
+    pub use raftbox_scenario::released::plans::release_of as of;
 
     /// Archives: many files, compressed together. Guests are similar, so forty of them need little more space than one.
     #[cfg(feature = "archive")]
@@ -102,11 +107,12 @@ pub mod setup {
 /// Details: [`raftbox_scenario::step`].
 pub mod step {
     pub use raftbox_scenario::step::{
-        Act, AddedAct, Ask, CrashPoint, Damage, Jump, Later, Mail, Message, Moment, Name, Place, Question, ReadMode,
-        Step, Survive, Sync, Syncs, Target, When,
+        Ask, CrashPoint, Damage, Jump, Later, Mail, Message, Moment, Name, Place, Question, ReadMode, Survive, Sync,
+        Syncs, Target, When,
     };
     #[doc(hidden)]
     pub use raftbox_scenario::step::{READ_MODES, isolated, separated};
+    pub use raftbox_scenario::stored::{Act, AddedAct, Step};
 
     #[doc(hidden)]
     pub mod encode {
@@ -117,5 +123,6 @@ pub mod step {
 /// The mix of faults of a seed, where each seed is to have its own (swarm testing: Groce et al., 2012), and the
 /// settings of its nodes.
 pub mod swarm {
-    pub use raftbox_scenario::swarm::{FAULTS_OF_GUESTS, mix, told};
+    pub use raftbox_scenario::released::plans::{mix, told};
+    pub use raftbox_scenario::swarm::FAULTS_OF_GUESTS;
 }

@@ -73,14 +73,15 @@ pub mod scheduler {
     /// Random faults, as steps. They are drawn from the seed before the run, so each can be printed, kept or removed
     /// separately.
     pub mod fault_schedule {
-        pub use raftbox_sim::scheduler::fault_schedule::{count, draw};
+        pub use raftbox_sim::released::plans::{count, draw};
     }
 
     /// Chooses the nodes that may lose data permanently, and the nodes that stay broken when the fault window ends.
     ///
     /// Details: [`raftbox_sim::scheduler::healed_majority`].
     pub mod healed_majority {
-        pub use raftbox_sim::scheduler::healed_majority::{Fate, core, damaged, fate, members_change};
+        pub use raftbox_sim::released::plans::{core, damaged, members_change};
+        pub use raftbox_sim::scheduler::healed_majority::{Fate, fate};
     }
 
     /// Decides when a message arrives, how often, or that it is lost.
@@ -109,9 +110,8 @@ pub mod scheduler {
 /// The loop: the scheduler picks the next cause, the world applies it, and the checkers and the trace get the new
 /// events.
 pub mod simulation {
-    pub use raftbox_sim::simulation::{
-        Moment, Record, SavedState, Simulation, replay, replay_with_identity, replay_with_log, world_after,
-    };
+    pub use raftbox_sim::released::plans::{replay, replay_with_identity, replay_with_log, world_after};
+    pub use raftbox_sim::simulation::{Moment, Record, SavedState, Simulation};
 }
 
 /// The world: nodes with their disks and clocks, and the messages between them.

@@ -20,7 +20,8 @@ pub mod campaign {
 /// faults.
 #[cfg(not(target_family = "wasm"))]
 pub mod conformance {
-    pub use raftbox_tools::conformance::{Case, GROUPS, REPORTS, Verdict, cases, scenario, text_of};
+    pub use raftbox_tools::conformance::{Case, GROUPS, REPORTS, Verdict, cases, text_of};
+    pub use raftbox_tools::released::plans::scenario;
 }
 
 #[cfg(not(target_family = "wasm"))]
@@ -45,9 +46,9 @@ pub mod files {
 pub mod hunt {
     #[doc(hidden)]
     pub use raftbox_tools::hunt::story;
-    pub use raftbox_tools::hunt::{
-        Broken, DETERMINISM, Difference, Hunt, Outcome, cores, judge, judge_and_observe, judge_twice,
-        judge_twice_until, judge_until, twice,
+    pub use raftbox_tools::hunt::{Broken, DETERMINISM, Difference, Hunt, Outcome, cores};
+    pub use raftbox_tools::released::plans::{
+        judge, judge_and_observe, judge_twice, judge_twice_until, judge_until, twice,
     };
 
     /// Groups the failures of a hunt by their cause, because one bug fails many seeds in nearly the same way.
@@ -68,13 +69,14 @@ pub mod hunt {
     pub mod ledger {
         #[doc(hidden)]
         pub use raftbox_tools::hunt::ledger::name_of;
-        pub use raftbox_tools::hunt::ledger::{Before, Entry, MARK, name, read};
+        pub use raftbox_tools::hunt::ledger::{Before, Entry, MARK, read};
+        pub use raftbox_tools::released::plans::name;
     }
 
     /// Checks whether nodes accept the settings of a scenario. A guest halts at its first boot if it does not know a
     /// setting, and then every seed would fail.
     pub mod settings {
-        pub use raftbox_tools::hunt::settings::refused;
+        pub use raftbox_tools::released::plans::refused;
     }
 
     /// Counts the events of a run: faults by kind, states of the cluster, and the properties that the guest reports.
@@ -128,9 +130,10 @@ pub mod share_link {
 /// Details: [`raftbox_tools::shrink`].
 #[cfg(not(target_family = "wasm"))]
 pub mod shrink {
+    pub use raftbox_tools::released::plans::{Shrunk, materialized, shrink, shrink_until, shrunk_header, told};
+    pub use raftbox_tools::shrink::Failure;
     #[doc(hidden)]
     pub use raftbox_tools::shrink::{Engines, Progress, minimize, shrink_on, without};
-    pub use raftbox_tools::shrink::{Failure, Shrunk, materialized, shrink, shrink_until, shrunk_header, told};
 }
 
 #[cfg(not(target_family = "wasm"))]

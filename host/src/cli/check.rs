@@ -107,7 +107,7 @@ fn read(file: &Path) -> Result<Source, Error> {
             return Err(wrong(format!("{name}: {what}; save the run without --causes-only and --plan-only")));
         }
         if run.head.header.plan.scenario.has_programs() {
-            let mut programs = run.head.header.plan.program_checks();
+            let mut programs = run.header().plan.program_checks();
             for (index, (at, event)) in (0..).zip(run.events()) {
                 programs.observe(&Observed { index, at, event: &event, note: None });
             }

@@ -13,7 +13,7 @@ use std::path::Path;
 pub(super) fn lint(file: &Path, arena: Size, out: &mut dyn Write) -> Result<u8, Error> {
     let bytes = crates::read_guest(file)?;
     let scenario = Scenario { arena, ..Scenario::default() };
-    scenario.check().map_err(|(_, what)| wrong(format!("--{what}")))?;
+    scenario.check().map_err(|mistake| wrong(format!("--{}", mistake.what)))?;
     let admitted = admit(&bytes, arena.0, &file.display().to_string())?;
     writeln!(out, "{} can run as a guest", file.display())?;
     writeln!(out, "sha256     {}", sha256(&bytes))?;

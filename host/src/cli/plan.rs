@@ -54,13 +54,13 @@ impl Source {
                 return Ok((built, header, None));
             }
         };
-        let Plan { scenario, seed, .. } = written.link.plan.clone();
+        let Plan { scenario, seed, .. } = written.link.plan.load();
         let guests = match args.what.guest.as_deref() {
             None if !args.current => Guests::linked(&written.link, environment)?,
             guest => Guests::read(&scenario, guest, environment)?,
         };
         let nodes = Nodes::of_guests(guests, &scenario, environment)?;
-        let header = nodes.header(written.link.plan.clone());
+        let header = nodes.header(written.link.plan.load());
         Ok((
             Built { name: String::new(), changes: args.what.changes(), scenario, seed: Some(seed), nodes },
             header,
@@ -73,7 +73,7 @@ impl Source {
 /// format, because the digest depends on the format.
 pub(super) fn share(header: &Header, digest: Digest, opened: Option<&Written>) -> String {
     let guest = header.guests.first().map_or("", String::as_str);
-    let link = ShareLink::new(header.plan.clone(), guest).with_digest(digest);
+    let link = ShareLink::new(header.plan.store(), guest).with_digest(digest);
     let link = ShareLink { cursor: opened.and_then(|opened| opened.link.cursor), ..link };
     Written { link, format: opened.map_or(raftbox_tools::share_link::FORMAT, |opened| opened.format) }.encode()
 }

@@ -16,6 +16,7 @@ use raftbox_event::printable;
 use raftbox_event::units::{Span, seconds};
 use raftbox_programs::interrupt::Choice;
 use raftbox_programs::{Ending, Order, Outcome as Run};
+use raftbox_scenario::schedule::Overrides;
 use raftbox_tools::search::Worker;
 use std::io::Write;
 use std::ops::Range;
@@ -115,11 +116,13 @@ impl Options {
     pub(super) fn scheduling(&self) -> Scheduling {
         let order = self.order.map(|order| if order == GoroutineOrder::Queue { Order::Queue } else { Order::Shuffled });
         Scheduling {
-            look: self.look,
-            oversleep: self.oversleep,
-            late: self.late,
-            order,
-            interrupt: self.interrupt.clone(),
+            fixed: Overrides {
+                look: self.look,
+                oversleep: self.oversleep,
+                late: self.late,
+                order,
+                interrupt: self.interrupt.clone(),
+            },
             steps: None,
             is_once: self.single().is_some(),
         }

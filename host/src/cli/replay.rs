@@ -45,7 +45,7 @@ pub(super) fn replay(args: &Replay, environment: &Environment, out: &mut dyn Wri
         return of_0_1_1(args, environment, out);
     }
     let file = &files::read_run(&args.run)?;
-    let header = &file.head.header;
+    let header = &file.header();
     let nodes = match args.current {
         true => current(file, args, environment, &mut notes(args.show.format == Format::Text, out))?,
         false => Nodes::recorded(&args.run, file, args.guest.as_deref(), environment)?,
@@ -120,7 +120,7 @@ fn explain(
     failures: &[Broken],
     nodes: &Nodes,
 ) -> Result<Option<Explained>, Error> {
-    let (header, Some(failure)) = (&file.head.header, failure::first(failures)) else { return Ok(None) };
+    let (header, Some(failure)) = (&file.header(), failure::first(failures)) else { return Ok(None) };
     let account = match record.trace.keep() {
         _ if is_shown => account_of(header, file.events(), failure, []),
         Keep::All => account_of(header, record.trace.iter(), failure, []),
@@ -179,7 +179,7 @@ fn of_0_1_1(args: &Replay, environment: &Environment, out: &mut dyn Write) -> Re
 /// Returns today's nodes for a recorded run: its programs from their sources, the built-in node, or the guest in the arguments. Other
 /// modules stay those of the run file.
 fn current(file: &RunFile, args: &Replay, environment: &Environment, warnings: &mut dyn Write) -> Result<Nodes, Error> {
-    let Header { plan, guests, .. } = &file.head.header;
+    let Header { plan, guests, .. } = &file.header();
     if plan.scenario.has_programs() {
         if args.guest.is_some() {
             return Err(wrong("--guest is a Raft node, and this is a run of programs"));
@@ -216,7 +216,7 @@ pub(super) fn compared_with_link(
     nodes: &Nodes,
     environment: &Environment,
 ) -> Result<Option<Parting>, Error> {
-    let plan = &written.link.plan;
+    let plan = &written.link.plan.load();
     let guests = Guests::linked(&written.link, environment)?;
     let header = Header::by(plan.clone(), guests.sha256());
     if !written.link.is_by(&header.guests[0]) {
@@ -237,7 +237,7 @@ fn parting(then: &Events, record: &Record, engine: &cluster::Engine) -> Result<O
 
 /// Runs a run file again. It replays the causes, or runs the plan if the file has no causes.
 fn again<E: Engine<Turn>>(watch: &mut Watch<'_>, engine: Rc<E>, file: &RunFile) -> Result<(Record, u64), Error> {
-    let run = (&file.head.header, file.identity());
+    let run = (&file.header(), file.identity());
     if file.head.body == Body::Plan {
         return watch.live(engine, run, Keep::Nothing);
     }
@@ -364,7 +364,7 @@ impl Events {
 pub(super) fn diff(args: &Diff, environment: &Environment, out: &mut dyn Write) -> Result<u8, Error> {
     let [first, second] = [files::read_run(&args.first)?, files::read_run(&args.second)?];
     let names = [&args.first, &args.second].map(|name| name.display().to_string());
-    let plans = plans(&first.head.header, &second.head.header);
+    let plans = plans(&first.header(), &second.header());
     let is_of_programs = first.head.header.plan.scenario.has_programs();
     let [one, other] = [(&args.first, first), (&args.second, second)]
         .map(|(name, file)| Events::of(name, file, args.guest.as_deref(), environment));

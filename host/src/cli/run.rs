@@ -42,7 +42,7 @@ pub(super) fn run(
     let (nodes, disk) = (&built.nodes, built.nodes.disk().recorder());
     // With --current, the run is not the run of the link.
     let recorded = link.as_ref().filter(|_| !args.current);
-    let identity = recorded.map_or_else(|| header.bytes(), |written| written.identity(&header));
+    let identity = recorded.map_or_else(|| header.bytes(), |written| header.identity(written.format));
     built.check_settings(header.plan.seed)?;
     let has_own_guest = nodes.guests().is_some_and(Guests::has_own);
     let mut watch = Watch::new(&header, &args.show, environment, out).with_own_guest(has_own_guest);
@@ -136,7 +136,7 @@ fn as_search(mut json: Map<String, Value>, built: &Built, report: &Report<'_>) -
 /// Returns a link with the events of a run of programs.
 pub(super) fn link_of_programs(nodes: &Nodes, header: &Header) -> Result<String, Error> {
     let record = nodes.run((header, &header.bytes()), &nodes.disk(), Keep::All)?;
-    share_link::recorded(&RunFile::of(header.clone(), &record.trace)).map_err(|too_long| {
+    share_link::recorded(&RunFile::of(header.store(), &record.trace)).map_err(|too_long| {
         wrong(format!("--share: {too_long}; use a shorter run, or share a page or a run file (--html or --out)"))
     })
 }
@@ -191,7 +191,7 @@ impl<'a> Files<'a> {
         };
         let mut size = None;
         let run = |file| {
-            let run = RunFile::of(header.clone(), &record.trace).with_guests(nodes.packed(disk)?);
+            let run = RunFile::of(header.store(), &record.trace).with_guests(nodes.packed(disk)?);
             size = Some(files::write_run(file, &run)?);
             Ok(())
         };

@@ -335,7 +335,7 @@ fn site(args: &Serve, environment: &Environment, out: &mut dyn Write) -> Result<
         )
     };
     let asked = nodes.as_ref().filter(|_| args.questions.likelihood);
-    let own = asked.map(|nodes| findings(nodes, &run.head.header, environment, out)).transpose()?.unwrap_or_default();
+    let own = asked.map(|nodes| findings(nodes, &run.header(), environment, out)).transpose()?.unwrap_or_default();
     let nodes = nodes.filter(|nodes| nodes.guests().is_none());
     if nodes.is_some() {
         writeln!(

@@ -59,7 +59,7 @@ pub(super) fn run(
     if let Some(file) = &args.out {
         files::check_out(file)?;
     }
-    let (name, header) = (args.run.display(), file.head.header.clone());
+    let (name, header) = (args.run.display(), file.header());
     let nodes = Nodes::recorded(&args.run, &file, args.guest.as_deref(), environment)?;
     if let Some(property) = &args.property {
         check_property(property, &nodes, &header)?;
@@ -200,7 +200,7 @@ fn explain(inquirer: &mut Inquirer<'_>, header: &Header, shrunk: &Shrunk) -> Res
 fn size(shrunk: &Shrunk) -> String {
     let counted = |count: usize, what: &str| format!("{count} {what}{}", if count == 1 { "" } else { "s" });
     let scenario = &shrunk.plan.scenario;
-    let clients = if scenario.has_programs() { scenario.client_programs() } else { scenario.clients.count };
+    let clients = if scenario.has_programs() { scenario.client_machines() } else { scenario.clients.count };
     let (nodes, clients) = (counted(scenario.nodes as usize, "node"), counted(clients as usize, "client"));
     let asking = if shrunk.makes_up() && !scenario.has_programs() { " with random requests" } else { "" };
     format!("{} of {}, {nodes}, {clients}{asking}", counted(shrunk.len(), "step"), shrunk.before)

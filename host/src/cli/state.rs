@@ -55,7 +55,7 @@ impl Place {
         engine: Rc<E>,
         (header, identity): (&Header, &[u8]),
     ) -> Result<Vec<State>, Abort> {
-        let mut simulation = Simulation::with_identity(engine, header, identity, Keep::Nothing)?;
+        let mut simulation = Simulation::start_as(engine, header, identity, Keep::Nothing)?;
         for _ in 0..self.steps {
             simulation.step(|_| ())?;
         }

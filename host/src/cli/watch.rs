@@ -129,7 +129,7 @@ impl<'a> Watch<'a> {
         keep: Keep,
     ) -> Result<(Record, u64), Error> {
         let mut text = Text::new(describer(&*engine)?);
-        let mut simulation = Simulation::with_identity(Rc::clone(&engine), header, identity, keep)?;
+        let mut simulation = Simulation::start_as(Rc::clone(&engine), header, identity, keep)?;
         let mut violation = None;
         loop {
             match simulation.step_with_log(|observed, lines| self.see(observed, lines, &mut text)) {
@@ -166,7 +166,7 @@ impl<'a> Watch<'a> {
     pub(super) fn recorded(&mut self, file: &RunFile) -> Result<(Record, u64), Error> {
         let mut text = Text::new(|_: &[u8]| None);
         let see = &mut |seen: &Observed<'_>| self.see(seen, &[], &mut text);
-        let record = Record::of_events((&file.head.header, file.identity()), file.events(), see);
+        let record = Record::of_events(&file.header(), file.identity(), file.events(), see);
         self.check().map(|()| (record, 0))
     }
 
@@ -180,7 +180,7 @@ impl<'a> Watch<'a> {
     ) -> Result<(Record, u64), Error> {
         let mut text = Text::new(describer(&*engine)?);
         let see = |seen: &Observed<'_>, lines: &[LogLine]| self.see(seen, lines, &mut text);
-        let done = simulation::replay_with_log(Rc::clone(&engine), run, causes, keep, see)?;
+        let done = simulation::replay(Rc::clone(&engine), run.0, run.1, causes, keep, see)?;
         if !self.asked.nodes.is_empty() {
             self.states = self.asked.in_causes(engine, run.0, causes)?;
         }

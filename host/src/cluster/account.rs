@@ -24,7 +24,7 @@ pub(crate) fn account_of<'a>(
     failure: &Broken,
     logged: impl IntoIterator<Item = (EventRef, NodeId, String)>,
 ) -> FailureAccount {
-    let mut evidence = Evidence::of(&header.plan, events, Some(failure));
+    let mut evidence = Evidence::of_run(&header.plan, events, Some(failure));
     logged.into_iter().for_each(|(moment, node, text)| evidence.add_logged(moment, node, text));
     FailureAccount::of(&evidence, failure)
 }
@@ -36,7 +36,7 @@ impl Nodes {
         let last = failure.event.filter(|_| failure.property != LINEARIZABILITY).unwrap_or(u64::MAX);
         let mut logged = std::collections::VecDeque::new();
         let record: Record = with_engine!(self.engine()?, |engine| {
-            let mut run = Simulation::new(engine, header, Keep::All)?;
+            let mut run = Simulation::start(engine, header, Keep::All)?;
             while run.record().trace.events() <= last
                 && run.step_with_log(|seen, lines| {
                     let moment = EventRef { event: seen.index, at: seen.at };

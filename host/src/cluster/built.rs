@@ -13,7 +13,7 @@ use raftbox_scenario::Scenario;
 use raftbox_scenario::plan::{Header, Plan};
 use raftbox_sim::engine::Abort;
 use raftbox_sim::engine::wasmtime::{Compiled, Wasmtime};
-use raftbox_sim::simulation::{Record, Simulation, replay_with_identity};
+use raftbox_sim::simulation::{Record, Simulation, replay};
 use raftbox_sim::world::turn::Turn;
 use raftbox_tools::error::wrong;
 use raftbox_tools::hunt::causes::Tested;
@@ -64,7 +64,7 @@ impl Nodes {
         guest: Option<&Path>,
         environment: &Environment,
     ) -> Result<Self, Error> {
-        let header = &file.head.header;
+        let header = &file.header();
         let nodes = match (header.plan.scenario.has_programs(), guest) {
             (true, Some(_)) => Err(wrong("--guest is a Raft node, and this run contains its programs")),
             (true, None) => Servers::recorded(file, environment).map(Self::Programs),
@@ -117,7 +117,7 @@ impl Nodes {
     /// Runs a plan, whose digest starts with `identity`.
     pub(crate) fn run(&self, (header, identity): (&Header, &[u8]), disk: &Disk, keep: Keep) -> Result<Record, Abort> {
         with_engine!(self.engine_on(disk)?, |engine| {
-            let mut simulation = Simulation::with_identity(engine, header, identity, keep)?;
+            let mut simulation = Simulation::start_as(engine, header, identity, keep)?;
             simulation.run()?;
             Ok(simulation.record().clone())
         })
@@ -127,16 +127,16 @@ impl Nodes {
     pub(crate) fn record(&self, header: &Header, keep: Keep) -> Result<RunFile, Error> {
         let disk = self.disk().recorder();
         let record = self.run((header, &header.bytes()), &disk, keep)?;
-        Ok(RunFile::of(header.clone(), &record.trace).with_guests(self.packed(&disk)?))
+        Ok(RunFile::of(header.store(), &record.trace).with_guests(self.packed(&disk)?))
     }
 
     /// Replays the causes of a run file, or runs its plan if it has none.
     pub(crate) fn replay(&self, file: &RunFile, keep: Keep) -> Result<Record, Abort> {
-        let (run, causes) = ((&file.head.header, file.identity()), trace::causes(file.events()));
+        let (header, identity, causes) = (&file.header(), file.identity(), trace::causes(file.events()));
         if file.head.body == Body::Plan {
-            return self.run(run, &self.disk(), keep);
+            return self.run((header, identity), &self.disk(), keep);
         }
-        Ok(with_engine!(self.engine()?, |engine| replay_with_identity(engine, run, &causes, keep, |_| ()))?.0)
+        Ok(with_engine!(self.engine()?, |engine| replay(engine, header, identity, &causes, keep, |_, _| ()))?.0)
     }
 
     /// Shrinks a run, and keeps its violation of `property`, or its first one. The built-in node must pass the result of another
@@ -228,13 +228,14 @@ impl Built {
                 let engine = || Ok(Rc::new(Wasmtime::new(compiled)?));
                 let worker = Box::new(move |twice| Subject::judge(engine, header, twice, &ENDS_SEEDS));
                 let run = ledger::name(&first);
-                Subject { about, run, before: Box::new(move |text| Before::read(text, &first)), worker, story }
+                Subject { about, run, before: Box::new(move |text| Before::of_run(text, &first)), worker, story }
             }
             Nodes::Programs(servers) => {
                 let engine = || Ok(servers.engine(&servers.disk));
                 let worker = Box::new(move |twice| Subject::judge(engine, header, twice, &ENDS_SEEDS));
                 let modules = first.guests.concat();
-                let earlier = format!("{} {:?} {modules} --seeds 0{}", self.name, self.scenario, self.changes.flags());
+                let earlier =
+                    format!("{} {:?} {modules} --seeds 0{}", self.name, self.scenario.store(), self.changes.flags());
                 let name = ledger::name(&Header { guests: vec![modules, servers.variables()], ..first });
                 let run = name.clone();
                 Subject {

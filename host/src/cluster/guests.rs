@@ -156,7 +156,7 @@ impl Guests {
     /// Returns the guests for a link: those of the release that made it, or the current ones.
     pub(crate) fn linked(link: &ShareLink, environment: &Environment) -> Result<Self, Error> {
         let Some(release) = release::with_guest(link.guest).filter(|_| !link.is_by(&Guest::built_in().sha256)) else {
-            return Self::read(&link.plan.scenario, None, environment);
+            return Self::read(&link.plan.scenario.load(), None, environment);
         };
         let guest = |name: &Option<&str>| {
             let bytes = release.guest(*name).ok_or_else(|| {

@@ -58,7 +58,7 @@ impl Nodes {
     /// Runs a plan, and returns its trace for Perfetto.
     pub(crate) fn perfetto(&self, header: &Header) -> Result<String, Abort> {
         let trace = self.run((header, &header.bytes()), &self.disk(), Keep::All)?.trace;
-        let evidence = Evidence::of(&header.plan, trace.iter(), None);
+        let evidence = Evidence::of_run(&header.plan, trace.iter(), None);
         with_engine!(self.engine()?, |engine| {
             let mut node = engine.node(0)?;
             Ok(perfetto::write(trace.iter(), &mut |message| node.describe(message), &evidence))
@@ -69,7 +69,7 @@ impl Nodes {
     pub(crate) fn files(&self, header: &Header, last: u64) -> Result<Vec<WrittenFile>, Abort> {
         let (mut names, mut all) = (Files::default(), Vec::new());
         with_engine!(self.engine()?, |engine| {
-            let mut run = Simulation::new(engine, header, Keep::Nothing)?;
+            let mut run = Simulation::start(engine, header, Keep::Nothing)?;
             while run.record().trace.events() <= last && run.step(|seen| drop(names.observe(seen)))? {}
             for node in names.machines() {
                 let Some(mut disk) = run.world().disk(node).cloned() else { continue };

@@ -8,7 +8,7 @@ use raftbox_event::units::{Span, seconds};
 use raftbox_event::{Cause, Event, Micros};
 use raftbox_scenario::plan::Plan;
 use raftbox_scenario::step::{Act, Step, Target, When};
-use raftbox_scenario::{AddedFaults, Faults, Network, Scenario};
+use raftbox_scenario::{Faults, Network, Pace, Scenario};
 use raftbox_sim::simulation::Simulation;
 use std::io::Write;
 
@@ -28,18 +28,14 @@ fn probe(scenario: &Scenario) -> Result<Scenario, Error> {
         Step { when: When::Then(Span(REIGN)), act: Act::Crash(Target::Leader, None) },
     ];
     let (network, duration) = (Network { latency: scenario.network.latency, ..Network::default() }, Span(3 * PATIENCE));
-    let mut probe = Scenario { step, network, duration, faults: Faults::default(), expect: None, ..scenario.clone() };
-    let mut added = scenario.added();
-    added.faults = AddedFaults::default();
-    probe.set_added(&added);
-    Ok(probe)
+    Ok(Scenario { step, network, duration, faults: Faults::default(), expect: None, ..scenario.clone() })
 }
 
 /// Returns the time of the first leader, and the time from its crash to the next one.
-fn elections(built: &Built, scenario: &Scenario, seed: u64) -> Result<Option<[Micros; 2]>, Error> {
+fn elections(built: &Built, scenario: &Scenario, seed: u64) -> Result<Option<Pace>, Error> {
     let Engine::Programs(engine) = built.nodes.engine()? else { return Ok(None) };
     let header = built.nodes.header(Plan { scenario: scenario.clone(), seed, interventions: Vec::new() });
-    let (mut run, mut logs) = (Simulation::new(engine, &header, Keep::Nothing)?, scenario.logs());
+    let (mut run, mut logs) = (Simulation::start(engine, &header, Keep::Nothing)?, scenario.logs());
     let (mut first, mut crash, mut second) = (None, None, None);
     while second.is_none()
         && run.record().trace.at() < crash.or(first).unwrap_or_default() + PATIENCE
@@ -51,26 +47,26 @@ fn elections(built: &Built, scenario: &Scenario, seed: u64) -> Result<Option<[Mi
             second = second.or(crash.filter(|_| leads).map(|crash| seen.at - crash));
         })?
     {}
-    Ok(first.zip(second).map(Into::into))
+    Ok(first.zip(second).map(|(start, election)| Pace { start, election }))
 }
 
 /// Returns the medians of these times, if the logs show elections, and says what follows from that.
-pub(super) fn measure(built: &Built, notes: &mut dyn Write) -> Result<Option<[Micros; 2]>, Error> {
+pub(super) fn measure(built: &Built, notes: &mut dyn Write) -> Result<Option<Pace>, Error> {
     let (probe, mut all) = (probe(&built.scenario)?, Vec::new());
     for seed in 0..RUNS {
         let Some(times) = elections(built, &probe, seed)? else { break };
         all.push(times);
     }
-    let median = |place: usize| {
-        let mut times = Vec::from_iter(all.iter().map(|times| times[place]));
+    let median = |time: fn(&Pace) -> Micros| {
+        let mut times = Vec::from_iter(all.iter().map(time));
         times.sort_unstable();
         times.get(times.len() / 2).copied()
     };
-    let Some((start, election)) = median(0).zip(median(1)) else {
+    let Some((start, election)) = median(|pace| pace.start).zip(median(|pace| pace.election)) else {
         let why =
             "no log shows a new leader after a crash, so the faults of chaos keep their usual times, from 10 s to 50 s";
         return Ok(writeln!(notes, "warning: {why}").map(|()| None)?);
     };
     writeln!(notes, "chaos: the servers replace a leader in {}, and the faults follow that pace", seconds(election))?;
-    Ok(Some([start, election.max(QUICKEST)]))
+    Ok(Some(Pace { start, election: election.max(QUICKEST) }))
 }

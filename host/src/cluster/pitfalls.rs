@@ -2,6 +2,7 @@
 
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
+use chrono::NaiveDate;
 use raftbox_event::printable;
 use raftbox_scenario::Scenario;
 use std::collections::{BTreeSet, VecDeque};
@@ -39,13 +40,13 @@ pub(super) fn find(scenario: &Scenario, sources: impl Iterator<Item = PathBuf>) 
         spans.extend(validities(&file).into_iter().map(|days| (days, name.clone())));
     }
     let last_start = spans.iter().map(|([from, _], file)| (from, file)).max();
-    if let Some((day, file)) = last_start.filter(|(day, _)| scenario.starts_before(day)) {
+    if let Some((day, file)) = last_start.filter(|(day, _)| **day >= scenario.clock.first_day()) {
         warnings.push(format!(
             "the certificate {file} becomes valid during {day}, after the run starts; if a program uses it, set clock.date to the next day"
         ));
     }
     let first_end = spans.iter().map(|([_, until], file)| (until, file)).min();
-    if let Some((day, file)) = first_end.filter(|(day, _)| !scenario.starts_before(day)) {
+    if let Some((day, file)) = first_end.filter(|(day, _)| **day < scenario.clock.first_day()) {
         warnings.push(format!(
             "the certificate {file} expired on {day}, before the run starts; if a program uses it, set clock.date to an earlier day"
         ));
@@ -77,17 +78,17 @@ fn certificates(sources: impl Iterator<Item = PathBuf>) -> Vec<PathBuf> {
 }
 
 /// Returns the first and the last day of each certificate in a PEM file. Days after 2049 count as the last one of that year.
-fn validities(file: &Path) -> Vec<[String; 2]> {
+fn validities(file: &Path) -> Vec<[NaiveDate; 2]> {
     let day = |digits: &[u8]| {
         let digits = str::from_utf8(digits).ok().filter(|text| text.bytes().all(|digit| digit.is_ascii_digit()))?;
         let century = if digits < "50" { 20 } else { 19 };
-        Some(format!("{century}{}-{}-{}", &digits[..2], &digits[2..4], &digits[4..]))
+        format!("{century}{}-{}-{}", &digits[..2], &digits[2..4], &digits[4..]).parse().ok()
     };
     let days = |block: &str| {
         let der = STANDARD.decode(block.split('-').next()?.split_whitespace().collect::<String>()).ok()?;
         // The validity is a sequence of two times. Up to 2049 each has the tag 0x17, and the text YYMMDDhhmmssZ.
         let times = der.windows(25).find(|bytes| matches!(bytes, [0x30, 0x1e | 0x20, 0x17, 13, ..]))?;
-        let until = if times[17] == 0x17 { day(&times[19..])? } else { "2049-12-31".into() };
+        let until = if times[17] == 0x17 { day(&times[19..])? } else { NaiveDate::from_ymd_opt(2049, 12, 31)? };
         Some([day(&times[4..10])?, until])
     };
     let is_small = fs::metadata(file).is_ok_and(|about| about.is_file() && about.len() <= PEM_BYTES_MAX);

@@ -14,7 +14,7 @@ use raftbox_scenario::Program;
 use raftbox_scenario::lesson::LessonFile;
 use raftbox_scenario::mistake::{Mistake, find};
 use raftbox_scenario::swarm::FAULTS_OF_GUESTS;
-use raftbox_scenario::{OwnFile, Scenario, Setting, node_settings};
+use raftbox_scenario::{OwnFile, Scenario, Setting, Source, WrongKey, node_settings};
 use raftbox_tools::error::wrong;
 use raftbox_tools::{conformance, files};
 use std::io::Write;
@@ -151,7 +151,7 @@ impl Recipe {
         match &declaration {
             Some(declaration) => scenario.fit(declaration, own),
             // Only the built-in node has known settings.
-            None => scenario.check_node_settings().map_err(|(key, what)| {
+            None => scenario.check_node_settings().map_err(|WrongKey { key, what }| {
                 let own = variant.and_then(|variant| find(text, &format!("variant.{variant}.{key}")));
                 wrong(Mistake::at(path, text, own.or_else(|| find(text, &key)), what).to_string())
             })?,
@@ -184,18 +184,23 @@ impl Recipe {
             if has_built_in_node {
                 node_settings::check(key, &setting).map_err(|what| wrong(format!("--set: {what}")))?;
             }
+            scenario.check_schedule_setting(key, &setting).map_err(|what| wrong(format!("--set: {what}")))?;
             scenario.set(key, setting);
         }
         for kind in &changes.without {
             scenario.faults.switch_off(kind.trim()).map_err(|what| wrong(format!("--without: {what}")))?;
         }
-        changes.scheduling.chosen().into_iter().for_each(|(key, value)| scenario.set_schedule(key, value));
+        for (key, value) in changes.scheduling.fixed.settings() {
+            let setting = Setting::Text(value);
+            scenario.check_schedule_setting(key, &setting).map_err(wrong)?;
+            scenario.set(key, setting);
+        }
         scenario.set_builds(changes.guest.as_deref(), changes.old.as_deref());
         if !flags.is_empty() || !changes.set.is_empty() || !changes.without.is_empty() || changes.profile.is_some() {
             // The expectations of a scenario hold only for the unchanged scenario.
             scenario.expect = None;
         }
-        scenario.check().map_err(|(key, what)| {
+        scenario.check().map_err(|WrongKey { key, what }| {
             wrong(match key.as_str() {
                 "nodes" | "for" | "arena" => format!("--{what}"),
                 key if key.starts_with("node") => format!("--set: {what}"),
@@ -286,10 +291,10 @@ fn locate_programs(scenario: &mut Scenario, name: &str, text: &str) -> Result<()
     }
     let folder = path.parent().unwrap_or(Path::new(""));
     scenario.locate_programs(folder);
-    for program in [&mut scenario.program, &mut scenario.client].into_iter().flatten() {
+    for program in scenario.program_tables() {
         add_files_beside(program, folder);
     }
-    let clients = (1..=scenario.client_programs()).map(|client| (SERVERS_MAX + client, client));
+    let clients = (1..=scenario.client_machines()).map(|client| (SERVERS_MAX + client, client));
     let machines: Vec<_> = (1..=scenario.nodes).map(|node| (node, node)).chain(clients).collect();
     for (place, (key, program)) in scenario.programs().enumerate() {
         let own =
@@ -304,7 +309,7 @@ fn locate_programs(scenario: &mut Scenario, name: &str, text: &str) -> Result<()
                 format!("there is no {file}; the path is relative to this file"),
             ));
         }
-        for (kind, source) in program.sources().filter(|(kind, _)| *kind != "wasm") {
+        for (kind, source) in program.sources().filter(|(kind, _)| *kind != Source::Wasm) {
             if !source.is_dir() {
                 let what = format!("there is no folder {}; the path is relative to this file", source.display());
                 return Err(mistake(&format!("{key}.{kind}"), what));

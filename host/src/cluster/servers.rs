@@ -6,7 +6,6 @@ use crate::environment::{ENDS_SEEDS, Environment};
 use raftbox_event::{names, printable};
 use raftbox_programs::corrections::MACHINE;
 use raftbox_programs::engine::{Kind, Programs};
-use raftbox_programs::interrupt::Choice;
 use raftbox_programs::{Disk, Recording, Settings};
 use raftbox_scenario::plan::sha256;
 use raftbox_scenario::{CLIENTS_MAX, Scenario};
@@ -114,16 +113,9 @@ impl Servers {
         environment: &Environment,
         warnings: &mut dyn Write,
     ) -> Result<Self, Error> {
-        if let Some(value) = scenario.node.get("interrupt").and_then(|setting| setting.value().ok())
-            && !matches!(value.parse(), Ok(Choice::Drawn(_)))
-        {
-            return Err(wrong(format!(
-                "interrupt is {value:?}; a cluster takes none, priorities, sites, pairs, or a rate such as 1/5"
-            )));
-        }
         let (mut programs, mut inherited) = (Vec::new(), BTreeSet::new());
         for (_, program) in scenario.programs() {
-            programs.push(source::build((program, scenario), &mut inherited, environment, warnings)?);
+            programs.push(source::build(program, scenario, &mut inherited, environment, warnings)?);
         }
         let is_tested = scenario.programs().any(|(_, program)| program.go_test.is_some());
         Ok(Self { inherited, ..Self::new(programs, is_tested, environment)? })
@@ -136,7 +128,7 @@ impl Servers {
         let mut room = SAVED_BYTES_MAX;
         let unpack = |part: &PackedGuest| part.unpack_within(room).inspect(|bytes| room -= bytes.len());
         let is_complete = hashes.eq(&file.head.header.guests)
-            && file.guests().len() <= file.head.header.plan.scenario.programs().count() + 1;
+            && file.guests().len() <= file.header().plan.scenario.programs().count() + 1;
         let packed = is_complete.then(|| file.guests().iter().map(unpack).collect()).flatten().and_then(Packed::read);
         let servers =
             packed.ok_or_else(|| wrong("this run file lacks a program; copy it again"))?.compile(environment)?;

@@ -7,7 +7,7 @@ use crate::test::build::{COMMAND, cargo, toolchain};
 use raftbox_observe::logs::progress::APPLIED;
 use raftbox_programs::Settings;
 use raftbox_programs::client::{Config, Dialect, Protocol};
-use raftbox_scenario::{self as scenario, Scenario, Setting};
+use raftbox_scenario::{self as scenario, Scenario, Setting, Source};
 use raftbox_toolchain::go::flags::Flags;
 use raftbox_toolchain::go::{Package, Toolchain};
 use raftbox_toolchain::surroundings::{describes_machine, move_sources, passed_on};
@@ -22,19 +22,20 @@ const PORTABLE: [&str; 2] = ["-trimpath", "-buildvcs=false"];
 
 /// Builds or reads a program, and adds the names of the variables that it gets from the user's shell to `inherited`.
 pub(super) fn build(
-    (source, scenario): (&scenario::Program, &Scenario),
+    source: &scenario::Program,
+    scenario: &Scenario,
     inherited: &mut BTreeSet<String>,
     environment: &Environment,
     warnings: &mut dyn Write,
 ) -> Result<(Vec<u8>, Settings), Error> {
     let Some((kind, path)) = source.sources().next() else { return Ok(client(source, scenario)) };
     // A test finds its folder and its variables as in `go test`.
-    let is_test = kind == "go_test";
+    let is_test = kind == Source::GoTest;
     let mut shell = variables();
-    shell.retain(|(name, _)| is_test || (kind != "wasm" && !describes_machine(name)));
-    let (module, mut settings) = if kind == "rust" {
+    shell.retain(|(name, _)| is_test || (kind != Source::Wasm && !describes_machine(name)));
+    let (module, mut settings) = if kind == Source::Rust {
         rust(path, &source.flags, &shell, environment, warnings)?
-    } else if kind == "wasm" {
+    } else if kind == Source::Wasm {
         let module = files::read(path, COMMAND)?;
         let mut settings = Settings::new(path.file_name().unwrap_or_default().to_string_lossy().into_owned());
         let folder = path.parent().filter(|folder| *folder != Path::new("")).unwrap_or(Path::new("."));
@@ -45,7 +46,7 @@ pub(super) fn build(
         go(path, &source.flags, is_test, &shell, environment, warnings)?
     };
     if !module.starts_with(b"\0asm") {
-        let what = if kind == "wasm" {
+        let what = if kind == Source::Wasm {
             "this is no WebAssembly; build it for wasm32-wasip1"
         } else {
             "this is a library; expected the folder of a main package"
@@ -56,7 +57,7 @@ pub(super) fn build(
     settings.environment.retain(|(name, _)| !source.env.contains_key(name));
     inherited.extend(passed_on(&settings, &shell).map(str::to_owned));
     settings.environment.extend(source.env.clone());
-    if matches!(kind, "go" | "rust") {
+    if matches!(kind, Source::Go | Source::Rust) {
         move_sources(&mut settings, &module);
     }
     settings.mounts.extend(source.files.iter().map(|(path, source)| (path.clone(), source.into())));
@@ -65,14 +66,18 @@ pub(super) fn build(
 
 /// Returns the built-in client.
 fn client(source: &scenario::Program, scenario: &Scenario) -> (Vec<u8>, Settings) {
-    let keys = scenario.added().client;
+    let keys = scenario.client.as_ref().expect("the built-in client is in [client], or below it");
     let or = |text: &Option<String>, default: &str| text.as_deref().unwrap_or(default).to_owned();
     let scenario::Program { read, write, .. } = source;
     let cas = &keys.release.clone().or_else(|| source.cas.clone());
-    let (protocol, port) = match source.protocol.as_deref() {
-        Some("etcd") => (Protocol::Etcd, 2379),
-        Some("redis") => (Protocol::Redis(or(read, "GET {key}"), or(write, "SET {key} {value}"), cas.clone()), 6379),
-        _ => (Protocol::Http(or(read, "GET /{key}"), or(write, "PUT /{key} {value}"), cas.clone()), 80),
+    let (protocol, port) = match source.protocol.expect("a program without a source has a protocol") {
+        scenario::Protocol::Etcd => (Protocol::Etcd, 2379),
+        scenario::Protocol::Redis => {
+            (Protocol::Redis(or(read, "GET {key}"), or(write, "SET {key} {value}"), cas.clone()), 6379)
+        }
+        scenario::Protocol::Http => {
+            (Protocol::Http(or(read, "GET /{key}"), or(write, "PUT /{key} {value}"), cas.clone()), 80)
+        }
     };
     let texts = |signs: &[Setting]| signs.iter().map(ToString::to_string).collect();
     let dialect = Dialect {
@@ -84,7 +89,7 @@ fn client(source: &scenario::Program, scenario: &Scenario) -> (Vec<u8>, Settings
     };
     let config = Config {
         padding: keys.padding.map_or_else(|| protocol.padding(), |padding| padding.0),
-        kind: keys.workload.as_deref().and_then(|name| serde_json::from_value(name.into()).ok()).unwrap_or_default(),
+        kind: keys.workload.unwrap_or_default(),
         admin: keys.admin.iter().map(|admin| (admin.request.clone(), admin.every.0.saturating_mul(1_000))).collect(),
         state: keys.state.clone(),
         applied: scenario.programs().find_map(|(_, program)| program.log.get(APPLIED).cloned()),

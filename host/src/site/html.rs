@@ -89,7 +89,7 @@ impl<'a> Page<'a> {
             Some(guests) => run_and_guests(run, guests, self.environment),
             None => vec![(
                 RUN.to_owned(),
-                RunFile::of(run.0.clone(), &nodes.run(run, &nodes.disk(), Keep::All)?.trace).write(),
+                RunFile::of(run.0.store(), &nodes.run(run, &nodes.disk(), Keep::All)?.trace).write(),
             )],
         };
         more.extend(findings.map(|findings| (FINDINGS.to_owned(), findings)));
@@ -147,7 +147,7 @@ pub(crate) fn lesson_files(
     }
     if let Some(goal) = &lesson.file.lesson.goal {
         let run = lesson.run_of(goal.variant.as_deref());
-        add(format!("lessons/{name}.run"), &run.with(&goal.by), &run.guests);
+        add(format!("lessons/{name}.run"), &run.with(&goal.steps()), &run.guests);
     }
     all
 }
@@ -220,7 +220,7 @@ fn run_and_guests(
         }
     }
     files.extend(named.into_iter().map(|(name, bytes)| (format!("guests/{name}.wasm"), bytes)));
-    let run = RunFile::of(header.clone(), &Trace::new(identity, Keep::Nothing)).with_guests(held);
+    let run = RunFile::of(header.store(), &Trace::new(identity, Keep::Nothing)).with_guests(held);
     files.push((RUN.into(), run.write()));
     files
 }

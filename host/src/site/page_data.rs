@@ -59,7 +59,7 @@ fn scenarios(folder: &Path, guests: &Path, broken: impl FnOnce(&[&str]) -> Resul
         Header::by(Plan { scenario: scenario.clone(), seed: 1, interventions }, hashes)
     };
     for scenario in all {
-        write_plan(&folder.join(scenario.name.replace(':', ".")), header(scenario, Vec::new()))?;
+        write_plan(&folder.join(scenario.name.replace(':', ".")), &header(scenario, Vec::new()))?;
     }
     let list = scenarios.iter().map(|(name, scenario, variants)| {
         let variant = |(Variant { name, about, .. }, scenario): &(Variant, Scenario)| {
@@ -97,10 +97,10 @@ fn released(guests: &Path, gzip: fn(&[u8]) -> Vec<u8>) -> Result<()> {
 }
 
 /// Writes a run file that holds the plan of a header alone.
-fn write_plan(file: &Path, header: Header) -> Result<()> {
+fn write_plan(file: &Path, header: &Header) -> Result<()> {
     let trace = Trace::new(&header.bytes(), Keep::Nothing);
     // The name may have dots, so none of it is an ending.
-    fs::write(format!("{}.run", file.display()), RunFile::of(header, &trace).write())?;
+    fs::write(format!("{}.run", file.display()), RunFile::of(header.store(), &trace).write())?;
     Ok(())
 }
 
@@ -110,7 +110,7 @@ fn goals(folder: &Path, header: &impl Fn(&Scenario, Vec<Step>) -> Header) -> Res
     for (name, _) in LESSONS {
         if let Some(goal) = Lesson::built_in(name)?.goal {
             let scenario = Scenario::built_in(&goal.scenario(name), None)?;
-            write_plan(&folder.join(name), header(&scenario, goal.by))?;
+            write_plan(&folder.join(name), &header(&scenario, goal.steps()))?;
         }
     }
     Ok(())

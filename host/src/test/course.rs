@@ -53,6 +53,6 @@ impl Runner {
         let finding = lab.report.finding.clone().or_else(|| failures.first().map(of_tester));
         let name = failures.first().map_or("lab", |failure| &failure.property);
         let (header, trace) = film.run((name, seed), finding.as_ref());
-        Ok(Some((RunFile::of(header, &trace), finding.map(|finding| finding.lesson).unwrap_or_default())))
+        Ok(Some((RunFile::of(header.store(), &trace), finding.map(|finding| finding.lesson).unwrap_or_default())))
     }
 }

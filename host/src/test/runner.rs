@@ -10,10 +10,10 @@ use raftbox_check::reasons;
 use raftbox_check::{OWN_PROPERTIES, assertions};
 use raftbox_course::{Names, Report};
 use raftbox_event::trace::Digest;
-use raftbox_event::units::Span;
 use raftbox_programs::interrupt::{Choice, Plan, Step};
-use raftbox_programs::{Order, Outcome as Run, Program, Schedule, Settings, WrittenFile};
+use raftbox_programs::{Outcome as Run, Program, Schedule, Settings, WrittenFile};
 use raftbox_scenario::plan::sha256;
+use raftbox_scenario::schedule::Overrides;
 use raftbox_sim::engine::Abort;
 use raftbox_toolchain::rust::harness;
 use raftbox_tools::error::wrong;
@@ -39,11 +39,7 @@ const SHOWN_MAX: usize = 50;
 /// The parts of the schedule that the user has chosen. Seeds draw the others.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Scheduling {
-    pub(crate) look: Option<Span>,
-    pub(crate) oversleep: Option<Span>,
-    pub(crate) late: Option<Span>,
-    pub(crate) order: Option<Order>,
-    pub(crate) interrupt: Option<Choice>,
+    pub(crate) fixed: Overrides,
     /// The steps of raftbox's own faults, which run in place of a course's tests.
     pub(crate) steps: Option<Steps>,
     /// Whether only one seed runs.
@@ -51,33 +47,10 @@ pub(crate) struct Scheduling {
 }
 
 impl Scheduling {
-    /// Returns the names and the values of these parts.
-    pub(crate) fn chosen(&self) -> Vec<(&'static str, String)> {
-        let [look, oversleep, late] =
-            [self.look, self.oversleep, self.late].map(|span| span.map(|span| span.to_string()));
-        let order = self.order.map(|order| if order == Order::Queue { "queue".into() } else { "shuffled".into() });
-        let interrupt = self.interrupt.as_ref().map(Choice::to_string);
-        let all =
-            [("look", look), ("oversleep", oversleep), ("late", late), ("order", order), ("interrupt", interrupt)];
-        all.into_iter().filter_map(|(name, value)| Some((name, value?))).collect()
-    }
-
     /// Returns them as flags, each with a leading space.
     pub(crate) fn flags(&self) -> String {
-        let chosen = self.chosen().into_iter().map(|(name, value)| format!(" --{name} {value}"));
+        let chosen = self.fixed.settings().into_iter().map(|(name, value)| format!(" --{name} {value}"));
         chosen.chain(self.steps.as_ref().map(Steps::flags)).collect()
-    }
-
-    fn of(&self, seed: u64) -> Schedule {
-        let drawn = Schedule::of(seed);
-        let nanoseconds = |span: Option<Span>, drawn: u64| span.map_or(drawn, |span| span.0.saturating_mul(1_000));
-        Schedule {
-            look: nanoseconds(self.look, drawn.look),
-            oversleep: nanoseconds(self.oversleep, drawn.oversleep),
-            late: nanoseconds(self.late, drawn.late),
-            order: self.order.unwrap_or(drawn.order),
-            ..drawn
-        }
     }
 }
 
@@ -204,7 +177,7 @@ impl Runner {
 
     /// Returns the settings of a run with the interruptions of its seed, or with those that the user chose.
     pub(super) fn settings(&self, hashes: bool) -> Settings {
-        let interrupt = Plan { choice: self.scheduling.interrupt.clone(), ..Plan::default() };
+        let interrupt = Plan { choice: self.scheduling.fixed.interrupt.clone(), ..Plan::default() };
         Settings { interrupt, hashes, ends: Some(&ENDS_SEEDS), ..self.binary.settings.clone() }
     }
 
@@ -221,8 +194,12 @@ impl Runner {
         let stepped = self.scheduling.steps.as_ref().map(|steps| steps.settings(settings, seed));
         let settings = stepped.as_ref().unwrap_or(settings);
         let start = |judge: &J, settings: &Settings| {
-            let run =
-                judge.run(self.optimized.get().unwrap_or(&self.program), settings, seed, self.scheduling.of(seed));
+            let run = judge.run(
+                self.optimized.get().unwrap_or(&self.program),
+                settings,
+                seed,
+                Schedule::of(seed).with(&self.scheduling.fixed),
+            );
             // An empty piece tells the listener that an instance has ended.
             settings.listener.iter().for_each(|listener| drop(listener.send(Vec::new())));
             run
@@ -373,7 +350,8 @@ impl Runner {
     /// Reduces the first failure of a seed to the fewest interruptions. `ends` stops the search with its best result.
     pub(crate) fn shrink(&self, seed: u64, threads: usize, ends: &AtomicBool) -> Result<Option<Reduced>, Abort> {
         let with = |choice, tells| Settings { interrupt: Plan { choice, lists: true, tells }, ..self.settings(false) };
-        let Judged { run: first, failures, .. } = self.run(seed, &with(self.scheduling.interrupt.clone(), false))?;
+        let Judged { run: first, failures, .. } =
+            self.run(seed, &with(self.scheduling.fixed.interrupt.clone(), false))?;
         let Some(failure) = failures.into_iter().next() else { return Ok(None) };
         let pattern = if let Tests::Go(tests) = &self.tests { tests.pattern(&failure.property) } else { None };
         let alone = pattern.as_ref().map(|pattern| self.selecting(pattern));
@@ -392,9 +370,9 @@ impl Runner {
         let runs = keep_needed(&mut points, threads, ends, &fails)?;
         let (after, mut scheduling) = (points.len(), self.scheduling.clone());
         if after <= SHOWN_MAX {
-            scheduling.interrupt = Some(Choice::At(points));
+            scheduling.fixed.interrupt = Some(Choice::At(points));
         }
-        let Judged { run: last, failures: again, .. } = run(scheduling.interrupt.clone(), after <= SHOWN_MAX)?;
+        let Judged { run: last, failures: again, .. } = run(scheduling.fixed.interrupt.clone(), after <= SHOWN_MAX)?;
         let selected = pattern.map(|pattern| format!(" -run {}", quoted(&pattern))).unwrap_or_default();
         let command = self.command(&scheduling).join(&seed.to_string()) + &selected;
         let failure = again.into_iter().next().unwrap_or(failure);

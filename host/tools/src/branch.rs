@@ -10,9 +10,8 @@
 use raftbox_event::Micros;
 use raftbox_event::units::Span;
 use raftbox_event::units::seconds;
-use raftbox_scenario::Scenario;
-use raftbox_scenario::plan::Plan;
-use raftbox_scenario::step::{Act, Step, When};
+use raftbox_scenario::step::When;
+use raftbox_scenario::stored::{Act, Plan, Scenario, Step};
 use serde::{Deserialize, Serialize};
 
 /// The number of a branch in its tree, from 0.
@@ -147,10 +146,7 @@ impl Tree {
 
     fn take(&mut self, id: BranchId, events: u64, at: Micros, step: Step) -> Result<BranchId, Wrong> {
         let branch = self.branch(id)?.clone();
-        self.scenario.check_steps("interventions", std::slice::from_ref(&step)).map_err(|(_, what)| {
-            let what = what.strip_prefix("step 1: ").unwrap_or(&what);
-            Wrong::Act(what.to_owned())
-        })?;
+        step.load().check(&self.scenario.load()).map_err(Wrong::Act)?;
         let before = |step: &Step| match step.when {
             When::After(when) => when <= events,
             When::At(when) => when.0 <= at,

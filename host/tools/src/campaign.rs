@@ -28,8 +28,8 @@ use crate::hunt::{Broken, story};
 use crate::search::{About, Search, Subject, Summary};
 use raftbox_event::units::Span;
 use raftbox_scenario::plan::{Header, Plan, sha256};
-use raftbox_scenario::step::Step;
 use raftbox_scenario::{Declaration, OwnFile, Scenario, Setting};
+use raftbox_scenario::{WrongKey, stored};
 use raftbox_sim::engine::wasmtime::{Compiled, Options, Wasmtime};
 use raftbox_sim::engine::{Abort, Engine};
 use raftbox_sim::world::turn::Turn;
@@ -199,8 +199,9 @@ impl<E: Engine<Turn>> Campaign<E> {
     }
 
     /// Adds a step to those of the scenario.
-    pub fn step(mut self, step: Step) -> Self {
-        self.scenario.step.push(step);
+    #[allow(clippy::needless_pass_by_value, reason = "the signature is released")]
+    pub fn step(mut self, step: stored::Step) -> Self {
+        self.scenario.step.push(step.load());
         self
     }
 
@@ -252,7 +253,7 @@ impl<E: Engine<Turn>> Campaign<E> {
     /// Returns the search of its seeds. A campaign has no shards.
     fn search(&self) -> Result<Search<'_>, Abort> {
         static NEVER: AtomicBool = AtomicBool::new(false);
-        if let Err((_, what)) = self.scenario.check() {
+        if let Err(WrongKey { what, .. }) = self.scenario.check() {
             panic!("the scenario is not valid: {what}");
         }
         let (make, seeds) = (self.make()?, self.chosen());

@@ -18,6 +18,7 @@ use raftbox_scenario::fact::{Fact, OfNode, Quantity};
 use raftbox_scenario::judgement::{Broken, EXPECTATION};
 use raftbox_scenario::plan::{Header, Plan};
 use raftbox_scenario::step::{Act, When};
+use raftbox_scenario::stored;
 use raftbox_scenario::{LIBRARY, Mistake, Scenario, Setting, parted, variants};
 use raftbox_sim::engine::{Abort, Engine};
 use raftbox_sim::world::turn::Turn;
@@ -60,7 +61,7 @@ pub struct Case {
     /// The name of the scenario, with its variant.
     pub name: String,
     /// The scenario.
-    pub scenario: Scenario,
+    pub scenario: stored::Scenario,
     /// The seed.
     pub seed: u64,
 }
@@ -87,13 +88,13 @@ pub fn cases(seeds: &Range<u64>) -> Result<Vec<Case>, Mistake> {
                 && scenario.expect.as_ref().is_some_and(|expect| expect.violates.is_empty())
                 && (group != situations || scenario.node == settings);
             if is_for_correct_nodes {
-                cases.push(Case { group, name, scenario, seed: 1 });
+                cases.push(Case { group, name, scenario: scenario.store(), seed: 1 });
             }
         }
     }
     for name in ["calm", "lossy", "chaos"] {
         let scenario = scenario(name, None)?;
-        let case = |seed| Case { group: random, name: name.into(), scenario: scenario.clone(), seed };
+        let case = |seed| Case { group: random, name: name.into(), scenario: scenario.store(), seed };
         cases.extend(seeds.clone().map(case));
     }
     let place = |case: &Case| GROUPS.iter().position(|(name, _)| *name == case.group);
@@ -123,7 +124,7 @@ impl Case {
         guest: &str,
         ends: &AtomicBool,
     ) -> Result<Option<Verdict>, Abort> {
-        let plan = Plan { scenario: self.scenario.clone(), seed: self.seed, interventions: Vec::new() };
+        let plan = Plan { scenario: self.scenario.load(), seed: self.seed, interventions: Vec::new() };
         let header = Header::by(plan, vec![guest.to_owned()]);
         if let Some(reason) = settings::refused(Rc::clone(engine), &header)? {
             return Ok(Some(Verdict::NotApplicable(format!("it refuses the settings: {reason}"))));
@@ -132,7 +133,7 @@ impl Case {
         let outcome = judge_and_observe(Rc::clone(engine), &header, ends, |observed| lacks.observe(observed))?;
         Ok(outcome.map(|outcome| {
             let is_other_run = outcome.broken.iter().all(|broken| broken.property == EXPECTATION);
-            match lacks.reason(&self.scenario) {
+            match lacks.reason(&self.scenario.load()) {
                 _ if outcome.broken.is_empty() => Verdict::Passed,
                 Some(reason) if is_other_run => Verdict::NotApplicable(reason),
                 _ => Verdict::Violated(outcome.broken),
@@ -222,7 +223,7 @@ mod tests {
             assert!(cases.iter().filter(|case| case.group == group).count() > 5, "{group}");
         }
         for case in cases {
-            assert_eq!(scenario(&case.name, None).unwrap(), case.scenario, "{}", case.name);
+            assert_eq!(scenario(&case.name, None).unwrap(), case.scenario.load(), "{}", case.name);
             assert!(text_of(&case.name).is_none() || Scenario::built_in(&case.name, None).is_err(), "{}", case.name);
         }
     }

@@ -116,8 +116,8 @@ pub fn judge_and_observe<E: Engine<Turn>>(
     ends: &AtomicBool,
     mut observe: impl FnMut(&Observed<'_>),
 ) -> Result<Option<Outcome>, Abort> {
-    let mut simulation = Simulation::new(engine, header, Keep::Nothing)?;
-    let mut tally = Tally::of(&header.plan);
+    let mut simulation = Simulation::start(engine, header, Keep::Nothing)?;
+    let mut tally = Tally::for_plan(&header.plan);
     while simulation.step_with_log(|observed, _| {
         tally.count(observed);
         observe(observed);
@@ -131,7 +131,7 @@ pub fn judge_and_observe<E: Engine<Turn>>(
 
 /// Returns the outcome of a run that has ended.
 fn finished<E: Engine<Turn>>(simulation: &Simulation<E>, header: &Header, mut tally: Tally) -> Outcome {
-    tally.finish(simulation.remarks());
+    tally.count_run(simulation.ignored_steps());
     let (record, expectations) = (simulation.record(), simulation.expectations());
     tally.count_programs(&header.plan.scenario, record.checkers.programs());
     Outcome { tally, ..Outcome::of(header, record, Some(&expectations)) }
@@ -140,8 +140,8 @@ fn finished<E: Engine<Turn>>(simulation: &Simulation<E>, header: &Header, mut ta
 /// Returns the timeline of a run, like `raftbox run`.
 #[doc(hidden)]
 pub fn story<E: Engine<Turn>>(engine: Rc<E>, header: &Header) -> Result<String, Abort> {
-    let mut simulation = Simulation::new(engine, header, Keep::Nothing)?;
-    let (mut timeline, mut told) = (Timeline::new(&header.plan.scenario), Vec::new());
+    let mut simulation = Simulation::start(engine, header, Keep::Nothing)?;
+    let (mut timeline, mut told) = (Timeline::of(&header.plan.scenario), Vec::new());
     while simulation.step_with_log(|observed, lines| {
         timeline.observe(observed);
         lines.iter().for_each(|line| timeline.log(line.node, line.level, &line.line));
@@ -194,9 +194,9 @@ fn twice_until<E: Engine<Turn>>(
     header: &Header,
     ends: &AtomicBool,
 ) -> Result<Result<Option<Outcome>, Difference>, Abort> {
-    let ([one, other], mut tally) = (engines, Tally::of(&header.plan));
-    let mut one = Simulation::new(one, header, Keep::Nothing)?;
-    let mut other = Simulation::new(other, header, Keep::Nothing)?;
+    let ([one, other], mut tally) = (engines, Tally::for_plan(&header.plan));
+    let mut one = Simulation::start(one, header, Keep::Nothing)?;
+    let mut other = Simulation::start(other, header, Keep::Nothing)?;
     for step in 0.. {
         let event = one.record().trace.events();
         let go_on = [one.step(|observed| tally.count(observed))?, other.step(|_| ())?];

@@ -19,6 +19,7 @@ pub mod likelihood;
 #[cfg(not(target_family = "wasm"))]
 #[doc(hidden)]
 pub mod needed;
+pub mod released;
 pub mod run_file;
 #[cfg(not(target_family = "wasm"))]
 #[doc(hidden)]

@@ -94,7 +94,7 @@ pub fn measure<E: Engine<Turn> + 'static>(
     ends: &AtomicBool,
 ) -> Result<Option<Likelihood>, Abort> {
     // A run can fork between two steps.
-    let (mut run, mut forks) = (Simulation::new(engine()?, header, Keep::Nothing)?, vec![(0, 0)]);
+    let (mut run, mut forks) = (Simulation::start(engine()?, header, Keep::Nothing)?, vec![(0, 0)]);
     let mut is_input = false;
     while run.record().trace.events() <= failure.event.unwrap_or_default()
         && run.step(|seen| {

@@ -5,7 +5,7 @@ use crate::trials::{Runner, on_threads};
 use raftbox_event::units::Ratio;
 use raftbox_scenario::plan::Header;
 use raftbox_scenario::step::Act;
-use raftbox_scenario::{Clocks, Faults, Network, Scenario};
+use raftbox_scenario::{Faults, Network, Scenario};
 use raftbox_sim::engine::{Abort, Engine};
 use raftbox_sim::scheduler::faults;
 use raftbox_sim::world::turn::Turn;
@@ -56,21 +56,15 @@ fn each_fault(scenario: &Scenario, seed: u64) -> Vec<(String, Scenario)> {
     let steps = scenario.step.iter().enumerate().filter(|(_, step)| is_fault(&step.act));
     let steps = steps.map(|(place, step)| without(&step.to_string(), &|scenario| drop(scenario.step.remove(place))));
     let has_crash = scenario.step.iter().any(|step| matches!(step.act, Act::Crash(..)));
-    let is_random = !faults::draw(&Scenario { clock: Clocks::default(), ..scenario.clone() }, seed).is_empty();
+    let is_random = !faults::draw(&Scenario { clock: scenario.clock.exact(), ..scenario.clone() }, seed).is_empty();
     let others = [
-        without("the random faults", &|scenario| {
-            scenario.faults = Faults::default();
-            let mut added = scenario.added();
-            added.faults = Default::default();
-            scenario.set_added(&added);
-        })
-        .filter(|_| is_random),
+        without("the random faults", &|scenario| scenario.faults = Faults::default()).filter(|_| is_random),
         without("an unreliable network", &|scenario| {
             scenario.network = Network { latency: scenario.network.latency, ..Network::default() };
         }),
         without("unsynced writes that survive a crash", &|scenario| scenario.disk.survive = Ratio::NEVER)
             .filter(|_| has_crash),
-        without("wrong clocks", &|scenario| scenario.clock = Clocks::default()),
+        without("wrong clocks", &|scenario| scenario.clock = scenario.clock.exact()),
     ];
     steps.chain(others).flatten().take(TRIED_MAX).collect()
 }

@@ -23,6 +23,7 @@ use raftbox_event::trace::{Checkpoint, Digest, Keep, Trace};
 use raftbox_event::{Event, Micros};
 use raftbox_scenario::plan::{Header, sha256};
 use raftbox_scenario::release::gzip;
+use raftbox_scenario::stored;
 use serde::{Deserialize, Serialize};
 use xxhash_rust::xxh3::Xxh3;
 
@@ -42,7 +43,7 @@ pub struct Head {
     /// The version of the format. The name of this field marks the file as a run file.
     pub raftbox_run: u32,
     /// The plan and the guests of the run.
-    pub header: Header,
+    pub header: stored::Header,
     /// The kind of events in the file.
     pub body: Body,
     /// The digest of the whole run. `None` if the plan did not run.
@@ -184,7 +185,7 @@ pub struct RunFile {
 impl RunFile {
     /// Creates the file of a run, with the events that the trace contains.
     #[must_use]
-    pub fn of(header: Header, trace: &Trace) -> Self {
+    pub fn of(header: stored::Header, trace: &Trace) -> Self {
         let body = trace.segments().collect::<Vec<_>>().concat();
         let identity = if trace.identity().is_empty() { header.bytes() } else { trace.identity().to_vec() };
         let head = Head {
@@ -201,6 +202,13 @@ impl RunFile {
             checkpoints: trace.checkpoints().iter().map(|(_, digest)| *digest).collect(),
         };
         Self { head, identity, body, guests: Vec::new() }
+    }
+
+    /// Returns the header in its open form.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn header(&self) -> Header {
+        self.head.header.load()
     }
 
     /// Adds guests to the file, so that every raftbox can run it again.

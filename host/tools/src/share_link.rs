@@ -23,11 +23,10 @@ use crate::run_file::RunFile;
 use base64::Engine as _;
 use base64::engine::general_purpose::URL_SAFE_NO_PAD;
 use raftbox_event::trace::Digest;
-use raftbox_scenario::plan::{Header, Plan};
 use raftbox_scenario::release::{self, RELEASES, Release, strip};
-use raftbox_scenario::step::Step;
 use raftbox_scenario::step::encode::{Pack as _, Reader};
-use raftbox_scenario::{Library, Mistake, Scenario, parted};
+use raftbox_scenario::stored::{Header, Plan, Scenario, Step};
+use raftbox_scenario::{Library, Mistake, parted, step};
 use xxhash_rust::xxh3::xxh3_64;
 
 /// The version of the format that raftbox writes, which is the first byte of a link. It also reads older versions.
@@ -171,12 +170,7 @@ impl Written {
     /// Returns the identity of the shared run, with which its digest starts.
     #[must_use]
     pub fn identity(&self, header: &Header) -> Vec<u8> {
-        match self.format {
-            1 => header.bytes_of_format_1(),
-            2 => header.bytes_of_format_2(),
-            3 => header.bytes_of_format_3(),
-            _ => header.bytes(),
-        }
+        header.load().identity(self.format)
     }
 
     /// Returns the link as a text.
@@ -282,7 +276,7 @@ fn guest_of(sha256: &str) -> [u8; 4] {
 fn pack_steps(steps: &[Step], out: &mut Vec<u8>) {
     (steps.len() as u64).pack(out);
     let mut before = [0; 2];
-    steps.iter().for_each(|step| step.pack(&mut before, out));
+    steps.iter().for_each(|step| step.load().pack(&mut before, out));
 }
 
 fn unpack_steps(from: &mut Reader<'_>) -> Result<Vec<Step>, Broken> {
@@ -291,9 +285,9 @@ fn unpack_steps(from: &mut Reader<'_>) -> Result<Vec<Step>, Broken> {
     let mut before = [0; 2];
     let mut steps = Vec::new();
     for number in 1..=count {
-        let step = Step::unpack(&mut before, from).ok_or_else(|| unknown(number))?;
+        let step = step::Step::unpack(&mut before, from).ok_or_else(|| unknown(number))?;
         let wrong = |what| Broken::Plan { key: format!("step {number}"), what };
-        steps.push(step.map_err(wrong)?);
+        steps.push(step.map_err(wrong)?.store());
     }
     Ok(steps)
 }
@@ -308,7 +302,7 @@ fn hash(scenario: &Scenario) -> [u8; 4] {
 fn pack_scenario(library: Library<'_>, scenario: &Scenario) -> Vec<u8> {
     let mut out = Vec::new();
     let known = library.scenarios.iter().any(|(name, _)| *name == parted(&scenario.name).0);
-    if known && library.built_in(&scenario.name, None).as_ref() == Ok(scenario) {
+    if known && library.built_in(&scenario.name, None) == Ok(scenario.load()) {
         kind::BUILT_IN.pack(&mut out);
         scenario.name.pack(&mut out);
     } else if let Some(text) = difference(library, scenario) {
@@ -337,9 +331,9 @@ fn unpack_scenario(
     let read = |library: Library<'_>| {
         let mistake = |mistake: Mistake| Broken::Plan { key: "its scenario".into(), what: mistake.what };
         match kind {
-            kind::BUILT_IN => library.built_in(&text, None).map_err(mistake),
+            kind::BUILT_IN => library.built_in(&text, None).map(|scenario| scenario.store()).map_err(mistake),
             kind::DIFFERENCE => {
-                let scenario = library.read("link", &text, None, None).map_err(mistake)?;
+                let scenario = library.read_stored("link", &text).map_err(mistake)?;
                 Ok(Scenario { step: steps.clone(), ..scenario })
             }
             kind::WHOLE => serde_json::from_slice(text.as_bytes())
@@ -365,12 +359,12 @@ fn unpack_scenario(
 /// scenario lacks a value that its profile has, because TOML cannot express this.
 fn difference(library: Library<'_>, scenario: &Scenario) -> Option<String> {
     let alone = Scenario { step: Vec::new(), ..scenario.clone() };
-    let base = library.read("profile", "", None, Some(&scenario.profile)).ok()?;
+    let base = library.read("profile", "", None, Some(&scenario.profile)).ok()?.store();
     let mut table = toml::Table::try_from(&alone).ok()?;
     strip(&mut table, &toml::Table::try_from(&base).ok()?);
     table.insert("profile".into(), scenario.profile.clone().into());
     let text = toml::to_string(&table).ok()?;
-    (library.read("link", &text, None, None).as_ref() == Ok(&alone)).then_some(text)
+    (library.read("link", &text, None, None) == Ok(alone.load())).then_some(text)
 }
 
 #[cfg(test)]

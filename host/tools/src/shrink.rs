@@ -1,6 +1,6 @@
 //! Shrinking reduces a failing run, and keeps its violation.
 //!
-//! [`shrink`] first replaces random faults with steps. Then it simplifies the plan:
+//! [`shrink_until`] first replaces random faults with steps. Then it simplifies the plan:
 //!
 //! - It ends the run right after the violation.
 //! - It removes steps: first half of them, then a quarter, and at last single steps. The result is 1-minimal: without
@@ -45,7 +45,7 @@ use std::sync::atomic::{AtomicBool, Ordering};
 pub(crate) use trial::Wanted;
 use trial::{Trial, Tried, find, runner};
 
-/// The result of [`shrink`].
+/// The result of [`shrink_until`].
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Shrunk {
     /// The reduced plan.
@@ -130,22 +130,8 @@ pub fn shrunk_header(header: &Header, plan: Plan) -> Header {
 }
 
 /// Shrinks the plan of a header, and keeps the violation of `property`. Without a property, it keeps the first
-/// violation. It calls `told` after each run, with the number of runs and the number of steps in the plan.
-///
-/// # Errors
-/// If the plan violates no property, or an engine failed.
-pub fn shrink<E: Engine<Turn>>(
-    engine: Rc<E>,
-    reference: Option<Rc<E>>,
-    header: &Header,
-    property: Option<&str>,
-    told: &mut dyn FnMut(u64, usize),
-) -> Result<Shrunk, Failure> {
-    Ok(shrink_until(engine, reference, header, property, told, &AtomicBool::new(false))?.expect("nobody ends it"))
-}
-
-/// Does the same as [`shrink`], but returns the best result so far as soon as `ends` is true. Returns `None` if there is
-/// none yet.
+/// violation. It calls `told` after each run, with the number of runs and the number of steps in the plan. As soon as `ends` is
+/// true, it returns the best result so far, or `None` if there is none yet.
 ///
 /// # Errors
 /// If the plan violates no property, or an engine failed.
@@ -223,7 +209,7 @@ fn fault_delay<E: Engine<Turn>>(engine: Rc<E>, header: &Header) -> Result<Micros
     if header.plan.scenario.faults.once.is_none() && header.plan.scenario.setup_machine().is_none() {
         return Ok(0);
     }
-    let mut simulation = Simulation::new(engine, header, Keep::Nothing)?;
+    let mut simulation = Simulation::start(engine, header, Keep::Nothing)?;
     while simulation.faults_began().is_none() && simulation.step(|_| ())? {}
     Ok(simulation.faults_began().unwrap_or(header.plan.scenario.duration.0))
 }
@@ -251,9 +237,6 @@ fn materialized_after(plan: &Plan, delay: Micros) -> Plan {
     }
     let Faults { from, until, core, sites, budget, .. } = scenario.faults;
     scenario.faults = Faults { from, until, core, sites, budget, ..Faults::default() };
-    let mut added = scenario.added();
-    added.faults = raftbox_scenario::AddedFaults::default();
-    scenario.set_added(&added);
     Plan { scenario, seed: plan.seed, interventions: Vec::new() }
 }
 

@@ -4,10 +4,10 @@
 //! built-in guest. So what the gate says of that one is written down here; a test holds it to the gate's own words.
 
 use crate::guest::Admitted;
-use raftbox::scenario::Declaration;
-use raftbox::scenario::plan::sha256;
-use raftbox::sim::gate;
 use raftbox_guest_bytes::BYTES;
+use raftbox_scenario::Declaration;
+use raftbox_scenario::plan::sha256;
+use raftbox_sim::gate;
 
 /// The built-in guest, with so much memory.
 #[must_use]

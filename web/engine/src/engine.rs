@@ -17,7 +17,7 @@
 //! that never ends cannot be ended from here. So the gate adds counters to a user's guest, which traps when it has used up
 //! the [budget] of a turn, as it does in the command.
 //!
-//! An import takes the [`Turn`](raftbox::sim::world::turn::Turn) out of its cell while it works. If the browser aborts
+//! An import takes the [`Turn`](raftbox_sim::world::turn::Turn) out of its cell while it works. If the browser aborts
 //! an import, for example because the stack is full, the cell stays empty. The engine then aborts the run, and the page
 //! keeps working.
 //!
@@ -25,10 +25,10 @@
 //! took a quarter of the time of a run.
 
 use crate::guest::Admitted;
-use raftbox::sim::engine::{Abort, Call, Ended, Engine, Host as _, Node, Stop};
-use raftbox::sim::gate::budget;
-use raftbox::sim::world::turn::Turn;
 use raftbox_abi::boundary::TRANSFER_BYTES_MAX;
+use raftbox_sim::engine::{Abort, Call, Ended, Engine, Host as _, Node, Stop};
+use raftbox_sim::gate::budget;
+use raftbox_sim::world::turn::Turn;
 use std::cell::{Cell, RefCell};
 use std::collections::BTreeMap;
 use std::ops::Range;
@@ -185,7 +185,7 @@ fn import<R>(serve: impl FnOnce(&mut Served) -> Result<R, Stop>) -> R {
 #[allow(unsafe_code, reason = "an export has the name that it is linked by; nothing else in this module is called so")]
 mod imports {
     use super::{import, read};
-    use raftbox::sim::engine::Host as _;
+    use raftbox_sim::engine::Host as _;
 
     type Status = i32;
     #[unsafe(no_mangle)] extern "C" fn raftbox_now() -> u64 { import(|s| Ok(s.host()?.now())) }
@@ -513,7 +513,7 @@ impl Node<Turn> for BrowserNode {
 
 /// A host in the place of one that an exception took with it, so that there is one to give back. The run is aborted.
 fn lost() -> Box<Turn> {
-    use raftbox::sim::world::{decider::Injector, turn::NodeContext};
+    use raftbox_sim::world::{decider::Injector, turn::NodeContext};
     let mut turn = Turn::new(Injector::default());
     turn.begin(Box::new(NodeContext::new(0, 0)), 0);
     Box::new(turn)

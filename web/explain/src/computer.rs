@@ -1,7 +1,7 @@
 //! The state of a node, as its notes report it.
 
-use raftbox::event::{Micros, NodeId};
 use raftbox_abi::note::{Body, Role};
+use raftbox_event::{Micros, NodeId};
 use std::collections::BTreeSet;
 
 /// An entry of a log.

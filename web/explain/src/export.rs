@@ -2,9 +2,9 @@
 
 use crate::scene::{BROKEN, Chapter};
 use crate::tale::Tale;
-use raftbox::scenario::plan::sha256;
-use raftbox::sim::gate;
-use raftbox::sim::gate::portable::Admitted;
+use raftbox_scenario::plan::sha256;
+use raftbox_sim::gate;
+use raftbox_sim::gate::portable::Admitted;
 use raftbox_web_engine::built_in::built_in;
 use raftbox_web_engine::engine::Browser;
 use std::rc::Rc;

@@ -3,10 +3,10 @@
 use crate::cluster::{Cluster, Flight, Kind, OTHER, Receipt};
 use crate::computer::Computer;
 use crate::tale::{Act, Tale};
-use raftbox::event::{Endpoint, Micros, NodeId};
-use raftbox::sim::engine::Engine;
-use raftbox::sim::world::turn::Turn;
 use raftbox_abi::note::Role;
+use raftbox_event::{Endpoint, Micros, NodeId};
+use raftbox_sim::engine::Engine;
+use raftbox_sim::world::turn::Turn;
 use serde::Serialize;
 
 /// A node.

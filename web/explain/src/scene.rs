@@ -1,7 +1,7 @@
 //! How each chapter begins: the nodes, who leads, who has the write, and how long messages and timeouts take.
 
 use crate::cluster::SECOND;
-use raftbox::event::{Micros, NodeId};
+use raftbox_event::{Micros, NodeId};
 
 /// A chapter of the page. Its name is its address.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

@@ -1,9 +1,9 @@
 //! Says where the write is, and what that means. It follows from the state of the cluster alone.
 
 use crate::cluster::{Cluster, Receipt};
-use raftbox::event::NodeId;
-use raftbox::sim::engine::Engine;
-use raftbox::sim::world::turn::Turn;
+use raftbox_event::NodeId;
+use raftbox_sim::engine::Engine;
+use raftbox_sim::world::turn::Turn;
 
 /// A fact, and its meaning.
 pub type Sentence = (String, String);
@@ -14,7 +14,7 @@ fn say(fact: impl Into<String>, meaning: impl Into<String>) -> Sentence {
 
 /// The names of nodes as a list.
 fn names(nodes: &[NodeId]) -> String {
-    raftbox::event::names(nodes.iter().map(|node| format!("S{node}")))
+    raftbox_event::names(nodes.iter().map(|node| format!("S{node}")))
 }
 
 /// The sentence for one cluster.

@@ -4,9 +4,9 @@ use crate::cluster::{Cluster, Kind, Receipt, SECOND};
 use crate::picture::Picture;
 use crate::scene::{Chapter, Rule, Scene};
 use crate::sentence::{self, Sentence};
-use raftbox::event::{Micros, NodeId};
-use raftbox::sim::engine::{Abort, Engine};
-use raftbox::sim::world::turn::Turn;
+use raftbox_event::{Micros, NodeId};
+use raftbox_sim::engine::{Abort, Engine};
+use raftbox_sim::world::turn::Turn;
 use std::rc::Rc;
 
 /// Normal speed, in thousandths.

@@ -1,14 +1,14 @@
 //! The evidence of a run for `inspector.js`. All answers are JSON, and that script has their types.
 
-use raftbox::check::programs::is_entry;
-use raftbox::event::{Endpoint, SERVERS_MAX, printable};
-use raftbox::explain::evidence::Evidence;
-use raftbox::explain::failure::FailureAccount;
-use raftbox::explain::view::EventRef;
-use raftbox::explain::{perfetto, recorded};
-use raftbox::observe::files::{Listed, Restart};
-use raftbox::scenario::judgement::Broken;
-use raftbox::tools::run_file::RunFile;
+use raftbox_check::programs::is_entry;
+use raftbox_event::{Endpoint, SERVERS_MAX, printable};
+use raftbox_explain::evidence::Evidence;
+use raftbox_explain::failure::FailureAccount;
+use raftbox_explain::view::EventRef;
+use raftbox_explain::{perfetto, recorded};
+use raftbox_observe::files::{Listed, Restart};
+use raftbox_scenario::judgement::Broken;
+use raftbox_tools::run_file::RunFile;
 use serde_json::{Value, json};
 use std::collections::{BTreeMap, BTreeSet};
 use wasm_bindgen::JsError;
@@ -47,7 +47,7 @@ impl Inquiry {
             what: what.clone(),
         };
         let failure = failure.first_chunk().map(broken);
-        let mut evidence = Evidence::of(&file.head.header.plan, file.events(), failure.as_ref());
+        let mut evidence = Evidence::of_run(&file.header().plan, file.events(), failure.as_ref());
         let mut moments = (0..).zip(file.events()).map(|(event, (at, _))| EventRef { event, at }).peekable();
         for [event, node, text] in logged.as_chunks().0 {
             let (event, node) = (event.parse()?, node.parse()?);
@@ -77,7 +77,7 @@ impl Inquiry {
     #[must_use]
     pub fn output(&self) -> String {
         let lines = self.evidence.output().iter().map(|line| {
-            let is_tester = line.node > SERVERS_MAX && recorded::is_one(&self.file.head.header);
+            let is_tester = line.node > SERVERS_MAX && recorded::is_one(&self.file.header());
             let machine = if is_tester { "test".into() } else { Endpoint::of_node(line.node).to_string() };
             let text = line.text.replace('\t', "    ");
             json!({ "event": line.moment.event, "at_us": line.moment.at, "mark": machine, "text": printable(&text), "history": is_entry(&text) })

@@ -15,8 +15,8 @@ pub mod link;
 #[cfg(target_arch = "wasm32")]
 pub mod programs;
 
-use raftbox::sim::gate;
-use raftbox::sim::gate::portable::Admitted;
+use raftbox_sim::gate;
+use raftbox_sim::gate::portable::Admitted;
 
 /// Proves that a module may run as a guest, with so much memory, and returns it as the page's `Run` takes it: one that ends
 /// each turn.

@@ -2,11 +2,11 @@
 //!
 //! The page hands over and takes plans as run files.
 
-use raftbox::event::trace::{Digest, Keep, Trace};
-use raftbox::scenario::plan::Header;
-use raftbox::scenario::release;
-use raftbox::tools::run_file::RunFile;
-use raftbox::tools::share_link::{Broken, ShareLink, Written};
+use raftbox_event::trace::{Digest, Keep, Trace};
+use raftbox_scenario::plan::Header;
+use raftbox_scenario::release;
+use raftbox_tools::run_file::RunFile;
+use raftbox_tools::share_link::{Broken, ShareLink, Written};
 use wasm_bindgen::JsError;
 use wasm_bindgen::prelude::wasm_bindgen;
 
@@ -50,9 +50,9 @@ impl Linked {
     /// Its plan, as a run file.
     #[must_use]
     pub fn file(&self) -> Vec<u8> {
-        let header = Header::by(self.written.link.plan.clone(), self.guests.clone());
-        let trace = Trace::new(&self.written.identity(&header), Keep::Nothing);
-        RunFile::of(header, &trace).write()
+        let header = Header::by(self.written.link.plan.load(), self.guests.clone());
+        let trace = Trace::new(&header.identity(self.written.format), Keep::Nothing);
+        RunFile::of(header.store(), &trace).write()
     }
 
     /// How many events had happened in what it shows.
@@ -76,13 +76,13 @@ impl Linked {
 #[wasm_bindgen]
 pub fn share(file: &[u8], events: u64, digest: &str) -> Result<String, JsError> {
     let run = RunFile::read(file)?;
-    let header = run.head.header.clone();
+    let header = run.header();
     if let Some(module) = header.plan.scenario.modules().next() {
         return Err(Broken::Module(module.to_owned()).into());
     }
     let format = header.format_of(run.identity());
     let guest = header.guests.first().cloned().unwrap_or_default();
-    let link = ShareLink { cursor: events.checked_sub(1), ..ShareLink::new(header.plan, &guest) };
+    let link = ShareLink { cursor: events.checked_sub(1), ..ShareLink::new(header.plan.store(), &guest) };
     let link = match digest.parse::<Digest>() {
         Ok(digest) => link.with_digest(digest),
         Err(_) => link,

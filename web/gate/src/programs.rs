@@ -1,9 +1,9 @@
 //! Runs of programs: the page shows what was recorded, and this judges and tells it.
 
-use raftbox::explain::account::Account;
-use raftbox::explain::evidence::Evidence;
-use raftbox::explain::recorded;
-use raftbox::tools::run_file::RunFile;
+use raftbox_explain::account::Account;
+use raftbox_explain::evidence::Evidence;
+use raftbox_explain::recorded;
+use raftbox_tools::run_file::RunFile;
 use wasm_bindgen::JsError;
 use wasm_bindgen::prelude::wasm_bindgen;
 
@@ -14,10 +14,10 @@ use wasm_bindgen::prelude::wasm_bindgen;
 #[wasm_bindgen]
 pub fn account(file: &[u8]) -> Result<String, JsError> {
     let file = RunFile::read(file)?;
-    let plan = &file.head.header.plan;
-    if recorded::is_one(&file.head.header) {
+    let plan = &file.header().plan;
+    if recorded::is_one(&file.header()) {
         return Ok(Account::of_recorded(plan, file.events()).write());
     }
     let (account, narration) = Account::narrated(plan, file.events());
-    Ok(account.with_servers(&Evidence::of(plan, file.events(), None)).write() + &narration.write())
+    Ok(account.with_servers(&Evidence::of_run(plan, file.events(), None)).write() + &narration.write())
 }

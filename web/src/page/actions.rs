@@ -21,9 +21,9 @@ mod request_form;
 use super::stage::names;
 use super::state::{Page, Selected, branches, page, session};
 use leptos::prelude::*;
-use raftbox::event::NodeId;
-use raftbox::event::units::Span;
-use raftbox::scenario::step::{Act, Ask, Later, Question};
+use raftbox_event::NodeId;
+use raftbox_event::units::Span;
+use raftbox_scenario::step::{Act, Ask, Later, Question};
 
 /// A button that does something to the run.
 fn button(page: Page, label: impl Into<String>, act: Act) -> AnyView {

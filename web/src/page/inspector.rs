@@ -4,9 +4,9 @@
 use super::state::{page, session};
 use super::{PAGE, browser};
 use leptos::prelude::*;
-use raftbox::check::Verdict;
-use raftbox::event::Micros;
-use raftbox::explain::view::marker::Kind;
+use raftbox_check::Verdict;
+use raftbox_event::Micros;
+use raftbox_explain::view::marker::Kind;
 use wasm_bindgen::prelude::wasm_bindgen;
 
 /// Returns the event of the first violation, as soon as it is known.

@@ -9,11 +9,11 @@ use super::time::branch_lanes::{Branches, Changes, Former, Undo};
 use super::time::transport::{Detail, SPEEDS};
 use super::{Logo, browser};
 use leptos::prelude::*;
-use raftbox::explain::view::film::Speed;
-use raftbox::explain::view::film::script::upper;
-use raftbox::scenario::{Scenario, parted};
-use raftbox::tools::run_file::{PackedGuest, RunFile};
+use raftbox_explain::view::film::Speed;
+use raftbox_explain::view::film::script::upper;
 use raftbox_guest_bytes::BYTES;
+use raftbox_scenario::{Scenario, parted};
+use raftbox_tools::run_file::{PackedGuest, RunFile};
 
 /// The scenario that is shown: its name, the seed, and what it is about.
 type Shown = Memo<Option<(String, u64, String)>>;

@@ -20,7 +20,7 @@ mod story;
 use super::inspector::{failed, inspected};
 use super::state::{Selected, page, session};
 use leptos::prelude::*;
-use raftbox::check::Verdict;
+use raftbox_check::Verdict;
 
 /// The panels.
 #[derive(Clone, Copy, PartialEq, Eq)]

@@ -27,9 +27,9 @@ use drawn::Canvas;
 use leptos::prelude::*;
 pub(crate) use node_menu::toggle as toggle_menu;
 use node_menu::{NodeButtons, NodeMenu};
-use raftbox::event::units::Span;
-use raftbox::event::{Endpoint, MessageName, NodeId};
-use raftbox::scenario::step::{Act, Later, Mail, Message, Name};
+use raftbox_event::units::Span;
+use raftbox_event::{Endpoint, MessageName, NodeId};
+use raftbox_scenario::step::{Act, Later, Mail, Message, Name};
 
 /// How fast time goes while a hand is near something, in thousandths.
 const SLOW: u64 = 60;

@@ -1,7 +1,7 @@
 //! What the page is about now: which run, which event, whether it plays, and what is pointed at.
 //!
 //! Everything that is shown is computed from these signals and the run; a component reads them and asks for changes by the
-//! methods of [`Page`]. There are two clocks. The time of the run goes on as its [film](raftbox::explain::view::film) wants it, and the
+//! methods of [`Page`]. There are two clocks. The time of the run goes on as its [film](raftbox_explain::view::film) wants it, and the
 //! place in the film as the screen is drawn: a frame says how much real time has passed, and nothing else.
 //!
 //! | file | concept |
@@ -32,12 +32,12 @@ pub(crate) use goal::Goal;
 use goal::Place;
 pub(crate) use ideas::is_untouched;
 use leptos::prelude::*;
-use raftbox::event::{MessageName, Micros, NodeId};
-use raftbox::explain::view::film::reel::TRAIL;
-use raftbox::explain::view::film::script::Told;
-use raftbox::explain::view::film::{Film, Speed};
-use raftbox::explain::view::marker::Kind;
-use raftbox::explain::view::picture::Picture;
+use raftbox_event::{MessageName, Micros, NodeId};
+use raftbox_explain::view::film::reel::TRAIL;
+use raftbox_explain::view::film::script::Told;
+use raftbox_explain::view::film::{Film, Speed};
+use raftbox_explain::view::marker::Kind;
+use raftbox_explain::view::picture::Picture;
 use request::Request;
 use session::Opened;
 use std::cell::RefCell;

@@ -60,7 +60,8 @@ pub struct Recording {
 impl Recording {
     /// A recording of a run of this scenario, before its first event.
     #[must_use]
-    pub fn new(scenario: &Scenario) -> Self {
+    #[doc(hidden)]
+    pub fn of(scenario: &Scenario) -> Self {
         let start = View::of(scenario);
         Self {
             bytes: Vec::new(),
@@ -71,7 +72,7 @@ impl Recording {
             views: Vec::new(),
             spacing: PLACE_EVENTS,
             tables: Tables::of(scenario),
-            timeline: if cfg!(target_family = "wasm") { None } else { Some(Timeline::new(scenario)) },
+            timeline: if cfg!(target_family = "wasm") { None } else { Some(Timeline::of(scenario)) },
             story: Vec::new(),
             narration: Narration::default(),
         }

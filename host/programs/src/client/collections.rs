@@ -4,9 +4,10 @@
 //! form, among other numbers.
 
 use super::protocol::{Action, Operation, Reply};
-use super::workload::{Kind, Outcome, PAUSE, Workload};
+use super::workload::{Generator, Outcome, PAUSE};
 use super::{RANGE, SERVED_MAX};
 use crate::chance::{Chance, Purpose};
+use raftbox_scenario::Workload;
 use serde_json::{Value, json};
 
 /// The first element of a client, after its first number.
@@ -15,7 +16,7 @@ const FIRST: u64 = 100_000;
 const ELEMENTS: u64 = 200;
 
 pub(super) struct Collections {
-    kind: Kind,
+    kind: Workload,
     chance: Chance,
     /// The first and the last number that was used.
     values: (u64, u64),
@@ -36,7 +37,7 @@ fn elements(reply: &str) -> Vec<u64> {
 
 impl Collections {
     /// Creates a workload whose values follow `value`.
-    pub(super) fn new(kind: Kind, seed: u64, value: u64) -> Self {
+    pub(super) fn new(kind: Workload, seed: u64, value: u64) -> Self {
         let (chance, values) = (Chance::new(seed, Purpose::Program), (value + FIRST, value + FIRST));
         Self { kind, chance, values, owners: Vec::new(), tallies: Default::default(), has_seen: false, finished: 0 }
     }
@@ -44,9 +45,9 @@ impl Collections {
     /// Returns the names of its two operations.
     fn names(&self) -> [&'static str; 2] {
         match self.kind {
-            Kind::Log => ["append", "read"],
-            Kind::Queue => ["enqueue", "dequeue"],
-            Kind::Lock => ["acquire", "release"],
+            Workload::Log => ["append", "read"],
+            Workload::Queue => ["enqueue", "dequeue"],
+            Workload::Lock => ["acquire", "release"],
             _ => ["add", "read"],
         }
     }
@@ -66,7 +67,7 @@ fn place(action: Action) -> usize {
     usize::from(matches!(action, Action::Read | Action::Cas(..)))
 }
 
-impl Workload for Collections {
+impl Generator for Collections {
     fn reseed(&mut self, seed: u64) {
         self.chance = Chance::new(seed, Purpose::User);
     }
@@ -83,15 +84,17 @@ impl Workload for Collections {
         self.values.1 += 1;
         let (count, new) = (self.values.1 - self.values.0, self.values.1);
         let action = match (self.kind, self.owners.len() as u64) {
-            (Kind::Lock, owners @ 1..) if self.chance.below(2) == 0 => {
+            (Workload::Lock, owners @ 1..) if self.chance.below(2) == 0 => {
                 let place = if self.chance.below(2) == 0 { owners - 1 } else { self.chance.below(owners) };
                 let (owner, _) = self.owners[usize::try_from(place).expect("it is a place")];
                 Action::Cas(owner, owner)
             }
-            (Kind::Lock, _) => Action::Acquire(new),
+            (Workload::Lock, _) => Action::Acquire(new),
             _ if is_healed && self.finished > 0 => Action::Read,
-            (Kind::Queue, _) if !is_healed && self.chance.below(2) == 0 => Action::Read,
-            (Kind::Set | Kind::Log, _) if !is_healed && self.chance.below(count.max(ELEMENTS)) < ELEMENTS / 4 => {
+            (Workload::Queue, _) if !is_healed && self.chance.below(2) == 0 => Action::Read,
+            (Workload::Set | Workload::Log, _)
+                if !is_healed && self.chance.below(count.max(ELEMENTS)) < ELEMENTS / 4 =>
+            {
                 Action::Read
             }
             _ => Action::Write(new),
@@ -113,10 +116,10 @@ impl Workload for Collections {
         let all =
             if let Reply::Value(text) = reply { Some(elements(text.as_deref().unwrap_or_default())) } else { None };
         let (kind, value) = match (reply, &all) {
-            (_, Some(all)) if self.kind == Kind::Queue => ("ok", json!(all.first())),
+            (_, Some(all)) if self.kind == Workload::Queue => ("ok", json!(all.first())),
             (_, Some(all)) => ("ok", json!(all)),
             (Reply::Done, _) => ("ok", argument),
-            (Reply::Unknown, _) if action != Action::Read || self.kind == Kind::Queue => ("info", argument),
+            (Reply::Unknown, _) if action != Action::Read || self.kind == Workload::Queue => ("info", argument),
             _ => ("fail", argument),
         };
         let (results, count, reply_text) = &mut self.tallies[place(action)];
@@ -124,9 +127,9 @@ impl Workload for Collections {
         let has_any = all.is_some_and(|all| !all.is_empty());
         self.has_seen |= has_any;
         let is_step = match self.kind {
-            Kind::Lock => kind == "ok" || *reply == Reply::Mismatch,
+            Workload::Lock => kind == "ok" || *reply == Reply::Mismatch,
             // The last step empties the queue.
-            Kind::Queue => kind == "ok" && !has_any,
+            Workload::Queue => kind == "ok" && !has_any,
             _ => kind == "ok",
         };
         self.finished += u32::from(last == Some(self.finished) && is_step);
@@ -138,7 +141,7 @@ impl Workload for Collections {
     }
 
     fn awaited(&self) -> &'static str {
-        self.names()[usize::from(self.finished > 0 && self.kind != Kind::Lock)]
+        self.names()[usize::from(self.finished > 0 && self.kind != Workload::Lock)]
     }
 
     fn mistake(&self, error: &str) -> Option<String> {
@@ -148,7 +151,7 @@ impl Workload for Collections {
         });
         match self.tallies.iter().position(|(results, ..)| *results == 0) {
             Some(place) => Some(format!("no {} succeeded; {}", names[place], last(place))),
-            None => (!self.has_seen && self.kind != Kind::Lock)
+            None => (!self.has_seen && self.kind != Workload::Lock)
                 .then(|| format!("no {} found an element; {}", names[1], last(1))),
         }
     }

@@ -5,7 +5,7 @@
 
 use super::Config;
 use super::protocol::{Action, Operation, Reply, excerpt};
-use super::workload::{Outcome, PAUSE, Workload};
+use super::workload::{Generator, Outcome, PAUSE};
 use crate::chance::{Chance, Purpose};
 use serde_json::{Value, json};
 use std::collections::BTreeSet;
@@ -97,7 +97,7 @@ impl Registers {
     }
 }
 
-impl Workload for Registers {
+impl Generator for Registers {
     fn reseed(&mut self, seed: u64) {
         self.chance = Chance::new(seed, Purpose::User);
     }

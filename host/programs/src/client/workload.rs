@@ -1,30 +1,10 @@
 //! A workload chooses the operations of the built-in client, and decides what their replies show.
 
 use super::protocol::{Operation, Reply};
-use serde::{Deserialize, Serialize};
 use serde_json::Value;
 
 /// The pause between two operations of a worker, in nanoseconds.
 pub(super) const PAUSE: (u64, u64) = (5_000_000, 200_000_000);
-
-/// The kind of data that the servers keep.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-#[serde(rename_all = "lowercase")]
-pub enum Kind {
-    /// Keys with a value each.
-    #[default]
-    Register,
-    /// A set that grows.
-    Set,
-    /// A list that grows at its end.
-    Log,
-    /// A queue.
-    Queue,
-    /// A lock with its owner.
-    Lock,
-    /// The client only administers the servers, and compares them.
-    None,
-}
 
 /// The entry of a reply in the history.
 pub(super) struct Outcome {
@@ -34,7 +14,7 @@ pub(super) struct Outcome {
     pub(super) has_error: bool,
 }
 
-pub(super) trait Workload: Send {
+pub(super) trait Generator: Send {
     /// Draws the remaining operations with another seed.
     fn reseed(&mut self, seed: u64);
 

@@ -3,7 +3,7 @@
 //! The files of a running program are in memory, as in the page cache of an operating system. Each change also goes to the
 //! simulated disk, where a crash can lose it.
 
-use super::storage::{Rules, Storage};
+use super::storage::Storage;
 use crate::clock::{Clock, START, Skew};
 use crate::ending::Ending;
 use crate::errno::{Answer, Errno, Stop};
@@ -13,6 +13,7 @@ use crate::kernel::machine::Machine;
 use crate::net::tcp;
 use crate::net::{Network, Stack};
 use raftbox_event::{Connection, Signal};
+use raftbox_scenario::DiskRules;
 use raftbox_sim::engine::{self, Host as _};
 use raftbox_sim::world::turn::Turn;
 use std::collections::BTreeMap;
@@ -101,7 +102,7 @@ impl Simulated {
         exchange: SharedExchange,
         machines: Machines,
         own: tcp::Ip,
-        rules: Rules,
+        rules: DiskRules,
         later: i64,
         kernel: &mut Kernel,
     ) -> Self {

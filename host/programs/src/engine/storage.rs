@@ -11,24 +11,14 @@ use crate::clock::START;
 use crate::errno::{Answer, Errno};
 use crate::files::{Content, Files, InodeId, Journal, NameChange, ROOT};
 use raftbox_event::{FileName, NAMES_FILE, SyncScope};
+use raftbox_scenario::{DiskRules, NameRule};
 use raftbox_sim::world::program::Written;
 use raftbox_sim::world::turn::Turn;
 use std::collections::{BTreeMap, BTreeSet};
 
-/// The settings of a disk.
-#[derive(Clone, Copy, Debug)]
-pub(crate) struct Rules {
-    /// Whether names are only as durable as POSIX promises.
-    pub(crate) is_posix: bool,
-    /// Whether the data of a failed sync looks saved also to a program that starts later.
-    pub(crate) has_stale_cache: bool,
-    /// The most bytes of all files that the machine has written to.
-    pub(crate) size: u64,
-}
-
 /// The disk of a machine. Changes have numbers, from 1.
 pub(crate) struct Storage {
-    rules: Rules,
+    rules: DiskRules,
     journal: Journal,
     /// The number of the last change.
     changes: u64,
@@ -50,8 +40,8 @@ pub(crate) struct Storage {
 
 impl Storage {
     /// Reads the disk after a boot into the files of the program.
-    pub(crate) fn open(turn: &mut Turn, files: &mut Files, rules: Rules) -> Self {
-        if !rules.has_stale_cache {
+    pub(crate) fn open(turn: &mut Turn, files: &mut Files, rules: DiskRules) -> Self {
+        if !rules.stale_cache {
             turn.retry_failed_writes();
         }
         let journal = Journal::read(turn.boot(), &turn.read_file(NAMES_FILE), files, START);
@@ -128,7 +118,7 @@ impl Storage {
         files.check_size(inode, end)?;
         self.free(turn, files);
         let file = self.disk_file(turn, files, inode)?;
-        if !self.rules.is_posix {
+        if self.rules.names == NameRule::Ext4 {
             self.change(inode);
         }
         Ok((file, files.size(inode) + self.rules.size.saturating_sub(self.used)))
@@ -205,7 +195,7 @@ impl Storage {
                     self.change(place.folder);
                     place
                         .inode
-                        .filter(|_| is_mode || !self.rules.is_posix)
+                        .filter(|_| is_mode || self.rules.names == NameRule::Ext4)
                         .into_iter()
                         .for_each(|inode| self.change(inode));
                 }
@@ -221,7 +211,7 @@ impl Storage {
     /// Begins to make a file or a folder durable. Returns the number of the answer.
     pub(crate) fn sync(&mut self, turn: &mut Turn, files: &mut Files, inode: InodeId) -> Answer<u64> {
         self.free(turn, files);
-        let (file, is_posix) = (files.disk_file(inode).unwrap_or(NAMES_FILE), self.rules.is_posix);
+        let (file, is_posix) = (files.disk_file(inode).unwrap_or(NAMES_FILE), self.rules.names == NameRule::Posix);
         let is_folder = matches!(files.inode(inode).content, Content::Folder { .. });
         let last = self.changed.get(&inode).map_or(self.anywhere, |last| self.anywhere.max(*last));
         if last <= self.durable && (is_posix || !is_folder) {

@@ -5,7 +5,6 @@
 //!
 //! | file | contents |
 //! |---|---|
-//! | `strategy` | the ways to choose interruptions |
 //! | `late` | interruptions during which time passes |
 //! | `sites` | call sites by their place in the source |
 //! | `story` | the steps around each interruption |
@@ -13,10 +12,9 @@
 mod late;
 mod sites;
 mod story;
-mod strategy;
 
+pub use raftbox_scenario::schedule::{Choice, PointId, Strategy};
 pub use story::{Step, StepKind};
-pub use strategy::{Choice, PointId, Strategy};
 
 use crate::chance::{Chance, Purpose};
 use late::Late;
@@ -270,7 +268,7 @@ impl Interrupter {
                 changes || self.points < task.demoted_until && point.others_are_ready
             }
             Strategy::Sites => {
-                let turn = self.seed / strategy::SITES_EVERY;
+                let turn = self.seed / raftbox_scenario::schedule::SITES_EVERY;
                 let group = Chance::keyed(turn / GROUPS, Purpose::Interrupt, [point.site, 0, 0]).below(GROUPS);
                 group == turn % GROUPS && self.chance.below(visit((0, point.site)) + 2) < 3
             }

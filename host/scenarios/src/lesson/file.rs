@@ -229,7 +229,8 @@ impl LessonFile {
     ///
     /// # Errors
     /// The first mistake, with its place.
-    pub fn check_scenario(&self, variant: Option<&str>, scenario: &Scenario) -> Result<(), Mistake> {
+    #[doc(hidden)]
+    pub fn check_against(&self, variant: Option<&str>, scenario: &Scenario) -> Result<(), Mistake> {
         let clients = scenario.clients.count;
         let check =
             |fact: &Fact, key: String| fact.check(scenario.nodes, clients).map_err(|what| self.mistake(&key, what));
@@ -263,6 +264,6 @@ impl LessonFile {
         goal.fact.iter().try_for_each(|fact| check(fact, "goal.fact".into()))?;
         let violates = Expect { violates: goal.violates.iter().cloned().collect(), ..Expect::default() };
         violates.check(scenario.nodes, clients).map_err(|what| self.mistake("goal.violates", what))?;
-        scenario.check_steps("goal.by", &goal.by).map_err(|(key, what)| self.mistake(&key, what))
+        scenario.check_steps("goal.by", &goal.steps()).map_err(|wrong| self.mistake(&wrong.key, wrong.what))
     }
 }

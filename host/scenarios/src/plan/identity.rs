@@ -17,9 +17,7 @@ pub(super) fn of(header: &Header) -> Header {
         text.clear();
     }
     scenario.expect = None;
-    for program in [&mut scenario.program, &mut scenario.client] {
-        *program = program.take().map(Program::without_sources);
-    }
+    scenario.program_tables().for_each(Program::remove_sources);
     let versions = scenario.version.iter_mut().map(|version| &mut version.set);
     versions.chain([&mut scenario.node]).flat_map(|settings| settings.values_mut()).for_each(normalize);
     scenario.draw.values_mut().flatten().for_each(normalize);
@@ -50,7 +48,7 @@ fn normalize(setting: &mut Setting) {
 /// Removes what a step expects. An `expect` step stays, since other steps may wait for it.
 fn expect_nothing(step: &mut Step) {
     match &mut step.act {
-        Act::Expect(fact) if fact.carried().is_none() => *fact = Fact::always(),
+        Act::Expect(fact) => *fact = Fact::always(),
         Act::Request(_, ask, _) => ask.answer = None,
         _ => {}
     }
@@ -128,7 +126,7 @@ mod tests {
     }
 
     #[test]
-    fn added_steps_and_keys_are_part_of_it() {
+    fn the_steps_and_keys_of_programs_are_part_of_it() {
         let with = |more: &str| bytes(&format!("[program]\ngo = '.'\n{more}"), "a");
         let kill = |node: &str| with(&format!("[[step]]\nat = '1s'\ndo = 'kill'\nnode = '{node}'"));
         assert_ne!(kill("S1"), kill("S2"));

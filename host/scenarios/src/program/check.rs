@@ -1,13 +1,17 @@
-//! Finds the mistakes in the table of a program.
+//! Finds the mistakes in the tables of programs.
 
-use super::Program;
-use crate::mistake::unknown;
+use super::{Program, ProgramKey};
+use crate::mistake::{Checked, nearest, unknown, wrong};
 use crate::step::Name;
-use crate::{CLIENTS_MAX, Scenario};
+use crate::{CLIENTS_MAX, Scenario, schedule};
 use raftbox_event::Endpoint;
 use raftbox_observe::logs;
 
-const PROTOCOLS: [&str; 3] = ["etcd", "http", "redis"];
+/// The keys of a scenario for programs. The others describe Raft guests, and the clients that raftbox has for them.
+const KEYS: [&str; 18] = [
+    "about", "client", "clock", "disk", "draw", "expect", "faults", "for", "name", "network", "node", "nodes",
+    "profile", "program", "seed", "settle", "setup", "step",
+];
 const FIELDS: [&str; 5] = ["group", "hash", "index", "node", "term"];
 /// The random faults that hit one machine.
 const MACHINE_FAULTS: [&str; 16] = [
@@ -29,23 +33,15 @@ const MACHINE_FAULTS: [&str; 16] = [
     "write_fails",
 ];
 
-/// A mistake has the rest of its key, such as `.port`, and a message.
-type Checked = Result<(), (String, String)>;
-
-fn wrong(key: &str, what: impl Into<String>) -> Checked {
-    Err((if key.is_empty() { String::new() } else { format!(".{key}") }, what.into()))
-}
-
 /// Refuses the first of these keys that is given, unless they are allowed.
-fn only(is_allowed: bool, place: &str, keys: &[(&str, bool)]) -> Checked {
+pub(super) fn only(is_allowed: bool, place: &str, keys: &[(&str, bool)]) -> Checked {
     let given = keys.iter().find(|(_, is_given)| *is_given && !is_allowed);
-    given.map_or(Ok(()), |(key, _)| wrong(key, format!("only {place} has `{key}`")))
+    given.map_or(Ok(()), |(key, _)| wrong(*key, format!("only {place} has `{key}`")))
 }
 
-/// Checks that the names are those of servers, or of clients.
-fn exist(key: &str, names: &[Name], are_clients: bool, scenario: &Scenario) -> Checked {
-    let (word, letter, count) =
-        if are_clients { ("client", 'C', scenario.client_programs()) } else { ("server", 'S', scenario.nodes) };
+/// Checks that the names are among `count` servers, or clients.
+pub(super) fn exist(key: &str, names: &[Name], are_clients: bool, count: u32) -> Checked {
+    let (word, letter) = if are_clients { ("client", 'C') } else { ("server", 'S') };
     let exists = |name: &Name| match (name.0, are_clients) {
         (Endpoint::Node(number), false) | (Endpoint::Client(number), true) => (1..=count).contains(&number),
         _ => false,
@@ -60,29 +56,83 @@ fn exist(key: &str, names: &[Name], are_clients: bool, scenario: &Scenario) -> C
     })
 }
 
+impl Scenario {
+    /// Checks the keys of a file with programs. Returns the first key that only Raft guests have, and the reason.
+    pub(crate) fn check_keys_of_programs<'a>(keys: impl IntoIterator<Item = &'a String>) -> Checked {
+        let Some(key) = keys.into_iter().find(|key| !KEYS.contains(&key.as_str())) else { return Ok(()) };
+        let what = match nearest(key, KEYS) {
+            Some(near) => format!("unknown key `{key}`; did you mean {near}?"),
+            None => format!("a cluster of programs has no key `{key}`; it has {}", KEYS.join(", ")),
+        };
+        wrong(key, what)
+    }
+
+    /// Checks what programs need.
+    pub(crate) fn check_programs(&self) -> Checked {
+        if !self.has_programs() {
+            let what = "there is no table [program]; it says what the nodes run, for example go = \"./server\"";
+            return match (&self.client, &self.setup) {
+                (Some(_), _) => wrong("client", what),
+                (_, Some(_)) => wrong("setup", what),
+                _ => Ok(()),
+            };
+        }
+        // A browser opens recorded runs of programs, and begins none.
+        if cfg!(target_family = "wasm") {
+            return Ok(());
+        }
+        for (key, program) in self.programs() {
+            program.check(key, self).map_err(|wrong| wrong.within(key))?;
+        }
+        self.client
+            .iter()
+            .try_for_each(Program::check_shared_keys)
+            .map_err(|wrong| wrong.within(ProgramKey::Client))?;
+        let is_unknown = |key: &&String| !schedule::KEYS.contains(&key.as_str()) && !self.passes_on(key);
+        for (table, key) in [("node", self.node.keys().find(is_unknown)), ("draw", self.draw.keys().find(is_unknown))] {
+            if let Some(key) = key {
+                let own = format!("and those that `args`, `env` or `files` name as {{{key}}}");
+                let what = format!("programs have no setting `{key}`; they have {}, {own}", schedule::KEYS.join(", "));
+                return wrong(format!("{table}.{key}"), what);
+            }
+        }
+        Ok(())
+    }
+
+    /// Checks that no table `[[client.other]]` names the machine of `[setup]`.
+    pub(crate) fn check_other_clients(&self) -> Checked {
+        self.programs().filter(|(key, _)| key.top() == ProgramKey::Client).try_for_each(|(key, client)| {
+            exist("nodes", &client.nodes, true, self.client_programs()).map_err(|wrong| wrong.within(key))
+        })
+    }
+}
+
 impl Program {
-    /// Checks the table with this key.
-    pub(super) fn check(&self, key: &str, scenario: &Scenario) -> Checked {
-        let (top, is_other) = key.split_once('.').map_or((key, false), |(top, _)| (top, true));
-        let (others, is_client) = (format!("[[{top}.other]]"), top != "program");
-        only(top == "client", "[client]", &[("protocol", self.protocol.is_some())])?;
+    /// Checks the table with this key. The path in the error begins within the table.
+    fn check(&self, key: ProgramKey, scenario: &Scenario) -> Checked {
+        let (top, is_other) = (key.top(), key != key.top());
+        let (others, is_client) = (format!("[[{top}.other]]"), top != ProgramKey::Server);
+        only(top == ProgramKey::Client, "[client]", &[("protocol", self.protocol.is_some())])?;
         if self.sources().count() + usize::from(self.protocol.is_some()) != 1 {
             let table = if is_other { others } else { format!("[{top}]") };
-            let more = if top == "client" { "`protocol`, " } else { "" };
+            let more = if top == ProgramKey::Client { "`protocol`, " } else { "" };
             return wrong(
                 "",
                 format!("{table} needs one of {more}`go`, `go_test`, `rust` and `wasm`: the program to run"),
             );
         }
-        only(is_other || self.is_setup(), &others, &[("nodes", !self.nodes.is_empty())])?;
+        if key == ProgramKey::Setup && !self.nodes.is_empty() {
+            return wrong("nodes", "[setup] runs on a machine of its own, and has no `nodes`");
+        }
+        only(is_other, &others, &[("nodes", !self.nodes.is_empty())])?;
         only(
-            !is_other && !self.is_setup(),
+            !is_other && key != ProgramKey::Setup,
             if is_client { "[client]" } else { "[program]" },
             &[("other", !self.other.is_empty())],
         )?;
         only(is_other && !is_client, "[[program.other]]", &[("boot", self.boot.is_some())])?;
-        only(key == "client", "[client]", &[("count", self.count.is_some())])?;
-        only(!is_client, "a server", &[("log", self.rules().next().is_some()), ("without", !self.without.is_empty())])?;
+        only(key == ProgramKey::Client, "[client]", &[("count", self.count.is_some())])?;
+        only(!is_client, "a server", &[("log", !self.log.is_empty()), ("without", !self.without.is_empty())])?;
         only(
             self.wasm.is_none() && self.protocol.is_none(),
             "a program in Go or Rust",
@@ -92,7 +142,7 @@ impl Program {
             let example = if is_client { "C2" } else { "S3" };
             return wrong("", format!("{others} needs `nodes`: those that run it, for example [\"{example}\"]"));
         }
-        exist("nodes", &self.nodes, is_client, scenario)?;
+        exist("nodes", &self.nodes, is_client, if is_client { scenario.client_machines() } else { scenario.nodes })?;
         if self.boot == Some(0) {
             return wrong("boot", "boot is 0; the first boot is 1");
         }
@@ -117,13 +167,13 @@ impl Program {
             );
         }
         self.check_log()?;
-        self.check_start(is_client, scenario)?;
-        self.check_client(scenario)
+        self.check_start(!is_client, scenario)?;
+        self.check_client(key, scenario)
     }
 
     fn check_log(&self) -> Checked {
         let keys = [&logs::KEYS.map(|(key, _)| key)[..], &logs::progress::KEYS].concat();
-        for (key, rule) in self.rules() {
+        for (key, rule) in &self.log {
             let fields = rule.split('{').skip(1).filter_map(|rest| Some(rest.split_once('}')?.0));
             let mut words = fields.filter(|field| !field.is_empty() && field.chars().all(char::is_alphabetic));
             let what = match key.as_str() {
@@ -145,51 +195,7 @@ impl Program {
                 }
                 _ => continue,
             };
-            return wrong(&format!("log.{key}"), what);
-        }
-        Ok(())
-    }
-
-    /// Checks the keys of the built-in client.
-    fn check_client(&self, scenario: &Scenario) -> Checked {
-        let protocol = self.protocol.as_deref();
-        if let Some(protocol) = protocol.filter(|protocol| !PROTOCOLS.contains(protocol)) {
-            return wrong("protocol", unknown("protocol", protocol, &PROTOCOLS));
-        }
-        let own = [
-            ("port", self.port.is_some()),
-            ("servers", !self.servers.is_empty()),
-            ("workers", self.workers.is_some()),
-            ("keys", self.keys.is_some()),
-            ("timeout", self.timeout.is_some()),
-        ];
-        only(protocol.is_some(), "a client with a `protocol`", &own)?;
-        let others =
-            [("args", !self.args.is_empty()), ("env", !self.env.is_empty()), ("files", !self.files.is_empty())];
-        only(protocol.is_none(), "a program of your own", &others)?;
-        exist("servers", &self.servers, false, scenario)?;
-        if self.timeout.is_some_and(|timeout| timeout.0 == 0) {
-            return wrong("timeout", "timeout is 0s; expected a longer time");
-        }
-        let is_collection = scenario.added().client.workload.is_some_and(|workload| workload != "register");
-        for (key, request, count) in [("read", &self.read, 1), ("write", &self.write, 2), ("cas", &self.cas, 3)] {
-            let Some(request) = request else { continue };
-            only(matches!(protocol, Some("http" | "redis")), "a client for http or redis", &[(key, true)])?;
-            let mut needed = ["{key}", "{value}", "{old}"]
-                .into_iter()
-                .take(count)
-                .skip(usize::from(self.keys == Some(1) || is_collection));
-            if let Some(field) = needed.find(|field| !request.contains(field)) {
-                let hint = if field == "{key}" { "; for a single value, set keys = 1" } else { "" };
-                return wrong(key, format!("{key} lacks {field}{hint}"));
-            }
-            if protocol == Some("http") && !request.split_whitespace().nth(1).is_some_and(|path| path.starts_with('/'))
-            {
-                return wrong(
-                    key,
-                    format!("{key} is {request:?}; expected a method and a path, for example \"GET /kv/{{key}}\""),
-                );
-            }
+            return wrong(format!("log.{key}"), what);
         }
         Ok(())
     }

@@ -14,6 +14,15 @@ const ELECTION: Micros = 300_000;
 /// The share of packets that are lost. TCP waits 200 ms for each, however quick the servers are.
 const LOSS: &str = "1/200";
 
+/// How quickly servers elect a leader.
+#[derive(Clone, Copy, Debug)]
+pub struct Pace {
+    /// The time from the start to the first leader.
+    pub start: Micros,
+    /// The time from the crash of a leader to the next one.
+    pub election: Micros,
+}
+
 fn rounded(time: Micros) -> String {
     Span(time.div_ceil(1_000) * 1_000).to_string()
 }
@@ -30,25 +39,23 @@ fn change(value: &mut Value, new: &dyn Fn(Micros) -> Micros) {
 
 impl Scenario {
     /// Whether this is a cluster of programs whose faults should be [fitted](Self::read_paced) to its elections.
-    #[doc(hidden)]
     #[must_use]
     pub fn wants_pace(&self) -> bool {
         self.has_programs() && self.profile == CHAOS
     }
 
-    /// Reads a cluster with the profile `chaos`. Its servers need the time `start` for their first leader, and `election` for the next.
+    /// Reads a cluster with the profile `chaos`, whose times follow the pace of its servers.
     ///
     /// # Errors
     /// The first mistake, with its place.
     ///
     /// # Panics
     /// Never: tests read the profiles.
-    #[doc(hidden)]
     pub fn read_paced(
         file: &str,
         text: &str,
         variant: Option<&str>,
-        [start, election]: [Micros; 2],
+        Pace { start, election }: Pace,
     ) -> Result<Self, Mistake> {
         let usual = PROFILES.iter().find(|(name, _)| *name == CHAOS).map_or("", |(_, text)| text);
         let [mut profile, mut changes] = [usual, CHANGES].map(|text| text.parse::<Table>().expect("a profile is TOML"));
@@ -70,10 +77,11 @@ mod tests {
     fn the_times_of_the_profile_follow_the_elections_and_those_of_the_file_stay() {
         let text =
             "program.go = '.'\nprofile = 'chaos'\nfaults.pause = { every = '7s', lasts = '1s' }\nfaults.kill = false";
-        let paced = Scenario::read_paced("a", text, None, [1_000_000, 2 * ELECTION]).unwrap();
-        let (added, faults) = (paced.added().faults, &paced.faults);
-        let times = [paced.duration, faults.from, added.leader.unwrap().every, faults.pause.as_ref().unwrap().every];
+        let paced = Scenario::read_paced("a", text, None, Pace { start: 1_000_000, election: 2 * ELECTION }).unwrap();
+        let faults = &paced.faults;
+        let times =
+            [paced.duration, faults.from, faults.leader.as_ref().unwrap().every, faults.pause.as_ref().unwrap().every];
         assert_eq!(times.map(|time| time.to_string()), ["17s", "1s", "3s", "7s"]);
-        assert!(added.kill.is_none() && faults.crash.as_ref().unwrap().within_turn.to_string() == "1/2");
+        assert!(faults.without == ["kill"] && faults.crash.as_ref().unwrap().within_turn.to_string() == "1/2");
     }
 }

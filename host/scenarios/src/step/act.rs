@@ -59,10 +59,12 @@ pub enum Act {
     SplitVote(Vec<Target>),
     /// A node's disk has a fault.
     Disk(Target, Damage),
-    /// This fact is expected now, unless the step carries an [added action](Self::added).
+    /// This fact is expected now.
     Expect(Fact),
     /// A program gets SIGTERM.
     Terminate(Target),
+    /// A program gets SIGKILL. Its machine goes on.
+    Kill(Target),
 }
 
 /// A disk fault.
@@ -258,7 +260,7 @@ impl Act {
     #[doc(hidden)]
     pub fn expects(&self) -> Option<Fact> {
         match self {
-            Self::Expect(fact) if self.added().is_none() => Some(fact.clone()),
+            Self::Expect(fact) => Some(fact.clone()),
             Self::Request(client, Ask { answer, .. }, _) => Some(Fact::of_answer(*client, answer.as_deref()?)),
             _ => None,
         }
@@ -273,13 +275,14 @@ impl Act {
             | Self::Pause(node)
             | Self::Resume(node)
             | Self::Terminate(node)
+            | Self::Kill(node)
             | Self::Isolate(node, _)
             | Self::Clock(node, ..)
             | Self::Disk(node, _)
             | Self::Stall(Syncs::Of(node))
             | Self::Complete(Syncs::Of(node))
             | Self::Fail(Syncs::Of(node)) => Some(node),
-            _ => self.added()?.target(),
+            _ => None,
         }
     }
 
@@ -308,9 +311,12 @@ impl Act {
         };
         let links = |from: &[Name], to: &[Name]| from.iter().chain(to).try_for_each(name);
         match self {
-            Self::Terminate(_) if !scenario.has_programs() => Err("only programs get signals; use \"crash\"".into()),
+            Self::Terminate(_) | Self::Kill(_) if !scenario.has_programs() => {
+                Err("only programs get signals; use \"crash\"".into())
+            }
             Self::Crash(node, _)
             | Self::Terminate(node)
+            | Self::Kill(node)
             | Self::Restart(node, _)
             | Self::Pause(node)
             | Self::Resume(node)
@@ -353,7 +359,6 @@ impl Act {
                     None => Ok(()),
                 }
             }
-            Self::Expect(_) if let Some(added) = self.added() => added.check(scenario),
             Self::Expect(fact) => fact.check(nodes, clients),
             Self::Request(client, ask, node) => {
                 name(&Name(Endpoint::Client(*client)))?;

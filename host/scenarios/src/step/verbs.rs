@@ -10,7 +10,7 @@ use super::act::{Act, Ask, Damage, Later, Mail, Question, Syncs};
 use super::describe::Words;
 use super::encode::{Pack, Reader};
 use super::names::{CrashPoint, Jump, Message, Name, Survive, Sync, Target};
-use super::{AddedAct, Step, When};
+use super::{Step, When};
 use crate::fact::Fact;
 use crate::mistake::unknown;
 use raftbox_event::units::Span;
@@ -165,7 +165,7 @@ const VERBS: &[Verb] = &[
     Verb("restore", &["node"], &["other"], |it| Ok(it.disk(Damage::Restore(it.other)))),
     Verb("slow-disk", &["node", "by"], &[], |it| Ok(it.disk(Damage::Slow(it.by.unwrap_or_default())))),
     Verb("terminate", &["node"], &[], |it| Ok(Act::Terminate(it.node()))),
-    Verb("kill", &["node"], &[], |it| Ok(AddedAct::Kill(it.node()).into())),
+    Verb("kill", &["node"], &[], |it| Ok(Act::Kill(it.node()))),
 ];
 
 /// Checks whether a key is missing or unknown.
@@ -290,13 +290,11 @@ impl TryFrom<Table> for Step {
 
 impl Step {
     /// Packs the step for a link. `before` has the last times of the earlier steps, by `at` and by `after`.
-    #[doc(hidden)]
     pub fn pack(&self, before: &mut [u64; 2], out: &mut Vec<u8>) {
         Table::from(self.clone()).pack(before, out);
     }
 
     /// Reads the result of [`pack`](Self::pack). Returns `None` for unknown bytes, and an error for keys that do not fit the verb.
-    #[doc(hidden)]
     pub fn unpack(before: &mut [u64; 2], from: &mut Reader<'_>) -> Option<Result<Self, String>> {
         Table::unpack(before, from).map(Self::try_from)
     }
@@ -333,10 +331,8 @@ fn verb_of(act: &Act) -> &'static str {
         Act::Elect(_) => "elect",
         Act::SplitVote(_) => "split-vote",
         Act::Disk(_, damage) => disk::verb_of(*damage),
-        Act::Expect(_) => match act.added() {
-            Some(AddedAct::Kill(_)) => "kill",
-            None => "expect",
-        },
+        Act::Expect(_) => "expect",
+        Act::Kill(_) => "kill",
         Act::Release(..) => "release",
         Act::Hold(_) => "hold",
         Act::Deliver(_) => "deliver",
@@ -360,7 +356,12 @@ impl Table {
         match act {
             Act::Crash(node, effect) => (self.node, self.effect) = (Some(node), effect),
             Act::Restart(node, survive) => (self.node, self.survive) = (Some(node), survive),
-            Act::Pause(node) | Act::Terminate(node) | Act::Resume(node) | Act::Timeout(node) | Act::Elect(node) => {
+            Act::Pause(node)
+            | Act::Terminate(node)
+            | Act::Kill(node)
+            | Act::Resume(node)
+            | Act::Timeout(node)
+            | Act::Elect(node) => {
                 self.node = Some(node);
             }
             Act::Heal(from, to) | Act::Release(from, to) if from.is_empty() && to.is_empty() => {}
@@ -372,10 +373,7 @@ impl Table {
             Act::Clock(node, jump, drift) => (self.node, self.jump, self.drift) = (Some(node), Some(jump), Some(drift)),
             Act::SplitVote(nodes) => self.nodes = Some(nodes),
             Act::Disk(node, damage) => self.set_damage(node, damage),
-            Act::Expect(that) => match that.carried() {
-                Some(AddedAct::Kill(node)) => self.node = Some(*node),
-                None => self.that = Some(that),
-            },
+            Act::Expect(that) => self.that = Some(that),
             Act::Hold(messages) => self.set_messages(messages),
             Act::Deliver(one) | Act::Drop(one) => self.message = Some(Message(one)),
             Act::Delay(messages, later) => {

@@ -11,13 +11,13 @@ use raftbox_event::draw::{Concern, Draw};
 use raftbox_event::units::{Ratio, Span};
 use raftbox_event::{Endpoint, Micros, NodeId};
 use raftbox_scenario::plan::Plan;
-use raftbox_scenario::step::{Act, AddedAct, CrashPoint, Damage, Jump, Later, Mail, Name, Step, Syncs, Target, When};
+use raftbox_scenario::step::{Act, CrashPoint, Damage, Jump, Later, Mail, Name, Step, Syncs, Target, When};
 use raftbox_scenario::{Recurring, Scenario};
 use std::collections::BTreeMap;
 
 /// The kinds of faults, as the key of their draws.
 #[derive(Clone, Copy)]
-enum Kind {
+enum FaultKind {
     Crash = 1,
     Pause = 2,
     Partition = 3,
@@ -53,7 +53,7 @@ enum Kind {
     After = 33,
 }
 
-impl Kind {
+impl FaultKind {
     /// The key of this kind in a scenario.
     fn word(self) -> &'static str {
         match self {
@@ -107,7 +107,7 @@ pub fn draw(scenario: &Scenario, seed: u64) -> Vec<Step> {
 }
 
 /// The faults of a seed that begin up to a time, and the later ones of another seed. Each fault keeps its end.
-pub(super) fn spliced(scenario: &Scenario, (seed, other): (u64, u64), at: Micros) -> Vec<Step> {
+pub(super) fn spliced(scenario: &Scenario, seed: u64, other: u64, at: Micros) -> Vec<Step> {
     let part = |own: u64, is_wanted: &dyn Fn(Micros) -> bool| {
         let Schedule { steps, starts, .. } = schedule(scenario, own, seed);
         Vec::from_iter(steps.into_iter().zip(starts).filter(|(_, start)| is_wanted(*start)).map(|(step, _)| step))
@@ -120,8 +120,7 @@ pub(super) fn spliced(scenario: &Scenario, (seed, other): (u64, u64), at: Micros
 pub fn count(plan: &Plan) -> BTreeMap<&'static str, u64> {
     let mut scenario = plan.scenario.clone();
     scenario.faults.leave_out_switched_off();
-    let mut added = plan.scenario.added();
-    let every = scenario.faults.every().into_iter().chain(added.faults.every()).map(|(kind, _)| (kind, 0));
+    let every = scenario.faults.every().into_iter().map(|(kind, _)| (kind, 0));
     let mut counts: BTreeMap<_, _> = every.collect();
     let mixed = mix(&plan.scenario, plan.seed);
     counts.extend(schedule(&mixed, plan.seed, plan.seed).counts);
@@ -196,7 +195,7 @@ impl Schedule<'_> {
     }
 
     /// Draws faults about `every` apart until the fault window ends. Then draws the faults of this kind in bursts.
-    fn recur(&mut self, kind: Kind, every: Span, mut fault: impl FnMut(&mut Self, Micros, &mut Draw)) {
+    fn recur(&mut self, kind: FaultKind, every: Span, mut fault: impl FnMut(&mut Self, Micros, &mut Draw)) {
         let mut at = self.scenario.faults.from.0;
         for n in 0.. {
             let mut draw = Draw::new(self.seed, Concern::Fault, [kind as u64, n, 0]);
@@ -212,7 +211,7 @@ impl Schedule<'_> {
     }
 
     /// Adds the steps of a fault, unless the program of its node is exempt from this kind.
-    fn add(&mut self, kind: Kind, fault: &mut dyn FnMut(&mut Self)) {
+    fn add(&mut self, kind: FaultKind, fault: &mut dyn FnMut(&mut Self)) {
         let before = self.steps.len();
         self.starts.resize(before, 0);
         fault(self);
@@ -229,7 +228,7 @@ impl Schedule<'_> {
     fn nodes(&mut self) {
         let faults = &self.scenario.faults;
         if let Some(crash) = &faults.crash {
-            self.recur(Kind::Crash, crash.every, |schedule, mut at, draw| {
+            self.recur(FaultKind::Crash, crash.every, |schedule, mut at, draw| {
                 let (node, lasts) = (schedule.node(draw), draw.within(crash.lasts.range()));
                 let within = draw.happens(crash.within_turn);
                 let effect = u32::try_from(draw.below(EFFECTS_MAX)).expect("it is below the bound");
@@ -248,14 +247,14 @@ impl Schedule<'_> {
             });
         }
         if let Some(pause) = &faults.pause {
-            self.recur(Kind::Pause, pause.every, |schedule, at, draw| {
+            self.recur(FaultKind::Pause, pause.every, |schedule, at, draw| {
                 let (node, lasts) = (schedule.node(draw), draw.within(pause.lasts.range()));
                 schedule.step(at, Act::Pause(node));
                 schedule.end(at + lasts, Act::Resume(node));
             });
         }
         if let Some(slow) = &faults.slow {
-            self.recur(Kind::Slow, slow.every, |schedule, at, draw| {
+            self.recur(FaultKind::Slow, slow.every, |schedule, at, draw| {
                 let (node, lasts) = (schedule.number(draw), draw.within(slow.lasts.range()));
                 let by = Later::By(Span(draw.within(slow.by.range())));
                 let (node, others) = schedule.one_and_others(node);
@@ -269,13 +268,13 @@ impl Schedule<'_> {
 
     /// Draws the signals to programs.
     fn signals(&mut self) {
-        let faults = self.scenario.added().faults;
-        for (kind, fault) in [(Kind::Kill, faults.kill), (Kind::Terminate, faults.terminate)] {
+        let faults = &self.scenario.faults;
+        for (kind, fault) in [(FaultKind::Kill, &faults.kill), (FaultKind::Terminate, &faults.terminate)] {
             let Some(fault) = fault else { continue };
             self.recur(kind, fault.every, |schedule, at, draw| {
                 let (node, lasts) = (schedule.node(draw), draw.within(fault.lasts.range()));
-                let (kill, restart) = (AddedAct::Kill(node).into(), Act::Restart(node, None));
-                if let Kind::Kill = kind {
+                let (kill, restart) = (Act::Kill(node), Act::Restart(node, None));
+                if let FaultKind::Kill = kind {
                     schedule.step(at, kill);
                     schedule.end(at + lasts, restart);
                 } else {
@@ -290,7 +289,7 @@ impl Schedule<'_> {
     fn cut_links(&mut self) {
         let faults = &self.scenario.faults;
         if let Some(partition) = &faults.partition {
-            self.recur(Kind::Partition, partition.every, |schedule, at, draw| {
+            self.recur(FaultKind::Partition, partition.every, |schedule, at, draw| {
                 let lasts = draw.within(partition.lasts.range());
                 let groups = schedule.split(draw, partition.groups);
                 schedule.step(at, Act::Partition(groups.clone()));
@@ -311,11 +310,11 @@ impl Schedule<'_> {
             let (node, others) = schedule.one_and_others(schedule.number(draw));
             [node, others]
         };
-        self.cuts(Kind::OneWay, faults.one_way.as_ref(), one_way);
-        self.cuts(Kind::Deaf, faults.deaf.as_ref(), deaf);
-        self.cuts(Kind::Mute, faults.mute.as_ref(), mute);
+        self.cuts(FaultKind::OneWay, faults.one_way.as_ref(), one_way);
+        self.cuts(FaultKind::Deaf, faults.deaf.as_ref(), deaf);
+        self.cuts(FaultKind::Mute, faults.mute.as_ref(), mute);
         if let Some(flap) = &faults.flap {
-            self.recur(Kind::Flap, flap.every, |schedule, mut at, draw| {
+            self.recur(FaultKind::Flap, flap.every, |schedule, mut at, draw| {
                 let until = at + draw.within(flap.lasts.range());
                 let [one, other] = schedule.pair(draw).map(|node| vec![node]);
                 while at < until.min(schedule.until()) {
@@ -334,7 +333,7 @@ impl Schedule<'_> {
     fn slow_links(&mut self) {
         let faults = &self.scenario.faults;
         if let Some(jam) = &faults.jam {
-            self.recur(Kind::Jam, jam.every, |schedule, at, draw| {
+            self.recur(FaultKind::Jam, jam.every, |schedule, at, draw| {
                 let lasts = draw.within(jam.lasts.range());
                 let groups = schedule.split(draw, 2);
                 let [one, other] = [0, 1].map(|side| groups.get(side).cloned().unwrap_or_default());
@@ -345,7 +344,7 @@ impl Schedule<'_> {
             });
         }
         if let Some(clog) = &faults.clog {
-            self.recur(Kind::Clog, clog.every, |schedule, at, draw| {
+            self.recur(FaultKind::Clog, clog.every, |schedule, at, draw| {
                 let lasts = draw.within(clog.lasts.range());
                 let by = Later::By(Span(draw.within(clog.by.range())));
                 let [from, to] = schedule.pair(draw).map(|node| vec![node]);
@@ -354,7 +353,7 @@ impl Schedule<'_> {
             });
         }
         if let Some(swizzle) = &faults.swizzle {
-            self.recur(Kind::Swizzle, swizzle.every, |schedule, at, draw| {
+            self.recur(FaultKind::Swizzle, swizzle.every, |schedule, at, draw| {
                 let lasts = draw.within(swizzle.lasts.range());
                 for node in 1..=schedule.scenario.nodes {
                     if draw.happens(Ratio { times: 1, of: 3 }) {
@@ -376,7 +375,7 @@ impl Schedule<'_> {
     /// Draws faults that cut links in one direction and heal them later.
     fn cuts(
         &mut self,
-        kind: Kind,
+        kind: FaultKind,
         faults: Option<&Recurring>,
         ends: impl Fn(&mut Schedule<'_>, &mut Draw) -> [Vec<Name>; 2],
     ) {
@@ -393,16 +392,16 @@ impl Schedule<'_> {
     fn disks(&mut self) {
         let faults = &self.scenario.faults;
         if let Some(stall) = &faults.stall {
-            self.recur(Kind::Stall, stall.every, |schedule, at, draw| {
+            self.recur(FaultKind::Stall, stall.every, |schedule, at, draw| {
                 let (node, lasts) = (schedule.node(draw), draw.within(stall.lasts.range()));
                 schedule.step(at, Act::Stall(Syncs::Of(node)));
                 schedule.end(at + lasts, Act::Complete(Syncs::Of(node)));
             });
         }
         let breaks = [
-            (Kind::SyncFails, &faults.sync_fails, None),
-            (Kind::WriteFails, &faults.write_fails, Some(Damage::FailWrite)),
-            (Kind::Full, &faults.full, Some(Damage::Fill(true))),
+            (FaultKind::SyncFails, &faults.sync_fails, None),
+            (FaultKind::WriteFails, &faults.write_fails, Some(Damage::FailWrite)),
+            (FaultKind::Full, &faults.full, Some(Damage::Fill(true))),
         ];
         for (kind, fault, damage) in breaks {
             let Some(fault) = fault else { continue };
@@ -414,7 +413,7 @@ impl Schedule<'_> {
             });
         }
         if let Some(rot) = faults.rot.as_ref().filter(|_| !self.damaged.is_empty()) {
-            self.recur(Kind::Rot, rot.every, |schedule, at, draw| {
+            self.recur(FaultKind::Rot, rot.every, |schedule, at, draw| {
                 if let Some(node) = schedule.victim(draw) {
                     schedule.step(at, Act::Disk(node, Damage::Rot(None)));
                     schedule.empty_cache(at, node, draw);
@@ -425,7 +424,7 @@ impl Schedule<'_> {
 
     fn clock_faults(&mut self) {
         let Some(clock) = &self.scenario.faults.clock else { return };
-        self.recur(Kind::Clock, clock.every, |schedule, at, draw| {
+        self.recur(FaultKind::Clock, clock.every, |schedule, at, draw| {
             let node = schedule.node(draw);
             let jump = i64::try_from(draw.within(clock.jump.range())).expect("a span is at most a day");
             let jump = if draw.happens(Ratio { times: 1, of: 2 }) { jump } else { -jump };
@@ -440,14 +439,14 @@ impl Schedule<'_> {
         }
         let faults = &self.scenario.faults;
         if let Some(misdirect) = &faults.misdirect {
-            self.recur(Kind::Misdirect, misdirect.every, |schedule, at, draw| {
+            self.recur(FaultKind::Misdirect, misdirect.every, |schedule, at, draw| {
                 if let Some(node) = schedule.victim(draw) {
                     schedule.step(at, Act::Disk(node, Damage::Misdirect));
                 }
             });
         }
         if let Some(lie) = &faults.lie {
-            self.recur(Kind::Lie, lie.every, |schedule, at, draw| {
+            self.recur(FaultKind::Lie, lie.every, |schedule, at, draw| {
                 let lasts = draw.within(lie.lasts.range());
                 if let Some(node) = schedule.victim(draw) {
                     schedule.step(at, Act::Disk(node, Damage::Lie(true)));
@@ -457,7 +456,7 @@ impl Schedule<'_> {
             });
         }
         if let Some(wipe) = &faults.wipe {
-            self.recur(Kind::Wipe, wipe.every, |schedule, at, draw| {
+            self.recur(FaultKind::Wipe, wipe.every, |schedule, at, draw| {
                 let lasts = draw.within(wipe.lasts.range());
                 if let Some(node) = schedule.victim(draw) {
                     schedule.step(at, Act::Crash(node, None));
@@ -466,7 +465,7 @@ impl Schedule<'_> {
             });
         }
         if let Some(swap) = &faults.swap {
-            self.recur(Kind::Swap, swap.every, |schedule, at, draw| {
+            self.recur(FaultKind::Swap, swap.every, |schedule, at, draw| {
                 let lasts = draw.within(swap.lasts.range());
                 let (Some(one), Some(other)) = (schedule.victim(draw), schedule.victim(draw)) else { return };
                 if one != other {
@@ -484,7 +483,7 @@ impl Schedule<'_> {
             return;
         }
         for node in 1..=self.scenario.nodes {
-            let mut draw = Draw::new(self.seed, Concern::Clock, [Kind::Start as u64, u64::from(node), 0]);
+            let mut draw = Draw::new(self.seed, Concern::Clock, [FaultKind::Start as u64, u64::from(node), 0]);
             let ahead = i64::try_from(draw.within(spec.ahead.range())).expect("a span is at most a day");
             let act = Act::Clock(Target::Node(node), Jump(ahead), drift(&mut draw, spec.drift));
             self.steps.push(Step { when: When::At(Span(0)), act });
@@ -576,8 +575,8 @@ mod tests {
         let mut with_kills = 0;
         for seed in 0..20 {
             let (before, after) = (steps("", seed), steps("faults.kill = { every = '2s', lasts = '1s' }", seed));
-            assert!(after.starts_with(&before) && before.iter().all(|step| step.act.added().is_none()));
-            with_kills += usize::from(after.iter().any(|step| step.act.added().is_some()));
+            assert!(after.starts_with(&before) && before.iter().all(|step| !matches!(step.act, Act::Kill(_))));
+            with_kills += usize::from(after.iter().any(|step| matches!(step.act, Act::Kill(_))));
         }
         assert!((8..20).contains(&with_kills), "a third of the seeds leave it out: {with_kills}");
     }

@@ -1,7 +1,6 @@
 //! Ends the fault window. All nodes, or a majority, are healed, so that the cluster can be required to make progress.
 
 use super::healed_majority::{Fate, fate};
-use super::script::ignored;
 use super::{Action, Scheduler};
 use crate::world::injector::{Injection, Sites};
 use raftbox_event::units::Ratio;
@@ -39,7 +38,7 @@ impl Scheduler {
     fn heal_node(&mut self, node: NodeId) {
         self.inject(Injection::Mend(node));
         for step in self.sync_overrides.cancel_failures(node) {
-            self.script.remark(step, ignored("the fault window ended before the next sync"));
+            self.script.ignore(step, "the fault window ended before the next sync");
         }
         let (paused, ppm, lies) = (self.node(node).paused, self.node(node).ppm, self.node(node).disk.lies);
         if lies {

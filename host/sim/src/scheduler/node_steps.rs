@@ -4,12 +4,12 @@
 //! author gets a remark. Steps about messages, syncs, disks and elections have files of their own.
 
 use super::queue::Item;
-use super::script::{Number, Origin, ignored, no_alarm};
+use super::script::{Number, Origin, no_alarm};
 use super::{Action, Scheduler};
 use crate::world::injector::Injection;
 use raftbox_event::crash_point::CrashPoint;
 use raftbox_event::{Cause, Endpoint, NodeId, Signal};
-use raftbox_scenario::step::{Act, AddedAct, Ask, Name, Survive, Target, isolated, separated};
+use raftbox_scenario::step::{Act, Ask, Name, Survive, Target, isolated, separated};
 
 /// Whether a step did something, or the reason why not.
 pub(super) type Done = Result<(), String>;
@@ -21,7 +21,7 @@ impl Scheduler {
         self.schedule_next_step(Some(number));
         if self.healed && self.script.origin(number) != Origin::Intervention {
             // The fault window is over: nothing breaks after it.
-            self.script.remark(number, ignored("the fault window had ended"));
+            self.script.ignore(number, "the fault window had ended");
             return;
         }
         if self.healed {
@@ -29,7 +29,7 @@ impl Scheduler {
         }
         self.performing = number;
         if let Err(why) = self.act(&act) {
-            self.script.remark(number, ignored(&why));
+            self.script.ignore(number, &why);
         }
         self.audit();
     }
@@ -68,9 +68,7 @@ impl Scheduler {
             Act::Elect(target) => self.elect(self.target(*target)),
             Act::SplitVote(targets) => self.split_vote(targets),
             Act::Disk(target, damage) => self.damage(self.target(*target), *damage),
-            Act::Expect(_) if let Some(AddedAct::Kill(target)) = act.added() => {
-                self.signal(self.target(*target), Signal::Kill)
-            }
+            Act::Kill(target) => self.signal(self.target(*target), Signal::Kill),
             Act::Expect(fact) => {
                 self.script.expect(self.performing, fact);
                 Ok(())
@@ -142,7 +140,7 @@ impl Scheduler {
 
     fn report_missed_crash(&mut self, node: NodeId) {
         if let Some((step, moment)) = self.node(node).armed.take() {
-            self.script.remark(step, ignored(&format!("no turn of S{node} reached {}", moment.in_words())));
+            self.script.ignore(step, &format!("no turn of S{node} reached {}", moment.in_words()));
         }
     }
 
@@ -244,17 +242,17 @@ impl Scheduler {
     pub(super) fn close(&mut self) {
         for step in self.script.untaken() {
             let why = self.script.waited_for(step);
-            self.script.remark(step, ignored(&why));
+            self.script.ignore(step, &why);
         }
         (1..=self.count()).for_each(|node| self.report_missed_crash(node));
         for step in self.message_overrides.ahead() {
-            self.script.remark(step, ignored("no such message was sent"));
+            self.script.ignore(step, "no such message was sent");
         }
         for step in self.sync_overrides.unmet() {
-            self.script.remark(step, ignored("no such sync was started"));
+            self.script.ignore(step, "no such sync was started");
         }
         for step in self.workload.unasked() {
-            self.script.remark(step, ignored("the client still waited for the reply to an earlier request"));
+            self.script.ignore(step, "the client still waited for the reply to an earlier request");
         }
         for step in self.message_overrides.holders().into_iter().chain(self.sync_overrides.holders()) {
             self.script.remark(step, "still in effect when the run ended");

@@ -29,8 +29,8 @@ fn matches(pattern: &str, path: &str) -> bool {
 impl Replicas {
     /// Returns `None` if the scenario needs neither.
     pub(super) fn new(scenario: &Scenario) -> Option<Box<Self>> {
-        let progress = Some(scenario.progress()).filter(|all| all.has_rule(APPLIED) && scenario.testing_clients() > 0);
-        let patterns = Some(scenario.added().disk.rot).filter(|patterns| !patterns.is_empty());
+        let progress = Some(scenario.progress()).filter(|all| all.has_rule(APPLIED) && scenario.client_programs() > 0);
+        let patterns = Some(scenario.disk.rot.clone()).filter(|patterns| !patterns.is_empty());
         let (progress, files) = (progress.map(|all| (all, None)), patterns.map(|all| (Files::default(), all)));
         (progress.is_some() || files.is_some()).then(|| Box::new(Self { progress, files }))
     }

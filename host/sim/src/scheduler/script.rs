@@ -12,6 +12,7 @@ use raftbox_scenario::expectation::Expectation;
 use raftbox_scenario::fact::{Fact, Facts, Quantity};
 use raftbox_scenario::plan::Plan;
 use raftbox_scenario::step::{Step, When};
+use raftbox_scenario::stored;
 use serde::Serialize;
 use std::collections::BTreeSet;
 use std::fmt;
@@ -49,17 +50,9 @@ pub struct Remark {
     /// The number among the author's steps, from 1.
     pub number: u32,
     /// The step itself.
-    pub step: Step,
+    pub step: stored::Step,
     /// The result, or the reason why the step did nothing.
     pub why: String,
-}
-
-impl Remark {
-    /// Whether the step did nothing.
-    #[must_use]
-    pub fn is_ignored(&self) -> bool {
-        self.why.starts_with(IGNORED)
-    }
 }
 
 impl fmt::Display for Remark {
@@ -78,12 +71,7 @@ pub(super) fn no_alarm(node: NodeId) -> String {
 }
 
 /// The start of a remark about an ignored step.
-const IGNORED: &str = "ignored: ";
-
-/// The remark about an ignored step.
-pub(super) fn ignored(reason: &str) -> String {
-    format!("{IGNORED}{reason}")
-}
+pub(crate) const IGNORED: &str = "ignored: ";
 
 /// The index of a step among all steps of a run.
 pub(super) type Number = u32;
@@ -107,6 +95,8 @@ pub(super) struct Script {
     /// The steps that were not performed yet.
     untaken: BTreeSet<Number>,
     remarks: Vec<Remark>,
+    /// Those about steps that did nothing.
+    pub(super) ignored: Vec<Remark>,
     /// The facts of the run, if any step asks for one.
     facts: Option<Box<Facts>>,
     /// The steps with a time, sorted by author and time.
@@ -152,6 +142,7 @@ impl Script {
             faults_began: None,
             untaken: (0..all).collect(),
             remarks: Vec::new(),
+            ignored: Vec::new(),
             facts,
             timed: Vec::new(),
             awaited: Vec::new(),
@@ -373,9 +364,16 @@ impl Script {
     pub(super) fn remark(&mut self, number: Number, why: impl Into<String>) {
         let origin = self.origin(number);
         if origin != Origin::Chance {
-            let step = self.step(number).clone();
+            let step = self.step(number).store();
             self.remarks.push(Remark { origin, number: self.own(number), step, why: why.into() });
         }
+    }
+
+    /// Records that a step did nothing.
+    pub(super) fn ignore(&mut self, number: Number, reason: &str) {
+        let before = self.remarks.len();
+        self.remark(number, format!("{IGNORED}{reason}"));
+        self.ignored.extend_from_slice(&self.remarks[before..]);
     }
 
     /// The number of a step among its author's steps, from 1.

@@ -40,7 +40,7 @@ impl Starts {
             setup: scenario.setup_machine(),
             restarts,
             unproven_until: 0,
-            settles: scenario.testing_clients() > 0,
+            settles: scenario.client_programs() > 0,
         };
         // Steps at the start, such as those that set the clocks, come before the programs.
         starts.release(1, queue);

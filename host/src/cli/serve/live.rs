@@ -24,7 +24,7 @@ pub(super) struct Live {
 impl Live {
     /// Returns the cluster of a run that these nodes have made.
     pub(super) fn new(nodes: Nodes, first: &RunFile) -> Self {
-        let header = first.head.header.clone();
+        let header = first.header();
         Self { runs: Mutex::new(vec![(header.plan.clone(), first.write())]), header, nodes }
     }
 
@@ -47,7 +47,7 @@ impl Live {
     /// Answers the page, which sends a run file with a plan.
     pub(super) fn answer(&self, asked: &[u8]) -> Result<Vec<u8>, String> {
         let file = RunFile::read(asked).map_err(|broken| broken.to_string())?;
-        let Header { plan, guests, .. } = file.head.header;
+        let Header { plan, guests, .. } = file.header();
         if plan.scenario != self.header.plan.scenario || guests != self.header.guests {
             return Err("this server runs another cluster; reload the page".into());
         }

@@ -32,9 +32,9 @@ pub(super) fn opening() -> Result<Vec<u8>> {
     let compiled = Compiled::new(vec![built_in(header.plan.scenario.arena.0)], &Options::default()).map_err(abort)?;
     let engine = Rc::new(Wasmtime::<Turn>::new(&compiled).map_err(abort)?);
     let mut describer = Engine::<Turn>::node(&*engine, 0).map_err(abort)?;
-    let mut simulation = Simulation::new(engine, &header, Keep::All).map_err(abort)?;
+    let mut simulation = Simulation::start(engine, &header, Keep::All).map_err(abort)?;
     while simulation.record().trace.at() < KNOWN && simulation.step(|_| ()).map_err(abort)? {}
-    let mut recording = Recording::new(&header.plan.scenario);
+    let mut recording = Recording::of(&header.plan.scenario);
     recording.follow(&simulation.record().trace, |datagram| Node::<Turn>::describe(&mut describer, datagram));
     recording.finish();
     let film = Film::new(&recording, Speed::Detail(0), Vec::new());

@@ -133,7 +133,7 @@ impl Names {
         names.same.push(name_of_format_1(header));
         for release in RELEASES {
             let Some(scenario) = release.version_from(today, &header.plan.scenario) else { continue };
-            let own = release.guests_of(&scenario);
+            let own = release.guest_hashes(&scenario);
             let then = Header { plan: Plan { scenario, ..header.plan.clone() }, ..header.clone() };
             names.any.push(plan_of(&name(&then)).to_owned());
             // Format 1 has the texts of the scenario and the guests in the same hash.
@@ -156,7 +156,8 @@ impl Before {
     ///
     /// # Errors
     /// The number, from 1, of the first line that is not an entry.
-    pub fn read(text: &str, header: &Header) -> Result<Self, usize> {
+    #[doc(hidden)]
+    pub fn of_run(text: &str, header: &Header) -> Result<Self, usize> {
         Self::of(text, &Names::of_header(header, Library::CURRENT))
     }
 
@@ -204,7 +205,7 @@ mod tests {
             Entry { broken, ..entry(&name(&header(guest)), seed, "d") }.line()
         };
         let text = [line("a", 1, true), line("a", 2, false), line("a", 4, true), line("b", 4, false)].concat();
-        let read = |guest: &str| Before::read(&text, &header(guest)).unwrap();
+        let read = |guest: &str| Before::of_run(&text, &header(guest)).unwrap();
         assert_eq!(read("a"), Before { held: [2].into(), broke: vec![1, 4] });
         assert_eq!(read("b"), Before { held: [4].into(), broke: vec![1] });
         assert_eq!(read("c"), Before { held: [].into(), broke: vec![1] }, "seed 4 passed in its last run");

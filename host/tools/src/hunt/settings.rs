@@ -15,7 +15,7 @@ use std::rc::Rc;
 /// # Errors
 /// If the engine failed.
 pub fn refused<E: Engine<Turn>>(engine: Rc<E>, header: &Header) -> Result<Option<String>, Abort> {
-    let mut simulation = Simulation::new(engine, header, Keep::Nothing)?;
+    let mut simulation = Simulation::start(engine, header, Keep::Nothing)?;
     let mut halted: BTreeMap<NodeId, String> = BTreeMap::new();
     let mut goes_on = true;
     // All nodes boot at time 0.

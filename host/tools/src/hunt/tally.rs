@@ -147,7 +147,7 @@ const REACHED: [&str; 9] = [
 impl Tally {
     /// Creates the counts of a plan before its first event.
     #[must_use]
-    pub fn of(plan: &Plan) -> Self {
+    pub(crate) fn for_plan(plan: &Plan) -> Self {
         // raftbox does not see most of these in programs.
         let zero = |names: &[&str]| {
             names.iter().filter(|_| !plan.scenario.has_programs()).map(|name| ((*name).to_owned(), 0)).collect()
@@ -288,12 +288,12 @@ impl Tally {
         self.actions.count(name);
     }
 
-    /// Counts a completed run with the remarks about its steps.
-    pub fn finish(&mut self, remarks: &[Remark]) {
+    /// Counts a completed run with the remarks about its ignored steps.
+    pub(crate) fn count_run(&mut self, ignored: &[Remark]) {
         self.flush();
         self.late = Vec::new();
         self.runs += 1;
-        for remark in remarks.iter().filter(|remark| remark.origin == Origin::Scenario && remark.is_ignored()) {
+        for remark in ignored.iter().filter(|remark| remark.origin == Origin::Scenario) {
             self.ignored.entry(remark.number).or_insert_with(|| (1, remark.to_string()));
         }
     }

@@ -5,8 +5,9 @@ use proptest::prelude::*;
 use raftbox_event::units::Span;
 use raftbox_event::{Alteration, Endpoint, MessageName};
 use raftbox_scenario::step::{
-    Act, Ask, CrashPoint, Later, Mail, Name, Question, READ_MODES, Survive, Sync, Syncs, Target, When,
+    Ask, CrashPoint, Later, Mail, Name, Question, READ_MODES, Survive, Sync, Syncs, Target, When,
 };
+use raftbox_scenario::stored::Act;
 use raftbox_scenario::{LIBRARY, PROFILES};
 
 fn link(scenario: Scenario, interventions: Vec<Step>) -> ShareLink {
@@ -48,7 +49,7 @@ fn another_scenario_is_what_it_says_beyond_its_profile() {
 fn a_link_that_was_made_once_is_read_for_ever() {
     let act = Act::Hold(Mail::One(MessageName { from: Endpoint::Node(1), to: Endpoint::Client(2), n: 300 }));
     let step = Step { when: When::After(1_000), act };
-    let calm = RELEASES[0].texts().with(|library| library.built_in("calm", None)).unwrap();
+    let calm = RELEASES[0].texts().with(|library| library.built_in("calm", None)).unwrap().store();
     let calm = Scenario { duration: Span(300_000), ..calm };
     let link = ShareLink { cursor: Some(99), ..link(calm, vec![step]) };
     let text = concat!(
@@ -71,7 +72,7 @@ fn a_scenario_is_found_by_what_it_says_and_not_by_its_name_alone() {
         let check = xxh3_64(&bytes).to_le_bytes();
         ShareLink::decode(&URL_SAFE_NO_PAD.encode([&bytes[..], &check[..4]].concat()))
     };
-    let released = RELEASES[0].texts().with(|library| library.built_in("chaos", None)).unwrap();
+    let released = RELEASES[0].texts().with(|library| library.built_in("chaos", None)).unwrap().store();
     assert_ne!(hash(&released), hash(&today));
     assert_eq!(with_hash(hash(&released)).map(|link| link.plan.scenario), Ok(released));
     assert_eq!(with_hash([1, 2, 3, 4]), Err(Broken::Unreleased));
@@ -80,7 +81,7 @@ fn a_scenario_is_found_by_what_it_says_and_not_by_its_name_alone() {
 #[test]
 fn a_link_of_a_release_keeps_its_scenario_when_that_changes_or_is_removed() {
     let release = &RELEASES[RELEASES.len() - 1];
-    let then = release.texts().with(|library| library.built_in("leases", None)).unwrap();
+    let then = release.texts().with(|library| library.built_in("leases", None)).unwrap().store();
     let changed = Scenario { duration: Span(5_000_000), ..then.clone() };
     let [whole, changed] = [then, changed].map(|scenario| {
         let plan = Plan { scenario, seed: 7, interventions: Vec::new() };
@@ -240,11 +241,7 @@ fn act() -> impl Strategy<Value = Act> {
         Just(Act::Heal(Vec::new(), Vec::new())),
         Just(Act::Partition(vec![vec![Name(Endpoint::Node(1))], vec![Name(Endpoint::Node(2))]])),
         (target(), any::<u32>()).prop_map(|(node, with)| Act::Isolate(node, with)),
-        (target(), jump, any::<i32>()).prop_map(|(node, jump, ppm)| Act::Clock(
-            node,
-            raftbox_scenario::step::Jump(jump),
-            ppm
-        )),
+        (target(), jump, any::<i32>()).prop_map(|(node, jump, ppm)| Act::Clock(node, step::Jump(jump), ppm)),
         target().prop_map(Act::Timeout),
         target().prop_map(Act::Elect),
         Just(Act::SplitVote(vec![Target::Node(2), Target::Leader])),

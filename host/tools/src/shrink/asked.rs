@@ -40,7 +40,7 @@ pub(super) fn asked<E: Engine<Turn>>(engine: Rc<E>, header: &Header) -> Result<O
 pub(super) fn requests<E: Engine<Turn>>(engine: Rc<E>, header: &Header) -> Result<Vec<Step>, Abort> {
     let auditor = header.plan.scenario.clients.count + 1;
     let mut steps = Vec::new();
-    let mut simulation = Simulation::new(engine, header, Keep::Nothing)?;
+    let mut simulation = Simulation::start(engine, header, Keep::Nothing)?;
     let mut look = |at: u64, event: &Event<'_>| {
         if let Some(Input::Request { client, attempt: 0, to, body, .. }) = event.input()
             && client != auditor

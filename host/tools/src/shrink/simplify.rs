@@ -2,7 +2,7 @@
 
 use raftbox_event::units::Ratio;
 use raftbox_event::units::{Size, Span};
-use raftbox_scenario::{Clients, Clocks, Disk, Faults, Network, Scenario};
+use raftbox_scenario::{Clients, Disk, Faults, Network, Scenario};
 
 /// A change of a scenario. The search repeats it as long as it changes the scenario and the violation stays.
 pub(super) type Change = Box<dyn Fn(&mut Scenario)>;
@@ -58,7 +58,7 @@ fn settings(scenario: &Scenario) -> Vec<Change> {
         })
     };
     // A program needs a value for each of its placeholders.
-    let (node, draw) = (scenario.node_settings(), &scenario.draw);
+    let (node, draw) = (&scenario.node, &scenario.draw);
     let names = Vec::from_iter(node.keys().chain(draw.keys()).filter(|name| !scenario.passes_on(name)));
     let each = Vec::from_iter(names.iter().copied().map(one));
     let mut changes: Vec<Change> = vec![Box::new(move |scenario| each.iter().for_each(|change| change(scenario)))];
@@ -71,7 +71,7 @@ fn cluster() -> Vec<Change> {
         Box::new(|scenario| scenario.disk.survive = Ratio::NEVER),
         Box::new(|scenario| scenario.disk.sync = Disk::default().sync),
         Box::new(|scenario| scenario.disk.node.clear()),
-        Box::new(|scenario| scenario.clock = Clocks::default()),
+        Box::new(|scenario| scenario.clock = scenario.clock.exact()),
         Box::new(|scenario| scenario.faults = Faults::default()),
         Box::new(|scenario| scenario.faults.sites = None),
         Box::new(|scenario| scenario.faults.core = false),

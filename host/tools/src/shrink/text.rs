@@ -24,8 +24,9 @@ pub fn told(shrunk: &Shrunk, title: &str) -> String {
     if scenario.has_programs() {
         calm.disk.survive = Program::SURVIVE;
     }
-    let mut whole = Scenario { step: Vec::new(), ..own }.to_table();
-    subtract(&mut whole, &calm.to_table());
+    let table = |scenario| Table::try_from(scenario).expect("every field has a TOML form");
+    let mut whole = table(Scenario { step: Vec::new(), ..own });
+    subtract(&mut whole, &table(calm));
     if scenario.has_programs() {
         // Programs have their own clients.
         whole.remove("clients");

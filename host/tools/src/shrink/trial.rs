@@ -74,7 +74,7 @@ pub(super) fn find<E: Engine<Turn>>(
     wanted: &Wanted,
     is_ended: IsDropped<'_>,
 ) -> Result<Option<Found>, Abort> {
-    let mut simulation = Simulation::new(Rc::clone(&engine), header, Keep::Nothing)?;
+    let mut simulation = Simulation::start(Rc::clone(&engine), header, Keep::Nothing)?;
     let found = match wanted.run(&mut simulation, is_ended)? {
         Some(found) => found,
         None if wanted.in_record(simulation.record()).is_none() => None,

@@ -2,12 +2,12 @@
 
 use super::{Cluster, Due, OTHER, SECOND};
 use crate::scene::Wish;
-use raftbox::event::{Cause, Endpoint, MessageName, Micros, NodeId};
-use raftbox::explain::view::EventRef;
-use raftbox::explain::view::message::{Message, Shape};
-use raftbox::sim::engine::{Abort, Engine, Node as _};
-use raftbox::sim::world::turn::Turn;
 use raftbox_abi::client::Reply;
+use raftbox_event::{Cause, Endpoint, MessageName, Micros, NodeId};
+use raftbox_explain::view::EventRef;
+use raftbox_explain::view::message::{Message, Shape};
+use raftbox_sim::engine::{Abort, Engine, Node as _};
+use raftbox_sim::world::turn::Turn;
 
 /// The purpose of a message.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

@@ -1,10 +1,10 @@
 //! Prepares a scene: nodes boot, a leader is elected, and the write comes to where the chapter needs it. Messages take no time.
 
 use super::{Cluster, Due, OTHER, SECOND, encode};
-use raftbox::event::{Cause, NodeId};
-use raftbox::sim::engine::{Abort, Engine};
-use raftbox::sim::world::turn::Turn;
 use raftbox_abi::client::{Operation, Request};
+use raftbox_event::{Cause, NodeId};
+use raftbox_sim::engine::{Abort, Engine};
+use raftbox_sim::world::turn::Turn;
 
 impl<E: Engine<Turn>> Cluster<E> {
     /// Boots the nodes, elects a leader, and brings the write to where the scene needs it.

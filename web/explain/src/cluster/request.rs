@@ -1,10 +1,10 @@
 //! The reader's request, which is repeated until the answer is "done", and that of the other client.
 
 use super::{Cluster, Due, OTHER, Receipt, SECOND, YOU};
-use raftbox::event::{Cause, NodeId};
-use raftbox::sim::engine::{Abort, Engine};
-use raftbox::sim::world::turn::Turn;
 use raftbox_abi::client::{Operation, Request};
+use raftbox_event::{Cause, NodeId};
+use raftbox_sim::engine::{Abort, Engine};
+use raftbox_sim::world::turn::Turn;
 
 impl<E: Engine<Turn>> Cluster<E> {
     /// The reader sends the write, again and again until the answer is "done".

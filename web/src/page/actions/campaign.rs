@@ -2,9 +2,9 @@
 
 use crate::page::state::{Page, branches};
 use leptos::prelude::*;
-use raftbox::event::NodeId;
-use raftbox::explain::view::picture::{Node, Picture};
-use raftbox::scenario::step::{Act, Target};
+use raftbox_event::NodeId;
+use raftbox_explain::view::picture::{Node, Picture};
+use raftbox_scenario::step::{Act, Target};
 
 /// Those who campaign as long as nobody has chosen others: two that are up and do not lead.
 fn first(picture: &Picture) -> Vec<bool> {

@@ -4,9 +4,9 @@
 use super::names;
 use crate::page::state::{Page, branches};
 use leptos::prelude::*;
-use raftbox::event::NodeId;
-use raftbox::explain::view::picture::Node;
-use raftbox::scenario::step::Act;
+use raftbox_event::NodeId;
+use raftbox_explain::view::picture::Node;
+use raftbox_scenario::step::Act;
 
 /// The group of each node, from 0; `None` for one that reaches all.
 type Groups = Vec<Option<usize>>;

@@ -7,10 +7,10 @@ use crate::page::stage::{in_flight, toggle_menu};
 use crate::page::state::{Page, SPANS, Selected, around, beside, branches};
 use leptos::ev::KeyboardEvent;
 use leptos::prelude::*;
-use raftbox::event::NodeId;
-use raftbox::explain::view::marker::Kind;
-use raftbox::observe::nodes::State;
-use raftbox::scenario::step::{Act, Target};
+use raftbox_event::NodeId;
+use raftbox_explain::view::marker::Kind;
+use raftbox_observe::nodes::State;
+use raftbox_scenario::step::{Act, Target};
 use wasm_bindgen::JsCast as _;
 
 /// The keys, and what they do.

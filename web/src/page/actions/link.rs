@@ -3,10 +3,10 @@
 use super::{button, group, later, names, number};
 use crate::page::state::{Page, Selected, branches};
 use leptos::prelude::*;
-use raftbox::event::{Endpoint, NodeId};
-use raftbox::explain::timeline::seconds;
-use raftbox::explain::view::picture::Flight;
-use raftbox::scenario::step::{Act, Mail};
+use raftbox_event::{Endpoint, NodeId};
+use raftbox_explain::timeline::seconds;
+use raftbox_explain::view::picture::Flight;
+use raftbox_scenario::step::{Act, Mail};
 
 /// Links in these directions are cut.
 pub(crate) fn cut(from: &[NodeId], to: &[NodeId]) -> Act {

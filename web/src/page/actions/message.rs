@@ -4,9 +4,9 @@ use super::{button, group, later, number};
 use crate::page::stage::in_flight;
 use crate::page::state::{Page, session};
 use leptos::prelude::*;
-use raftbox::event::MessageName;
-use raftbox::explain::timeline::seconds;
-use raftbox::scenario::step::{Act, Mail};
+use raftbox_event::MessageName;
+use raftbox_explain::timeline::seconds;
+use raftbox_scenario::step::{Act, Mail};
 
 /// What becomes of it, in words; `None` if it is not on its way.
 fn fate(page: Page, message: MessageName) -> Option<String> {

@@ -3,9 +3,9 @@
 use super::{button, group, names, number};
 use crate::page::state::{Page, branches};
 use leptos::prelude::*;
-use raftbox::event::NodeId;
-use raftbox::observe::nodes::State;
-use raftbox::scenario::step::{Act, Ask, CrashPoint, Damage, Jump, Question, Survive, Syncs, Target};
+use raftbox_event::NodeId;
+use raftbox_observe::nodes::State;
+use raftbox_scenario::step::{Act, Ask, CrashPoint, Damage, Jump, Question, Survive, Syncs, Target};
 
 /// A client asks for something that is about no key.
 fn asked(what: Question) -> Act {

@@ -3,11 +3,11 @@
 use crate::page::stage::split;
 use crate::page::state::{Page, branches, is_untouched, page};
 use leptos::prelude::*;
-use raftbox::event::NodeId;
-use raftbox::explain::view::picture::{Node, Picture};
-use raftbox::observe::nodes::State;
-use raftbox::scenario::step::{Act, Ask, Question, Target};
 use raftbox_abi::note::Role;
+use raftbox_event::NodeId;
+use raftbox_explain::view::picture::{Node, Picture};
+use raftbox_observe::nodes::State;
+use raftbox_scenario::step::{Act, Ask, Question, Target};
 
 /// What a button does: its words, the step, and the nodes that it would part from the others.
 #[derive(Clone, Debug, PartialEq)]

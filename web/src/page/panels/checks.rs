@@ -2,9 +2,9 @@
 
 use crate::page::state::{page, session};
 use leptos::prelude::*;
-use raftbox::check::{Verdict, claim};
-use raftbox::explain::timeline::seconds;
-use raftbox::scenario::expectation::Expectation;
+use raftbox_check::{Verdict, claim};
+use raftbox_explain::timeline::seconds;
+use raftbox_scenario::expectation::Expectation;
 
 #[component]
 pub(super) fn Checks() -> impl IntoView {

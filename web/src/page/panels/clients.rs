@@ -6,13 +6,13 @@ use crate::page::state::session::{self, Session};
 use crate::page::state::{Page, SPANS, page};
 use crate::page::time::window::{LONGER, Window, Zoom, window};
 use leptos::prelude::*;
-use raftbox::check::Contradiction;
-use raftbox::event::Micros;
-use raftbox::explain::event_lines::read_mode;
-use raftbox::explain::timeline::seconds;
-use raftbox::explain::view::client::{self, Operation, Operations, Outcome};
-use raftbox::explain::view::in_order;
-use raftbox::explain::view::picture::outcome_words;
+use raftbox_check::Contradiction;
+use raftbox_event::Micros;
+use raftbox_explain::event_lines::read_mode;
+use raftbox_explain::timeline::seconds;
+use raftbox_explain::view::client::{self, Operation, Operations, Outcome};
+use raftbox_explain::view::in_order;
+use raftbox_explain::view::picture::outcome_words;
 
 /// How many operations are shown at the most.
 const MOST: usize = 60;
@@ -195,7 +195,7 @@ fn row(operation: &Operation) -> Row {
 fn shown(session: &Session, window: Window) -> Shown {
     let tables = session.recording().tables();
     let letter = letter(session.has_programs());
-    let fault = |band: &raftbox::explain::view::band::Band| {
+    let fault = |band: &raftbox_explain::view::band::Band| {
         let from = place(window, band.from.at);
         let to = band.until.map_or(1000, |until| place(window, until.at)).max(from + 6);
         let (words, event) = (band.fault.name(), band.from.event);

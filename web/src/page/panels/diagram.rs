@@ -1,6 +1,6 @@
 //! The space-time diagram: a lane for each node, time downwards, messages as lines between lanes.
 //!
-//! What is marked and what is left out is [`Recording::diagram`](raftbox::explain::view::Recording::diagram)'s to say. Around the event
+//! What is marked and what is left out is [`Recording::diagram`](raftbox_explain::view::Recording::diagram)'s to say. Around the event
 //! that is shown, bars beside the lanes tell what may have moved it, and what it may have moved: the past is a solid bar,
 //! the future a dashed one. Places are counted from an origin that seldom moves, so when the window moves on only what is
 //! new in it is drawn.
@@ -14,11 +14,11 @@ use crate::page::state::{Page, Selected, page};
 use crate::page::time::window::{Window, Zoom, window};
 use leptos::prelude::*;
 use message::{Letter, letter_view};
-use raftbox::event::{Endpoint, Micros};
-use raftbox::explain::event_lines::Tone;
-use raftbox::explain::view::band::Band;
-use raftbox::explain::view::causality::Cone;
-use raftbox::explain::view::{diagram, lane};
+use raftbox_event::{Endpoint, Micros};
+use raftbox_explain::event_lines::Tone;
+use raftbox_explain::view::band::Band;
+use raftbox_explain::view::causality::Cone;
+use raftbox_explain::view::{diagram, lane};
 use std::collections::BTreeMap;
 use std::sync::Arc;
 

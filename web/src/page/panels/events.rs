@@ -4,9 +4,9 @@
 use crate::page::state::session::{self, Session};
 use crate::page::state::{Page, page};
 use leptos::prelude::*;
-use raftbox::event::Endpoint;
-use raftbox::explain::timeline::{Entry, seconds};
-use raftbox::explain::view::lane;
+use raftbox_event::Endpoint;
+use raftbox_explain::timeline::{Entry, seconds};
+use raftbox_explain::view::lane;
 use std::time::Duration;
 
 /// So many events before the one that is shown, and so many after it.

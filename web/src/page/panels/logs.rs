@@ -7,10 +7,10 @@ use crate::page::state::session::{self, Session};
 use crate::page::state::{Selected, page};
 use crate::page::time::explanation::explained;
 use leptos::prelude::*;
-use raftbox::event::NodeId;
-use raftbox::explain::view::entry::{Cell, NOOP};
-use raftbox::explain::view::picture::Node;
-use raftbox::explain::view::replication::Progress;
+use raftbox_event::NodeId;
+use raftbox_explain::view::entry::{Cell, NOOP};
+use raftbox_explain::view::picture::Node;
+use raftbox_explain::view::replication::Progress;
 use std::ops::RangeInclusive;
 
 /// How many rows are shown.

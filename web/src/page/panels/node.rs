@@ -3,7 +3,7 @@
 use crate::page::inspector::inspected;
 use crate::page::state::{Selected, page, session};
 use leptos::prelude::*;
-use raftbox::event::NodeId;
+use raftbox_event::NodeId;
 use raftbox_explain::view::diff::{Subject, diff, state_fields};
 
 /// Of a value that is longer, head and tail are shown, and the whole on demand.

@@ -2,9 +2,9 @@
 
 use crate::page::state::{Page, page};
 use leptos::prelude::*;
-use raftbox::event::Micros;
-use raftbox::explain::timeline::seconds;
-use raftbox::explain::view::film::script::Weight;
+use raftbox_event::Micros;
+use raftbox_explain::timeline::seconds;
+use raftbox_explain::view::film::script::Weight;
 
 /// How many sentences are in the document at the most.
 const SHOWN: usize = 200;

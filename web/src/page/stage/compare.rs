@@ -6,8 +6,8 @@ use crate::page::state::beside::{self, Other, Parting, along, parting};
 use crate::page::state::branches::{self, Listed};
 use crate::page::state::{page, session};
 use leptos::prelude::*;
-use raftbox::explain::timeline::seconds;
-use raftbox::explain::view::diff::{Row, diff};
+use raftbox_explain::timeline::seconds;
+use raftbox_explain::view::diff::{Row, diff};
 use std::sync::Arc;
 
 /// How many fields that differ are listed at the most.

@@ -3,9 +3,9 @@
 use super::{Spots, hand};
 use crate::page::state::{Selected, page};
 use leptos::prelude::*;
-use raftbox::explain::view::film::pace::Pace;
-use raftbox::explain::view::film::subject::Subject;
-use raftbox::explain::view::picture::Picture;
+use raftbox_explain::view::film::pace::Pace;
+use raftbox_explain::view::film::subject::Subject;
+use raftbox_explain::view::picture::Picture;
 use std::sync::Arc;
 use wasm_bindgen::prelude::{Closure, wasm_bindgen};
 

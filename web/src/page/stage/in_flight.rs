@@ -2,10 +2,10 @@
 
 use crate::page::state::{Page, Selected, around, branches};
 use leptos::prelude::*;
-use raftbox::event::units::Span;
-use raftbox::event::{MessageName, Micros};
-use raftbox::explain::view::picture::Flight;
-use raftbox::scenario::step::{Act, Later, Mail};
+use raftbox_event::units::Span;
+use raftbox_event::{MessageName, Micros};
+use raftbox_explain::view::picture::Flight;
+use raftbox_scenario::step::{Act, Later, Mail};
 
 /// How much sooner or later a message arrives by one press of a key.
 const STEP: Micros = 10_000;

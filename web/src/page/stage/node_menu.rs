@@ -5,10 +5,10 @@ use super::{SLOW, Spot, Spots, names, split};
 use crate::page::browser;
 use crate::page::state::{Page, Selected, branches, page};
 use leptos::prelude::*;
-use raftbox::event::NodeId;
-use raftbox::explain::view::picture::{Node, Picture};
-use raftbox::observe::nodes::State;
-use raftbox::scenario::step::{Act, Target};
+use raftbox_event::NodeId;
+use raftbox_explain::view::picture::{Node, Picture};
+use raftbox_observe::nodes::State;
+use raftbox_scenario::step::{Act, Target};
 
 fn px(size: f64) -> String {
     format!("{}px", Px(size))

@@ -5,8 +5,8 @@ use crate::page::browser;
 use crate::page::state::session::Session;
 use crate::page::state::{Page, library, page, rule, session};
 use leptos::prelude::*;
-use raftbox::explain::view::film::subject::{Evidence, Subject};
-use raftbox::scenario::lesson::Focus;
+use raftbox_explain::view::film::subject::{Evidence, Subject};
+use raftbox_scenario::lesson::Focus;
 
 /// As soon as a promise is broken, shows its subject on the board, and asks whether the rule would have kept it.
 #[component]

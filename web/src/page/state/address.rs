@@ -9,11 +9,11 @@ use super::session::{self, Brought, Opened, Session};
 use super::{FIRST, Goal, Page, branches, library};
 use crate::page::browser;
 use leptos::prelude::*;
-use raftbox::event::Micros;
-use raftbox::scenario::Scenario;
-use raftbox::scenario::plan::Header;
-use raftbox::scenario::step::{Act, Target};
-use raftbox::tools::run_file::RunFile;
+use raftbox_event::Micros;
+use raftbox_scenario::Scenario;
+use raftbox_scenario::plan::Header;
+use raftbox_scenario::step::{Act, Target};
+use raftbox_tools::run_file::RunFile;
 
 /// What names the run that is shown, and whether it is new.
 type Origin = Option<String>;
@@ -222,7 +222,7 @@ fn linked(page: Page, text: &str, at: Option<Micros>) {
             // A link without an event shows the start of its run, where the nodes have booted.
             let goal = at.or((link.events == 0).then_some(0)).map_or(Goal::Events(link.events), Goal::At);
             let digest = Some(link.digest).filter(|digest| !digest.is_empty());
-            let Header { plan, guests, .. } = &file.head.header;
+            let Header { plan, guests, .. } = &file.header();
             // A link names the usual guest alone; those that its scenario names come with the page.
             if *guests == [session::guest()] && plan.scenario.guests().iter().any(Option::is_some) {
                 let plan = plan.clone();

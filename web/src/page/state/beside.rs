@@ -8,9 +8,9 @@
 use super::session::{self, Opened, Session};
 use super::{Page, STEPS, branches};
 use leptos::prelude::*;
-use raftbox::event::Micros;
-use raftbox::explain::timeline::Entry;
-use raftbox::tools::branch::BranchId;
+use raftbox_event::Micros;
+use raftbox_explain::timeline::Entry;
+use raftbox_tools::branch::BranchId;
 use std::cell::Cell;
 use std::time::Duration;
 

@@ -10,15 +10,15 @@ use super::{Goal, Page, Recorded, Then, around, beside, library, session};
 use crate::guest::Admitted;
 use crate::page::browser;
 use leptos::prelude::*;
-use raftbox::event::Micros;
-use raftbox::explain::timeline::seconds;
-use raftbox::scenario::builds::is_module;
-use raftbox::scenario::plan::{Header, Plan};
-use raftbox::scenario::release::{RELEASES, Release};
-use raftbox::scenario::step::{Act, Step};
-use raftbox::tools::branch::{BranchId, Tree};
-use raftbox::tools::run_file::RunFile;
-use raftbox::tools::share_link::FORMAT;
+use raftbox_event::Micros;
+use raftbox_explain::timeline::seconds;
+use raftbox_scenario::builds::is_module;
+use raftbox_scenario::plan::{Header, Plan};
+use raftbox_scenario::release::{RELEASES, Release};
+use raftbox_scenario::step::{Act, Step};
+use raftbox_tools::branch::{BranchId, Tree};
+use raftbox_tools::run_file::RunFile;
+use raftbox_tools::share_link::FORMAT;
 use serde::{Deserialize, Serialize};
 use std::cell::RefCell;
 
@@ -45,12 +45,12 @@ thread_local! {
 impl Kept {
     /// The branch that has this plan.
     fn branch(&self, plan: &Plan) -> Option<BranchId> {
-        self.tree.iter().map(|(id, _)| id).find(|id| self.tree.plan(*id).as_ref() == Ok(plan))
+        self.tree.iter().map(|(id, _)| id).find(|id| self.tree.plan(*id) == Ok(plan.store()))
     }
 
     /// The run of a branch.
     fn run(&self, id: BranchId) -> Option<Opened> {
-        let run = Opened::of(Header::by(self.tree.plan(id).ok()?, self.guests.clone()));
+        let run = Opened::of(Header::by(self.tree.plan(id).ok()?.load(), self.guests.clone()));
         let identity = self.identity.clone().filter(|_| id == 0);
         Some(Opened { identity: identity.unwrap_or(run.identity), header: run.header, recorded: None })
     }
@@ -82,7 +82,7 @@ fn at_hand(Opened { header, identity, .. }: &Opened) -> Kept {
         .filter(fits)
         .or_else(|| FORMER.with_borrow(|former| former.iter().rev().find(|kept| fits(kept)).cloned()));
     let identity = Some(identity.clone()).filter(|identity| *identity != header.bytes());
-    let (guests, tree) = (guests.clone(), Tree::new(plan.clone()));
+    let (guests, tree) = (guests.clone(), Tree::new(plan.store()));
     let mut kept = found.unwrap_or_else(|| Kept { guests, identity, tree, shown: 0, spans: vec![(0, 0)] });
     kept.shown = kept.branch(plan).unwrap_or(0);
     kept
@@ -90,7 +90,7 @@ fn at_hand(Opened { header, identity, .. }: &Opened) -> Kept {
 
 /// Opens the run of a plan by the guests in use, at a place in it; `false` if it cannot be opened.
 pub(crate) fn open(page: Page, plan: &Plan, goal: Goal) -> bool {
-    open_run(page, Opened::new(plan.clone()), goal, || ())
+    open_run(page, Opened::new(plan.store()), goal, || ())
 }
 
 /// Opens a run, at a place in it, and then does something; `false` if it cannot be opened.
@@ -118,10 +118,10 @@ pub(crate) fn former() -> Vec<(String, Plan)> {
     // The usual guest is the one that it was; others that a plan names can be had again.
     let is_here = |kept: &&Kept| {
         let is_usual = |plan: Plan| session::missing(&plan).is_some() || session::guests(&plan) == kept.guests;
-        kept.tree.plan(kept.shown).is_ok_and(is_usual)
+        kept.tree.plan(kept.shown).is_ok_and(|plan| is_usual(plan.load()))
     };
     let told = |kept: &Kept| {
-        let plan = kept.tree.plan(kept.shown).ok()?;
+        let plan = kept.tree.plan(kept.shown).ok()?.load();
         let count = kept.tree.iter().count();
         Some((format!("{}, seed {}, {count} branches", plan.scenario.name, plan.seed), plan))
     };
@@ -178,10 +178,10 @@ pub(crate) fn open_file(page: Page, bytes: &[u8], goal: Goal) {
 /// Opens the run of a run file as it was recorded: its guests are here, or in the file, or they are those of an earlier release, or the
 /// broken nodes that its scenario names. `then` is told whether it is open.
 pub(crate) fn open_recorded(page: Page, file: RunFile, goal: Goal, then: Box<dyn FnOnce(bool)>) {
-    if file.head.header.plan.scenario.has_programs() || raftbox::explain::recorded::is_one(&file.head.header) {
+    if file.head.header.plan.scenario.has_programs() || raftbox_explain::recorded::is_one(&file.header()) {
         return open_programs(page, file, goal, then);
     }
-    let Header { plan, guests, .. } = &file.head.header;
+    let Header { plan, guests, .. } = &file.header();
     let Some(missing) = guests.iter().find(|hash| !session::is_here(hash)).cloned() else {
         // Other seeds of the scenario need its modules too.
         for (name, hash) in plan.scenario.guests().into_iter().zip(guests) {
@@ -190,7 +190,7 @@ pub(crate) fn open_recorded(page: Page, file: RunFile, goal: Goal, then: Box<dyn
             }
         }
         let version = release(&file);
-        let run = Opened { identity: file.identity().to_vec(), header: file.head.header, recorded: None };
+        let run = Opened { identity: file.identity().to_vec(), header: file.header(), recorded: None };
         let recorded = version.map(|version| Recorded { version, run: run.clone(), current: false });
         let then = std::rc::Rc::new(RefCell::new(Some(then)));
         let opened = std::rc::Rc::clone(&then);
@@ -213,7 +213,7 @@ pub(crate) fn open_recorded(page: Page, file: RunFile, goal: Goal, then: Box<dyn
         if came.is_some_and(|guest| guest.sha256 == missing) {
             return open_recorded(page, file, goal, then);
         }
-        let plan = file.head.header.plan.clone();
+        let plan = file.header().plan.clone();
         let has_more = session::missing(&plan).is_some();
         load_guests(
             plan,
@@ -247,7 +247,7 @@ fn open_programs(page: Page, file: RunFile, goal: Goal, then: Box<dyn FnOnce(boo
 fn release(file: &RunFile) -> Option<&'static str> {
     let by = |release: &&Release| file.head.header.guests.iter().any(|hash| hash == release.guest);
     // Broken nodes and guests of users: each of the first releases had a format of its own.
-    let format = file.head.header.format_of(file.identity());
+    let format = file.header().format_of(file.identity());
     let first = RELEASES.get(usize::from(format) - 1).filter(|_| format < FORMAT);
     // A release may have had the node of today.
     let is_current = |release: &&Release| format == FORMAT && release.guest == session::built_in_hash();
@@ -324,7 +324,7 @@ pub(crate) struct Listed {
 /// The branches, those that were there first before others.
 pub(crate) fn list() -> Vec<Listed> {
     let Some(Kept { tree, shown, spans, .. }) = kept() else { return Vec::new() };
-    let row = |(id, branch): (BranchId, &raftbox::tools::branch::Branch)| Listed {
+    let row = |(id, branch): (BranchId, &raftbox_tools::branch::Branch)| Listed {
         id,
         name: branch.name.clone(),
         parent: branch.parent.map(|fork| fork.branch),
@@ -361,9 +361,9 @@ pub(crate) fn act(page: Page, act: Act) {
     // Between two events it is the time that counts; at one of them, which of all that happen then.
     let acted = seen.and_then(|()| {
         if time > at {
-            kept.tree.act_at(kept.shown, events, time, act)
+            kept.tree.act_at(kept.shown, events, time, act.store())
         } else {
-            kept.tree.act(kept.shown, events, at, act)
+            kept.tree.act(kept.shown, events, at, act.store())
         }
     });
     match acted {
@@ -457,8 +457,8 @@ pub(crate) fn remove(page: Page, id: BranchId) {
 
 /// What was done to the run that is shown, in the order in which it was done: in words.
 pub(crate) fn changes() -> Vec<String> {
-    let told = |recording: &raftbox::explain::view::Recording, step: &Step| {
-        use raftbox::scenario::step::When;
+    let told = |recording: &raftbox_explain::view::Recording, step: &Step| {
+        use raftbox_scenario::step::When;
         let at = match step.when {
             When::At(at) => Some(at.0),
             When::After(events) => recording.event(events).map(|(at, _)| at),

@@ -2,9 +2,9 @@
 
 use super::FAR;
 use super::session::Session;
-use raftbox::event::Micros;
-use raftbox::explain::view::film::{Film, Speed};
-use raftbox::explain::view::marker::Kind;
+use raftbox_event::Micros;
+use raftbox_explain::view::film::{Film, Speed};
+use raftbox_explain::view::marker::Kind;
 
 /// A run is shown once it is known so much farther: what happens next sets the pace before it.
 const AHEAD: Micros = 1_500_000;

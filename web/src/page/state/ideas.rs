@@ -2,10 +2,10 @@
 
 use super::FIRST;
 use super::session::{self, Session};
-use raftbox::explain::view::film::script::{Told, Weight};
-use raftbox::explain::view::{EventRef, Recording};
-use raftbox::scenario::plan::Plan;
-use raftbox::scenario::step::{Act, When};
+use raftbox_explain::view::film::script::{Told, Weight};
+use raftbox_explain::view::{EventRef, Recording};
+use raftbox_scenario::plan::Plan;
+use raftbox_scenario::step::{Act, When};
 
 /// Suggests acts to people who have just done something for the first time. The suggestions come after their act.
 pub(super) fn ideas(plan: &Plan, recording: &Recording) -> Vec<Told> {

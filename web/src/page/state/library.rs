@@ -4,9 +4,9 @@ use super::{FIRST, Goal, Page, branches, session};
 use crate::page::browser;
 use crate::settings;
 use leptos::prelude::*;
-use raftbox::event::Micros;
-use raftbox::scenario::parted;
-use raftbox::tools::run_file::RunFile;
+use raftbox_event::Micros;
+use raftbox_scenario::parted;
+use raftbox_tools::run_file::RunFile;
 use serde::Deserialize;
 use std::cell::RefCell;
 
@@ -76,7 +76,7 @@ pub(crate) fn open_then(page: Page, name: &str, seed: u64, goal: Goal, then: imp
     browser::load(&path.clone(), move |read| match read.map(|file| RunFile::read(&file)) {
         _ if !is_wanted() => {}
         Ok(Ok(file)) => {
-            let mut plan = file.head.header.plan;
+            let mut plan = file.header().plan;
             plan.seed = seed;
             if let Some(guest) = session::brought() {
                 plan.scenario.fit_guest(&guest.declaration);
@@ -135,7 +135,7 @@ fn changed(page: Page, list: RwSignal<Vec<Listed>>) -> RwSignal<Vec<String>> {
         browser::load(&format!("scenarios/{}.run", ours.name.replace(':', ".")), move |read| {
             let theirs = read.ok().and_then(|file| RunFile::read(&file).ok());
             if let Some(theirs) = theirs.filter(|_| page.run.get_untracked() == run) {
-                changed.set(settings::changed(&theirs.head.header.plan.scenario, &ours));
+                changed.set(settings::changed(&theirs.header().plan.scenario, &ours));
             }
         });
     });

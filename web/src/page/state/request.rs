@@ -1,6 +1,6 @@
 //! What a client is to ask next, as a form holds it.
 
-use raftbox::scenario::step::{Act, Ask, Question, ReadMode, Target};
+use raftbox_scenario::step::{Act, Ask, Question, ReadMode, Target};
 
 /// What stands in the form.
 #[derive(Clone, Debug, PartialEq, Eq)]

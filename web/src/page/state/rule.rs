@@ -5,14 +5,14 @@ use super::session::{self, Opened, Session};
 use super::{Page, library};
 use crate::page::browser;
 use leptos::prelude::*;
-use raftbox::event::Micros;
-use raftbox::event::units::Span;
-use raftbox::explain::view::marker::Kind;
-use raftbox::scenario::builds::is_module;
-use raftbox::scenario::parted;
-use raftbox::scenario::plan::Plan;
-use raftbox::scenario::step::When;
-use raftbox::tools::run_file::RunFile;
+use raftbox_event::Micros;
+use raftbox_event::units::Span;
+use raftbox_explain::view::marker::Kind;
+use raftbox_scenario::builds::is_module;
+use raftbox_scenario::parted;
+use raftbox_scenario::plan::Plan;
+use raftbox_scenario::step::When;
+use raftbox_tools::run_file::RunFile;
 
 /// How long before the promise is broken both runs begin to play, and how long after that they stop.
 const AROUND: (Micros, Micros) = (300_000, 20_000);
@@ -60,7 +60,7 @@ pub(crate) fn open(page: Page, breaks: bool) {
     let path = format!("scenarios/{}.run", parted(&scenario.name).0);
     browser::load(&path, move |read| match read.map(|file| RunFile::read(&file)) {
         Ok(Ok(file)) => {
-            plan.scenario.node = file.head.header.plan.scenario.node;
+            plan.scenario.node = file.header().plan.scenario.node;
             show(page, plan, breaks);
         }
         Ok(Err(error)) => page.fail(error.to_string()),

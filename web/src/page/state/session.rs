@@ -10,24 +10,24 @@ use crate::built_in::built_in;
 use crate::engine::{Browser, BrowserNode};
 use crate::guest::Admitted;
 use crate::page::browser;
-use raftbox::check::{Contradiction, LINEARIZABILITY, Verdict};
-use raftbox::event::trace::{Digest, Keep, Trace};
-use raftbox::event::{Endpoint, Micros, NodeId, datagram};
-use raftbox::explain::account::Account;
-use raftbox::explain::event_lines::log_line;
-use raftbox::explain::view::picture::Picture;
-use raftbox::explain::view::{Recording, View};
-use raftbox::scenario::Declaration;
-use raftbox::scenario::expectation::Expectation;
-use raftbox::scenario::fact::Fact;
-use raftbox::scenario::plan::{Header, Plan, sha256};
-use raftbox::sim::engine::{Abort, Engine as _, Node};
-use raftbox::sim::scheduler::script::{Origin, Remark};
-use raftbox::sim::simulation::Simulation;
-use raftbox::sim::world::turn::{LogLine, Turn};
-use raftbox::tools::run_file::RunFile;
+use raftbox_check::{Contradiction, LINEARIZABILITY, Verdict};
+use raftbox_event::trace::{Digest, Keep, Trace};
+use raftbox_event::{Endpoint, Micros, NodeId, datagram};
+use raftbox_explain::account::Account;
+use raftbox_explain::event_lines::log_line;
 use raftbox_explain::view::film::narration::Narration;
+use raftbox_explain::view::picture::Picture;
+use raftbox_explain::view::{Recording, View};
 use raftbox_guest_bytes::BYTES;
+use raftbox_scenario::Declaration;
+use raftbox_scenario::expectation::Expectation;
+use raftbox_scenario::fact::Fact;
+use raftbox_scenario::plan::{Header, Plan, sha256};
+use raftbox_sim::engine::{Abort, Engine as _, Node};
+use raftbox_sim::scheduler::script::{Origin, Remark};
+use raftbox_sim::simulation::Simulation;
+use raftbox_sim::world::turn::{LogLine, Turn};
+use raftbox_tools::run_file::RunFile;
 use std::cell::RefCell;
 use std::rc::Rc;
 use std::sync::Arc;
@@ -61,7 +61,7 @@ impl Opened {
 
     /// The recorded run of programs in a file.
     pub(crate) fn recorded(file: RunFile, account: &str) -> Self {
-        let (header, identity) = (file.head.header.clone(), file.identity().to_vec());
+        let (header, identity) = (file.header(), file.identity().to_vec());
         Self {
             header,
             identity,
@@ -249,7 +249,7 @@ pub(crate) fn close_beside() {
 
 fn begin(Opened { header, identity, recorded }: Opened) -> Result<Session, String> {
     let scenario = &header.plan.scenario;
-    let mut recording = Recording::new(scenario);
+    let mut recording = Recording::of(scenario);
     let source = if let Some(recorded) = recorded {
         let words = |bytes: &[u8]| Some(String::from_utf8_lossy(bytes).into_owned());
         let describe = if scenario.has_programs() { datagram::describe } else { words };
@@ -259,7 +259,7 @@ fn begin(Opened { header, identity, recorded }: Opened) -> Result<Session, Strin
     } else {
         let engine = engine(&header.guests, scenario.arena.0)?;
         let describer = engine.node(0).map_err(|abort| abort.to_string())?;
-        let simulation = Simulation::with_identity(engine, &header, &identity, Keep::All);
+        let simulation = Simulation::start_as(engine, &header, &identity, Keep::All);
         Source::Engine(Box::new(simulation.map_err(|abort| abort.to_string())?), describer)
     };
     Ok(Session {
@@ -279,7 +279,7 @@ pub(crate) fn complete(opened: Opened, then: Box<dyn FnOnce(Result<Opened, Strin
         return then(Ok(opened));
     }
     let Opened { header, identity, .. } = opened;
-    let plan = RunFile::of(header, &Trace::new(&identity, Keep::Nothing)).write();
+    let plan = RunFile::of(header.store(), &Trace::new(&identity, Keep::Nothing)).write();
     browser::programs(&plan, true, move |read| {
         then(read.and_then(|(file, account)| {
             let file = RunFile::read(&file).map_err(|broken| broken.to_string())?;
@@ -358,7 +358,7 @@ impl Session {
 
     /// Whether it is a run of programs whose Raft was watched, so that their logs are known.
     pub(crate) fn is_watched(&self) -> bool {
-        raftbox::explain::recorded::is_one(&self.header)
+        raftbox_explain::recorded::is_one(&self.header)
     }
 
     /// Whether something can be done to the run.
@@ -415,7 +415,7 @@ impl Session {
     /// If the browser failed.
     pub(crate) fn inspect(&self, node: NodeId, events: u64) -> Result<Option<String>, Abort> {
         let engine = engine(&self.header.guests, self.header.plan.scenario.arena.0).map_err(Abort)?;
-        let mut run = Simulation::with_identity(engine, &self.header, self.identity(), Keep::Nothing)?;
+        let mut run = Simulation::start_as(engine, &self.header, self.identity(), Keep::Nothing)?;
         while run.record().trace.events() < events && run.step(|_| ())? {}
         Ok(run.world().inspect(node))
     }
@@ -514,13 +514,13 @@ impl Session {
 
     /// The plan of the run as a run file.
     pub(crate) fn plan(&self) -> Vec<u8> {
-        RunFile::of(self.header.clone(), &Trace::new(self.identity(), Keep::Nothing)).write()
+        RunFile::of(self.header.store(), &Trace::new(self.identity(), Keep::Nothing)).write()
     }
 
     /// The run so far as a run file. Guests are not in it, but programs are.
     pub(crate) fn file(&self) -> RunFile {
         match &self.source {
-            Source::Engine(simulation, _) => RunFile::of(self.header.clone(), &simulation.record().trace),
+            Source::Engine(simulation, _) => RunFile::of(self.header.store(), &simulation.record().trace),
             Source::File(recorded) => recorded.file.clone(),
         }
     }

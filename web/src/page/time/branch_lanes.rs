@@ -4,7 +4,7 @@ use crate::page::state::beside::Other;
 use crate::page::state::branches::{self, Listed};
 use crate::page::state::{Goal, beside, page, session};
 use leptos::prelude::*;
-use raftbox::scenario::plan::Plan;
+use raftbox_scenario::plan::Plan;
 
 /// The branches, whenever there is something else to see of them.
 pub(crate) fn listed() -> Memo<Vec<Listed>> {

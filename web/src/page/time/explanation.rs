@@ -2,9 +2,9 @@
 
 use crate::page::state::{page, session};
 use leptos::prelude::*;
-use raftbox::explain::timeline::seconds;
-use raftbox::explain::view::film::script::Told;
-use raftbox::explain::view::why::Why;
+use raftbox_explain::timeline::seconds;
+use raftbox_explain::view::film::script::Told;
+use raftbox_explain::view::why::Why;
 
 #[component]
 pub(crate) fn Caption() -> impl IntoView {

@@ -5,10 +5,10 @@
 use crate::page::inspector::{failed, inspected};
 use crate::page::state::{Page, page, session};
 use leptos::prelude::*;
-use raftbox::event::Micros;
-use raftbox::explain::timeline::seconds;
-use raftbox::explain::view::band::{Band, Fault};
-use raftbox::explain::view::film::{Film, Speed};
+use raftbox_event::Micros;
+use raftbox_explain::timeline::seconds;
+use raftbox_explain::view::band::{Band, Fault};
+use raftbox_explain::view::film::{Film, Speed};
 
 /// The fixed speeds that can be chosen, as real microseconds that one thousand microseconds of the run take.
 pub(crate) const SPEEDS: [(Micros, &str); 9] = [
@@ -61,7 +61,7 @@ struct Mark {
 fn marks(film: &Film, width: f64) -> Vec<Mark> {
     let mut free = 0.0;
     let mut last = None;
-    let mark = |told: &raftbox::explain::view::film::script::Told| {
+    let mark = |told: &raftbox_explain::view::film::script::Told| {
         let words = told.mark.clone()?;
         let place = film.pace.film(told.moment.at);
         let half = words.chars().count() as f64 * LETTER.0 / 2.0 + LETTER.1 / 2.0;

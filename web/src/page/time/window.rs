@@ -4,7 +4,7 @@
 
 use crate::page::state::{SPANS, page, session};
 use leptos::prelude::*;
-use raftbox::event::Micros;
+use raftbox_event::Micros;
 
 /// A span of time.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]

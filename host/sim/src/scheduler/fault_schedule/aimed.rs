@@ -1,26 +1,26 @@
 //! Faults of programs that are aimed: at the leader, at the moment after a line, at a majority, and at all links but those of one server.
 
-use super::{EFFECTS_MAX, Kind, Schedule};
+use super::{EFFECTS_MAX, FaultKind, Schedule};
 use raftbox_event::draw::Draw;
 use raftbox_event::units::{Ratio, Span};
 use raftbox_event::{Micros, NodeId};
 use raftbox_scenario::step::{Act, CrashPoint, Step, Target, When};
-use raftbox_scenario::{AddedFaults, AfterLines, Recurring};
+use raftbox_scenario::{AfterLines, Faults, Recurring};
 
 const HALF: Ratio = Ratio { times: 1, of: 2 };
 
 impl Schedule<'_> {
     pub(super) fn aimed(&mut self) {
-        let AddedFaults { blackout, bridge, leader, after, .. } = self.scenario.added().faults;
+        let Faults { blackout, bridge, leader, after, .. } = self.scenario.faults.clone();
         let mut each = |kind, fault: Option<Recurring>, steps: fn(&mut Self, [Micros; 2], &mut Draw)| {
             let Some(Recurring { every, lasts }) = fault else { return };
             self.recur(kind, every, |schedule, at, draw| steps(schedule, [at, at + draw.within(lasts.range())], draw));
         };
-        each(Kind::Blackout, blackout, Self::blackout);
-        each(Kind::Bridge, bridge, Self::bridge);
-        each(Kind::Leader, leader, Self::leader);
+        each(FaultKind::Blackout, blackout, Self::blackout);
+        each(FaultKind::Bridge, bridge, Self::bridge);
+        each(FaultKind::Leader, leader, Self::leader);
         if let Some(after) = after {
-            self.recur(Kind::After, after.every, |schedule, at, draw| schedule.after(at, &after, draw));
+            self.recur(FaultKind::After, after.every, |schedule, at, draw| schedule.after(at, &after, draw));
         }
     }
 

@@ -4,12 +4,13 @@
 //! sync. Faults that are drawn on their own are seconds apart. So a burst adds faults of the kinds that a seed has. It changes
 //! no other fault.
 
-use super::{Kind, Schedule};
+use super::{FaultKind, Schedule};
 use raftbox_abi::hash;
 use raftbox_event::Micros;
 use raftbox_event::draw::{Concern, Draw};
 use raftbox_event::sorted::SharedSort as _;
 use raftbox_event::units::Ratio;
+use raftbox_scenario::Faults;
 
 /// A burst.
 #[derive(Clone, Copy)]
@@ -38,10 +39,10 @@ impl Schedule<'_> {
         let is_short = |kind: &&str| !matches!(*kind, "burst" | "replace");
         let is_possible = |kind: &&str| !self.damaged.is_empty() || !LASTING.contains(kind);
         let mut faults = self.scenario.faults.clone();
-        let kinds = faults.every().into_iter().map(|(kind, _)| kind);
+        let kinds = faults.every().into_iter().map(|(kind, _)| kind).filter(|kind| !Faults::OF_PROGRAMS.contains(kind));
         let kinds: Vec<&'static str> = kinds.filter(is_short).filter(is_possible).collect();
         let mut number = 0;
-        self.recur(Kind::Burst, burst.every, |schedule, at, draw| {
+        self.recur(FaultKind::Burst, burst.every, |schedule, at, draw| {
             let count = 2 + usize::from(draw.happens(HALF));
             // Between all of `within` and 1/64 of it: about an election timeout, or about a sync.
             let within = burst.within.0 >> (2 * draw.below(4));
@@ -59,7 +60,7 @@ impl Schedule<'_> {
     }
 
     /// The faults of a kind that belong to bursts: when each happens, and its draw.
-    pub(super) fn in_bursts(&self, kind: Kind) -> Vec<(Micros, Draw)> {
+    pub(super) fn in_bursts(&self, kind: FaultKind) -> Vec<(Micros, Draw)> {
         let has = |burst: &&Burst| burst.kinds.contains(&Some(kind.word()));
         let fault = |burst: &Burst| {
             let mut draw = Draw::new(self.seed, Concern::Burst, [1 + burst.number, kind as u64, 1]);

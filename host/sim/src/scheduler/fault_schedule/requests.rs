@@ -1,6 +1,6 @@
 //! Random administrative requests of clients: leadership transfers, membership changes and snapshots.
 
-use super::{Kind, Schedule};
+use super::{FaultKind, Schedule};
 use crate::scheduler::healed_majority::replaced;
 use raftbox_event::draw::Draw;
 use raftbox_event::units::Ratio;
@@ -15,14 +15,14 @@ impl Schedule<'_> {
     pub(super) fn requests(&mut self) {
         let faults = &self.scenario.faults;
         if let Some(transfer) = &faults.transfer {
-            self.recur(Kind::Transfer, transfer.every, |schedule, at, draw| {
+            self.recur(FaultKind::Transfer, transfer.every, |schedule, at, draw| {
                 let to = schedule.number(draw);
                 let act = ask(schedule.scenario, draw, Question::Transfer(to), None);
                 schedule.step(at, act);
             });
         }
         if let Some(members) = &faults.members {
-            self.recur(Kind::Members, members.every, |schedule, at, draw| {
+            self.recur(FaultKind::Members, members.every, |schedule, at, draw| {
                 let (mut voters, mut learners, mut gone) = (Vec::new(), Vec::new(), Vec::new());
                 let [one, other] = [schedule.number(draw), schedule.number(draw)];
                 for node in BTreeSet::from([one, other]) {
@@ -37,7 +37,7 @@ impl Schedule<'_> {
             });
         }
         if let Some(compact) = &faults.compact {
-            self.recur(Kind::Compact, compact.every, |schedule, at, draw| {
+            self.recur(FaultKind::Compact, compact.every, |schedule, at, draw| {
                 let node = schedule.node(draw);
                 let act = ask(schedule.scenario, draw, Question::Compact, Some(node));
                 schedule.step(at, act);
@@ -54,7 +54,7 @@ impl Schedule<'_> {
         let target = Target::Node(node);
         let is = |what: &str| When::Once(Fact::of_membership(node, what));
         let mut before: Option<Micros> = None;
-        self.recur(Kind::Replace, replace.every, |schedule, at, draw| {
+        self.recur(FaultKind::Replace, replace.every, |schedule, at, draw| {
             let first = before.replace(at).map_or(When::At(Span(at)), |before| When::Then(Span(at - before)));
             let lasts = Span(draw.within(replace.lasts.range()));
             let mut then = |when, act| schedule.steps.push(Step { when, act });

@@ -6,9 +6,9 @@ use super::{Current, Drawn, LANE};
 use crate::page::stage::svg::{Px, moved_to};
 use crate::page::state::{Page, Selected};
 use leptos::prelude::*;
-use raftbox::event::{MessageName, Micros};
-use raftbox::explain::view::diagram::Line;
-use raftbox::explain::view::message::{Messages, Shape, What};
+use raftbox_event::{MessageName, Micros};
+use raftbox_explain::view::diagram::Line;
+use raftbox_explain::view::message::{Messages, Shape, What};
 
 /// What becomes of it at the end of its line.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]

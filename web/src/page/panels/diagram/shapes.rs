@@ -1,6 +1,6 @@
 //! The shapes of messages in the diagram.
 
-use raftbox::explain::view::message::Shape;
+use raftbox_explain::view::message::Shape;
 
 /// The outline of a message.
 pub(super) fn outline(shape: Shape) -> &'static str {

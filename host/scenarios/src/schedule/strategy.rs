@@ -25,7 +25,7 @@ const CYCLE: [Strategy; 8] = {
     [None, OneIn(2), Sites, Priorities, OneIn(5), Pairs, Sites, OneIn(32)]
 };
 /// The distance between two seeds with [`Strategy::Sites`].
-pub(super) const SITES_EVERY: u64 = 4;
+pub const SITES_EVERY: u64 = 4;
 
 const NAMES: [(&str, Strategy); 4] = [
     ("none", Strategy::None),
@@ -55,7 +55,7 @@ pub enum Choice {
 }
 
 impl FromStr for Choice {
-    type Err = &'static str;
+    type Err = String;
 
     fn from_str(text: &str) -> Result<Self, Self::Err> {
         let named = NAMES.iter().find(|(name, _)| *name == text).map(|(_, strategy)| *strategy);
@@ -65,7 +65,7 @@ impl FromStr for Choice {
         let list = || text.split(',').map(point).collect::<Option<_>>().map(Self::At);
         let expected =
             "expected none, priorities, sites, pairs, a rate such as 1/5, or a list from --shrink such as 7:3,8:1";
-        named.or_else(rate).map(Self::Drawn).or_else(list).ok_or(expected)
+        named.or_else(rate).map(Self::Drawn).or_else(list).ok_or_else(|| expected.into())
     }
 }
 
@@ -83,6 +83,8 @@ impl fmt::Display for Choice {
         }
     }
 }
+
+raftbox_event::as_text!(Choice, "a text in quotation marks");
 
 #[cfg(test)]
 mod tests {

@@ -1,0 +1,70 @@
+//! The part of a scenario that the machine of a program gets at each boot.
+//!
+//! The world passes the argument of a boot to its engine as bytes. They are in no event, so their form can change.
+
+use crate::schedule::Overrides;
+use crate::{NameRule, Scenario};
+use raftbox_event::Micros;
+use raftbox_event::units::Size;
+use serde::{Deserialize, Serialize};
+
+/// The size of a disk, unless the scenario has one.
+const DISK: Size = Size(4 << 30);
+
+/// The settings of a program's machine.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct ProgramBoot {
+    /// The seed of the run.
+    pub seed: u64,
+    /// The parts of the schedule that the seed does not draw.
+    pub schedule: Overrides,
+    /// The behaviour of the disk.
+    pub disk: DiskRules,
+    /// The seconds from the default date to the start of the run.
+    pub date_offset: i64,
+    /// The time at which the faults end.
+    pub healed: Micros,
+    /// The time from then until the end of the run.
+    pub settle: Micros,
+    /// Each placeholder such as `{batch}`, and its value as the user wrote it, with its unit.
+    pub placeholders: Vec<(String, String)>,
+}
+
+/// The behaviour of a program's disk in one run. [`Disk`](crate::Disk) describes the keys.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct DiskRules {
+    /// When the name of a file is durable.
+    pub names: NameRule,
+    /// The most bytes of the files.
+    pub size: u64,
+    /// Whether the data of a failed sync stays unsaved after a restart of the program.
+    pub stale_cache: bool,
+}
+
+impl ProgramBoot {
+    /// Returns the settings of a scenario that its seed has already [mixed](crate::swarm::mix).
+    pub(crate) fn of(scenario: &Scenario, seed: u64) -> Self {
+        let Scenario { disk, clock, duration, settle, node, .. } = scenario;
+        let names = disk.names.unwrap_or(if seed.is_multiple_of(2) { NameRule::Ext4 } else { NameRule::Posix });
+        let own = node.iter().filter(|(name, _)| scenario.passes_on(name));
+        Self {
+            seed,
+            schedule: scenario.schedule(),
+            disk: DiskRules { names, size: disk.size.unwrap_or(DISK).0, stale_cache: disk.stale_cache },
+            date_offset: clock.offset_seconds(),
+            healed: duration.0,
+            settle: settle.0,
+            placeholders: own.map(|(name, value)| (format!("{{{name}}}"), value.to_string())).collect(),
+        }
+    }
+
+    pub(crate) fn encode(&self) -> String {
+        serde_json::to_string(self).expect("every field has a JSON form")
+    }
+
+    /// Reads the settings of a [`Boot`](raftbox_abi::Boot). Returns `None` if they are those of a Raft guest.
+    #[must_use]
+    pub fn decode(settings: &str) -> Option<Self> {
+        serde_json::from_str(settings).ok()
+    }
+}

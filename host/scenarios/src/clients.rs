@@ -1,0 +1,79 @@
+//! The table `[clients]`: the clients of Raft guests.
+
+use crate::mistake::{Checked, wrong};
+use raftbox_event::units::{Size, Span, Spans};
+use serde::{Deserialize, Serialize};
+
+/// The behaviour of the clients. Each has one operation at a time.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(default, deny_unknown_fields)]
+pub struct Clients {
+    /// The number of clients, from C1 on. One more client, the auditor, reads all keys at the end.
+    pub count: u32,
+    /// The time between an answer and the client's next operation.
+    pub think: Spans,
+    /// How long a client waits for an answer before it tries another node.
+    pub timeout: Span,
+    /// The number of attempts before a client gives up with an unknown outcome.
+    pub attempts: u32,
+    /// The most operations of each client; 0 for no limit.
+    pub operations: u64,
+    /// The number of keys in each family: `a` (appends), `c` (counters), `r` (registers).
+    pub keys: u32,
+    /// The length of the values that clients put.
+    pub value: Size,
+    /// The weight of each kind of operation: append, increment, get, put, delete, compare-and-set.
+    pub mix: [u32; 6],
+    /// The weight of each read mode: through the log, by read index, by lease, local.
+    #[serde(skip_serializing_if = "is_through_the_log")]
+    pub reads: [u32; 4],
+    /// Whether clients only read and write digits at the keys `x`, `y` and `z`, for people who watch them. They turn to the first voters.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub simple: bool,
+}
+
+/// Whether all reads go through the log, which is the default.
+fn is_through_the_log(reads: &[u32; 4]) -> bool {
+    reads[1..] == [0; 3]
+}
+
+impl Default for Clients {
+    fn default() -> Self {
+        Self {
+            count: 3,
+            think: Spans::micros(20_000, 60_000),
+            timeout: Span(500_000),
+            attempts: 10,
+            operations: 0,
+            keys: 3,
+            value: Size(16),
+            mix: [4, 2, 4, 2, 1, 2],
+            reads: [1, 0, 0, 0],
+            simple: false,
+        }
+    }
+}
+
+impl Clients {
+    pub(crate) fn check(&self) -> Checked {
+        if self.timeout.0 == 0 {
+            return wrong("clients.timeout", "timeout is 0s; expected a longer time");
+        }
+        if !(1..=1000).contains(&self.attempts) {
+            return wrong("clients.attempts", format!("attempts is {}; expected 1 to 1000", self.attempts));
+        }
+        if !(1..=1000).contains(&self.keys) {
+            return wrong("clients.keys", format!("keys is {}; expected 1 to 1000", self.keys));
+        }
+        if self.value.0 > 64 << 10 {
+            return wrong("clients.value", format!("value is {}; expected at most 64KiB", self.value));
+        }
+        if self.mix.iter().all(|weight| *weight == 0) {
+            return wrong("clients.mix", "mix has only zeros; expected at least one higher weight");
+        }
+        if self.reads == [0; 4] {
+            return wrong("clients.reads", "reads has only zeros; expected at least one higher weight");
+        }
+        Ok(())
+    }
+}

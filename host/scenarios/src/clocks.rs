@@ -1,0 +1,82 @@
+//! The table `[clock]`.
+
+use crate::faults::DRIFT_MAX;
+use crate::mistake::{Checked, of_programs, wrong};
+use crate::spelled::{Spelled, Value};
+use chrono::NaiveDate;
+use raftbox_event::units::Spans;
+use serde::{Deserialize, Serialize};
+
+/// The day on which a run starts, unless its scenario has a date.
+const FIRST_DAY: NaiveDate = NaiveDate::from_ymd_opt(2026, 1, 1).expect("this day exists");
+
+/// The clocks at the start.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(default, deny_unknown_fields)]
+pub struct Clocks {
+    /// How far each clock is ahead of virtual time.
+    pub ahead: Spans,
+    /// The largest drift of each clock in either direction, in parts per million.
+    pub drift: u32,
+    /// The day on which a run of programs starts, such as `2027-03-01`.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub date: Option<Spelled<NaiveDate>>,
+}
+
+impl Default for Clocks {
+    fn default() -> Self {
+        Self { ahead: Spans::micros(0, 0), drift: 0, date: None }
+    }
+}
+
+impl Clocks {
+    /// Returns clocks on the same day that are not ahead and do not drift.
+    #[must_use]
+    pub fn exact(&self) -> Self {
+        Self { date: self.date.clone(), ..Self::default() }
+    }
+
+    /// Returns the day on which a run starts.
+    #[must_use]
+    pub fn first_day(&self) -> NaiveDate {
+        self.date.as_ref().map_or(FIRST_DAY, |date| *date.value())
+    }
+
+    /// Returns the seconds from the default start of a run to that day.
+    pub(crate) fn offset_seconds(&self) -> i64 {
+        (self.first_day() - FIRST_DAY).num_seconds()
+    }
+
+    pub(crate) fn check(&self, has_programs: bool) -> Checked {
+        if self.drift > DRIFT_MAX {
+            return wrong("clock.drift", format!("drift is {}; expected at most {DRIFT_MAX} ppm", self.drift));
+        }
+        of_programs(has_programs, "clock", &[("date", self.date.is_some())])
+    }
+}
+
+impl Value for NaiveDate {
+    const EXPECTED: &str = "a day in quotation marks, such as \"2027-03-01\"";
+
+    fn parse(text: &str) -> Result<Self, String> {
+        let parts: Option<Vec<u16>> = text.split('-').map(|part| part.parse().ok()).collect();
+        let date = match parts.as_deref() {
+            Some(&[year @ 1970..2200, month, day]) => Self::from_ymd_opt(year.into(), month.into(), day.into()),
+            _ => None,
+        };
+        date.ok_or_else(|| format!("date is {text:?}; expected a day from 1970 to 2199, such as \"2027-03-01\""))
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_date_is_counted_from_2026() {
+        let days =
+            |date: &str| Some(Clocks { date: Some(date.parse().ok()?), ..Clocks::default() }.offset_seconds() / 86_400);
+        let dates = ["2026-01-01", "2025-12-31", "2028-03-01", "2101-01-01", "2027-02-29", "today"];
+        assert_eq!(dates.map(days), [Some(0), Some(-1), Some(790), Some(27_393), None, None]);
+    }
+}

@@ -1,0 +1,108 @@
+//! The table `[disk]`.
+
+use crate::keyword::keywords;
+use crate::mistake::{Checked, of_programs, wrong};
+use crate::step;
+use raftbox_event::units::{Ratio, Size, Spans};
+use raftbox_event::{Endpoint, Micros, NodeId};
+use serde::{Deserialize, Serialize};
+
+/// The behaviour of the disks.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(default, deny_unknown_fields)]
+pub struct Disk {
+    /// The time of a sync.
+    pub sync: Spans,
+    /// The share of sectors of unsynced writes that survive a crash, drawn for each sector. In half of the crashes with
+    /// a share above 0, the first part of the writes survives instead, as on a disk that writes in order.
+    pub survive: Ratio,
+    /// Nodes with a different disk.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub node: Vec<NodeDisk>,
+    /// When the name of a program's file is durable. By default, even seeds follow ext4 and odd seeds POSIX.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub names: Option<NameRule>,
+    /// The most bytes of the files that a program's machine writes to.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub size: Option<Size>,
+    /// Whether a sync does not save the data of a failed one even after a restart of the program, as on ext4.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub stale_cache: bool,
+    /// The files of programs in which `rot` changes a byte, such as `*.blk`.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub rot: Vec<String>,
+}
+
+keywords! {
+    /// The syncs that make the name of a file durable.
+    NameRule, "rule for names" {
+        /// A sync of the file is enough.
+        Ext4 = "ext4",
+        /// Only a sync of its folder.
+        Posix = "posix",
+    }
+}
+
+/// The disk of one node, where it differs from the others.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct NodeDisk {
+    /// The node.
+    pub node: step::Name,
+    /// The time of a sync.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub sync: Option<Spans>,
+    /// The share of sectors of unsynced writes that survive a crash.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub survive: Option<Ratio>,
+}
+
+impl Disk {
+    /// The time of a node's syncs, and the share of its unsynced writes that survives a crash. If several tables apply, the
+    /// last one in the file wins.
+    #[must_use]
+    pub fn of(&self, node: NodeId) -> (Spans, Ratio) {
+        let own = || self.node.iter().rev().filter(|own| own.node.0 == Endpoint::Node(node));
+        let (sync, survive) = (own().find_map(|own| own.sync), own().find_map(|own| own.survive));
+        (sync.unwrap_or(self.sync), survive.unwrap_or(self.survive))
+    }
+
+    /// The longest time of a sync on any disk, in microseconds.
+    pub fn slowest(&self) -> Micros {
+        let own = self.node.iter().filter_map(|own| own.sync);
+        own.chain([self.sync]).map(|sync| sync.high.0).max().unwrap_or_default()
+    }
+
+    pub(crate) fn check(&self, nodes: u32, has_programs: bool) -> Checked {
+        let keys = [
+            ("names", self.names.is_some()),
+            ("size", self.size.is_some()),
+            ("stale_cache", self.stale_cache),
+            ("rot", !self.rot.is_empty()),
+        ];
+        of_programs(has_programs, "disk", &keys)?;
+        if let Some(size) = self.size.filter(|size| !(1 << 20..=16 << 30).contains(&size.0)) {
+            return wrong("disk.size", format!("size is {size}; expected at least 1MiB and at most 16GiB"));
+        }
+        for (number, NodeDisk { node, .. }) in self.node.iter().enumerate() {
+            let is_node = matches!(node.0, Endpoint::Node(_));
+            let exists = if is_node { node.check(nodes, 0) } else { Err(format!("{node} is not a node")) };
+            exists.or_else(|what| wrong(format!("disk.node.{number}"), what))?;
+        }
+        Ok(())
+    }
+}
+
+impl Default for Disk {
+    fn default() -> Self {
+        Self {
+            sync: Spans::micros(200, 800),
+            survive: Ratio::NEVER,
+            node: Vec::new(),
+            names: None,
+            size: None,
+            stale_cache: false,
+            rot: Vec::new(),
+        }
+    }
+}

@@ -1,0 +1,181 @@
+//! The keys of the built-in client, and their mistakes.
+
+use super::check::{exist, only};
+use super::{Program, ProgramKey};
+use crate::Scenario;
+use crate::keyword::keywords;
+use crate::mistake::{Checked, wrong};
+use Protocol::{Etcd, Http, Redis};
+use raftbox_event::units::Span;
+use serde::{Deserialize, Serialize};
+
+keywords! {
+    /// The protocol of the built-in client.
+    Protocol, "protocol" {
+        /// The JSON gateway of etcd.
+        Etcd = "etcd",
+        /// HTTP, with the requests of the file.
+        Http = "http",
+        /// The protocol of Redis.
+        Redis = "redis",
+    }
+    /// The kind of data that the servers keep.
+    #[derive(Default)]
+    Workload, "workload" {
+        /// Keys with a value each.
+        #[default]
+        Register = "register",
+        /// A set that grows.
+        Set = "set",
+        /// A list that grows at its end.
+        Log = "log",
+        /// A queue.
+        Queue = "queue",
+        /// A lock with its owner.
+        Lock = "lock",
+        /// The client only administers the servers, and compares them.
+        None = "none",
+    }
+}
+
+/// A request that the built-in client sends now and then, to one server after the other until one accepts it.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+#[non_exhaustive]
+pub struct Admin {
+    /// The request. `{node}` becomes the number of a random server, and `{revision}` a recent revision of etcd.
+    pub request: String,
+    /// The mean time between two of them.
+    pub every: Span,
+}
+
+/// Whether a request has a method and a path.
+fn has_path(request: &str) -> bool {
+    request.split_whitespace().nth(1).is_some_and(|path| path.starts_with('/'))
+}
+
+impl Program {
+    /// Checks the keys of the built-in client.
+    pub(super) fn check_client(&self, table: ProgramKey, scenario: &Scenario) -> Checked {
+        let protocol = self.protocol;
+        self.shared_keys().try_for_each(|(key, _)| only(table == ProgramKey::Client, "[client]", &[(key, true)]))?;
+        let own = [
+            ("port", self.port.is_some()),
+            ("servers", !self.servers.is_empty()),
+            ("workers", self.workers.is_some()),
+            ("keys", self.keys.is_some()),
+            ("timeout", self.timeout.is_some()),
+        ];
+        only(protocol.is_some(), "a client with a `protocol`", &own)?;
+        let others =
+            [("args", !self.args.is_empty()), ("env", !self.env.is_empty()), ("files", !self.files.is_empty())];
+        only(protocol.is_none(), "a program of your own", &others)?;
+        exist("servers", &self.servers, false, scenario.nodes)?;
+        if self.timeout.is_some_and(|timeout| timeout.0 == 0) {
+            return wrong("timeout", "timeout is 0s; expected a longer time");
+        }
+        let workload = scenario.client.as_ref().and_then(|client| client.workload);
+        let is_collection = workload.is_some_and(|workload| workload != Workload::Register);
+        for (key, request, count) in [("read", &self.read, 1), ("write", &self.write, 2), ("cas", &self.cas, 3)] {
+            let Some(request) = request else { continue };
+            only(matches!(protocol, Some(Http | Redis)), "a client for http or redis", &[(key, true)])?;
+            let mut needed = ["{key}", "{value}", "{old}"]
+                .into_iter()
+                .take(count)
+                .skip(usize::from(self.keys == Some(1) || is_collection));
+            if let Some(field) = needed.find(|field| !request.contains(field)) {
+                let hint = if field == "{key}" { "; for a single value, set keys = 1" } else { "" };
+                return wrong(key, format!("{key} lacks {field}{hint}"));
+            }
+            if protocol == Some(Http) && !has_path(request) {
+                return wrong(
+                    key,
+                    format!("{key} is {request:?}; expected a method and a path, for example \"GET /kv/{{key}}\""),
+                );
+            }
+        }
+        Ok(())
+    }
+
+    /// The given keys among those that apply to all built-in clients, each with the protocols that have it.
+    fn shared_keys(&self) -> impl Iterator<Item = (&'static str, &'static [Protocol])> {
+        let (any, own_requests): (&[_], &[_]) = (&[Http, Redis, Etcd], &[Http, Redis]);
+        let keys = [
+            ("headers", !self.headers.is_empty(), &[Http, Etcd][..]),
+            ("answer", self.answer.is_some(), &[Http]),
+            ("mismatch", !self.mismatch.is_empty(), own_requests),
+            ("rejected", !self.rejected.is_empty(), own_requests),
+            ("unknown", !self.unknown.is_empty(), own_requests),
+            ("padding", self.padding.is_some(), any),
+            ("workload", self.workload.is_some(), any),
+            ("release", self.release.is_some(), own_requests),
+            ("state", self.state.is_some(), any),
+            ("admin", !self.admin.is_empty(), any),
+        ];
+        keys.into_iter().filter_map(|(key, is_given, protocols)| is_given.then_some((key, protocols)))
+    }
+
+    /// Checks these keys of `[client]`.
+    pub(super) fn check_shared_keys(&self) -> Checked {
+        let clients = || std::iter::once(self).chain(&self.other);
+        for (key, protocols) in self.shared_keys() {
+            if !clients().filter_map(|client| client.protocol).any(|spoken| protocols.contains(&spoken)) {
+                let names = Vec::from_iter(protocols.iter().map(Protocol::to_string)).join(" or ");
+                return wrong(key, format!("only a client for {names} has `{key}`"));
+            }
+        }
+        if let Some(built_in) = clients().find(|client| client.protocol.is_some()) {
+            self.check_workload(built_in)?;
+        }
+        let is_name = |name: &str| !name.is_empty() && name.bytes().all(|byte| byte.is_ascii_graphic() && byte != b':');
+        if let Some((name, value)) =
+            self.headers.iter().find(|(name, value)| !is_name(name) || value.contains(['\r', '\n']))
+        {
+            return wrong("headers", format!("{name:?} = {value:?} is no header; expected a word and one line"));
+        }
+        match self.padding.filter(|padding| padding.0 > 256 << 10) {
+            Some(padding) => wrong("padding", format!("padding is {padding}; expected at most 256KiB")),
+            None => Ok(()),
+        }
+    }
+
+    fn check_workload(&self, built_in: &Self) -> Checked {
+        let (workload, protocol) = (self.workload.unwrap_or_default(), built_in.protocol);
+        let has_requests = built_in.write.is_some()
+            && if workload == Workload::Lock { self.release.is_some() } else { built_in.read.is_some() };
+        match workload {
+            _ if self.release.is_some() && workload != Workload::Lock => {
+                return wrong("release", "only a lock has `release`");
+            }
+            Workload::Register | Workload::None => {}
+            _ if protocol == Some(Etcd) => return wrong("workload", "the client for etcd uses registers"),
+            _ if built_in.cas.is_some() => return wrong("cas", "only registers have `cas`"),
+            _ if has_requests => {}
+            Workload::Lock => {
+                return wrong("workload", "a lock needs the requests `write`, which acquires it, and `release`");
+            }
+            _ => {
+                return wrong(
+                    "workload",
+                    format!("a {workload} needs the requests `write`, which adds {{value}}, and `read`"),
+                );
+            }
+        }
+        if let Some(Admin { every, .. }) = self.admin.iter().find(|admin| admin.every < Span(10_000)) {
+            return wrong("admin", format!("every is {every}; expected at least 10ms"));
+        }
+        let admin = self.admin.iter().map(|admin| ("admin", &admin.request));
+        let others =
+            self.state.iter().map(|state| ("state", state)).chain(self.release.iter().map(|one| ("release", one)));
+        let is_wrong = |request: &str| match protocol {
+            Some(Redis) => request.trim().is_empty(),
+            _ => !has_path(request),
+        };
+        match admin.chain(others).find(|(_, request)| is_wrong(request)) {
+            Some((key, request)) => {
+                wrong(key, format!("{request:?} is no request; expected for example \"POST /compact\""))
+            }
+            None => Ok(()),
+        }
+    }
+}

@@ -1,0 +1,89 @@
+//! Finds the values of a scenario that do not fit together.
+
+use crate::mistake::{Checked, wrong};
+use crate::step::{Step, When};
+use crate::{CLIENTS_MAX, NODES_MAX, Scenario, version};
+
+impl Scenario {
+    /// Checks a scenario that a user has just written. It also refuses values that release 0.1.3 ignored, and that stored runs can
+    /// therefore have.
+    ///
+    /// # Errors
+    /// The first mistake.
+    pub fn check_new(&self) -> Checked {
+        self.check()?;
+        self.check_other_clients()?;
+        self.check_schedule()
+    }
+
+    /// Checks whether the values are valid together.
+    ///
+    /// # Errors
+    /// The first mistake.
+    pub fn check(&self) -> Checked {
+        if !(1..=NODES_MAX).contains(&self.nodes) {
+            return wrong("nodes", format!("nodes is {}; expected 1 to {NODES_MAX}", self.nodes));
+        }
+        if let Some(voters) = self.voters.filter(|voters| !(1..=self.nodes).contains(voters)) {
+            return wrong("voters", format!("voters is {voters}; expected 1 to {} (nodes)", self.nodes));
+        }
+        if self.duration.0 == 0 {
+            return wrong("for", "for is 0s; expected a longer time");
+        }
+        if !(1..=CLIENTS_MAX).contains(&self.clients.count) && !self.has_programs() {
+            return wrong("clients.count", format!("count is {}; expected 1 to {CLIENTS_MAX}", self.clients.count));
+        }
+        self.clients.check()?;
+        if !(1 << 20..=256 << 20).contains(&self.arena.0) {
+            return wrong("arena", format!("arena is {}; expected 1MiB to 256MiB", self.arena));
+        }
+        self.clock.check(self.has_programs())?;
+        self.check_programs()?;
+        self.disk.check(self.nodes, self.has_programs())?;
+        self.node.iter().try_for_each(|(key, setting)| version::check_setting("node", key, setting))?;
+        version::check_draws(&self.draw)?;
+        self.check_versions()?;
+        if let Some(expect) = &self.expect {
+            let kinds = || expect.facts.iter().try_for_each(|fact| fact.check_kind(self.has_programs()));
+            let checked = kinds().and_then(|()| expect.check(self.nodes, self.client_count()));
+            checked.or_else(|what| wrong("expect", what))?;
+        }
+        self.faults.check(self.nodes, self.has_programs())?;
+        if let Some(fact) = &self.faults.once {
+            let checked = fact.check_kind(self.has_programs()).and(fact.check(self.nodes, self.client_count()));
+            checked.or_else(|what| wrong("faults.once", what))?;
+        }
+        self.check_steps("step", &self.step)?;
+        for (number, link) in self.network.link.iter().enumerate() {
+            for name in [link.from, link.to] {
+                name.check(self.nodes, self.client_count())
+                    .or_else(|what| wrong(format!("network.link.{number}"), what))?;
+            }
+        }
+        Ok(())
+    }
+
+    /// The warning that a run is too short for its random faults, if it is.
+    pub fn faults_begin_too_late(&self) -> Option<String> {
+        let (from, duration) = (self.faults.from, self.duration);
+        let has_faults = !self.faults.clone().every().is_empty();
+        (has_faults && from >= duration).then(|| {
+            format!("no random faults happen: they begin at {from}, and clients write for {duration} only; use a longer --for")
+        })
+    }
+
+    /// Checks whether the nodes and clients of steps under `key` exist.
+    ///
+    /// # Errors
+    /// The first wrong step.
+    pub fn check_steps(&self, key: &str, steps: &[Step]) -> Checked {
+        let check = |(number, step): (usize, &Step)| {
+            let refuse = |what: String| wrong(format!("{key}.{number}"), format!("step {}: {what}", number + 1));
+            if key != "step" && matches!(step.when, When::Then(_) | When::Once(_)) {
+                return refuse("only steps of a scenario take \"then\" or \"once\"; use \"at\" or \"after\"".into());
+            }
+            step.check(self).or_else(refuse)
+        };
+        steps.iter().enumerate().try_for_each(check)
+    }
+}

@@ -1,0 +1,193 @@
+//! Reads a scenario from TOML: the file over its profile, and a variant over the file.
+
+use crate::mistake::{Mistake, WrongKey, find, in_words, unknown};
+use crate::{PROFILES, Program, Scenario, seed, switches, variant};
+
+/// Merges `over` into `under`: tables are merged, other values replace the old ones.
+pub(crate) fn lay(under: &mut toml::Table, over: &toml::Table) {
+    for (key, value) in over {
+        match (under.get_mut(key), value) {
+            (Some(toml::Value::Table(under)), toml::Value::Table(over)) => lay(under, over),
+            _ => drop(under.insert(key.clone(), value.clone())),
+        }
+    }
+}
+
+impl Scenario {
+    /// Reads a scenario, and fills in the defaults of its profile, or of the given one. Mistakes are reported with the
+    /// name `file`.
+    ///
+    /// # Errors
+    /// The first mistake, with its place.
+    pub fn read(file: &str, text: &str, profile: Option<&str>) -> Result<Self, Mistake> {
+        Self::read_variant(file, text, None, profile)
+    }
+
+    /// Reads a variant of a scenario, or the scenario itself.
+    ///
+    /// # Errors
+    /// The first mistake, with its place, or an unknown variant.
+    pub fn read_variant(file: &str, text: &str, variant: Option<&str>, profile: Option<&str>) -> Result<Self, Mistake> {
+        Self::read_seeded(file, text, variant, profile).map(|(scenario, _)| scenario)
+    }
+
+    /// Reads a variant of a scenario, or the scenario itself, and the seed in the file.
+    ///
+    /// # Errors
+    /// The first mistake, with its place, or an unknown variant.
+    pub fn read_seeded(
+        file: &str,
+        text: &str,
+        variant: Option<&str>,
+        profile: Option<&str>,
+    ) -> Result<(Self, Option<u64>), Mistake> {
+        Self::read_over(PROFILES, file, text, variant, profile)
+    }
+
+    /// Reads a variant of a scenario, or the scenario itself, with one of these profiles, and the seed.
+    pub(crate) fn read_over(
+        profiles: &[(&str, &str)],
+        file: &str,
+        text: &str,
+        variant: Option<&str>,
+        profile: Option<&str>,
+    ) -> Result<(Self, Option<u64>), Mistake> {
+        let (scenario, seed) = Self::parse(profiles, file, text, variant, profile)?;
+        scenario.check_new().map_err(|WrongKey { key, what }| match variant {
+            Some(variant) => in_variant(file, text, variant, &what),
+            None => Mistake::at(file, text, find(text, &key), what),
+        })?;
+        Ok((scenario, seed))
+    }
+
+    /// Merges the profile, the file and the variant. It does not check whether the values fit together.
+    pub(crate) fn parse(
+        profiles: &[(&str, &str)],
+        file: &str,
+        text: &str,
+        variant: Option<&str>,
+        profile: Option<&str>,
+    ) -> Result<(Self, Option<u64>), Mistake> {
+        let mistake = |offset: Option<usize>, what: String| Mistake::at(file, text, offset, what);
+        let told = |error: &toml::de::Error| Mistake::of_toml(file, text, error);
+        // The file is first read without its profile, so that mistakes in a single line are reported with their place.
+        let alone = seed::without(text).map_err(|error| told(&error))?;
+        let name = profile.unwrap_or(&alone.profile);
+        let Some((_, base)) = profiles.iter().find(|(known, _)| *known == name) else {
+            let known: Vec<_> = profiles.iter().map(|(known, _)| *known).collect();
+            let offset = if profile.is_none() { text.find("profile") } else { None };
+            return Err(mistake(offset, unknown("profile", name, &known)));
+        };
+        let table = |text: &str| toml::from_str::<toml::Table>(text).map_err(|error| told(&error));
+        let mut whole = table(base)?;
+        let mut own = table(text)?;
+        let variants = variant::taken(&mut own).map_err(|what| mistake(find(text, "variant"), what))?;
+        let switched = |key: String, kind: &str| {
+            let what = format!("the profile does not have {kind}, so true is not enough; describe it with a table");
+            mistake(find(text, &format!("{key}faults.{kind}")), what)
+        };
+        if own.contains_key("program") {
+            Self::check_keys_of_programs(own.keys())
+                .map_err(|WrongKey { key, what }| mistake(find(text, &key), what))?;
+            // The settings and clients of a profile are those of Raft guests.
+            let count = i64::from(own.contains_key("client"));
+            ["node", "draw", "clients"].into_iter().for_each(|key| drop(whole.remove(key)));
+            whole.insert("clients".into(), toml::Table::from_iter([("count".to_owned(), count.into())]).into());
+            // Real disks keep some of what was not synced, and the recovery of programs must cope with that.
+            let disk = whole.entry("disk").or_insert_with(|| toml::Table::new().into());
+            if let Some(disk) = disk.as_table_mut() {
+                disk.entry("survive").or_insert_with(|| Program::SURVIVE.to_string().into());
+            }
+        }
+        switches::apply(&mut whole, &mut own).map_err(|kind| switched(String::new(), &kind))?;
+        lay(&mut whole, &own);
+        if let Some(variant) = variant {
+            let Some(over) = variants.get(variant) else {
+                let known: Vec<_> = variants.keys().map(String::as_str).collect();
+                let what = match known.as_slice() {
+                    [] => "this scenario has no variants".into(),
+                    known => unknown("variant", variant, known),
+                };
+                return Err(mistake(None, what));
+            };
+            let mut over = over.clone();
+            let key = format!("variant.{variant}.");
+            switches::apply(&mut whole, &mut over).map_err(|kind| switched(key, &kind))?;
+            variant::lay(&mut whole, &over);
+            whole.insert("name".into(), variant::whole(&alone.name, variant).into());
+        }
+        whole.insert("profile".into(), name.into());
+        let unfit = |error: toml::de::Error| match variant {
+            Some(variant) => in_variant(file, text, variant, &in_words(error.message())),
+            None => mistake(None, in_words(error.message())),
+        };
+        let seed = seed::taken(&mut whole).map_err(unfit)?;
+        Ok((whole.try_into().map_err(unfit)?, seed))
+    }
+}
+
+/// Returns a mistake at the table of a variant.
+fn in_variant(file: &str, text: &str, variant: &str, what: &str) -> Mistake {
+    Mistake::at(file, text, find(text, &format!("variant.{variant}")), format!("variant {variant}: {what}"))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::swarm::mix;
+
+    const KILLS: &str = "program.go = '.'\n[faults]\nkill = { every = '2s', lasts = '1s' }\n";
+
+    fn read(text: &str, variant: Option<&str>) -> Result<Scenario, String> {
+        Scenario::read_variant("a", text, variant, None).map_err(|mistake| mistake.to_string())
+    }
+
+    #[test]
+    fn a_misspelt_key_is_answered_with_the_nearest_one() {
+        for (line, wanted) in [
+            ("program.strat = '1s'", "did you mean start?"),
+            ("client.heders = {}", "did you mean headers?"),
+            ("faults.kil = {}", "did you mean kill?"),
+            ("disk.nams = 'ext4'", "names"),
+            ("clock.dat = ''", "date"),
+            ("settup.go = '.'", "did you mean setup?"),
+        ] {
+            let mistake = read(&format!("program.go = '.'\n{line}"), None).unwrap_err();
+            assert!(mistake.lines().next().unwrap().contains(wanted), "{mistake}");
+        }
+    }
+
+    #[test]
+    fn a_variant_and_a_switch_change_a_fault_of_programs() {
+        let text = format!("{KILLS}[variant.off.faults]\nkill = false\n[variant.rare.faults]\nkill.every = '9s'\n");
+        assert_eq!(mix(&read(&text, Some("off")).unwrap(), 0).faults.kill, None);
+        assert_eq!(read(&text, Some("rare")).unwrap().faults.kill.unwrap().every.to_string(), "9s");
+        let mut scenario = read(&text, None).unwrap();
+        scenario.faults.switch_off("kill").unwrap();
+        assert_eq!(mix(&scenario, 0).faults.kill, None);
+    }
+
+    #[test]
+    fn a_wrong_key_of_programs_is_refused_with_its_place() {
+        for (old, new, column, why) in [
+            ("every", "evry", 10, "unknown key `evry`"),
+            ("'2s'", "'2us'", 1, "expected at least 1ms"),
+            ("program.go = '.'", "", 1, "only programs get signals"),
+        ] {
+            let mistake = read(&KILLS.replace(old, new), None).unwrap_err();
+            assert!(mistake.starts_with(&format!("a:3:{column}: ")) && mistake.contains(why), "{mistake}");
+        }
+        for (keys, why) in [
+            ("disk.names = 'xfs'", "available: ext4, posix"),
+            ("disk.size = '1KiB'", "at least 1MiB"),
+            ("clock.date = '2027-02-30'", "expected a day"),
+            ("client = { go = '.', answer = 'value' }", "only a client for http"),
+            ("client = { protocol = 'http', headers = { 'a b' = 'c' } }", "is no header"),
+            ("program.state = 'GET /'", "only [client] has `state`"),
+        ] {
+            let mistake = read(&format!("program.go = '.'\n{keys}"), None).unwrap_err();
+            assert!(mistake.starts_with("a:2:") && mistake.contains(why), "{mistake}");
+        }
+        assert!(read("disk.names = 'ext4'", None).unwrap_err().contains("only programs"));
+    }
+}

@@ -1,0 +1,57 @@
+//! Values that keep the text of their file.
+
+use serde::{Deserialize, Deserializer, Serialize, Serializer};
+use std::fmt;
+use std::str::FromStr;
+
+/// A value with the text that it was read from.
+///
+/// The [identity](crate::plan::Header::bytes) of a run has this text, so `start = "500ms"` and `start = "0.5s"` give different
+/// digests. Stored runs depend on that. A new key does not need this type.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Spelled<T> {
+    value: T,
+    text: String,
+}
+
+/// The value of a key that keeps its text.
+pub trait Value: Sized {
+    /// The right form, for a file that has no text there.
+    const EXPECTED: &str;
+
+    /// Reads the text. The error names the key, and the right form.
+    fn parse(text: &str) -> Result<Self, String>;
+}
+
+impl<T> Spelled<T> {
+    /// Returns the value.
+    pub fn value(&self) -> &T {
+        &self.value
+    }
+}
+
+impl<T: Value> FromStr for Spelled<T> {
+    type Err = String;
+
+    fn from_str(text: &str) -> Result<Self, String> {
+        Ok(Self { value: T::parse(text)?, text: text.to_owned() })
+    }
+}
+
+impl<T> fmt::Display for Spelled<T> {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str(&self.text)
+    }
+}
+
+impl<T> Serialize for Spelled<T> {
+    fn serialize<S: Serializer>(&self, to: S) -> Result<S::Ok, S::Error> {
+        to.serialize_str(&self.text)
+    }
+}
+
+impl<'de, T: Value> Deserialize<'de> for Spelled<T> {
+    fn deserialize<D: Deserializer<'de>>(from: D) -> Result<Self, D::Error> {
+        raftbox_event::units::from_text(from, T::EXPECTED)
+    }
+}

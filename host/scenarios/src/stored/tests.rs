@@ -1,0 +1,112 @@
+//! Tests that the stored form loses nothing.
+
+use crate::{GUIDE, LIBRARY, Scenario, Setting, stored, variants};
+use std::collections::BTreeSet;
+
+/// A cluster with each key that the stored types have no field for.
+const CLUSTER: &str = r#"
+    clock.date = "2027-3-01"
+    disk = { names = "posix", size = "8MiB", stale_cache = true, rot = ["*.wal"] }
+    program = { go = ".", start = "0.5s", restart = "1000ms", other = [{ go = ".", nodes = ["S2"], start = "S1 has printed up" }] }
+    setup = { go = ".", start = "1s" }
+    step = [{ at = "1s", do = "kill", node = "S1" }]
+
+    [faults]
+    kill = { every = "1s", lasts = "1s" }
+    terminate = { every = "2s", lasts = "1s" }
+    blackout = { every = "3s", lasts = "1s" }
+    bridge = { every = "4s", lasts = "1s" }
+    leader = { every = "5s", lasts = "1s" }
+    after = { every = "6s", lasts = "1s", lines = ["won"] }
+
+    [client]
+    protocol = "http"
+    count = 2
+    write = "PUT /lock {value}"
+    headers = { a = "\"b\"" }
+    answer = "value"
+    mismatch = [412]
+    rejected = ["busy"]
+    unknown = [500, "lost"]
+    padding = "1KiB"
+    workload = "lock"
+    release = "DELETE /lock"
+    state = "GET /state"
+    admin = [{ request = "POST /compact", every = "1s" }]
+"#;
+
+fn read(text: &str) -> Scenario {
+    Scenario::read("a", text, None).unwrap_or_else(|mistake| panic!("{mistake}"))
+}
+
+/// Returns the keys of a table, which serde lists when it meets an unknown one.
+fn keys<T: serde::de::DeserializeOwned>() -> BTreeSet<String> {
+    let error = serde_json::from_str::<T>("{\"?\":0}").err().unwrap().to_string();
+    error.split('`').skip(3).step_by(2).map(str::to_owned).collect()
+}
+
+#[test]
+fn the_cluster_has_each_newer_key() {
+    let newer = [
+        (&[""][..], &keys::<Scenario>() - &keys::<stored::Scenario>()),
+        (&["disk."], &keys::<crate::Disk>() - &keys::<stored::Disk>()),
+        (&["clock."], &keys::<crate::Clocks>() - &keys::<stored::Clocks>()),
+        (&["faults."], &keys::<crate::Faults>() - &keys::<stored::Faults>()),
+        (&["program.", "client."], &keys::<crate::Program>() - &keys::<stored::Program>()),
+    ];
+    for (tables, keys) in newer {
+        assert!(!keys.is_empty(), "{tables:?}");
+        for key in keys {
+            let is_there = tables.iter().any(|table| crate::mistake::find(CLUSTER, &format!("{table}{key}")).is_some());
+            assert!(is_there, "add {key} to CLUSTER, and to `later_keys` in convert.rs");
+        }
+    }
+}
+
+#[test]
+fn a_scenario_is_the_same_after_a_run_file() {
+    let mut all = vec![read(CLUSTER), read(CLUSTER.split("[client]").next().unwrap())];
+    for (name, text) in LIBRARY {
+        let names = variants(name, text).into_iter().map(|variant| variant.whole).chain([(*name).to_owned()]);
+        all.extend(names.map(|name| Scenario::built_in(&name, None).unwrap()));
+    }
+    // The guide has each verb.
+    let examples = GUIDE.split("```toml\n").skip(1).map(|rest| rest.split("```").next().unwrap());
+    all.extend(examples.map(read));
+    for scenario in all {
+        let stored: stored::Scenario =
+            serde_json::from_str(&serde_json::to_string(&scenario.store()).unwrap()).unwrap();
+        assert_eq!(stored.load_checked(), Ok(scenario));
+    }
+}
+
+#[test]
+fn users_of_the_added_keys_read_and_write_the_same_bytes() {
+    let stored = read(CLUSTER).store();
+    let (mut again, mut added) = (stored.clone(), stored.added());
+    again.set_added(&added);
+    assert_eq!(again, stored);
+    assert!(stored.node_settings().is_empty() && stored.step[0].act.added().is_some());
+    let keys = Vec::from_iter(stored.programs().map(|(key, _)| key));
+    assert_eq!(keys, ["program", "client", "program.other.0", "setup"]);
+    added.disk.names = Some("xfs".into());
+    again.set_added(&added);
+    assert_eq!(again.check().unwrap_err().0, "disk.names");
+}
+
+#[test]
+fn a_key_of_a_later_release_is_refused() {
+    for json in ["{\"date\":1}", "{\"disk\":{\"colour\":1}}"] {
+        let mut later = read(CLUSTER).store();
+        later.node.insert("later keys".into(), Setting::Text(json.into()));
+        assert!(later.check().unwrap_err().1.starts_with("a later release"));
+    }
+}
+
+#[test]
+fn a_stored_run_opens_with_a_value_that_a_file_may_not_have() {
+    let text = "program.go = '.'\nprogram.log.'(restart)' = '1s'\nnode.order = 'any'";
+    let scenario = crate::Library::CURRENT.read_stored("link", text).unwrap().load_checked().unwrap();
+    assert!(scenario.schedule().order.is_none() && scenario.restart_of(1).is_some());
+    assert_eq!(scenario.check_new().unwrap_err().key, "node.order");
+}
