@@ -245,13 +245,6 @@ mod tests {
     }
 
     #[test]
-    fn each_built_in_rule_has_a_word_that_lets_its_lines_through() {
-        for (rule, _) in RULES {
-            assert!(WORDS.iter().any(|word| rule.contains(word)), "{rule}");
-        }
-    }
-
-    #[test]
     fn votes_and_leaders_are_servers_by_any_of_their_names() {
         let mut logs =
             Logs::new(3, vec![("I follow {node}.".into(), FOLLOWER), ("{index} is safe".into(), Meaning::Commit)]);

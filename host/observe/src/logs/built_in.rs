@@ -124,3 +124,15 @@ fn plain_group(logger: &str, node: NodeId) -> &str {
     let kinds = ["", "s", "n", "node", "server", "peer", "member", "raft", "10.0.0"];
     if kind.is_some_and(|kind| kinds.contains(&kind.to_ascii_lowercase().as_str())) { "" } else { name }
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn each_built_in_rule_has_a_word_that_lets_its_lines_through() {
+        for (rule, _) in LIBRARIES.iter().flat_map(|library| library.rules) {
+            assert!(WORDS.iter().any(|word| rule.contains(word)), "{rule}");
+        }
+    }
+}
