@@ -161,15 +161,13 @@ fn in_a_cluster(both: &Both) {
 /// A kill loses no page of a mapping. A loss of power keeps those that `msync` has saved, and can lose each other one.
 fn dirty_pages() {
     let (source, folder) = (in_checkout("tests/programs/linux"), tempfile::tempdir().unwrap());
-    let found = |fault: &str, at: &str, seed: u32| {
+    let found = |fault: &str, at: &str, survive: &str, seed: u32| {
         let file = folder.path().join("cluster.toml");
         let steps =
             format!("{{ at = '{at}', do = '{fault}', node = 'S1' }}, {{ at = '3s', do = 'restart', node = 'S1' }}");
-        fs::write(
-            &file,
-            format!("nodes = 1\nfor = '4s'\nstep = [{steps}]\n[program]\ngo = {source:?}\nargs = ['dirty']"),
-        )
-        .unwrap();
+        let program = format!("[program]\ngo = {source:?}\nargs = ['dirty']");
+        fs::write(&file, format!("nodes = 1\nfor = '4s'\ndisk.survive = '{survive}'\nstep = [{steps}]\n{program}"))
+            .unwrap();
         let (said, code) = command(&["cluster", file.to_str().unwrap(), "--seeds", &seed.to_string()]);
         assert!(
             code == 0 && said.contains("others run during fdatasync: true; unaligned O_DIRECT: invalid argument"),
@@ -177,9 +175,10 @@ fn dirty_pages() {
         );
         said.lines().filter_map(|line| Some(line.split_once("S1: found ")?.1.to_owned())).next_back().unwrap()
     };
-    assert_eq!(found("kill", "500ms", 0), "[1 1]");
+    assert_eq!(found("kill", "500ms", "0", 0), "[1 1]");
+    assert_eq!(found("crash", "500ms", "0", 0), "[1 0]", "only `msync` makes a page durable");
     let mut later = BTreeSet::new();
-    assert!((0..20).any(|seed| later.insert(found("crash", "2s", seed)) && later.len() == 2), "{later:?}");
+    assert!((0..20).any(|seed| later.insert(found("crash", "2s", "1/2", seed)) && later.len() == 2), "{later:?}");
     assert!(later.iter().eq(["[1 0]", "[1 1]"]), "{later:?}");
 }
 
