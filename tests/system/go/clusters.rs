@@ -9,15 +9,24 @@ fn the_manual_shows_the_account_of_the_register() {
     needs_go();
     let manual = fs::read_to_string(in_checkout("docs/failures.md")).unwrap();
     let (command, account) = manual.split_once("$ raftbox ").unwrap().1.split_once("\n ...\n").unwrap();
-    let mut run = raftbox(&Vec::from_iter(command.split(' ')));
-    let (said, code) =
-        output(run.current_dir(in_checkout("tests/programs/register")).env("RAFTBOX_COMPILER", "optimizing"));
-    // With another version of Go the seed is another run, which can pass.
+    let account = account.split_once("```").unwrap().0;
+    let failure_of = |command: &str| {
+        let mut run = raftbox(&Vec::from_iter(command.split(' ')));
+        let (said, code) =
+            output(run.current_dir(in_checkout("tests/programs/register")).env("RAFTBOX_COMPILER", "optimizing"));
+        assert_eq!(code, 1, "{said}");
+        said
+    };
     let version = output(std::process::Command::new("go").args(["env", "GOVERSION"])).0;
-    match manual.contains(&format!("With Go {}:", version.trim().trim_start_matches("go"))) {
-        true => assert!(code == 1 && said.contains(account.split_once("```").unwrap().0), "{said}"),
-        false => assert_eq!(code, i32::from(said.contains("Account of seed 6")), "{said}"),
-    }
+    let (said, expected) = match manual.contains(&format!("With Go {}:", version.trim().trim_start_matches("go"))) {
+        true => (failure_of(command), account),
+        // With another version of Go each seed is another run, so any seed may break the same promise.
+        false => {
+            let promise = account.lines().find(|line| line.contains("promise")).unwrap();
+            (failure_of("cluster careless.toml --seeds 0..64 --fail-fast"), promise)
+        }
+    };
+    assert!(said.contains(expected), "{said}");
 }
 
 #[test]
