@@ -1,4 +1,4 @@
-//! Two of the real servers of `raftbox new --servers` run. `.ci/servers` runs all five, and `.ci/scoreboard` hunts more bugs.
+//! Two of the real servers of `raftbox new --servers` run. `.ci/servers` runs all six, and `.ci/scoreboard` hunts more bugs.
 
 #![cfg(unix)]
 
@@ -27,5 +27,5 @@ fn the_example_of_openraft_installs_snapshots_and_repeats_its_runs() {
     let mut script = with_caches(Command::new("bash"));
     script.arg(in_checkout(".ci/servers")).args(["--once", "5", "openraft"]).env("RAFTBOX", RAFTBOX);
     let (said, code) = output(&mut script);
-    assert!(code == 0 && said.contains("ok  \tcluster.toml\t5 seeds") && !said.contains("warning"), "{said}");
+    assert!(code == 0 && said.contains("openraft: 0 of 5 seeds failed") && !said.contains("warning"), "{said}");
 }
