@@ -26,12 +26,13 @@ pub(crate) use recipe::{Changes, Recipe};
 pub(crate) use servers::{Packed as PackedServers, Servers};
 
 use crate::environment::Environment;
-use crate::{Error, Failure, Outcome, Search, pack, site};
+use crate::{Error, Outcome, Search, pack, site};
 use raftbox_event::trace::Keep;
-use raftbox_explain::failure::{self, FailureAccount};
+use raftbox_explain::failure::FailureAccount;
+use raftbox_scenario::judgement::{Failure, first_breach};
 use raftbox_tools::error::wrong;
 use raftbox_tools::files;
-use raftbox_tools::hunt::{DETERMINISM, cores, judge};
+use raftbox_tools::hunt::{self, DETERMINISM, cores, judge};
 use raftbox_tools::shrink::told;
 use std::ops::Range;
 use std::path::Path;
@@ -180,6 +181,10 @@ impl Cluster {
     /// # Errors
     /// If a node does not build, or cannot run. The same holds for all methods below.
     pub fn run(&self, seed: u64) -> Result<Outcome, Error> {
+        Ok(self.judge(seed)?.store())
+    }
+
+    fn judge(&self, seed: u64) -> Result<hunt::Outcome, Error> {
         let built = self.built()?;
         Ok(with_engine!(built.nodes.engine()?, |engine| judge(engine, &built.header(seed)))?)
     }
@@ -191,9 +196,9 @@ impl Cluster {
 
     /// Returns the account of the first violation in a seed, or `None` if there is none. This runs the seed twice.
     pub fn account(&self, seed: u64) -> Result<Option<FailureAccount>, Error> {
-        let (built, outcome) = (self.built()?, self.run(seed)?);
-        let Some(failure) = failure::first(&outcome.broken) else { return Ok(None) };
-        Ok(built.nodes.account(&built.header(seed), failure)?)
+        let (built, outcome) = (self.built()?, self.judge(seed)?);
+        let Some(breach) = first_breach(&outcome.failures) else { return Ok(None) };
+        Ok(built.nodes.account(&built.header(seed), breach)?)
     }
 
     /// Reduces a failing seed to the few faults and nodes that it needs, and writes these as a file for [`open`](Self::open). Returns
@@ -234,11 +239,11 @@ impl Cluster {
     pub fn replay(file: impl AsRef<Path>) -> Result<Outcome, Error> {
         let run = files::read_run(file.as_ref())?;
         let nodes = Nodes::recorded(file.as_ref(), &run, None, &Environment::of_library())?;
-        let mut outcome = Outcome::of(&run.header(), &nodes.replay(&run, Keep::Nothing)?, None);
+        let mut outcome = hunt::Outcome::of(&run.header(), &nodes.replay(&run, Keep::Nothing)?, None);
         if let Some(recorded) = run.head.digest.filter(|recorded| *recorded != outcome.digest) {
             let what = format!("the file has the digest {recorded}; `raftbox replay` shows the first difference");
-            outcome.broken.insert(0, Failure { property: DETERMINISM.into(), event: Some(0), what });
+            outcome.failures.insert(0, Failure::new(DETERMINISM, Some(0), what));
         }
-        Ok(outcome)
+        Ok(outcome.store())
     }
 }

@@ -74,9 +74,9 @@ pub use {cluster::Cluster, test::Test};
 #[cfg(not(target_family = "wasm"))]
 #[doc(inline)]
 pub use {
-    raftbox_scenario::judgement::Broken as Failure,
+    raftbox_scenario::released::failures::Broken as Failure,
     raftbox_tools::error::Error,
-    raftbox_tools::hunt::Outcome,
+    raftbox_tools::released::failures::Outcome,
     raftbox_tools::search::{Search, Summary},
 };
 

@@ -143,7 +143,7 @@ impl Test {
     /// # Errors
     /// If the tests do not build, or cannot run. The same holds for all methods below.
     pub fn run(&self, seed: u64) -> Result<Outcome, Error> {
-        Ok(Runner::outcome(self.built()?, seed, false, &|_, _| ())?)
+        Ok(Runner::outcome(self.built()?, seed, false, &|_, _| ())?.store())
     }
 
     /// Returns what the tests print in a seed.

@@ -113,3 +113,34 @@ fn raft_guests_get_the_same_account() {
     assert!(found["server"] == "S2" && found["property"] == "durable-state-monotonic", "{found}");
     assert!(chain.contains("S2's disk") && chain.contains("crashes") && chain.contains("S2 restarts"), "{found}");
 }
+
+#[test]
+fn a_stopped_program_has_the_reason_of_its_trap() {
+    for (table, end) in [("client", ""), ("setup", " (it runs [setup])")] {
+        let folder = folder(&format!("nodes = 1\nprogram.wasm = 'server.wasm'\n{table}.wasm = 'trap.wasm'"));
+        let trap = r#"(module (memory (export "memory") 1) (func (export "_start") unreachable))"#;
+        folder.write("trap.wasm", wat::parse_str(trap).unwrap());
+        let account = account(&folder.command("cluster @c.toml --format json").0);
+        let broken = account["broken"].as_str().unwrap();
+        assert!(
+            broken.starts_with("C1 is stopped: ") && broken.contains("unreachable") && broken.ends_with(end),
+            "{broken}"
+        );
+    }
+}
+
+#[test]
+fn a_cause_is_the_same_in_an_old_ledger_and_in_other_words() {
+    let folder = folder(ONE_CRASH);
+    folder.command("cluster @c.toml --seeds 0..3 --ledger @l.jsonl");
+    let ledger = std::fs::read_to_string(folder.path("l.jsonl")).unwrap();
+    let mut lines = Vec::from_iter(ledger.lines().map(|line| serde_json::from_str::<Value>(line).unwrap()));
+    // Format 3 has no such key.
+    lines[0].as_object_mut().unwrap().remove("causes").unwrap();
+    lines[1]["broken"][0]["what"] = "a later version says this".into();
+    folder.write("l.jsonl", String::from_iter(lines.iter().map(|line| format!("{line}\n"))));
+    let (said, _) = folder.command("merge @l.jsonl --format json");
+    let all = Vec::from_iter(said.lines().map(|line| serde_json::from_str::<Value>(line).unwrap()));
+    assert!(all[..3].iter().all(|seed| seed["failures"][0]["name"] == "S2"), "{said}");
+    assert!(all[3]["causes"][0]["seeds"] == 3 && all[3]["causes"][1].is_null(), "{said}");
+}

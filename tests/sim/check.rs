@@ -37,7 +37,9 @@ use raftbox::event::{Alteration, Cause, Decision, DiskFault, Effect, Endpoint, E
 use raftbox_abi::client::{Attempt, Operation, Outcome, Reason, Reply, Request};
 use raftbox_abi::note::{Body, EntryKind, ReadMode, Role};
 use raftbox_abi::{Note, chain, hash};
-use std::collections::BTreeMap;
+use raftbox_check::{Breach, Ruling};
+use raftbox_scenario::judgement::CauseKey;
+use std::collections::{BTreeMap, BTreeSet};
 use std::error::Error;
 use std::fmt::Write as _;
 use std::path::Path;
@@ -134,6 +136,15 @@ fn a_verdict_is_a_word_or_an_object() {
     assert_eq!(serde_json::to_string(&Verdict::Pass).unwrap(), r#""pass""#);
 }
 
+/// Old ledgers and released functions have only the text of a violation. They must get the same cause and the same account from it.
+fn assert_released_form_agrees(ruling: &Ruling) {
+    assert_eq!(ruling.inconclusive(), ruling.verdict().1.inconclusive());
+    let Some(breach) = ruling.breach() else { return };
+    let fields = |one: &Breach| (CauseKey::of(one), BTreeSet::from_iter(one.machines()), one.entry, one.term);
+    let read = Breach::from_released(ruling.property, breach.moment(), &breach.to_string());
+    assert_eq!(fields(breach), fields(&read), "{breach}");
+}
+
 type Failure = Box<dyn Error>;
 
 /// A run that is written by hand.
@@ -208,6 +219,7 @@ impl Trace {
     }
 
     fn tell_verdicts(&mut self, only: Option<&str>) -> Result<(), Failure> {
+        self.checkers.rulings().iter().for_each(assert_released_form_agrees);
         let mut verdicts = self.checkers.verdicts();
         verdicts.retain(|(name, _)| only.is_none_or(|only| only == *name));
         if verdicts.is_empty() {

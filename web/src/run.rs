@@ -7,7 +7,7 @@
 use crate::built_in::built_in;
 use crate::engine::{Browser, Image};
 use crate::guest::Admitted;
-use raftbox_check::Verdict;
+use raftbox_check::Status;
 use raftbox_event::trace::Keep;
 use raftbox_guest_bytes::BYTES;
 use raftbox_scenario::fact::Fact;
@@ -258,14 +258,14 @@ impl Run {
     /// What is known of each property so far, a line each.
     #[must_use]
     pub fn verdicts(&self) -> Vec<String> {
-        let word = |verdict: &Verdict| match verdict {
-            Verdict::Pass => "holds".to_owned(),
-            Verdict::Violated { event, .. } => format!("violated at event {event}"),
-            Verdict::Unobserved { .. } => "not observed".to_owned(),
-            Verdict::Unknown { .. } => "unknown".to_owned(),
+        let word = |status: &Status| match status {
+            Status::Held => "holds".to_owned(),
+            Status::Violated(breach) => format!("violated at event {}", breach.event),
+            Status::Unobserved(_) => "not observed".to_owned(),
+            Status::Unknown(_) => "unknown".to_owned(),
         };
-        let verdicts = self.simulation.record().checkers.verdicts();
-        verdicts.iter().map(|(property, verdict)| format!("{property}: {}", word(verdict))).collect()
+        let rulings = self.simulation.record().checkers.rulings();
+        rulings.iter().map(|ruling| format!("{}: {}", ruling.property, word(&ruling.status))).collect()
     }
 
     /// Whether a fact is so; when the run is over, whether it was when the faults' time was.

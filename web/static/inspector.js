@@ -46,7 +46,7 @@ async function findings(state) {
   const bytes = await state.findings();
   /** @type {Findings | null} */
   const found = bytes ? JSON.parse(new TextDecoder().decode(bytes)) : null;
-  return found?.event === state.subject && found.seed === Number(failure()[3]) ? found : undefined;
+  return found?.event === state.subject && found.seed === Number(failure()[1]) ? found : undefined;
 }
 
 /** @param {[string, string | null | undefined][]} rows */

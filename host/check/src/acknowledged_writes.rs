@@ -11,15 +11,18 @@
 //!   requested increments.
 //!
 //! The first `Ok` to any of its attempts acknowledges an operation. Later reads replace earlier ones, so only
-//! [`verdict`](AcknowledgedWrites::verdict) reports a violation.
+//! [`status`](AcknowledgedWrites::status) reports a violation.
 
-use super::verdict::Verdict;
+use super::{Breach, Missing, Status};
 use raftbox_abi::client::{Attempt, Operation, Outcome, Reply, Request};
 use raftbox_event::sorted::Map;
-use raftbox_event::{ClientId, Effect, Event, Input, Micros};
-use raftbox_observe::Observed;
+use raftbox_event::{ClientId, Effect, Event, Input};
+use raftbox_observe::{EventRef, Observed};
 use std::collections::BTreeMap;
 use std::ops::Range;
+
+pub(super) const NAME: &str = "acknowledged-writes";
+pub(super) const CLAIM: &str = "No acknowledged write is lost";
 
 /// The place of a key in [`AcknowledgedWrites::keys`].
 type KeyId = usize;
@@ -52,8 +55,7 @@ struct Key {
 #[derive(Clone, Debug, Default)]
 struct Read {
     asked: u64,
-    event: u64,
-    at: Micros,
+    answered: EventRef,
     value: Vec<u8>,
 }
 
@@ -185,7 +187,7 @@ impl AcknowledgedWrites {
             Asked::Read(key, asked) => {
                 if let Outcome::Value(value) = outcome {
                     let read = self.keys[key].read.get_or_insert_default();
-                    (read.asked, read.event, read.at) = (asked, observed.index, observed.at);
+                    (read.asked, read.answered) = (asked, observed.moment());
                     read.value.clear();
                     read.value.extend_from_slice(value.unwrap_or_default());
                 }
@@ -194,46 +196,42 @@ impl AcknowledgedWrites {
         }
     }
 
-    pub(super) fn verdict(&self) -> Verdict {
+    pub(super) fn status(&self) -> Status {
         let mut worst = None;
         let mut acknowledged = false;
         for (name, key) in self.names.iter() {
             let key = &self.keys[*key];
             acknowledged |= key.last_acknowledged().is_some();
             let name = String::from_utf8_lossy(name);
-            let verdict = self.judge(&name, key);
-            // The most serious verdict counts; among violations, the earliest.
-            if rank(&verdict) < worst.as_ref().map_or(rank(&Verdict::Pass), rank) {
-                worst = Some(verdict);
+            let status = self.judge(&name, key);
+            // The most serious status counts; among violations, the earliest.
+            if rank(&status) < worst.as_ref().map_or(rank(&Status::Held), rank) {
+                worst = Some(status);
             }
         }
         match worst {
-            Some(verdict) => verdict,
-            None if acknowledged => Verdict::Pass,
-            None => Verdict::Unobserved { missing: "an acknowledged append or increment".into() },
+            Some(status) => status,
+            None if acknowledged => Status::Held,
+            None => Status::Unobserved(Missing::any("acknowledged append or increment")),
         }
     }
 
-    fn judge(&self, name: &str, key: &Key) -> Verdict {
+    fn judge(&self, name: &str, key: &Key) -> Status {
         if let Some(why) = key.foreign {
-            return Verdict::Unknown { why: format!("key {name} {why}") };
+            return Status::Unknown(format!("key {name} {why}"));
         }
         let last = key.last_acknowledged();
         let Some(read) = &key.read else {
             return match last {
-                None => Verdict::Pass,
+                None => Status::Held,
                 Some(_) => unread(name),
             };
         };
         let wrong = if name.starts_with('a') { self.wrong_tokens(key, read) } else { wrong_number(key, read) };
         match wrong {
-            Some(wrong) => Verdict::Violated {
-                event: read.event,
-                at: read.at,
-                what: format!("the last read of key {name} {wrong}"),
-            },
+            Some(wrong) => Breach::new(NAME, read.answered, format!("the last read of key {name} {wrong}")).into(),
             None if last.is_some_and(|last| last > read.asked) => unread(name),
-            None => Verdict::Pass,
+            None => Status::Held,
         }
     }
 
@@ -317,18 +315,18 @@ fn times(count: u64) -> String {
     }
 }
 
-fn unread(name: &str) -> Verdict {
-    let missing = format!("an auditor read of key {name} after its last acknowledged write");
-    Verdict::Unobserved { missing }
+fn unread(name: &str) -> Status {
+    let missing = Missing::Any(format!("auditor read of key {name} after its last acknowledged write"));
+    Status::Unobserved(missing)
 }
 
 /// Orders verdicts, the most serious first.
-fn rank(verdict: &Verdict) -> (u8, u64) {
-    match verdict {
-        Verdict::Violated { event, .. } => (0, *event),
-        Verdict::Unknown { .. } => (1, 0),
-        Verdict::Unobserved { .. } => (2, 0),
-        Verdict::Pass => (3, 0),
+fn rank(status: &Status) -> (u8, u64) {
+    match status {
+        Status::Violated(breach) => (0, breach.event),
+        Status::Unknown(_) => (1, 0),
+        Status::Unobserved(_) => (2, 0),
+        Status::Held => (3, 0),
     }
 }
 

@@ -23,7 +23,7 @@ pub struct Assertion {
     /// Its value, unless the line only declares it.
     value: Option<bool>,
     /// Its place in the source, and the values that the program has added.
-    details: String,
+    pub(crate) details: String,
 }
 
 /// Returns the place at which the SDK's output begins in a line. The program may have left a line of its own unfinished.

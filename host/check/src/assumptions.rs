@@ -5,7 +5,7 @@
 //! violations that people ask for, to see them, to expect them in a scenario, or to shrink them.
 
 use super::model::Model;
-use super::verdict::Verdict;
+use super::{Breach, Caveat};
 use raftbox_event::units::seconds;
 use raftbox_event::{Cause, Decision, DiskFault, Endpoint, Event, Micros, NodeId, place_of};
 use raftbox_observe::Observed;
@@ -92,8 +92,9 @@ const TIMEOUTS: Assumption = Assumption {
 
 /// The first event that broke an assumption.
 #[derive(Clone, Debug)]
-struct Breach {
+struct Fault {
     event: u64,
+    machines: Vec<Endpoint>,
     what: String,
 }
 
@@ -102,8 +103,8 @@ struct Breach {
 pub(super) struct Assumptions {
     /// The disks, from S1 on.
     disks: Vec<Unsynced>,
-    lost: Option<Breach>,
-    altered: Option<Breach>,
+    lost: Option<Fault>,
+    altered: Option<Fault>,
     /// The nodes with a damaged disk, each with the time of the first damage.
     damaged: Vec<(NodeId, Micros)>,
 }
@@ -137,7 +138,11 @@ impl Assumptions {
                     && [message.from, message.to].iter().any(|end| matches!(end, Endpoint::Client(_))) =>
             {
                 let what = format!("message {message} was changed at {}", seconds(observed.at));
-                self.altered.get_or_insert(Breach { event: observed.index, what });
+                self.altered.get_or_insert(Fault {
+                    event: observed.index,
+                    machines: vec![message.from, message.to],
+                    what,
+                });
                 return;
             }
             Cause::Boot { node, ref survivors } if !is_up(node) => {
@@ -155,7 +160,7 @@ impl Assumptions {
                 self.restores(node, from)
             }
             Cause::Disk { node, fault: DiskFault::Rot { file, offset, .. } } => {
-                self.rots(observed.at, node, (file, offset))
+                self.rots(observed.at, node, file, offset)
             }
             Cause::Decide { node, decision: Decision::Misdirected { .. }, .. } => {
                 Some(format!("S{node}'s disk wrote to a wrong place"))
@@ -163,7 +168,15 @@ impl Assumptions {
             _ => None,
         };
         if let Some(what) = lost.filter(|_| self.lost.is_none()) {
-            self.lost = Some(Breach { event: observed.index, what: format!("{what} at {}", seconds(observed.at)) });
+            let other = match *cause {
+                Cause::Disk {
+                    fault: DiskFault::Swapped { with: other } | DiskFault::Restored { from: other }, ..
+                } => Some(other),
+                _ => None,
+            };
+            let machines = observed.event.node().into_iter().chain(other).map(Endpoint::Node).collect();
+            self.lost =
+                Some(Fault { event: observed.index, machines, what: format!("{what} at {}", seconds(observed.at)) });
         }
     }
 
@@ -178,7 +191,7 @@ impl Assumptions {
     }
 
     /// A byte changes. A node can detect that only if a later write proves that the byte was durable.
-    fn rots(&mut self, at: Micros, node: NodeId, (file, offset): (u32, u64)) -> Option<String> {
+    fn rots(&mut self, at: Micros, node: NodeId, file: u32, offset: u64) -> Option<String> {
         if self.damaged.iter().all(|(damaged, _)| *damaged != node) {
             self.damaged.push((node, at));
         }
@@ -189,19 +202,23 @@ impl Assumptions {
 
     /// If a fault broke an assumption of a property before it was violated, the violation names that fault. `slow` says why no
     /// leader can be elected, if messages take too long.
-    pub(super) fn name(&self, property: &str, verdict: &mut Verdict, model: &Model, slow: Option<&String>) {
-        let Verdict::Violated { event, what, .. } = verdict else { return };
-        let before = |broken: &Option<Breach>, assumption: Assumption| {
-            let broken = broken.as_ref().filter(|broken| broken.event <= *event)?;
-            assumption.properties.contains(&property).then(|| broken.what.clone())
+    pub(super) fn add_caveat(&self, breach: &mut Breach, model: &Model, slow: Option<&String>) {
+        let needs = |assumption: Assumption| assumption.properties.contains(&&*breach.property);
+        let before = |fault: &Option<Fault>, assumption| {
+            fault.clone().filter(|fault| fault.event <= breach.event && needs(assumption))
         };
-        let fault = before(&self.lost, DISKS)
-            .or_else(|| before(&self.altered, CLIENTS))
-            .or_else(|| self.majority().filter(|_| MAJORITY.properties.contains(&property) && self.is_damaged(model)))
-            .or_else(|| slow.filter(|_| TIMEOUTS.properties.contains(&property)).cloned());
-        if let Some(fault) = fault {
-            *what += &format!(". Raft does not promise this here: {fault}");
-        }
+        let (machines, what) = if let Some(fault) = before(&self.lost, DISKS).or_else(|| before(&self.altered, CLIENTS))
+        {
+            (fault.machines, fault.what)
+        } else if let Some(what) = self.majority().filter(|_| needs(MAJORITY) && self.is_damaged(model)) {
+            (self.damaged.iter().map(|(node, _)| Endpoint::Node(*node)).collect(), what)
+        } else if let Some(what) = slow.filter(|_| needs(TIMEOUTS)) {
+            (Vec::new(), what.clone())
+        } else {
+            return;
+        };
+        breach.add_machines(&machines);
+        breach.caveats.push(Caveat::Assumption(what));
     }
 
     /// Whether the undamaged disks are no quorum of the members.

@@ -1,37 +1,23 @@
 //! A plain sentence for each property.
 
-/// Each property, and its sentence.
-const CLAIMS: [(&str, &str); 38] = [
-    ("election-safety", "A term has at most one leader"),
-    ("leader-append-only", "A leader never removes entries from its log"),
-    ("log-matching", "Logs that share an entry are equal up to it"),
-    ("leader-completeness", "A new leader has every committed entry"),
-    ("state-machine-safety", "All nodes apply the same entries with the same results"),
-    ("one-durable-vote", "A node votes for one candidate in a term"),
-    ("durable-state-monotonic", "Saved terms, votes and entries survive a restart"),
-    ("leader-has-votes", "A leader has the votes of a majority"),
-    ("commit-is-durable", "A committed entry is on the disks of a majority"),
-    ("configuration-safety", "Majorities before and after a membership change overlap"),
-    ("commit-monotonic", "A running node never takes back a commit"),
-    ("snapshot-safety", "Snapshots of the same log have the same state"),
-    ("read-safety", "A linearizable read sees every earlier commit"),
-    ("lease-safety", "No new leader is elected during a lease"),
-    ("exactly-once", "A repeated command returns its first result"),
-    ("guest-trap", "No node's program traps"),
-    ("notes", "Each node's notes are consistent"),
-    ("acknowledged-writes", "No acknowledged write is lost"),
-    ("durable-is-synced", "State is synced before a node calls it durable"),
-    ("election-ends", "Without faults, elections end in time"),
-    ("member-catches-up", "Without faults, every member learns of commits"),
-    ("own-properties", "The nodes' own assertions hold"),
-    ("liveness", "The cluster recovers in time after the faults"),
-    ("linearizability", "One order of operations explains every answer"),
-    ("programs-end-well", "Every program ends well"),
-    ("history", "The printed history is complete and readable"),
-    ("term-monotonic", "The term of a running server never falls"),
-    ("etcd-revisions", "Each write has its own revision, and revisions never fall"),
-    ("etcd-watch", "A watch delivers each change once, in order"),
-    ("etcd-transactions", "Each transaction is atomic, and sees the one before it"),
+use crate::{
+    Properties, acknowledged_writes, election_ends, linearizability, liveness, member_catches_up, own_properties,
+    programs,
+};
+use raftbox_observe::client_line;
+
+/// The properties of guests whose checkers receive events, and not transitions of the model.
+const OF_EVENTS: &[(&str, &str)] = &[
+    (acknowledged_writes::NAME, acknowledged_writes::CLAIM),
+    (election_ends::NAME, election_ends::CLAIM),
+    (linearizability::NAME, linearizability::CLAIM),
+    (liveness::NAME, liveness::CLAIM),
+    (member_catches_up::NAME, member_catches_up::CLAIM),
+    (own_properties::NAME, own_properties::CLAIM),
+];
+
+/// The rules that only the lab of a course has. The page shows them, and does not link the lab's watcher.
+const OF_LAB: &[(&str, &str)] = &[
     ("stale-term", "A server rejects requests of an old term"),
     ("saved-before-reply", "A server saves its state before it replies"),
     ("election-restriction", "A server votes only for an up-to-date log"),
@@ -42,17 +28,23 @@ const CLAIMS: [(&str, &str); 38] = [
     ("test", "The test passes"),
 ];
 
+/// Returns the name and the sentence of a built-in property.
+fn find(property: &str) -> Option<&'static (&'static str, &'static str)> {
+    let all = [Properties::CLAIMS, OF_EVENTS, programs::CLAIMS, client_line::CHECKS, OF_LAB];
+    all.into_iter().flatten().find(|(name, _)| *name == property)
+}
+
 /// The name of a built-in property, for as long as the program runs.
 #[doc(hidden)]
 #[must_use]
 pub fn known(property: &str) -> Option<&'static str> {
-    CLAIMS.iter().map(|(name, _)| *name).find(|name| *name == property)
+    find(property).map(|(name, _)| *name)
 }
 
 /// The sentence for a property. A property that is not built in has only its name.
 #[must_use]
 pub fn claim(property: &str) -> &str {
-    CLAIMS.iter().find(|(name, _)| *name == property).map_or(property, |(_, claim)| claim)
+    find(property).map_or(property, |(_, claim)| claim)
 }
 
 #[cfg(test)]
@@ -66,12 +58,7 @@ mod tests {
         let missing: Vec<_> = verdicts.iter().filter(|(name, _)| claim(name) == *name).collect();
         assert!(missing.is_empty(), "{missing:?}");
         // A node's own properties are judged once it has asserted something.
-        let of_programs =
-            ["programs-end-well", "history", "term-monotonic", "etcd-revisions", "etcd-watch", "etcd-transactions"];
-        let is_known = |name: &str| {
-            name == OWN_PROPERTIES || of_programs.contains(&name) || verdicts.iter().any(|(known, _)| *known == name)
-        };
-        // The last ones are those of a course's lab, whose tests ask for them.
-        assert!(CLAIMS.iter().take_while(|(name, _)| *name != "stale-term").all(|(name, _)| is_known(name)));
+        let is_known = |name: &str| name == OWN_PROPERTIES || verdicts.iter().any(|(known, _)| *known == name);
+        assert!(OF_EVENTS.iter().all(|(name, _)| is_known(name)));
     }
 }

@@ -4,9 +4,13 @@
 //! An entry is judged when a node first notes it as committed, by that node's configuration. A copy counts if the disk
 //! has the same entry with the same log before it, whether the node is up or down.
 
+use super::finding::Finding;
 use super::model::{Clash, Model, Seen, Transition};
 use super::tree::Id;
-use super::verdict::{Finding, Verdict};
+use super::{Missing, Status};
+
+pub(super) const NAME: &str = "commit-is-durable";
+pub(super) const CLAIM: &str = "A committed entry is on the disks of a majority";
 
 /// Judges commits by the durable copies.
 #[derive(Clone, Debug, Default)]
@@ -16,7 +20,7 @@ pub(super) struct CommitIsDurable {
     told: bool,
     committed: bool,
     /// The first commit whose voters are unknown.
-    without_configuration: Option<String>,
+    without_configuration: Option<Missing>,
 }
 
 impl CommitIsDurable {
@@ -36,13 +40,15 @@ impl CommitIsDurable {
     }
 
     fn disagree(&mut self, seen: &Seen, model: &Model, Clash { mine, theirs, by }: Clash) {
-        self.finding.violated(seen, || {
+        self.finding.violated(|| {
+            let index = model.tree.index(mine);
             let (mine, theirs) = (model.tree.name(mine), model.tree.name(theirs));
-            format!(
-                "S{} committed {mine}, but S{by} had committed {theirs}{} at that index (5.4)",
+            let what = format!(
+                "S{} committed {mine}, but S{by} had committed {theirs}{} at that index",
                 seen.node,
                 if mine == theirs { " with different content" } else { "" }
-            )
+            );
+            seen.breach(NAME, what).with([by]).entry(index).section("5.4")
         });
     }
 
@@ -50,7 +56,7 @@ impl CommitIsDurable {
         let committer = seen.node;
         let voters = &model.node(committer).configuration;
         if !voters.is_known() {
-            let missing = || format!("the configuration in which S{committer} committed index {index}");
+            let missing = || Missing::The(format!("configuration in which S{committer} committed index {index}"));
             self.without_configuration.get_or_insert_with(missing);
             return;
         }
@@ -59,28 +65,27 @@ impl CommitIsDurable {
         if voters.is_quorum(copies) || model.gap.is_some() {
             return;
         }
-        let what = || {
+        let breach = || {
             let (name, those) = (model.tree.name(id), voters.those(copies));
-            format!(
-                "S{committer} committed {name} with durable copies on {those}, not a quorum of {voters} \
-                 (5.3)"
-            )
+            let copies = model.tree.wording.choose("durable copies", "copies");
+            let what = format!("S{committer} committed {name} with {copies} on {those}, not a quorum of {voters}");
+            seen.breach(NAME, what).with(voters.voters()).entry(index).section("5.3")
         };
         if self.told {
-            self.finding.violated(seen, what);
+            self.finding.violated(breach);
         } else {
-            self.finding.doubted(seen, what);
+            self.finding.doubted(breach);
         }
     }
 
-    pub(super) fn verdict(&self, model: &Model) -> Verdict {
+    pub(super) fn status(&self, model: &Model) -> Status {
         let missing = if !self.committed {
-            Some("a commit")
+            Some(Missing::any("commit"))
         } else if !self.told {
-            Some("a durable entry")
+            Some(Missing::any("durable entry"))
         } else {
-            self.without_configuration.as_deref().or(model.gap.as_deref())
+            self.without_configuration.clone().or(model.gap.clone())
         };
-        self.finding.verdict(missing)
+        self.finding.status(missing)
     }
 }

@@ -1,8 +1,12 @@
 //! Within a boot, the commit index of a node never falls, and committed entries stay in its log (paper, figure 2: the
 //! commit index increases monotonically). After a restart it may be lower, since it is volatile.
 
+use super::finding::Finding;
 use super::model::{Model, Removed, Seen, Transition};
-use super::verdict::{Finding, Verdict};
+use super::{Missing, Status};
+
+pub(super) const NAME: &str = "commit-monotonic";
+pub(super) const CLAIM: &str = "A running node never takes back a commit";
 
 /// Compares commit indexes with earlier ones.
 #[derive(Clone, Debug, Default)]
@@ -18,11 +22,9 @@ impl CommitMonotonic {
             Transition::Committed { index, before, .. } => {
                 self.committed = true;
                 if index < before {
-                    self.finding.violated(seen, || {
-                        format!(
-                            "S{node} lowered its commit index from {before} to {index} within a boot \
-                             (figure 2)"
-                        )
+                    self.finding.violated(|| {
+                        let what = format!("S{node} lowered its commit index from {before} to {index} within a boot");
+                        seen.breach(NAME, what).section("figure 2")
                     });
                 }
             }
@@ -31,11 +33,12 @@ impl CommitMonotonic {
             | Transition::Installed { removed: Some(removed), .. } => {
                 let Removed { from, commit, .. } = removed;
                 if from <= commit {
-                    self.finding.violated(seen, || {
-                        format!(
+                    self.finding.violated(|| {
+                        let what = format!(
                             "S{node} removed the entries from index {from} on, but its commit index \
-                             was {commit} (figure 2)"
-                        )
+                             was {commit}"
+                        );
+                        seen.breach(NAME, what).entry(from).section("figure 2")
                     });
                 }
             }
@@ -43,7 +46,7 @@ impl CommitMonotonic {
         }
     }
 
-    pub(super) fn verdict(&self, _model: &Model) -> Verdict {
-        self.finding.verdict((!self.committed).then_some("a commit"))
+    pub(super) fn status(&self, _model: &Model) -> Status {
+        self.finding.status((!self.committed).then(|| Missing::any("commit")))
     }
 }

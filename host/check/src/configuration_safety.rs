@@ -5,9 +5,13 @@
 //! since an old leader may note a commit late. A commit that contradicts an earlier one is not compared here:
 //! `commit-is-durable` reports it.
 
+use super::finding::Finding;
 use super::model::{Model, Seen, Transition};
 use super::quorum::Configuration;
-use super::verdict::{Finding, Verdict};
+use super::{Missing, Status};
+
+pub(super) const NAME: &str = "configuration-safety";
+pub(super) const CLAIM: &str = "Majorities before and after a membership change overlap";
 
 /// Compares each configuration that commits an entry with its neighbours in the log.
 #[derive(Clone, Debug, Default)]
@@ -18,7 +22,7 @@ pub(super) struct ConfigurationSafety {
     /// differ.
     decided: Vec<(u64, Configuration)>,
     /// The first commit whose voters are unknown.
-    without_configuration: Option<String>,
+    without_configuration: Option<Missing>,
 }
 
 impl ConfigurationSafety {
@@ -27,7 +31,7 @@ impl ConfigurationSafety {
         self.committed = true;
         let configuration = &model.node(seen.node).configuration;
         if !configuration.is_known() {
-            let missing = || format!("the configuration in which S{} committed index {index}", seen.node);
+            let missing = || Missing::The(format!("configuration in which S{} committed index {index}", seen.node));
             self.without_configuration.get_or_insert_with(missing);
             return;
         }
@@ -38,20 +42,25 @@ impl ConfigurationSafety {
         }
         for (from, other) in before.last().into_iter().chain(after.first()) {
             if let Some((some, others)) = other.apart_from(configuration) {
-                self.finding.violated(seen, || {
-                    format!(
+                self.finding.violated(|| {
+                    let what = format!(
                         "S{} committed index {index} in the configuration {configuration}, and index {from} was \
-                         committed in {other}: their quorums {others}, and {some}, share no node (thesis, 4.1)",
+                         committed in {other}: their quorums {others}, and {some}, share no node",
                         seen.node
-                    )
+                    );
+                    seen.breach(NAME, what)
+                        .with(configuration.voters())
+                        .with(other.voters())
+                        .entry(index)
+                        .section("thesis, 4.1")
                 });
             }
         }
         self.decided.insert(place, (index, configuration.clone()));
     }
 
-    pub(super) fn verdict(&self, _: &Model) -> Verdict {
-        let missing = if self.committed { self.without_configuration.as_deref() } else { Some("a commit") };
-        self.finding.verdict(missing)
+    pub(super) fn status(&self, _: &Model) -> Status {
+        let missing = if self.committed { self.without_configuration.clone() } else { Some(Missing::any("commit")) };
+        self.finding.status(missing)
     }
 }

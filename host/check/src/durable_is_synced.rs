@@ -10,11 +10,15 @@
 //!
 //! Without disk operations in the trace, the property is inconclusive.
 
+use super::finding::Finding;
 use super::model::{Model, Seen, Transition};
 use super::tree::{Id, ROOT};
-use super::verdict::{Finding, Verdict};
+use super::{Missing, Status};
 use raftbox_event::{Cause, Effect, Event, NodeId};
 use std::collections::VecDeque;
+
+pub(super) const NAME: &str = "durable-is-synced";
+pub(super) const CLAIM: &str = "State is synced before a node calls it durable";
 
 /// Compares notes about durable state with the syncs before them.
 #[derive(Clone, Debug, Default)]
@@ -43,12 +47,13 @@ struct Disk {
     fresh: bool,
     used: Option<u64>,
     /// The term that the node noted first in its memory, and the turn in which it did.
-    term: (u64, u64),
+    term: u64,
+    term_noted: u64,
 }
 
 impl Default for Disk {
     fn default() -> Self {
-        Self { pending: VecDeque::new(), log: ROOT, requested: 0, fresh: false, used: None, term: (0, 0) }
+        Self { pending: VecDeque::new(), log: ROOT, requested: 0, fresh: false, used: None, term: 0, term_noted: 0 }
     }
 }
 
@@ -131,9 +136,10 @@ impl DurableIsSynced {
         match seen.transition {
             Transition::Booted | Transition::Down => self.node(node).pending.clear(),
             Transition::Recovered { .. } => {
-                let (log, term) = (model.node(node).end(), (model.node(node).term, self.turn));
+                let (log, term, turn) = (model.node(node).end(), model.node(node).term, self.turn);
                 let disk = self.node(node);
-                (disk.log, disk.fresh, disk.term) = (log, false, term);
+                (disk.log, disk.fresh) = (log, false);
+                (disk.term, disk.term_noted) = (term, turn);
             }
             Transition::Appended { .. } | Transition::Truncated(_) | Transition::Installed { .. }
                 if self.open == Some(node) =>
@@ -148,8 +154,8 @@ impl DurableIsSynced {
         }
         let (term, turn) = (model.node(node).term, self.turn);
         let disk = self.node(node);
-        if disk.term.0 < term {
-            disk.term = (term, turn);
+        if disk.term < term {
+            (disk.term, disk.term_noted) = (term, turn);
         }
     }
 
@@ -162,14 +168,13 @@ impl DurableIsSynced {
         if model.tree.holds(covered, claimed) {
             return;
         }
-        let what = || {
+        let breach = || {
             let (claimed, covered) = (model.tree.name(claimed), model.tree.log_name(covered));
-            format!(
-                "S{} noted {claimed} as durable, but its last successful sync covered {covered} (figure 2)",
-                seen.node
-            )
+            let what =
+                format!("S{} noted {claimed} as durable, but its last successful sync covered {covered}", seen.node);
+            seen.breach(NAME, what).entry(node.durable).section("figure 2")
         };
-        if self.disks { self.finding.violated(seen, what) } else { self.finding.doubted(seen, what) }
+        if self.disks { self.finding.violated(breach) } else { self.finding.doubted(breach) }
     }
 
     /// A node notes that a new term or vote is durable.
@@ -179,28 +184,29 @@ impl DurableIsSynced {
         let disk = self.node(seen.node);
         // One sync may cover several states, which are noted in one turn then.
         let synced = disk.fresh && disk.used.is_none_or(|used| used == turn);
-        let late = disk.term.0 == term && disk.term.1 < turn && disk.requested < disk.term.1;
+        let late = disk.term == term && disk.term_noted < turn && disk.requested < disk.term_noted;
         disk.used = Some(turn);
         if synced && !late {
             return;
         }
-        let what = || {
-            format!(
-                "S{} noted term {term} and its vote as durable, but no sync has succeeded since it set them (figure 2)",
+        let breach = || {
+            let what = format!(
+                "S{} noted term {term} and its vote as durable, but no sync has succeeded since it set them",
                 seen.node
-            )
+            );
+            seen.breach(NAME, what).term(term).section("figure 2")
         };
-        if self.disks { self.finding.violated(seen, what) } else { self.finding.doubted(seen, what) }
+        if self.disks { self.finding.violated(breach) } else { self.finding.doubted(breach) }
     }
 
-    pub(super) fn verdict(&self, model: &Model) -> Verdict {
+    pub(super) fn status(&self, model: &Model) -> Status {
         let missing = if !self.noted {
-            Some("a durable term or entry")
+            Some(Missing::any("durable term or entry"))
         } else if !self.disks {
-            Some("a disk operation")
+            Some(Missing::any("disk operation"))
         } else {
-            model.gap.as_deref()
+            model.gap.clone()
         };
-        self.finding.verdict(missing)
+        self.finding.status(missing)
     }
 }

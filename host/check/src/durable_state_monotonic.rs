@@ -3,8 +3,12 @@
 //!
 //! Some nodes store the leader of a term in place of their vote. That is no second vote, because the leader is elected already.
 
+use super::finding::Finding;
 use super::model::{HardState, Model, Seen, Transition};
-use super::verdict::{Finding, Verdict};
+use super::{Missing, Status};
+
+pub(super) const NAME: &str = "durable-state-monotonic";
+pub(super) const CLAIM: &str = "Saved terms, votes and entries survive a restart";
 
 /// Compares durable terms, votes and logs with earlier ones.
 #[derive(Clone, Debug, Default)]
@@ -24,23 +28,26 @@ impl DurableStateMonotonic {
         let (node, before, now) = (seen.node, change.before, change.now);
         let changed = now.term == before.term && before.vote != 0 && now.vote != before.vote && !change.follows;
         if now.term < before.term || changed {
-            self.finding.violated(seen, || {
+            self.finding.violated(|| {
+                let candidates = [now.vote, before.vote].into_iter().filter(|vote| *vote != 0);
                 let (now, before) = (describe(now), describe(before));
-                format!("S{node} {verb} {now}, but {before} was durable (figure 2)")
+                let what = format!("S{node} {verb} {now}, but {before} was durable");
+                seen.breach(NAME, what).with(candidates).term(change.now.term).section("figure 2")
             });
         }
         if let Some(lost) = lost {
-            self.finding.violated(seen, || {
+            self.finding.violated(|| {
                 let log = model.tree.log_name(model.node(node).end());
-                let lost = model.tree.name(lost);
-                format!("S{node} recovered {log}, without {lost}, which was durable (figure 2)")
+                let name = model.tree.name(lost);
+                let what = format!("S{node} recovered {log}, without {name}, which was durable");
+                seen.breach(NAME, what).entry(model.tree.index(lost)).section("figure 2")
             });
         }
     }
 
-    pub(super) fn verdict(&self, model: &Model) -> Verdict {
-        let missing = (!self.told).then_some("a durable term");
-        self.finding.verdict(missing.or(model.gap.as_deref()))
+    pub(super) fn status(&self, model: &Model) -> Status {
+        let missing = (!self.told).then(|| Missing::any("durable term"));
+        self.finding.status(missing.or(model.gap.clone()))
     }
 }
 

@@ -5,12 +5,16 @@
 //! It is at least 10 seconds, for guests that count short ticks.
 
 use super::calm::Calm;
+use super::finding::Finding;
 use super::model::Model;
-use super::verdict::{Finding, Verdict};
+use super::{Breach, BreachKind, Missing, Status};
 use raftbox_abi::note::{Body, Role};
 use raftbox_event::units::seconds;
 use raftbox_event::{Cause, Decision, Effect, Event, Micros, NodeId};
 use raftbox_observe::Observed;
+
+pub(super) const NAME: &str = "election-ends";
+pub(super) const CLAIM: &str = "Without faults, elections end in time";
 
 /// The smallest bound.
 const LEAST: Micros = 10_000_000;
@@ -102,9 +106,11 @@ impl ElectionEnds {
         let mut configurations = (1..).map_while(|id| Some((id, &model.find(id)?.configuration)));
         let can_elect = configurations.all(|(id, configuration)| !up(id) || configuration.is_quorum(up));
         if calm.is_now(observed.at) && members.is_quorum(up) && can_elect {
-            self.finding.violated_at(observed, || {
+            self.finding.violated(|| {
+                let running = members.voters().filter(|node| up(*node));
                 let (time, up) = (seconds(observed.at - since), members.those(up));
-                format!("no leader was elected for {time}, without any fault and with {up} up (5.2)")
+                let what = format!("no leader was elected for {time}, without any fault and with {up} up");
+                Breach::new(NAME, observed.moment(), what).kind(BreachKind::Standstill).with(running).section("5.2")
             });
         }
     }
@@ -120,7 +126,7 @@ impl ElectionEnds {
         })
     }
 
-    pub(super) fn verdict(&self) -> Verdict {
-        self.finding.verdict((!self.elected).then_some("a leader"))
+    pub(super) fn status(&self) -> Status {
+        self.finding.status((!self.elected).then(|| Missing::any("leader")))
     }
 }

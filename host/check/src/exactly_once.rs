@@ -13,15 +13,19 @@
 //! does not notice a second execution with the same result, such as that of a `put`. `state-machine-safety` compares the results
 //! of different nodes, so each index is checked once here.
 
+use super::finding::Finding;
 use super::model::{Model, Seen, Transition};
-use super::verdict::{Finding, Verdict};
+use super::{Breach, Missing, Status};
 use hashbrown::HashTable;
 use raftbox_abi::client::{Attempt, Operation, Outcome, Reply, Request};
 use raftbox_event::sorted::Map;
-use raftbox_event::{ClientId, NodeId};
+use raftbox_event::{ClientId, Endpoint, NodeId};
 use raftbox_observe::Observed;
 use std::collections::BTreeSet;
 use std::fmt;
+
+pub(super) const NAME: &str = "exactly-once";
+pub(super) const CLAIM: &str = "A repeated command returns its first result";
 
 /// The largest number of results that a hash is compared with.
 const RESULTS_MAX: usize = 1 << 16;
@@ -31,7 +35,7 @@ const VALUE_SHOWN: usize = 16;
 
 /// The kinds of commands that return different results when they are executed again.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-enum Kind {
+enum CommandKind {
     Append,
     Increment,
     CompareAndSet,
@@ -90,7 +94,7 @@ impl fmt::Display for Returned {
 struct Command {
     client: ClientId,
     operation: u64,
-    kind: Kind,
+    kind: CommandKind,
     /// Its encoded request, with only the part of a value that a message shows.
     request: Vec<u8>,
     /// The index at which it was first applied with an effect, and the hash of that result.
@@ -110,7 +114,8 @@ pub(super) struct ExactlyOnce {
     /// The bytes of all values in requests: no value is longer.
     bytes: u64,
     /// The sums of all negative and of all positive increments.
-    sums: (i64, i64),
+    least_sum: i64,
+    greatest_sum: i64,
     /// Hashes that stand for no result, for example those of refusals.
     others: BTreeSet<u64>,
     /// The last index that was checked.
@@ -140,27 +145,29 @@ impl ExactlyOnce {
             None => self.commands[place].applied = Some((index, result)),
             Some(first) => {
                 let command = &self.commands[place];
-                self.finding.violated(seen, || {
-                    format!(
-                        "{command} was executed twice: it returned {first} at index {before}, and {again} at index {index} \
-                         (thesis, 6.3)"
-                    )
+                self.finding.violated(|| {
+                    let what = format!(
+                        "{command} was executed twice: it returned {first} at index {before}, and {again} at index {index}"
+                    );
+Breach::new(NAME, seen.moment(), what).with_machine(Endpoint::Client(command.client)).entry(before).section("thesis, 6.3")
                 });
             }
         }
     }
 
     /// The result with this hash; `None` if the command cannot return it.
-    fn returned(&mut self, kind: Kind, hash: u64) -> Option<Returned> {
+    fn returned(&mut self, kind: CommandKind, hash: u64) -> Option<Returned> {
         if self.others.contains(&hash) {
             return None;
         }
         let is_it = |returned: &Returned| returned.hash() == hash;
         let found = match kind {
-            Kind::Set => None,
-            Kind::CompareAndSet => [true, false].map(Returned::Swapped).into_iter().find(is_it),
-            Kind::Append => (1..=self.bytes).take(RESULTS_MAX).map(Returned::Length).find(is_it),
-            Kind::Increment => (self.sums.0..=self.sums.1).take(RESULTS_MAX).map(Returned::Number).find(is_it),
+            CommandKind::Set => None,
+            CommandKind::CompareAndSet => [true, false].map(Returned::Swapped).into_iter().find(is_it),
+            CommandKind::Append => (1..=self.bytes).take(RESULTS_MAX).map(Returned::Length).find(is_it),
+            CommandKind::Increment => {
+                (self.least_sum..=self.greatest_sum).take(RESULTS_MAX).map(Returned::Number).find(is_it)
+            }
         };
         if found.is_none() {
             self.others.insert(hash);
@@ -173,12 +180,12 @@ impl ExactlyOnce {
         let Some(request) = Request::decode(body).filter(|request| request.session > 0) else { return };
         let (kind, short) = match request.operation {
             Operation::Append(key, value) => {
-                (Kind::Append, Operation::Append(key, value.get(..=VALUE_SHOWN).unwrap_or(value)))
+                (CommandKind::Append, Operation::Append(key, value.get(..=VALUE_SHOWN).unwrap_or(value)))
             }
-            Operation::Increment(..) => (Kind::Increment, request.operation),
-            Operation::CompareAndSet(key, ..) => (Kind::CompareAndSet, Operation::CompareAndSet(key, None, &[])),
-            Operation::Put(key, _) => (Kind::Set, Operation::Put(key, &[])),
-            Operation::Delete(_) => (Kind::Set, request.operation),
+            Operation::Increment(..) => (CommandKind::Increment, request.operation),
+            Operation::CompareAndSet(key, ..) => (CommandKind::CompareAndSet, Operation::CompareAndSet(key, None, &[])),
+            Operation::Put(key, _) => (CommandKind::Set, Operation::Put(key, &[])),
+            Operation::Delete(_) => (CommandKind::Set, request.operation),
             _ => return,
         };
         let known = self.by_name.or_default(client);
@@ -186,8 +193,8 @@ impl ExactlyOnce {
             return;
         }
         match request.operation {
-            Operation::Increment(_, by) if by < 0 => self.sums.0 = self.sums.0.saturating_add(by),
-            Operation::Increment(_, by) => self.sums.1 = self.sums.1.saturating_add(by),
+            Operation::Increment(_, by) if by < 0 => self.least_sum = self.least_sum.saturating_add(by),
+            Operation::Increment(_, by) => self.greatest_sum = self.greatest_sum.saturating_add(by),
             Operation::Append(_, value) | Operation::Put(_, value) | Operation::CompareAndSet(_, _, value) => {
                 self.bytes += value.len() as u64;
             }
@@ -219,10 +226,14 @@ impl ExactlyOnce {
         match command.answered {
             None if again.is_effect() => command.answered = Some((node, again)),
             Some((by, first)) if first != again && !self.finding.is_violated() => {
-                self.finding.violated_at(observed, || {
-                    format!(
-                        "{command} was executed twice: S{by} answered {first}, and then S{node} answered {again} (thesis, 6.3)"
-                    )
+                self.finding.violated(|| {
+                    let what = format!(
+                        "{command} was executed twice: S{by} answered {first}, and then S{node} answered {again}"
+                    );
+                    Breach::new(NAME, observed.moment(), what)
+                        .with_machine(Endpoint::Client(client))
+                        .with([by, node])
+                        .section("thesis, 6.3")
                 });
                 return true;
             }
@@ -231,8 +242,8 @@ impl ExactlyOnce {
         false
     }
 
-    pub(super) fn verdict(&self, _: &Model) -> Verdict {
-        self.finding.verdict(if self.executed { None } else { Some("an executed command of a client") })
+    pub(super) fn status(&self, _: &Model) -> Status {
+        self.finding.status(if self.executed { None } else { Some(Missing::any("executed command of a client")) })
     }
 }
 

@@ -3,9 +3,13 @@
 //! A leader that learns of a later term is a follower, and may then remove entries. Not every node notes that step at once. So a
 //! removal counts only when the node goes on in the term that it led: when it appends or commits another entry.
 
+use super::finding::Finding;
 use super::model::{Model, Seen, Transition};
-use super::verdict::{Finding, Verdict};
+use super::{Missing, Status};
 use raftbox_event::NodeId;
+
+pub(super) const NAME: &str = "leader-append-only";
+pub(super) const CLAIM: &str = "A leader never removes entries from its log";
 
 /// Reports leaders that remove entries from their own logs.
 #[derive(Clone, Debug, Default)]
@@ -40,17 +44,23 @@ impl LeaderAppendOnly {
         };
         let (Some(term), None) = (leads, self.suspect) else { return };
         let id = seen.node;
-        let what = || format!("S{id} {how} {removed} of its log while it led term {term} (Leader Append-Only, 5.3)");
+        let breach = || {
+            let what = format!("S{id} {how} {removed} of its log while it led term {term}");
+            seen.breach(NAME, what)
+                .entry((removed.from == removed.last).then_some(removed.from))
+                .term(term)
+                .section("Leader Append-Only, 5.3")
+        };
         if matches!(seen.transition, Transition::Appended { .. }) {
-            self.finding.violated(seen, what);
+            self.finding.violated(breach);
         } else {
             self.suspect = Some((id, term));
-            self.finding.doubted(seen, what);
+            self.finding.doubted(breach);
         }
     }
 
-    pub(super) fn verdict(&self, model: &Model) -> Verdict {
-        let missing = model.leaderships.is_empty().then_some("a leader");
-        self.finding.verdict(missing.or(model.gap.as_deref()))
+    pub(super) fn status(&self, model: &Model) -> Status {
+        let missing = model.leaderships.is_empty().then(|| Missing::any("leader"));
+        self.finding.status(missing.or(model.gap.clone()))
     }
 }

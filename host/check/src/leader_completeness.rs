@@ -7,8 +7,12 @@
 //!
 //! All committed entries form one log, so one index stands for the commits of a term.
 
+use super::finding::Finding;
 use super::model::{Leadership, Model, Node, Seen, Transition};
-use super::verdict::{Finding, Verdict};
+use super::{Missing, Status};
+
+pub(super) const NAME: &str = "leader-completeness";
+pub(super) const CLAIM: &str = "A new leader has every committed entry";
 
 /// Compares the logs of new leaders with commits.
 #[derive(Clone, Debug, Default)]
@@ -37,14 +41,19 @@ impl LeaderCompleteness {
         if !node.known || node.at(required) == model.committed_at(required) {
             return;
         }
-        self.finding.violated(seen, || {
-            let (index, name) = first_lacking(model, node, required);
-            let log = model.tree.log_name(node.end());
-            format!(
-                "S{} was elected leader of term {term} with {log}, without {name}, which S{} had \
-                 committed (Leader Completeness, 5.4)",
-                seen.node, model.committed[index].1
-            )
+        self.finding.violated(|| {
+            let (lacking, by) = model.committed[first_lacking(model, node, required)];
+            let (name, log) = (model.tree.name(lacking), model.tree.log_name(node.end()));
+            let what = format!(
+                "S{} was elected leader of term {term} with {log}, without {name}, which S{by} had \
+                 committed",
+                seen.node
+            );
+            seen.breach(NAME, what)
+                .with([by])
+                .entry(model.tree.index(lacking))
+                .term(term)
+                .section("Leader Completeness, 5.4")
         });
     }
 
@@ -57,13 +66,16 @@ impl LeaderCompleteness {
         let later = model.leaderships.iter().rev().take_while(|led| led.term > term);
         let lacking = later.filter(|led| !model.tree.holds(led.log, id)).last();
         if let Some(Leadership { term: led, node, event, log }) = lacking {
-            self.finding.violated(seen, || {
+            self.finding.violated(|| {
                 let (name, log) = (model.tree.name(id), model.tree.log_name(*log));
-                format!(
-                    "S{} committed {name} in term {term}, but in event {event} S{node} was elected leader of \
-                     term {led} with {log}, without {name} (Leader Completeness, 5.4)",
+                let when = format!(" in event {event}");
+                let when = model.tree.wording.choose(&when, "");
+                let what = format!(
+                    "S{} committed {name} in term {term}, but{when} S{node} was elected leader of \
+                     term {led} with {log}, without {name}",
                     seen.node
-                )
+                );
+                seen.breach(NAME, what).with([*node]).entry(index).term(term).section("Leader Completeness, 5.4")
             });
         }
     }
@@ -89,22 +101,20 @@ impl LeaderCompleteness {
         }
     }
 
-    pub(super) fn verdict(&self, model: &Model) -> Verdict {
+    pub(super) fn status(&self, model: &Model) -> Status {
         let missing = if model.leaderships.is_empty() {
-            Some("a leader")
+            Some(Missing::any("leader"))
         } else if self.commits.is_empty() {
-            Some("a commit")
+            Some(Missing::any("commit"))
         } else {
-            model.gap.as_deref()
+            model.gap.clone()
         };
-        self.finding.verdict(missing)
+        self.finding.status(missing)
     }
 }
 
-/// The first place up to `required` at which a log differs from the committed log, and the committed entry there.
-fn first_lacking(model: &Model, node: &Node, required: u64) -> (usize, String) {
+/// The first place up to `required` at which a log differs from the committed log.
+fn first_lacking(model: &Model, node: &Node, required: u64) -> usize {
     let lacking = (1..=required).find(|index| node.at(*index) != model.committed_at(*index));
-    let index = lacking.unwrap_or(required);
-    let id = model.committed_at(index).expect("it is committed");
-    (usize::try_from(index).expect("logs fit into memory") - 1, model.tree.name(id))
+    usize::try_from(lacking.unwrap_or(required)).expect("logs fit into memory") - 1
 }

@@ -1,7 +1,11 @@
 //! A leader has the durable votes of a quorum in its term (paper, 5.2). Election Safety follows from that.
 
+use super::finding::Finding;
 use super::model::{Model, Seen, Transition};
-use super::verdict::{Finding, Verdict};
+use super::{Missing, Status};
+
+pub(super) const NAME: &str = "leader-has-votes";
+pub(super) const CLAIM: &str = "A leader has the votes of a majority";
 
 /// Counts the durable votes of each new leader.
 #[derive(Clone, Debug, Default)]
@@ -10,7 +14,7 @@ pub(super) struct LeaderHasVotes {
     /// Whether any node has noted a durable vote.
     told: bool,
     /// The first leader whose voters are unknown.
-    without_configuration: Option<String>,
+    without_configuration: Option<Missing>,
 }
 
 impl LeaderHasVotes {
@@ -29,7 +33,7 @@ impl LeaderHasVotes {
         let leader = seen.node;
         let voters = &model.node(leader).configuration;
         if !voters.is_known() {
-            let missing = || format!("the configuration in which S{leader} led term {term}");
+            let missing = || Missing::The(format!("configuration in which S{leader} led term {term}"));
             self.without_configuration.get_or_insert_with(missing);
             return;
         }
@@ -37,25 +41,27 @@ impl LeaderHasVotes {
         if voters.is_quorum(votes) {
             return;
         }
-        let what = || {
+        let breach = || {
             let those = voters.those(votes);
-            format!("S{leader} led term {term} with durable votes from {those}, not a quorum of {voters} (5.2)")
+            let votes = model.tree.wording.choose("durable votes", "votes");
+            let what = format!("S{leader} led term {term} with {votes} from {those}, not a quorum of {voters}");
+            seen.breach(NAME, what).with(voters.voters()).term(term).section("5.2")
         };
         if self.told {
-            self.finding.violated(seen, what);
+            self.finding.violated(breach);
         } else {
-            self.finding.doubted(seen, what);
+            self.finding.doubted(breach);
         }
     }
 
-    pub(super) fn verdict(&self, model: &Model) -> Verdict {
+    pub(super) fn status(&self, model: &Model) -> Status {
         let missing = if model.leaderships.is_empty() {
-            Some("a leader")
+            Some(Missing::any("leader"))
         } else if !self.told {
-            Some("a durable vote")
+            Some(Missing::any("durable vote"))
         } else {
-            self.without_configuration.as_deref()
+            self.without_configuration.clone()
         };
-        self.finding.verdict(missing)
+        self.finding.status(missing)
     }
 }

@@ -4,9 +4,13 @@
 //! A lease ends by the clock of its holder. The checker computes the time on that clock from the events that set it. If the
 //! clocks of the nodes did not agree during the lease, an election proves no bug, and the verdict is inconclusive.
 
+use super::Status;
+use super::finding::{Finding, missing_commit};
 use super::model::{Model, Seen, Transition};
-use super::verdict::{Finding, Verdict, missing_commit};
 use raftbox_abi::note::ReadMode;
+
+pub(super) const NAME: &str = "lease-safety";
+pub(super) const CLAIM: &str = "No new leader is elected during a lease";
 
 /// Compares elections and reads with the leases that nodes noted.
 #[derive(Clone, Debug, Default)]
@@ -37,12 +41,13 @@ impl LeaseSafety {
             // not use its lease.
             let leads = model.node(*holder).leads() == Some(lease.term);
             if *holder != node && leads && term > lease.term && local < lease.until {
-                self.finding.violated_unless(seen, model.leases.doubt(*holder), || {
+                self.finding.violated_unless(model.leases.doubt(*holder), || {
                     let (left, held) = (lease.until - local, lease.term);
-                    format!(
+                    let what = format!(
                         "S{node} was elected in term {term}, but S{holder}, leader of term {held}, has a lease for \
-                         another {left} us by its own clock (thesis, 6.4.1)"
-                    )
+                         another {left} us by its own clock"
+                    );
+                    seen.breach(NAME, what).with([*holder]).term(term).section("thesis, 6.4.1")
                 });
             }
         }
@@ -53,20 +58,24 @@ impl LeaseSafety {
         let local = model.node(node).clock.local(seen.at);
         match model.leases.by_node.get(&node).map(|lease| lease.until) {
             Some(until) if local < until => {}
-            Some(until) => self.finding.violated(seen, || {
-                format!(
-                    "S{node} answered a read by a lease that expired {} us ago by its own clock (thesis, 6.4.1)",
+            Some(until) => self.finding.violated(|| {
+                let what = format!(
+                    "S{node} answered a read by a lease that expired {} us ago by its own clock",
                     local - until
-                )
+                );
+                seen.breach(NAME, what).section("thesis, 6.4.1")
             }),
             None => {
-                let what = || format!("S{node} answered a read by lease, but noted no lease (thesis, 6.4.1)");
-                if self.told { self.finding.violated(seen, what) } else { self.finding.doubted(seen, what) }
+                let breach = || {
+                    let what = format!("S{node} answered a read by lease, but noted no lease");
+                    seen.breach(NAME, what).section("thesis, 6.4.1")
+                };
+                if self.told { self.finding.violated(breach) } else { self.finding.doubted(breach) }
             }
         }
     }
 
-    pub(super) fn verdict(&self, model: &Model) -> Verdict {
-        self.finding.verdict(missing_commit(model))
+    pub(super) fn status(&self, model: &Model) -> Status {
+        self.finding.status(missing_commit(model))
     }
 }

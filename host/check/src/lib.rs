@@ -1,42 +1,15 @@
 //! Judges a run by its events.
 //!
-//! [`Checkers`] receive every event of a run, once and in order, and return a verdict for each property. Events are
+//! [`Checkers`] receive every event of a run, once and in order, and return a [`Ruling`] on each property. Events are
 //! their only input: the nodes' [notes](raftbox_abi::note), requests and answers of clients, boots and crashes. So the
 //! checkers work for any guest that writes these notes, and for recorded runs as well as live ones.
 //!
 //! The model (`model.rs`) builds logs, roles and durable states from the notes, and passes each change to the
 //! checkers as a transition. It stores all logs in one tree, in which a number stands for a log prefix. So the cost of a note
-//! does not depend on the length of the logs. Each checker has its own file: a struct with `observe` and `verdict`. A
-//! property keeps its first violation.
+//! does not depend on the length of the logs. Each checker has its own file, with its `NAME`, its `CLAIM`, and a struct with
+//! `observe` and `status`. A property keeps its first violation, as a [`Breach`]. `docs/checkers.md` describes all properties.
 //!
-//! | property | claim | section of the paper |
-//! |---|---|---|
-//! | `election-safety` | At most one node becomes leader in a term. | 5.2 |
-//! | `leader-append-only` | A leader never deletes or replaces entries of its log. | 5.3 |
-//! | `log-matching` | Logs that share an entry (index and term) are identical up to it. | 5.3 |
-//! | `leader-completeness` | A new leader's log has every entry that was committed in earlier terms. | 5.4 |
-//! | `state-machine-safety` | Nodes apply the same committed entries in order, with the same results. | 5.4.3 |
-//! | `one-durable-vote` | A node's durable votes in a term are all for the same candidate. | 5.2 |
-//! | `durable-state-monotonic` | A node keeps its durable term, vote and log, and the term never falls. | figure 2 |
-//! | `leader-has-votes` | A new leader has durable votes from a quorum of its configuration. | 5.2 |
-//! | `commit-is-durable` | All nodes commit the same entries, each with durable copies on a quorum. | 5.3, 5.4 |
-//! | `configuration-safety` | Configurations that commit successive entries have no disjoint quorums. | 6 |
-//! | `commit-monotonic` | A running node never lowers its commit index or removes committed entries. | figure 2 |
-//! | `snapshot-safety` | A snapshot covers only applied entries, and equal logs give equal snapshot states. | 7 |
-//! | `read-safety` | A read by index or lease sees every entry that was committed before the request. | thesis, 6.4 |
-//! | `lease-safety` | During a lease no later leader is elected, and no read uses an expired lease. | thesis, 6.4.1 |
-//! | `exactly-once` | A client's command that is executed again returns its first result or is refused. | thesis, 6.3 |
-//! | `guest-trap` | No guest traps. | |
-//! | `notes` | The notes of each node are valid and consistent. | |
-//! | `acknowledged-writes` | The last reads show all acknowledged writes, and no more than clients requested. | 8 |
-//! | `own-properties` | The guests' own [assertions](raftbox_abi::property) hold. | |
-//! | `durable-is-synced` | A node notes state as durable only after a successful sync. | figure 2 |
-//! | `election-ends` | Without faults, a quorum elects a leader within ten election timeouts (at least 10 s). | 5.2 |
-//! | `member-catches-up` | Without faults, a member that lacks commits learns of a new one within 2 s. | 5.3 |
-//! | `liveness` | After the faults, the healed majority answers reads and agrees within the time limit. | 5.6 |
-//! | `linearizability` | One order explains all answers, with each operation between request and answer. | 8 |
-//!
-//! A property passes only if the run has the notes that it needs. Otherwise its verdict is [`Verdict::Unobserved`].
+//! A property passes only if the run has the notes that it needs. Otherwise it is [`Status::Unobserved`].
 //!
 //! Two losses are allowed. A crash may lose a vote that was not yet durable, so the node may vote for another
 //! candidate. And a commit index is volatile, so it may start again from the snapshot.
@@ -47,6 +20,7 @@ mod acknowledged_writes;
 #[doc(hidden)]
 pub mod assertions;
 pub mod assumptions;
+mod breach;
 mod calm;
 mod claim;
 mod commit_is_durable;
@@ -57,6 +31,7 @@ mod durable_state_monotonic;
 mod election_ends;
 mod election_safety;
 mod exactly_once;
+mod finding;
 mod guest_trap;
 pub mod history;
 mod leader_append_only;
@@ -67,6 +42,7 @@ mod linearizability;
 mod liveness;
 mod log_matching;
 mod member_catches_up;
+mod mentions;
 mod model;
 pub mod needs;
 mod notes;
@@ -77,21 +53,25 @@ mod quorum;
 mod read_safety;
 #[doc(hidden)]
 pub mod reasons;
+mod released;
+mod ruling;
 mod snapshot_safety;
 mod state_machine_safety;
 mod tree;
-mod verdict;
+mod wording;
 
 use crate::history::recorder::Recorder;
 use acknowledged_writes::AcknowledgedWrites;
 #[doc(hidden)]
 pub use acknowledged_writes::family;
 use assumptions::Assumptions;
+pub use breach::{Breach, BreachKind, Caveat};
 use calm::Calm;
 pub use claim::claim;
 #[doc(hidden)]
 pub use claim::known;
 use election_ends::ElectionEnds;
+use finding::Finding;
 pub use linearizability::Contradiction;
 pub use liveness::Expected;
 use liveness::Liveness;
@@ -104,16 +84,20 @@ use raftbox_abi::note::{Body, Note};
 use raftbox_event::{Cause, Effect, Endpoint, Event, Input, MessageName};
 pub use raftbox_observe::Observed;
 use raftbox_observe::builds::Builds;
-use verdict::{Excused, Finding};
-pub use verdict::{Verdict, Violation};
+use released::Kept;
+pub use released::{Verdict, Violation};
+pub use ruling::{Missing, Ruling, Status};
+pub use wording::Wording;
 
-/// Lists the checkers that receive transitions of the model, in the order of their verdicts.
+/// Lists the checkers that receive transitions of the model, in the order of their rulings.
 macro_rules! checkers {
-    ($($name:literal: $field:ident: $module:ident::$checker:ident,)+) => {
+    ($($field:ident::$checker:ident,)+) => {
         #[derive(Clone, Debug, Default)]
-        struct Properties { $($field: $module::$checker,)+ }
+        struct Properties { $($field: $field::$checker,)+ }
 
         impl Properties {
+            const CLAIMS: &[(&str, &str)] = &[$(($field::NAME, $field::CLAIM),)+];
+
             /// Passes a transition to each checker. Returns whether any property is violated so far.
             #[inline(never)]
             fn observe_all(&mut self, seen: &Seen, model: &Model) -> bool {
@@ -121,61 +105,50 @@ macro_rules! checkers {
                 $(self.$field.finding.is_violated())|+
             }
 
-            /// The place of the property that was violated first.
-            fn violated(&self) -> Option<usize> {
-                let findings: &[&Finding] = &[$(&self.$field.finding,)+];
-                let violated = findings.iter().enumerate().filter_map(|(place, finding)| {
-                    finding.violation().map(|violation| (violation.event, place))
-                });
-                violated.min().map(|(_, place)| place)
+            fn findings(&self) -> [(&'static str, &Finding); Self::CLAIMS.len()] {
+                [$(($field::NAME, &self.$field.finding),)+]
             }
 
-            fn violation(&self, place: usize) -> Option<(&'static str, &Violation)> {
-                let findings: &[(&'static str, &Finding)] = &[$(($name, &self.$field.finding),)+];
-                let (name, finding) = findings.get(place)?;
-                Some((*name, finding.violation()?))
-            }
-
-            fn violation_of(&self, property: &str) -> Option<&Violation> {
-                match property { $($name => self.$field.finding.violation(),)+ _ => None }
-            }
-
-            fn verdicts(&self, model: &Model) -> Vec<(&'static str, Verdict)> {
-                vec![$(($name, self.$field.verdict(model)),)+]
-            }
-
-            /// The violations that prove no bug, each with its property.
-            fn excused(&self) -> impl Iterator<Item = (&'static str, &Excused)> {
-                let all = [$(($name, self.$field.finding.excused()),)+];
-                all.into_iter().filter_map(|(name, excused)| Some((name, excused?)))
+            fn rulings(&self, model: &Model) -> Vec<Ruling> {
+                vec![$(Ruling::new($field::NAME, self.$field.status(model)),)+]
             }
         }
     };
 }
 
 checkers! {
-    "election-safety": election_safety: election_safety::ElectionSafety,
-    "leader-append-only": leader_append_only: leader_append_only::LeaderAppendOnly,
-    "log-matching": log_matching: log_matching::LogMatching,
-    "leader-completeness": leader_completeness: leader_completeness::LeaderCompleteness,
-    "state-machine-safety": state_machine_safety: state_machine_safety::StateMachineSafety,
-    "one-durable-vote": one_durable_vote: one_durable_vote::OneDurableVote,
-    "durable-state-monotonic": durable_state_monotonic:
-        durable_state_monotonic::DurableStateMonotonic,
-    "leader-has-votes": leader_has_votes: leader_has_votes::LeaderHasVotes,
-    "commit-is-durable": commit_is_durable: commit_is_durable::CommitIsDurable,
-    "configuration-safety": configuration_safety: configuration_safety::ConfigurationSafety,
-    "commit-monotonic": commit_monotonic: commit_monotonic::CommitMonotonic,
-    "snapshot-safety": snapshot_safety: snapshot_safety::SnapshotSafety,
-    "read-safety": read_safety: read_safety::ReadSafety,
-    "lease-safety": lease_safety: lease_safety::LeaseSafety,
-    "exactly-once": exactly_once: exactly_once::ExactlyOnce,
-    "guest-trap": guest_trap: guest_trap::GuestTrap,
-    "notes": notes: notes::Notes,
-    "durable-is-synced": durable_is_synced: durable_is_synced::DurableIsSynced,
+    election_safety::ElectionSafety,
+    leader_append_only::LeaderAppendOnly,
+    log_matching::LogMatching,
+    leader_completeness::LeaderCompleteness,
+    state_machine_safety::StateMachineSafety,
+    one_durable_vote::OneDurableVote,
+    durable_state_monotonic::DurableStateMonotonic,
+    leader_has_votes::LeaderHasVotes,
+    commit_is_durable::CommitIsDurable,
+    configuration_safety::ConfigurationSafety,
+    commit_monotonic::CommitMonotonic,
+    snapshot_safety::SnapshotSafety,
+    read_safety::ReadSafety,
+    lease_safety::LeaseSafety,
+    exactly_once::ExactlyOnce,
+    guest_trap::GuestTrap,
+    notes::Notes,
+    durable_is_synced::DurableIsSynced,
 }
 
 impl Properties {
+    /// The place of the property that was violated first.
+    fn violated(&self) -> Option<usize> {
+        let all = self.findings().into_iter().enumerate();
+        let violated = all.filter_map(|(place, (_, finding))| Some((finding.violation()?.breach.event, place)));
+        violated.min().map(|(_, place)| place)
+    }
+
+    fn finding(&self, property: &str) -> Option<&Finding> {
+        self.findings().into_iter().find(|(name, _)| *name == property).map(|(_, finding)| finding)
+    }
+
     /// Passes a transition to the checkers that need it, which are few for the most frequent transitions. Returns whether a property of theirs
     /// is violated so far. `tests/sim/check.rs` compares the verdicts with those of [`observe_all`](Self::observe_all).
     #[inline]
@@ -202,27 +175,14 @@ impl Properties {
     }
 }
 
-/// The property of reads that do not go through the log.
-const READ_SAFETY: &str = "read-safety";
-
-/// The property that depends on client events alone.
-const ACKNOWLEDGED_WRITES: &str = "acknowledged-writes";
-
 /// The property of the clients' history.
-pub const LINEARIZABILITY: &str = "linearizability";
+pub const LINEARIZABILITY: &str = linearizability::NAME;
 /// The name of the property that no guest traps.
-pub const TRAP: &str = "guest-trap";
-
-/// The properties that limit the time without faults.
-const ELECTION_ENDS: &str = "election-ends";
-const MEMBER_CATCHES_UP: &str = "member-catches-up";
-
-/// The property of the time after the faults.
-const LIVENESS: &str = "liveness";
+pub const TRAP: &str = guest_trap::NAME;
 
 /// The common name of all assertions in guests.
 #[doc(hidden)]
-pub const OWN_PROPERTIES: &str = "own-properties";
+pub const OWN_PROPERTIES: &str = own_properties::NAME;
 
 /// All checkers of a run. A clone continues at the same event, so a run is saved and forked together with its checkers.
 #[derive(Clone, Debug)]
@@ -306,6 +266,14 @@ impl Checkers {
     #[must_use]
     pub fn naming(mut self, builds: Builds) -> Self {
         self.properties.guest_trap.builds = builds;
+        self
+    }
+
+    /// Sets the words of violations.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn worded(mut self, wording: Wording) -> Self {
+        self.model.tree.wording = wording;
         self
     }
 
@@ -440,34 +408,37 @@ impl Checkers {
         }
     }
 
-    /// The verdict for each property, as if the run ended here.
+    /// The ruling on each property, as if the run ended here. Each different failure of a program has its own.
+    #[doc(hidden)]
     #[must_use]
-    pub fn verdicts(&self) -> Vec<(&'static str, Verdict)> {
+    pub fn rulings(&self) -> Vec<Ruling> {
         if let Some(programs) = self.programs() {
-            return programs.verdicts();
+            return programs.rulings(programs.judge_history().as_ref());
         }
-        let mut verdicts = self.properties.verdicts(&self.model);
-        verdicts.push((ACKNOWLEDGED_WRITES, self.acknowledged_writes.verdict()));
-        verdicts.push((LINEARIZABILITY, linearizability::verdict(&self.recorder)));
-        verdicts.extend(self.own.verdict().map(|verdict| (OWN_PROPERTIES, verdict)));
-        verdicts.push((ELECTION_ENDS, self.election_ends.verdict()));
-        verdicts.push((MEMBER_CATCHES_UP, self.member_catches_up.verdict(&self.model)));
-        verdicts.push((LIVENESS, self.liveness.verdict(&self.model)));
-        let stale = self.properties.excused().find(|(name, _)| *name == READ_SAFETY).map(|(_, excused)| excused);
+        let mut rulings = self.properties.rulings(&self.model);
+        rulings.push(Ruling::new(acknowledged_writes::NAME, self.acknowledged_writes.status()));
+        rulings.push(Ruling::new(linearizability::NAME, linearizability::status(&self.recorder)));
+        rulings.extend(self.own.status().map(|status| Ruling::new(own_properties::NAME, status)));
+        rulings.push(Ruling::new(election_ends::NAME, self.election_ends.status()));
+        rulings.push(Ruling::new(member_catches_up::NAME, self.member_catches_up.status(&self.model)));
+        rulings.push(Ruling::new(liveness::NAME, self.liveness.status(&self.model)));
+        let stale = self.properties.read_safety.finding.excused();
         let slow = self.election_ends.too_slow(&self.calm);
-        for (name, verdict) in &mut verdicts {
-            let mut excused = self.properties.excused();
-            if self.is_wanted(name) {
-                if let Some((_, excused)) = excused.find(|(of, _)| of == name && !verdict.is_violated()) {
-                    *verdict = (&excused.violation).into();
+        for ruling in &mut rulings {
+            if self.is_wanted(ruling.property) {
+                let excused = self.properties.finding(ruling.property).and_then(Finding::excused);
+                if let Some(excused) = excused.filter(|_| !ruling.is_violated()) {
+                    ruling.status = excused.violation.breach.clone().into();
                 }
-            } else if let Some(stale) = stale.filter(|_| *name == LINEARIZABILITY && verdict.is_violated()) {
+            } else if let Some(stale) = stale.filter(|_| ruling.property == LINEARIZABILITY && ruling.is_violated()) {
                 // A stale read by lease is not linearizable, and proves as little.
-                *verdict = stale.into();
+                ruling.status = stale.status();
             }
-            self.assumptions.name(name, verdict, &self.model, slow.as_ref());
+            if let Status::Violated(breach) = &mut ruling.status {
+                self.assumptions.add_caveat(breach, &self.model, slow.as_ref());
+            }
         }
-        verdicts
+        rulings
     }
 
     fn is_wanted(&self, property: &str) -> bool {
@@ -490,21 +461,28 @@ impl Checkers {
     /// The violation so far of one property of the nodes' notes.
     #[doc(hidden)]
     #[must_use]
-    pub fn violation_of(&self, property: &str) -> Option<&Violation> {
-        self.properties.violation_of(property)
+    pub fn breach_of(&self, property: &str) -> Option<&Breach> {
+        Some(&self.properties.finding(property)?.violation()?.breach)
     }
 
-    /// The first violation so far, with its property. `acknowledged-writes`, `linearizability` and `liveness` depend on
-    /// the end of the run, so only [`verdicts`](Self::verdicts) reports them.
+    /// The first violation so far. `acknowledged-writes`, `linearizability` and `liveness` depend on the end of the run, so only
+    /// [`rulings`](Self::rulings) reports them.
+    #[doc(hidden)]
     #[must_use]
-    pub fn first_violation(&self) -> Option<(&'static str, &Violation)> {
-        let first = self.first.and_then(|place| self.properties.violation(place));
-        let own = self.own.violation().map(|violation| (OWN_PROPERTIES, violation));
-        let timed =
-            [(ELECTION_ENDS, &self.election_ends.finding), (MEMBER_CATCHES_UP, &self.member_catches_up.finding)];
-        let timed = timed.into_iter().filter_map(|(name, finding)| Some((name, finding.violation()?)));
-        let wanted = self.properties.excused().filter(|(name, _)| self.is_wanted(name));
-        let wanted = wanted.map(|(name, excused)| (name, &excused.violation));
-        first.into_iter().chain(own).chain(timed).chain(wanted).min_by_key(|(_, violation)| violation.event)
+    pub fn first_breach(&self) -> Option<&Breach> {
+        self.earliest().map(|(_, kept)| &kept.breach)
+    }
+
+    fn earliest(&self) -> Option<(&'static str, &Kept)> {
+        let findings = self.properties.findings();
+        let others = [
+            (own_properties::NAME, &self.own.finding),
+            (election_ends::NAME, &self.election_ends.finding),
+            (member_catches_up::NAME, &self.member_catches_up.finding),
+        ];
+        let all = self.first.map(|place| findings[place]).into_iter().chain(others);
+        let violated = all.filter_map(|(name, finding)| Some((name, finding.violation()?)));
+        let excused = findings.into_iter().filter_map(|(name, finding)| Some((name, &finding.excused()?.violation)));
+        violated.chain(excused.filter(|(name, _)| self.is_wanted(name))).min_by_key(|(_, kept)| kept.breach.event)
     }
 }

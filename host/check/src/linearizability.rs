@@ -1,12 +1,16 @@
 //! Linearizability: each operation could have taken effect at one point between its request and its answer. The verdict
 //! depends only on the clients' history, and is reached at the end of the run.
 
-use super::verdict::Verdict;
+use super::{Breach, BreachKind, Missing, Status};
 use crate::history::History;
 use crate::history::judgement::{Doubt, missing};
 use crate::history::linearizability::{self, Counterexample, Options, check, explain, in_one_line};
 use crate::history::recorder::Recorder;
 use raftbox_event::units::seconds;
+use raftbox_observe::EventRef;
+
+pub(super) const NAME: &str = "linearizability";
+pub(super) const CLAIM: &str = "One order of operations explains every answer";
 
 /// The reason why the clients' history is not linearizable. Each operation is named by the event of its request.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -51,23 +55,34 @@ impl Recorder {
 }
 
 /// The verdict on a history.
-pub(super) fn verdict(recorder: &Recorder) -> Verdict {
+pub(super) fn status(recorder: &Recorder) -> Status {
     let history = recorder.history();
     match missing(&history, None) {
-        Some(Doubt::NoAnswer) => return Verdict::Unobserved { missing: "an answer to a client".into() },
-        Some(_) => return Verdict::Unobserved { missing: "an answer that shows a value".into() },
+        Some(Doubt::NoAnswer) => return Status::Unobserved(Missing::any("answer to a client")),
+        Some(_) => return Status::Unobserved(Missing::any("answer that shows a value")),
         None => {}
     }
     match check(&history, Options::default()).verdict {
-        linearizability::Verdict::Linearizable => Verdict::Pass,
+        linearizability::Verdict::Linearizable => Status::Held,
         linearizability::Verdict::Unknown(key) => {
             let why = format!("key {} has too many possible orders of operations", crate::history::shown(&key));
-            Verdict::Unknown { why }
+            Status::Unknown(why)
         }
         linearizability::Verdict::Not(found) => {
             let event = history.operations[found.culprit].answered.as_ref().map_or(0, |(event, _)| *event);
-            let lines = explain(&history, &found, |place| seconds(recorder.time(place)));
-            Verdict::Violated { event, at: recorder.time(event), what: in_one_line(&lines) }
+            let moment = EventRef { event, at: recorder.time(event) };
+            wrong_answer(&history, &found, moment, |place| seconds(recorder.time(place))).into()
         }
     }
+}
+
+/// Returns the violation that a check has found. `place` names a place of the history.
+pub(super) fn wrong_answer(
+    history: &History,
+    found: &Counterexample,
+    moment: EventRef,
+    place: impl Fn(u64) -> String,
+) -> Breach {
+    let call = history.operations[found.culprit].call.to_string();
+    Breach::new(NAME, moment, in_one_line(&explain(history, found, place))).kind(BreachKind::WrongAnswer { call })
 }

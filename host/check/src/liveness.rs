@@ -13,13 +13,16 @@
 //! configuration. It does not ask that all nodes agree, since a removed node learns nothing more.
 
 use super::model::Model;
-use super::verdict::Verdict;
+use super::{Breach, BreachKind, Missing, Status};
 use raftbox_abi::client::{Attempt, Outcome, Reply};
 use raftbox_abi::note::{Body, Role};
 use raftbox_event::units::seconds;
 use raftbox_event::{Cause, ClientId, Effect, Endpoint, Event, Micros, NodeId};
-use raftbox_observe::Observed;
 use raftbox_observe::links::Cuts;
+use raftbox_observe::{EventRef, Observed};
+
+pub(super) const NAME: &str = "liveness";
+pub(super) const CLAIM: &str = "The cluster recovers in time after the faults";
 
 /// The expected recovery of a run.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -62,7 +65,7 @@ pub(super) struct Liveness {
     elections: u64,
     cuts: Cuts,
     /// The last event.
-    last: (u64, Micros),
+    last: EventRef,
     over: bool,
 }
 
@@ -70,7 +73,7 @@ impl Liveness {
     /// Takes note of an event of any kind.
     #[inline]
     pub(super) fn follow(&mut self, observed: &Observed<'_>) {
-        self.last = (observed.index, observed.at);
+        self.last = observed.moment();
     }
 
     #[inline]
@@ -101,45 +104,56 @@ impl Liveness {
         self.over = true;
     }
 
-    pub(super) fn verdict(&self, model: &Model) -> Verdict {
-        let unobserved = |missing: &str| Verdict::Unobserved { missing: missing.to_owned() };
-        let Some(expected) = &self.expected else { return unobserved("a time limit for recovery") };
+    pub(super) fn status(&self, model: &Model) -> Status {
+        let Some(expected) = &self.expected else { return Status::Unobserved(Missing::any("time limit for recovery")) };
         if !self.over {
-            return unobserved("the end of the run");
+            return Status::Unobserved(Missing::The("end of the run".into()));
         }
+        match self.breach(expected, model) {
+            Some(_) if expected.acted => Status::Unobserved(Missing::any("recovery without manual steps")),
+            breach => breach.into(),
+        }
+    }
+
+    fn breach(&self, expected: &Expected, model: &Model) -> Option<Breach> {
         let answered = self.answered.len() as u64;
-        let violated = |what: String| match expected.acted {
-            true => unobserved("a recovery without manual steps"),
-            false => Verdict::Violated { event: self.last.0, at: self.last.1, what },
-        };
+        let standstill =
+            |what| Breach::new(NAME, self.last, what).kind(BreachKind::Standstill).with(expected.core.iter().copied());
         let core = expected.core.iter().map(|node| format!("S{node}")).collect::<Vec<_>>().join(", ");
         if answered < expected.keys {
-            let led = match self.led.filter(|_| self.elections > 0) {
+            let elected = self.led.filter(|_| self.elections > 0);
+            let led = match elected {
                 Some((node, term)) => {
                     format!("elections since then: {}, the last won by S{node} in term {term}", self.elections)
                 }
                 None => "no leader was elected since then".into(),
             };
             // The time limit grows while the cluster answers.
-            let (within, keys) = (expected.within.max(self.last.1.saturating_sub(expected.healed)), expected.keys);
+            let (within, keys) = (expected.within.max(self.last.at.saturating_sub(expected.healed)), expected.keys);
             let within = seconds(within);
-            return violated(format!(
+            let what = format!(
                 "{within} after the fault window ended and {core} were healed, only {answered} of {keys} reads were \
                  answered; {led}"
-            ));
+            );
+            let (leader, term) = elected.unzip();
+            return Some(standstill(what).with(leader).term(term));
         }
-        match self.unsettled(model) {
-            None => Verdict::Pass,
-            Some(Unsettled::Joint(leader, term)) => violated(format!(
-                "{core} were healed, but in the end S{leader}, leader of term {term}, still has the configuration {}",
-                model.node(leader).configuration
-            )),
-            Some(Unsettled::Behind(node)) => violated(format!(
-                "{core} were healed, but in the end S{node} has commit index {} instead of at least {}",
-                model.commit_of(node),
-                self.owed
-            )),
-        }
+        Some(match self.unsettled(model)? {
+            Unsettled::Joint(leader, term) => {
+                let joint = &model.node(leader).configuration;
+                let what = format!(
+                    "{core} were healed, but in the end S{leader}, leader of term {term}, still has the configuration {joint}"
+                );
+                standstill(what).with([leader]).with(joint.voters()).term(term)
+            }
+            Unsettled::Behind(node) => {
+                let (commit, owed) = (model.commit_of(node), self.owed);
+                let what = format!(
+                    "{core} were healed, but in the end S{node} has commit index {commit} instead of at least {owed}"
+                );
+                standstill(what).entry(commit)
+            }
+        })
     }
 
     /// Returns the first condition that the healed nodes do not meet yet after the last read.

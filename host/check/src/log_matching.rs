@@ -3,9 +3,13 @@
 //! The model keeps all logs in one tree. A log breaks the rule when it adds a tree node whose index and term another
 //! tree node has already.
 
+use super::finding::Finding;
 use super::model::{Model, Seen, Transition};
 use super::tree::Id;
-use super::verdict::{Finding, Verdict};
+use super::{Missing, Status};
+
+pub(super) const NAME: &str = "log-matching";
+pub(super) const CLAIM: &str = "Logs that share an entry are equal up to it";
 
 /// Compares all logs with each other.
 #[derive(Clone, Debug, Default)]
@@ -30,17 +34,18 @@ impl LogMatching {
                 Transition::Appended { id, .. } => Some(id),
                 _ => None,
             };
-            self.finding.violated(seen, || {
+            self.finding.violated(|| {
                 let name = model.tree.name(clash);
                 let why = describe(model, mine, clash);
-                format!("S{} {how} {name} with {why} (Log Matching, 5.3)", seen.node)
+                let what = format!("S{} {how} {name} with {why}", seen.node);
+                seen.breach(NAME, what).entry(model.tree.index(clash)).section("Log Matching, 5.3")
             });
         }
     }
 
-    pub(super) fn verdict(&self, model: &Model) -> Verdict {
-        let missing = (!self.appended).then_some("an appended entry");
-        self.finding.verdict(missing.or(model.gap.as_deref()))
+    pub(super) fn status(&self, model: &Model) -> Status {
+        let missing = (!self.appended).then(|| Missing::any("appended entry"));
+        self.finding.status(missing.or(model.gap.clone()))
     }
 }
 

@@ -6,10 +6,14 @@
 //! that is a matter of liveness. The members are those of the last committed configuration, including learners.
 
 use super::calm::Calm;
+use super::finding::Finding;
 use super::model::Model;
-use super::verdict::{Finding, Verdict};
+use super::{Breach, Missing, Status};
 use raftbox_event::{Endpoint, MessageName, Micros, NodeId, place_of};
 use raftbox_observe::Observed;
+
+pub(super) const NAME: &str = "member-catches-up";
+pub(super) const CLAIM: &str = "Without faults, every member learns of commits";
 
 /// The longest time without a new commit at a member that is behind.
 const STILL: Micros = 2_000_000;
@@ -102,21 +106,22 @@ impl MemberCatchesUp {
         };
         if let Some(node) = (1..).zip(&before.commits).map(|(node, _)| node).find(is_stuck) {
             let (committed, now) = (before.committed, model.commit_of(node));
-            self.finding.violated_at(observed, || {
-                format!(
+            self.finding.violated(|| {
+                let what = format!(
                     "member S{node} has commit index {now}, and leader S{leader} has {committed}: S{node} learned of no \
-                     commit for 2 s without any fault (5.3)"
-                )
+                     commit for 2 s without any fault"
+                );
+Breach::new(NAME, observed.moment(), what).by(node).with([leader]).entry(now).section("5.3")
             });
         }
     }
 
-    pub(super) fn verdict(&self, model: &Model) -> Verdict {
+    pub(super) fn status(&self, model: &Model) -> Status {
         let missing = if model.committed_to() == 0 {
-            Some("a commit")
+            Some(Missing::any("commit"))
         } else {
-            (!model.followers_commit).then_some("a follower's note of a commit")
+            (!model.followers_commit).then(|| Missing::any("follower's note of a commit"))
         };
-        self.finding.verdict(missing)
+        self.finding.status(missing)
     }
 }

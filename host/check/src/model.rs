@@ -19,12 +19,13 @@ mod members;
 
 use super::quorum::Configuration;
 use super::tree::{Id, ROOT, Tree};
+use super::{Breach, Missing};
 use leases::Leases;
 use raftbox_abi::client::Attempt;
 use raftbox_abi::note::{Body, OWN_KINDS, ReadMode, Role};
 use raftbox_event::clock::Clock;
 use raftbox_event::{Cause, ClientId, Decision, Effect, Event, Micros, NodeId};
-use raftbox_observe::Observed;
+use raftbox_observe::{EventRef, Observed};
 use std::fmt;
 
 /// A durable term, and the vote in it (0: none).
@@ -164,7 +165,7 @@ pub(super) struct Model {
     /// The noted configurations, each with its log entry.
     configurations: Vec<(Id, Configuration)>,
     /// The first information that is missing to know every log.
-    pub(super) gap: Option<String>,
+    pub(super) gap: Option<Missing>,
     pub(super) leases: Leases,
     /// Whether any node noted an appended entry. Without such notes, all logs are unknown.
     pub(super) appends: bool,
@@ -184,6 +185,17 @@ pub(super) struct Seen {
     pub(super) odd: Option<Odd>,
 }
 
+impl Seen {
+    pub(super) fn moment(&self) -> EventRef {
+        EventRef { event: self.event, at: self.at }
+    }
+
+    /// Returns a violation by the node of this change.
+    pub(super) fn breach(&self, property: &'static str, what: String) -> Breach {
+        Breach::new(property, self.moment(), what).by(self.node)
+    }
+}
+
 /// A change.
 #[derive(Clone, Copy, Debug)]
 pub(super) enum Transition {
@@ -201,7 +213,7 @@ pub(super) enum Transition {
     /// Term and vote became durable.
     HardState { change: HardChange },
     /// A node became leader.
-    Elected { term: u64, rival: Option<NodeId>, again: bool },
+    Elected { term: u64, again: bool },
     /// An entry was appended to the log, and may have `replaced` others. `clash` has the same index and term, but a
     /// different past or content.
     Appended { id: Id, clash: Option<Id>, replaced: Option<Removed> },
@@ -454,7 +466,7 @@ impl Model {
             _ => 0,
         };
         if !self.appends && self.node(node).known && last > self.node(node).last() {
-            self.lose(node, || "an appended entry".to_owned());
+            self.lose(node, || Missing::any("appended entry"));
         }
         if !self.node(node).known {
             return (Transition::Told, odd);
@@ -488,12 +500,10 @@ impl Model {
         }
         let odd = odd.or(self.without_recovered(id));
         let place = self.leaderships.partition_point(|leadership| leadership.term <= term);
-        let same = || self.leaderships[..place].iter().rev().take_while(|led| led.term == term);
-        let rival = same().map(|led| led.node).find(|node| *node != id);
-        let again = same().any(|led| led.node == id);
+        let again = self.leaderships[..place].iter().rev().take_while(|led| led.term == term).any(|led| led.node == id);
         let log = self.node(id).end();
         self.leaderships.insert(place, Leadership { term, node: id, log, event });
-        (Transition::Elected { term, rival, again }, odd)
+        (Transition::Elected { term, again }, odd)
     }
 
     #[cold]

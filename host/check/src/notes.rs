@@ -1,8 +1,12 @@
 //! Notes are valid and consistent. A guest with contradictory notes cannot be trusted, so it must not pass. Only this
 //! checker reports contradictions; the others ignore invalid notes.
 
+use super::finding::Finding;
 use super::model::{Model, Odd, Seen, Transition};
-use super::verdict::{Finding, Verdict};
+use super::{Missing, Status};
+
+pub(super) const NAME: &str = "notes";
+pub(super) const CLAIM: &str = "Each node's notes are consistent";
 
 /// Reports invalid and contradictory notes.
 #[derive(Clone, Debug, Default)]
@@ -23,15 +27,17 @@ impl Notes {
                 let why = || format!("S{node} wrote a note about Raft group {group}; only group 0 is checked");
                 self.other_group.get_or_insert_with(why);
             }
-            Some(odd) => self.finding.violated(seen, || format!("S{node} {}", describe(odd))),
+            Some(odd) => {
+                self.finding.violated(|| seen.breach(NAME, format!("S{node} {}", describe(odd))).entry(entry(odd)));
+            }
         }
     }
 
-    pub(super) fn verdict(&self, model: &Model) -> Verdict {
-        let missing = if self.told { model.gap.as_deref() } else { Some("a note") };
-        match (self.finding.verdict(missing), &self.other_group) {
-            (Verdict::Pass | Verdict::Unobserved { .. }, Some(why)) => Verdict::Unknown { why: why.clone() },
-            (verdict, _) => verdict,
+    pub(super) fn status(&self, model: &Model) -> Status {
+        let missing = if self.told { model.gap.clone() } else { Some(Missing::any("note")) };
+        match (self.finding.status(missing), &self.other_group) {
+            (Status::Held | Status::Unobserved(_), Some(why)) => Status::Unknown(why.clone()),
+            (status, _) => status,
         }
     }
 }
@@ -65,5 +71,16 @@ fn describe(odd: Odd) -> String {
         Odd::TermFell { from, to } => {
             format!("lowered its term from {from} to {to} within a boot")
         }
+    }
+}
+
+/// Returns the index of the entry that a wrong note is about.
+fn entry(odd: Odd) -> Option<u64> {
+    match odd {
+        Odd::RecoveredUnknown { last: (index, _) }
+        | Odd::SnapshotUnknown { index, .. }
+        | Odd::AppendBeyond { index, .. }
+        | Odd::TruncateBeyond { from: index, .. } => Some(index),
+        _ => None,
     }
 }

@@ -3,8 +3,12 @@
 //! If a crash loses a vote before it is durable, the node never sent it, so it may vote for another candidate. And some nodes store
 //! the leader of a term in place of their vote. That elects nobody, because the leader is elected already.
 
+use super::finding::Finding;
 use super::model::{Model, Seen, Transition};
-use super::verdict::{Finding, Verdict};
+use super::{Missing, Status};
+
+pub(super) const NAME: &str = "one-durable-vote";
+pub(super) const CLAIM: &str = "A node votes for one candidate in a term";
 
 /// Reports a node that voted twice.
 #[derive(Clone, Debug, Default)]
@@ -14,24 +18,22 @@ pub(super) struct OneDurableVote {
 }
 
 impl OneDurableVote {
-    pub(super) fn observe(&mut self, seen: &Seen, _model: &Model) {
+    pub(super) fn observe(&mut self, seen: &Seen, model: &Model) {
         let (Transition::HardState { change } | Transition::Recovered { change, .. }) = seen.transition else {
             return;
         };
         self.voted |= change.now.vote != 0;
         if let Some(other) = change.other {
             let (node, now) = (seen.node, change.now);
-            self.finding.violated(seen, || {
-                format!(
-                    "S{node} had durable votes for S{other} and for S{} in term {} (one vote per term; \
-                     5.2)",
-                    now.vote, now.term
-                )
+            self.finding.violated(|| {
+                let voted = model.tree.wording.choose("had durable votes", "voted");
+                let what = format!("S{node} {voted} for S{other} and for S{} in term {}", now.vote, now.term);
+                seen.breach(NAME, what).with([other, now.vote]).term(now.term).section("one vote per term; 5.2")
             });
         }
     }
 
-    pub(super) fn verdict(&self, _model: &Model) -> Verdict {
-        self.finding.verdict((!self.voted).then_some("a durable vote"))
+    pub(super) fn status(&self, _model: &Model) -> Status {
+        self.finding.status((!self.voted).then(|| Missing::any("durable vote")))
     }
 }

@@ -2,16 +2,20 @@
 //! A guest without assertions has no verdict. Only a campaign can check `sometimes` assertions
 //! (`Tally::never`).
 
-use super::verdict::{Verdict, Violation};
+use super::finding::Finding;
+use super::{Breach, Status};
 use raftbox_abi::note::{Body, PropertyKind};
 use raftbox_event::{Effect, Event};
 use raftbox_observe::Observed;
+
+pub(super) const NAME: &str = "own-properties";
+pub(super) const CLAIM: &str = "The nodes' own assertions hold";
 
 #[derive(Clone, Debug, Default)]
 pub(super) struct OwnProperties {
     /// Whether a guest has noted an assertion.
     claimed: bool,
-    violation: Option<Violation>,
+    pub(super) finding: Finding,
 }
 
 impl OwnProperties {
@@ -25,17 +29,11 @@ impl OwnProperties {
             (PropertyKind::Unreachable, true) => format!("S{node} reached {name:?}, which should be unreachable"),
             _ => return,
         };
-        if self.violation.is_none() {
-            self.violation = Some(Violation { event: observed.index, at: observed.at, what });
-        }
-    }
-
-    pub(super) fn violation(&self) -> Option<&Violation> {
-        self.violation.as_ref()
+        self.finding.violated(|| Breach::new(NAME, observed.moment(), what).by(*node).quoting(name));
     }
 
     /// `None` without assertions.
-    pub(super) fn verdict(&self) -> Option<Verdict> {
-        self.claimed.then(|| self.violation.as_ref().map_or(Verdict::Pass, Verdict::from))
+    pub(super) fn status(&self) -> Option<Status> {
+        self.claimed.then(|| self.finding.status(None))
     }
 }

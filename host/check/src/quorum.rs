@@ -70,11 +70,15 @@ impl Configuration {
         })
     }
 
+    /// The voters of both sets, each once.
+    pub(super) fn voters(&self) -> impl Iterator<Item = NodeId> {
+        let outgoing = self.outgoing.iter().filter(|voter| !self.voters.contains(voter));
+        self.voters.iter().chain(outgoing).copied()
+    }
+
     /// The names of the voters that `agree`.
     pub(super) fn those(&self, agree: impl Fn(NodeId) -> bool) -> String {
-        let incoming = self.voters.iter();
-        let outgoing = self.outgoing.iter().filter(|voter| !self.voters.contains(voter));
-        let agreeing: Vec<_> = incoming.chain(outgoing).copied().filter(|id| agree(*id)).collect();
+        let agreeing: Vec<_> = self.voters().filter(|id| agree(*id)).collect();
         if agreeing.is_empty() { "no node".to_owned() } else { names(&agreeing) }
     }
 }

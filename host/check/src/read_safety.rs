@@ -4,12 +4,16 @@
 //! checker stores the highest committed index with each request. It does not compare reads through the log, which have
 //! an index of their own, or local reads, which may be stale.
 
+use super::finding::{Finding, missing_commit};
 use super::model::{Model, Seen, Transition};
-use super::verdict::{Finding, Verdict, missing_commit};
+use super::{Missing, Status};
 use raftbox_abi::client::{Attempt, Operation, Reply, Request};
 use raftbox_abi::note::ReadMode;
-use raftbox_event::ClientId;
 use raftbox_event::sorted::Map;
+use raftbox_event::{ClientId, Endpoint};
+
+pub(super) const NAME: &str = "read-safety";
+pub(super) const CLAIM: &str = "A linearizable read sees every earlier commit";
 
 /// An attempt to read without the log.
 #[derive(Clone, Copy, Debug)]
@@ -26,7 +30,7 @@ pub(super) struct ReadSafety {
     pub(super) finding: Finding,
     asked: Map<ClientId, Map<Attempt, Asked>>,
     /// The first answer without a note.
-    without_note: Option<String>,
+    without_note: Option<Missing>,
 }
 
 impl ReadSafety {
@@ -36,30 +40,33 @@ impl ReadSafety {
             return;
         }
         let Some(asked) = self.asked.get_mut(&client).and_then(|asked| asked.get_mut(&attempt)) else {
-            return self.finding.violated(seen, || {
+            return self.finding.violated(|| {
                 let Attempt { operation, attempt } = attempt;
-                format!(
+                let what = format!(
                     "S{} answered a read that no client sent: operation {operation} of C{client}, attempt {attempt}",
                     seen.node
-                )
+                );
+                seen.breach(NAME, what).with_machine(Endpoint::Client(client))
             });
         };
         asked.noted = true;
         let (node, applied, committed) = (seen.node, model.applied_to(seen.node), asked.committed);
         if model.applies && index > applied {
-            return self.finding.violated(seen, || {
-                format!("S{node} answered a read at index {index}, but has applied only up to {applied} (thesis, 6.4)")
+            return self.finding.violated(|| {
+                let what = format!("S{node} answered a read at index {index}, but has applied only up to {applied}");
+                seen.breach(NAME, what).entry(index).section("thesis, 6.4")
             });
         }
         // The mode of the request counts, not the mode in the note.
         if asked.mode != ReadMode::Local && index < committed {
             let doubt = if mode == ReadMode::Lease { model.leases.doubt(node) } else { None };
-            self.finding.violated_unless(seen, doubt, || {
+            self.finding.violated_unless(doubt, || {
                 let mode = mode.word();
-                format!(
+                let what = format!(
                     "S{node} answered C{client}'s read ({mode}) at index {index}, but index {committed} was committed \
-                     before the request (thesis, 6.4)"
-                )
+                     before the request"
+                );
+                seen.breach(NAME, what).with_machine(Endpoint::Client(client)).entry(index).section("thesis, 6.4")
             });
         }
     }
@@ -78,12 +85,12 @@ impl ReadSafety {
     pub(super) fn received(&mut self, client: ClientId, attempt: Attempt, body: &[u8]) {
         let Some(asked) = self.asked.get(&client).and_then(|asked| asked.get(&attempt)) else { return };
         if !asked.noted && matches!(Reply::decode(body), Some(Reply::Ok(_))) {
-            let missing = || format!("a note about the answer to C{client}'s read {}", attempt.operation);
+            let missing = || Missing::Any(format!("note about the answer to C{client}'s read {}", attempt.operation));
             self.without_note.get_or_insert_with(missing);
         }
     }
 
-    pub(super) fn verdict(&self, model: &Model) -> Verdict {
-        self.finding.verdict(missing_commit(model).or(self.without_note.as_deref()))
+    pub(super) fn status(&self, model: &Model) -> Status {
+        self.finding.status(missing_commit(model).or(self.without_note.clone()))
     }
 }

@@ -4,11 +4,15 @@
 //! A note about a snapshot has a hash of the log up to its end, and a hash of its state. So a wrong or incomplete state
 //! is found as soon as there are two snapshots of the same log. Snapshots that a leader sent count as well.
 
+use super::Status;
+use super::finding::{Finding, missing_commit};
 use super::model::{Image, Model, Seen, Transition};
 use super::tree::Id;
-use super::verdict::{Finding, Verdict, missing_commit};
 use raftbox_event::NodeId;
 use raftbox_event::sorted::Map;
+
+pub(super) const NAME: &str = "snapshot-safety";
+pub(super) const CLAIM: &str = "Snapshots of the same log have the same state";
 
 /// Compares snapshots with logs, and with each other.
 #[derive(Clone, Debug, Default)]
@@ -21,36 +25,27 @@ pub(super) struct SnapshotSafety {
 impl SnapshotSafety {
     pub(super) fn observe(&mut self, seen: &Seen, model: &Model) {
         match seen.transition {
-            Transition::Snapshot { index, term, image, own, applied } => {
-                self.taken(seen, model, (index, term), image, own, applied);
-            }
+            Transition::Snapshot { .. } => self.taken(seen, model),
             Transition::Installed { image: Some(image), .. } => self.compare(seen, model, image),
             _ => {}
         }
     }
 
-    fn taken(
-        &mut self,
-        seen: &Seen,
-        model: &Model,
-        (index, term): (u64, u64),
-        image: Option<Image>,
-        own: Option<Id>,
-        applied: u64,
-    ) {
+    fn taken(&mut self, seen: &Seen, model: &Model) {
+        let Transition::Snapshot { index, term, image, own, applied } = seen.transition else { return };
         let node = seen.node;
         if index > applied {
-            return self.finding.violated(seen, || {
-                format!(
-                    "S{node} has a snapshot up to {index}@{term}, but has applied only up to {applied} (thesis, 5.1)"
-                )
+            return self.finding.violated(|| {
+                let what = format!("S{node} has a snapshot up to {index}@{term}, but has applied only up to {applied}");
+                seen.breach(NAME, what).entry(index).section("thesis, 5.1")
             });
         }
         match (image, own) {
             (Some(image), Some(own)) if image.log == own => self.compare(seen, model, image),
-            (_, Some(own)) => self.finding.violated(seen, || {
+            (_, Some(own)) => self.finding.violated(|| {
                 let own = model.tree.log_name(own);
-                format!("S{node} has a snapshot up to {index}@{term} that is not of its own log, {own} (thesis, 5.1)")
+                let what = format!("S{node} has a snapshot up to {index}@{term} that is not of its own log, {own}");
+                seen.breach(NAME, what).entry(index).section("thesis, 5.1")
             }),
             // The checker `notes` reports unknown logs.
             (_, None) => {}
@@ -64,14 +59,15 @@ impl SnapshotSafety {
             self.states.insert(log, (first, by));
         }
         if first != state {
-            self.finding.violated(seen, || {
+            self.finding.violated(|| {
                 let (node, name) = (seen.node, model.tree.name(log));
-                format!("S{node} has a snapshot up to {name} with a different state than that of S{by} (thesis, 5.1)")
+                let what = format!("S{node} has a snapshot up to {name} with a different state than that of S{by}");
+                seen.breach(NAME, what).with([by]).entry(model.tree.index(log)).section("thesis, 5.1")
             });
         }
     }
 
-    pub(super) fn verdict(&self, model: &Model) -> Verdict {
-        self.finding.verdict(missing_commit(model).or(model.gap.as_deref()))
+    pub(super) fn status(&self, model: &Model) -> Status {
+        self.finding.status(missing_commit(model).or(model.gap.clone()))
     }
 }

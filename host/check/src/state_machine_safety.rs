@@ -5,9 +5,13 @@
 //! command. A state machine on the disk goes on after a restart where it was. And a node may have no result to note, for example
 //! because only the leader answers: then its hash is that of nothing.
 
+use super::finding::Finding;
 use super::model::{Model, Seen, Transition};
-use super::verdict::{Finding, Verdict};
+use super::{Missing, Status};
 use raftbox_event::NodeId;
+
+pub(super) const NAME: &str = "state-machine-safety";
+pub(super) const CLAIM: &str = "All nodes apply the same entries with the same results";
 
 /// The first application at an index.
 #[derive(Clone, Copy, Debug, Default)]
@@ -38,7 +42,7 @@ impl StateMachineSafety {
                 if index != before + 1 {
                     self.out_of_order(seen, index, before);
                 } else if self.own(seen, model, index, applied) {
-                    self.compare(seen, index, applied);
+                    self.compare(seen, model, index, applied);
                 }
             }
             Transition::Committed { .. } if !self.commits => {
@@ -51,12 +55,10 @@ impl StateMachineSafety {
 
     fn out_of_order(&mut self, seen: &Seen, index: u64, before: u64) {
         let node = seen.node;
-        self.finding.violated(seen, || {
+        self.finding.violated(|| {
             let before = if before == 0 { "nothing".to_owned() } else { format!("up to {before}") };
-            format!(
-                "S{node} applied the entry at index {index} after it had applied {before} (entries are \
-                 applied once, in order; 5.3)"
-            )
+            let what = format!("S{node} applied the entry at index {index} after it had applied {before}");
+            seen.breach(NAME, what).entry(index).section("entries are applied once, in order; 5.3")
         });
     }
 
@@ -65,38 +67,40 @@ impl StateMachineSafety {
         let (id, node) = (seen.node, model.node(seen.node));
         let Some(entry) = node.at(index).map(|entry| *model.tree.entry(entry)) else {
             let last = node.last();
-            self.finding.violated(seen, || {
-                format!("S{id} applied the entry at index {index}, but its log ends at {last} (5.3)")
+            self.finding.violated(|| {
+                let what = format!("S{id} applied the entry at index {index}, but its log ends at {last}");
+                seen.breach(NAME, what).entry(index).section("5.3")
             });
             return false;
         };
         if (entry.term, entry.hash) != (applied.term, applied.command) {
-            self.finding.violated(seen, || {
-                let term = applied.term;
-                let other = if entry.term == term { " with a different command" } else { "" };
-                format!("S{id} applied {index}@{term}, but its log has {entry} there{other} (5.3)")
+            self.finding.violated(|| {
+                let [name, own] = [applied.term, entry.term].map(|term| model.tree.wording.entry(index, term));
+                let other = if entry.term == applied.term { " with a different command" } else { "" };
+                let what = format!("S{id} applied {name}, but its log has {own} there{other}");
+                seen.breach(NAME, what).entry(index).section("5.3")
             });
             return false;
         }
         if index > node.commit {
             let commit = node.commit;
-            let what = || {
-                format!(
-                    "S{id} applied {entry}, but its commit index was {commit} (only committed entries are \
-                     applied; 5.3)"
-                )
+            let breach = || {
+                let entry = model.tree.wording.entry(index, entry.term);
+
+                let what = format!("S{id} applied {entry}, but its commit index was {commit}");
+                seen.breach(NAME, what).entry(index).section("only committed entries are applied; 5.3")
             };
             if self.commits {
-                self.finding.violated(seen, what);
+                self.finding.violated(breach);
             } else {
-                self.finding.doubted(seen, what);
+                self.finding.doubted(breach);
             }
             return false;
         }
         true
     }
 
-    fn compare(&mut self, seen: &Seen, index: u64, applied: Applied) {
+    fn compare(&mut self, seen: &Seen, model: &Model, index: u64, applied: Applied) {
         let place = usize::try_from(index - 1).expect("it is in a log");
         if place >= self.applied.len() {
             // A node that starts from a snapshot may apply entries before the others do.
@@ -110,27 +114,28 @@ impl StateMachineSafety {
             self.applied[place] = applied;
             return;
         }
-        let what = if (first.term, first.command) != (applied.term, applied.command) {
-            "a different command (State Machine Safety, 5.4.3)"
+        let (how, section) = if (first.term, first.command) != (applied.term, applied.command) {
+            ("a different command", "State Machine Safety, 5.4.3")
         } else if first.result != applied.result && applied.result != nothing {
-            "the same command with a different result (state machines must be deterministic)"
+            ("the same command with a different result", "state machines must be deterministic")
         } else {
             return;
         };
-        let (node, mine) = (seen.node, applied.term);
-        self.finding.violated(seen, || {
-            format!("S{node} applied {index}@{mine}, but S{} had applied {index}@{}: {what}", first.node, first.term)
+        self.finding.violated(|| {
+            let [mine, theirs] = [applied.term, first.term].map(|term| model.tree.wording.entry(index, term));
+            let what = format!("S{} applied {mine}, but S{} had applied {theirs}: {how}", seen.node, first.node);
+            seen.breach(NAME, what).with([first.node]).entry(index).section(section)
         });
     }
 
-    pub(super) fn verdict(&self, model: &Model) -> Verdict {
+    pub(super) fn status(&self, model: &Model) -> Status {
         let missing = if !self.applies {
-            Some("an applied entry")
+            Some(Missing::any("applied entry"))
         } else if !self.commits {
-            Some("a commit")
+            Some(Missing::any("commit"))
         } else {
-            model.gap.as_deref()
+            model.gap.clone()
         };
-        self.finding.verdict(missing)
+        self.finding.status(missing)
     }
 }

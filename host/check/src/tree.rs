@@ -4,8 +4,8 @@
 //! the number of its last tree node stands for a log, and equal prefixes have equal numbers. By the Log Matching
 //! property (paper, 5.3), no two tree nodes have the same index and term.
 
+use crate::Wording;
 use raftbox_abi::note::EntryKind;
-use std::fmt;
 
 /// The number of a tree node.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -29,19 +29,14 @@ pub(super) struct Entry {
     other: Id,
 }
 
-/// The entry as `index@term`.
-impl fmt::Display for Entry {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "{}@{}", self.index, self.term)
-    }
-}
-
 /// The tree.
 #[derive(Clone, Debug, Default)]
 pub(super) struct Tree {
     entries: Vec<Entry>,
     /// For each index from 1 on, the newest tree node there.
     newest: Vec<Id>,
+    /// The words for its entries and logs.
+    pub(super) wording: Wording,
 }
 
 impl Tree {
@@ -146,12 +141,12 @@ impl Tree {
     /// The last entry of a log, as text.
     pub(super) fn name(&self, id: Id) -> String {
         let (index, term) = self.end(id);
-        format!("{index}@{term}")
+        self.wording.entry(index, term)
     }
 
     /// A log, as text.
     pub(super) fn log_name(&self, id: Id) -> String {
-        if id == ROOT { "an empty log".to_owned() } else { format!("a log up to {}", self.entry(id)) }
+        if id == ROOT { "an empty log".to_owned() } else { format!("a log up to {}", self.name(id)) }
     }
 }
 

@@ -328,8 +328,8 @@ impl Cluster {
     /// Reports what the checkers have found in the notes of a server's step.
     fn consult(&mut self, id: NodeId, place: &Place, evidence: &[Option<Told>]) {
         for rule in OF_CHECKERS {
-            if let Some(what) = self.journal.checkers.violation_of(rule.name).map(|violation| violation.what.clone()) {
-                self.fail(rule, id, place, plain(&what), evidence);
+            if let Some(what) = self.journal.checkers.breach_of(rule.name).map(|breach| breach.sentence.clone()) {
+                self.fail(rule, id, place, what, evidence);
             }
         }
     }
@@ -348,18 +348,4 @@ impl Cluster {
             film,
         }
     }
-}
-
-/// Returns the sentence of a checker without its section of the paper and `in event N`, and with words in place of `INDEX@TERM`.
-fn plain(what: &str) -> String {
-    let word = |word: &str| {
-        word.split_once('@').map_or(word.to_owned(), |(index, term)| format!("entry {index} of term {term}"))
-    };
-    let mut words = Vec::from_iter(what.rsplit_once(" (").map_or(what, |(sentence, _)| sentence).split(' ').map(word));
-    if let Some(place) =
-        words.iter().position(|word| word == "event").filter(|place| (1..words.len() - 1).contains(place))
-    {
-        words.drain(place - 1..place + 2);
-    }
-    words.join(" ").replace("had durable votes", "voted").replace("durable ", "")
 }

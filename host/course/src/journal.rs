@@ -1,7 +1,7 @@
 //! The events of a cluster, their checkers, and the lines from which an account is chosen.
 
 use raftbox_abi::note::{Body, Note};
-use raftbox_check::Checkers;
+use raftbox_check::{Checkers, Wording};
 use raftbox_event::{Cause, Effect, Encoder, Event, Micros, NodeId};
 use raftbox_explain::failure::Line;
 use raftbox_explain::view::EventRef;
@@ -78,7 +78,7 @@ pub(crate) struct Journal {
 
 impl Journal {
     pub(crate) fn new(servers: NodeId, records: bool) -> Self {
-        let (checkers, steps) = (Checkers::new(servers, 1), records.then(Vec::new));
+        let (checkers, steps) = (Checkers::new(servers, 1).worded(Wording::Lab), records.then(Vec::new));
         Self { now: 0, checkers, steps, events: 0, turn_began: 0, turn_server: None, lines: VecDeque::new() }
     }
 

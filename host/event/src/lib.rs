@@ -71,7 +71,7 @@ pub const NAMES_FILE: u32 = 0;
 pub const DATAGRAM: u64 = u64::MAX;
 
 /// Who sends and receives messages.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, serde::Serialize, serde::Deserialize)]
 pub enum Endpoint {
     /// A Raft node; shown as `S1`.
     Node(NodeId),

@@ -12,23 +12,23 @@ pub(crate) use operations::Asked;
 pub use operations::Details;
 pub(crate) use traffic::Traffic;
 
-use crate::timeline::{Entry, Timeline};
+use crate::failure::concerns;
+use crate::timeline::{Entry, Sentence, Timeline, Topic};
 use crate::view::EventRef;
 use raftbox_abi::Note;
 use raftbox_abi::note::Body;
 use raftbox_check::history::recorder::Recorder;
-use raftbox_check::programs::{Judged, Programs};
-use raftbox_check::{Contradiction, LINEARIZABILITY};
-use raftbox_event::{Cause, Decision, Effect, Endpoint, Event, Input, Micros, NodeId};
+use raftbox_check::programs::{JudgedHistory, Programs};
+use raftbox_check::{Breach, Contradiction, LINEARIZABILITY};
+use raftbox_event::{Cause, Effect, Event, Micros, NodeId};
 use raftbox_observe::Observed;
 use raftbox_observe::files::{Files, Restart};
-use raftbox_scenario::judgement::Broken;
 use raftbox_scenario::plan::Plan;
 use std::collections::BTreeMap;
 
-/// The subject of a sentence of the story.
+/// A group of topics that accounts treat alike.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Kind {
+pub(crate) enum Category {
     /// A crash, a signal or an exit.
     Stop,
     Restart,
@@ -47,7 +47,8 @@ pub(crate) enum Kind {
 #[derive(Clone, Debug)]
 pub(crate) struct Told {
     pub(crate) entry: Entry,
-    pub(crate) kind: Kind,
+    pub(crate) topic: Topic,
+    pub(crate) category: Category,
     pub(crate) node: NodeId,
 }
 
@@ -78,48 +79,48 @@ pub struct Evidence {
     /// The notes of guests on the entry or the term that the failure names.
     pub(crate) notes: Vec<(EventRef, NodeId, Body)>,
     /// The event of the failure, and its node.
-    pub(crate) failed: Option<(EventRef, Option<NodeId>)>,
+    pub(crate) end: EventRef,
+    pub(crate) last_machine: Option<NodeId>,
     /// The server that sent each answer to a client of guests, by the event of the answer.
     answerers: BTreeMap<u64, NodeId>,
 }
 
-fn kind_of(observed: &Observed<'_>) -> Option<Kind> {
-    Some(match observed.event {
-        Event::Cause(Cause::Crash { .. } | Cause::Decide { decision: Decision::Crash, .. })
-        | Event::Effect(Effect::Halted { .. } | Effect::Trapped { .. } | Effect::Exited { .. }) => Kind::Stop,
-        Event::Cause(cause) if let Input::Signal { .. } = cause.input() => Kind::Stop,
-        Event::Cause(Cause::Boot { .. }) if observed.at > 0 => Kind::Restart,
-        Event::Cause(Cause::Pause { .. } | Cause::Resume { .. }) => Kind::Pause,
-        Event::Cause(Cause::Decide { decision: Decision::Chance { .. }, .. }) => return None,
-        Event::Cause(Cause::Disk { .. } | Cause::Decide { .. } | Cause::Synced { status: ..0, .. }) => Kind::Disk,
-        Event::Cause(Cause::Link { .. }) => Kind::Network,
-        Event::Cause(Cause::Clock { .. }) if observed.at > 0 => Kind::Clock,
-        _ => return None,
-    })
-}
-
-/// Returns the machines that a text names, in order.
-pub(crate) fn named_in(text: &str) -> impl Iterator<Item = NodeId> {
-    text.split(|letter: char| !letter.is_alphanumeric()).filter_map(Endpoint::parse).map(Endpoint::program)
+impl Told {
+    /// Keeps a sentence if it is about a fault or the state of a server.
+    fn of(Sentence { entry, node, topic, .. }: Sentence) -> Option<Self> {
+        let category = match topic {
+            // The first state of a machine is no fault.
+            Topic::Starts | Topic::Restarts { .. } | Topic::Clock if entry.at == 0 => return None,
+            Topic::Starts | Topic::Restarts { .. } => Category::Restart,
+            Topic::Stops(_) | Topic::Signal(_) | Topic::Exits => Category::Stop,
+            Topic::Pauses | Topic::Resumes => Category::Pause,
+            Topic::Disk => Category::Disk,
+            Topic::Network { .. } => Category::Network,
+            Topic::Clock => Category::Clock,
+            Topic::Leadership { .. } => Category::Leads,
+            Topic::State => Category::State,
+            Topic::Other => return None,
+        };
+        Some(Self { entry, topic, category, node: node.unwrap_or(0) })
+    }
 }
 
 impl Evidence {
     /// Reads the events of a run. For Raft guests it keeps only what this failure needs.
     #[must_use]
     #[doc(hidden)]
-    pub fn of_run<'a>(
+    pub fn collect<'a>(
         plan: &Plan,
         events: impl Iterator<Item = (Micros, Event<'a>)>,
-        failure: Option<&Broken>,
+        breach: Option<&Breach>,
     ) -> Self {
         let (servers, has_programs) = (plan.scenario.nodes, plan.scenario.has_programs());
         let mut all = Self { servers, has_programs, ..Self::default() };
-        let (mut timeline, mut kinds, mut files) = (Timeline::of(&plan.scenario), BTreeMap::new(), Files::default());
+        let (mut timeline, mut files) = (Timeline::of(&plan.scenario), Files::default());
         let mut programs = has_programs.then(|| plan.program_checks());
         let mut recorder =
-            failure.filter(|failure| !has_programs && failure.property == LINEARIZABILITY).map(|_| Recorder::default());
-        let subject = failure.map(|failure| crate::failure::Subject::of(&failure.what)).unwrap_or_default();
-        let (last, mut sender) = (failure.and_then(|failure| failure.event), None);
+            breach.filter(|breach| !has_programs && breach.property == LINEARIZABILITY).map(|_| Recorder::default());
+        let mut sender = None;
         for (index, (at, event)) in (0..).zip(events) {
             let note = if let Event::Effect(Effect::Note { kind, body, .. }) = event {
                 Note::decode(kind, body)
@@ -128,12 +129,11 @@ impl Evidence {
             };
             let (observed, moment) =
                 (Observed { index, at, event: &event, note: note.as_ref() }, EventRef { event: index, at });
-            kinds.extend(kind_of(&observed).map(|kind| (index, (kind, event.node().unwrap_or(0)))));
             timeline.observe(&observed);
-            timeline.take().into_iter().for_each(|entry| all.add(entry, &observed, &kinds));
-            if last.is_some_and(|last| index <= last) {
-                all.failed = Some((moment, event.node()));
-                let body = note.as_ref().map(|note| &note.body).filter(|body| subject.concerns(body));
+            all.story.extend(timeline.take_sentences().into_iter().filter_map(Told::of));
+            if let Some(breach) = breach.filter(|breach| index <= breach.event) {
+                (all.end, all.last_machine) = (moment, event.node());
+                let body = note.as_ref().map(|note| &note.body).filter(|body| concerns(breach, body));
                 all.notes.extend(body.zip(event.node()).map(|(body, node)| (moment, node, body.clone())));
             }
             if let Some(programs) = &mut programs {
@@ -154,30 +154,12 @@ impl Evidence {
             }
         }
         all.story.sort_by_key(|told| told.entry.event);
-        all.add_history(programs.as_ref().and_then(Programs::judged), recorder.as_ref());
+        all.add_history(programs.as_ref().and_then(Programs::judge_history), recorder.as_ref());
         all
     }
 
-    /// Keeps a sentence of the story, if it is about a fault or the state of a server.
-    fn add(&mut self, entry: Entry, observed: &Observed<'_>, kinds: &BTreeMap<u64, (Kind, NodeId)>) {
-        let node = named_in(&entry.text).next();
-        let is_report = match observed.event {
-            Event::Effect(Effect::Printed { .. }) => {
-                !entry.text.split(' ').next().is_some_and(|word| word.ends_with(':'))
-            }
-            _ => observed.note.is_some(),
-        };
-        let (kind, node) = match (kinds.get(&entry.event), node) {
-            (Some((Kind::Network, _)), _) if entry.mark != '·' => (Kind::Network, 0),
-            (Some((kind, own)), _) if named_in(&entry.text).any(|node| node == *own) => (*kind, *own),
-            (_, Some(node)) if is_report => (if entry.mark == '◆' { Kind::Leads } else { Kind::State }, node),
-            _ => return,
-        };
-        self.story.push(Told { entry, kind, node });
-    }
-
-    fn add_history(&mut self, judged: Option<Judged>, recorder: Option<&Recorder>) {
-        if let Some(Judged { operations, failed, contradiction, .. }) = judged {
+    fn add_history(&mut self, judged: Option<JudgedHistory>, recorder: Option<&Recorder>) {
+        if let Some(JudgedHistory { operations, failed, contradiction, .. }) = judged {
             let all = operations.into_iter().map(|one| (one, false)).chain(failed.into_iter().map(|one| (one, true)));
             let asked = all.filter_map(|(operation, has_failed)| {
                 let (began, ended) = self.traffic.span(operation.asked)?;

@@ -15,16 +15,15 @@ mod chain;
 mod programs;
 mod raft;
 
-pub(crate) use raft::Subject;
+pub(crate) use raft::concerns;
 
-use crate::evidence::{Evidence, named_in};
+use crate::evidence::Evidence;
 use crate::timeline::seconds;
 use crate::view::EventRef;
 use chain::Chain;
-use raftbox_check::programs::{ELECTION_SAFETY, LIVENESS, PROGRAMS};
-use raftbox_check::{LINEARIZABILITY, claim};
+use raftbox_check::programs::{ELECTION_SAFETY, LIVENESS};
+use raftbox_check::{Breach, BreachKind, LINEARIZABILITY, claim};
 use raftbox_event::{Endpoint, Micros, SERVERS_MAX, printable};
-use raftbox_scenario::judgement::{Broken, EXPECTATION};
 use serde::{Deserialize, Serialize};
 use std::fmt;
 
@@ -71,32 +70,34 @@ pub struct FailureAccount {
     pub certain: Option<String>,
 }
 
-/// Returns the failure of a run that has an account: its first violation.
-#[must_use]
-pub fn first(failures: &[Broken]) -> Option<&Broken> {
-    failures.iter().find(|one| one.event.is_some() && ![EXPECTATION, "determinism"].contains(&one.property.as_str()))
-}
-
 impl FailureAccount {
-    /// Returns the account of a failure, from the evidence for it.
+    /// Returns the account of a violation, from the evidence for it.
+    #[doc(hidden)]
     #[must_use]
-    pub fn of(evidence: &Evidence, Broken { property, what, .. }: &Broken) -> Self {
-        let (end, node) = evidence.failed.unwrap_or((EventRef { event: 0, at: 0 }, None));
-        let (mut chain, named) = (Chain::new(evidence, end), Vec::from_iter(named_in(what)));
-        let mut server = node.filter(|node| named.contains(node)).or(named.first().copied());
-        let mut broken = what.clone();
-        match (property.as_str(), server) {
-            (LINEARIZABILITY, _) if let Some(wrong) = answers::add(&mut chain) => (server, broken) = wrong,
-            (PROGRAMS, Some(node @ ..=SERVERS_MAX)) => programs::add_end(&mut chain, node),
-            (PROGRAMS | LIVENESS, _) if evidence.has_programs => programs::add_standstill(&mut chain),
-            (_, Some(_)) if evidence.has_programs && property != ELECTION_SAFETY => {
-                programs::add_report(&mut chain, what, &named);
+    pub fn new(evidence: &Evidence, breach: &Breach) -> Self {
+        let (mut chain, property) = (Chain::new(evidence, evidence.end), &*breach.property);
+        let machines = Vec::from_iter(breach.machines().map(Endpoint::program));
+        let mut server = evidence.last_machine.filter(|node| machines.contains(node)).or(machines.first().copied());
+        let mut broken = breach.to_string();
+        match (&breach.kind, server) {
+            _ if property == LINEARIZABILITY
+                && let Some(wrong) = answers::add(&mut chain) =>
+            {
+                (server, broken) = wrong;
             }
-            _ => raft::add(&mut chain, what, &named),
+            (BreachKind::Exit { .. }, Some(node @ ..=SERVERS_MAX)) => programs::add_end(&mut chain, node),
+            (BreachKind::Exit { .. } | BreachKind::Standstill, _) if evidence.has_programs => {
+                programs::add_standstill(&mut chain);
+            }
+            (_, Some(_)) if evidence.has_programs && property != ELECTION_SAFETY => {
+                programs::add_report(&mut chain, breach.entry, &machines);
+            }
+            _ => raft::add(&mut chain, breach.term, &machines),
         }
-        let server = server.filter(|_| property != LIVENESS || named.len() == 1);
+        // A cluster recovers as a whole, unless it is one node that never led again.
+        let server = server.filter(|_| property != LIVENESS || machines.len() == 1 && breach.term.is_none());
         Self {
-            property: property.clone(),
+            property: property.to_owned(),
             promise: claim(property).to_owned(),
             server: server.map(|node| Endpoint::of_node(node).to_string()),
             broken: printable(&broken).into_owned(),

@@ -2,7 +2,7 @@
 //!
 //! | file | concept |
 //! |---|---|
-//! | [`account`] | all that the page needs to know of a run of programs, as a text |
+//! | [`judged_run`] | all that the page needs to know of a run of programs, as a text |
 //! | [`event_lines`] | one line for each event |
 //! | [`evidence`] | the faults, operations, messages and output of a run, with the links between them |
 //! | [`failure`] | the short account of a failure, from the evidence |
@@ -15,10 +15,10 @@
 //! | `phrases` | the words for operations, replies, roles, clocks and members |
 //! | `refusals` | why a node denies a vote, or rejects an append or a request |
 
-pub mod account;
 pub mod event_lines;
 pub mod evidence;
 pub mod failure;
+pub mod judged_run;
 pub mod perfetto;
 mod phrases;
 #[doc(hidden)]

@@ -4,7 +4,7 @@
 
 pub mod etcd;
 
-use raftbox_event::{Effect, Endpoint, Event, NodeId, SERVERS_MAX};
+use raftbox_event::{Endpoint, NodeId};
 use std::fmt;
 use std::str::FromStr;
 
@@ -36,19 +36,6 @@ pub enum ClientLine {
 /// The error for a line that is no [`ClientLine`].
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct OtherLine;
-
-impl ClientLine {
-    /// Returns the report that a client prints in an event.
-    #[must_use]
-    pub fn of(event: &Event<'_>) -> Option<Self> {
-        match *event {
-            Event::Effect(Effect::Printed { node, line }) if node > SERVERS_MAX => {
-                String::from_utf8_lossy(line).parse().ok()
-            }
-            _ => None,
-        }
-    }
-}
 
 impl fmt::Display for ClientLine {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {

@@ -14,7 +14,7 @@
 
 use crate::fact::{Fact, Facts, Quantity};
 use crate::mistake::unknown;
-use raftbox_check::{Checkers, Verdict};
+use raftbox_check::{Checkers, Ruling};
 use raftbox_event::sorted::SharedSort as _;
 use raftbox_event::{ClientId, NodeId};
 use serde::{Deserialize, Serialize};
@@ -50,19 +50,19 @@ impl Expectation {
     pub fn is_met(&self) -> bool {
         self.is.is_none()
     }
-
-    /// Whether the fact says anything about these nodes. If not, it is neither a failure nor a success.
-    #[must_use]
-    pub fn is_applicable(&self) -> bool {
-        !self.what.starts_with(NOT_APPLICABLE)
-    }
 }
 
-/// The start of an expectation that does not apply.
-const NOT_APPLICABLE: &str = "not applicable: ";
+/// The expectations of a scenario and its steps in one run.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct Expectations {
+    /// Those that apply to its nodes, each with its result.
+    pub results: Vec<Expectation>,
+    /// A remark on the unmet facts that say nothing about these nodes. They are neither a failure nor a success.
+    pub not_applicable: Option<String>,
+}
 
-/// The start of the expectation about properties. It always applies.
-const VIOLATED: &str = "violated properties = ";
+/// The start of that remark.
+pub(crate) const NOT_APPLICABLE: &str = "not applicable: ";
 
 impl fmt::Display for Expectation {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
@@ -84,20 +84,38 @@ impl Expect {
     pub(crate) fn check(&self, nodes: NodeId, clients: ClientId) -> Result<(), String> {
         self.facts.iter().try_for_each(|fact| fact.check(nodes, clients).map_err(|what| format!("{fact}: {what}")))?;
         let properties: Vec<_> =
-            Checkers::new(nodes, clients).verdicts().into_iter().map(|(property, _)| property).collect();
+            Checkers::new(nodes, clients).rulings().into_iter().map(|ruling| ruling.property).collect();
         match self.violates.iter().find(|violated| !properties.contains(&violated.as_str())) {
             Some(other) => Err(unknown("property", other, &properties)),
             None => Ok(()),
         }
     }
 
-    /// Replaces the unmet facts among these expectations by one that says why they do not apply, if they do not. `waited` are the
-    /// quantities for which steps waited.
+    /// Compares a completed run with the expectations. `of_steps` has those of its steps, which `waited` for these quantities.
     #[doc(hidden)]
-    pub fn set_aside(&self, mut all: Vec<Expectation>, facts: &Facts, waited: &[Quantity]) -> Vec<Expectation> {
+    #[must_use]
+    pub fn judge(
+        &self,
+        of_steps: &[Expectation],
+        waited: &[Quantity],
+        facts: &Facts,
+        rulings: &[Ruling],
+    ) -> Expectations {
+        let (mut of_steps, mut of_facts) = (of_steps.to_vec(), self.of_facts(facts));
+        let not_applicable = self.why_not_applicable(facts, waited).and_then(|why| {
+            let unmet =
+                [&mut of_steps, &mut of_facts].into_iter().flat_map(|all| all.extract_if(.., |one| !one.is_met()));
+            let unmet = Vec::from_iter(unmet.map(|unmet| unmet.to_string()));
+            (!unmet.is_empty()).then(|| format!("{NOT_APPLICABLE}{why}: {}", unmet.join("; ")))
+        });
+        Expectations { results: [of_steps, vec![self.of_properties(rulings)], of_facts].concat(), not_applicable }
+    }
+
+    /// Says why the facts do not apply to these nodes, if they do not.
+    fn why_not_applicable(&self, facts: &Facts, waited: &[Quantity]) -> Option<String> {
         let mut asked = waited.iter().copied().chain(self.facts.iter().flat_map(Fact::quantities));
         let note = asked.find_map(|quantity| facts.lacks(quantity));
-        let why = match (note, self.no_op) {
+        Some(match (note, self.no_op) {
             (_, Some(false)) if facts.has_own_entries() => {
                 "this scenario needs leaders that append no entry of their own (setting `no_op = false`)".to_owned()
             }
@@ -105,30 +123,26 @@ impl Expect {
             (None, Some(true)) if !facts.has_own_entries() => {
                 "this scenario needs leaders that append an empty entry (setting `no_op = true`)".to_owned()
             }
-            _ => return all,
-        };
-        let is_moot = |one: &mut Expectation| !one.is_met() && !one.what.starts_with(VIOLATED);
-        let moot: Vec<String> = all.extract_if(.., is_moot).map(|unmet| unmet.to_string()).collect();
-        if !moot.is_empty() {
-            all.push(Expectation { what: format!("{NOT_APPLICABLE}{why}: {}", moot.join("; ")), is: None });
-        }
-        all
+            _ => return None,
+        })
     }
 
-    /// Compares a completed run with the expectations.
-    #[must_use]
-    pub fn ask(&self, facts: &Facts, verdicts: &[(&'static str, Verdict)]) -> Vec<Expectation> {
-        let is_violated = |(_, verdict): &&(&str, Verdict)| verdict.is_violated();
-        let mut is: Vec<&str> = verdicts.iter().filter(is_violated).map(|(property, _)| *property).collect();
+    /// Returns the expectation about the violated properties. It always applies.
+    pub(crate) fn of_properties(&self, rulings: &[Ruling]) -> Expectation {
+        let mut is = Vec::from_iter(rulings.iter().filter(|ruling| ruling.is_violated()).map(|ruling| ruling.property));
         let mut expected: Vec<&str> = self.violates.iter().map(String::as_str).collect();
         is.shared_sort();
+        is.dedup();
         expected.shared_sort();
-        let violated =
-            Expectation { what: format!("{VIOLATED}{}", listed(&expected)), is: (is != expected).then(|| listed(&is)) };
+        let what = format!("violated properties = {}", listed(&expected));
+        Expectation { what, is: (is != expected).then(|| listed(&is)) }
+    }
+
+    pub(crate) fn of_facts(&self, facts: &Facts) -> Vec<Expectation> {
         let ask = |fact: &Fact| {
             let (_, is_so) = fact.ask(facts);
             Expectation { what: fact.to_string(), is: (!is_so).then(|| fact.actual(facts)) }
         };
-        [violated].into_iter().chain(self.facts.iter().map(ask)).collect()
+        self.facts.iter().map(ask).collect()
     }
 }

@@ -3,29 +3,93 @@
 //! If the scenario has expectations, the run must meet them. Otherwise, no property may be violated. An unobserved
 //! property is no failure: a run with only reads loses no write.
 
+mod cause;
+
+pub use cause::CauseKey;
+
 use crate::Scenario;
 use crate::expectation::Expectation;
-use raftbox_check::Verdict;
 use raftbox_check::programs::PROGRAMS;
-use raftbox_event::Micros;
+use raftbox_check::{Breach, BreachKind, Ruling, Status};
+use raftbox_event::Endpoint;
 use raftbox_event::sorted::SharedSort as _;
 use serde::{Deserialize, Serialize};
 use std::fmt;
 
-/// A failure of a run: a property that is violated or undecided.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-#[serde(deny_unknown_fields)]
-pub struct Broken {
-    /// The name of the property, such as `linearizability` or `programs-end-well`. In a Go or Rust test, the name of the test.
+/// A failure of a run, for reports and ledgers: a violation, an undecided property, an unmet expectation or a failed test.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Failure {
+    /// The name of the property. In a Go or Rust test, the name of the test.
     pub property: String,
     /// The event that violated it, from 0; `None` if it is undecided.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub event: Option<u64>,
-    /// The violation, or the reason why it is undecided.
+    /// The violation, or the reason why it is undecided. This text is only for people.
     pub what: String,
+    /// The key that failures with the same cause share.
+    pub cause: CauseKey,
+    /// The program that did not end well, if that is the failure.
+    pub exit: Option<Exit>,
+    /// The violation, if a checker has found it. A ledger does not keep it.
+    pub breach: Option<Breach>,
 }
 
-impl fmt::Display for Broken {
+/// A program that did not end well. Ledgers store this form.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Exit {
+    /// The name of its machine.
+    pub machine: String,
+    /// Whether that is a server.
+    pub is_server: bool,
+    /// The test that failed in it.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub test: Option<String>,
+    /// The description of the failure, without the machine and the test.
+    pub message: String,
+}
+
+impl Failure {
+    /// Creates a failure that is no violation of a checker.
+    #[must_use]
+    pub fn new(property: &str, event: Option<u64>, what: String) -> Self {
+        let cause = CauseKey::of_message(property, &what);
+        Self { property: property.to_owned(), event, what, cause, exit: None, breach: None }
+    }
+
+    /// Returns its name: its property, or for a program its failed test or its machine.
+    #[must_use]
+    pub fn name(&self) -> &str {
+        match &self.exit {
+            Some(Exit { machine, test, .. }) => test.as_ref().unwrap_or(machine),
+            // Only a late setup leaves this property undecided.
+            None if self.property == PROGRAMS && self.event.is_none() => "[setup]",
+            None => &self.property,
+        }
+    }
+}
+
+impl From<Breach> for Failure {
+    fn from(breach: Breach) -> Self {
+        let exit = match (&breach.kind, breach.culprit) {
+            (BreachKind::Exit { test, message, .. }, Some(machine)) => Some(Exit {
+                machine: machine.to_string(),
+                is_server: matches!(machine, Endpoint::Node(_)),
+                test: test.clone(),
+                message: breach.with_caveats(message),
+            }),
+            _ => None,
+        };
+        Self {
+            property: breach.property.to_string(),
+            event: Some(breach.event),
+            what: breach.to_string(),
+            cause: CauseKey::of(&breach),
+            exit,
+            breach: Some(breach),
+        }
+    }
+}
+
+impl fmt::Display for Failure {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.write_str(&self.property)?;
         if let Some(event) = self.event {
@@ -35,41 +99,40 @@ impl fmt::Display for Broken {
     }
 }
 
+/// Returns the failure of a run that has an account: its first violation.
+#[must_use]
+pub fn first_breach(failures: &[Failure]) -> Option<&Breach> {
+    failures.iter().find_map(|failure| failure.breach.as_ref())
+}
+
 /// The name in place of a property if a run does not meet the scenario's expectations.
 pub const EXPECTATION: &str = "expectation";
 
 /// The failures of a run, the earliest first. `expectations` is `None` for a replay, which checks no facts. `end` is
 /// the number of the last event.
 #[must_use]
-pub fn broken(
+pub fn failures(
     scenario: &Scenario,
     expectations: Option<&[Expectation]>,
-    verdicts: &[(&'static str, Verdict)],
+    rulings: &[Ruling],
     end: u64,
-) -> Vec<Broken> {
+) -> Vec<Failure> {
     let expect = scenario.expect.as_ref().filter(|_| expectations.is_none_or(|all| !all.is_empty()));
     let expected = |property: &str| expect.is_some_and(|expect| expect.violates.iter().any(|one| one == property));
     // Programs that print a history without any result have shown nothing, whatever the scenario expects.
     let needs_all = expect.is_none() || scenario.has_programs() && !expected(PROGRAMS);
-    let verdict = |(property, verdict): &(&'static str, Verdict)| {
-        let (event, what) = match verdict {
-            Verdict::Violated { event, what, .. } if !expected(property) => (Some(*event), what.clone()),
-            Verdict::Pass if expected(property) && expectations.is_none() => {
-                (Some(end), "expected a violation, but the property held".to_owned())
-            }
-            Verdict::Unknown { why } if needs_all && !expected(property) => (None, why.clone()),
-            _ => return None,
-        };
-        Some(Broken { property: (*property).to_owned(), event, what })
+    let failure = |Ruling { property, status }: &Ruling| match status {
+        Status::Violated(breach) if !expected(property) => Some(Breach::clone(breach).into()),
+        Status::Held if expected(property) && expectations.is_none() => {
+            Some(Failure::new(property, Some(end), "expected a violation, but the property held".into()))
+        }
+        Status::Unknown(why) if needs_all && !expected(property) => Some(Failure::new(property, None, why.clone())),
+        _ => None,
     };
-    let mut all: Vec<Broken> = verdicts.iter().filter_map(verdict).collect();
-    all.shared_sort_by_key(|broken| broken.event.unwrap_or(Micros::MAX));
+    let mut all: Vec<Failure> = rulings.iter().filter_map(failure).collect();
+    all.shared_sort_by_key(|failure| failure.event.unwrap_or(u64::MAX));
     let unmet = expectations.unwrap_or_default().iter().filter(|expectation| !expectation.is_met());
-    all.extend(unmet.map(|unmet| Broken {
-        property: EXPECTATION.to_owned(),
-        event: Some(end),
-        what: unmet.to_string(),
-    }));
+    all.extend(unmet.map(|unmet| Failure::new(EXPECTATION, Some(end), unmet.to_string())));
     all
 }
 
@@ -81,14 +144,15 @@ mod tests {
     fn names(
         scenario: &Scenario,
         expectations: Option<&[Expectation]>,
-        verdicts: &[(&'static str, Verdict)],
+        statuses: &[(&'static str, Status)],
     ) -> Vec<String> {
-        broken(scenario, expectations, verdicts, 9).into_iter().map(|broken| broken.property).collect()
+        let rulings = Vec::from_iter(statuses.iter().map(|(property, status)| Ruling::new(property, status.clone())));
+        failures(scenario, expectations, &rulings, 9).into_iter().map(|failure| failure.property).collect()
     }
 
     #[test]
     fn a_scenario_that_expects_a_violation_is_well_with_it_and_not_without() {
-        let violated = || Verdict::Violated { event: 5, at: 1, what: "it was".into() };
+        let violated = || Status::from(Breach::new("log-matching", Default::default(), "it was".into()));
         let expecting = Scenario {
             expect: Some(Expect { violates: vec!["log-matching".into()], ..Expect::default() }),
             ..Scenario::default()
@@ -96,16 +160,16 @@ mod tests {
         let met = [Expectation { what: "violated properties = log-matching".into(), is: None }];
         let unmet = [Expectation { is: Some("none".into()), ..met[0].clone() }];
         assert!(names(&expecting, Some(&met), &[("log-matching", violated())]).is_empty());
-        assert_eq!(names(&expecting, Some(&unmet), &[("log-matching", Verdict::Pass)]), [EXPECTATION]);
-        assert_eq!(names(&expecting, None, &[("log-matching", Verdict::Pass)]), ["log-matching"]);
+        assert_eq!(names(&expecting, Some(&unmet), &[("log-matching", Status::Held)]), [EXPECTATION]);
+        assert_eq!(names(&expecting, None, &[("log-matching", Status::Held)]), ["log-matching"]);
         assert_eq!(names(&Scenario::default(), Some(&[]), &[("log-matching", violated())]), ["log-matching"]);
     }
 
     #[test]
     fn what_was_not_seen_is_not_broken_and_what_cannot_be_judged_is_told() {
         let verdicts = [
-            ("notes", Verdict::Unobserved { missing: "a commit".into() }),
-            ("linearizability", Verdict::Unknown { why: "too many orders".into() }),
+            ("notes", Status::Unobserved(raftbox_check::Missing::Any("commit".into()))),
+            ("linearizability", Status::Unknown("too many orders".into())),
         ];
         assert_eq!(names(&Scenario::default(), Some(&[]), &verdicts), ["linearizability"]);
     }

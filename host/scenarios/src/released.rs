@@ -1,3 +1,4 @@
 //! The released signatures that raftbox itself no longer uses. Each converts its arguments, and calls the open function.
 
+pub mod failures;
 pub mod plans;

@@ -11,13 +11,12 @@ use crate::world::injector::Injector;
 use crate::world::turn::{LogLine, Turn};
 use crate::world::{Image, World};
 use raftbox_abi::Note;
-use raftbox_check::programs::{PROGRAMS, Programs};
-use raftbox_check::{Checkers, Expected, TRAP, Verdict};
+use raftbox_check::{Breach, BreachKind, Checkers, Expected, Ruling, Status};
 use raftbox_event::trace::{Keep, Trace};
 use raftbox_event::{Cause, Effect, Event, Micros, one_line};
 use raftbox_observe::Observed;
 use raftbox_scenario::Scenario;
-use raftbox_scenario::expectation::{Expect, Expectation};
+use raftbox_scenario::expectation::{Expect, Expectations};
 use raftbox_scenario::fact::Facts;
 use raftbox_scenario::plan::{Header, Plan};
 use raftbox_scenario::release::RELEASES;
@@ -111,36 +110,29 @@ impl Record {
         self.trap.as_deref()
     }
 
-    /// Returns the verdict on each property. The verdict on a trap includes its reason, which the checkers do not see.
-    #[must_use]
-    pub fn verdicts(&self) -> Vec<(&'static str, Verdict)> {
-        let mut verdicts = self.checkers.verdicts();
-        let trap = verdicts.iter_mut().find(|(property, _)| *property == TRAP);
-        if let (Some((_, Verdict::Violated { what, .. })), Some(reason)) = (trap, &self.trap) {
-            *what += &format!(": {reason}");
-        }
-        verdicts
-    }
-
-    /// Returns the [verdicts](Self::verdicts), in which the property of programs has one for each different failure.
+    /// Returns the ruling on each property. That on a trap includes its reason, which is in no event.
     #[doc(hidden)]
     #[must_use]
-    pub fn all_verdicts(&self) -> Vec<(&'static str, Verdict)> {
-        let mut verdicts = self.verdicts();
-        let mut all = self.checkers.programs().map(Programs::violations).unwrap_or_default();
-        for verdict in &mut all {
-            // The reason why the host stopped a program is in no event.
-            if let Verdict::Violated { event, what, .. } = verdict
-                && what.ends_with(" is stopped")
-                && let Some((_, reason)) = self.log.iter().find(|(after, _)| after == event)
+    pub fn rulings(&self) -> Vec<Ruling> {
+        let mut rulings = self.checkers.rulings();
+        for ruling in &mut rulings {
+            if let Status::Violated(breach) = &mut ruling.status
+                && let Some(reason) = self.trap_reason(breach)
             {
-                *what += &format!(": {}", one_line(&reason.line));
+                breach.add_trap_reason(&reason);
             }
         }
-        if !all.is_empty() {
-            verdicts.retain(|(property, _)| *property != PROGRAMS);
+        rulings
+    }
+
+    fn trap_reason(&self, breach: &Breach) -> Option<String> {
+        match breach.kind {
+            BreachKind::Trap => self.trap.clone(),
+            BreachKind::Exit { is_silent_trap: true, .. } => {
+                self.log.iter().find(|(after, _)| *after == breach.event).map(|(_, reason)| one_line(&reason.line))
+            }
+            _ => None,
         }
-        all.into_iter().map(|verdict| (PROGRAMS, verdict)).chain(verdicts).collect()
     }
 
     /// Adds a log line. After the first violation, a full log drops new lines instead of old ones.
@@ -163,7 +155,7 @@ impl Record {
     fn take(&mut self, turn: &Turn, at: Micros, cause: Cause, mut scheduler: Option<&mut Scheduler>, see: See<'_>) {
         let first = self.trace.events();
         let has_log = !turn.log.is_empty();
-        let is_violated = has_log && self.checkers.first_violation().is_some();
+        let is_violated = has_log && self.checkers.first_breach().is_some();
         let cause = Event::Cause(cause);
         for number in 0..turn.step.ends().len() {
             let (effect, decoded);
@@ -349,13 +341,15 @@ impl<E: Engine<Turn>> Simulation<E> {
 
     /// The expectations of the scenario and its steps, each with its result. They are complete when the run is over.
     #[must_use]
-    pub fn expectations(&self) -> Vec<Expectation> {
-        let mut all = self.scheduler.expectations().to_vec();
-        if let (Some(expect), Some(facts)) = (&self.expect, self.scheduler.facts()) {
-            all.extend(expect.ask(facts, &self.record.checkers.verdicts()));
-            return expect.set_aside(all, facts, &self.scheduler.awaited_quantities());
+    #[doc(hidden)]
+    pub fn judge_expectations(&self) -> Expectations {
+        let of_steps = self.scheduler.expectations();
+        match (&self.expect, self.scheduler.facts()) {
+            (Some(expect), Some(facts)) => {
+                expect.judge(of_steps, &self.scheduler.awaited_quantities(), facts, &self.record.rulings())
+            }
+            _ => Expectations { results: of_steps.to_vec(), not_applicable: None },
         }
-        all
     }
 
     /// The world, for inspection.

@@ -77,7 +77,7 @@ pub mod programs {
         ELECTION_SAFETY, Failure, HISTORY, Judged, LIVENESS, LOG_RULES, PROGRAMS, Programs, is_entry,
     };
     #[doc(hidden)]
-    pub use raftbox_check::programs::{STABLE, Starts, TERM_MONOTONIC, WITH_POSIX, parts};
+    pub use raftbox_check::programs::{STABLE, Starts};
 }
 
 #[doc(hidden)]

@@ -37,8 +37,8 @@ pub mod fact {
 
 /// Decides whether a run succeeded. Every command and search uses this rule, for guests and for programs.
 pub mod judgement {
-    pub use raftbox_scenario::judgement::{Broken, EXPECTATION};
-    pub use raftbox_scenario::released::plans::broken;
+    pub use raftbox_scenario::judgement::EXPECTATION;
+    pub use raftbox_scenario::released::failures::{Broken, broken};
 }
 
 /// Lessons: explanations of a scenario, step by step with its run.

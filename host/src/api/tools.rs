@@ -20,7 +20,8 @@ pub mod campaign {
 /// faults.
 #[cfg(not(target_family = "wasm"))]
 pub mod conformance {
-    pub use raftbox_tools::conformance::{Case, GROUPS, REPORTS, Verdict, cases, text_of};
+    pub use raftbox_tools::conformance::{Case, GROUPS, REPORTS, cases, text_of};
+    pub use raftbox_tools::released::failures::Verdict;
     pub use raftbox_tools::released::plans::scenario;
 }
 
@@ -44,18 +45,21 @@ pub mod files {
 /// Details: [`raftbox_tools::hunt`].
 #[cfg(not(target_family = "wasm"))]
 pub mod hunt {
+    pub use raftbox_scenario::released::failures::Broken;
     #[doc(hidden)]
     pub use raftbox_tools::hunt::story;
-    pub use raftbox_tools::hunt::{Broken, DETERMINISM, Difference, Hunt, Outcome, cores};
+    pub use raftbox_tools::hunt::{DETERMINISM, Difference, Hunt, cores};
+    pub use raftbox_tools::released::failures::Outcome;
     pub use raftbox_tools::released::plans::{
         judge, judge_and_observe, judge_twice, judge_twice_until, judge_until, twice,
     };
 
     /// Groups the failures of a hunt by their cause, because one bug fails many seeds in nearly the same way.
     pub mod causes {
-        pub use raftbox_tools::hunt::causes::{Cause, Causes};
+        pub use raftbox_tools::hunt::causes::Causes;
         #[doc(hidden)]
-        pub use raftbox_tools::hunt::causes::{Tested, key, name};
+        pub use raftbox_tools::hunt::causes::Tested;
+        pub use raftbox_tools::released::failures::Cause;
     }
 
     #[doc(hidden)]

@@ -5,8 +5,9 @@ use super::waiting::Waiting;
 use super::{Environment, Error, interrupts};
 use crate::Summary;
 use crate::cluster::{Built, Nodes};
-use raftbox_explain::failure::{self, FailureAccount};
-use raftbox_scenario::judgement::Broken;
+use raftbox_check::Breach;
+use raftbox_explain::failure::FailureAccount;
+use raftbox_scenario::judgement::{Failure, first_breach};
 use raftbox_scenario::plan::Header;
 use raftbox_tools::likelihood::Likelihood;
 use serde::Serialize;
@@ -29,7 +30,7 @@ pub(super) struct Questions {
 pub(super) struct Explained {
     pub(super) seed: u64,
     /// The event of the failure.
-    event: Option<u64>,
+    event: u64,
     #[serde(flatten)]
     pub(super) account: FailureAccount,
     likelihood: Option<Likelihood>,
@@ -49,17 +50,17 @@ impl Inquirer<'_> {
     pub(super) fn explain(
         &mut self,
         header: &Header,
-        failures: &[Broken],
+        failures: &[Failure],
         questions: &Questions,
     ) -> Result<Option<Explained>, Error> {
-        let Some(failure) = failure::first(failures) else { return Ok(None) };
-        let Some(account) = self.nodes.account(header, failure)? else { return Ok(None) };
-        let mut explained = Explained::new(header, failure, account);
+        let Some(breach) = first_breach(failures) else { return Ok(None) };
+        let Some(account) = self.nodes.account(header, breach)? else { return Ok(None) };
+        let mut explained = Explained::new(header, breach, account);
         if questions.likelihood {
             let mut waiting = Waiting::new(self.environment, self.err);
             let progress = &mut |runs| waiting.tell(|| format!("measuring the likelihood: {runs} runs"));
             explained.likelihood =
-                self.nodes.likelihood((header, failure), (self.threads, progress), interrupts::ends_search())?;
+                self.nodes.likelihood(header, breach, self.threads, progress, interrupts::ends_search())?;
             explained.account.certain = explained.likelihood.as_ref().map(Likelihood::words);
         }
         Ok(Some(explained))
@@ -77,7 +78,7 @@ impl Inquirer<'_> {
         if matches!(ended, Err(Error::Aborted(_))) || is_quiet && !questions.likelihood {
             return Ok(Vec::new());
         }
-        let (asked, causes) = (summary.first().filter(|_| questions.likelihood), summary.causes());
+        let (asked, causes) = (summary.first().filter(|_| questions.likelihood), summary.by_cause());
         // The first failing seed stands for its cause, if there is no other.
         let shortest = causes.iter().filter(|_| asked.is_none() || causes.len() > 1).map(|cause| cause.seed);
         // One seed can be the shortest run of several causes.
@@ -85,7 +86,7 @@ impl Inquirer<'_> {
         for seed in asked.into_iter().chain(shortest.filter(|seed| seen.insert(*seed)).take(CAUSES_MAX)) {
             if interrupts::received().is_none() {
                 let questions = Questions { likelihood: Some(seed) == asked };
-                all.extend(self.explain(&built.header(seed), &summary.failed[&seed], &questions)?);
+                all.extend(self.explain(&built.header(seed), &summary.failures[&seed], &questions)?);
             }
         }
         Ok(all)
@@ -93,8 +94,8 @@ impl Inquirer<'_> {
 }
 
 impl Explained {
-    pub(super) fn new(header: &Header, failure: &Broken, account: FailureAccount) -> Self {
-        Self { seed: header.plan.seed, event: failure.event, account, likelihood: None }
+    pub(super) fn new(header: &Header, breach: &Breach, account: FailureAccount) -> Self {
+        Self { seed: header.plan.seed, event: breach.event, account, likelihood: None }
     }
 
     /// Returns it as a file for the page.

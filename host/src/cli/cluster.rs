@@ -11,11 +11,11 @@ use super::run::{Files, explain, link_of_programs, tell};
 use super::shrink::Reduced;
 use super::watch::Watch;
 use super::{EXIT_CODES, Environment, Error, Format, Show, What, files, kept, notes, wrong};
-use crate::Outcome;
 use crate::cluster::{Built, Changes, Recipe, with_engine};
 use crate::environment::quoted;
 use clap::ValueHint;
 use raftbox_event::trace::Keep;
+use raftbox_tools::hunt::Outcome;
 use raftbox_tools::search::Worker;
 use raftbox_tools::shrink::{Shrunk, told};
 use serde_json::json;
@@ -187,7 +187,7 @@ fn watch(
 
 /// Saves the files of all machines at the first failure.
 fn keep(built: &Built, summary: &crate::Summary, options: &Options, out: &mut dyn Write) -> Result<(), Error> {
-    let last = |seed| summary.failed.get(&seed).and_then(|failures| failures.first()?.event).unwrap_or(u64::MAX);
+    let last = |seed| summary.failures.get(&seed).and_then(|failures| failures.first()?.event).unwrap_or(u64::MAX);
     let written = |seed| Ok(built.nodes.files(&built.header(seed), last(seed))?);
     kept::save(options.keep.as_deref(), summary.first(), &written, options.is_text(), out)
 }

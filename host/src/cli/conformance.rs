@@ -11,12 +11,13 @@ use indicatif::{ProgressBar, ProgressStyle};
 use raftbox_event::units::Size;
 use raftbox_explain::event_lines::printable;
 use raftbox_scenario::Scenario;
+use raftbox_scenario::judgement::Failure;
 use raftbox_scenario::mistake::nearest;
 use raftbox_sim::engine::Abort;
 use raftbox_sim::engine::wasmtime::{Compiled, Wasmtime};
 use raftbox_sim::world::turn::Turn;
 use raftbox_tools::conformance::{Case, GROUPS, Verdict, cases};
-use raftbox_tools::hunt::{Broken, Hunt, cores};
+use raftbox_tools::hunt::{Hunt, cores};
 use serde_json::json;
 use std::collections::BTreeMap;
 use std::collections::btree_map::Entry;
@@ -120,7 +121,7 @@ pub(super) fn run(args: &Args, environment: &Environment, out: &mut dyn Write) -
     let one = |engines: &mut BTreeMap<u64, Rc<Wasmtime<Turn>>>, number: u64| {
         let number = usize::try_from(number).expect("it is the number of a case");
         let case = &cases[number];
-        let verdict = case.run(&engines[&case.scenario.arena.0], &guest, interrupts::ends_seeds())?;
+        let verdict = case.judge(&engines[&case.scenario.arena.0], &guest, interrupts::ends_seeds())?;
         Ok(verdict.map(|verdict| (number, verdict)))
     };
     let mut results = Results { args, environment, cases: &cases, verdicts: vec![None; cases.len()], told: 0 };
@@ -260,7 +261,7 @@ impl Results<'_> {
         let width = self.environment.width;
         writeln!(out, "{BOLD}{group}{BOLD:#}: {}", wrap(about, group.len() + 2, width))?;
         let (mut passed, mut lacking) = (Vec::new(), BTreeMap::<&str, Vec<&str>>::new());
-        let mut causes: Vec<(&Case, &Broken, u64)> = Vec::new();
+        let mut causes: Vec<(&Case, &Failure, u64)> = Vec::new();
         for (case, verdict) in self.group(group) {
             match verdict {
                 None => {}
@@ -268,7 +269,7 @@ impl Results<'_> {
                 Some(Verdict::NotApplicable(reason)) => lacking.entry(reason).or_default().push(&case.name),
                 Some(Verdict::Violated(broken)) => {
                     let Some(first) = broken.first() else { continue };
-                    let is_same = |(other, broken, _): &&mut (&Case, &Broken, u64)| {
+                    let is_same = |(other, broken, _): &&mut (&Case, &Failure, u64)| {
                         other.name == case.name && broken.property == first.property
                     };
                     match causes.iter_mut().find(is_same) {
@@ -300,7 +301,7 @@ impl Results<'_> {
         let mut line = json!({
             "group": case.group, "scenario": case.name, "seed": case.seed, "command": self.args.command(case),
         });
-        let failure = |one: &Broken| json!({ "name": one.property, "message": one.what, "event": one.event });
+        let failure = |one: &Failure| json!({ "name": one.property, "message": one.what, "event": one.event });
         line["result"] = match verdict {
             Verdict::Passed => "passed".into(),
             Verdict::Violated(broken) => {

@@ -10,12 +10,13 @@ use super::seeds::Reports;
 use super::{Environment, Signal, code, interrupts};
 use crate::Summary;
 use raftbox_check::needs::NEEDS;
-use raftbox_check::programs::{PROGRAMS, parts};
+use raftbox_scenario::judgement::Failure;
+
 use raftbox_event::printable;
-use raftbox_tools::hunt::causes::{Cause, Tested, key, name};
+use raftbox_tools::hunt::DETERMINISM;
+use raftbox_tools::hunt::causes::{Cause, Tested};
 use raftbox_tools::hunt::ledger::Before;
 use raftbox_tools::hunt::tally::{Counts, Tally};
-use raftbox_tools::hunt::{Broken, DETERMINISM};
 use raftbox_tools::search::{About, Stop};
 use serde_json::{Value, json};
 use std::collections::BTreeSet;
@@ -63,7 +64,7 @@ fn stop(reason: Stop) -> (&'static str, &'static str) {
 /// Returns the exit code of some searches. A failure counts more than an interrupt.
 pub(super) fn code_of(summaries: &[Summary]) -> u8 {
     let has = |stop| summaries.iter().any(|summary| summary.stopped == Some(stop));
-    match exit_code(summaries.iter().flat_map(|summary| summary.failed.values().flatten())) {
+    match exit_code(summaries.iter().flat_map(|summary| summary.failures.values().flatten())) {
         code::WELL if has(Stop::Incomplete) => code::ABORTED,
         code::WELL if has(Stop::Interrupted) => interrupts::received().map_or(code::ABORTED, Signal::code),
         code => code,
@@ -71,13 +72,13 @@ pub(super) fn code_of(summaries: &[Summary]) -> u8 {
 }
 
 /// Returns a failure as JSON. For programs, `name` is the machine or the test, and `message` follows it.
-pub(super) fn failure_json(failure: &Broken, tested: Tested) -> Value {
+pub(super) fn failure_json(failure: &Failure, tested: Tested) -> Value {
     let message = match failure.event {
         None if tested == Tested::Programs => format!("inconclusive: {}", failure.what),
-        _ if failure.property == PROGRAMS => parts(&failure.what).2.to_owned(),
+        _ if let Some(exit) = &failure.exit => exit.message.clone(),
         _ => failure.what.clone(),
     };
-    json!({ "property": failure.property, "event": failure.event, "name": name(failure), "message": message })
+    json!({ "property": failure.property, "event": failure.event, "name": failure.name(), "message": message })
 }
 
 /// Adds the name of the scenario or the program to an object.
@@ -101,8 +102,8 @@ pub(super) fn summary_json(summary: &Summary) -> Value {
         cause
     };
     let mut whole = json!({
-        "seeds": summary.seeds, "failed": summary.failed.len(), "wanted": summary.wanted,
-        "stopped": summary.stopped.map(|reason| stop(reason).0), "causes": Vec::from_iter(summary.causes().into_iter().map(cause)),
+        "seeds": summary.seeds, "failed": summary.failures.len(), "wanted": summary.wanted,
+        "stopped": summary.stopped.map(|reason| stop(reason).0), "causes": Vec::from_iter(summary.by_cause().into_iter().map(cause)),
         "events": summary.events, "wall_us": u64::try_from(summary.wall.as_micros()).unwrap_or(u64::MAX),
     });
     if about.tested != Tested::Test {
@@ -148,7 +149,7 @@ impl Printer<'_> {
     }
 
     /// Prints the failures of a seed.
-    pub(super) fn seed(&self, seed: u64, failures: &[Broken], is_new: bool, out: &mut dyn Write) -> io::Result<()> {
+    pub(super) fn seed(&self, seed: u64, failures: &[Failure], is_new: bool, out: &mut dyn Write) -> io::Result<()> {
         if !self.reports.is_text() {
             let failures: Vec<_> = failures.iter().map(|failure| failure_json(failure, self.about.tested)).collect();
             let line = json!({ "seed": seed, "failures": failures, "command": self.about.command(seed) });
@@ -160,9 +161,9 @@ impl Printer<'_> {
     }
 
     /// Prints the different ones of some failures, and the command that runs their seed again. `whose` stands in front of each.
-    fn failures(&self, (whose, seed): (&str, u64), failures: &[Broken], out: &mut dyn Write) -> io::Result<()> {
+    fn failures(&self, (whose, seed): (&str, u64), failures: &[Failure], out: &mut dyn Write) -> io::Result<()> {
         let mut seen = BTreeSet::new();
-        for failure in failures.iter().filter(|one| one.property != PROGRAMS || seen.insert(key(PROGRAMS, &one.what))) {
+        for failure in failures.iter().filter(|one| one.exit.is_none() || seen.insert(&one.cause)) {
             let (mark, style) = if failure.event.is_some() { ('✗', BAD) } else { ('?', DOUBT) };
             let text = self.wrapped(&format!("{whose}: {}", self.about.tested.describe(failure)), 2);
             writeln!(out, "{style}{mark}{style:#} {text}")?;
@@ -192,7 +193,7 @@ impl Printer<'_> {
         for seed in &summary.mended {
             writeln!(out, "{GOOD}✓{GOOD:#} seed {seed} failed before, and passes now")?;
         }
-        let (failed, ran, name) = (summary.failed.len(), counted(summary.seeds), &self.about.name);
+        let (failed, ran, name) = (summary.failures.len(), counted(summary.seeds), &self.about.name);
         let rest = reason(summary).map_or_else(|| remark.to_owned(), |reason| format!("; {reason}"));
         let (mark, style, word) = match (failed, summary.stopped) {
             (0, None | Some(Stop::Budget)) => ('✓', GOOD, "ok  "),
@@ -229,7 +230,7 @@ impl Printer<'_> {
             writeln!(out, "note: only seed {seed} ran; --seeds 0..{seed} runs {seed} seeds")?;
         }
         writeln!(out, "{status}")?;
-        for failure in summary.failed.values().flatten().filter(|failure| failure.property == DETERMINISM) {
+        for failure in summary.failures.values().flatten().filter(|failure| failure.property == DETERMINISM) {
             writeln!(out, "{}: {}", failure.property, failure.what)?;
         }
         summary.first().map_or(Ok(()), |seed| self.failures(("", seed), &[], out))
@@ -256,7 +257,7 @@ impl Printer<'_> {
     /// Prints the number of seeds with each cause, and its shortest run. Prints nothing if all causes have one seed, because the text
     /// has these already.
     fn causes(&self, summary: &Summary, out: &mut dyn Write) -> io::Result<()> {
-        let causes = summary.causes();
+        let causes = summary.by_cause();
         match causes.as_slice() {
             causes if causes.iter().all(|cause| cause.seeds == 1) => return Ok(()),
             [one] if Some(one.seed) == summary.first() => {

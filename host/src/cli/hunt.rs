@@ -12,10 +12,8 @@ use crate::cluster::{Built, Nodes, Recipe};
 use crate::environment::quoted;
 use crate::{Summary, pack};
 use clap::ValueHint;
-use raftbox_check::programs::PROGRAMS;
 use raftbox_event::units::seconds;
 use raftbox_tools::hunt::DETERMINISM;
-use raftbox_tools::hunt::causes::key;
 use raftbox_tools::search::About;
 use std::collections::BTreeMap;
 use std::io::{self, Write};
@@ -159,10 +157,10 @@ fn shrink(
 ) -> Result<(), Error> {
     let mut firsts = BTreeMap::new();
     // Later violations of a run may follow from its first one.
-    for (seed, first) in summary.failed.iter().map(|(seed, failures)| (*seed, &failures[0])) {
-        let what = if first.property == PROGRAMS { &first.what } else { "" };
+    for (seed, first) in summary.failures.iter().map(|(seed, failures)| (*seed, &failures[0])) {
+        let cause = first.exit.is_some().then_some(&first.cause);
         if first.event.is_some() && first.property != DETERMINISM {
-            firsts.entry(key(&first.property, what)).or_insert((seed, &first.property));
+            firsts.entry((&first.property, cause)).or_insert((seed, &first.property));
         }
     }
     // The result names the modules of a cluster with several.

@@ -3,8 +3,8 @@
 use super::findings::reason;
 use crate::Summary;
 use quick_junit::{NonSuccessKind, Report, TestCase, TestCaseStatus, TestSuite};
-use raftbox_check::programs::{PROGRAMS, parts};
-use raftbox_tools::hunt::Broken;
+use raftbox_scenario::judgement::Failure;
+
 use raftbox_tools::hunt::causes::Tested;
 use raftbox_tools::search::Stop;
 use std::collections::BTreeMap;
@@ -31,10 +31,10 @@ fn suite(found: &Summary) -> TestSuite {
     suite.set_time(found.wall);
     // An inconclusive property is an error, not a failure.
     let mut properties: BTreeMap<(&str, bool), Vec<String>> = BTreeMap::new();
-    for (seed, broken) in &found.failed {
-        for Broken { property, what, event } in broken {
+    for (seed, failures) in &found.failures {
+        for Failure { property, what, event, exit, .. } in failures {
             let line = format!("seed {seed}: {what}\n{}", about.command(*seed).unwrap_or_default());
-            let test = parts(what).1.filter(|_| property == PROGRAMS);
+            let test = exit.as_ref().and_then(|exit| exit.test.as_ref());
             properties.entry((test.unwrap_or(property), event.is_some())).or_default().push(line);
         }
     }
@@ -46,7 +46,7 @@ fn suite(found: &Summary) -> TestSuite {
         status.set_message(reason);
     }
     let mut all = case(format!("seeds {start}..{end}"), status);
-    all.set_system_out(format!("{} seeds ran, and {} failed", found.seeds, found.failed.len()));
+    all.set_system_out(format!("{} seeds ran, and {} failed", found.seeds, found.failures.len()));
     suite.add_test_case(all);
     for ((property, is_violated), lines) in properties {
         let (kind, what) = if is_violated {

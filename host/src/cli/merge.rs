@@ -6,7 +6,7 @@ use super::seeds::Reports;
 use super::{EXIT_CODES, Environment, Error, code, files, notes};
 use clap::ValueHint;
 use raftbox_event::names;
-use raftbox_tools::hunt::Broken;
+use raftbox_scenario::judgement::Failure;
 use raftbox_tools::hunt::ledger::Before;
 use raftbox_tools::search::{Observer, Stop, merge};
 use std::io::Write;
@@ -37,7 +37,7 @@ pub(super) struct Args {
 struct Failures<'a, 'b>(&'a Printer<'a>, &'a mut Patient<'b>);
 
 impl Observer for Failures<'_, '_> {
-    fn fail(&mut self, seed: u64, failures: &[Broken], is_new: bool) {
+    fn fail(&mut self, seed: u64, failures: &[Failure], is_new: bool) {
         // The output keeps its first error itself.
         drop(self.0.seed(seed, failures, is_new, self.1));
     }

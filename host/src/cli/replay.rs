@@ -14,12 +14,11 @@ use raftbox_abi::Note;
 use raftbox_event::trace::{self, CHECKPOINT_EVENTS, Keep};
 use raftbox_event::{Effect, Event, Micros};
 use raftbox_explain::event_lines::{Line, Text, printable, seconds};
-use raftbox_explain::failure;
 use raftbox_observe::Observed;
 use raftbox_programs::engine::Programs;
 use raftbox_programs::{Failure, corrections, v0_1_1};
 use raftbox_scenario::Scenario;
-use raftbox_scenario::judgement::Broken;
+use raftbox_scenario::judgement::{self, first_breach};
 use raftbox_scenario::plan::Header;
 use raftbox_scenario::release;
 use raftbox_sim::engine::Engine;
@@ -66,7 +65,7 @@ pub(super) fn replay(args: &Replay, environment: &Environment, out: &mut dyn Wri
     let release = plan::earlier(release::of(header));
     let recorded = file.head.digest;
     let same = corrected.is_none() && recorded.is_none_or(|digest| digest == report.digest);
-    let failures = if args.show.has_account() { report.outcome().broken } else { Vec::new() };
+    let failures = if args.show.has_account() { report.outcome().failures } else { Vec::new() };
     let accounts = &Vec::from_iter(explain((file, corrected.is_some()), &record, &failures, &nodes)?);
     let (difference, corrections) = corrected.unzip();
     let difference = match &now {
@@ -117,16 +116,16 @@ pub(super) fn replay(args: &Replay, environment: &Environment, out: &mut dyn Wri
 fn explain(
     (file, is_shown): (&RunFile, bool),
     record: &Record,
-    failures: &[Broken],
+    failures: &[judgement::Failure],
     nodes: &Nodes,
 ) -> Result<Option<Explained>, Error> {
-    let (header, Some(failure)) = (&file.header(), failure::first(failures)) else { return Ok(None) };
+    let (header, Some(breach)) = (&file.header(), first_breach(failures)) else { return Ok(None) };
     let account = match record.trace.keep() {
-        _ if is_shown => account_of(header, file.events(), failure, []),
-        Keep::All => account_of(header, record.trace.iter(), failure, []),
-        _ => account_of(header, nodes.replay(file, Keep::All)?.trace.iter(), failure, []),
+        _ if is_shown => account_of(header, file.events(), breach, []),
+        Keep::All => account_of(header, record.trace.iter(), breach, []),
+        _ => account_of(header, nodes.replay(file, Keep::All)?.trace.iter(), breach, []),
     };
-    Ok(Some(Explained::new(header, failure, account)))
+    Ok(Some(Explained::new(header, breach, account)))
 }
 
 /// Returns the first difference and the corrections that can explain it, if an earlier machine saved a run that this one does not repeat.

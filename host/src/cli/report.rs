@@ -5,19 +5,19 @@ use super::findings::failure_json;
 use super::paint::{BAD, BOLD, DOUBT, FAINT, GOOD, grouped, term, wrap};
 use super::state::State;
 use super::{Environment, Error, code};
-use crate::Outcome;
 use anstyle::Style;
 use raftbox_check::needs::{Need, NoteKinds};
-use raftbox_check::{TRAP, Verdict};
+use raftbox_check::{Ruling, Status, TRAP};
 use raftbox_event::names;
 use raftbox_event::trace::Digest;
 use raftbox_explain::event_lines::printable;
 use raftbox_explain::timeline::{Tally, seconds};
 use raftbox_observe::nodes::{Node, Nodes, State as Power};
-use raftbox_scenario::expectation::Expectation;
-use raftbox_scenario::judgement::{Broken, broken};
+use raftbox_scenario::expectation::Expectations;
+use raftbox_scenario::judgement::{Failure, failures};
 use raftbox_scenario::plan::Header;
 use raftbox_sim::scheduler::script::Remark;
+use raftbox_tools::hunt::Outcome;
 use raftbox_tools::hunt::causes::Tested;
 use serde_json::{Map, Value, json};
 use std::io::Write;
@@ -53,13 +53,13 @@ pub(super) struct Report<'a> {
     pub(super) turns: u64,
     pub(super) sim_us: u64,
     pub(super) wall_us: u64,
-    pub(super) verdicts: &'a [(&'static str, Verdict)],
+    pub(super) rulings: &'a [Ruling],
     pub(super) nodes: &'a Nodes,
     pub(super) tally: Tally,
     /// The remarks about steps. `None` in a replay, which performs no steps.
     pub(super) remarks: Option<&'a [Remark]>,
     /// The expectations of the scenario and its steps. `None` in a replay.
-    pub(super) expectations: Option<&'a [Expectation]>,
+    pub(super) expectations: Option<&'a Expectations>,
     /// The kinds of notes that nodes wrote.
     pub(super) notes: NoteKinds,
     /// The errors that guests logged, each with its node.
@@ -117,32 +117,34 @@ fn remarks(remarks: &[Remark]) -> Vec<String> {
 }
 
 /// Returns the exit code for runs with these failures.
-pub(super) fn exit_code<'a>(broken: impl IntoIterator<Item = &'a Broken>) -> u8 {
-    let codes = broken.into_iter().map(|broken| if broken.event.is_some() { code::VIOLATED } else { code::ABORTED });
+pub(super) fn exit_code<'a>(failures: impl IntoIterator<Item = &'a Failure>) -> u8 {
+    let codes =
+        failures.into_iter().map(|failure| if failure.event.is_some() { code::VIOLATED } else { code::ABORTED });
     codes.min().unwrap_or(code::WELL)
 }
 
 impl Report<'_> {
     /// Whether the run has no failures.
     pub(super) fn is_well(&self) -> bool {
-        self.broken().is_empty()
+        self.failures().is_empty()
     }
 
     /// Returns the violated properties and the inconclusive ones.
-    fn broken(&self) -> Vec<Broken> {
-        broken(&self.header.plan.scenario, self.expectations, self.verdicts, self.events.saturating_sub(1))
+    fn failures(&self) -> Vec<Failure> {
+        let expectations = self.expectations.map(|all| all.results.as_slice());
+        failures(&self.header.plan.scenario, expectations, self.rulings, self.events.saturating_sub(1))
     }
 
     /// Returns the outcome, without its counts.
     pub(super) fn outcome(&self) -> Outcome {
         let (seed, digest, events) = (self.header.plan.seed, self.digest, self.events);
-        Outcome { seed, digest, events, broken: self.broken(), tally: Default::default() }
+        Outcome { seed, digest, events, failures: self.failures(), tally: Default::default() }
     }
 
     /// Returns the exit code. A run that differs from its recording counts as a violation. An inconclusive property is
     /// none.
     pub(super) fn code(&self, as_recorded: bool) -> u8 {
-        if as_recorded { exit_code(&self.broken()) } else { code::VIOLATED }
+        if as_recorded { exit_code(&self.failures()) } else { code::VIOLATED }
     }
 
     /// Returns a count per second of wall time.
@@ -152,7 +154,8 @@ impl Report<'_> {
 
     pub(super) fn json(&self, accounts: &[Explained]) -> Map<String, Value> {
         // Of several violations of a property, the map gets the first one.
-        let verdicts = self.verdicts.iter().rev().map(|(name, verdict)| ((*name).to_owned(), json!(verdict)));
+        let verdicts =
+            self.rulings.iter().rev().map(Ruling::verdict).map(|(name, verdict)| (name.to_owned(), json!(verdict)));
         let tested = if self.header.plan.scenario.has_programs() { Tested::Programs } else { Tested::Guests };
         let Tally { acknowledged, failed, unknown } = self.tally;
         let whole = json!({
@@ -169,9 +172,9 @@ impl Report<'_> {
             "wall_us": self.wall_us,
             "operations": { "acknowledged": acknowledged, "failed": failed, "unknown": unknown },
             "verdicts": verdicts.collect::<Map<_, _>>(),
-            "failures": Vec::from_iter(self.broken().iter().map(|failure| failure_json(failure, tested))),
+            "failures": Vec::from_iter(self.failures().iter().map(|failure| failure_json(failure, tested))),
             "remarks": self.remarks,
-            "expectations": self.expectations,
+            "expectations": self.expectations.map(Expectations::store),
             "guest_sha256": self.header.guests.first(),
         });
         let Value::Object(mut map) = whole else { unreachable!("it was written as one") };
@@ -209,29 +212,28 @@ impl Report<'_> {
     }
 
     pub(super) fn verdicts(&self, environment: &Environment, out: &mut dyn Write) -> Result<(), Error> {
-        let (passed, others): (Vec<_>, Vec<_>) =
-            self.verdicts.iter().partition(|(_, verdict)| *verdict == Verdict::Pass);
-        let inconclusive = |verdict: &Verdict| format!("inconclusive: {}", verdict.inconclusive().unwrap_or_default());
+        let (passed, others): (Vec<_>, Vec<_>) = self.rulings.iter().partition(|ruling| ruling.status == Status::Held);
+        let inconclusive = |ruling: &Ruling| format!("inconclusive: {}", ruling.inconclusive().unwrap_or_default());
         writeln!(out)?;
         let lacking = self.notes.lacking();
-        let needs_notes = |(name, verdict): &&(&'static str, Verdict)| {
-            matches!(verdict, Verdict::Unobserved { .. }) && lacking.iter().any(|need| need.properties.contains(name))
+        let needs_notes = |Ruling { property, status }: &&Ruling| {
+            matches!(status, Status::Unobserved(_)) && lacking.iter().any(|need| need.properties.contains(property))
         };
         let (unjudged, others): (Vec<_>, Vec<_>) = others.into_iter().partition(needs_notes);
-        for (name, verdict) in others {
-            let (mark, style, sentence): (char, Style, String) = match verdict {
-                Verdict::Pass => ('✓', GOOD, String::new()),
-                Verdict::Violated { event, at, what } => {
-                    ('✗', BAD, format!("violated at {} by event {event}: {what}", seconds(*at)))
+        for ruling @ Ruling { property: name, status } in others {
+            let (mark, style, sentence): (char, Style, String) = match status {
+                Status::Held => ('✓', GOOD, String::new()),
+                Status::Violated(breach) => {
+                    ('✗', BAD, format!("violated at {} by event {}: {breach}", seconds(breach.at), breach.event))
                 }
-                Verdict::Unobserved { .. } => ('·', FAINT, inconclusive(verdict)),
-                Verdict::Unknown { .. } => ('?', DOUBT, inconclusive(verdict)),
+                Status::Unobserved(_) => ('·', FAINT, inconclusive(ruling)),
+                Status::Unknown(_) => ('?', DOUBT, inconclusive(ruling)),
             };
             let sentence = wrap(&printable(&sentence), 29, environment.width);
             writeln!(out, "{style}{mark} {name:<25}{style:#}  {sentence}")?;
         }
         if !passed.is_empty() {
-            let names: Vec<&str> = passed.iter().map(|(name, _)| *name).collect();
+            let names: Vec<&str> = passed.iter().map(|ruling| ruling.property).collect();
             let count = match passed.len() {
                 1 => "1 property held: ".to_owned(),
                 count => format!("{count} properties held: "),
@@ -242,12 +244,11 @@ impl Report<'_> {
         if let Some(hint) = next_note(lacking, Some(unjudged.len())).filter(|_| !unjudged.is_empty()) {
             writeln!(out, "{DOUBT}·{DOUBT:#} {}", wrap(&hint, 2, environment.width))?;
         }
-        let expectations = self.expectations.unwrap_or_default().iter();
-        let (applicable, others): (Vec<_>, Vec<_>) = expectations.partition(|expectation| expectation.is_applicable());
-        for expectation in others {
-            writeln!(out, "{DOUBT}·{DOUBT:#} {}", wrap(&printable(&expectation.what), 2, environment.width))?;
+        let Expectations { results, not_applicable } = self.expectations.cloned().unwrap_or_default();
+        if let Some(remark) = not_applicable {
+            writeln!(out, "{DOUBT}·{DOUBT:#} {}", wrap(&printable(&remark), 2, environment.width))?;
         }
-        let (met, unmet): (Vec<_>, Vec<_>) = applicable.into_iter().partition(|expectation| expectation.is_met());
+        let (met, unmet): (Vec<_>, Vec<_>) = results.iter().partition(|expectation| expectation.is_met());
         if !met.is_empty() {
             let met = met.iter().map(ToString::to_string).collect::<Vec<_>>().join("; ");
             writeln!(
@@ -266,7 +267,7 @@ impl Report<'_> {
         for error in &self.errors {
             writeln!(out, "{BAD}!{BAD:#} {}", wrap(&printable(error), 2, environment.width))?;
         }
-        if self.has_own_guest && self.verdicts.iter().any(|(name, verdict)| *name == TRAP && verdict.is_violated()) {
+        if self.has_own_guest && self.rulings.iter().any(|ruling| ruling.property == TRAP && ruling.is_violated()) {
             let hint = native_hint(self.header.plan.seed);
             writeln!(out, "{DOUBT}·{DOUBT:#} {}", wrap(&hint, 2, environment.width))?;
         }

@@ -107,7 +107,7 @@ pub(super) fn explain(
     inquirer: &mut Inquirer<'_>,
 ) -> Result<Vec<Explained>, Error> {
     let explains = questions.likelihood || show.has_account();
-    let failures = if explains { report.outcome().broken } else { Vec::new() };
+    let failures = if explains { report.outcome().failures } else { Vec::new() };
     Ok(Vec::from_iter(inquirer.explain(report.header, &failures, questions)?))
 }
 
@@ -125,7 +125,7 @@ fn kept(args: &Run) -> Keep {
 fn as_search(mut json: Map<String, Value>, built: &Built, report: &Report<'_>) -> Value {
     let (outcome, about) = (report.outcome(), built.about("hunt"));
     json.insert("command".into(), about.command(outcome.seed).into());
-    let search = summary_json(&Summary::of(about, 1, [(outcome.seed, outcome.broken)]));
+    let search = summary_json(&Summary::of(about, 1, [(outcome.seed, outcome.failures)]));
     json.extend(
         ["program", "seeds", "failed", "wanted", "stopped", "causes", "coverage"]
             .map(|key| (key.to_owned(), search[key].clone())),

@@ -2,9 +2,9 @@
 
 use super::paint::FAINT;
 use super::{Error, files, interrupts, lanes};
-use crate::Failure;
 use crate::test::{Language, Reduced, Runner};
 use clap::ValueHint;
+use raftbox_scenario::judgement::Failure;
 use serde_json::json;
 use std::io::Write;
 use std::path::PathBuf;

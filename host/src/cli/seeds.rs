@@ -8,8 +8,9 @@ use crate::{Search, Summary, pack};
 use clap::ValueHint;
 use indicatif::{ProgressBar, ProgressStyle};
 use raftbox_event::units::Span;
+use raftbox_scenario::judgement::Failure;
+use raftbox_tools::hunt::cores;
 use raftbox_tools::hunt::ledger::Before;
-use raftbox_tools::hunt::{Broken, cores};
 use raftbox_tools::search::{Observer, Stop, Subject, shard};
 use std::io::Write;
 use std::ops::Range;
@@ -173,7 +174,7 @@ impl Observer for Progress<'_, '_> {
         }
     }
 
-    fn fail(&mut self, seed: u64, failures: &[Broken], is_new: bool) {
+    fn fail(&mut self, seed: u64, failures: &[Failure], is_new: bool) {
         drop(self.bar.suspend(|| self.printer.seed(seed, failures, is_new, self.out)));
     }
 

@@ -298,7 +298,7 @@ fn findings(
     environment: &Environment,
     out: &mut dyn Write,
 ) -> Result<BTreeMap<String, Vec<u8>>, Error> {
-    let failures = with_engine!(nodes.engine()?, |engine| judge(engine, header))?.broken;
+    let failures = with_engine!(nodes.engine()?, |engine| judge(engine, header))?.failures;
     let mut inquirer = Inquirer { nodes, threads: cores(), environment, err: out };
     let found = inquirer.explain(header, &failures, &Questions { likelihood: true })?;
     // From here on, Ctrl-C ends the server.

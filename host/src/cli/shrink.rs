@@ -7,7 +7,6 @@ use super::{EXIT_CODES, Environment, Error, code, files, interrupts, plan, wrong
 use crate::cluster::{Nodes, with_engine};
 use crate::environment::quoted;
 use clap::ValueHint;
-use raftbox_check::Verdict;
 use raftbox_event::printable;
 use raftbox_event::trace::Keep;
 use raftbox_scenario::plan::Header;
@@ -83,14 +82,14 @@ pub(super) fn run(
 
 /// Returns an error if the run does not violate a property.
 fn check_property(property: &str, nodes: &Nodes, header: &Header) -> Result<(), Error> {
-    let verdicts = nodes.run((header, &header.bytes()), &nodes.disk(), Keep::Nothing)?.verdicts();
-    let is_violated = |verdict: &Verdict| matches!(verdict, Verdict::Violated { .. });
-    let violated: Vec<&str> =
-        verdicts.iter().filter(|(_, verdict)| is_violated(verdict)).map(|(name, _)| *name).collect();
+    let rulings = nodes.run((header, &header.bytes()), &nodes.disk(), Keep::Nothing)?.rulings();
+    let mut violated: Vec<&str> =
+        rulings.iter().filter(|ruling| ruling.is_violated()).map(|ruling| ruling.property).collect();
+    violated.dedup();
     if violated.contains(&property) {
         return Ok(());
     }
-    let what = if verdicts.iter().any(|(name, _)| *name == property) {
+    let what = if rulings.iter().any(|ruling| ruling.property == property) {
         "this run does not violate this property"
     } else {
         "there is no such property"
@@ -188,7 +187,7 @@ impl Reduced {
 /// Returns the account of a result, with the faults that it needs.
 fn explain(inquirer: &mut Inquirer<'_>, header: &Header, shrunk: &Shrunk) -> Result<Option<Explained>, Error> {
     let (nodes, header) = (inquirer.nodes, &shrunk_header(header, shrunk.plan.clone()));
-    let mut failures = with_engine!(nodes.engine()?, |engine| judge(engine, header))?.broken;
+    let mut failures = with_engine!(nodes.engine()?, |engine| judge(engine, header))?.failures;
     failures.retain(|failure| failure.property == shrunk.property);
     let Some(mut explained) = inquirer.explain(header, &failures, &Questions::default())? else { return Ok(None) };
     explained.account.needed =

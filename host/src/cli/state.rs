@@ -34,7 +34,7 @@ impl Place {
     /// state before the step counts.
     pub(super) fn of_violation<E: Engine<Turn>>(simulation: &mut Simulation<E>, steps: usize) -> Option<Self> {
         let record = simulation.record();
-        let (_, violation) = record.checkers.first_violation()?;
+        let violation = record.checkers.first_breach()?;
         let (events, at) = (record.trace.events(), violation.at);
         let (event, world) = (violation.event, simulation.world());
         let step = world.step();

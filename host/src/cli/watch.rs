@@ -6,15 +6,15 @@ use super::report::Report;
 use super::state::{Place, State as NodeState};
 use super::{Environment, Error, Format, Show};
 use crate::cluster::Built;
-use raftbox_check::Verdict;
+use raftbox_check::Ruling;
 use raftbox_event::trace::Keep;
 use raftbox_event::{Cause, Endpoint, Micros, one_line};
 use raftbox_explain::event_lines::{Line, Text, printable};
 use raftbox_explain::summary::Summary;
 use raftbox_explain::timeline::{Entry, seconds, with_violations};
-use raftbox_observe::Observed;
 use raftbox_observe::nodes::State;
-use raftbox_scenario::expectation::Expectation;
+use raftbox_observe::{EventRef, Observed};
+use raftbox_scenario::expectation::Expectations;
 use raftbox_scenario::plan::{Header, Plan};
 use raftbox_sim::engine::{Engine, Node as _};
 use raftbox_sim::scheduler::script::Remark;
@@ -52,7 +52,7 @@ pub(super) struct Watch<'a> {
     listing: Option<Listing>,
     /// The remarks about steps. `None` in a replay, which performs no steps.
     remarks: Option<Vec<Remark>>,
-    expectations: Option<Vec<Expectation>>,
+    expectations: Option<Expectations>,
     /// The nodes in the event filter, and the last event in its range.
     asked: Place,
     /// Whether the user runs a guest of their own, and may want to know more about its failures.
@@ -143,7 +143,7 @@ impl<'a> Watch<'a> {
             // Entries after the first violation wait, because later checks can add violations before them.
             let wants_place = self.has_own_guest && violation.is_none();
             if wants_place || !self.summary.entries.is_empty() {
-                if simulation.record().checkers.first_violation().is_none() {
+                if simulation.record().checkers.first_breach().is_none() {
                     self.print_entries();
                 } else if wants_place {
                     violation = Some(Place::of_violation(&mut simulation, self.summary.steps));
@@ -153,7 +153,7 @@ impl<'a> Watch<'a> {
         }
         let turns = simulation.world().turns();
         self.remarks = Some(simulation.remarks().to_vec());
-        self.expectations = Some(simulation.expectations());
+        self.expectations = Some(simulation.judge_expectations());
         let violation = violation.flatten().filter(|_| !self.show.quiet);
         let place = if self.asked.nodes.is_empty() { violation.as_ref() } else { Some(&self.asked) };
         if let Some(place) = place {
@@ -253,12 +253,12 @@ impl<'a> Watch<'a> {
 
     /// Ends the output of a run, and returns the data for the report.
     pub(super) fn end(mut self, record: &Record) -> Result<Seen, Error> {
-        let verdicts = record.all_verdicts();
+        let rulings = record.rulings();
         let wall_us = u64::try_from(self.started.elapsed().as_micros()).unwrap_or(u64::MAX);
-        let last = (record.trace.events().saturating_sub(1), record.trace.at());
+        let last = EventRef { event: record.trace.events().saturating_sub(1), at: record.trace.at() };
         self.summary.finish();
         let entries = std::mem::take(&mut self.summary.entries);
-        for entry in with_violations(entries, &record.checkers, &verdicts, last) {
+        for entry in with_violations(entries, &record.checkers, &rulings, last) {
             self.print(&entry);
         }
         let hidden = self.summary.timeline.hidden_lines();
@@ -275,7 +275,7 @@ impl<'a> Watch<'a> {
         Ok(Seen {
             summary: self.summary,
             wall_us,
-            verdicts,
+            rulings,
             listing: self.listing,
             remarks: self.remarks,
             expectations: self.expectations,
@@ -289,10 +289,10 @@ impl<'a> Watch<'a> {
 pub(super) struct Seen {
     summary: Summary,
     wall_us: u64,
-    verdicts: Vec<(&'static str, Verdict)>,
+    rulings: Vec<Ruling>,
     listing: Option<Listing>,
     remarks: Option<Vec<Remark>>,
-    expectations: Option<Vec<Expectation>>,
+    expectations: Option<Expectations>,
     has_own_guest: bool,
     states: Vec<NodeState>,
 }
@@ -331,11 +331,11 @@ impl Seen {
             turns,
             sim_us: record.trace.at(),
             wall_us: self.wall_us,
-            verdicts: &self.verdicts,
+            rulings: &self.rulings,
             nodes: self.summary.timeline.nodes(),
             tally: self.summary.timeline.tally(),
             remarks: self.remarks.as_deref(),
-            expectations: self.expectations.as_deref(),
+            expectations: self.expectations.as_ref(),
             notes: self.summary.notes,
             has_own_guest: self.has_own_guest,
             states: &self.states,

@@ -2,13 +2,12 @@
 
 use super::{Nodes, with_engine};
 use crate::environment::ENDS_SEEDS;
-use raftbox_check::LINEARIZABILITY;
+use raftbox_check::{Breach, LINEARIZABILITY};
 use raftbox_event::trace::Keep;
 use raftbox_event::{Event, Micros, NodeId};
 use raftbox_explain::evidence::Evidence;
 use raftbox_explain::failure::FailureAccount;
 use raftbox_explain::view::EventRef;
-use raftbox_scenario::judgement::Broken;
 use raftbox_scenario::plan::Header;
 use raftbox_sim::engine::Abort;
 use raftbox_sim::simulation::{Record, Simulation};
@@ -21,26 +20,26 @@ const LOGGED_MAX: usize = 10_000;
 pub(crate) fn account_of<'a>(
     header: &Header,
     events: impl Iterator<Item = (Micros, Event<'a>)>,
-    failure: &Broken,
+    breach: &Breach,
     logged: impl IntoIterator<Item = (EventRef, NodeId, String)>,
 ) -> FailureAccount {
-    let mut evidence = Evidence::of_run(&header.plan, events, Some(failure));
+    let mut evidence = Evidence::collect(&header.plan, events, Some(breach));
     logged.into_iter().for_each(|(moment, node, text)| evidence.add_logged(moment, node, text));
-    FailureAccount::of(&evidence, failure)
+    FailureAccount::new(&evidence, breach)
 }
 
 impl Nodes {
     /// Runs a plan again, and returns the account of its failure. Returns `None` after an interrupt.
-    pub(crate) fn account(&self, header: &Header, failure: &Broken) -> Result<Option<FailureAccount>, Abort> {
+    pub(crate) fn account(&self, header: &Header, breach: &Breach) -> Result<Option<FailureAccount>, Abort> {
         // Later answers can show that an operation took effect.
-        let last = failure.event.filter(|_| failure.property != LINEARIZABILITY).unwrap_or(u64::MAX);
+        let last = if breach.property == LINEARIZABILITY { u64::MAX } else { breach.event };
         let mut logged = std::collections::VecDeque::new();
         let record: Record = with_engine!(self.engine()?, |engine| {
             let mut run = Simulation::start(engine, header, Keep::All)?;
             while run.record().trace.events() <= last
                 && run.step_with_log(|seen, lines| {
                     let moment = EventRef { event: seen.index, at: seen.at };
-                    let lines = lines.iter().filter(|_| Some(seen.index) <= failure.event);
+                    let lines = lines.iter().filter(|_| seen.index <= breach.event);
                     logged.extend(lines.map(|line| (moment, line.node, line.line.clone())));
                     logged.drain(..logged.len().saturating_sub(LOGGED_MAX));
                 })?
@@ -51,6 +50,6 @@ impl Nodes {
             }
             run.record().clone()
         });
-        Ok(Some(account_of(header, record.trace.iter(), failure, logged)))
+        Ok(Some(account_of(header, record.trace.iter(), breach, logged)))
     }
 }

@@ -1,13 +1,13 @@
 //! Asks more of a run by running it again: the faults that its failure needs, its likelihood, a trace, and the files of its machines.
 
 use super::{Nodes, with_engine};
+use raftbox_check::Breach;
 use raftbox_event::Endpoint;
 use raftbox_event::trace::Keep;
 use raftbox_explain::evidence::Evidence;
 use raftbox_explain::perfetto;
 use raftbox_observe::files::Files;
 use raftbox_programs::WrittenFile;
-use raftbox_scenario::judgement::Broken;
 use raftbox_scenario::plan::Header;
 use raftbox_sim::engine::Abort;
 use raftbox_sim::engine::wasmtime::Wasmtime;
@@ -48,17 +48,22 @@ impl Nodes {
     /// Measures when a failure became certain. `progress` gets the number of runs. Returns `None` if `ends` became true.
     pub(crate) fn likelihood(
         &self,
-        failure: (&Header, &Broken),
-        (threads, progress): (usize, &mut dyn FnMut(u32)),
+        header: &Header,
+        breach: &Breach,
+        threads: usize,
+        progress: &mut dyn FnMut(u32),
         ends: &AtomicBool,
     ) -> Result<Option<Likelihood>, Abort> {
-        unless_ended(on_engines!(self, |start| likelihood::measure((threads, start), failure, progress, ends)), ends)
+        unless_ended(
+            on_engines!(self, |start| likelihood::measure(threads, start, header, breach, progress, ends)),
+            ends,
+        )
     }
 
     /// Runs a plan, and returns its trace for Perfetto.
     pub(crate) fn perfetto(&self, header: &Header) -> Result<String, Abort> {
         let trace = self.run((header, &header.bytes()), &self.disk(), Keep::All)?.trace;
-        let evidence = Evidence::of_run(&header.plan, trace.iter(), None);
+        let evidence = Evidence::collect(&header.plan, trace.iter(), None);
         with_engine!(self.engine()?, |engine| {
             let mut node = engine.node(0)?;
             Ok(perfetto::write(trace.iter(), &mut |message| node.describe(message), &evidence))

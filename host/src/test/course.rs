@@ -2,10 +2,10 @@
 
 use super::lab::{Lab, Steps};
 use super::runner::{Judged, Runner, keep_needed};
-use crate::Failure;
 use raftbox_course::faults::Plan;
 use raftbox_explain::recorded::Finding;
 use raftbox_explain::view::EventRef;
+use raftbox_scenario::judgement::Failure;
 use raftbox_sim::engine::Abort;
 use raftbox_tools::run_file::RunFile;
 use std::sync::atomic::AtomicBool;

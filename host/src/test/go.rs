@@ -4,9 +4,9 @@ use super::judge::{Failed, Judge, PROGRAM, ended};
 use raftbox_check::reasons;
 use raftbox_programs::interrupt::Report;
 use raftbox_programs::{Ending, Failure, Outcome as Run, Program, Schedule, Settings, WrittenFile};
+use raftbox_scenario::judgement::CauseKey;
 use raftbox_sim::engine::Abort;
 use raftbox_toolchain::go::harness::{self, Test, selecting};
-use raftbox_tools::hunt::causes::key;
 use std::path::Path;
 use std::sync::OnceLock;
 
@@ -168,6 +168,6 @@ pub(super) fn exiting(run: &Run, settings: &Settings, start: Start<'_>) -> Optio
         let tests: Vec<&str> = list.lines().filter(|line| line.starts_with("Test")).collect();
         (ending == Ending::Exit(0) && tests.len() == 1 && !run.output.ends_with(b"PASS\n")).then(|| tests[0].to_owned())
     };
-    let cause = |run: &Run| ended(run).map(|ended| key("", &ended));
+    let cause = |run: &Run| ended(run).map(|ended| CauseKey::of_message("", &ended));
     running(run).or_else(only).or_else(|| running(&with("-test.v=true").filter(|again| cause(again) == cause(run))?))
 }

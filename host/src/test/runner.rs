@@ -4,20 +4,22 @@ use super::build::{Binary, Language};
 use super::go::{self, Start};
 use super::judge::{ByOutput, Failed, Judge, PROGRAM, ended};
 use super::lab::{self, Lab, Steps};
+use crate::Error;
 use crate::environment::{ENDS_SEEDS, Environment, Optimized, quoted};
-use crate::{Error, Failure, Outcome};
 use raftbox_check::reasons;
 use raftbox_check::{OWN_PROPERTIES, assertions};
 use raftbox_course::{Names, Report};
 use raftbox_event::trace::Digest;
 use raftbox_programs::interrupt::{Choice, Plan, Step};
 use raftbox_programs::{Outcome as Run, Program, Schedule, Settings, WrittenFile};
+use raftbox_scenario::judgement::Failure;
 use raftbox_scenario::plan::sha256;
 use raftbox_scenario::schedule::Overrides;
 use raftbox_sim::engine::Abort;
 use raftbox_toolchain::rust::harness;
 use raftbox_tools::error::wrong;
 use raftbox_tools::hunt::DETERMINISM;
+use raftbox_tools::hunt::Outcome;
 use raftbox_tools::hunt::causes::Tested;
 use raftbox_tools::hunt::coverage::Coverage;
 use raftbox_tools::hunt::ledger::{self, Before};
@@ -224,8 +226,7 @@ impl Runner {
                 run.output.splice(run.output.len() - b"PASS\n".len().., *b"FAIL\n");
             }
         }
-        let failures =
-            failed.into_iter().map(|(property, what)| Failure { property, event: Some(run.clock_reads), what });
+        let failures = failed.into_iter().map(|(property, what)| Failure::new(&property, Some(run.clock_reads), what));
         Ok(Judged { failures: failures.collect(), run, watched: Report::default() })
     }
 
@@ -279,13 +280,13 @@ impl Runner {
     }
 
     fn nothing(seed: u64) -> Outcome {
-        Outcome { seed, digest: Digest(0), events: 0, broken: Vec::new(), tally: Tally::default() }
+        Outcome { seed, digest: Digest(0), events: 0, failures: Vec::new(), tally: Tally::default() }
     }
 
     fn add(outcome: &mut Outcome, run: &Run, failures: Vec<Failure>) {
         outcome.digest = Digest(outcome.digest.0.rotate_left(1) ^ run.digest().0);
         outcome.events += run.clock_reads;
-        outcome.broken.extend(failures);
+        outcome.failures.extend(failures);
         for (name, counts) in &run.assertions {
             let sum = outcome.tally.properties.entry(name.clone()).or_default();
             *sum = [sum[0] + counts[0], sum[1] + counts[1]];
@@ -302,7 +303,7 @@ impl Runner {
             let again = twice.then(|| runner.run(seed, &settings)).transpose()?;
             if again.is_some_and(|again| again.run != run || again.watched != watched) {
                 let what = "two runs of this seed differ in their output, time or memory".to_owned();
-                outcome.broken.insert(0, Failure { property: DETERMINISM.into(), event: Some(0), what });
+                outcome.failures.insert(0, Failure::new(DETERMINISM, Some(0), what));
             }
             Self::add(&mut outcome, &run, failures);
             see(run, watched);

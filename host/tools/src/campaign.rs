@@ -23,11 +23,13 @@
 use crate::error::Error;
 use crate::hunt::ledger::Before;
 use crate::hunt::settings::refused;
+use crate::hunt::story;
 use crate::hunt::tally::Tally;
-use crate::hunt::{Broken, story};
+use crate::released::failures::load;
 use crate::search::{About, Search, Subject, Summary};
 use raftbox_event::units::Span;
 use raftbox_scenario::plan::{Header, Plan, sha256};
+use raftbox_scenario::released::failures::Broken;
 use raftbox_scenario::{Declaration, OwnFile, Scenario, Setting};
 use raftbox_scenario::{WrongKey, stored};
 use raftbox_sim::engine::wasmtime::{Compiled, Options, Wasmtime};
@@ -298,7 +300,8 @@ impl<E: Engine<Turn>> Campaign<E> {
     /// Returns the message for a report with failures. It has the shortest run of each cause.
     #[must_use]
     pub fn message(&self, report: &Report) -> Option<String> {
-        let mut summary = Summary::of(self.about(), report.seeds, report.broken.clone());
+        let mut summary =
+            Summary::of(self.about(), report.seeds, report.broken.iter().map(|(seed, broken)| (*seed, load(broken))));
         summary.tally = report.tally.clone();
         summary.problems()
     }

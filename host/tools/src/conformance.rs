@@ -15,8 +15,9 @@ use raftbox_abi::note::{Body, EntryKind};
 use raftbox_event::{ClientId, Effect, Event, Input};
 use raftbox_observe::Observed;
 use raftbox_scenario::fact::{Fact, OfNode, Quantity};
-use raftbox_scenario::judgement::{Broken, EXPECTATION};
+use raftbox_scenario::judgement::{EXPECTATION, Failure};
 use raftbox_scenario::plan::{Header, Plan};
+
 use raftbox_scenario::step::{Act, When};
 use raftbox_scenario::stored;
 use raftbox_scenario::{LIBRARY, Mistake, Scenario, Setting, parted, variants};
@@ -108,7 +109,7 @@ pub enum Verdict {
     /// Every property held, and the run went as the scenario says.
     Passed,
     /// The failures.
-    Violated(Vec<Broken>),
+    Violated(Vec<Failure>),
     /// The node lacks something that the scenario needs.
     NotApplicable(String),
 }
@@ -118,7 +119,8 @@ impl Case {
     ///
     /// # Errors
     /// If the engine failed.
-    pub fn run<E: Engine<Turn>>(
+    #[doc(hidden)]
+    pub fn judge<E: Engine<Turn>>(
         &self,
         engine: &Rc<E>,
         guest: &str,
@@ -132,11 +134,11 @@ impl Case {
         let mut lacks = Lacks::default();
         let outcome = judge_and_observe(Rc::clone(engine), &header, ends, |observed| lacks.observe(observed))?;
         Ok(outcome.map(|outcome| {
-            let is_other_run = outcome.broken.iter().all(|broken| broken.property == EXPECTATION);
+            let is_other_run = outcome.failures.iter().all(|failure| failure.property == EXPECTATION);
             match lacks.reason(&self.scenario.load()) {
-                _ if outcome.broken.is_empty() => Verdict::Passed,
+                _ if outcome.failures.is_empty() => Verdict::Passed,
                 Some(reason) if is_other_run => Verdict::NotApplicable(reason),
-                _ => Verdict::Violated(outcome.broken),
+                _ => Verdict::Violated(outcome.failures),
             }
         }))
     }

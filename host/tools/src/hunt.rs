@@ -21,15 +21,15 @@ pub mod settings;
 pub mod tally;
 
 use raftbox_abi::Note;
-use raftbox_check::Verdict;
+use raftbox_check::{Ruling, Status};
 use raftbox_event::trace::{self, Digest, Keep};
 use raftbox_event::{Decoder, Effect, Event, Micros};
 use raftbox_explain::event_lines::Text;
 use raftbox_explain::timeline::{Timeline, seconds, with_violations};
-use raftbox_observe::Observed;
+use raftbox_observe::{EventRef, Observed};
 use raftbox_scenario::expectation::Expectation;
-pub use raftbox_scenario::judgement::Broken;
-use raftbox_scenario::judgement::broken;
+
+use raftbox_scenario::judgement::{Failure, failures};
 use raftbox_scenario::plan::Header;
 use raftbox_sim::engine::{Abort, Engine};
 use raftbox_sim::simulation::{Record, Simulation};
@@ -57,7 +57,7 @@ pub struct Outcome {
     /// The number of events.
     pub events: u64,
     /// The failures, the earliest first. Empty if the run passed.
-    pub broken: Vec<Broken>,
+    pub failures: Vec<Failure>,
     /// The counts of its events.
     pub tally: Tally,
 }
@@ -68,20 +68,14 @@ impl Outcome {
     #[must_use]
     pub fn of(header: &Header, record: &Record, expectations: Option<&[Expectation]>) -> Self {
         let (digest, events) = (record.trace.digest(), record.trace.events());
-        let broken = broken(&header.plan.scenario, expectations, &record.all_verdicts(), events.saturating_sub(1));
-        Self { seed: header.plan.seed, digest, events, broken, tally: Tally::default() }
-    }
-
-    /// Returns the failures of the run.
-    #[must_use]
-    pub fn failures(&self) -> &[Broken] {
-        &self.broken
+        let failures = failures(&header.plan.scenario, expectations, &record.rulings(), events.saturating_sub(1));
+        Self { seed: header.plan.seed, digest, events, failures, tally: Tally::default() }
     }
 
     /// Whether the run passed.
     #[must_use]
     pub fn is_well(&self) -> bool {
-        self.broken.is_empty()
+        self.failures.is_empty()
     }
 }
 
@@ -132,7 +126,7 @@ pub fn judge_and_observe<E: Engine<Turn>>(
 /// Returns the outcome of a run that has ended.
 fn finished<E: Engine<Turn>>(simulation: &Simulation<E>, header: &Header, mut tally: Tally) -> Outcome {
     tally.count_run(simulation.ignored_steps());
-    let (record, expectations) = (simulation.record(), simulation.expectations());
+    let (record, expectations) = (simulation.record(), simulation.judge_expectations().results);
     tally.count_programs(&header.plan.scenario, record.checkers.programs());
     Outcome { tally, ..Outcome::of(header, record, Some(&expectations)) }
 }
@@ -149,17 +143,16 @@ pub fn story<E: Engine<Turn>>(engine: Rc<E>, header: &Header) -> Result<String, 
     })? {}
     timeline.finish();
     let record = simulation.record();
-    let (last, verdicts) = ((record.trace.events().saturating_sub(1), record.trace.at()), record.all_verdicts());
-    told.extend(timeline.take().into_iter().map(|entry| (last.0, entry)));
-    let told = with_violations(told, &record.checkers, &verdicts, last).into_iter().map(|entry| {
+    let last = EventRef { event: record.trace.events().saturating_sub(1), at: record.trace.at() };
+    let rulings = record.rulings();
+    told.extend(timeline.take().into_iter().map(|entry| (last.event, entry)));
+    let told = with_violations(told, &record.checkers, &rulings, last).into_iter().map(|entry| {
         let (at, mark) = (seconds(entry.at), entry.mark);
         format!("{at:>10}  {mark} {}\n", entry.text)
     });
     let mut story: String = told.collect();
-    for (name, verdict) in verdicts {
-        if verdict != Verdict::Pass {
-            writeln!(story, "{name}: {verdict:?}").expect("a string takes everything");
-        }
+    for (name, verdict) in rulings.iter().filter(|ruling| ruling.status != Status::Held).map(Ruling::verdict) {
+        writeln!(story, "{name}: {verdict:?}").expect("a string takes everything");
     }
     Ok(story)
 }
@@ -248,7 +241,7 @@ pub fn judge_twice_until<E: Engine<Turn>>(
     };
     let Some(mut outcome) = judge_until(Rc::clone(&engines[0]), header, ends)? else { return Ok(None) };
     let what = format!("two runs of this seed differ: `{one}` and `{other}`");
-    outcome.broken.insert(0, Broken { property: DETERMINISM.to_owned(), event: Some(event), what });
+    outcome.failures.insert(0, Failure::new(DETERMINISM, Some(event), what));
     Ok(Some(outcome))
 }
 

@@ -4,16 +4,14 @@
 //! fails if it shows the same violation, at most [`PATIENCE`] later than the run. Halving finds the first event after which all samples
 //! fail, and the last one before it after which few do.
 
-use crate::hunt::causes::key;
 use crate::needed::Start;
 use crate::shrink::Wanted;
 use crate::trials::{Runner, on_threads};
-use raftbox_check::programs::PROGRAMS;
+use raftbox_check::Breach;
 use raftbox_event::draw::mix;
 use raftbox_event::trace::Keep;
 use raftbox_event::units::seconds;
 use raftbox_event::{Cause, Event, Micros};
-use raftbox_scenario::judgement::Broken;
 use raftbox_scenario::plan::Header;
 use raftbox_sim::engine::{Abort, Engine};
 use raftbox_sim::simulation::Simulation;
@@ -83,33 +81,41 @@ impl Likelihood {
     }
 }
 
+/// A place at which samples can leave the run: the number of events before it, and the time of the last one.
+#[derive(Clone, Copy)]
+struct Fork {
+    events: u64,
+    at: Micros,
+}
+
 /// Measures the likelihood of a failure of a plan. `progress` gets the number of runs. Returns `None` if `ends` became true.
 ///
 /// # Errors
 /// If an engine failed.
 pub fn measure<E: Engine<Turn> + 'static>(
-    (threads, engine): (usize, Start<'_, E>),
-    (header, failure): (&Header, &Broken),
+    threads: usize,
+    engine: Start<'_, E>,
+    header: &Header,
+    breach: &Breach,
     progress: &mut dyn FnMut(u32),
     ends: &AtomicBool,
 ) -> Result<Option<Likelihood>, Abort> {
     // A run can fork between two steps.
-    let (mut run, mut forks) = (Simulation::start(engine()?, header, Keep::Nothing)?, vec![(0, 0)]);
+    let (mut run, mut forks) = (Simulation::start(engine()?, header, Keep::Nothing)?, vec![Fork { events: 0, at: 0 }]);
     let mut is_input = false;
-    while run.record().trace.events() <= failure.event.unwrap_or_default()
+    while run.record().trace.events() <= breach.event
         && run.step(|seen| {
             is_input |= matches!(seen.event, Event::Cause(cause) if !matches!(cause, Cause::Link { .. }));
         })?
     {
         let (trace, is_wanted) = (&run.record().trace, std::mem::take(&mut is_input));
-        forks.extend(is_wanted.then(|| (trace.events(), trace.at())));
+        forks.extend(is_wanted.then(|| Fork { events: trace.events(), at: trace.at() }));
     }
     let (last, began) = (forks.len() - 1, run.faults_began().unwrap_or_default());
-    let cause = (failure.property == PROGRAMS).then(|| key(PROGRAMS, &failure.what));
-    let wanted = &Wanted { property: Some(failure.property.clone()), cause, until: Some(forks[last].1 + PATIENCE) };
-    let start = || -> Runner<'_, ((u64, Micros), u32), Result<bool, Abort>> {
+    let wanted = &Wanted { until: Some(forks[last].at + PATIENCE), ..Wanted::like(breach) };
+    let start = || -> Runner<'_, (Fork, u32), Result<bool, Abort>> {
         let (engine, is_ended) = (engine(), || ends.load(Ordering::Relaxed));
-        Box::new(move |((events, at), sample), _| {
+        Box::new(move |(Fork { events, at }, sample), _| {
             let seed = mix(mix(header.plan.seed) ^ u64::from(sample));
             let mut run = Simulation::forked(engine.clone()?, header, (events, at.saturating_sub(began)), seed)?;
             Ok(wanted.run(&mut run, &is_ended)?.unwrap_or_else(|| wanted.in_record(run.record())).is_some())
@@ -141,7 +147,7 @@ pub fn measure<E: Engine<Turn> + 'static>(
         Ok(bounds) => bounds,
         Err(abort) => return abort.map_or(Ok(None), Err),
     };
-    let point = |place: usize| Point { events: forks[place].0, at: forks[place].1, failed: failed[&place] };
+    let point = |place: usize| Point { events: forks[place].events, at: forks[place].at, failed: failed[&place] };
     let points = failed.keys().copied().map(point).collect();
     Ok(Some(Likelihood { samples: SAMPLES, points, rare: rare.map(point), certain: Some(point(certain)), runs }))
 }

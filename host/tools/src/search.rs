@@ -19,8 +19,10 @@ pub use summary::{Stop, Summary};
 
 use crate::error::{Error, wrong};
 use crate::hunt::ledger::Before;
-use crate::hunt::{Broken, Hunt, Outcome, cores};
+use crate::hunt::{Hunt, Outcome, cores};
 use book::Book;
+use raftbox_scenario::judgement::Failure;
+use raftbox_scenario::released::failures::Broken;
 use raftbox_sim::engine::Abort;
 use std::collections::{BTreeMap, BTreeSet};
 use std::iter::Peekable;
@@ -61,16 +63,10 @@ pub trait Observer {
     /// The search begins, with the results in its ledger and the number of seeds to run.
     fn begin(&mut self, _before: &Before, _wanted: u64) {}
     /// A seed has failed, with a new cause or not. Seeds arrive in order.
-    fn fail(&mut self, seed: u64, failures: &[Broken], is_new: bool);
+    fn fail(&mut self, seed: u64, failures: &[Failure], is_new: bool);
     /// Returns a reason to stop. The search asks after each seed, and when it has waited for some time.
     fn poll(&mut self, _summary: &Summary, _has_waited: bool) -> Option<Stop> {
         None
-    }
-}
-
-impl<F: FnMut(u64, &[Broken])> Observer for F {
-    fn fail(&mut self, seed: u64, failures: &[Broken], _: bool) {
-        self(seed, failures);
     }
 }
 
@@ -236,7 +232,7 @@ struct Results<'a, I: Iterator<Item = u64>> {
     /// The seeds that the observer has not seen, in order.
     order: Peekable<I>,
     /// The seeds that wait for earlier ones.
-    waiting: BTreeMap<u64, Vec<Broken>>,
+    waiting: BTreeMap<u64, Vec<Failure>>,
     /// The seeds that failed before.
     again: &'a [u64],
     book: Book,
@@ -284,7 +280,7 @@ impl<I: Iterator<Item = u64>> Results<'_, I> {
             self.summary.mended.insert(outcome.seed);
         }
         self.summary.count(&outcome);
-        self.waiting.insert(outcome.seed, outcome.broken);
+        self.waiting.insert(outcome.seed, outcome.failures);
         while let Some((seed, failures)) = self.order.peek().and_then(|next| self.waiting.remove_entry(next)) {
             self.order.next();
             self.summary.report(seed, &failures, self.observer);

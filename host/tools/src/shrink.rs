@@ -25,9 +25,7 @@ mod trial;
 
 pub use text::told;
 
-use crate::hunt::causes::key;
 use crate::trials::{Trials, on_threads};
-use raftbox_check::programs::PROGRAMS;
 use raftbox_event::Micros;
 use raftbox_event::trace::Keep;
 use raftbox_event::units::Span;
@@ -173,17 +171,17 @@ fn search<E: Engine<Turn>>(
 ) -> Result<Option<Shrunk>, Failure> {
     let (plan, is_ended) = (&header.plan, || ends.load(Ordering::Relaxed));
     let any = Wanted { property: property.map(str::to_owned), ..Wanted::default() };
-    let Some((property, first)) = find(Rc::clone(&engine), header, &any, &is_ended)? else {
+    let Some(first) = find(Rc::clone(&engine), header, &any, &is_ended)? else {
         return if is_ended() { Ok(None) } else { Err(Failure::Nothing) };
     };
-    let mut wanted = Wanted { property: Some(property.to_owned()), ..any };
+    let wanted = Wanted::like(&first);
     let passes = |reference| find(reference, header, &wanted, &is_ended).map(|found| found.is_none());
     let has_reference = reference.map_or(Ok(false), passes)?;
-    wanted.cause = (property == PROGRAMS).then(|| key(property, &first.what));
     let asked = if plan.scenario.has_programs() { 0 } else { asked::requests(Rc::clone(&engine), header)?.len() };
     let explicit = materialized_after(plan, fault_delay(Rc::clone(&engine), header)?);
     let before = explicit.scenario.step.len() + asked;
-    let best = Shrunk { plan: plan.clone(), property: property.to_owned(), what: first.what, before, runs: 0 };
+    let best =
+        Shrunk { plan: plan.clone(), property: first.property.to_string(), what: first.to_string(), before, runs: 0 };
     let at = first.at;
     let mut shrinker =
         Shrinker { engine, trials, header, wanted, has_reference, best, at, progress, ends, other_seeds: 0 };
@@ -278,7 +276,7 @@ impl<E: Engine<Turn>> Shrinker<'_, '_, E> {
             best.runs += 1;
             let found = found.transpose().map(|found| {
                 let violation = found?;
-                (best.plan, best.what, *at) = (plan, violation.what, violation.at);
+                (best.plan, best.what, *at) = (plan, violation.to_string(), violation.at);
                 Ok(number)
             });
             progress(best, matches!(found, Some(Ok(_))));

@@ -1,13 +1,14 @@
 //! The evidence of a run for `inspector.js`. All answers are JSON, and that script has their types.
 
 use raftbox_check::programs::is_entry;
+use raftbox_check::{Breach, Ruling};
 use raftbox_event::{Endpoint, SERVERS_MAX, printable};
 use raftbox_explain::evidence::Evidence;
 use raftbox_explain::failure::FailureAccount;
+use raftbox_explain::judged_run::JudgedRun;
 use raftbox_explain::view::EventRef;
 use raftbox_explain::{perfetto, recorded};
 use raftbox_observe::files::{Listed, Restart};
-use raftbox_scenario::judgement::Broken;
 use raftbox_tools::run_file::RunFile;
 use serde_json::{Value, json};
 use std::collections::{BTreeMap, BTreeSet};
@@ -26,13 +27,13 @@ extern "C" {
 #[wasm_bindgen]
 pub struct Inquiry {
     file: RunFile,
-    failure: Option<Broken>,
+    breach: Option<Breach>,
     evidence: Evidence,
 }
 
 #[wasm_bindgen]
 impl Inquiry {
-    /// Reads a run file. `failure` starts with the event, the property and the text of its first violation, if it has one. `logged` has
+    /// Reads a run file. `failure` starts with its first violation as JSON, if it has one. `logged` has
     /// the event, the node and the text of each line that guests have logged.
     ///
     /// # Errors
@@ -41,13 +42,17 @@ impl Inquiry {
     #[allow(clippy::needless_pass_by_value, reason = "JavaScript passes lists by value")]
     pub fn new(file: &[u8], failure: Vec<String>, logged: Vec<String>) -> Result<Inquiry, JsError> {
         let file = RunFile::read(file)?;
-        let broken = |[event, property, what]: &[String; 3]| Broken {
-            property: property.clone(),
-            event: event.parse().ok(),
-            what: what.clone(),
+        let plan = file.header().plan;
+        let breach = match failure.first() {
+            None => None,
+            // The page has only the words of a violation by programs, because this module judges them.
+            Some(_) if plan.scenario.has_programs() => {
+                let rulings = JudgedRun::of(&plan, file.events()).rulings;
+                rulings.iter().filter_map(Ruling::breach).min_by_key(|breach| breach.event).cloned()
+            }
+            Some(json) => Some(serde_json::from_str(json)?),
         };
-        let failure = failure.first_chunk().map(broken);
-        let mut evidence = Evidence::of_run(&file.header().plan, file.events(), failure.as_ref());
+        let mut evidence = Evidence::collect(&plan, file.events(), breach.as_ref());
         let mut moments = (0..).zip(file.events()).map(|(event, (at, _))| EventRef { event, at }).peekable();
         for [event, node, text] in logged.as_chunks().0 {
             let (event, node) = (event.parse()?, node.parse()?);
@@ -55,7 +60,7 @@ impl Inquiry {
             moments.peek().into_iter().for_each(|moment| evidence.add_logged(*moment, node, text.clone()));
         }
         drop(moments);
-        Ok(Self { file, failure, evidence })
+        Ok(Self { file, breach, evidence })
     }
 
     /// Returns the account of the failure, or `null`.
@@ -64,7 +69,7 @@ impl Inquiry {
         if let Some((_, finding)) = recorded::result(self.file.events()) {
             return json!(finding).to_string();
         }
-        json!(self.failure.as_ref().map(|failure| FailureAccount::of(&self.evidence, failure))).to_string()
+        json!(self.breach.as_ref().map(|breach| FailureAccount::new(&self.evidence, breach))).to_string()
     }
 
     /// Returns the details of the operation that begins or ends in an event, or `null`.

@@ -1,7 +1,7 @@
 //! Runs of programs: the page shows what was recorded, and this judges and tells it.
 
-use raftbox_explain::account::Account;
 use raftbox_explain::evidence::Evidence;
+use raftbox_explain::judged_run::JudgedRun;
 use raftbox_explain::recorded;
 use raftbox_tools::run_file::RunFile;
 use wasm_bindgen::JsError;
@@ -16,8 +16,7 @@ pub fn account(file: &[u8]) -> Result<String, JsError> {
     let file = RunFile::read(file)?;
     let plan = &file.header().plan;
     if recorded::is_one(&file.header()) {
-        return Ok(Account::of_recorded(plan, file.events()).write());
+        return Ok(JudgedRun::of_recorded(plan, file.events()).write());
     }
-    let (account, narration) = Account::narrated(plan, file.events());
-    Ok(account.with_servers(&Evidence::of_run(plan, file.events(), None)).write() + &narration.write())
+    Ok(JudgedRun::of(plan, file.events()).with_servers(&Evidence::collect(plan, file.events(), None)).write())
 }

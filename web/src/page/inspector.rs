@@ -4,7 +4,7 @@
 use super::state::{page, session};
 use super::{PAGE, browser};
 use leptos::prelude::*;
-use raftbox_check::Verdict;
+use raftbox_check::Ruling;
 use raftbox_event::Micros;
 use raftbox_explain::view::marker::Kind;
 use wasm_bindgen::prelude::wasm_bindgen;
@@ -41,16 +41,13 @@ pub fn shown_run() -> Vec<u8> {
     session::with(|session| session.file().write()).unwrap_or_default()
 }
 
-/// The event, the property and the text of its first violation, and its seed. Empty if there is no violation.
+/// Its first violation as JSON, and its seed. Empty if there is no violation.
 #[wasm_bindgen]
 pub fn failure() -> Vec<String> {
     let first = session::with(|session| {
-        let violated = session.verdicts().into_iter().filter_map(|(property, verdict)| match verdict {
-            Verdict::Violated { event, what, .. } => Some((event, property, what)),
-            _ => None,
-        });
-        let (event, property, what) = violated.min_by_key(|(event, ..)| *event)?;
-        Some(vec![event.to_string(), property.to_owned(), what, session.header().plan.seed.to_string()])
+        let rulings = session.rulings();
+        let first = rulings.iter().filter_map(Ruling::breach).min_by_key(|breach| breach.event)?;
+        Some(vec![serde_json::to_string(first).expect("it has no maps"), session.header().plan.seed.to_string()])
     });
     first.flatten().unwrap_or_default()
 }

@@ -20,7 +20,6 @@ mod story;
 use super::inspector::{failed, inspected};
 use super::state::{Selected, page, session};
 use leptos::prelude::*;
-use raftbox_check::Verdict;
 
 /// The panels.
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -65,9 +64,8 @@ fn Sum(panel: RwSignal<Panel>) -> impl IntoView {
     let page = page();
     let broken = Memo::new(move |_| {
         let _ = (page.run.get(), page.over.get());
-        let verdicts = session::with(|session| session.verdicts()).unwrap_or_default();
-        let broken = |(_, verdict): &&(&str, Verdict)| verdict.is_violated();
-        (verdicts.iter().filter(broken).count(), verdicts.len())
+        let rulings = session::with(|session| session.rulings()).unwrap_or_default();
+        (rulings.iter().filter(|ruling| ruling.is_violated()).count(), rulings.len())
     });
     let words = move || match broken.get() {
         (0, all) if page.over.get() => format!("✓ All {all} checks hold"),

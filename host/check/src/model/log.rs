@@ -1,6 +1,7 @@
 //! How notes about logs change the model.
 
 use super::{Change, Clash, HardState, Image, Model, Node, Odd, Removed, TOLD, Transition};
+use crate::Missing;
 use crate::tree::{Id, ROOT};
 use raftbox_abi::note::EntryKind;
 use raftbox_event::NodeId;
@@ -12,12 +13,12 @@ impl Model {
         if recovered || !known {
             return None;
         }
-        self.lose(node, || format!("the log that S{node} recovered in boot {boots}"));
+        self.lose(node, || Missing::The(format!("log that S{node} recovered in boot {boots}")));
         Some(Odd::NoRecovered)
     }
 
     /// Marks a node's log as unknown. From then on, no property of logs can pass.
-    pub(super) fn lose(&mut self, node: NodeId, missing: impl FnOnce() -> String) {
+    pub(super) fn lose(&mut self, node: NodeId, missing: impl FnOnce() -> Missing) {
         let node = self.node_mut(node);
         node.known = false;
         node.cut(0);
@@ -44,7 +45,7 @@ impl Model {
         let change = self.hard_state(id, hard);
         let Some(found) = found else {
             let clash = self.tree.twin(last.0, last.1, ROOT);
-            self.lose(id, || format!("the log that S{id} recovered"));
+            self.lose(id, || Missing::The(format!("log that S{id} recovered")));
             let odd = (self.appends && clash.is_none()).then_some(Odd::RecoveredUnknown { last });
             return (Transition::Recovered { change, lost: None, clash }, odd);
         };
@@ -67,7 +68,7 @@ impl Model {
         let node = &mut nodes[id as usize - 1];
         let (last, current) = (node.last(), node.term);
         if index == 0 || index > last + 1 {
-            self.lose(id, || format!("the log of S{id} before index {index}"));
+            self.lose(id, || Missing::The(format!("log of S{id} before index {index}")));
             return (Transition::Told, Some(Odd::AppendBeyond { index, last }));
         }
         let mut replaced = None;
@@ -171,7 +172,7 @@ impl Model {
     pub(super) fn install(&mut self, id: NodeId, index: u64, term: u64, prefix: u64, state: u64) -> Change {
         let Some(found) = self.tree.find(index, term, prefix) else {
             let clash = self.tree.twin(index, term, ROOT);
-            self.lose(id, || format!("the log behind the snapshot that S{id} installed"));
+            self.lose(id, || Missing::The(format!("log behind the snapshot that S{id} installed")));
             let odd = clash.is_none().then_some(Odd::SnapshotUnknown { index, term });
             return (Transition::Installed { removed: None, clash, image: None }, odd);
         };

@@ -1,20 +1,67 @@
 //! Judges the history that programs print.
 
-use super::{HISTORY, Programs};
+use super::HISTORY;
+use super::disks::Disks;
 use crate::history::judgement::{Doubt, Judgement, judge};
-use crate::history::linearizability::{Options, Verdict as Found, explain, in_one_line};
+use crate::history::linearizability::{Options, Verdict as Found};
 use crate::history::{Answer, Call, History, Operation, edn, shown};
-use crate::{Contradiction, LINEARIZABILITY, Verdict};
+use crate::linearizability::wrong_answer;
+use crate::{Breach, Contradiction, LINEARIZABILITY, Ruling, Status};
 use raftbox_event::units::seconds;
 use raftbox_event::{Micros, printable};
+use raftbox_observe::EventRef;
 use std::collections::BTreeMap;
+
+/// Whether a line is an entry of a history, such as `{"process": 0, "type": "invoke", "f": "read", "key": "x"}`. Structured logs
+/// often have some of these keys.
+#[must_use]
+pub fn is_entry(line: &str) -> bool {
+    let line = line.trim();
+    let has = |key: &str| line.contains(key);
+    line.starts_with('{') && line.ends_with('}') && has("\"process\"") && has("\"type\"") && has("\"f\"")
+}
 
 /// Returns a field of an entry whose value is a word in quotation marks.
 pub(super) fn word<'a>(entry: &'a str, name: &str) -> Option<&'a str> {
     entry.split_once(&format!("\"{name}\""))?.1.trim_start_matches([':', ' ']).strip_prefix('"')?.split('"').next()
 }
 
-impl Programs {
+/// A line of the history.
+#[derive(Clone, Debug)]
+struct Entry {
+    moment: EventRef,
+    line: String,
+}
+
+#[derive(Clone, Debug, Default)]
+pub(super) struct PrintedHistory {
+    entries: Vec<Entry>,
+    /// The first mistake that the built-in client has found in the cluster file.
+    mistake: Option<String>,
+}
+
+impl PrintedHistory {
+    pub(super) fn add(&mut self, moment: EventRef, line: &str) {
+        self.entries.push(Entry { moment, line: line.trim().to_owned() });
+    }
+
+    /// The client cannot use the servers, so its history shows nothing.
+    pub(super) fn give_up(&mut self, why: &str) {
+        self.mistake.get_or_insert_with(|| printable(why).into_owned());
+    }
+
+    pub(super) fn len(&self) -> usize {
+        self.entries.len()
+    }
+
+    pub(super) fn text(&self) -> String {
+        self.entries.iter().flat_map(|entry| [&entry.line, "\n"]).collect()
+    }
+
+    pub(super) fn times(&self) -> Vec<Micros> {
+        self.entries.iter().map(|entry| entry.moment.at).collect()
+    }
+
     /// Describes the first value that was read although its only write had failed, as a clause.
     fn rejected_write(&self, history: &History, failed: &[Operation]) -> Option<String> {
         fn written(operation: &Operation) -> Option<(&[u8], &[u8])> {
@@ -38,77 +85,65 @@ impl Programs {
     }
 
     /// The event of a line in the history, from 1.
-    fn event(&self, line: u64) -> Option<(u64, Micros)> {
+    fn event(&self, line: u64) -> Option<EventRef> {
         let place = usize::try_from(line).ok()?.checked_sub(1)?;
-        self.entries.get(place).map(|entry| entry.event)
+        self.entries.get(place).map(|entry| entry.moment)
     }
 
-    /// The lines of the printed history, and the time of each.
-    #[doc(hidden)]
-    #[must_use]
-    pub fn history(&self) -> (String, Vec<Micros>) {
-        self.entries.iter().map(|entry| (format!("{}\n", entry.line), entry.event.1)).unzip()
-    }
-
-    /// The printed history with its verdict, if there is one.
-    #[must_use]
-    pub fn judged(&self) -> Option<Judged> {
-        if let Some(why) = self.mistake.clone() {
-            let verdict = (LINEARIZABILITY, Verdict::Unknown { why });
-            return Some(Judged { verdict, operations: Vec::new(), failed: Vec::new(), contradiction: None });
+    /// Returns `None` if the programs have printed no history.
+    pub(super) fn judge(&self, disks: &Disks) -> Option<JudgedHistory> {
+        let unread = |ruling| JudgedHistory { ruling, operations: Vec::new(), failed: Vec::new(), contradiction: None };
+        if let Some(why) = &self.mistake {
+            return Some(unread(Ruling::new(LINEARIZABILITY, Status::Unknown(why.clone()))));
         }
         let (first, last) = (self.entries.first()?, self.entries.last()?);
-        let (text, _) = self.history();
-        let recorded = match edn::parse(&text) {
+        let recorded = match edn::parse(&self.text()) {
             Ok(recorded) => recorded,
             Err(mistake) => {
-                let (event, at) = self.event(mistake.line).unwrap_or(first.event);
-                let what = format!("{}: {}", seconds(at), mistake.what);
-                let verdict = (HISTORY, Verdict::Violated { event, at, what });
-                return Some(Judged { verdict, operations: Vec::new(), failed: Vec::new(), contradiction: None });
+                let moment = self.event(mistake.line).unwrap_or(first.moment);
+                let breach = Breach::new(HISTORY, moment, format!("{}: {}", seconds(moment.at), mistake.what));
+                return Some(unread(Ruling::new(HISTORY, breach.into())));
             }
         };
-        let place = |place: u64| self.event(place).map_or_else(|| recorded.place(place), |(_, at)| seconds(at));
+        let place = |place: u64| self.event(place).map_or_else(|| recorded.place(place), |moment| seconds(moment.at));
         let history = &recorded.history;
         let Judgement { checked, doubt, .. } =
             judge(history, recorded.failed(), recorded.initial(), Options::default(), &|| false);
-        let event = |place: u64| self.event(place).unwrap_or(last.event);
+        let event = |place: u64| self.event(place).unwrap_or(last.moment);
         let mut contradiction = None;
-        let verdict = match (checked.report.verdict, doubt) {
+        let status = match (checked.report.verdict, doubt) {
             (Found::Not(found), _) => {
                 let culprit = history.operations.get(found.culprit).and_then(|one| one.answered.as_ref());
-                let (event, at) = culprit.map_or(last.event, |(place, _)| event(*place));
-                let what = in_one_line(&explain(history, &found, place));
-                let what = what
-                    + &self.rejected_write(history, recorded.failed()).unwrap_or_default()
-                    + self.names_rule(event);
+                let moment = culprit.map_or(last.moment, |(place, _)| event(*place));
+                let mut breach = wrong_answer(history, &found, moment, place);
+                breach.sentence.extend(self.rejected_write(history, recorded.failed()));
                 contradiction =
-                    Some(Contradiction::new(history, &found, |place| self.event(place).unwrap_or_default().0));
-                Verdict::Violated { event, at, what }
+                    Some(Contradiction::new(history, &found, |place| self.event(place).unwrap_or_default().event));
+                disks.qualify(breach).into()
             }
-            (Found::Unknown(_), _) => Verdict::Unknown { why: "the history needs too much memory to check".into() },
+            (Found::Unknown(_), _) => Status::Unknown("the history needs too much memory to check".into()),
             // Random faults can leave a client with few answers, but a run without any shows nothing.
-            (Found::Linearizable, None | Some(Doubt::NoValue | Doubt::OnlyFirstValues)) => Verdict::Pass,
-            (Found::Linearizable, Some(doubt)) => Verdict::Unknown { why: doubt.to_string() },
+            (Found::Linearizable, None | Some(Doubt::NoValue | Doubt::OnlyFirstValues)) => Status::Held,
+            (Found::Linearizable, Some(doubt)) => Status::Unknown(doubt.to_string()),
         };
         let with_events = |operations: &[Operation]| {
             let mut operations = operations.to_vec();
             for operation in &mut operations {
-                operation.asked = event(operation.asked).0;
-                operation.answered.iter_mut().for_each(|(place, _)| *place = event(*place).0);
+                operation.asked = event(operation.asked).event;
+                operation.answered.iter_mut().for_each(|(place, _)| *place = event(*place).event);
             }
             operations
         };
         let (operations, failed) = (with_events(&history.operations), with_events(recorded.failed()));
-        Some(Judged { verdict: (LINEARIZABILITY, verdict), operations, failed, contradiction })
+        Some(JudgedHistory { ruling: Ruling::new(LINEARIZABILITY, status), operations, failed, contradiction })
     }
 }
 
-/// A printed history with its verdict. Its places are events.
+/// A printed history with its ruling. Its places are events.
 #[derive(Clone, Debug)]
-pub struct Judged {
+pub struct JudgedHistory {
     /// The property, and whether the history has it.
-    pub verdict: (&'static str, Verdict),
+    pub ruling: Ruling,
     /// The operations.
     pub operations: Vec<Operation>,
     /// The operations that did not happen.

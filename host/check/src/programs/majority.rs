@@ -1,8 +1,8 @@
 //! Demands progress during the faults: if nothing changes for a long time, and a majority is connected, an operation must succeed.
 
 use super::history::word;
-use super::is_entry;
-use crate::Violation;
+use super::{LIVENESS, is_entry};
+use crate::{Breach, BreachKind};
 use raftbox_event::units::seconds;
 use raftbox_event::{Cause, Effect, Endpoint, Event, Micros, NodeId, SERVERS_MAX, names};
 use raftbox_observe::Observed;
@@ -19,17 +19,17 @@ pub(super) struct Majority {
     cuts: BTreeSet<(Endpoint, Endpoint)>,
     /// The time of the last change or success, once an operation has succeeded.
     since: Option<Micros>,
-    violation: Option<Violation>,
+    breach: Option<Breach>,
 }
 
 impl Majority {
     pub(super) fn new(patience: Micros) -> Self {
         let (servers, hindered, cuts) = Default::default();
-        Self { patience, servers, hindered, cuts, since: None, violation: None }
+        Self { patience, servers, hindered, cuts, since: None, breach: None }
     }
 
-    pub(super) fn violation(&self) -> Option<&Violation> {
-        self.violation.as_ref()
+    pub(super) fn breach(&self) -> Option<&Breach> {
+        self.breach.as_ref()
     }
 
     pub(super) fn observe(&mut self, observed: &Observed<'_>) {
@@ -53,18 +53,16 @@ impl Majority {
         self.since = self.since.map(|_| observed.at);
     }
 
-    fn printed(&mut self, &Observed { index: event, at, .. }: &Observed<'_>, line: &str) {
+    fn printed(&mut self, observed: &Observed<'_>, line: &str) {
+        let at = observed.at;
         match (is_entry(line).then(|| word(line, "type")).flatten(), self.since) {
             (Some("ok"), _) => self.since = Some(at),
-            (Some(_), Some(since)) if at - since > self.patience && self.violation.is_none() => {
-                let what = |all: Vec<NodeId>| {
-                    let all = names(all.into_iter().map(Endpoint::Node));
-                    format!(
-                        "no operation has succeeded for {}, although {all} are a connected majority",
-                        seconds(at - since)
-                    )
-                };
-                self.violation = self.connected().map(|all| Violation { event, at, what: what(all) });
+            (Some(_), Some(since)) if at - since > self.patience && self.breach.is_none() => {
+                let Some(majority) = self.connected() else { return };
+                let (time, all) = (seconds(at - since), names(majority.iter().copied().map(Endpoint::Node)));
+                let what = format!("no operation has succeeded for {time}, although {all} are a connected majority");
+                self.breach =
+                    Some(Breach::new(LIVENESS, observed.moment(), what).kind(BreachKind::Standstill).with(majority));
             }
             _ => {}
         }
@@ -105,7 +103,7 @@ mod tests {
         {
             majority.observe(&Observed { index: at, at, event: &event, note: None });
         }
-        majority.violation().is_some()
+        majority.breach().is_some()
     }
 
     #[test]

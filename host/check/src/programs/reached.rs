@@ -1,10 +1,8 @@
 //! Counts what a cluster of programs has done. A run that passes has tested only that.
 
 use super::history::word;
-use super::is_entry;
 use raftbox_abi::note::Role;
-use raftbox_event::{Cause, Decision, Effect, Event, NodeId, SERVERS_MAX, printable};
-use raftbox_observe::client_line::ClientLine;
+use raftbox_event::{Cause, Decision, Event, NodeId, SERVERS_MAX, printable};
 use raftbox_observe::logs::Reported;
 use raftbox_observe::logs::progress::Report;
 use std::collections::{BTreeMap, BTreeSet};
@@ -24,7 +22,8 @@ pub(super) struct Reached {
 }
 
 impl Reached {
-    fn add(&mut self, name: &str, count: bool) {
+    /// Makes a name known, and counts it once or not at all.
+    pub(super) fn add(&mut self, name: &str, count: bool) {
         if self.counts.len() < NAMES_MAX || self.counts.contains_key(name) {
             *self.counts.entry(printable(name).into_owned()).or_default() += u64::from(count);
         }
@@ -46,18 +45,14 @@ impl Reached {
                 self.add("recoveries", true);
             }
             Event::Cause(Cause::Decide { decision: Decision::Chance { .. }, .. }) => self.add("failpoints fired", true),
-            Event::Effect(Effect::Printed { node, line }) => self.printed(node, &String::from_utf8_lossy(line)),
             _ => {}
         }
     }
 
-    fn printed(&mut self, node: NodeId, line: &str) {
-        if let Some(f) = is_entry(line).then(|| word(line, "f")).flatten() {
-            self.add(&format!("{f} operations"), word(line, "type") == Some("ok"));
-        } else if node > SERVERS_MAX
-            && let Ok(ClientLine::Request { name, succeeds, .. }) = line.parse()
-        {
-            self.add(&name, succeeds);
+    /// Counts an entry of the history.
+    pub(super) fn operation(&mut self, entry: &str) {
+        if let Some(f) = word(entry, "f") {
+            self.add(&format!("{f} operations"), word(entry, "type") == Some("ok"));
         }
     }
 

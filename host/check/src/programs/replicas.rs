@@ -1,16 +1,17 @@
 //! Compares the replicas: they agree at each index, each catches up after the faults, and no term falls.
 
-use crate::{MEMBER_CATCHES_UP, Verdict, Violation};
+use super::TERM_MONOTONIC;
+use super::disks::Disks;
+use crate::member_catches_up::NAME as MEMBER_CATCHES_UP;
+use crate::state_machine_safety::NAME as STATE_MACHINE_SAFETY;
+use crate::{Breach, Caveat, Ruling};
 use raftbox_event::units::seconds;
-use raftbox_event::{Cause, Event, Micros, NodeId, printable};
-use raftbox_observe::Observed;
+use raftbox_event::{Cause, Endpoint, Event, Micros, NodeId, printable};
 use raftbox_observe::logs::progress::{APPLIED, Goal, Lag, Progress, Report};
-use std::collections::{BTreeMap, BTreeSet};
+use raftbox_observe::{EventRef, Observed};
+use std::collections::BTreeMap;
 use std::ops::Range;
 
-const STATE_MACHINE_SAFETY: &str = "state-machine-safety";
-/// The property that the term of a running server never falls.
-pub const TERM_MONOTONIC: &str = "term-monotonic";
 /// The most characters of a server's state in a violation.
 const STATE_MAX: usize = 60;
 
@@ -23,11 +24,15 @@ pub(super) struct Replicas {
     terms: BTreeMap<(NodeId, String), u64>,
     /// The entries that were applied when the clients had ended, or half of the time after the faults.
     goal: Option<Goal>,
-    /// The properties that something has tested, each with its first violation and the servers in it.
-    findings: BTreeMap<&'static str, Option<(Violation, [NodeId; 2])>>,
+    /// The first two different hashes at one index.
+    divergence: Option<Breach>,
+    /// The first term that fell.
+    fallen_term: Option<Breach>,
+    has_terms: bool,
 }
 
-fn of(group: &str) -> String {
+/// Returns the words that name a Raft group after its term or index.
+pub(super) fn of_group(group: &str) -> String {
     if group.is_empty() { String::new() } else { format!(" of {group}") }
 }
 
@@ -47,19 +52,9 @@ impl Replicas {
         let (node, report) = self.progress.observe(observed.event)?;
         match &report {
             Report::Applied { group, index, hash: Some(hash) } => {
-                let (first, known) = self.hashes.entry((group.clone(), *index)).or_insert((node, hash.clone())).clone();
-                let other = if first == node { "earlier it".into() } else { format!("S{first}") };
-                let what = || {
-                    format!("S{node} applied index {index}{} with the hash {hash}, but {other} had {known}", of(group))
-                };
-                self.tested(STATE_MACHINE_SAFETY, observed, (known != *hash).then(what), [node, first]);
+                self.applied(observed.moment(), node, group, *index, hash);
             }
-            Report::Term { group, term } => {
-                let before = self.terms.insert((node, group.clone()), *term).unwrap_or_default();
-                let what =
-                    || format!("S{node} went back from term {before} to term {term}{}, as its log says", of(group));
-                self.tested(TERM_MONOTONIC, observed, (*term < before).then(what), [0; 2]);
-            }
+            Report::Term { group, term } => self.entered(observed.moment(), node, group, *term),
             _ => {}
         }
         Some(report)
@@ -70,71 +65,89 @@ impl Replicas {
         self.goal.get_or_insert_with(|| self.progress.goal());
     }
 
-    fn tested(&mut self, property: &'static str, observed: &Observed<'_>, what: Option<String>, servers: [NodeId; 2]) {
-        let first = self.findings.entry(property).or_default();
-        if first.is_none() {
-            *first = what.map(|what| (Violation { event: observed.index, at: observed.at, what }, servers));
+    fn applied(&mut self, now: EventRef, node: NodeId, group: &str, index: u64, hash: &str) {
+        let (first, known) = self.hashes.entry((group.to_owned(), index)).or_insert_with(|| (node, hash.to_owned()));
+        if known != hash && self.divergence.is_none() {
+            let other = if *first == node { "earlier it".into() } else { format!("S{first}") };
+            let what = format!(
+                "S{node} applied index {index}{} with the hash {hash}, but {other} had {known}",
+                of_group(group)
+            );
+            self.divergence = Some(Breach::new(STATE_MACHINE_SAFETY, now, what).by(node).with([*first]).entry(index));
         }
     }
 
-    /// Returns the verdicts after an event, and whether the run is over. A run waits for the replicas, but idle ones cause no events.
-    /// `runs` says whether a server still runs, and `damaged` has those with a damaged disk.
-    pub(super) fn verdicts(
-        &self,
-        calm: Option<&Range<Micros>>,
-        ((event, at), is_over): ((u64, Micros), bool),
-        runs: &dyn Fn(NodeId) -> bool,
-        damaged: &BTreeSet<NodeId>,
-    ) -> Vec<(&'static str, Verdict)> {
-        let verdict = |(violation, servers): &(Violation, [NodeId; 2])| {
-            let note = servers
-                .iter()
-                .find(|node| damaged.contains(node))
-                .map(|node| format!("; the disk of S{node} had a fault"));
-            Verdict::from(&Violation { what: violation.what.clone() + &note.unwrap_or_default(), ..violation.clone() })
-        };
-        let all =
-            self.findings.iter().map(|(property, first)| (*property, first.as_ref().map_or(Verdict::Pass, verdict)));
-        let is_tested = !self.progress.goal().is_empty() || !self.progress.states().is_empty();
-        let catches_up = calm.filter(|_| is_tested).map(|calm| {
-            match self.behind(runs).filter(|_| at >= calm.end || is_over && self.progress.has_rule(APPLIED)) {
-                Some(what) => Verdict::Violated {
-                    event,
-                    at,
-                    what: format!("{} after the faults, {what}", seconds(at.max(calm.end) - calm.start)),
-                },
-                None => Verdict::Pass,
-            }
+    fn entered(&mut self, now: EventRef, node: NodeId, group: &str, term: u64) {
+        self.has_terms = true;
+        if let Some(before) = self.terms.insert((node, group.to_owned()), term).filter(|before| term < *before) {
+            let what =
+                format!("S{node} went back from term {before} to term {term}{}, as its log says", of_group(group));
+            self.fallen_term.get_or_insert(Breach::new(TERM_MONOTONIC, now, what).by(node).term(before));
+        }
+    }
+
+    /// Returns the rulings on hashes and on terms, if the logs have any.
+    pub(super) fn rulings(&self, disks: &Disks) -> impl Iterator<Item = Ruling> {
+        let divergence = self.divergence.clone().map(|breach| {
+            let damaged = breach.machines().map(Endpoint::program).find(|node| disks.is_damaged(*node));
+            breach.caveat(damaged.map(Caveat::DamagedDisk))
         });
-        all.chain(catches_up.map(|verdict| (MEMBER_CATCHES_UP, verdict))).collect()
+        let hashes = (!self.hashes.is_empty()).then(|| Ruling::new(STATE_MACHINE_SAFETY, divergence.into()));
+        hashes.into_iter().chain(self.has_terms.then(|| Ruling::new(TERM_MONOTONIC, self.fallen_term.clone().into())))
     }
 
-    /// Describes a running server that has not caught up.
-    fn behind(&self, runs: &dyn Fn(NodeId) -> bool) -> Option<String> {
-        if self.progress.has_rule(APPLIED) {
-            let lags = Vec::from_iter(self.progress.lags(self.goal.as_ref()?));
-            let Lag { node, group, has, wanted } = lags.iter().find(|lag| runs(lag.node))?;
-            let index = has.map_or_else(|| "nothing".into(), |index| format!("only up to index {index}"));
-            // If most servers agree, the one that is ahead can be the wrong one.
-            let has_all = |other: &&NodeId| lags.iter().all(|lag| lag.node != **other || lag.group != *group);
-            let others = match Vec::from_iter(self.progress.members().iter().filter(has_all))[..] {
-                [one] => format!("S{one} alone"),
-                _ => "others".into(),
-            };
-            return Some(format!("S{node} has applied {index}{}, and {others} up to {wanted}", of(group)));
+    /// Whether each server that still `runs` has caught up, if any has reported its progress. A run waits for the replicas, but idle
+    /// ones cause no events. So a run that `is_over` has waited long enough.
+    pub(super) fn catching_up(
+        &self,
+        now: EventRef,
+        calm: &Range<Micros>,
+        is_over: bool,
+        runs: &dyn Fn(NodeId) -> bool,
+    ) -> Option<Ruling> {
+        if self.progress.goal().is_empty() && self.progress.states().is_empty() {
+            return None;
         }
+        let waited = seconds(now.at.max(calm.end) - calm.start);
+        let breach = |what: String| Breach::new(MEMBER_CATCHES_UP, now, format!("{waited} after the faults, {what}"));
+        let behind = if self.progress.has_rule(APPLIED) {
+            self.lagging(runs, breach).filter(|_| now.at >= calm.end || is_over)
+        } else {
+            self.differing(runs, breach).filter(|_| now.at >= calm.end)
+        };
+        Some(Ruling::new(MEMBER_CATCHES_UP, behind.into()))
+    }
+
+    /// Finds a running server that has not applied all entries of the goal.
+    fn lagging(&self, runs: &dyn Fn(NodeId) -> bool, breach: impl Fn(String) -> Breach) -> Option<Breach> {
+        let lags = Vec::from_iter(self.progress.lags(self.goal.as_ref()?));
+        let Lag { node, group, has, wanted } = lags.iter().find(|lag| runs(lag.node))?;
+        let index = has.map_or_else(|| "nothing".into(), |index| format!("only up to index {index}"));
+        // If most servers agree, the one that is ahead can be the wrong one.
+        let has_all = |other: &&NodeId| lags.iter().all(|lag| lag.node != **other || lag.group != *group);
+        let (alone, others) = match Vec::from_iter(self.progress.members().iter().filter(has_all))[..] {
+            [one] => (Some(*one), format!("S{one} alone")),
+            _ => (None, "others".into()),
+        };
+        let what = format!("S{node} has applied {index}{}, and {others} up to {wanted}", of_group(group));
+        Some(breach(what).by(*node).with(alone).entry(*has))
+    }
+
+    /// Finds two running servers that reply with different states.
+    fn differing(&self, runs: &dyn Fn(NodeId) -> bool, breach: impl Fn(String) -> Breach) -> Option<Breach> {
+        let reply = |node: &NodeId| {
+            Some(String::from_iter(printable(self.progress.states().get(node)?).chars().take(STATE_MAX)))
+        };
         let state = |node: &NodeId| {
-            let reply = self
-                .progress
-                .states()
-                .get(node)
-                .map(|state| printable(state).chars().take(STATE_MAX).collect::<String>());
-            reply.map_or_else(|| format!("S{node} has not answered"), |reply| format!("S{node} answers {reply:?}"))
+            reply(node)
+                .map_or_else(|| format!("S{node} has not answered"), |reply| format!("S{node} answers {reply:?}"))
         };
         let mut members = self.progress.members().iter().filter(|node| runs(**node));
         let first = members.next()?;
         let other = members.find(|other| self.progress.states().get(other) != self.progress.states().get(first))?;
-        Some(format!("the states differ: {}, and {}", state(other), state(first)))
+        let breach =
+            breach(format!("the states differ: {}, and {}", state(other), state(first))).with([*other, *first]);
+        Some([other, first].into_iter().filter_map(reply).fold(breach, |breach, reply| breach.quoting(&reply)))
     }
 }
 
@@ -157,14 +170,11 @@ mod tests {
             };
             replicas.observe(&Observed { index: at, at, event: &event, note: None }, Some(&(10..20)));
         }
-        let verdicts = replicas.verdicts(
-            Some(&(10..20)),
-            ((0, lines[lines.len() - 1].0), false),
-            &|node| node != 3,
-            &BTreeSet::new(),
-        );
-        assert!(!verdicts.is_empty());
-        verdicts.into_iter().filter(|(_, verdict)| verdict.is_violated()).map(|(property, _)| property).collect()
+        let now = EventRef { event: 0, at: lines[lines.len() - 1].0 };
+        let mut rulings = Vec::from_iter(replicas.rulings(&Disks::default()));
+        rulings.extend(replicas.catching_up(now, &(10..20), false, &|node| node != 3));
+        assert!(!rulings.is_empty());
+        rulings.into_iter().filter(Ruling::is_violated).map(|ruling| ruling.property).collect()
     }
 
     #[test]

@@ -1,8 +1,10 @@
 //! Judges the starts of programs: each late one must start, and a server that is restarted after an exit must stay up.
 
-use super::Failure;
+use super::exits::{failure, predicate};
+use crate::{Breach, Caveat};
 use raftbox_event::units::seconds;
-use raftbox_event::{Endpoint, Micros, NodeId, printable};
+use raftbox_event::{Micros, NodeId};
+use raftbox_observe::EventRef;
 use std::collections::BTreeMap;
 use std::ops::Range;
 
@@ -17,7 +19,7 @@ pub struct Starts {
     /// The machines that have not started yet, each with its `start`.
     late: BTreeMap<NodeId, String>,
     /// The servers that start again after an exit, each with its own exits.
-    exits: BTreeMap<NodeId, Vec<Failure>>,
+    exits: BTreeMap<NodeId, Vec<Breach>>,
     /// The machine of the setup, and the end of the fault window.
     setup: Option<(NodeId, Micros)>,
     /// The time at which the setup has ended.
@@ -46,7 +48,7 @@ impl Starts {
     }
 
     /// Returns the exits of a server, if it starts again after them.
-    pub(super) fn exits_of(&mut self, node: NodeId) -> Option<&mut Vec<Failure>> {
+    pub(super) fn exits_of(&mut self, node: NodeId) -> Option<&mut Vec<Breach>> {
         self.exits.get_mut(&node)
     }
 
@@ -59,24 +61,27 @@ impl Starts {
     }
 
     /// Ends the run at its last event. Returns the servers that do not stay up.
-    pub(super) fn loops(&mut self, calm: Option<&Range<Micros>>, end: Micros) -> Vec<Failure> {
-        let failure = |exits: Vec<Failure>| {
+    pub(super) fn loops(&mut self, calm: Option<&Range<Micros>>, end: Micros) -> Vec<Breach> {
+        let looping = |(node, exits): (NodeId, Vec<Breach>)| {
             let last = exits.last()?;
             let is_looping = if let Some(calm) = calm {
-                last.event.1 > calm.start.midpoint(calm.end)
+                last.at > calm.start.midpoint(calm.end)
             } else {
                 // The faults never end, so only a server that never stays up is wrong.
-                let times: Vec<Micros> =
-                    [0].into_iter().chain(exits.iter().map(|exit| exit.event.1)).chain([end]).collect();
+                let times: Vec<Micros> = [0].into_iter().chain(exits.iter().map(|exit| exit.at)).chain([end]).collect();
                 exits.len() >= 3 && times.windows(2).all(|pair| pair[1] - pair[0] < STABLE.min(end / 2))
             };
-            is_looping.then(|| Failure { what: format!("does not stay up: it {}", last.what), ..last.clone() })
+            let message = format!("does not stay up: it {}", predicate(&last.kind));
+            is_looping.then(|| Breach {
+                caveats: last.caveats.clone(),
+                ..failure(last.moment(), node, None, &message, false)
+            })
         };
-        std::mem::take(&mut self.exits).into_values().filter_map(failure).collect()
+        std::mem::take(&mut self.exits).into_iter().filter_map(looping).collect()
     }
 
     /// Returns the first machine that has never started. The others may wait for it.
-    pub(super) fn missed(&self, event: (u64, Micros), has_roles: bool) -> Option<Failure> {
+    pub(super) fn missed(&self, now: EventRef, has_roles: bool) -> Option<Breach> {
         let servers_first =
             |(node, _): &(&NodeId, &String)| (**node > raftbox_event::SERVERS_MAX, !self.is_setup(**node));
         let (node, start) = self.late.iter().min_by_key(servers_first)?;
@@ -85,8 +90,7 @@ impl Starts {
         } else {
             ""
         };
-        let setup = if self.is_setup(*node) { super::IN_SETUP } else { "" };
-        let what = format!("never starts: the run ends before \"{}\"{hint}{setup}", printable(start));
-        Some(Failure { program: Endpoint::of_node(*node), event, what })
+        let message = format!("never starts: the run ends before \"{start}\"{hint}");
+        Some(failure(now, *node, None, &message, false).caveat(self.is_setup(*node).then_some(Caveat::InSetup)))
     }
 }

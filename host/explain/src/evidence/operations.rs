@@ -1,13 +1,13 @@
 //! Sentences about operations: which server answered, and what it had done before.
 
 use super::traffic::{Exchange, Message};
-use super::{Evidence, Kind};
+use super::{Category, Evidence};
 use crate::failure::Line;
 use crate::phrases::{node_names, ordinal};
-use crate::timeline::seconds;
+use crate::timeline::{Topic, seconds};
 use crate::view::EventRef;
 use raftbox_check::history::{Answer, Call, Operation, REGISTER, shown};
-use raftbox_event::{Endpoint, Micros, NodeId, SERVERS_MAX, names};
+use raftbox_event::{Endpoint, Micros, NodeId, SERVERS_MAX, Signal, names};
 use serde::Serialize;
 use std::collections::BTreeSet;
 
@@ -135,13 +135,13 @@ impl Evidence {
         inside.any(|other| other.operation.key == asked.operation.key && other.writes().is_some())
     }
 
-    /// Returns the message of another server on which a server has sent its answer, in the same turn.
-    pub(crate) fn trigger(&self, asked: &Asked) -> Option<Line> {
+    /// Returns the message of another server on which a server has sent its answer, in the same turn, and its sender.
+    pub(crate) fn trigger(&self, asked: &Asked) -> Option<(Line, NodeId)> {
         let &(request, reply) = self.traffic.exchange(asked.began.event).hops.last()?;
         let is_of_peer = |one: &&Message| one.has_data && one.from <= SERVERS_MAX && one.from != request.from;
         let input = self.traffic.turn(reply.sent.event).1.filter(is_of_peer)?;
         let text = format!("S{} gets a message from S{}, and answers at once: {}", reply.from, input.from, input.words);
-        Some(Line::new(input.arrived?, '●', &text))
+        Some((Line::new(input.arrived?, '●', &text), input.from))
     }
 
     /// Says that a client has asked only the server that answered, although it also asks several at once.
@@ -186,9 +186,9 @@ impl Evidence {
             let writes = self.traffic.writes(server, &events);
             let is_before = |event: Option<u64>| event.is_some_and(|event| event < events.end);
             let paths = || names(writes.clone().map(|write| &write.path).collect::<BTreeSet<_>>());
-            Some(match writes.clone().find(|write| is_before(write.sync.1)) {
+            Some(match writes.clone().find(|write| is_before(write.synced)) {
                 Some(write) => format!("it had written and synced {}", write.path),
-                None if writes.clone().any(|write| is_before(write.sync.0)) => {
+                None if writes.clone().any(|write| is_before(write.sync_began)) => {
                     format!("it had written {}, and no sync of that had succeeded yet", paths())
                 }
                 None if writes.clone().next().is_some() => {
@@ -210,10 +210,14 @@ impl Evidence {
             return None;
         }
         let events = asked.began.event..asked.last().event;
-        let own =
-            self.story.iter().filter(|told| told.node == server && matches!(told.kind, Kind::Stop | Kind::Restart));
+        let own = self
+            .story
+            .iter()
+            .filter(|told| told.node == server && matches!(told.category, Category::Stop | Category::Restart));
         let is_down = own.take_while(|told| told.entry.event < events.end).last().is_some_and(|told| {
-            told.kind == Kind::Stop && told.entry.event < events.start && !told.entry.text.contains("SIGTERM")
+            told.category == Category::Stop
+                && told.entry.event < events.start
+                && told.topic != Topic::Signal(Signal::Terminate)
         });
         let is_reached = |one: &Message| one.to == server && one.brings_data(&events);
         let has_asked = exchange.own.iter().any(|one| one.to == server);

@@ -2,7 +2,7 @@
 
 use crate::view::EventRef;
 use raftbox_check::programs::is_entry;
-use raftbox_event::datagram::Packet;
+use raftbox_event::datagram::{Packet, Purpose};
 use raftbox_event::{Cause, Effect, Event, MessageName, NAMES_FILE, NodeId, SERVERS_MAX};
 use raftbox_observe::Observed;
 use raftbox_observe::files::Files;
@@ -17,6 +17,7 @@ pub(crate) struct Message {
     pub(crate) to: NodeId,
     ports: (u16, u16),
     sequence: Option<u64>,
+    purpose: Purpose,
     pub(crate) has_data: bool,
     pub(crate) sent: EventRef,
     pub(crate) arrived: Option<EventRef>,
@@ -55,7 +56,8 @@ pub(crate) struct Write {
     node: NodeId,
     pub(crate) path: String,
     /// The events in which that sync began and succeeded.
-    pub(crate) sync: (Option<u64>, Option<u64>),
+    pub(crate) sync_began: Option<u64>,
+    pub(crate) synced: Option<u64>,
 }
 
 /// The messages of an operation.
@@ -96,7 +98,7 @@ impl Traffic {
             Event::Cause(ref cause) => {
                 if let Cause::Synced { node, sync, status, .. } = *cause {
                     let covered = self.syncing.remove(&(node, sync)).unwrap_or_default();
-                    covered.into_iter().for_each(|write| self.writes[write].sync.1 = (status == 0).then_some(event));
+                    covered.into_iter().for_each(|write| self.writes[write].synced = (status == 0).then_some(event));
                 }
                 self.turns.push((event, None));
             }
@@ -110,11 +112,11 @@ impl Traffic {
             Event::Effect(Effect::Printed { node, line }) => self.print(node, &String::from_utf8_lossy(line), moment),
             Event::Effect(Effect::Write { node, file, .. }) if file != NAMES_FILE => {
                 self.unsynced.entry((node, file)).or_default().push(self.writes.len());
-                self.writes.push(Write { event, node, path: files.name(node, file), sync: (None, None) });
+                self.writes.push(Write { event, node, path: files.name(node, file), sync_began: None, synced: None });
             }
             Event::Effect(effect @ Effect::SyncFile { node, sync, .. }) if let Some(scope) = effect.sync_scope() => {
                 let covered = self.unsynced.remove(&(node, scope.file())).unwrap_or_default();
-                covered.iter().for_each(|write| self.writes[*write].sync.0 = Some(event));
+                covered.iter().for_each(|write| self.writes[*write].sync_began = Some(event));
                 self.syncing.insert((node, sync), covered);
             }
             Event::Effect(_) => {}
@@ -135,6 +137,7 @@ impl Traffic {
             sent,
             arrived: None,
             words: packet.words(),
+            purpose: packet.purpose(),
             content,
         });
     }
@@ -231,7 +234,7 @@ impl Traffic {
             let (turn, input) = self.turn(message.sent.event);
             let follows =
                 turn.contains(&events.start) || input.is_some_and(|input| connections.contains(&input.connection()));
-            if message.from == node && follows && (message.has_data || message.words.starts_with("connect")) {
+            if message.from == node && follows && (message.has_data || message.purpose == Purpose::Connect) {
                 connections.insert(message.connection());
             }
             own.extend(connections.contains(&message.connection()).then_some(message));

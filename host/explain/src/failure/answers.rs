@@ -2,7 +2,7 @@
 
 use super::Line;
 use super::chain::{Chain, Rank};
-use crate::evidence::{Asked, Kind, named_in};
+use crate::evidence::{Asked, Category};
 use raftbox_check::history::{Call, shown};
 use raftbox_event::NodeId;
 
@@ -17,9 +17,9 @@ pub(super) fn add(chain: &mut Chain<'_>) -> Option<(Option<NodeId>, String)> {
     let (mut own, end) = (evidence.answerers(culprit), culprit.last().event);
     let server = own.last().copied();
     chain.add(Rank::Essential, Line { mark: '✗', ..evidence.sentence(culprit, None) });
-    if let Some(line) = evidence.trigger(culprit) {
+    if let Some((line, sender)) = evidence.trigger(culprit) {
         // That server may be the source of the answer.
-        own.extend(named_in(&line.text).nth(1));
+        own.push(sender);
         chain.add(Rank::Essential, line);
     }
     let earlier = evidence.operations.iter().rev().filter(|one| one.began.event < end && one.began != culprit.began);
@@ -48,7 +48,7 @@ pub(super) fn add(chain: &mut Chain<'_>) -> Option<(Option<NodeId>, String)> {
     let from = important.iter().map(|asked| asked.began.event).fold(culprit.began.event, u64::min);
     chain.faults(from, &own);
     if let Some(server) = server {
-        add_server(chain, server, (source.map_or(from, |source| source.last().event), from), culprit);
+        add_server(chain, server, source.map_or(from, |source| source.last().event), from, culprit);
     }
     let mut of_key = evidence.operations.iter().filter(|one| one.operation.key == culprit.operation.key);
     let is_register =
@@ -57,18 +57,19 @@ pub(super) fn add(chain: &mut Chain<'_>) -> Option<(Option<NodeId>, String)> {
 }
 
 /// Adds what is known of the server before the operations that contradict its answer. `since` is the end of the write that it shows.
-fn add_server(chain: &mut Chain<'_>, server: NodeId, (since, from): (u64, u64), culprit: &Asked) {
+fn add_server(chain: &mut Chain<'_>, server: NodeId, since: u64, from: u64, culprit: &Asked) {
     chain.earlier_damage(from, server);
     for told in chain.story(since).iter().filter(|told| told.entry.event < from) {
-        if matches!(told.kind, Kind::Leads | Kind::Network) || told.node == server && told.kind != Kind::State {
+        if matches!(told.category, Category::Leads | Category::Network)
+            || told.node == server && told.category != Category::State
+        {
             chain.tell(Rank::Low, told);
         }
     }
-    let role = chain
-        .story(0)
-        .iter()
-        .rfind(|told| told.node == server && matches!(told.kind, Kind::Leads | Kind::State | Kind::Restart));
-    role.filter(|told| told.kind != Kind::Restart).into_iter().for_each(|told| chain.tell(Rank::Middle, told));
+    let role = chain.story(0).iter().rfind(|told| {
+        told.node == server && matches!(told.category, Category::Leads | Category::State | Category::Restart)
+    });
+    role.filter(|told| told.category != Category::Restart).into_iter().for_each(|told| chain.tell(Rank::Middle, told));
     let last = chain.output(server, &(culprit.began.event..culprit.last().event)).next_back();
     last.into_iter().for_each(|line| chain.quote(Rank::Low, line));
     chain.problems(Rank::Spare, server, &(from..culprit.last().event), 2);

@@ -1,7 +1,8 @@
 //! Collects the lines that an account can have, each with a rank, and keeps the best ones.
 
 use super::Line;
-use crate::evidence::{Evidence, Kind, Output, Told};
+use crate::evidence::{Category, Evidence, Output, Told};
+use crate::timeline::Topic;
 use crate::view::EventRef;
 use raftbox_check::programs::is_entry;
 use raftbox_check::reasons::last_line;
@@ -91,34 +92,37 @@ impl<'a> Chain<'a> {
     /// Whether a sentence is about a restart after which a file lacks something.
     pub(super) fn has_loss(&self, told: &Told) -> bool {
         let restart = self.evidence.restarts.iter().find(|restart| restart.event.0 == told.entry.event);
-        told.kind == Kind::Restart
-            && restart.map_or_else(|| told.entry.text.contains(" lost"), |restart| !restart.losses.is_empty())
+        told.category == Category::Restart
+            && restart.map_or(told.topic == Topic::Restarts { has_loss: true }, |restart| !restart.losses.is_empty())
     }
 
     /// Adds the faults from an event on, and those that are in force then. `own` are the machines that the failure concerns.
     pub(super) fn faults(&mut self, from: u64, own: &[NodeId]) {
         let (before, since) = self.story(0).split_at(self.story(0).len() - self.story(from).len());
         let last = |is: &dyn Fn(&Told) -> bool| before.iter().rfind(|told| is(told));
-        let split =
-            last(&|told| told.kind == Kind::Network).filter(|told| !told.entry.text.ends_with("all links work"));
+        let split = last(&|told| told.category == Category::Network)
+            .filter(|told| told.topic == Topic::Network { is_whole: false });
         let states = own.iter().filter_map(|node| {
-            last(&|told| told.node == *node && matches!(told.kind, Kind::Stop | Kind::Restart | Kind::Pause))
+            last(&|told| {
+                told.node == *node && matches!(told.category, Category::Stop | Category::Restart | Category::Pause)
+            })
         });
-        let in_force = states.filter(|told| told.entry.mark != '▲').chain(split);
+        let in_force =
+            states.filter(|told| told.category == Category::Stop || told.topic == Topic::Pauses).chain(split);
         let all = Vec::from_iter(in_force.chain(since));
         // Of many restarts, the first one after the start is the nearest to it.
         let mut seen = BTreeSet::new();
         for (place, told) in all.iter().copied().enumerate() {
-            let follows_signal = told.kind == Kind::Stop
+            let follows_signal = told.category == Category::Stop
                 && place > 0
                 && all[place - 1].node == told.node
-                && all[place - 1].entry.text.contains(" SIG");
+                && matches!(all[place - 1].topic, Topic::Signal(_));
             if follows_signal {
                 continue;
             }
-            let (is_own, is_first) = (own.contains(&told.node), seen.insert((told.node, told.kind as u8)));
-            let rank = match told.kind {
-                Kind::State => continue,
+            let (is_own, is_first) = (own.contains(&told.node), seen.insert((told.node, told.category as u8)));
+            let rank = match told.category {
+                Category::State => continue,
                 _ if self.has_loss(told) => {
                     if is_own {
                         Rank::High
@@ -126,13 +130,13 @@ impl<'a> Chain<'a> {
                         Rank::Middle
                     }
                 }
-                Kind::Disk if is_own => Rank::High,
-                Kind::Stop | Kind::Restart if is_own && is_first => Rank::High,
-                Kind::Stop | Kind::Restart | Kind::Pause if is_own => Rank::Middle,
-                Kind::Leads | Kind::Network => Rank::Middle,
-                Kind::Clock if is_own => Rank::Low,
-                Kind::Stop | Kind::Restart | Kind::Pause => Rank::Low,
-                Kind::Clock | Kind::Disk => continue,
+                Category::Disk if is_own => Rank::High,
+                Category::Stop | Category::Restart if is_own && is_first => Rank::High,
+                Category::Stop | Category::Restart | Category::Pause if is_own => Rank::Middle,
+                Category::Leads | Category::Network => Rank::Middle,
+                Category::Clock if is_own => Rank::Low,
+                Category::Stop | Category::Restart | Category::Pause => Rank::Low,
+                Category::Clock | Category::Disk => continue,
             };
             self.tell(rank, told);
             if is_own {
@@ -144,16 +148,16 @@ impl<'a> Chain<'a> {
     /// Adds the last line of a program before it stops, or the first problem that it reports when it restarts.
     pub(super) fn words_at(&mut self, told: &Told, rank: Rank) {
         let Told { entry, node, .. } = told;
-        match told.kind {
-            Kind::Stop => {
+        match told.category {
+            Category::Stop => {
                 let last = self
                     .output(*node, &(0..entry.event))
                     .next_back()
                     .filter(|line| entry.at - line.moment.at <= LAST_WORDS);
-                let has_ended = entry.text.contains(" ends");
+                let has_ended = told.topic == Topic::Exits;
                 last.into_iter().for_each(|line| self.quote(if has_ended { rank } else { Rank::Spare }, line));
             }
-            Kind::Restart => {
+            Category::Restart => {
                 let mut first = self
                     .output(*node, &(entry.event..self.end.event))
                     .take_while(|line| line.moment.at - entry.at <= LAST_WORDS);
@@ -168,7 +172,7 @@ impl<'a> Chain<'a> {
     /// Adds the last damage of a machine's disk before an event.
     pub(super) fn earlier_damage(&mut self, before: u64, node: NodeId) {
         let earlier = self.story(0).iter().filter(|told| told.entry.event < before && told.node == node);
-        let damage = earlier.rev().find(|told| told.kind == Kind::Disk || self.has_loss(told));
+        let damage = earlier.rev().find(|told| told.category == Category::Disk || self.has_loss(told));
         damage.into_iter().for_each(|told| self.tell(Rank::Middle, told));
     }
 

@@ -2,7 +2,7 @@
 
 use super::Line;
 use super::chain::{Chain, Rank};
-use crate::evidence::{Kind, Output};
+use crate::evidence::{Category, Output};
 use raftbox_check::assertions;
 use raftbox_check::reasons::begins_crash;
 use raftbox_event::{Endpoint, Micros, NodeId, SERVERS_MAX};
@@ -18,7 +18,7 @@ const SILENCE: Micros = 2_000_000;
 /// Adds the life of a server since its last start.
 pub(super) fn add_end(chain: &mut Chain<'_>, node: NodeId) {
     let (evidence, end) = (chain.evidence, chain.end.event);
-    let restart = chain.story(0).iter().rfind(|told| told.node == node && told.kind == Kind::Restart);
+    let restart = chain.story(0).iter().rfind(|told| told.node == node && told.category == Category::Restart);
     let from = restart.map_or(0, |told| told.entry.event);
     restart.into_iter().for_each(|told| chain.tell(Rank::Essential, told));
     chain.faults(from, &[node]);
@@ -33,11 +33,12 @@ pub(super) fn add_end(chain: &mut Chain<'_>, node: NodeId) {
     }
 }
 
-/// Adds the lines for a violation in the output of these machines: their lines about its index, and their recent life.
-pub(super) fn add_report(chain: &mut Chain<'_>, what: &str, named: &[NodeId]) {
-    let (end, index) = (chain.end, what.split_once("index ").and_then(|(_, rest)| rest.split([' ', ',']).next()));
-    let names_index =
-        |line: &&Output| line.text.split(|letter: char| !letter.is_alphanumeric()).any(|word| Some(word) == index);
+/// Adds the lines for a violation in the output of these machines: their lines about its entry, and their recent life.
+pub(super) fn add_report(chain: &mut Chain<'_>, entry: Option<u64>, named: &[NodeId]) {
+    let (end, index) = (chain.end, entry.map(|index| index.to_string()));
+    let names_index = |line: &&Output| {
+        line.text.split(|letter: char| !letter.is_alphanumeric()).any(|word| Some(word) == index.as_deref())
+    };
     let all = 0..end.event + 1;
     let lines = Vec::from_iter(named.iter().filter_map(|node| chain.output(*node, &all).rfind(names_index)));
     let first = lines.iter().map(|line| line.moment.at).fold(end.at, Micros::min).saturating_sub(RECENT);
@@ -67,7 +68,7 @@ pub(super) fn add_standstill(chain: &mut Chain<'_>) {
     chain
         .story(from)
         .iter()
-        .filter(|told| told.kind != Kind::State)
+        .filter(|told| told.category != Category::State)
         .take(3)
         .for_each(|told| chain.tell(Rank::High, told));
     chain.faults(from, &servers);
@@ -82,13 +83,15 @@ pub(super) fn add_standstill(chain: &mut Chain<'_>) {
     }
     for node in servers {
         // A Rust program outlives the panic of a thread or a task.
-        let restart = chain.story(0).iter().rfind(|told| told.node == node && told.kind == Kind::Restart);
+        let restart = chain.story(0).iter().rfind(|told| told.node == node && told.category == Category::Restart);
         let life = restart.map_or(0, |told| told.entry.event)..end.event;
         let panic = chain.output(node, &life).skip_while(|line| !begins_crash(&line.text));
         panic.take(2).for_each(|line| chain.quote(Rank::Essential, line));
         chain.problems(Rank::Middle, node, &(from..end.event), 1);
-        let role =
-            chain.story(0).iter().rfind(|told| told.node == node && matches!(told.kind, Kind::Leads | Kind::State));
+        let role = chain
+            .story(0)
+            .iter()
+            .rfind(|told| told.node == node && matches!(told.category, Category::Leads | Category::State));
         role.into_iter().for_each(|told| chain.tell(Rank::Middle, told));
     }
 }

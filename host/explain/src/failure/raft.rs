@@ -2,51 +2,31 @@
 
 use super::Line;
 use super::chain::{Chain, Rank};
-use crate::evidence::Kind;
+use crate::evidence::Category;
+use crate::timeline::Topic;
 use raftbox_abi::note::Body;
+use raftbox_check::Breach;
 use raftbox_event::{Micros, NodeId};
 use std::collections::BTreeSet;
 
 /// The time before a violation without an entry or a term, whose faults its account has.
 const RECENT: Micros = 3_000_000;
 
-/// The index and the term that a violation names first.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub(crate) struct Subject {
-    index: Option<u64>,
-    term: Option<u64>,
-}
-
-impl Subject {
-    pub(crate) fn of(what: &str) -> Self {
-        let words = Vec::from_iter(what.split(|letter: char| !letter.is_alphanumeric() && letter != '@'));
-        let after = |wanted: &[&str]| {
-            words
-                .windows(2)
-                .filter(|pair| wanted.contains(&pair[0]))
-                .find_map(|pair| pair[1].split('@').next()?.parse().ok())
-        };
-        let entry = || words.iter().find_map(|word| word.split_once('@')?.0.parse().ok());
-        let index = after(&["without"]).or_else(entry).or_else(|| after(&["index", "entry"]));
-        Self { index, term: after(&["term"]) }
-    }
-
-    /// Whether a note can be about it.
-    pub(crate) fn concerns(self, body: &Body) -> bool {
-        match *body {
-            Body::Append { index, .. } | Body::Apply { index, .. } => self.index == Some(index),
-            // Only the first commit counts, and a node commits a limited number of entries at once.
-            Body::Commit { index } => self.index.is_some_and(|own| (own..own.saturating_add(1_000)).contains(&index)),
-            Body::Truncate { from } => self.index.is_some_and(|own| from <= own),
-            Body::HardState { term, vote } => self.index.is_none() && self.term == Some(term) && vote != 0,
-            _ => false,
-        }
+/// Whether a note can be about the entry or the term of a violation.
+pub(crate) fn concerns(breach: &Breach, body: &Body) -> bool {
+    match *body {
+        Body::Append { index, .. } | Body::Apply { index, .. } => breach.entry == Some(index),
+        // Only the first commit counts, and a node commits a limited number of entries at once.
+        Body::Commit { index } => breach.entry.is_some_and(|own| (own..own.saturating_add(1_000)).contains(&index)),
+        Body::Truncate { from } => breach.entry.is_some_and(|own| from <= own),
+        Body::HardState { term, vote } => breach.entry.is_none() && breach.term == Some(term) && vote != 0,
+        _ => false,
     }
 }
 
 /// Adds the lines for a violation that names these nodes.
-pub(super) fn add(chain: &mut Chain<'_>, what: &str, named: &[NodeId]) {
-    let (evidence, end, subject) = (chain.evidence, chain.end, Subject::of(what));
+pub(super) fn add(chain: &mut Chain<'_>, term: Option<u64>, named: &[NodeId]) {
+    let (evidence, end) = (chain.evidence, chain.end);
     let (mut seen, mut holders, mut from) = (BTreeSet::new(), BTreeSet::new(), None);
     for (moment, node, body) in &evidence.notes {
         let is_named = named.contains(node);
@@ -80,9 +60,8 @@ pub(super) fn add(chain: &mut Chain<'_>, what: &str, named: &[NodeId]) {
         from = from.or(Some(moment.event));
         chain.add(rank, Line::new(*moment, mark, &text));
     }
-    let is_election = |text: &str| subject.term.is_some_and(|term| Subject::of(text).term == Some(term));
     let elections =
-        Vec::from_iter(chain.story(0).iter().filter(|told| told.kind == Kind::Leads && is_election(&told.entry.text)));
+        Vec::from_iter(chain.story(0).iter().filter(|told| term.is_some() && told.topic == Topic::Leadership { term }));
     elections.iter().for_each(|told| chain.tell(Rank::Essential, told));
     let recent =
         chain.story(0).iter().find(|told| end.at.saturating_sub(told.entry.at) <= RECENT).map(|told| told.entry.event);
@@ -95,30 +74,9 @@ pub(super) fn add(chain: &mut Chain<'_>, what: &str, named: &[NodeId]) {
             .story(0)
             .iter()
             .rev()
-            .filter(|told| told.node == *node && matches!(told.kind, Kind::Leads | Kind::State));
+            .filter(|told| told.node == *node && matches!(told.category, Category::Leads | Category::State));
         states.take(2).zip([Rank::Middle, Rank::Spare]).for_each(|(told, rank)| chain.tell(rank, told));
         chain.problems(Rank::Low, *node, &(from..end.event + 1), 1);
         chain.output(*node, &(from..end.event + 1)).rev().take(1).for_each(|line| chain.quote(Rank::Spare, line));
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn a_violation_names_its_entry_or_its_term() {
-        for (what, index, term) in [
-            (
-                "S5 was elected leader of term 4 with a log up to 9@3, without 4@2, which S1 had committed",
-                Some(4),
-                Some(4),
-            ),
-            ("S1 applied 7@2, but S2 had applied 7@1", Some(7), None),
-            ("S1 answered a read at index 12, but has applied only up to 3", Some(12), None),
-            ("S1 and S2 both led term 3 (Election Safety, 5.2)", None, Some(3)),
-        ] {
-            assert_eq!(Subject::of(what), Subject { index, term }, "{what}");
-        }
     }
 }

@@ -2,8 +2,8 @@
 
 use super::{Entry, seconds};
 use crate::signs::Tone;
-use raftbox_check::{Checkers, Verdict};
-use raftbox_event::Micros;
+use raftbox_check::{Breach, Checkers, Ruling};
+use raftbox_observe::EventRef;
 
 /// The story of a finished run, with a sentence for each violated property. `told` has the other sentences, each with
 /// the number of the event that completed it. `end` is the number and the time of the last event.
@@ -15,16 +15,15 @@ use raftbox_event::Micros;
 pub fn with_violations(
     mut told: Vec<(u64, Entry)>,
     checkers: &Checkers,
-    verdicts: &[(&'static str, Verdict)],
-    end: (u64, Micros),
+    rulings: &[Ruling],
+    end: EventRef,
 ) -> Vec<Entry> {
-    let first = checkers.first_violation().map_or(end.0, |(_, violation)| violation.event);
-    for (property, verdict) in verdicts {
-        let Verdict::Violated { event, at, what } = verdict else { continue };
-        let (text, (event, at)) = if *event < first {
-            (format!("{property} is violated since event {event}, at {}: {what}", seconds(*at)), end)
+    let first = checkers.first_breach().map_or(end.event, |breach| breach.event);
+    for breach @ &Breach { ref property, event, at, .. } in rulings.iter().filter_map(Ruling::breach) {
+        let (text, EventRef { event, at }) = if event < first {
+            (format!("{property} is violated since event {event}, at {}: {breach}", seconds(at)), end)
         } else {
-            (format!("{property} is violated: {what}"), (*event, *at))
+            (format!("{property} is violated: {breach}"), EventRef { event, at })
         };
         let place = told.partition_point(|(number, _)| *number <= event);
         told.insert(place, (event, Entry { event, at, mark: '✗', tone: Tone::Bad, text }));

@@ -4,7 +4,7 @@
 //! outcome is unknown, because it may have taken effect, or may do so later (thesis, 6.3).
 
 use super::{EventRef, Seen};
-use crate::account::Printed;
+use crate::judged_run::Printed;
 use crate::phrases::{reply, request};
 use raftbox_abi::client::{Attempt as Name, Reply};
 use raftbox_abi::note::{Body, ReadMode};

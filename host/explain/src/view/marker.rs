@@ -5,7 +5,7 @@ use crate::phrases::clock;
 use crate::turning::Point;
 use raftbox_abi::client::{Attempt, Reply};
 use raftbox_abi::note::Body;
-use raftbox_check::Verdict;
+use raftbox_check::{Breach, Ruling};
 use raftbox_event::sorted::Map;
 use raftbox_event::{Cause, Effect, Endpoint, Event, NodeId};
 
@@ -53,22 +53,11 @@ pub struct Tick {
     pub text: Box<str>,
 }
 
-/// The data behind a marker of a violation.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Violation {
-    /// Its event.
-    pub moment: EventRef,
-    /// The violated property.
-    pub property: &'static str,
-    /// The description of the checker.
-    pub what: String,
-}
-
 /// The markers of a run, by kind, each in order.
 #[derive(Clone, Debug, Default)]
 pub struct Ticks {
     kinds: Map<Kind, Vec<Tick>>,
-    violations: Vec<Violation>,
+    violations: Vec<Breach>,
     /// The time and the direction of the last link change. Links that change together have one marker.
     links: Option<(u64, bool)>,
 }
@@ -96,8 +85,7 @@ impl Ticks {
 
     /// The violations, in order.
     #[doc(hidden)]
-    #[must_use]
-    pub fn violations(&self) -> &[Violation] {
+    pub fn violations(&self) -> &[Breach] {
         &self.violations
     }
 
@@ -105,18 +93,12 @@ impl Ticks {
         self.kinds.or_default(kind).push(Tick { moment, text: text.into() });
     }
 
-    /// Replaces the markers of violations with those of new verdicts.
-    pub(super) fn judge(&mut self, verdicts: &[(&'static str, Verdict)]) {
-        let violated = verdicts.iter().filter_map(|(property, verdict)| match verdict {
-            Verdict::Violated { event, at, what } => {
-                Some(Violation { moment: EventRef { event: *event, at: *at }, property, what: what.clone() })
-            }
-            _ => None,
-        });
-        self.violations = in_order(violated.collect(), |violation| violation.moment.event);
-        let marker = |Violation { moment, property, what }: &Violation| Tick {
-            moment: *moment,
-            text: format!("{property} is violated: {what}").into(),
+    /// Replaces the markers of violations with those of new rulings.
+    pub(super) fn judge(&mut self, rulings: &[Ruling]) {
+        self.violations = in_order(rulings.iter().filter_map(Ruling::breach).cloned().collect(), |breach| breach.event);
+        let marker = |breach: &Breach| Tick {
+            moment: breach.moment(),
+            text: format!("{} is violated: {breach}", breach.property).into(),
         };
         self.kinds.insert(Kind::Violation, self.violations.iter().map(marker).collect());
     }

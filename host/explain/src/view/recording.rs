@@ -13,10 +13,10 @@ use super::film::narration::Narration;
 use super::sentence::Scene;
 use super::why::{self, Why};
 use super::{EventRef, Seen, Tables, View, lane};
-use crate::account::Account;
+use crate::judged_run::JudgedRun;
 use crate::timeline::{Entry, Timeline};
 use raftbox_abi::Note;
-use raftbox_check::Verdict;
+use raftbox_check::Ruling;
 use raftbox_event::codec::Malformed;
 use raftbox_event::sorted::SharedSort as _;
 use raftbox_event::trace::{Keep, Trace};
@@ -180,33 +180,20 @@ impl Recording {
     }
 
     /// Adds a marker for each violated property.
-    pub fn judge(&mut self, verdicts: &[(&'static str, Verdict)]) {
-        self.tables.ticks.judge(verdicts);
-    }
-
-    /// Adds what an account of this run tells: its story, its history, and a marker for each violated property.
-    pub fn add_account(&mut self, account: &Account) {
-        let is_own = |(own, other): (&Entry, &Entry)| (own.event, &own.text) == (other.event, &other.text);
-        // The sentences of an account have no data, so the film shows a foreign story as it is.
-        let mut narration = Narration::default();
-        if self.story.len() == account.story.len() && self.story.iter().zip(&account.story).all(is_own) {
-            narration = std::mem::take(&mut self.narration);
-        } else {
-            narration.extend(&Vec::from_iter(account.story.iter().cloned().map(Into::into)));
-        }
-        self.add_narrated(account, narration);
-    }
-
-    /// The same with the narration of that story.
     #[doc(hidden)]
-    pub fn add_narrated(&mut self, account: &Account, narration: Narration) {
-        self.story.clone_from(&account.story);
-        self.narration = narration;
+    pub fn mark_violations(&mut self, rulings: &[Ruling]) {
+        self.tables.ticks.judge(rulings);
+    }
+
+    /// Adds the story and the history of this run, and a marker for each violation.
+    #[doc(hidden)]
+    pub fn add_judged(&mut self, run: &JudgedRun) {
+        self.story.clone_from(&run.story);
+        self.narration.clone_from(&run.narration);
         let mut operations = std::mem::take(&mut self.tables.operations);
-        operations
-            .add_printed(&account.history, |event| EventRef { event, at: self.event(event).map_or(0, |(at, _)| at) });
+        operations.add_printed(&run.history, |event| EventRef { event, at: self.event(event).map_or(0, |(at, _)| at) });
         self.tables.operations = operations;
-        self.judge(&account.verdicts);
+        self.mark_violations(&run.rulings);
     }
 
     /// The number of events.
@@ -233,7 +220,7 @@ impl Recording {
         &self.story
     }
 
-    pub(super) fn narration(&self) -> &Narration {
+    pub(crate) fn narration(&self) -> &Narration {
         &self.narration
     }
 

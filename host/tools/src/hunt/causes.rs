@@ -1,14 +1,16 @@
 //! Groups the failures of a hunt by their cause, because one bug fails many seeds in nearly the same way.
 //!
-//! Two failures have the same cause if they violate the same property, and their descriptions differ only in numbers and
-//! nodes. The machine never matters. Among Raft guests only the first failure of a run counts, because later ones may follow from it.
+//! Two failures have the same cause if they have the same [`CauseKey`].
+//! Among Raft guests only the first failure of a run counts, because later ones may follow from it.
 //! Tests and servers also fail by themselves, so each of their failures counts.
 
-use super::Broken;
+use crate::released::failures as released;
 use raftbox_check::LINEARIZABILITY;
-use raftbox_check::programs::{ELECTION_SAFETY, PROGRAMS, WITH_POSIX, parts};
+use raftbox_check::programs::{ELECTION_SAFETY, PROGRAMS};
+use raftbox_scenario::judgement::{CauseKey, Failure};
 use serde::{Deserialize, Serialize};
 use std::collections::{BTreeMap, BTreeSet};
+use std::sync::OnceLock;
 
 /// A cause of failures.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -16,7 +18,7 @@ pub struct Cause {
     /// The seed that fails after the fewest events. It is the easiest one to understand.
     pub seed: u64,
     /// The first failure of that seed.
-    pub first: Broken,
+    pub first: Failure,
     /// The number of seeds with this cause.
     pub seeds: u64,
     /// The other properties that failed later in these runs, each with its number of seeds.
@@ -37,13 +39,13 @@ pub enum Tested {
 impl Tested {
     /// Describes a failure. A test has no events with numbers.
     #[must_use]
-    pub fn describe(self, failure: &Broken) -> String {
+    pub fn describe(self, failure: &Failure) -> String {
         if self == Self::Test { format!("{}: {}", failure.property, failure.what) } else { failure.to_string() }
     }
 
     /// Whether a failure may follow from the first one of its run.
-    fn follows(self, first: &Broken, failure: &Broken) -> bool {
-        let is_of_server = |one: &Broken| one.property == PROGRAMS && one.what.starts_with('S');
+    fn follows(self, first: &Failure, failure: &Failure) -> bool {
+        let is_of_server = |one: &Failure| one.exit.as_ref().is_some_and(|exit| exit.is_server);
         let is_wrong_answer =
             failure.event.is_some() && [LINEARIZABILITY, ELECTION_SAFETY].contains(&&*failure.property);
         match self {
@@ -56,45 +58,38 @@ impl Tested {
     }
 }
 
-/// Returns a text that all failures with the same cause share.
-#[doc(hidden)]
-#[must_use]
-pub fn key(property: &str, what: &str) -> String {
-    let what = what.strip_suffix(WITH_POSIX).unwrap_or(what);
-    // The operations around a wrong answer differ in each run, so only its kind counts.
-    let answer = what.split_once(", but no order").filter(|_| property == LINEARIZABILITY);
-    let what = answer.map_or(what, |(answer, _)| answer.split_once(" of ").map_or(answer, |(kind, _)| kind));
-    let (_, test, what) = if property == PROGRAMS { parts(what) } else { ("", None, what) };
-    format!("{property} {} {}", test.unwrap_or_default(), shape(what))
-}
-
 /// The causes of all failures so far.
 #[derive(Clone, Debug, Default)]
-pub struct Causes(BTreeMap<String, Cause>, Tested);
+pub struct Causes {
+    by_key: BTreeMap<CauseKey, Cause>,
+    tested: Tested,
+    /// The list that [`sorted`](Self::sorted) lends, until the next failure.
+    pub(crate) released: OnceLock<Vec<released::Cause>>,
+}
 
 impl Causes {
     pub(crate) fn of(tested: Tested) -> Self {
-        Self(BTreeMap::new(), tested)
+        Self { tested, ..Self::default() }
     }
 
     /// Adds the failures of a seed, the first one first. Returns whether one of their causes is new.
-    pub fn add(&mut self, seed: u64, broken: &[Broken]) -> bool {
-        let Some((first, others)) = broken.split_first() else { return false };
-        let (later, own): (Vec<_>, Vec<_>) = others.iter().partition(|other| self.1.follows(first, other));
+    pub(crate) fn insert(&mut self, seed: u64, failures: &[Failure]) -> bool {
+        self.released.take();
+        let Some((first, others)) = failures.split_first() else { return false };
+        let (later, own): (Vec<_>, Vec<_>) = others.iter().partition(|other| self.tested.follows(first, other));
         let (mut seen, mut is_new) = (BTreeSet::new(), false);
         for failure in std::iter::once(first).chain(own) {
-            let key = key(&failure.property, &failure.what);
-            if !seen.insert(key.clone()) {
+            if !seen.insert(&failure.cause) {
                 continue;
             }
             let new = || Cause { seed, first: failure.clone(), seeds: 0, later: BTreeMap::new() };
-            let cause = self.0.entry(key).or_insert_with(new);
+            let cause = self.by_key.entry(failure.cause.clone()).or_insert_with(new);
             cause.seeds += 1;
             is_new |= cause.seeds == 1;
             if length(seed, failure) < length(cause.seed, &cause.first) {
                 (cause.seed, cause.first) = (seed, failure.clone());
             }
-            let names = later.iter().filter(|_| failure == first).map(|later| name(later));
+            let names = later.iter().filter(|_| failure == first).map(|later| later.name());
             for name in names.filter(|name| *name != first.property).collect::<BTreeSet<_>>() {
                 *cause.later.entry(name.to_owned()).or_default() += 1;
             }
@@ -103,101 +98,26 @@ impl Causes {
     }
 
     /// Returns all causes. Those with the shortest runs come first.
-    #[must_use]
-    pub fn sorted(&self) -> Vec<&Cause> {
-        let mut causes: Vec<&Cause> = self.0.values().collect();
+    pub(crate) fn shortest_first(&self) -> Vec<&Cause> {
+        let mut causes: Vec<&Cause> = self.by_key.values().collect();
         causes.sort_by_key(|cause| length(cause.seed, &cause.first));
         causes
     }
 }
 
-/// Returns the name of a failure: its property, or for a program its failed test or its machine.
-#[doc(hidden)]
-#[must_use]
-pub fn name(failure: &Broken) -> &str {
-    let (machine, test, _) = parts(&failure.what);
-    if failure.property == PROGRAMS { test.unwrap_or(machine) } else { &failure.property }
-}
-
 /// Returns the length of a run up to its failure, and the seed, which decides between equal lengths. An undecided property
 /// counts as the longest run.
-fn length(seed: u64, first: &Broken) -> (u64, u64) {
+fn length(seed: u64, first: &Failure) -> (u64, u64) {
     (first.event.unwrap_or(u64::MAX), seed)
-}
-
-/// Returns a description without its numbers and nodes. `S1, S2 and S4` and `S3` have the same shape. A place in a source
-/// file, such as `queue_test.go:51:`, stays, and so does an exit code.
-fn shape(what: &str) -> String {
-    let mut shape: Vec<String> = Vec::new();
-    for word in what.split_whitespace() {
-        let is_code = matches!(shape.as_slice(), [.., exit, code] if exit == "exit" && code == "code");
-        let word = if is_place(word) || is_code { word.to_owned() } else { without_numbers(word) };
-        // An item of a list takes the place of the item before it.
-        let is_item = word.starts_with('#');
-        match shape.as_slice() {
-            [.., before, and] if is_item && and == "and" && before.starts_with('#') => {
-                shape.truncate(shape.len() - 2);
-            }
-            [.., before] if is_item && before == "#," => drop(shape.pop()),
-            _ => {}
-        }
-        shape.push(word);
-    }
-    shape.join(" ")
-}
-
-/// Whether a word is a place in a source file.
-fn is_place(word: &str) -> bool {
-    let mut parts = word.split(':');
-    let is_file = parts.next().is_some_and(|file| {
-        file.rsplit_once('.').is_some_and(|(_, kind)| kind.starts_with(|c: char| c.is_ascii_alphabetic()))
-    });
-    is_file && parts.next().is_some_and(|line| !line.is_empty() && line.bytes().all(|byte| byte.is_ascii_digit()))
-}
-
-/// Replaces each name or number that contains a digit, such as `S3`, `91@1` or `20.000`.
-fn without_numbers(word: &str) -> String {
-    let is_part = |c: char| c.is_alphanumeric() || "@._-".contains(c);
-    let (mut short, mut rest) = (String::new(), word);
-    while let Some(start) = rest.find(is_part) {
-        let (before, from) = rest.split_at(start);
-        let (part, after) = from.split_at(from.find(|c| !is_part(c)).unwrap_or(from.len()));
-        let end = part.trim_end_matches('.');
-        short += before;
-        short += if end.contains(|c: char| c.is_ascii_digit()) { "#" } else { end };
-        short += &part[end.len()..];
-        rest = after;
-    }
-    short + rest
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
+    use raftbox_scenario::released::failures::Broken;
 
     fn broken(property: &str, event: u64, what: &str) -> Broken {
         Broken { property: property.into(), event: Some(event), what: what.into() }
-    }
-
-    #[test]
-    fn only_numbers_and_nodes_do_not_matter() {
-        let same = [
-            ["S2 led term 6 with votes from S2 and S4 (5.2)", "S1 led term 13 with votes from S1, S3 and S5 (5.2)"],
-            ["20.000 s after S1, S2, S4 were healed, 0 of 9 reads", "3.000 s after S5 were healed, 2 of 12 reads"],
-            ["recovered 22@1, without 91@1.", "recovered 18@12, without 9@1."],
-        ];
-        for [one, other] in same {
-            assert_eq!(shape(one), shape(other));
-        }
-        let different = [
-            ["no leader was elected", "S2 was elected"],
-            ["pop_test.go:51: it is empty", "pop_test.go:60: it is empty"],
-            ["the assertion \"a\" of S1 does not hold", "the assertion \"b\" of S1 does not hold"],
-        ];
-        for [one, other] in different {
-            assert_ne!(shape(one), shape(other));
-        }
-        assert_eq!(shape("S2 and S4 lost 3 of 9 entries."), "# lost # of # entries.");
     }
 
     #[test]

@@ -14,12 +14,13 @@
 //! |---|---|---|
 //! | 1 | a hash of plan and guests together, 16 digits | 0.1.0 |
 //! | 2 | a hash of the plan, `-`, and a hash of the guests | 0.1.1 and 0.1.2. For programs: one hash of 32 digits |
-//! | 3 | the same for guests, programs and tests. A line also has counts, for `raftbox merge` | since 0.1.3 |
+//! | 3 | the same for guests, programs and tests. A line also has counts, for `raftbox merge` | 0.1.3 |
+//! | 4 | the same. A line also has the key of the cause of each failure | since 0.1.4 |
 
-use super::{Broken, Outcome};
 use raftbox_scenario::Library;
 use raftbox_scenario::plan::{Header, Plan, sha256};
 use raftbox_scenario::release::RELEASES;
+use raftbox_scenario::released::failures::Broken;
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 use std::collections::{BTreeMap, BTreeSet};
@@ -62,13 +63,6 @@ fn name_of_format_1(header: &Header) -> String {
 }
 
 impl Entry {
-    /// Creates the entry for the outcome of a run with this name.
-    #[must_use]
-    pub fn of(run: &str, outcome: &Outcome) -> Self {
-        let Outcome { seed, digest, broken, .. } = outcome;
-        Self { run: run.to_owned(), seed: *seed, digest: digest.to_string(), broken: broken.clone() }
-    }
-
     /// Returns the entry as a line.
     ///
     /// # Panics

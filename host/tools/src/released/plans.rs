@@ -1,8 +1,9 @@
 //! The released functions that take [stored](raftbox_scenario::stored) scenarios and plans.
 
+use super::failures::Outcome;
 use crate::hunt::ledger::{self, Before};
 use crate::hunt::tally::Tally;
-use crate::hunt::{self, Difference, Outcome, settings};
+use crate::hunt::{self, Difference, settings};
 use crate::shrink::{self, Failure};
 use raftbox_observe::Observed;
 use raftbox_scenario::Mistake;
@@ -18,7 +19,7 @@ use std::sync::atomic::AtomicBool;
 /// # Errors
 /// If the engine failed.
 pub fn judge<E: Engine<Turn>>(engine: Rc<E>, header: &Header) -> Result<Outcome, Abort> {
-    hunt::judge(engine, &header.load())
+    hunt::judge(engine, &header.load()).map(hunt::Outcome::store)
 }
 
 /// Does the same as [`judge`], but ends the run without a result as soon as `ends` is true.
@@ -30,7 +31,7 @@ pub fn judge_until<E: Engine<Turn>>(
     header: &Header,
     ends: &AtomicBool,
 ) -> Result<Option<Outcome>, Abort> {
-    hunt::judge_until(engine, &header.load(), ends)
+    Ok(hunt::judge_until(engine, &header.load(), ends)?.map(hunt::Outcome::store))
 }
 
 /// Does the same as [`judge_until`], and passes each event to `observe`.
@@ -43,7 +44,7 @@ pub fn judge_and_observe<E: Engine<Turn>>(
     ends: &AtomicBool,
     observe: impl FnMut(&Observed<'_>),
 ) -> Result<Option<Outcome>, Abort> {
-    hunt::judge_and_observe(engine, &header.load(), ends, observe)
+    Ok(hunt::judge_and_observe(engine, &header.load(), ends, observe)?.map(hunt::Outcome::store))
 }
 
 /// Runs the plan of a header twice in parallel, and compares every event. It also compares the memory of the guests at
@@ -60,7 +61,7 @@ pub fn twice<E: Engine<Turn>>(engines: [Rc<E>; 2], header: &Header) -> Result<Op
 /// # Errors
 /// If an engine failed.
 pub fn judge_twice<E: Engine<Turn>>(engines: &[Rc<E>; 2], header: &Header) -> Result<Outcome, Abort> {
-    hunt::judge_twice(engines, &header.load())
+    hunt::judge_twice(engines, &header.load()).map(hunt::Outcome::store)
 }
 
 /// Does the same as [`judge_twice`], but ends the runs without a result as soon as `ends` is true.
@@ -72,7 +73,7 @@ pub fn judge_twice_until<E: Engine<Turn>>(
     header: &Header,
     ends: &AtomicBool,
 ) -> Result<Option<Outcome>, Abort> {
-    hunt::judge_twice_until(engines, &header.load(), ends)
+    Ok(hunt::judge_twice_until(engines, &header.load(), ends)?.map(hunt::Outcome::store))
 }
 
 /// Returns the name of the run of a header. It does not depend on the seed.

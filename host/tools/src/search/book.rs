@@ -7,7 +7,10 @@ use crate::hunt::Outcome;
 use crate::hunt::coverage::Covered;
 use crate::hunt::ledger::{self, Before, Entry};
 use crate::hunt::tally::Saved;
+use crate::released::failures::{load, store};
 use raftbox_event::trace::Digest;
+use raftbox_scenario::judgement::{CauseKey, Exit, Failure};
+use raftbox_scenario::released::failures::Broken;
 use serde::{Deserialize, Serialize};
 use std::borrow::Cow;
 use std::fs::{self, OpenOptions};
@@ -19,6 +22,9 @@ use std::path::PathBuf;
 pub(super) struct Line {
     #[serde(flatten)]
     pub(super) entry: Entry,
+    /// One for each failure of the entry, since format 4.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    causes: Vec<StoredCause>,
     #[serde(default)]
     events: u64,
     #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -31,11 +37,35 @@ pub(super) struct Line {
     pub(super) search: Option<About>,
 }
 
+/// The fields of a failure that a merge needs beside its text.
+#[derive(Serialize, Deserialize)]
+struct StoredCause {
+    key: CauseKey,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    exit: Option<Exit>,
+}
+
+impl StoredCause {
+    fn of(failure: &Failure) -> Self {
+        Self { key: failure.cause.clone(), exit: failure.exit.clone() }
+    }
+
+    fn failure(self, Broken { property, event, what }: Broken) -> Failure {
+        Failure { property, event, what, cause: self.key, exit: self.exit, breach: None }
+    }
+}
+
 impl Line {
     /// Returns the outcome, without its digest and its coverage.
     pub(super) fn outcome(self) -> Outcome {
         let (Entry { seed, broken, .. }, tally) = (self.entry, self.counts.map(Saved::tally).unwrap_or_default());
-        Outcome { seed, digest: Digest(0), events: self.events, broken, tally }
+        let failures = if self.causes.len() == broken.len() {
+            self.causes.into_iter().zip(broken).map(|(cause, broken)| cause.failure(broken)).collect()
+        } else {
+            // Format 3 and older have only the texts.
+            load(&broken)
+        };
+        Outcome { seed, digest: Digest(0), events: self.events, failures, tally }
     }
 }
 
@@ -74,7 +104,13 @@ impl Book {
     pub(super) fn write(&mut self, outcome: &Outcome, summary: &Summary) {
         let Some((path, file)) = self.file.as_mut().filter(|_| self.problem.is_none()) else { return };
         let line = Line {
-            entry: Entry::of(&self.run, outcome),
+            entry: Entry {
+                run: self.run.clone(),
+                seed: outcome.seed,
+                digest: outcome.digest.to_string(),
+                broken: store(&outcome.failures),
+            },
+            causes: outcome.failures.iter().map(StoredCause::of).collect(),
             events: outcome.events,
             counts: outcome.tally.saved(),
             covered: outcome.tally.coverage.beyond(&summary.tally.coverage),

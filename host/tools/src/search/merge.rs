@@ -111,7 +111,7 @@ impl Merged<'_> {
         for text in self.lines.values() {
             let outcome = serde_json::from_str::<Line>(text).expect("it was read before").outcome();
             summary.count(&outcome);
-            summary.report(outcome.seed, &outcome.broken, observer);
+            summary.report(outcome.seed, &outcome.failures, observer);
         }
         summary.tally.coverage = self.coverage.clone();
         summary.stopped = (summary.seeds < summary.wanted).then(|| match self.unfinished().is_empty() {

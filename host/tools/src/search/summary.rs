@@ -1,9 +1,12 @@
 //! The results of all seeds of a search.
 
 use super::{About, Observer, SEED, variable};
-use crate::hunt::causes::{self, Cause, Causes};
+use crate::hunt::Outcome;
+use crate::hunt::causes::{Cause, Causes};
 use crate::hunt::tally::Tally;
-use crate::hunt::{Broken, Outcome};
+use crate::released::failures::store;
+use raftbox_scenario::judgement::Failure;
+use raftbox_scenario::released::failures::Broken;
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
 use std::time::Duration;
@@ -48,7 +51,10 @@ pub struct Summary {
     pub wall: Duration,
     #[doc(hidden)]
     pub stopped: Option<Stop>,
-    causes: Causes,
+    /// The same as `failed`, with all fields.
+    #[doc(hidden)]
+    pub failures: BTreeMap<u64, Vec<Failure>>,
+    pub(crate) causes: Causes,
 }
 
 /// The most causes that a message lists.
@@ -61,11 +67,11 @@ impl Summary {
 
     /// Returns the summary of some seeds.
     #[doc(hidden)]
-    pub fn of(about: About, seeds: u64, failed: impl IntoIterator<Item = (u64, Vec<Broken>)>) -> Self {
+    pub fn of(about: About, seeds: u64, failed: impl IntoIterator<Item = (u64, Vec<Failure>)>) -> Self {
         let mut summary = Self { seeds, ..Self::new(about, seeds) };
-        summary.failed.extend(failed.into_iter().filter(|(_, failures)| !failures.is_empty()));
-        for (seed, failures) in &summary.failed {
-            summary.causes.add(*seed, failures);
+        for (seed, failures) in BTreeMap::from_iter(failed) {
+            summary.keep(seed, &failures);
+            summary.causes.insert(seed, &failures);
         }
         summary
     }
@@ -75,15 +81,20 @@ impl Summary {
         self.seeds += 1;
         self.events += outcome.events;
         self.tally.merge(&outcome.tally);
-        if !outcome.is_well() {
-            self.failed.insert(outcome.seed, outcome.broken.clone());
+        self.keep(outcome.seed, &outcome.failures);
+    }
+
+    fn keep(&mut self, seed: u64, failures: &[Failure]) {
+        if !failures.is_empty() {
+            self.failed.insert(seed, store(failures));
+            self.failures.insert(seed, failures.to_vec());
         }
     }
 
     /// Adds the causes of the next seed in order, and shows it to an observer.
-    pub(super) fn report(&mut self, seed: u64, failures: &[Broken], observer: &mut dyn Observer) {
+    pub(super) fn report(&mut self, seed: u64, failures: &[Failure], observer: &mut dyn Observer) {
         if !failures.is_empty() {
-            observer.fail(seed, failures, self.causes.add(seed, failures));
+            observer.fail(seed, failures, self.causes.insert(seed, failures));
         }
     }
 
@@ -101,13 +112,14 @@ impl Summary {
 
     /// Returns the different causes of the failures, each with its shortest run. One bug usually fails many seeds.
     #[must_use]
-    pub fn causes(&self) -> Vec<&Cause> {
-        self.causes.sorted()
+    #[doc(hidden)]
+    pub fn by_cause(&self) -> Vec<&Cause> {
+        self.causes.shortest_first()
     }
 
     /// Returns the message of a test that fails.
     pub(crate) fn problems(&self) -> Option<String> {
-        let mut lines = Vec::from_iter(self.causes().first().map(|Cause { seed, .. }| {
+        let mut lines = Vec::from_iter(self.by_cause().first().map(|Cause { seed, .. }| {
             format!("{self}\nto reproduce it: {SEED}={seed} and the same test, with --nocapture")
         }));
         // One seed or one shard need not reach everything.
@@ -121,13 +133,13 @@ impl Summary {
 
 impl fmt::Display for Summary {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let (causes, name) = (self.causes(), &self.about.name);
+        let (causes, name) = (self.by_cause(), &self.about.name);
         if causes.is_empty() {
             return write!(f, "{} seeds of {name} passed", self.seeds);
         }
         write!(f, "{} of {} seeds of {name} failed:", self.failed.len(), self.seeds)?;
         for Cause { seed, first, seeds, later } in causes.iter().take(SHOWN) {
-            let followed = self.failed[seed].iter().filter(|failure| later.contains_key(causes::name(failure)));
+            let followed = self.failures[seed].iter().filter(|failure| later.contains_key(failure.name()));
             for failure in std::iter::once(first).chain(followed.filter(|failure| *failure != first)) {
                 write!(f, "\n  seed {seed}: {}", self.about.tested.describe(failure))?;
             }

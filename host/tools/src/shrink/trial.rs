@@ -1,12 +1,12 @@
 //! Runs a plan, and looks for one violation in it.
 
 use super::Engines;
-use crate::hunt::causes::key;
 use crate::hunt::settings;
 use crate::trials::{IsDropped, Runner};
-use raftbox_check::{Verdict, Violation};
+use raftbox_check::{Breach, BreachKind, Ruling};
 use raftbox_event::Micros;
 use raftbox_event::trace::Keep;
+use raftbox_scenario::judgement::CauseKey;
 use raftbox_scenario::plan::{Header, Plan};
 use raftbox_sim::engine::{Abort, Engine};
 use raftbox_sim::simulation::{Record, Simulation};
@@ -14,32 +14,42 @@ use raftbox_sim::world::turn::Turn;
 use std::rc::Rc;
 use std::sync::atomic::{AtomicBool, Ordering};
 
-/// A property with its violation.
-type Found = (&'static str, Violation);
-
 /// The violation to look for. By default, that is the first one.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Wanted {
     pub(crate) property: Option<String>,
-    /// Its [cause](key). Programs end for many reasons, which all violate one property.
-    pub(crate) cause: Option<String>,
+    /// Its cause. Programs end for many reasons, which all violate one property.
+    pub(crate) cause: Option<CauseKey>,
     /// The time by which the run must show it.
     pub(crate) until: Option<Micros>,
 }
 
 impl Wanted {
+    /// Looks for the same violation in other runs.
+    pub(crate) fn like(breach: &Breach) -> Self {
+        let cause = matches!(breach.kind, BreachKind::Exit { .. }).then(|| CauseKey::of(breach));
+        Self { property: Some(breach.property.to_string()), cause, until: None }
+    }
+
+    fn matches(&self, breach: &Breach) -> bool {
+        self.property.as_ref().is_none_or(|property| *property == breach.property)
+            && self.cause.as_ref().is_none_or(|cause| *cause == CauseKey::of(breach))
+    }
+
     /// Returns the first such violation so far.
-    pub(crate) fn in_record(&self, record: &Record) -> Option<Found> {
-        let found = record.all_verdicts().into_iter().filter_map(|(name, verdict)| match verdict {
-            Verdict::Violated { event, at, what }
-                if self.cause.as_ref().is_none_or(|cause| *cause == key(name, &what)) =>
-            {
-                Some((name, Violation { event, at, what }))
-            }
-            _ => None,
-        });
-        let found = found.filter(|(name, _)| self.property.as_ref().is_none_or(|property| property == name));
-        found.min_by_key(|(_, found)| found.at)
+    pub(crate) fn in_record(&self, record: &Record) -> Option<Breach> {
+        let rulings = record.rulings();
+        rulings
+            .iter()
+            .filter_map(Ruling::breach)
+            .filter(|breach| self.matches(breach))
+            .min_by_key(|breach| breach.at)
+            .cloned()
+    }
+
+    /// Returns the first violation that the checkers have reported during the run, if it has the wanted property.
+    fn reported<'a>(&self, record: &'a Record) -> Option<&'a Breach> {
+        record.checkers.first_breach().filter(|breach| self.property.as_deref() == Some(&breach.property))
     }
 
     /// Runs on until a checker reports the violation, or up to the time for it. Returns `None` if the run has reached that time.
@@ -47,17 +57,15 @@ impl Wanted {
         &self,
         simulation: &mut Simulation<E>,
         is_ended: IsDropped<'_>,
-    ) -> Result<Option<Option<Found>>, Abort> {
+    ) -> Result<Option<Option<Breach>>, Abort> {
         while simulation.step(|_| ())? {
             let record = simulation.record();
             if is_ended() {
                 return Ok(Some(None));
             }
             // Most checkers report a violation at once, so the run can end here.
-            if let Some((name, violation)) = record.checkers.first_violation()
-                && self.property.as_deref() == Some(name)
-            {
-                return Ok(Some(Some((name, violation.clone()))));
+            if let Some(breach) = self.reported(record) {
+                return Ok(Some(Some(breach.clone())));
             }
             if self.until.is_some_and(|until| record.trace.at() > until) {
                 return Ok(None);
@@ -73,7 +81,7 @@ pub(super) fn find<E: Engine<Turn>>(
     header: &Header,
     wanted: &Wanted,
     is_ended: IsDropped<'_>,
-) -> Result<Option<Found>, Abort> {
+) -> Result<Option<Breach>, Abort> {
     let mut simulation = Simulation::start(Rc::clone(&engine), header, Keep::Nothing)?;
     let found = match wanted.run(&mut simulation, is_ended)? {
         Some(found) => found,
@@ -82,8 +90,7 @@ pub(super) fn find<E: Engine<Turn>>(
         None => Wanted { until: None, ..wanted.clone() }.run(&mut simulation, is_ended)?.flatten(),
     };
     // Nodes that reject their settings never answer, but that is another failure.
-    let is_late =
-        simulation.record().checkers.first_violation().is_none_or(|(name, _)| wanted.property.as_deref() != Some(name));
+    let is_late = wanted.reported(simulation.record()).is_none();
     let may_be_refused =
         found.is_some() && is_late && wanted.property.is_some() && !header.plan.scenario.has_programs();
     Ok(if may_be_refused && settings::refused(engine, header)?.is_some() { None } else { found })
@@ -99,7 +106,7 @@ pub(super) struct Trial {
 }
 
 /// A trial with its violation.
-pub(super) type Tried = (Trial, Result<Option<Violation>, Abort>);
+pub(super) type Tried = (Trial, Result<Option<Breach>, Abort>);
 
 /// Returns the runner of a thread with these engines.
 pub(super) fn runner<'a, E: Engine<Turn> + 'a>(
@@ -109,7 +116,7 @@ pub(super) fn runner<'a, E: Engine<Turn> + 'a>(
 ) -> Runner<'a, Trial, Tried> {
     let run = move |trial: &Trial, is_ended: IsDropped<'_>| {
         let ((engine, reference), header) = (engines.clone()?, Header { plan: trial.plan.clone(), ..header.clone() });
-        let Some((_, violation)) = find(engine, &header, &trial.wanted, is_ended)? else { return Ok(None) };
+        let Some(violation) = find(engine, &header, &trial.wanted, is_ended)? else { return Ok(None) };
         let shares = match reference.filter(|_| trial.has_reference) {
             Some(reference) => find(reference, &header, &trial.wanted, is_ended)?.is_some() || is_ended(),
             None => false,

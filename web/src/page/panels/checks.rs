@@ -2,36 +2,35 @@
 
 use crate::page::state::{page, session};
 use leptos::prelude::*;
-use raftbox_check::{Verdict, claim};
+use raftbox_check::{Ruling, Status, claim};
 use raftbox_explain::timeline::seconds;
-use raftbox_scenario::expectation::Expectation;
+use raftbox_scenario::expectation::Expectations;
 
 #[component]
 pub(super) fn Checks() -> impl IntoView {
     let page = page();
-    let verdicts = Memo::new(move |_| {
+    let rulings = Memo::new(move |_| {
         page.run.track();
         page.over.track();
-        let verdicts = session::with(|session| session.verdicts()).unwrap_or_default();
-        let broken = |(_, verdict): &(&'static str, Verdict)| verdict.is_violated();
+        let rulings = session::with(|session| session.rulings()).unwrap_or_default();
         // What is broken comes first; the others stay in their order.
-        let (mut broken, mut others): (Vec<_>, Vec<_>) = verdicts.into_iter().partition(broken);
+        let (mut broken, mut others): (Vec<_>, Vec<_>) = rulings.into_iter().partition(Ruling::is_violated);
         broken.append(&mut others);
         broken
     });
-    let row = move |(name, verdict): (&'static str, Verdict)| {
-        let open = verdict.inconclusive().unwrap_or_default();
-        let (class, more) = match verdict {
-            Verdict::Pass => ("holds", view! { <small>{name}</small> }.into_any()),
-            Verdict::Violated { event, at, what } => (
-                "violated",
-                view! {
-                    <small>{format!("{name}: {what}")}</small>
+    let row = move |ruling: Ruling| {
+        let (name, open) = (ruling.property, ruling.inconclusive().unwrap_or_default());
+        let (class, more) = match ruling.status {
+            Status::Held => ("holds", view! { <small>{name}</small> }.into_any()),
+            Status::Violated(breach) => {
+                let (event, at) = (breach.event, breach.at);
+                let more = view! {
+                    <small>{format!("{name}: {breach}")}</small>
                     <button type="button" class="linked" on:click=move |_| page.seek(event + 1)>{format!("Go to {}, event {event}", seconds(at))}</button>
-                }
-                .into_any(),
-            ),
-            Verdict::Unobserved { .. } | Verdict::Unknown { .. } => {
+                };
+                ("violated", more.into_any())
+            }
+            Status::Unobserved(_) | Status::Unknown(_) => {
                 ("open", view! { <small>{format!("{name}: {open}")}</small> }.into_any())
             }
         };
@@ -39,22 +38,18 @@ pub(super) fn Checks() -> impl IntoView {
     };
     let expectations = Memo::new(move |_| {
         page.run.track();
-        if page.over.get() { session::with(|session| session.expectations()).unwrap_or_default() } else { Vec::new() }
+        let all = page.over.get().then(|| session::with(|session| session.expectations())).flatten();
+        let Expectations { results, not_applicable } = all.unwrap_or_default();
+        let rows = results.iter().map(|one| (if one.is_met() { "holds" } else { "violated" }, one.to_string()));
+        Vec::from_iter(rows.chain(not_applicable.map(|remark| ("open", remark))))
     });
-    let expected = move |expectation: Expectation| {
-        let class = match (expectation.is_applicable(), expectation.is_met()) {
-            (false, _) => "open",
-            (true, true) => "holds",
-            (true, false) => "violated",
-        };
-        view! { <li class=class><span>{expectation.to_string()}</span></li> }
-    };
+    let expected = |(class, text): (&'static str, String)| view! { <li class=class><span>{text}</span></li> };
     view! {
         {move || (!expectations.read().is_empty()).then(|| view! {
             <h3>"Expected results"</h3>
             <ul class="checks" id="expected">{expectations.get().into_iter().map(expected).collect_view()}</ul>
         })}
         <h3>{move || if page.over.get() { "Checked at every event of this run" } else { "Checked so far" }}</h3>
-        <ul class="checks" id="properties">{move || verdicts.get().into_iter().map(row).collect_view()}</ul>
+        <ul class="checks" id="properties">{move || rulings.get().into_iter().map(row).collect_view()}</ul>
     }
 }

@@ -17,7 +17,7 @@ pub(crate) fn Question() -> impl IntoView {
         let _ = (page.run.get(), page.known.get());
         let subject = |session: &mut Session| {
             let first = session.recording().tables().ticks.violations().first()?;
-            Some((first.moment.at, Focus::of_violation(first.property).to_string()))
+            Some((first.at, Focus::of_violation(&first.property).to_string()))
         };
         let (at, shows) = session::with(subject).flatten()?;
         let is_seen = page.time.get() >= at && !page.playing.get() && page.beside.read().is_none();

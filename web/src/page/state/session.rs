@@ -10,17 +10,16 @@ use crate::built_in::built_in;
 use crate::engine::{Browser, BrowserNode};
 use crate::guest::Admitted;
 use crate::page::browser;
-use raftbox_check::{Contradiction, LINEARIZABILITY, Verdict};
+use raftbox_check::{Contradiction, LINEARIZABILITY, Ruling};
 use raftbox_event::trace::{Digest, Keep, Trace};
 use raftbox_event::{Endpoint, Micros, NodeId, datagram};
-use raftbox_explain::account::Account;
 use raftbox_explain::event_lines::log_line;
-use raftbox_explain::view::film::narration::Narration;
+use raftbox_explain::judged_run::JudgedRun;
 use raftbox_explain::view::picture::Picture;
 use raftbox_explain::view::{Recording, View};
 use raftbox_guest_bytes::BYTES;
 use raftbox_scenario::Declaration;
-use raftbox_scenario::expectation::Expectation;
+use raftbox_scenario::expectation::Expectations;
 use raftbox_scenario::fact::Fact;
 use raftbox_scenario::plan::{Header, Plan, sha256};
 use raftbox_sim::engine::{Abort, Engine as _, Node};
@@ -35,8 +34,7 @@ use std::sync::Arc;
 /// A run that the command has recorded, with the findings of the second module.
 pub(crate) struct RecordedRun {
     file: RunFile,
-    account: Account,
-    narration: Narration,
+    judged: JudgedRun,
 }
 
 /// A run to be shown: what is run, by which guests, and the bytes with which its digest starts.
@@ -62,15 +60,7 @@ impl Opened {
     /// The recorded run of programs in a file.
     pub(crate) fn recorded(file: RunFile, account: &str) -> Self {
         let (header, identity) = (file.header(), file.identity().to_vec());
-        Self {
-            header,
-            identity,
-            recorded: Some(Arc::new(RecordedRun {
-                file,
-                account: Account::read(account),
-                narration: Narration::read(account),
-            })),
-        }
+        Self { header, identity, recorded: Some(Arc::new(RecordedRun { file, judged: JudgedRun::read(account) })) }
     }
 
     /// Whether only the command can make this run.
@@ -254,7 +244,7 @@ fn begin(Opened { header, identity, recorded }: Opened) -> Result<Session, Strin
         let words = |bytes: &[u8]| Some(String::from_utf8_lossy(bytes).into_owned());
         let describe = if scenario.has_programs() { datagram::describe } else { words };
         recording.extend(recorded.file.body(), describe).map_err(|malformed| malformed.to_string())?;
-        recording.add_narrated(&recorded.account, recorded.narration.clone());
+        recording.add_judged(&recorded.judged);
         Source::File(recorded)
     } else {
         let engine = engine(&header.guests, scenario.arena.0)?;
@@ -332,14 +322,13 @@ impl Session {
         let record = simulation.record();
         self.recording.follow(&record.trace, |datagram| <BrowserNode as Node<Turn>>::describe(describer, datagram));
         // To judge takes long, so it is done where there is something new to say.
-        let first = record.checkers.first_violation().map(|(_, violation)| violation.event);
+        let first = record.checkers.first_breach().map(|breach| breach.event);
         if first != self.judged || self.over {
-            let verdicts = record.verdicts();
-            self.recording.judge(&verdicts);
+            let rulings = record.rulings();
+            self.recording.mark_violations(&rulings);
             self.judged = first;
-            let makes_no_sense =
-                |(property, verdict): &(&str, Verdict)| *property == LINEARIZABILITY && verdict.is_violated();
-            if self.over && verdicts.iter().any(makes_no_sense) {
+            let makes_no_sense = |ruling: &Ruling| ruling.property == LINEARIZABILITY && ruling.is_violated();
+            if self.over && rulings.iter().any(makes_no_sense) {
                 self.contradiction = record.checkers.contradiction();
             }
         }
@@ -404,7 +393,7 @@ impl Session {
     pub(crate) fn contradiction(&self) -> Option<&Contradiction> {
         match &self.source {
             Source::Engine(..) => self.contradiction.as_ref(),
-            Source::File(recorded) => recorded.account.contradiction.as_ref(),
+            Source::File(recorded) => recorded.judged.contradiction.as_ref(),
         }
     }
 
@@ -442,8 +431,8 @@ impl Session {
     }
 
     /// What the scenario and its steps expect, and whether it is so.
-    pub(crate) fn expectations(&self) -> Vec<Expectation> {
-        self.simulation().map(Simulation::expectations).unwrap_or_default()
+    pub(crate) fn expectations(&self) -> Expectations {
+        self.simulation().map(Simulation::judge_expectations).unwrap_or_default()
     }
 
     /// Whether, when the run of that scenario was over in which somebody did something, a property was violated and a fact was so,
@@ -454,7 +443,7 @@ impl Session {
             return false;
         }
         let is_violated =
-            |property| self.verdicts().iter().any(|(name, verdict)| *name == property && verdict.is_violated());
+            |property| self.rulings().iter().any(|ruling| ruling.property == property && ruling.is_violated());
         fact.is_none_or(|fact| self.fact(fact) == Some(true)) && violates.is_none_or(is_violated)
     }
 
@@ -474,7 +463,7 @@ impl Session {
         violations
             .iter()
             .find(|violation| property.is_empty() || violation.property == property)
-            .map(|violation| violation.moment.at)
+            .map(|violation| violation.at)
     }
 
     /// Whether a fact is so at the end of the run; nothing while that is not known.
@@ -484,10 +473,10 @@ impl Session {
     }
 
     /// What became of each property so far.
-    pub(crate) fn verdicts(&self) -> Vec<(&'static str, Verdict)> {
+    pub(crate) fn rulings(&self) -> Vec<Ruling> {
         match &self.source {
-            Source::Engine(simulation, _) => simulation.record().verdicts(),
-            Source::File(recorded) => recorded.account.verdicts.clone(),
+            Source::Engine(simulation, _) => simulation.record().rulings(),
+            Source::File(recorded) => recorded.judged.rulings.clone(),
         }
     }
 

@@ -21,10 +21,9 @@ use super::pace::Claim;
 use super::subject::{Evidence, Subject};
 use crate::view::band::{Band, Fault};
 use crate::view::client::{Attempt, Operation};
-use crate::view::marker::Violation;
 use crate::view::{EventRef, Recording, in_order};
 use leaders::{Election, Reach, asks, asks_again, denies, forced_to_ask, hands_over, members, steps_down};
-use raftbox_check::claim;
+use raftbox_check::{Breach, claim};
 use raftbox_event::sorted::Set;
 use raftbox_event::{Endpoint, Micros, NodeId};
 use repair::{Repair, repairs};
@@ -168,7 +167,7 @@ enum Happens<'a> {
     /// A leader on the smaller side of a split appends a write.
     Stuck(&'a Operation, NodeId),
     /// A property is violated.
-    Violates(&'a Violation),
+    Violates(&'a Breach),
 }
 
 /// The state of the script while it is written.
@@ -250,7 +249,7 @@ fn happenings(recording: &Recording) -> Vec<(EventRef, Happens<'_>)> {
             all.extend(tries.map(|pair| (pair[1].asked, Happens::Retries(operation, &pair[0], pair[1].to))));
         }
     }
-    all.extend(tables.ticks.violations().iter().map(|violation| (violation.moment, Happens::Violates(violation))));
+    all.extend(tables.ticks.violations().iter().map(|violation| (violation.moment(), Happens::Violates(violation))));
     all.extend(repairs(recording).into_iter().map(|(moment, repair)| (moment, Happens::Repairs(repair))));
     in_order(all, |(moment, _)| moment.event)
 }
@@ -357,11 +356,12 @@ impl Writer<'_> {
         }
     }
 
-    fn violates(&mut self, Violation { moment, property, what }: &Violation) -> Told {
+    fn violates(&mut self, breach: &Breach) -> Told {
+        let moment = breach.moment();
         self.claim(moment.at, moment.at, 2 * lasts::TURN);
         // In quotes, or the promise would read as a statement about this run.
-        let promised = format!("Promised: “{}.”", claim(property));
-        let told = Told::new(Weight::Now, "A promise is broken.", promised, what).mark("✗ broken");
+        let promised = format!("Promised: “{}.”", claim(&breach.property));
+        let told = Told::new(Weight::Now, "A promise is broken.", promised, breach.to_string()).mark("✗ broken");
         let evidence = Evidence::of(self.recording, &self.recording.view(moment.event));
         Told { subject: evidence.map(|evidence| evidence.promised), ..told }
     }

@@ -42,9 +42,9 @@ impl Writer<'_> {
             self.script.told.push(told.clone());
         }
         for violation in self.recording.tables().ticks.violations() {
-            let moment = violation.moment;
+            let moment = violation.moment();
             self.claim(moment.at.saturating_sub(EXCHANGE), moment.at, EXCHANGE_LASTS);
-            let told = self.wrong_answer(moment, &violation.what).unwrap_or_else(|| self.violates(violation));
+            let told = self.wrong_answer(moment, &violation.to_string()).unwrap_or_else(|| self.violates(violation));
             self.script.told.push(told.at(moment));
         }
         self.exchanges(detail);

@@ -1,7 +1,7 @@
-//! An account of a run of programs for the page: its story, the verdicts, and the history that the programs printed.
+//! A run of programs as the page needs it: its story, the rulings, and the history that the programs printed.
 //!
 //! The page shows such a run, but its first module leaves out what judges and tells it, since few readers need that. The second module
-//! makes the account as a text, a line for each item, with tabs between the fields.
+//! writes this as a text, a line for each item, with tabs between the fields.
 
 use crate::evidence::Evidence;
 use crate::recorded::{self, Finding};
@@ -11,20 +11,22 @@ use crate::view::film::narration::Narration;
 use raftbox_abi::Note;
 use raftbox_check::history::{Operation, REGISTER, shown};
 use raftbox_check::programs::{LOG_RULES, PROGRAMS};
-use raftbox_check::{Contradiction, Verdict};
+use raftbox_check::{Breach, Contradiction, Ruling, Status};
 use raftbox_event::{ClientId, Effect, Event, Micros, NodeId, printable};
-use raftbox_observe::Observed;
+use raftbox_observe::{EventRef, Observed};
 use raftbox_scenario::plan::Plan;
 use std::collections::BTreeMap;
 use std::fmt::Display;
 
-/// An account of a run of programs.
+/// A run of programs or of a lab, with its results.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub struct Account {
+pub struct JudgedRun {
     /// The story, in order.
     pub story: Vec<Entry>,
-    /// The verdict for each property.
-    pub verdicts: Vec<(&'static str, Verdict)>,
+    /// The story for the film.
+    pub narration: Narration,
+    /// The ruling on each property.
+    pub rulings: Vec<Ruling>,
     /// The operations in the printed history.
     pub history: Vec<Printed>,
     /// Why the history is not linearizable, if it is not.
@@ -54,10 +56,10 @@ fn property(name: &str) -> &'static str {
 /// The letters for the tones of a story. Programs have no terms.
 const TONES: [(char, Tone); 4] = [('p', Tone::Plain), ('f', Tone::Faint), ('g', Tone::Good), ('b', Tone::Bad)];
 
-impl Account {
-    /// Reads the events of a run, and also returns the narration for the film.
-    #[doc(hidden)]
-    pub fn narrated<'a>(plan: &Plan, events: impl Iterator<Item = (Micros, Event<'a>)>) -> (Self, Narration) {
+impl JudgedRun {
+    /// Reads the events of a run of programs.
+    #[must_use]
+    pub fn of<'a>(plan: &Plan, events: impl Iterator<Item = (Micros, Event<'a>)>) -> Self {
         let (mut timeline, mut programs) = (Timeline::of(&plan.scenario), plan.program_checks());
         for (index, (at, event)) in (0..).zip(events) {
             let observed = Observed { index, at, event: &event, note: None };
@@ -68,25 +70,25 @@ impl Account {
         programs.finish();
         let (sentences, mut narration) = (timeline.take_sentences(), Narration::default());
         narration.extend(&sentences);
-        let mut account =
-            Self { story: sentences.into_iter().map(|sentence| sentence.entry).collect(), ..Self::default() };
-        account.story.sort_by_key(|entry| entry.event);
-        account.verdicts.push(programs.end());
-        account.verdicts.extend(programs.violations().into_iter().skip(1).map(|later| (PROGRAMS, later)));
-        let judged = programs.judged();
-        account.verdicts.extend(programs.of_output(judged.as_ref().map(|judged| &judged.verdict)));
+        let mut run = Self {
+            story: sentences.into_iter().map(|sentence| sentence.entry).collect(),
+            narration,
+            ..Self::default()
+        };
+        run.story.sort_by_key(|entry| entry.event);
+        let judged = programs.judge_history();
+        run.rulings = programs.rulings(judged.as_ref());
+        run.rulings.retain(|ruling| ruling.property != LOG_RULES);
         if let Some(judged) = judged {
-            account.verdicts.push(judged.verdict);
-            account.history.extend(judged.operations.iter().map(|operation| printed(operation, false)));
-            account.history.extend(judged.failed.iter().map(|operation| printed(operation, true)));
-            account.history.sort_by_key(|operation| operation.asked);
-            account.contradiction = judged.contradiction;
+            run.history.extend(judged.operations.iter().map(|operation| printed(operation, false)));
+            run.history.extend(judged.failed.iter().map(|operation| printed(operation, true)));
+            run.history.sort_by_key(|operation| operation.asked);
+            run.contradiction = judged.contradiction;
         }
-        (account, narration)
+        run
     }
 
     /// Reads the events of a [watched run](recorded), which has its result in them.
-    #[doc(hidden)]
     #[must_use]
     pub fn of_recorded<'a>(plan: &Plan, events: impl Iterator<Item = (Micros, Event<'a>)>) -> Self {
         let (mut timeline, mut last) = (Timeline::of(&plan.scenario), None);
@@ -103,11 +105,14 @@ impl Account {
         let ((checked, finding), mut story) = (recorded::result(last.into_iter()).unwrap_or_default(), timeline.take());
         story.sort_by_key(|entry| entry.event);
         let held = checked.iter().filter(|name| finding.as_ref().is_none_or(|finding| finding.property != **name));
-        let mut verdicts = Vec::from_iter(held.map(|name| (property(name), Verdict::Pass)));
+        let mut rulings = Vec::from_iter(held.map(|name| Ruling::new(property(name), Status::Held)));
         if let Some(Finding { property: name, event, time: at, broken: what, .. }) = finding {
-            verdicts.insert(0, (property(&name), Verdict::Violated { event, at, what }));
+            rulings.insert(
+                0,
+                Ruling::new(property(&name), Breach::new(name.clone(), EventRef { event, at }, what).into()),
+            );
         }
-        Self { story, verdicts, ..Self::default() }
+        Self { story, rulings, ..Self::default() }
     }
 
     /// Adds the server that answered it to the text of each operation.
@@ -121,7 +126,7 @@ impl Account {
         self
     }
 
-    /// Writes the account as a text.
+    /// Writes it as a text.
     #[must_use]
     pub fn write(&self) -> String {
         let mut text = String::new();
@@ -137,11 +142,13 @@ impl Account {
             let tone = TONES.iter().find(|(_, other)| other == tone).map_or('p', |(letter, _)| *letter);
             line('s', &[event, at, mark, &tone, text]);
         }
-        for (property, verdict) in &self.verdicts {
-            match verdict {
-                Verdict::Violated { event, at, what } => line('v', &[property, event, at, what]),
-                Verdict::Pass => line('h', &[property]),
-                open => line('i', &[property, &open.inconclusive().unwrap_or_default()]),
+        for ruling @ Ruling { property, status } in &self.rulings {
+            match status {
+                Status::Violated(breach) => line('v', &[property, &breach.event, &breach.at, breach]),
+                Status::Held => line('h', &[property]),
+                Status::Unobserved(_) | Status::Unknown(_) => {
+                    line('i', &[property, &ruling.inconclusive().unwrap_or_default()]);
+                }
             }
         }
         for Printed { process, asked, answered, words, answer } in &self.history {
@@ -153,18 +160,18 @@ impl Account {
             conflict.iter().for_each(|event| line('x', &[event]));
             seen.iter().for_each(|event| line('w', &[event]));
         }
-        text
+        text + &self.narration.write()
     }
 
-    /// Reads the text of an account. It skips what it does not know.
+    /// Reads that text, and skips the lines that it does not know. A violation has only its event and its words, which the page shows.
     #[must_use]
     pub fn read(text: &str) -> Self {
-        let mut account = Self::default();
+        let mut run = Self { narration: Narration::read(text), ..Self::default() };
         for line in text.lines() {
             let fields: Vec<&str> = line.split('\t').collect();
-            account.line(&fields);
+            run.line(&fields);
         }
-        account
+        run
     }
 
     fn line(&mut self, fields: &[&str]) {
@@ -179,11 +186,11 @@ impl Account {
                 self.story.push(Entry { event, at, mark: letter(3), tone, text: text(5).into() });
             }
             "v" => {
-                let violated = Verdict::Violated { event: number(2), at: number(3), what: text(4).into() };
-                self.verdicts.push((property(), violated));
+                let breach = Breach::new(property(), EventRef { event: number(2), at: number(3) }, text(4).into());
+                self.rulings.push(Ruling::new(property(), breach.into()));
             }
-            "h" => self.verdicts.push((property(), Verdict::Pass)),
-            "i" => self.verdicts.push((property(), Verdict::Unknown { why: text(2).into() })),
+            "h" => self.rulings.push(Ruling::new(property(), Status::Held)),
+            "i" => self.rulings.push(Ruling::new(property(), Status::Unknown(text(2).into()))),
             "o" => self.history.push(Printed {
                 process: ClientId::try_from(event).unwrap_or(ClientId::MAX),
                 asked: at,
@@ -220,7 +227,9 @@ fn printed(Operation { process, key, call, asked, answered }: &Operation, has_fa
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::released::account::Account;
     use raftbox_check::LINEARIZABILITY;
+    use raftbox_check::Verdict;
     use raftbox_check::programs::HISTORY;
 
     #[test]

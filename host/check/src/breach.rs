@@ -1,0 +1,199 @@
+//! A violation as data. Accounts, causes and shrinking read its fields; only people read its text.
+
+use crate::mentions::Mentions;
+use raftbox_event::{Endpoint, Micros, NodeId};
+use raftbox_observe::EventRef;
+use serde::{Deserialize, Serialize};
+use std::borrow::Cow;
+use std::fmt;
+
+/// A violation of a property. It prints as its sentence, its section and its caveats.
+///
+/// No file stores it, so its fields can change. Only the two modules of the page exchange it as JSON.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[must_use]
+pub struct Breach {
+    /// The name of the property.
+    pub property: Cow<'static, str>,
+    /// The number of the event that showed it, from 0.
+    pub event: u64,
+    /// The time of that event.
+    pub at: Micros,
+    /// The machine that took the wrong step, if the checker knows it.
+    pub culprit: Option<Endpoint>,
+    /// The other machines that it concerns, each once.
+    pub others: Vec<Endpoint>,
+    /// The index of the one log entry that it is about.
+    pub entry: Option<u64>,
+    /// The one term that it is about.
+    pub term: Option<u64>,
+    /// Its kind.
+    pub kind: BreachKind,
+    /// The wrong step in words.
+    pub sentence: String,
+    /// The place of the rule in the paper or the thesis.
+    pub section: Option<Cow<'static, str>>,
+    /// Its circumstances, in the order of its text.
+    pub caveats: Vec<Caveat>,
+}
+
+/// The kinds of violations that accounts and causes treat differently.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub enum BreachKind {
+    /// A step or a state contradicts a rule.
+    Rule,
+    /// The cluster has stopped making progress.
+    Standstill,
+    /// No order of the operations explains an answer.
+    WrongAnswer {
+        /// The operation without its key, such as `put "7"`.
+        call: String,
+    },
+    /// A guest has trapped.
+    Trap,
+    /// A program has not ended well.
+    Exit {
+        /// The test that failed in it.
+        test: Option<String>,
+        /// The message of that test, or the way in which the program ended.
+        message: String,
+        /// Whether the host stopped it, and its output has no reason for that.
+        is_silent_trap: bool,
+    },
+}
+
+/// A circumstance of a violation.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub enum Caveat {
+    /// This fault had broken an [assumption](crate::assumptions) of Raft.
+    Assumption(String),
+    /// The disk of this server had a fault.
+    DamagedDisk(NodeId),
+    /// An earlier crash can have lost file names that ext4 keeps.
+    PosixNames,
+    /// The culprit runs `[setup]`.
+    InSetup,
+    /// The engine gave this reason for a trap.
+    TrapReason(String),
+}
+
+impl Breach {
+    /// Creates a violation of a rule that concerns no machine, entry or term.
+    pub fn new(property: impl Into<Cow<'static, str>>, moment: EventRef, sentence: String) -> Self {
+        Self {
+            property: property.into(),
+            event: moment.event,
+            at: moment.at,
+            culprit: None,
+            others: Vec::new(),
+            entry: None,
+            term: None,
+            kind: BreachKind::Rule,
+            sentence,
+            section: None,
+            caveats: Vec::new(),
+        }
+    }
+
+    /// Sets the culprit.
+    pub fn by(self, node: NodeId) -> Self {
+        Self { culprit: Some(Endpoint::of_node(node)), ..self }
+    }
+
+    /// Adds nodes that it concerns.
+    pub(crate) fn with(self, nodes: impl IntoIterator<Item = NodeId>) -> Self {
+        nodes.into_iter().map(Endpoint::Node).fold(self, Self::with_machine)
+    }
+
+    pub(crate) fn with_machine(mut self, machine: Endpoint) -> Self {
+        self.add_machines(&[machine]);
+        self
+    }
+
+    pub(crate) fn add_machines(&mut self, machines: &[Endpoint]) {
+        for machine in machines {
+            if self.machines().all(|known| known != *machine) {
+                self.others.push(*machine);
+            }
+        }
+    }
+
+    pub(crate) fn entry(self, index: impl Into<Option<u64>>) -> Self {
+        Self { entry: index.into(), ..self }
+    }
+
+    pub(crate) fn term(self, term: impl Into<Option<u64>>) -> Self {
+        Self { term: term.into(), ..self }
+    }
+
+    /// Sets the kind.
+    pub fn kind(self, kind: BreachKind) -> Self {
+        Self { kind, ..self }
+    }
+
+    pub(crate) fn section(self, section: &'static str) -> Self {
+        Self { section: Some(section.into()), ..self }
+    }
+
+    pub(crate) fn caveat(mut self, caveat: Option<Caveat>) -> Self {
+        self.caveats.extend(caveat);
+        self
+    }
+
+    /// Adds the machines, the entry and the term that a message of a guest or a program mentions.
+    pub(crate) fn quoting(mut self, message: &str) -> Self {
+        let Mentions { machines, entry, term } = Mentions::of(message);
+        self.add_machines(&machines);
+        Self { entry: self.entry.or(entry), term: self.term.or(term), ..self }
+    }
+
+    /// Adds the reason of a trap. It is in no event, so the checkers do not see it.
+    pub fn add_trap_reason(&mut self, reason: &str) {
+        let caveat = Caveat::TrapReason(reason.to_owned());
+        match self.kind {
+            // The reason has the message of the guest's panic.
+            BreachKind::Trap => *self = self.clone().quoting(reason).caveat(Some(caveat)),
+            _ => self.caveats.insert(0, caveat),
+        }
+    }
+
+    /// Returns a part of its sentence, followed by its caveats.
+    #[must_use]
+    pub fn with_caveats(&self, part: &str) -> String {
+        self.caveats.iter().fold(part.to_owned(), |text, caveat| text + &caveat.to_string())
+    }
+
+    /// Returns the event that showed it.
+    #[must_use]
+    pub fn moment(&self) -> EventRef {
+        EventRef { event: self.event, at: self.at }
+    }
+
+    /// Returns the culprit, and then the other machines.
+    pub fn machines(&self) -> impl Iterator<Item = Endpoint> {
+        self.culprit.into_iter().chain(self.others.iter().copied())
+    }
+}
+
+impl fmt::Display for Breach {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str(&self.sentence)?;
+        if let Some(section) = &self.section {
+            write!(f, " ({section})")?;
+        }
+        self.caveats.iter().try_for_each(|caveat| caveat.fmt(f))
+    }
+}
+
+/// The text follows the sentence of its violation directly.
+impl fmt::Display for Caveat {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Self::Assumption(fault) => write!(f, ". Raft does not promise this here: {fault}"),
+            Self::DamagedDisk(node) => write!(f, "; the disk of S{node} had a fault"),
+            Self::PosixNames => f.write_str(" (with disk.names = \"posix\")"),
+            Self::InSetup => f.write_str(" (it runs [setup])"),
+            Self::TrapReason(reason) => write!(f, ": {reason}"),
+        }
+    }
+}

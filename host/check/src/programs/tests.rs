@@ -1,0 +1,163 @@
+//! Tests of the checks of programs as a whole.
+
+use super::exits::{KILLED, TERMINATED};
+use super::*;
+use crate::{BreachKind, Verdict};
+use raftbox_event::{Cause, Decision, DiskFault, Endpoint};
+
+/// The verdicts on a client that prints a line each second, and then exits with this code.
+fn judged(lines: &[&str], code: u32) -> Programs {
+    let mut programs = Programs::default();
+    let node = SERVERS_MAX + 1;
+    let boot = Event::Cause(Cause::Boot { node, survivors: Vec::new() });
+    let printed = lines.iter().map(|line| Event::Effect(Effect::Printed { node, line: line.as_bytes() }));
+    let events: Vec<_> =
+        [boot].into_iter().chain(printed).chain([Event::Effect(Effect::Exited { node, code })]).collect();
+    for (index, event) in (0..).zip(&events) {
+        programs.observe(&Observed { index, at: index * 1_000_000, event, note: None });
+    }
+    programs.finish();
+    programs
+}
+
+fn history(lines: &[&str]) -> Option<(&'static str, Verdict)> {
+    judged(lines, 0).verdicts().into_iter().nth(1)
+}
+
+const WRITE: &str = r#"{"process": 0, "type": "invoke", "f": "write", "key": "x", "value": 1}"#;
+const READ: &str = r#"{"process": 1, "type": "invoke", "f": "read", "key": "x"}"#;
+
+fn read(value: u32) -> String {
+    format!(r#"{{"process": 1, "type": "ok", "f": "read", "key": "x", "value": {value}}}"#)
+}
+
+#[test]
+fn a_printed_history_is_judged_and_other_lines_are_not() {
+    let written = r#"{"process": 0, "type": "ok", "f": "write", "key": "x", "value": 1}"#;
+    let log = r#"{"process": "api", "type": "server", "level": "info"}"#;
+    assert_eq!(history(&["hello", log]), None);
+    assert_eq!(history(&[WRITE, log, written, READ, &read(1)]), Some((super::super::LINEARIZABILITY, Verdict::Pass)));
+    let Some((_, Verdict::Violated { event, what, .. })) = history(&[WRITE, written, READ, &read(2)]) else { panic!() };
+    assert!(event == 4 && what.contains("3.000 s"), "{event} {what}");
+    assert!(matches!(history(&[&read(1)]), Some((HISTORY, Verdict::Violated { event: 1, .. }))));
+}
+
+#[test]
+fn two_leaders_of_a_term_are_found_in_the_logs() {
+    let judge = |lines: &[(NodeId, &str)], first: [usize; 2]| {
+        let mut programs = Programs::new(first.into(), Logs::new(2, Vec::new()), None);
+        for (index, (node, line)) in (0..).zip(lines) {
+            let event = Event::Effect(Effect::Printed { node: *node, line: line.as_bytes() });
+            programs.observe(&Observed { index, at: index, event: &event, note: None });
+        }
+        programs.verdicts().into_iter().find(|(property, _)| *property == ELECTION_SAFETY).map(|(_, verdict)| verdict)
+    };
+    let won = |term: u32| format!("[INFO]  raft: election won: term={term} tally=2");
+    assert_eq!(
+        judge(&[(1, "ready"), (2, "1 became leader at term 2")], [0, 0]),
+        None,
+        "nobody says that there is one group"
+    );
+    assert_eq!(judge(&[(1, &won(2)), (2, &won(3)), (1, &won(2))], [0, 0]), Some(Verdict::Pass));
+    let both = [(1, &*won(2)), (2, &*won(2))];
+    assert_eq!(judge(&both, [0, 2]), Some(Verdict::Pass), "different programs are no group");
+    let Some(Verdict::Violated { event: 1, what, .. }) = judge(&both, [0, 0]) else { panic!() };
+    assert!(what.starts_with("S1 and S2 both led term 2"), "{what}");
+}
+
+#[test]
+fn a_server_must_lead_after_the_faults() {
+    let judge = |lines: &[(Micros, &str)]| {
+        let mut programs = Programs::new(vec![0], Logs::new(1, Vec::new()), Some(10..20));
+        for (at, line) in lines {
+            let event = Event::Effect(Effect::Printed { node: 1, line: line.as_bytes() });
+            programs.observe(&Observed { index: *at, at: *at, event: &event, note: None });
+        }
+        programs.liveness().map(|(_, verdict)| verdict == Verdict::Pass)
+    };
+    let (leads, follows) = ("became leader at term 1", "became follower at term 2");
+    assert_eq!(judge(&[(1, leads), (25, "hello")]), Some(true));
+    assert_eq!(judge(&[(1, leads), (5, follows), (25, "hello")]), Some(false));
+    assert_eq!(judge(&[(5, follows), (15, "hello")]), None, "the run is too short");
+    assert_eq!(judge(&[(25, "hello")]), None, "this is no Raft");
+    let silent =
+        Programs::new(vec![0], Logs::new(1, vec![("boss".into(), raftbox_observe::logs::KEYS[0].1)]), Some(10..20));
+    assert!(matches!(silent.liveness(), Some((_, Verdict::Unknown { .. }))));
+}
+
+#[test]
+fn a_server_with_a_disk_fault_need_not_catch_up() {
+    let rot = Cause::Disk { node: 2, fault: DiskFault::Rot { file: 0, offset: 0, xor: 1 } };
+    let failed = Cause::Decide { node: 2, boot: 1, call: 0, n: 0, decision: Decision::Failed { status: -1 } };
+    for (fault, is_violated) in [(Cause::Pause { node: 2 }, true), (rot, false), (failed, false)] {
+        let progress = Progress::new(vec![("applied", "at {index}".into())], true, vec![1, 2]);
+        let mut programs = Programs::new(vec![0; 2], Logs::default(), Some(10..20)).with_replicas(progress, None);
+        let prints = |node, line: &'static str| Event::Effect(Effect::Printed { node, line: line.as_bytes() });
+        let events = [prints(1, "at 5"), prints(2, "at 4"), Event::Cause(fault), prints(1, "."), prints(1, ".")];
+        for (at, event) in [1, 2, 3, 16, 25].into_iter().zip(&events) {
+            programs.observe(&Observed { index: at, at, event, note: None });
+        }
+        assert_eq!(programs.verdicts().iter().any(|(_, verdict)| verdict.is_violated()), is_violated);
+    }
+}
+
+#[test]
+fn a_client_without_any_answer_does_not_pass() {
+    let failed = r#"{"process": 0, "type": "fail", "f": "write", "key": "x", "value": 1}"#;
+    let why = |lines: &[&str]| history(lines).and_then(|(_, verdict)| verdict.inconclusive());
+    assert_eq!(why(&[WRITE, failed, READ]).as_deref(), Some("no operation succeeded"));
+    assert_eq!(why(&[WRITE, failed, READ, &read(0)]), None);
+    let what = why(&[WRITE, failed, READ, &read(1)]).unwrap();
+    assert!(what.starts_with("an answer fits only if \"x\" was \"1\" at first"), "{what}");
+}
+
+#[test]
+fn a_server_chooses_its_exit_code_after_a_signal_but_must_not_panic() {
+    for (is_signalled, line, failures) in [(true, "bye", 0), (false, "bye", 1), (true, "panic: closed twice", 1)] {
+        let mut programs = Programs::default();
+        let signal = is_signalled.then_some(Event::Cause(Cause::Terminate { node: 1 }));
+        let rest = [Effect::Printed { node: 1, line: line.as_bytes() }, Effect::Exited { node: 1, code: 2 }];
+        for event in &signal.into_iter().chain(rest.map(Event::Effect)).collect::<Vec<_>>() {
+            programs.observe(&Observed { index: 0, at: 0, event, note: None });
+        }
+        assert_eq!(programs.failures().len(), failures, "{line}");
+    }
+}
+
+#[test]
+fn an_exit_code_is_a_failure_with_its_reason_and_a_client_must_end() {
+    assert_eq!(judged(&[], 0).failures(), []);
+    let failed = judged(&["panic: no quorum", "goroutine 1"], 2);
+    assert_eq!(failed.failures()[0].what, "ends with exit code 2: panic: no quorum");
+    let Some((PROGRAMS, Verdict::Violated { what, .. })) = failed.verdicts().into_iter().next() else { panic!() };
+    assert_eq!(what, "C1 ends with exit code 2: panic: no quorum");
+    let rust = judged(&["thread 'main' (1) panicked at src/main.rs:3:5:", "no quorum", "note"], 101);
+    assert_eq!(rust.failures()[0].what, "ends with exit code 101: panicked at src/main.rs:3:5: no quorum");
+    assert_eq!(judged(&[], TERMINATED).failures().len(), 1, "it got no SIGTERM");
+    assert_eq!(judged(&[], KILLED).failures().len(), 1, "it got no SIGKILL");
+    assert_eq!(judged(&["Error: full"], 1).failures()[0].what, "ends with exit code 1: Error: full");
+    let fatal = judged(&["ready", "2000/01/01 00:00:00 no disk"], 1);
+    assert_eq!(fatal.failures()[0].what, "ends with exit code 1", "the line is a second old");
+    let tests = judged(&["--- FAIL: TestA (0s)", "    a.go:1: no", "--- FAIL: TestB (0s)", "FAIL"], 1);
+    assert_eq!(tests.failures()[1].what, "fails TestB: it failed");
+    let first = tests.rulings(None)[0].breach().cloned().unwrap();
+    let kind = BreachKind::Exit { test: Some("TestA".into()), message: "a.go:1: no".into(), is_silent_trap: false };
+    assert_eq!((first.culprit, first.kind), (Some(Endpoint::Client(1)), kind));
+    let mut late = Programs::default();
+    let event = Event::Cause(Cause::Boot { node: SERVERS_MAX + 1, survivors: Vec::new() });
+    late.observe(&Observed { index: 0, at: 0, event: &event, note: None });
+    late.finish();
+    assert_eq!(late.failures()[0].what, "has not ended in time");
+}
+
+#[test]
+fn a_check_of_the_client_counts_unless_an_answer_is_wrong() {
+    let property = raftbox_observe::client_line::CHECKS[0].0;
+    let line = ClientLine::Check { property, holds: false, text: "no".into() }.to_string();
+    let violated = |lines: &[&str]| {
+        let all = judged(lines, 0).verdicts().into_iter();
+        Vec::from_iter(all.filter(|(_, verdict)| verdict.is_violated()).map(|(property, _)| property))
+    };
+    assert_eq!(violated(&[&line]), [property]);
+    assert_eq!(violated(&[&line, WRITE, &WRITE.replace("invoke", "ok"), READ, &read(2)]), [crate::LINEARIZABILITY]);
+}

@@ -1,0 +1,26 @@
+//! The words in which checkers describe a violation.
+
+/// The vocabulary of a reader.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub enum Wording {
+    /// For the author of a guest, who sees its notes, its disk and the numbers of events.
+    #[default]
+    Guest,
+    /// For a student in a course's lab, who sees only RPCs.
+    Lab,
+}
+
+impl Wording {
+    /// Returns the name of a log entry.
+    pub(crate) fn entry(self, index: u64, term: u64) -> String {
+        match self {
+            Self::Guest => format!("{index}@{term}"),
+            Self::Lab => format!("entry {index} of term {term}"),
+        }
+    }
+
+    /// Returns the one of two phrases that fits the reader.
+    pub(crate) fn choose<'a>(self, guest: &'a str, lab: &'a str) -> &'a str {
+        if self == Self::Guest { guest } else { lab }
+    }
+}

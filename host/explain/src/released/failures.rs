@@ -1,0 +1,49 @@
+//! The released functions that take failures as text.
+
+use crate::evidence::Evidence;
+use crate::failure::FailureAccount;
+use crate::timeline::{self, Entry};
+use raftbox_check::{Breach, Checkers, Ruling, Verdict};
+use raftbox_event::{Event, Micros};
+use raftbox_observe::EventRef;
+use raftbox_scenario::judgement::{EXPECTATION, Failure};
+use raftbox_scenario::released::failures::Broken;
+use raftbox_scenario::stored::Plan;
+
+/// Returns the failure of a run that has an account: its first violation.
+#[must_use]
+pub fn first(failures: &[Broken]) -> Option<&Broken> {
+    failures.iter().find(|one| one.event.is_some() && ![EXPECTATION, "determinism"].contains(&one.property.as_str()))
+}
+
+/// The story of a finished run, with a sentence for each violated property. `told` has the other sentences, each with
+/// the number of the event that completed it. `end` is the number and the time of the last event.
+///
+/// A sentence stands at the time of its violation. There is one exception: only the whole run shows some violations. If
+/// such a violation is earlier than all that the checkers saw during the run, its sentence stands at the end. So the
+/// command can print the story during the run.
+#[must_use]
+pub fn with_violations(
+    told: Vec<(u64, Entry)>,
+    checkers: &Checkers,
+    verdicts: &[(&'static str, Verdict)],
+    end: (u64, Micros),
+) -> Vec<Entry> {
+    timeline::with_violations(told, checkers, &Ruling::from_released(verdicts), EventRef { event: end.0, at: end.1 })
+}
+
+impl Evidence {
+    /// Reads the events of a run. For Raft guests it keeps only what this failure needs.
+    #[must_use]
+    pub fn of<'a>(plan: &Plan, events: impl Iterator<Item = (Micros, Event<'a>)>, failure: Option<&Broken>) -> Self {
+        Self::collect(&plan.load(), events, failure.and_then(|failure| Failure::load(failure).breach).as_ref())
+    }
+}
+
+impl FailureAccount {
+    /// Returns the account of a failure, from the evidence for it.
+    #[must_use]
+    pub fn of(evidence: &Evidence, Broken { property, what, .. }: &Broken) -> Self {
+        Self::new(evidence, &Breach::from_released(property, evidence.end, what))
+    }
+}
