@@ -123,6 +123,12 @@ struct NodeTracker {
     waits: Option<i32>,
 }
 
+impl NodeTracker {
+    fn takes_turns(&self) -> bool {
+        self.up && !self.paused
+    }
+}
+
 /// Picks the next event of a live run.
 #[derive(Clone, Debug)]
 pub struct Scheduler {
@@ -345,7 +351,7 @@ impl Scheduler {
     fn set_alarm(&mut self, node: NodeId, alarm: Option<(u64, Due)>) {
         let tracker = self.node(node);
         tracker.alarm = alarm;
-        let rings = alarm.filter(|_| tracker.up && !tracker.paused).map(|(_, due)| due);
+        let rings = alarm.filter(|_| tracker.takes_turns()).map(|(_, due)| due);
         self.alarms.set(self.dense(node), rings);
     }
 

@@ -292,6 +292,11 @@ impl<E: Engine<Turn>> Simulation<E> {
                 Some((at, Action::Apply(cause))) => {
                     self.world.apply(at, &cause)?;
                     let scheduler = (!self.world.was_moot()).then_some(&mut self.scheduler);
+                    // A node whose alarm is lost stands still, and would be blamed for it.
+                    assert!(
+                        scheduler.is_some() || !matches!(cause, Cause::Wake { .. }),
+                        "the world accepts each alarm"
+                    );
                     self.record.take(self.world.last_turn(), at, cause, scheduler, see);
                     return Ok(true);
                 }

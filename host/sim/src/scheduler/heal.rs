@@ -10,6 +10,7 @@ use raftbox_scenario::step::Name;
 impl Scheduler {
     /// Ends all faults, except those of the nodes that stay unhealed.
     pub(super) fn heal(&mut self) {
+        assert!(!self.healed, "the fault window ends once");
         self.healed = true;
         self.script.settle_all();
         let core = std::mem::take(&mut self.nodes_to_heal);
@@ -29,6 +30,8 @@ impl Scheduler {
             if core.contains(&node) { self.heal_node(node) } else { self.leave_unhealed(node, &core) }
         }
         self.release_all();
+        // A fault that outlives its window would look like a violation of liveness.
+        assert!(self.nodes.iter().all(|node| node.armed.is_none()), "no crash is pending after the fault window");
         self.nodes_to_heal = core;
         self.end_at(self.ending.halfway(self.now));
         self.audit();

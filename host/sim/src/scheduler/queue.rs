@@ -189,6 +189,7 @@ impl Queue {
     #[inline(never)]
     fn refill(&mut self) {
         if let Some(Reverse(due)) = self.rest.pop() {
+            assert!(self.front.first().is_none_or(|last| last.at <= due.at), "the front comes before the heap");
             self.front.insert(0, due);
         }
     }

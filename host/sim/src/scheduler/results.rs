@@ -77,6 +77,7 @@ impl Scheduler {
         match cause.input() {
             Input::Boot { node, .. } => {
                 let tracker = self.node(node);
+                assert!(!tracker.up || tracker.has_exited, "the scheduler saw the end of a node's last boot");
                 tracker.boot += 1;
                 (tracker.up, tracker.paused, tracker.syncs, tracker.answers) = (true, false, 0, 0);
                 (tracker.has_exited, tracker.had_fault, tracker.is_signalled) = (false, false, false);
@@ -88,6 +89,7 @@ impl Scheduler {
                 self.down(at, node);
             }
             Input::Pause { node } => {
+                assert!(self.node(node).takes_turns(), "the scheduler and the world agree that a node runs");
                 self.node(node).paused = true;
                 self.alarms.set(self.dense(node), None);
             }
@@ -136,6 +138,8 @@ impl Scheduler {
             }
             Effect::Sync { node, sync, .. } | Effect::SyncFile { node, sync, .. } => {
                 let boot = self.node(node).boot;
+                assert!(self.node(node).up, "the scheduler knows that a node with a new sync is up");
+                assert_eq!(self.node(node).syncs, sync, "the scheduler sees each sync of a boot, in order");
                 self.node(node).syncs = sync + 1;
                 let key = [u64::from(node), u64::from(boot), sync];
                 let takes = Draw::new(self.seed, Concern::Sync, key).within(self.disk.of(node).0.range());
