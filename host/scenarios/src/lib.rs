@@ -57,7 +57,7 @@ pub use faults::{AfterLines, ClockFaults, Crashes, Faults, Flaps, Partitions, Ra
 pub use guide::GUIDE;
 #[doc(hidden)]
 pub use library::Library;
-pub use library::{LIBRARY, PROFILES, text_of};
+pub use library::{LIBRARY, PROFILES, profile_text, text_of};
 pub use mistake::{Mistake, WrongKey};
 pub use network::{LinkLatency, Network};
 #[cfg(not(target_family = "wasm"))]

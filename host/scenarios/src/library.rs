@@ -1,6 +1,6 @@
 //! The built-in scenarios, and the profiles with the defaults for scenarios.
 
-use super::mistake::nearest;
+use super::mistake::{nearest, unknown};
 use super::{Mistake, Scenario, parted, stored};
 
 /// The profiles: a name, and the text with the defaults.
@@ -101,6 +101,15 @@ pub const LIBRARY: &[(&str, &str)] = &[
 #[must_use]
 pub fn text_of(name: &str) -> Option<&'static str> {
     LIBRARY.iter().find(|(known, _)| *known == name).map(|(_, text)| *text)
+}
+
+/// The text of one of these profiles.
+///
+/// # Errors
+/// If none has this name. The message lists them.
+pub fn profile_text<'a>(profiles: &[(&str, &'a str)], name: &str) -> Result<&'a str, String> {
+    let text = profiles.iter().find(|(known, _)| *known == name).map(|(_, text)| *text);
+    text.ok_or_else(|| unknown("profile", name, &Vec::from_iter(profiles.iter().map(|(known, _)| *known))))
 }
 
 /// The texts of built-in scenarios and profiles: the current ones, or those of a release.

@@ -14,7 +14,7 @@ use raftbox_scenario::Program;
 use raftbox_scenario::lesson::LessonFile;
 use raftbox_scenario::mistake::{Mistake, find};
 use raftbox_scenario::swarm::FAULTS_OF_GUESTS;
-use raftbox_scenario::{OwnFile, Scenario, Setting, Source, WrongKey, node_settings};
+use raftbox_scenario::{OwnFile, PROFILES, Scenario, Setting, Source, WrongKey, node_settings, profile_text};
 use raftbox_tools::error::wrong;
 use raftbox_tools::{conformance, files};
 use std::io::Write;
@@ -84,12 +84,10 @@ impl Recipe {
             Some((path, variant)) => (format!("{path}.toml"), Some(variant)),
             None => (name.to_owned(), None),
         };
-        let mistake = |mistake: Mistake| match profile {
-            Some(profile) if mistake.what.starts_with("there is no profile") => {
-                wrong(format!("--profile {profile}: {}", mistake.what))
-            }
-            _ => wrong(mistake.to_string()),
-        };
+        if let Some(profile) = profile {
+            profile_text(PROFILES, profile).map_err(|what| wrong(format!("--profile {profile}: {what}")))?;
+        }
+        let mistake = |mistake: Mistake| wrong(mistake.to_string());
         let (scenario, seed, origin) = if !is_file {
             (conformance::scenario(name, profile).map_err(mistake)?, None, Origin::BuiltIn)
         } else if pack::is_one(Path::new(&path)) {

@@ -71,3 +71,18 @@ impl Scenario {
         Starts::new(late.collect(), restarted.collect(), self.setup_machine().map(|node| (node, self.duration.0)))
     }
 }
+
+#[cfg(test)]
+mod tests {
+    use crate::Scenario;
+
+    #[test]
+    fn only_the_key_state_makes_servers_report_their_progress() {
+        let members = |key: &str| {
+            let text = format!("nodes = 2\nprogram.go = '.'\n[client]\nprotocol = 'http'\n{key}");
+            Scenario::read("a", &text, None).unwrap().progress().members().to_vec()
+        };
+        assert_eq!(members("state = 'GET /state'"), [1, 2]);
+        assert!(members("headers.state = 'Ohio'").is_empty());
+    }
+}

@@ -1,7 +1,7 @@
 //! Reads a scenario from TOML: the file over its profile, and a variant over the file.
 
 use crate::mistake::{Mistake, WrongKey, find, in_words, unknown};
-use crate::{PROFILES, Program, Scenario, seed, switches, variant};
+use crate::{PROFILES, Program, Scenario, profile_text, seed, switches, variant};
 
 /// Merges `over` into `under`: tables are merged, other values replace the old ones.
 pub(crate) fn lay(under: &mut toml::Table, over: &toml::Table) {
@@ -73,11 +73,8 @@ impl Scenario {
         // The file is first read without its profile, so that mistakes in a single line are reported with their place.
         let alone = seed::without(text).map_err(|error| told(&error))?;
         let name = profile.unwrap_or(&alone.profile);
-        let Some((_, base)) = profiles.iter().find(|(known, _)| *known == name) else {
-            let known: Vec<_> = profiles.iter().map(|(known, _)| *known).collect();
-            let offset = if profile.is_none() { text.find("profile") } else { None };
-            return Err(mistake(offset, unknown("profile", name, &known)));
-        };
+        let offset = text.find("profile").filter(|_| profile.is_none());
+        let base = profile_text(profiles, name).map_err(|what| mistake(offset, what))?;
         let table = |text: &str| toml::from_str::<toml::Table>(text).map_err(|error| told(&error));
         let mut whole = table(base)?;
         let mut own = table(text)?;
