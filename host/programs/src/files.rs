@@ -103,6 +103,14 @@ impl Place {
     }
 }
 
+/// A file that has lost its last name and descriptor.
+#[derive(Debug)]
+pub(crate) struct Freed {
+    /// Its number on the disk.
+    pub(crate) file: u32,
+    pub(crate) size: u64,
+}
+
 /// All files of a program.
 #[derive(Debug)]
 pub(crate) struct Files {
@@ -111,7 +119,7 @@ pub(crate) struct Files {
     /// Whether a crash can lose what was not synced.
     can_crash: bool,
     /// The freed files that the disk of the machine still has.
-    freed: Vec<(u32, u64)>,
+    freed: Vec<Freed>,
     pub(crate) locks: locks::Locks,
     pub(crate) mappings: Mappings,
     pub(crate) watches: watches::Watches,
@@ -308,7 +316,7 @@ impl Files {
             && inode.open == 0
             && let Content::File { bytes, source } = &mut inode.content
         {
-            self.freed.extend(inode.disk_file.take().map(|file| (file, bytes.len() as u64)));
+            self.freed.extend(inode.disk_file.take().map(|file| Freed { file, size: bytes.len() as u64 }));
             (*bytes, *source) = (Vec::new(), None);
         }
     }

@@ -73,10 +73,18 @@ impl<N> Slot<N> {
     }
 }
 
+#[derive(Clone)]
+struct SlotImage<I> {
+    guest: Option<I>,
+    state: State,
+    clock: Clock,
+    context: NodeContext,
+}
+
 /// A snapshot of a world, between two causes. It shares guest memory, disks and messages with the original world until either changes them.
 #[derive(Clone)]
 pub struct Image<I> {
-    slots: Vec<(Option<I>, State, Clock, NodeContext)>,
+    slots: Vec<SlotImage<I>>,
     in_flight: in_flight::InFlight,
     injector: Injector,
     at: Micros,
@@ -514,7 +522,7 @@ impl<E: Engine<Turn>> World<E> {
                 let context = slot.context.as_deref().expect("the turn is over").clone();
                 // A node that is down has no memory to save.
                 let guest = (slot.state != State::Down).then(|| slot.guest.save());
-                (guest, slot.state, slot.clock, context)
+                SlotImage { guest, state: slot.state, clock: slot.clock, context }
             })
             .collect();
         let turn = self.last_turn();
@@ -527,7 +535,7 @@ impl<E: Engine<Turn>> World<E> {
     /// If the image has another number of nodes.
     pub fn restore(&mut self, image: &Image<NodeImage<E>>) {
         assert_eq!(self.slots.len(), image.slots.len(), "an image fits worlds of its own setup");
-        for (slot, (guest, state, clock, context)) in self.slots.iter_mut().zip(&image.slots) {
+        for (slot, SlotImage { guest, state, clock, context }) in self.slots.iter_mut().zip(&image.slots) {
             if let Some(guest) = guest {
                 slot.run(self.setup.guest(context.node, context.boot));
                 slot.guest.restore(guest);

@@ -27,8 +27,15 @@ pub(crate) struct Edit<'a> {
     /// The lines of the old text.
     pub(crate) old: Vec<&'a str>,
     new: Vec<&'a str>,
-    /// Each has the wanted answer, a file and a text.
-    conditions: Vec<(bool, &'a str, &'a str)>,
+    conditions: Vec<Condition<'a>>,
+}
+
+/// A file must have a text, or must lack it.
+#[derive(Debug)]
+struct Condition<'a> {
+    file: &'a str,
+    text: &'a str,
+    is_wanted: bool,
 }
 
 fn parse(text: &str) -> Vec<Edit<'_>> {
@@ -39,7 +46,9 @@ fn parse(text: &str) -> Vec<Edit<'_>> {
         match (edits.last_mut(), line.split_at(1)) {
             (Some(edit), ("-", old)) => edit.old.push(old),
             (Some(edit), ("+", new)) => edit.new.push(new),
-            (Some(edit), _) if ["if", "unless"].contains(&verb) => edit.conditions.push((verb == "if", file, argument)),
+            (Some(edit), _) if ["if", "unless"].contains(&verb) => {
+                edit.conditions.push(Condition { file, text: argument, is_wanted: verb == "if" })
+            }
             _ => edits.push(Edit { verb, file, argument, ..Edit::default() }),
         }
     }
@@ -77,7 +86,7 @@ impl Sources {
     /// Returns the sources after all edits, or the file of the first one that does not fit.
     pub(crate) fn edited(mut self, edits: &str, own: Own<'_>) -> Result<Self, String> {
         for edit in parse(edits) {
-            if edit.conditions.iter().any(|(wanted, file, text)| self.has(file, text) != *wanted) {
+            if edit.conditions.iter().any(|Condition { file, text, is_wanted }| self.has(file, text) != *is_wanted) {
                 continue;
             }
             let old = edit.old.join("\n");

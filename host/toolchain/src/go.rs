@@ -320,7 +320,8 @@ impl Toolchain {
     fn link(
         &self,
         verb: &[&str],
-        (pattern, source): (&str, &Path),
+        pattern: &str,
+        source: &Path,
         flags: &Flags,
         overlay: &Path,
     ) -> Result<Vec<u8>, Failure> {

@@ -56,7 +56,8 @@ fn first_error(messages: &[u8]) -> Option<String> {
 pub(crate) fn compile(
     rustc: &dyn Fn(&[String]) -> Command,
     args: &[String],
-    (systems, folder): (&[System], &Path),
+    systems: &[System],
+    folder: &Path,
     warns: bool,
 ) -> io::Result<i32> {
     let mut failed: Vec<(System, Output)> = Vec::new();

@@ -65,8 +65,11 @@ impl Patch {
     /// Lets rustc compile a changed copy of a package. Its main file is at `root` in the arguments. Returns whether it does.
     fn apply(
         &self,
-        (args, root): (&mut Vec<String>, usize),
-        [folder, from, to]: [&Path; 3],
+        args: &mut Vec<String>,
+        root: usize,
+        folder: &Path,
+        from: &Path,
+        to: &Path,
         version: &str,
     ) -> Result<bool, String> {
         // The packages of the workspace have relative paths, and stay as they are.
@@ -147,7 +150,7 @@ fn compile(mut args: Vec<String>, variable: &dyn Fn(&str) -> String) -> Result<i
             let (sources, full_name) = (folder.join(format!("{package}-{version}")), format!("{package}-{version}"));
             let patch = PATCHES.iter().find(|patch| patch.package == package);
             let is_copied =
-                patch.map_or(Ok(false), |it| it.apply((&mut args, root), [folder, source, &sources], &version))?;
+                patch.map_or(Ok(false), |it| it.apply(&mut args, root, folder, source, &sources, &version))?;
             // The other changed crates are fitted to WASI.
             if !is_copied || package == "socket2" {
                 tried = systems::wanted(source, is_own);
@@ -171,7 +174,7 @@ fn compile(mut args: Vec<String>, variable: &dyn Fn(&str) -> String) -> Result<i
     };
     let code = match tried[..] {
         [] => rustc(&args).status().map(|status| status.code().unwrap_or(1)),
-        _ => systems::compile(&rustc, &args, (&tried, folder), is_own),
+        _ => systems::compile(&rustc, &args, &tried, folder, is_own),
     };
     if is_guest && !is_own && root.is_some() && code.as_ref().is_ok_and(|code| *code != 0) {
         let remedy = format!("Try `cargo update {package}`, or switch off the feature that needs it");

@@ -9,7 +9,7 @@
 
 use crate::clock::START;
 use crate::errno::{Answer, Errno};
-use crate::files::{Content, Files, InodeId, Journal, NameChange, ROOT};
+use crate::files::{Content, Files, Freed, InodeId, Journal, NameChange, ROOT};
 use raftbox_event::{FileName, NAMES_FILE, SyncScope};
 use raftbox_scenario::{DiskRules, NameRule};
 use raftbox_sim::world::program::Written;
@@ -47,7 +47,7 @@ impl Storage {
         let journal = Journal::read(turn.boot(), &turn.read_file(NAMES_FILE), files, START);
         // An earlier program on this machine can have left changes that are not durable.
         let (changes, last) = (u64::from(turn.has_unsynced()), journal.last_file());
-        let removed: BTreeMap<u32, u64> = files.take_freed().into_iter().map(|(file, _)| (file, changes)).collect();
+        let removed: BTreeMap<u32, u64> = files.take_freed().into_iter().map(|freed| (freed.file, changes)).collect();
         // A file whose name was lost leaves its number to a new one.
         turn.free_files(&|file| file > last || (changes == 0 && removed.contains_key(&file)));
         let mut used = 0;
@@ -106,7 +106,7 @@ impl Storage {
 
     /// Frees the space of the files that have lost their last name and descriptor.
     fn free(&mut self, turn: &mut Turn, files: &mut Files) {
-        for (file, size) in files.take_freed() {
+        for Freed { file, size } in files.take_freed() {
             turn.drop_unsynced(file);
             self.removed.insert(file, self.changes);
             self.used = self.used.checked_sub(size).expect("each byte of a file was counted");

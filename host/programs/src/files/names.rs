@@ -3,7 +3,7 @@
 //! After a crash, the names are those of the first lines that are whole. A line has the number of its boot and its own number. So
 //! lines behind a lost one, which a later boot has not replaced yet, do not count.
 
-use super::{Content, Files, InodeId, Place, ROOT};
+use super::{Content, Files, Freed, InodeId, Place, ROOT};
 use crate::errno::{Answer, Errno};
 use serde::{Deserialize, Serialize};
 
@@ -160,8 +160,8 @@ impl Files {
         self.inodes.iter().enumerate().filter_map(|(inode, about)| Some((inode, about.disk_file?))).collect()
     }
 
-    /// Returns the files that were freed since the last call, each with its number on the disk and its size.
-    pub(crate) fn take_freed(&mut self) -> Vec<(u32, u64)> {
+    /// Returns the files that were freed since the last call.
+    pub(crate) fn take_freed(&mut self) -> Vec<Freed> {
         std::mem::take(&mut self.freed)
     }
 

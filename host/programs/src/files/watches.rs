@@ -22,12 +22,19 @@ pub(crate) mod event {
     pub(crate) const IS_FOLDER: u32 = 0x4000_0000;
 }
 
+#[derive(Clone, Debug)]
+struct Watch {
+    /// A watch that has ended has none.
+    inode: Option<InodeId>,
+    mask: u32,
+}
+
 #[derive(Debug)]
 struct Watcher {
     reader: Weak<PipeEnd>,
     writer: PipeEnd,
-    /// The inode and the mask of each watch. Its number is its place, from 1. One that has ended has no inode.
-    watches: Vec<(Option<InodeId>, u32)>,
+    /// The number of a watch is its place, from 1.
+    watches: Vec<Watch>,
 }
 
 impl Watcher {
@@ -70,9 +77,9 @@ impl Watches {
     pub(crate) fn add(&mut self, reader: &Arc<PipeEnd>, inode: InodeId, mask: u32) -> Answer<u32> {
         let watcher = self.place(reader).ok_or(Errno::Invalid)?;
         let watches = &mut self.watchers[watcher].watches;
-        let place = watches.iter().position(|(watched, _)| *watched == Some(inode)).unwrap_or(watches.len());
-        watches.resize(watches.len().max(place + 1), (Some(inode), 0));
-        watches[place].1 = if mask & event::MASK_ADD == 0 { mask } else { mask | watches[place].1 };
+        let place = watches.iter().position(|watch| watch.inode == Some(inode)).unwrap_or(watches.len());
+        watches.resize(watches.len().max(place + 1), Watch { inode: Some(inode), mask: 0 });
+        watches[place].mask = if mask & event::MASK_ADD == 0 { mask } else { mask | watches[place].mask };
         Ok(u32::try_from(place + 1).map_err(|_| Errno::NoSpace)?)
     }
 
@@ -80,15 +87,15 @@ impl Watches {
         let watcher = self.place(reader).ok_or(Errno::Invalid)?;
         let watcher = &mut self.watchers[watcher];
         let watch = watcher.watches.get_mut((number as usize).wrapping_sub(1));
-        watch.and_then(|(inode, _)| inode.take()).ok_or(Errno::Invalid)?;
+        watch.and_then(|watch| watch.inode.take()).ok_or(Errno::Invalid)?;
         watcher.send(number, event::IGNORED, 0, "");
         Ok(())
     }
 
     fn send(&self, inode: InodeId, mask: u32, cookie: u32, name: &str) {
         for watcher in &self.watchers {
-            for (number, (watched, wanted)) in (1..).zip(&watcher.watches) {
-                if *watched == Some(inode) && wanted & mask & !event::IS_FOLDER != 0 {
+            for (number, watch) in (1..).zip(&watcher.watches) {
+                if watch.inode == Some(inode) && watch.mask & mask & !event::IS_FOLDER != 0 {
                     watcher.send(number, mask, cookie, name);
                 }
             }
@@ -103,8 +110,7 @@ impl Files {
 
     /// Reports an event of an inode to its watches, and to those of the folders that have it.
     pub(crate) fn report(&self, inode: InodeId, event: u32) {
-        let watched =
-            self.watches.watchers.iter().flat_map(|watcher| &watcher.watches).filter_map(|(folder, _)| *folder);
+        let watched = self.watches.watchers.iter().flat_map(|watcher| &watcher.watches).filter_map(|watch| watch.inode);
         for folder in std::collections::BTreeSet::from_iter(watched) {
             let Content::Folder { entries, .. } = &self.inodes[folder].content else { continue };
             for (name, _) in entries.iter().filter(|(_, other)| **other == inode) {
@@ -135,9 +141,10 @@ impl Files {
         if self.inodes[inode].names == 0 {
             self.watches.send(inode, event::DELETE_SELF, 0, "");
             for watcher in &mut self.watches.watchers {
-                if let Some((number, watch)) = (1..).zip(&mut watcher.watches).find(|(_, watch)| watch.0 == Some(inode))
+                if let Some((number, watch)) =
+                    (1..).zip(&mut watcher.watches).find(|(_, watch)| watch.inode == Some(inode))
                 {
-                    watch.0 = None;
+                    watch.inode = None;
                     watcher.send(number, event::IGNORED, 0, "");
                 }
             }

@@ -158,6 +158,14 @@ struct PendingSync {
     file: Option<SyncScope>,
 }
 
+/// Bytes of a file within one block.
+#[derive(Clone, Debug)]
+struct Extent {
+    file: u32,
+    at: u64,
+    bytes: Vec<u8>,
+}
+
 /// The disk of one node.
 #[derive(Clone, Debug, Default)]
 pub struct Disk {
@@ -177,11 +185,11 @@ pub struct Disk {
     lies: bool,
     /// The number of operations whose sync failed in this boot.
     lost: u64,
-    /// The bytes that a program's failed syncs gave up, each within one block, with its file and offset. Linux keeps them in its page
+    /// The bytes that a program's failed syncs gave up. Linux keeps them in its page
     /// cache, so they reach the disk with the next write to their page.
-    given_up: Vec<(u32, u64, Vec<u8>)>,
-    /// The places of given-up bytes that the next sync of their file saves nevertheless.
-    retried: Vec<(u32, u64, usize)>,
+    given_up: Vec<Extent>,
+    /// The given-up extents that the next sync of their file saves nevertheless, with the content that they have then.
+    retried: Vec<Extent>,
     fate: Fate,
 }
 
@@ -370,9 +378,8 @@ impl Disk {
             }
         }
         self.waiting.trim(self.operations.front());
-        let retried: Vec<_> = self.retried.extract_if(.., |(file, ..)| scope.settles(*file, false, true)).collect();
-        for (file, at, len) in retried.into_iter().filter(|_| ok) {
-            let mut bytes = vec![0; len];
+        let retried: Vec<_> = self.retried.extract_if(.., |extent| scope.settles(extent.file, false, true)).collect();
+        for Extent { file, at, mut bytes } in retried.into_iter().filter(|_| ok) {
             let count = self.read(file, at, &mut bytes) as usize;
             if count > 0 {
                 self.durable.get_mut(file).write(at, &bytes[..count]);
@@ -383,7 +390,7 @@ impl Disk {
     /// Lets the next sync of each file save the bytes that failed syncs have given up.
     #[cfg(any(test, feature = "wasmtime"))]
     pub(super) fn retry_failed_writes(&mut self) {
-        self.retried.extend(self.given_up.drain(..).map(|(file, at, bytes)| (file, at, bytes.len())));
+        self.retried.append(&mut self.given_up);
     }
 
     /// Keeps the bytes of a write whose sync failed, or saves such bytes in the pages of a write that becomes durable.
@@ -393,17 +400,18 @@ impl Disk {
             let (mut at, mut rest) = (offset, self.waiting.of(operation));
             while let Some(part) = rest.split_off(..rest.len().min(BLOCK - place(at).1)).filter(|part| !part.is_empty())
             {
-                self.given_up.push((file, at, part.to_vec()));
+                self.given_up.push(Extent { file, at, bytes: part.to_vec() });
                 at += part.len() as u64;
             }
         } else if truncates {
-            for (_, at, bytes) in self.given_up.iter_mut().filter(|(other, ..)| *other == file) {
+            for Extent { at, bytes, .. } in self.given_up.iter_mut().filter(|extent| extent.file == file) {
                 bytes.truncate(usize::try_from(offset.saturating_sub(*at)).unwrap_or(usize::MAX));
             }
         } else if len > 0 {
             let pages = offset / page..(offset + len as u64).div_ceil(page);
-            let parts = self.given_up.extract_if(.., |(other, at, _)| *other == file && pages.contains(&(*at / page)));
-            for (_, at, bytes) in parts.filter(|(.., bytes)| !bytes.is_empty()) {
+            let parts =
+                self.given_up.extract_if(.., |extent| extent.file == file && pages.contains(&(extent.at / page)));
+            for Extent { at, bytes, .. } in parts.filter(|extent| !extent.bytes.is_empty()) {
                 self.durable.get_mut(file).write(at, &bytes);
             }
         }

@@ -49,7 +49,8 @@ pub struct NodeContext {
     /// For a program: whether it has ended by itself in this boot.
     pub has_exited: bool,
     /// The simulated second of its last turn, and the number of events that it caused in it.
-    load: (u64, u32),
+    second: u64,
+    load: u32,
     /// For a program: whether `stream` has changed, and the program does not know it yet.
     pub(super) is_reseeded: bool,
 }
@@ -71,7 +72,8 @@ impl NodeContext {
             alarm_set: false,
             steady: Clock::default(),
             has_exited: false,
-            load: (0, 0),
+            second: 0,
+            load: 0,
             is_reseeded: false,
         }
     }
@@ -83,8 +85,8 @@ impl NodeContext {
     #[inline]
     pub(super) fn enter(&mut self, at: Micros) -> Result<(), String> {
         let second = at / 1_000_000;
-        if self.load.0 != second && self.load.1 <= EVENTS_MAX {
-            self.load = (second, 0);
+        if self.second != second && self.load <= EVENTS_MAX {
+            (self.second, self.load) = (second, 0);
         }
         self.cause()
     }
@@ -92,8 +94,8 @@ impl NodeContext {
     /// Counts an event.
     #[inline]
     fn cause(&mut self) -> Result<(), String> {
-        self.load.1 = self.load.1.saturating_add(1);
-        if self.load.1 <= EVENTS_MAX { Ok(()) } else { Err(self.overload()) }
+        self.load = self.load.saturating_add(1);
+        if self.load <= EVENTS_MAX { Ok(()) } else { Err(self.overload()) }
     }
 
     #[cold]

@@ -36,14 +36,15 @@ impl Toolchain {
     /// Adds the packages that some patterns need on Linux, and for WASI.
     fn list_both(
         &self,
-        patterns: (&[String], bool),
+        patterns: &[String],
+        with_tests: bool,
         flags: &Flags,
         [linux, wasi]: &mut [Listing; 2],
     ) -> Result<(), Failure> {
         let system = if self.missing.contains(&SYSTEM.1) { WASI } else { LINUX };
         std::thread::scope(|scope| {
-            let linux = scope.spawn(|| self.list(patterns, flags, system, linux));
-            self.list(patterns, flags, WASI, wasi).and(linux.join().expect("it does not panic"))
+            let linux = scope.spawn(|| self.list(patterns, with_tests, flags, system, linux));
+            self.list(patterns, with_tests, flags, WASI, wasi).and(linux.join().expect("it does not panic"))
         })
     }
 
@@ -58,7 +59,7 @@ impl Toolchain {
         let unknown = Vec::from_iter(portable.iter().filter(|path| !listings[1].contains_key(*path)).cloned());
         if !unknown.is_empty() {
             let mut more = Listing::new();
-            self.list((&unknown, false), flags, WASI, &mut more)?;
+            self.list(&unknown, false, flags, WASI, &mut more)?;
             for (path, mut package) in more {
                 package.is_root = false;
                 listings[1].entry(path).or_insert(package);
@@ -93,23 +94,23 @@ impl Toolchain {
     ) -> Result<Vec<u8>, Failure> {
         let (flags, is_test) = (&self.with_assertions(package, flags), verb[0] == "test");
         let (mut listings, mut failed) = (Default::default(), BTreeMap::<String, Failure>::new());
-        self.list_both((&[package.pattern()], is_test), flags, &mut listings)?;
+        self.list_both(&[package.pattern()], is_test, flags, &mut listings)?;
         let own = is_test.then(|| modules::own_sources(&linux_files::choose(&listings, &BTreeSet::new()), package));
         let programs = children::programs(&package.module, &own.unwrap_or_default()).into_iter();
         let programs = Vec::from_iter(programs.map(|(name, source)| (name, super::relative(flags, &source))));
         // The test may never start them, so their errors count only then.
         let of_test = BTreeSet::from_iter(listings[0].keys().cloned());
         for (_, pattern) in &programs {
-            drop(self.list_both((std::slice::from_ref(pattern), false), flags, &mut listings));
+            drop(self.list_both(std::slice::from_ref(pattern), false, flags, &mut listings));
         }
         loop {
             let all = self.choose(&mut listings, &failed.keys().cloned().collect(), flags)?;
-            let Completed { overlay, changed, is_course } = self.complete((package, is_test), &all, flags, base)?;
+            let Completed { overlay, changed, is_course } = self.complete(package, is_test, &all, flags, base)?;
             let needs = Vec::from_iter(native::needs(&all).into_iter().filter(|need| of_test.contains(&need.path)));
             self.check(&needs, flags, &overlay)?;
             // The testers of earlier years do not pass today's `go vet`.
             let verb = [verb, if is_course { &["-vet=off"] } else { &[] }].concat();
-            let errors = match self.link(&verb, (&package.pattern(), &package.folder), flags, &overlay) {
+            let errors = match self.link(&verb, &package.pattern(), &package.folder, flags, &overlay) {
                 Err(errors) => errors,
                 Ok(mut module) => {
                     for (path, Failure(errors)) in &failed {
@@ -119,7 +120,7 @@ impl Toolchain {
                         ));
                     }
                     for (name, pattern) in programs {
-                        let built = self.link(&["build"], (&pattern, &package.module.join(&name)), flags, &overlay);
+                        let built = self.link(&["build"], &pattern, &package.module.join(&name), flags, &overlay);
                         raftbox_programs::add_program(
                             &mut module,
                             &name,

@@ -80,7 +80,8 @@ impl Toolchain {
     /// Adds the packages that some patterns need on a system.
     pub(super) fn list(
         &self,
-        (patterns, with_tests): (&[String], bool),
+        patterns: &[String],
+        with_tests: bool,
         flags: &Flags,
         system: [&str; 2],
         listing: &mut Listing,

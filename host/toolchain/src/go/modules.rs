@@ -107,7 +107,8 @@ impl Toolchain {
     /// Adds the changes of the packages of a build to an overlay.
     pub(super) fn complete(
         &self,
-        (package, is_test): (&Package, bool),
+        package: &Package,
+        is_test: bool,
         all: &BTreeMap<&str, Chosen<'_>>,
         flags: &Flags,
         overlay: &Path,

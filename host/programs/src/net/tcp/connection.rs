@@ -62,7 +62,8 @@ pub(super) struct Connection {
     /// Everything before this place was sent before the last timeout. It is sent again step by step.
     lost_until: u64,
     /// The place and the time of the last repetition that the other end asked for.
-    repaired: (u64, u64),
+    repaired: u64,
+    repaired_at: u64,
 
     pace: Pace,
     repeat_at: Option<u64>,
@@ -79,8 +80,8 @@ pub(super) struct Connection {
     /// The probes since then, and the time of the latest one.
     probes: u32,
     probed: u64,
-    /// The clock of the other end, and the time when it arrived.
-    clock: (u32, u64),
+    /// The clock of the other end at that sign of life.
+    peer_clock: u32,
 }
 
 impl Connection {
@@ -113,7 +114,8 @@ impl Connection {
             must_probe: false,
             repeats: None,
             lost_until: 0,
-            repaired: (0, 0),
+            repaired: 0,
+            repaired_at: 0,
             pace: Pace::default(),
             repeat_at: None,
             silent_since: None,
@@ -123,7 +125,7 @@ impl Connection {
             heard: now,
             probes: 0,
             probed: now,
-            clock: (syn.map_or(0, |syn| syn.clock), now),
+            peer_clock: syn.map_or(0, |syn| syn.clock),
         };
         connection.apply_sizes();
         connection
@@ -268,7 +270,7 @@ impl Connection {
     /// The other end has given a sign of life.
     fn hear(&mut self, segment: &Segment, now: u64) {
         (self.heard, self.probes) = (now, 0);
-        self.clock = (segment.clock, now);
+        self.peer_clock = segment.clock;
     }
 
     fn receive_more(&mut self, segment: &Segment, now: u64) -> bool {
@@ -320,7 +322,7 @@ impl Connection {
         if (self.incoming.next..=self.incoming.next + self.incoming.window()).contains(&place) {
             self.incoming.insert(place, &segment.bytes, false);
             self.reset_at = Some(place + segment.bytes.len() as u64);
-            self.acknowledge_at.get_or_insert(now.saturating_add(self.patience()));
+            self.acknowledge_at.get_or_insert(now.saturating_add(self.reordering_window()));
             self.apply_reset();
         }
     }
@@ -332,7 +334,7 @@ impl Connection {
     }
 
     /// Returns how long to wait for bytes that others have overtaken.
-    fn patience(&self) -> u64 {
+    fn reordering_window(&self) -> u64 {
         self.pace.round_trip().clamp(MILLISECOND, ACKNOWLEDGE)
     }
 
@@ -345,7 +347,7 @@ impl Connection {
         if self.incoming.missing() == 0 {
             self.gap_at = None;
         } else if has_advanced || !had_gap {
-            self.gap_at = Some(now.saturating_add(self.patience()));
+            self.gap_at = Some(now.saturating_add(self.reordering_window()));
         } else {
             self.must_answer |= knows_gap;
         }
@@ -377,11 +379,11 @@ impl Connection {
             self.pace.tries = 0;
             self.silent_since = None;
         }
-        let (repaired, time) = self.repaired;
-        let is_new = repaired != self.outgoing.confirmed || now > time.saturating_add(self.pace.round_trip());
+        let is_new =
+            self.repaired != self.outgoing.confirmed || now > self.repaired_at.saturating_add(self.pace.round_trip());
         if segment.missing > 0 && place == self.outgoing.confirmed && self.outgoing.is_in_flight() && is_new {
             self.repeats = Some(u64::from(segment.missing));
-            self.repaired = (place, now);
+            (self.repaired, self.repaired_at) = (place, now);
         }
     }
 }

@@ -29,7 +29,8 @@ pub(super) struct Incoming {
     /// Whether the buffer grows, and so has not been set by the program.
     grows: bool,
     /// The number of bytes that the program has read within a round trip, and when that began.
-    taken: (usize, u64),
+    taken: usize,
+    taken_since: u64,
 }
 
 impl Incoming {
@@ -44,7 +45,8 @@ impl Incoming {
             promised: 1,
             capacity: BUFFER,
             grows: true,
-            taken: (0, 0),
+            taken: 0,
+            taken_since: 0,
         }
     }
 
@@ -116,11 +118,13 @@ impl Incoming {
     /// reads faster than the buffer lets the sender write.
     pub(super) fn read(&mut self, most: usize, round_trip: u64, now: u64) -> Vec<u8> {
         let count = most.min(self.unread.len());
-        let (taken, since) = self.taken;
-        self.taken = if now.saturating_sub(since) > round_trip { (count, now) } else { (taken + count, since) };
-        if self.grows && self.taken.0 >= self.capacity {
+        if now.saturating_sub(self.taken_since) > round_trip {
+            (self.taken, self.taken_since) = (0, now);
+        }
+        self.taken += count;
+        if self.grows && self.taken >= self.capacity {
             self.capacity = BUFFER_MAX.min(2 * self.capacity);
-            self.taken.0 = 0;
+            self.taken = 0;
         }
         if count == self.unread.len() {
             return std::mem::take(&mut self.unread).into();

@@ -25,11 +25,16 @@ pub(super) const ACKNOWLEDGE: u64 = 150 * MILLISECOND;
 /// A closed connection is remembered for this time (`TCP_TIMEWAIT_LEN`, `tcp_fin_timeout`).
 pub(super) const REMEMBER: u64 = 60 * SECOND;
 
+#[derive(Clone, Copy, Debug)]
+struct RoundTrip {
+    mean: u64,
+    deviation: u64,
+}
+
 /// The round trip of a connection, and the tries since the other end last answered (RFC 6298).
 #[derive(Debug, Default)]
 pub(super) struct Pace {
-    /// The mean round trip, and its mean deviation.
-    measured: Option<(u64, u64)>,
+    measured: Option<RoundTrip>,
     /// The repetitions without an answer.
     pub(super) tries: u32,
     /// How often the pause has been doubled.
@@ -40,19 +45,21 @@ impl Pace {
     /// Takes a measured round trip.
     pub(super) fn measure(&mut self, time: u64) {
         self.measured = Some(match self.measured {
-            None => (time, time / 2),
-            Some((mean, deviation)) => ((7 * mean + time) / 8, (3 * deviation + mean.abs_diff(time)) / 4),
+            None => RoundTrip { mean: time, deviation: time / 2 },
+            Some(RoundTrip { mean, deviation }) => {
+                RoundTrip { mean: (7 * mean + time) / 8, deviation: (3 * deviation + mean.abs_diff(time)) / 4 }
+            }
         });
     }
 
     /// Returns the mean round trip, or 0 if it is unknown.
     pub(super) fn round_trip(&self) -> u64 {
-        self.measured.map_or(0, |(mean, _)| mean)
+        self.measured.map_or(0, |measured| measured.mean)
     }
 
     /// Returns the time until the next repetition.
     pub(super) fn pause(&self) -> u64 {
-        let pause = self.measured.map_or(FIRST, |(mean, deviation)| mean + LEAST.max(4 * deviation));
+        let pause = self.measured.map_or(FIRST, |RoundTrip { mean, deviation }| mean + LEAST.max(4 * deviation));
         pause.saturating_mul(1 << self.doubled.min(20)).min(MOST)
     }
 

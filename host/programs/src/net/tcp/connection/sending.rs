@@ -71,7 +71,6 @@ impl Connection {
 
     /// Creates a segment with the present state.
     fn segment(&mut self, flags: u8, place: u64, bytes: Vec<u8>, now: u64) -> Segment {
-        let (clock, arrived) = self.clock;
         let has_told_gap = self.gap_at.is_none();
         Segment {
             flags,
@@ -82,7 +81,7 @@ impl Connection {
             window: self.incoming.promise(),
             missing: if has_told_gap { u32::try_from(self.incoming.missing()).unwrap_or(u32::MAX) } else { 0 },
             clock: microseconds(now),
-            echo: clock.wrapping_add(microseconds(now.saturating_sub(arrived))),
+            echo: self.peer_clock.wrapping_add(microseconds(now.saturating_sub(self.heard))),
             bytes,
         }
     }
