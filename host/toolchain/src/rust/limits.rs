@@ -1,6 +1,7 @@
 //! Finds the dependencies and the lines of a package that cannot work in raftbox, before the build.
 
 use crate::wrapper::{PATCHES, TLS, ZSTD};
+use semver::{Version, VersionReq};
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::path::{Path, PathBuf};
 
@@ -29,14 +30,18 @@ pub struct Limits {
 /// A name and a version.
 type Package<'a> = (&'a str, &'a str);
 
-fn numbers(version: &str) -> Vec<u32> {
-    version.split(['.', '-', '+']).map_while(|part| part.parse().ok()).collect()
+/// Returns the release that a version belongs to. A pre-release already has its sources.
+fn release(version: &str) -> Option<Version> {
+    Version::parse(version).ok().map(|version| Version::new(version.major, version.minor, version.patch))
 }
 
-/// Says how to get a newer version. `cargo update` keeps the first number that is not 0.
+/// Says how to get a newer version. `cargo update` only chooses a compatible one.
 fn upgrade(name: &str, version: &str, wanted: &str) -> String {
-    let series = |version| numbers(version).into_iter().enumerate().find(|(_, number)| *number > 0);
-    if series(version) == series(wanted) {
+    if VersionReq::parse(version)
+        .ok()
+        .zip(release(wanted))
+        .is_some_and(|(compatible, wanted)| compatible.matches(&wanted))
+    {
         format!("cargo update {name}")
     } else {
         "raise the version in Cargo.toml, or that of the crate that uses it".into()
@@ -88,7 +93,7 @@ impl Limits {
                 if TLS.contains(&name) || ZSTD.contains(&name) || C.contains(&name) {
                     self.errors.push(about("needs C code, which raftbox cannot build; switch its feature off"));
                     continue;
-                } else if let Some(oldest) = oldest.filter(|oldest| numbers(version) < numbers(oldest)) {
+                } else if let Some(oldest) = oldest.filter(|oldest| release(version) < release(oldest)) {
                     self.errors.push(about(&format!(
                         "is too old; raftbox needs {oldest} or later: {}",
                         upgrade(name, version, oldest)
