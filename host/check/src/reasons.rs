@@ -7,8 +7,27 @@ const BYTES_MAX: usize = 500;
 /// Go's own packages, by their first name. A failure is not in their frames.
 const LIBRARY: &str = "archive bufio bytes cmp compress container context crypto database encoding errors fmt hash html internal io iter \
     log maps math mime net os panic path reflect regexp runtime slices sort strconv strings sync syscall testing text time unicode";
-/// Libraries that panic for their callers.
-const LOGGERS: [&str; 3] = ["go.uber.org/zap", "github.com/sirupsen/logrus", "github.com/rs/zerolog"];
+/// The loggers of Go. The schedule of goroutines skips them, so this list is part of the meaning of a seed.
+const LOGGERS: [&str; 11] = [
+    "log.",
+    "log/slog.",
+    "go.uber.org/zap",
+    "github.com/hashicorp/go-hclog",
+    "github.com/sirupsen/logrus",
+    "github.com/rs/zerolog",
+    "github.com/go-kit/log",
+    "github.com/go-logr/",
+    "github.com/golang/glog",
+    "github.com/charmbracelet/log",
+    "k8s.io/klog",
+];
+
+/// Whether a function of Go belongs to a logger.
+#[doc(hidden)]
+#[must_use]
+pub fn is_logger(function: &str) -> bool {
+    LOGGERS.iter().any(|logger| function.starts_with(logger))
+}
 
 /// Whether a line begins the report of a crash.
 #[must_use]
@@ -55,7 +74,7 @@ fn own_place<'a>(function: &str, place: &'a str) -> Option<&'a str> {
     let first = function.split(['/', '.', '(']).next()?;
     let name = function.rsplit_once('(').map_or(function, |(name, _)| name).rsplit('.').next()?;
     let is_foreign = LIBRARY.split_whitespace().any(|package| package == first)
-        || LOGGERS.iter().any(|logger| function.starts_with(logger))
+        || is_logger(function)
         || name.starts_with("Panic")
         || place.starts_with("_testmain.go");
     (!is_foreign).then_some(place)
@@ -191,6 +210,7 @@ mod tests {
                      go.uber.org/zap.(*Logger).check(0x1)\n\tzap/logger.go:2\nkv.(*logger).Panicf(...)\n\tkv/log.go:3\n\
                      kv/log.(*Log).Cut(0x1)\n\tkv/log/cut.go:41 +0x2f\nmain.main()\n\tkv/main.go:9\n";
         assert_eq!(crash(stack).unwrap(), "panic: no; at cut.go:41");
+        assert_eq!(crash(&stack.replace("go.uber.org/zap", "k8s.io/klog/v2")), crash(stack));
         let rust = "thread 'main' (1) panicked at src/main.rs:3:5:\nno quorum\nnote";
         assert_eq!(crash(rust).unwrap(), "panicked at src/main.rs:3:5: no quorum");
         assert_eq!(crash("http: panic serving 10.0.1.1"), None);

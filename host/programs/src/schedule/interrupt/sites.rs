@@ -8,20 +8,6 @@ const QUIET: [&str; 16] = [
     "crypto", "encoding", "fmt", "internal", "log", "math", "os", "reflect", "regexp", "runtime", "strings", "sync",
     "syscall", "testing", "time", "unique",
 ];
-/// The loggers. Their locks are no points, and their reads of the clock leave no trace.
-const LOGGERS: [&str; 11] = [
-    "log.",
-    "log/slog.",
-    "go.uber.org/zap",
-    "github.com/hashicorp/go-hclog",
-    "github.com/sirupsen/logrus",
-    "github.com/rs/zerolog",
-    "github.com/go-kit/log",
-    "github.com/go-logr/",
-    "github.com/golang/glog",
-    "github.com/charmbracelet/log",
-    "k8s.io/klog",
-];
 
 /// Returns the first name of the package of a function.
 pub(super) fn package(function: &str) -> &str {
@@ -55,7 +41,8 @@ impl Sites {
     pub(crate) fn name(&mut self, address: u64, function: &str, line: u32) {
         self.by_address.entry(address).or_insert_with(|| {
             self.places.insert(address, (xxh3_64_with_seed(function.as_bytes(), 0), line));
-            let is_logger = LOGGERS.iter().any(|logger| function.starts_with(logger));
+            // The locks of a logger are no points, and its reads of the clock leave no trace.
+            let is_logger = raftbox_check::reasons::is_logger(function);
             Site { key: 0, is_logger, is_quiet: is_logger || is_quiet(function) }
         });
     }
