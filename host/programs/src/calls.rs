@@ -205,6 +205,7 @@ fn define_waiting(linker: &mut Linker<Process>, in_cluster: bool) -> wasmtime::R
             let (fd, at, count, out) = args;
             let (mut memory, process) = parts(&mut caller);
             let written = files::fd_write(process, &mut memory, fd, at, count, out);
+            process.refresh(&mut memory);
             let number = written.and_then(|()| files::sync_write(process, &mut memory, fd));
             let answer = answered(&mut caller, number).await?;
             finish(answer, caller.data_mut())
@@ -215,6 +216,7 @@ fn define_waiting(linker: &mut Linker<Process>, in_cluster: bool) -> wasmtime::R
             let (fd, buffers, count, at, out) = args;
             let (mut memory, process) = parts(&mut caller);
             let written = files::fd_pwrite(process, &mut memory, fd, buffers, count, at, out);
+            process.refresh(&mut memory);
             let number = written.and_then(|()| files::sync_write(process, &mut memory, fd));
             let answer = answered(&mut caller, number).await?;
             finish(answer, caller.data_mut())

@@ -101,6 +101,7 @@ impl Clock {
         self.reads += 1;
         let least = if self.has_peeks { PEEKS } else { 0 };
         self.now += least + self.steps.below(step.saturating_sub(least));
+        assert!(!self.has_peeks || self.now > self.peek, "the clock never shows an earlier time than a peek did");
         self.now
     }
 

@@ -194,6 +194,7 @@ impl Files {
         self.inodes[place.folder].modified = now;
         if let Content::Folder { parent, .. } = &mut self.inodes[inode].content {
             *parent = place.folder;
+            assert_eq!(self.inodes[inode].names, 1, "a folder has one name");
         }
         Ok(())
     }
@@ -253,7 +254,8 @@ impl Files {
             (Content::Folder { .. }, true) | (_, false) => {}
             (_, true) => return Err(Errno::NotFolder.into()),
         }
-        self.entries(place.folder)?.remove(&place.name);
+        let removed = self.entries(place.folder)?.remove(&place.name);
+        assert_eq!(removed, Some(inode), "a name is removed from the folder that has it");
         self.inodes[place.folder].modified = now;
         self.inodes[inode].names -= 1;
         self.report_unlinked(inode);
@@ -293,6 +295,7 @@ impl Files {
         self.entries(old.folder)?.remove(&old.name);
         self.inodes[old.folder].modified = now;
         self.inodes[inode].names -= 1;
+        assert!(!self.entries(new.folder)?.contains_key(&new.name), "a rename unlinks the file that it replaces");
         self.link(new, inode, now)?;
         self.report_move(old, new, inode);
         Ok(())
@@ -300,13 +303,21 @@ impl Files {
 
     /// Notes that a descriptor was opened.
     pub(crate) fn opened(&mut self, inode: InodeId) {
+        self.check_alive(inode);
         self.inodes[inode].open += 1;
     }
 
     /// Notes that a descriptor was closed.
     pub(crate) fn closed(&mut self, inode: InodeId) {
+        assert!(self.inodes[inode].open > 0, "only an open file is closed");
         self.inodes[inode].open -= 1;
         self.free(inode);
+    }
+
+    fn check_alive(&self, inode: InodeId) {
+        let Inode { names, open, .. } = self.inodes[inode];
+        // The parent of a removed folder can be removed too, and `..` still leads there.
+        assert!(names + open > 0 || self.is_folder(inode), "nothing uses a file after it was freed");
     }
 
     /// Frees the bytes of a file that has neither names nor descriptors.
@@ -333,6 +344,7 @@ impl Files {
 
     /// Returns the bytes of a file.
     pub(crate) fn bytes(&mut self, inode: InodeId) -> Answer<&mut Vec<u8>> {
+        self.check_alive(inode);
         self.read(inode);
         match &mut self.inodes[inode].content {
             Content::File { bytes, .. } => Ok(bytes),

@@ -482,6 +482,7 @@ impl<E: Engine<Turn>> World<E> {
     /// Gives a node its turn.
     fn call(&mut self, index: usize, call: Call<'_>) -> Result<(), Abort> {
         let slot = &mut self.slots[index];
+        assert!(slot.state != State::Down, "a node that is down takes no turn");
         let mut turn = self.turn.take().expect("the turn before is over");
         turn.begin(slot.context.take().expect("the turn before is over"), slot.clock.local(self.at));
         let (mut turn, ended) = match turn.enter(self.at) {

@@ -31,7 +31,13 @@ pub(super) fn finish(answer: Answer, process: &mut Process) -> wasmtime::Result<
     process.threads.is_stale = true;
     let ending = match answer {
         _ if process.kernel.is_interrupted() => Ending::Interrupted,
-        Ok(()) => return Ok(0),
+        Ok(()) => {
+            assert!(
+                process.kernel.files.mappings.are_fresh(process.pid),
+                "a program sees each change of a mapped file"
+            );
+            return Ok(0);
+        }
         Err(Stop::Failed(errno)) => return Ok(process.runtime.number(errno)),
         Err(Stop::Exit(code)) => Ending::Exit(code),
         Err(Stop::Ended(ending)) => ending,

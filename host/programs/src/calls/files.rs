@@ -113,7 +113,6 @@ pub(super) fn sync(process: &mut Process, memory: &mut Memory<'_>, fd: u32) -> A
 
 /// Does the same after a write to a file that was opened with `O_SYNC`.
 pub(super) fn sync_write(process: &mut Process, memory: &mut Memory<'_>, fd: u32) -> Answer<Option<u64>> {
-    process.refresh(memory);
     let waits = process.kernel.machine.as_ref().is_some_and(|machine| machine.has_synchronous_writes());
     match process.descriptors.get(fd)? {
         Descriptor::Open(open) if waits && open.is_synchronous() => sync(process, memory, fd),

@@ -50,7 +50,7 @@ async fn give_way(caller: &mut Caller<'_>) -> Result<Answer> {
     let mut answer = choose(caller).await?;
     while answer.is_ok() {
         if caller.data().threads.running() != own {
-            fibers::switch(caller).await?;
+            fibers::switch(caller, own).await?;
         }
         if !caller.data().threads.are_stuck() {
             break;

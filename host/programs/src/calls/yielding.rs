@@ -1,6 +1,7 @@
 //! Lets time pass, or other programs run, while a whole process waits.
 
 use super::abi::{Caller, parts};
+use crate::clock::NEVER;
 use crate::errno::Answer;
 use crate::files::mappings::Part;
 use crate::process::Process;
@@ -14,6 +15,7 @@ pub(super) async fn wait_until(
     let (before, mut answer) = (caller.data().kernel.clock.now, Ok(()));
     while answer.is_ok() && !is_over(caller.data_mut()) {
         let process = caller.data_mut();
+        assert!(process.kernel.clock.now < until || until == NEVER, "no process waits beyond its alarm");
         answer = if process.kernel.machine.is_some() {
             end_turn(caller, until).await
         } else if process.kernel.family.running() > 0 {
@@ -27,6 +29,7 @@ pub(super) async fn wait_until(
             process.kernel.sleep(until)
         };
     }
+    assert!(caller.data().kernel.clock.now >= before, "the clock does not run backward in a wait");
     caller.data_mut().kernel.family.note_progress();
     if caller.data().kernel.clock.now > before {
         let work = caller.data_mut().work.renew();

@@ -168,6 +168,7 @@ impl Simulated {
 
     /// Ends a turn: the alarm rings at `until`, or when the sockets need it.
     fn end(&mut self, now: u64, until: u64) -> Result<(), engine::Stop> {
+        assert!(now >= self.began, "the clock does not run backward in a turn");
         self.flush(now)?;
         let timers = self.nobody.values().copied().chain(self.stack.tcp.next_timer());
         let next = timers.fold(until, u64::min);
@@ -214,6 +215,7 @@ impl Simulated {
     /// Takes the turn and the input from the node.
     fn take_input(&mut self, clock: &mut Clock) -> u64 {
         let Exchange { turn, input } = std::mem::take(&mut *self.exchange.lock());
+        assert!(self.turn.is_none() && turn.is_some(), "a machine gets a turn only after it has returned the last one");
         self.turn = turn;
         let now = self.begin(clock);
         match input {
@@ -226,7 +228,8 @@ impl Simulated {
             Some(Input::Synced(number, is_done)) => {
                 let (storage, turn) = self.storage();
                 storage.synced(turn, number, is_done);
-                self.answers.insert(number, is_done);
+                let earlier = self.answers.insert(number, is_done);
+                assert_eq!(earlier, None, "a disk answers a sync once");
             }
             Some(Input::Signal(signal)) => self.signal = Some(signal),
             Some(Input::Wake) => self.alarm = None,

@@ -118,6 +118,7 @@ impl Storage {
         files.check_size(inode, end)?;
         self.free(turn, files);
         let file = self.disk_file(turn, files, inode)?;
+        assert!(file <= self.journal.last_file(), "the journal has given each file its number");
         if self.rules.names == NameRule::Ext4 {
             self.change(inode);
         }
@@ -148,6 +149,7 @@ impl Storage {
             }
             _ => answer(written).map(|()| bytes.len())?,
         };
+        assert!(count == 0 || at + count as u64 <= most, "a write takes only free space");
         self.used += (at + count as u64).saturating_sub(files.size(inode));
         Ok(count)
     }
@@ -214,11 +216,13 @@ impl Storage {
         let (file, is_posix) = (files.disk_file(inode).unwrap_or(NAMES_FILE), self.rules.names == NameRule::Posix);
         let is_folder = matches!(files.inode(inode).content, Content::Folder { .. });
         let last = self.changed.get(&inode).map_or(self.anywhere, |last| self.anywhere.max(*last));
+        assert!(last.max(self.durable) <= self.changes, "only recorded changes are synced");
         if last <= self.durable && (is_posix || !is_folder) {
             return Ok(turn.sync_file(SyncScope::alone(file, is_posix))?);
         }
         let number = turn.sync_file(SyncScope::with_names(file))?;
-        self.covering.insert(number, self.changes);
+        let earlier = self.covering.insert(number, self.changes);
+        assert_eq!(earlier, None, "each sync has its own number");
         Ok(number)
     }
 
@@ -227,6 +231,7 @@ impl Storage {
         let Some(last) = self.covering.remove(&number).filter(|_| succeeds) else { return };
         assert!(last >= self.durable, "a disk answers its syncs in order");
         self.durable = last;
+        assert!(self.covering.range(..number).next().is_none(), "a disk answers each sync");
         self.changed.retain(|_, change| *change > last);
         let gone: BTreeSet<u32> =
             self.removed.extract_if(.., |_, change| *change <= last).map(|(file, _)| file).collect();

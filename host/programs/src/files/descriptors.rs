@@ -123,7 +123,8 @@ impl Descriptors {
     pub(crate) fn add(&mut self, descriptor: Descriptor) -> u32 {
         let free = (0..).zip(self.0.keys()).find(|(number, taken)| number != *taken).map(|(number, _)| number);
         let number = free.unwrap_or_else(|| u32::try_from(self.0.len()).expect("each descriptor takes memory"));
-        self.0.insert(number, descriptor);
+        let replaced = self.0.insert(number, descriptor);
+        assert!(replaced.is_none(), "a new descriptor has a free number");
         number
     }
 

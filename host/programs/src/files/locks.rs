@@ -25,6 +25,10 @@ pub(crate) struct Lock {
 }
 
 impl Lock {
+    fn overlaps(&self, other: &Self) -> bool {
+        self.bytes.start < other.bytes.end && other.bytes.start < self.bytes.end
+    }
+
     fn is_beside(&self, other: &Self) -> bool {
         (self.inode, self.pid, self.owner) == (other.inode, other.pid, other.owner)
     }
@@ -41,7 +45,7 @@ impl Locks {
         let others = self.0.iter().filter(|held| held.inode == wanted.inode && !held.is_beside(wanted));
         others
             .filter(|held| is_whole(held) == is_whole(wanted) && (held.is_exclusive || wanted.is_exclusive))
-            .filter(|held| held.bytes.start < wanted.bytes.end && wanted.bytes.start < held.bytes.end)
+            .filter(|held| held.overlaps(wanted))
             .min_by_key(|held| held.bytes.start)
     }
 
@@ -64,6 +68,11 @@ impl Locks {
         {
             lock.bytes = lock.bytes.start.min(held.bytes.start)..lock.bytes.end.max(held.bytes.end);
         }
+        assert!(self.conflict(&lock).is_none(), "an exclusive lock has no other holder");
+        assert!(
+            !self.0.iter().any(|held| held.is_beside(&lock) && held.overlaps(&lock)),
+            "an owner has one lock on a byte"
+        );
         self.0.push(lock);
     }
 

@@ -94,6 +94,11 @@ impl Mappings {
         self.all.iter().filter(|mapping| mapping.pid == pid).filter_map(|mapping| mapping.part(part)).collect()
     }
 
+    /// Whether the memory of a process has all changes of its mapped files.
+    pub(crate) fn are_fresh(&self, pid: u32) -> bool {
+        self.all.iter().all(|mapping| mapping.pid != pid || mapping.stale.is_empty())
+    }
+
     /// Returns the parts that a process must copy again.
     pub(crate) fn take_stale(&mut self, pid: u32) -> Vec<Mapping> {
         let mut parts = Vec::new();
@@ -138,5 +143,6 @@ impl Files {
             around.into_iter().filter_map(|part| mapping.part(part)).for_each(|rest| self.map(rest));
             self.closed(mapping.inode);
         }
+        assert!(self.mappings.select(pid, ended).is_empty(), "no file reaches memory that was unmapped");
     }
 }

@@ -12,12 +12,14 @@ impl Kernel {
             None => bytes.len(),
         };
         self.kept.iter_mut().for_each(|kept| kept.written(inode));
+        assert!(count <= bytes.len() && (count > 0 || bytes.is_empty()), "a write makes progress, or fails");
         self.files.report(inode, event::MODIFY);
         self.files.write(inode, at, &bytes[..count], self.date()).map(|()| count)
     }
 
     /// Writes back a part of a dirty page. It is in the cache already, so only a sync can fail.
     pub(crate) fn write_page(&mut self, inode: InodeId, at: u64, bytes: &[u8]) -> Answer {
+        assert!(at + bytes.len() as u64 <= self.files.size(inode), "a write-back does not extend a file");
         if let Some(machine) = &mut self.machine {
             machine.write_page(&mut self.files, inode, at, bytes)?;
         }

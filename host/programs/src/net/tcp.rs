@@ -209,7 +209,12 @@ impl Sockets {
             self.connection(listener)?;
             return Err(Errno::Invalid.into());
         };
-        Ok(listener.waiting.pop_front().ok_or(Errno::Again)?)
+        let socket = listener.waiting.pop_front().ok_or(Errno::Again)?;
+        assert!(
+            self.connections.contains_key(&socket),
+            "a connection is kept until the program has accepted and closed it"
+        );
+        Ok(socket)
     }
 
     /// Returns the result of [`Sockets::dial`]: `Again` while there is none, or the reason why it failed.

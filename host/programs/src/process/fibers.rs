@@ -55,12 +55,13 @@ impl Baton {
     }
 }
 
-/// Passes the process to the thread that the scheduler has chosen, and returns when this one is chosen again.
-pub(crate) async fn switch(caller: &mut Caller<'_, Process>) -> Result<()> {
+/// Passes the process to the thread that the scheduler has chosen, and returns when the thread `own` is chosen again.
+pub(crate) async fn switch(caller: &mut Caller<'_, Process>, own: u32) -> Result<()> {
     let both = caller.data().baton.upgrade().map(Baton).zip(caller.data().memory);
     let (baton, memory) = both.expect("only a program with threads switches");
     baton.give(&mut *caller, memory)?;
     EndOfTurn::default().await;
+    assert_eq!(baton.lock().process.threads.running(), own, "only the chosen thread continues");
     baton.take(caller, memory)
 }
 

@@ -77,6 +77,10 @@ impl Process {
                 let Some(first) = (old != new).then(|| (0..new.len()).find(differs)).flatten() else { continue };
                 let last = (0..new.len()).rfind(differs).unwrap_or(first);
                 self.kernel.write_page(mapping.inode, (at + first) as u64, &new[first..=last])?;
+                assert!(
+                    self.kernel.files.bytes(mapping.inode)?[at..].starts_with(new),
+                    "a page is clean after its write-back"
+                );
             }
         }
         self.refresh(memory);

@@ -244,6 +244,7 @@ impl Interrupter {
         if !interrupts {
             return Decision::Continue;
         }
+        assert!(is_wanted || self.wanted.is_empty(), "a run with a list of interruptions has no others");
         self.held.extend(late.is_none().then_some(task));
         self.report.points.extend(self.lists.then_some(id));
         Decision::Interrupt

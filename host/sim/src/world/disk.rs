@@ -55,6 +55,10 @@ impl File {
         if let Some(last) = self.blocks.get_mut(block) {
             Arc::make_mut(last)[start..].fill(0);
         }
+        assert!(
+            (self.blocks.len() * BLOCK) as u64 <= len.next_multiple_of(BLOCK as u64),
+            "no block lies beyond the end"
+        );
     }
 
     fn read(&self, offset: u64, into: &mut [u8]) -> u32 {
@@ -76,7 +80,7 @@ impl File {
 }
 
 /// Files by number; those that are not there are empty.
-#[derive(Clone, Debug, Default)]
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
 struct Files(Vec<File>);
 
 impl Files {
@@ -221,6 +225,7 @@ impl Disk {
             }
             _ => self.current = None,
         }
+        self.check();
         true
     }
 
@@ -319,7 +324,7 @@ impl Disk {
     fn start_sync(&mut self, ticket: u64, file: Option<SyncScope>) -> u64 {
         let number = self.syncs_asked;
         self.syncs_asked += 1;
-        let covers = self.settled + self.operations.len() as u64;
+        let covers = self.issued();
         self.syncs.push_back(PendingSync { number, ticket, covers, file });
         number
     }
@@ -328,6 +333,11 @@ impl Disk {
     pub fn synced(&mut self, number: u64, ok: bool) -> Option<u64> {
         let sync = *self.syncs.front().filter(|sync| sync.number == number)?;
         self.syncs.pop_front();
+        assert!(
+            (self.settled..=self.issued()).contains(&sync.covers),
+            "syncs settle operations in the order of their start"
+        );
+        let (issued, lost) = (self.issued(), self.lost);
         if !ok {
             // Build the node's view now, before the failed writes are dropped.
             self.failed = true;
@@ -343,9 +353,34 @@ impl Disk {
             self.settle(ok);
         }
         if self.operations.is_empty() && !self.failed {
-            self.current = None;
+            // A program frees its removed files in the view first.
+            let view = self.current.take().filter(|_| sync.file.is_none());
+            assert!(view.is_none_or(|view| view == self.durable), "a node reads the same before and after a sync");
         }
+        assert!(self.issued() == issued, "each operation is settled or still in doubt");
+        assert!(!ok || self.lost == lost, "a successful sync loses nothing");
+        assert!(
+            sync.file.is_some() || self.settled == sync.covers,
+            "a sync of all files settles exactly the earlier operations"
+        );
+        self.check();
         Some(sync.ticket)
+    }
+
+    /// The number of operations in this boot.
+    fn issued(&self) -> u64 {
+        self.settled + self.operations.len() as u64
+    }
+
+    fn check(&self) {
+        assert!(!self.failed || self.current.is_some(), "a node still reads the writes of a failed sync");
+        match self.operations.front().zip(self.operations.back()) {
+            Some((first, last)) => {
+                let is_kept = self.waiting.start <= first.start && last.start + last.len as u64 <= self.waiting.end();
+                assert!(is_kept, "each write in doubt has its bytes");
+            }
+            None => assert!(self.waiting.bytes.is_empty(), "only writes in doubt have bytes"),
+        }
     }
 
     /// Removes the oldest operation from the queue, and makes it durable if `ok`.
@@ -368,7 +403,7 @@ impl Disk {
     /// Like `settle`, for all operations that a sync of one file covers. The others stay in doubt, in their order.
     fn settle_file(&mut self, scope: SyncScope, covers: u64, ok: bool) {
         let issued = usize::try_from(covers - self.settled).expect("they are in memory");
-        assert!(issued <= self.operations.len(), "a sync covers only operations that were issued");
+        let later = self.operations.len() - issued;
         for (place, operation) in std::mem::take(&mut self.operations).into_iter().enumerate() {
             if place < issued && scope.settles(operation.file, operation.truncates, ok) {
                 self.follow_pages(operation, ok);
@@ -378,6 +413,12 @@ impl Disk {
             }
         }
         self.waiting.trim(self.operations.front());
+        assert!(self.operations.len() >= later, "a sync settles no later operation");
+        let mut earlier = self.operations.iter().rev().skip(later);
+        assert!(
+            !earlier.any(|left| scope.settles(left.file, left.truncates, ok)),
+            "a sync leaves nothing of its file in doubt"
+        );
         let retried: Vec<_> = self.retried.extract_if(.., |extent| scope.settles(extent.file, false, true)).collect();
         for Extent { file, at, mut bytes } in retried.into_iter().filter(|_| ok) {
             let count = self.read(file, at, &mut bytes) as usize;
@@ -441,6 +482,7 @@ impl Disk {
             }
             self.waiting = kept;
         }
+        self.check();
     }
 
     /// Frees the durable data of files that have no name, also after a crash.
@@ -486,6 +528,7 @@ impl Disk {
         self.syncs.clear();
         self.waiting = Waiting::default();
         (self.settled, self.syncs_asked) = (0, 0);
+        self.check();
     }
 }
 

@@ -261,6 +261,7 @@ impl Connection {
     }
 
     fn open(&mut self, segment: &Segment, now: u64) {
+        assert!(!self.was_open, "a connection opens once");
         (self.stage, self.was_open) = (Stage::Open, true);
         self.news = self.is_dialled.then_some(News::Connected);
         self.hear(segment, now);

@@ -21,6 +21,8 @@ pub(super) struct Incoming {
     end: Option<u64>,
     /// The bytes before `next` that the program has not read.
     pub(super) unread: VecDeque<u8>,
+    /// The number of bytes that the program has read.
+    consumed: u64,
     /// Bytes after a gap, by their place. They do not overlap.
     later: BTreeMap<u64, Vec<u8>>,
     /// The sender may send the bytes before this place.
@@ -41,6 +43,7 @@ impl Incoming {
             next: 1,
             end: None,
             unread: VecDeque::new(),
+            consumed: 0,
             later: BTreeMap::new(),
             promised: 1,
             capacity: BUFFER,
@@ -112,16 +115,28 @@ impl Incoming {
         if self.end == Some(self.next) {
             self.next += 1;
         }
+        self.check();
+    }
+
+    fn check(&self) {
+        // The `SYN` and the end each have a place, but no byte.
+        let (passed, end) = (1 + self.consumed + self.unread.len() as u64, u64::from(self.has_ended()));
+        assert!((passed..=passed + end).contains(&self.next), "the program gets each byte exactly once");
+        assert!(self.next <= self.promised + end, "only bytes within the window are taken");
+        let first = self.later.keys().next();
+        assert!(first.is_none_or(|first| *first + end > self.next), "bytes wait only behind a gap");
     }
 
     /// Takes up to `most` bytes for the program. The buffer grows if the program reads that much within a round trip: then it
     /// reads faster than the buffer lets the sender write.
     pub(super) fn read(&mut self, most: usize, round_trip: u64, now: u64) -> Vec<u8> {
+        self.check();
         let count = most.min(self.unread.len());
         if now.saturating_sub(self.taken_since) > round_trip {
             (self.taken, self.taken_since) = (0, now);
         }
         self.taken += count;
+        self.consumed += count as u64;
         if self.grows && self.taken >= self.capacity {
             self.capacity = BUFFER_MAX.min(2 * self.capacity);
             self.taken = 0;

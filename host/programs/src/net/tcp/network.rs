@@ -45,6 +45,7 @@ impl Sockets {
         for id in due {
             if let Some(entry) = self.connections.get_mut(&id) {
                 entry.connection.tick(now);
+                assert!(entry.connection.next_timer().is_none_or(|next| next > now), "a timer fires once");
             }
             self.settle(id, now);
         }
@@ -57,6 +58,12 @@ impl Sockets {
         for id in std::mem::take(&mut self.busy) {
             self.flush(id, now);
         }
+        assert!(self.inside.is_empty() && self.busy_inside.is_empty(), "segments within the machine take no time");
+        assert!(
+            self.routes.len().max(self.timers.len()) <= self.connections.len(),
+            "only connections have routes and timers"
+        );
+        assert_eq!(self.listening.len(), self.listeners.len(), "each listener has its own address");
         std::mem::take(&mut self.outbox)
     }
 
@@ -66,7 +73,8 @@ impl Sockets {
     }
 
     pub(super) fn insert(&mut self, id: SocketId, connection: Connection, listener: Option<SocketId>) {
-        self.routes.insert(connection.route, id);
+        let other = self.routes.insert(connection.route, id);
+        assert_eq!(other, None, "two ports have one connection");
         self.connections.insert(id, Entry { connection, listener, timer: None, is_busy: false });
     }
 
@@ -130,7 +138,8 @@ impl Sockets {
         let timer = entry.connection.next_timer();
         if timer != entry.timer {
             if let Some(time) = entry.timer {
-                self.timers.remove(&(time, id));
+                let was_set = self.timers.remove(&(time, id));
+                assert!(was_set, "the machine has the timer of each connection");
             }
             self.timers.extend(timer.map(|time| (time, id)));
             entry.timer = timer;
@@ -153,7 +162,8 @@ impl Sockets {
         }
         self.schedule(id);
         if is_released {
-            self.connections.remove(&id);
+            let timer = self.connections.remove(&id).and_then(|entry| entry.timer);
+            assert_eq!(timer, None, "a forgotten connection has no timer");
             self.changed.remove(&id);
         }
     }
@@ -218,9 +228,9 @@ impl Sockets {
     }
 
     fn deliver_to(&mut self, id: SocketId, segment: &Segment, now: u64) {
-        let Some(entry) = self.connections.get_mut(&id) else { return };
+        let entry = self.connections.get_mut(&id).expect("a route leads to a connection");
         let was_answering = entry.connection.stage == Stage::Answering;
-        let mut listener = entry.listener.and_then(|listener| self.listeners.get_mut(&listener));
+        let listener = entry.listener.and_then(|listener| self.listeners.get_mut(&listener));
         if was_answering && listener.as_ref().is_some_and(|listener| listener.waiting.len() > BACKLOG) {
             return;
         }
@@ -228,7 +238,7 @@ impl Sockets {
         let is_refused = entry.connection.receive(segment, now);
         if was_answering && entry.connection.stage == Stage::Open {
             entry.connection.is_released = false;
-            listener.iter_mut().for_each(|listener| listener.waiting.push_back(id));
+            listener.expect("a listener that closes resets its new connections").waiting.push_back(id);
             self.changed.extend(entry.listener);
         }
         if is_refused {

@@ -98,6 +98,7 @@ impl Outgoing {
 
     /// Takes bytes of the program. Returns how many fit.
     pub(super) fn write(&mut self, bytes: &[u8]) -> usize {
+        assert!(!self.ends, "no byte follows the end");
         let count = bytes.len().min(self.capacity.saturating_sub(self.bytes.len()));
         self.bytes.extend(&bytes[..count]);
         self.written += count as u64;
@@ -129,6 +130,8 @@ impl Outgoing {
         let mut bytes = Vec::with_capacity(to.saturating_sub(from));
         bytes.extend_from_slice(front.get(from..to.min(front.len())).unwrap_or_default());
         bytes.extend_from_slice(&back[from.saturating_sub(front.len())..to.saturating_sub(front.len())]);
+        assert!(place >= first && place + bytes.len() as u64 == end, "a segment has the bytes of its place");
+        assert!(bytes.is_empty() || end <= self.limit, "only bytes within the window are sent");
         Chunk { place, bytes, ends: self.ends && end >= self.written }
     }
 
@@ -147,6 +150,7 @@ impl Outgoing {
             return None;
         }
         let chunk = self.chunk(self.next, room);
+        assert!(chunk.ends || !chunk.bytes.is_empty(), "a new segment makes progress");
         self.next += chunk.bytes.len() as u64 + u64::from(chunk.ends);
         Some(chunk)
     }

@@ -52,6 +52,7 @@ impl Late {
 
     /// A goroutine is late at a call site.
     pub(super) fn spend(&mut self, site: u64, now: u64, delay: u64) {
+        assert!((1..=self.most).contains(&delay), "a goroutine is not later than its schedule allows");
         self.cooldowns.insert(site, now.saturating_add(delay.saturating_mul(SITE_SHARE)));
         self.paid = self.paid.max(now).saturating_add(delay.saturating_mul(TOTAL_SHARE));
     }

@@ -133,6 +133,10 @@ impl Connection {
         self.outgoing.check();
         assert!(self.acknowledged <= self.incoming.next, "only received bytes are acknowledged");
         assert!(!self.outgoing.is_in_flight() || self.repeat_at.is_some(), "a timer watches all unconfirmed bytes");
+        assert!(
+            !self.outgoing.is_waiting() || self.is_local || self.repeat_at.is_some(),
+            "a timer probes a closed window"
+        );
         segments
     }
 
@@ -174,6 +178,7 @@ impl Connection {
         if self.must_answer || !self.outgoing.is_complete() || !(has_ended || self.is_released) {
             return None;
         }
+        assert!(!self.outgoing.is_in_flight() && !self.outgoing.is_waiting(), "an orderly close delivers all bytes");
         let remnant = Remnant {
             start: self.incoming.start,
             sequence: self.outgoing.start.wrapping_add(self.outgoing.next),
