@@ -12,6 +12,7 @@ mod hunt;
 mod kinds;
 mod lessons;
 mod library;
+mod odd_calls;
 mod programs;
 mod real_logs;
 mod searches;

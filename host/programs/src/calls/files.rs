@@ -262,7 +262,7 @@ pub(super) fn fd_read(
         }
     };
     let read = read(process, memory, inode, at, &buffers)?;
-    process.descriptors.open(fd)?.at += u64::from(read);
+    process.descriptors.open(fd)?.at = at.saturating_add(read.into());
     memory.put_u32(out, read)
 }
 

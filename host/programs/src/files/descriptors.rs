@@ -83,6 +83,7 @@ impl Descriptors {
     /// append.
     pub(crate) fn inherited(&self, streams: [u32; 3], files: &mut Files) -> Answer<Self> {
         let mut own = Self::new();
+        files.opened(super::ROOT);
         for (number, stream) in (0..).zip(streams) {
             let copy = match self.0.get(&stream) {
                 None | Some(Descriptor::Input) => Descriptor::Input,

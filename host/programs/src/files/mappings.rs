@@ -44,9 +44,8 @@ pub(crate) fn small(number: u64) -> usize {
     usize::try_from(number).unwrap_or(usize::MAX)
 }
 
-fn common(one: &Range<usize>, other: &Range<usize>) -> Range<usize> {
-    let start = one.start.max(other.start);
-    start..one.end.min(other.end).max(start)
+fn common(one: &Range<usize>, other: &Range<usize>) -> Option<Range<usize>> {
+    Some(one.start.max(other.start)..one.end.min(other.end)).filter(|common| !common.is_empty())
 }
 
 impl Mapping {
@@ -61,11 +60,11 @@ impl Mapping {
             Part::All => self.addresses.clone(),
             Part::File(inode, ..) if inode != self.inode => return None,
             Part::File(_, start, end) => {
-                let bytes = common(&self.bytes(), &(small(start)..small(end)));
+                let bytes = common(&self.bytes(), &(small(start)..small(end)))?;
                 let start = self.addresses.start + (bytes.start - self.offset);
                 start..start + bytes.len()
             }
-            Part::Memory(start, end) => common(&self.addresses, &(start..end)),
+            Part::Memory(start, end) => common(&self.addresses, &(start..end))?,
         };
         let offset = self.offset + (addresses.start - self.addresses.start);
         (!addresses.is_empty()).then(|| Self { addresses, offset, ..self.clone() })
