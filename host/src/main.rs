@@ -28,17 +28,8 @@ fn handle_signals() {
     drop(ctrlc::set_handler(|| handle(Signal::Interrupt)));
 }
 
-/// Ends the process at a panic of any thread, with the usual exit code. The build of `cargo dist` would abort otherwise.
-fn handle_panics() {
-    let print = std::panic::take_hook();
-    std::panic::set_hook(Box::new(move |panic| {
-        print(panic);
-        std::process::exit(101);
-    }));
-}
-
 fn main() -> ExitCode {
-    handle_panics();
+    raftbox_sim::bug::exit_on_panic();
     handle_signals();
     let mut out = BufWriter::with_capacity(1 << 16, anstream::AutoStream::auto(std::io::stdout().lock()));
     // Progress bars write to the error output from other threads, so it is not locked.

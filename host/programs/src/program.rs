@@ -173,6 +173,7 @@ impl Program {
         schedule: Schedule,
         monitor: &mut Option<Box<dyn Monitor>>,
     ) -> Result<Outcome, Failure> {
+        raftbox_sim::bug::note_seed(seed);
         let mut process = Process::new(settings, seed, schedule)
             .map_err(|stop| Failure(format!("cannot provide the files of the program: {stop:?}")))?;
         let (name, children) = (settings.args.first().cloned().unwrap_or_default(), self.children());

@@ -3,6 +3,7 @@
 //! The [`scheduler`] picks the next event, the [`world`] applies it to a node through an [`engine`], and the
 //! [`simulation`] is the loop around both. A guest passes the [`gate`] before an engine runs it.
 
+pub mod bug;
 #[cfg(feature = "wasmtime")]
 #[doc(hidden)]
 pub mod cache;

@@ -112,6 +112,7 @@ impl<E: Engine<Turn>> World<E> {
     /// # Errors
     /// If the engine has no room for its nodes.
     pub fn new(engine: Rc<E>, setup: Rc<Setup>, injector: Injector) -> Result<Self, Abort> {
+        crate::bug::note_seed(setup.seed);
         let mut slots = Vec::new();
         for (node, (guest, _)) in setup.ids().zip(&setup.nodes) {
             let mut others: Vec<(usize, E::Node)> = Vec::new();

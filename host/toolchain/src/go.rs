@@ -264,7 +264,7 @@ impl Toolchain {
     pub fn packages(&self, flags: &Flags) -> Result<Vec<Package>, Failure> {
         let (wasi, linux) = std::thread::scope(|scope| {
             let linux = scope.spawn(|| list(flags, self.place(flags), LINUX));
-            (list(flags, self.place(flags), WASI), linux.join().unwrap_or_else(|_| Ok(Vec::new())))
+            (list(flags, self.place(flags), WASI), linux.join().expect("it does not panic"))
         });
         let linux = linux.unwrap_or_default();
         let mut packages = match wasi {

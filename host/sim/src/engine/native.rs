@@ -4,6 +4,7 @@
 //! as in WebAssembly.
 
 use super::{Abort, Call, Ended, Engine, Host, Node, Stop};
+use crate::bug;
 use raftbox_abi::{Boot, Guest, Imports};
 use raftbox_event::one_line;
 use std::cell::RefCell;
@@ -70,48 +71,55 @@ fn status(result: Result<i32, Stop>) -> Result<u32, i32> {
     u32::try_from(status).map_err(|_| status)
 }
 
+impl<H> Served<'_, H> {
+    /// Calls the host. A panic there aborts the run, because it is not the guest's.
+    fn serve<T>(&mut self, import: impl FnOnce(&mut H) -> T) -> T {
+        bug::catch(|| import(self.0)).unwrap_or_else(|abort| resume_unwind(Box::new(abort)))
+    }
+}
+
 impl<H: Host> Imports for Served<'_, H> {
     fn now(&mut self) -> u64 {
-        self.0.now()
+        self.serve(H::now)
     }
     fn random(&mut self) -> u64 {
-        self.0.random()
+        self.serve(H::random)
     }
     fn send(&mut self, to: u32, datagram: &[u8]) {
-        self.0.send(to, datagram).unwrap_or_else(|stop| leave(stop));
+        self.serve(|host| host.send(to, datagram)).unwrap_or_else(|stop| leave(stop));
     }
     fn wake_at(&mut self, at: u64) {
-        self.0.wake_at(at).unwrap_or_else(|stop| leave(stop));
+        self.serve(|host| host.wake_at(at)).unwrap_or_else(|stop| leave(stop));
     }
     fn disk_len(&mut self, file: u32) -> u64 {
-        self.0.disk_len(file).unwrap_or_else(|stop| leave(stop))
+        self.serve(|host| host.disk_len(file)).unwrap_or_else(|stop| leave(stop))
     }
     fn disk_read(&mut self, file: u32, offset: u64, into: &mut [u8]) -> Result<u32, i32> {
-        status(self.0.disk_read(file, offset, into))
+        status(self.serve(|host| host.disk_read(file, offset, into)))
     }
     fn disk_write(&mut self, file: u32, offset: u64, bytes: &[u8]) -> Result<(), i32> {
-        status(self.0.disk_write(file, offset, bytes)).map(drop)
+        status(self.serve(|host| host.disk_write(file, offset, bytes))).map(drop)
     }
     fn disk_truncate(&mut self, file: u32, len: u64) -> Result<(), i32> {
-        status(self.0.disk_truncate(file, len)).map(drop)
+        status(self.serve(|host| host.disk_truncate(file, len))).map(drop)
     }
     fn disk_sync(&mut self, ticket: u64) {
-        self.0.disk_sync(ticket).unwrap_or_else(|stop| leave(stop));
+        self.serve(|host| host.disk_sync(ticket)).unwrap_or_else(|stop| leave(stop));
     }
     fn reply(&mut self, client: u32, operation: u64, body: &[u8]) {
-        self.0.reply(client, operation, body).unwrap_or_else(|stop| leave(stop));
+        self.serve(|host| host.reply(client, operation, body)).unwrap_or_else(|stop| leave(stop));
     }
     fn note(&mut self, kind: u32, body: &[u8]) {
-        self.0.note(kind, body).unwrap_or_else(|stop| leave(stop));
+        self.serve(|host| host.note(kind, body)).unwrap_or_else(|stop| leave(stop));
     }
     fn chance(&mut self, site: u32) -> bool {
-        self.0.chance(site)
+        self.serve(|host| host.chance(site))
     }
     fn halt(&mut self, code: u32, reason: &str) -> ! {
-        leave(self.0.halt(code, reason.as_bytes()))
+        leave(self.serve(|host| host.halt(code, reason.as_bytes())))
     }
     fn log(&mut self, level: u32, line: &str) {
-        self.0.log(level, line.as_bytes()).unwrap_or_else(|stop| leave(stop));
+        self.serve(|host| host.log(level, line.as_bytes())).unwrap_or_else(|stop| leave(stop));
     }
 }
 
@@ -142,7 +150,10 @@ impl<G: Guest + Clone, H: Host> Node<H> for NativeNode<G> {
             Err(payload) => match payload.downcast::<Stop>().map(|stop| *stop) {
                 Ok(Stop::Down) => Ended::Down,
                 Ok(Stop::Forbidden(what)) => Ended::Trapped(what),
-                Err(_) => Ended::Trapped(PANIC.take().unwrap_or_else(|| "the guest panicked".into())),
+                Err(other) => match other.downcast::<Abort>() {
+                    Ok(abort) => return (host, Err(*abort)),
+                    Err(_) => Ended::Trapped(PANIC.take().unwrap_or_else(|| "the guest panicked".into())),
+                },
             },
         };
         (host, Ok(ended))

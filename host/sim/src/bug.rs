@@ -1,0 +1,55 @@
+//! Reports a panic of the host, such as a broken invariant, as a bug in raftbox. It is never a verdict on the user's code.
+//!
+//! The command ends at once, because its released build cannot unwind. The library returns an error.
+
+use crate::engine::Abort;
+use std::cell::Cell;
+use std::io::Write as _;
+use std::panic::{AssertUnwindSafe, catch_unwind, set_hook, take_hook};
+
+/// The exit code, which is the usual one of a panic.
+const EXIT_CODE: i32 = 101;
+
+thread_local! {
+    /// The seed of the last run that this thread has begun.
+    static SEED: Cell<Option<u64>> = const { Cell::new(None) };
+}
+
+/// This thread begins a run.
+pub fn note_seed(seed: u64) {
+    SEED.set(Some(seed));
+}
+
+fn describe(panic: &(dyn std::any::Any + Send)) -> String {
+    let message = panic.downcast_ref::<String>().map(String::as_str).or(panic.downcast_ref::<&str>().copied());
+    let message = message.and_then(|message| message.lines().next()).unwrap_or("a panic without a message");
+    let seed = SEED.get().map_or(String::new(), |seed| format!(" in seed {seed}"));
+    format!("an internal check failed{seed} ({message}); this is a bug in raftbox")
+}
+
+/// Calls code of the host. After a panic, the state that it has used must be dropped.
+///
+/// # Errors
+/// If it panics.
+pub fn catch<T>(work: impl FnOnce() -> T) -> Result<T, Abort> {
+    catch_unwind(AssertUnwindSafe(work)).map_err(|panic| Abort(describe(&*panic)))
+}
+
+/// Does the same for the work on a seed, or on none.
+///
+/// # Errors
+/// If it panics or fails.
+pub fn catch_in<T, E: From<Abort>>(seed: Option<u64>, work: impl FnOnce() -> Result<T, E>) -> Result<T, E> {
+    SEED.set(seed);
+    catch(work)?
+}
+
+/// Lets a panic of any thread end the process, before a report or a ledger gets a result of its run.
+pub fn exit_on_panic() {
+    let print = take_hook();
+    set_hook(Box::new(move |panic| {
+        print(panic);
+        drop(writeln!(std::io::stderr(), "error: {}", describe(panic.payload())));
+        std::process::exit(EXIT_CODE);
+    }));
+}
