@@ -25,7 +25,7 @@ const ARGUMENTS: [(&str, &str, &[i64]); 11] = [
     ("buffers", "i32", &[512, 512, 520, -1]),
     ("flock", "i32", &[600, 632, 664]),
     ("port", "i32", &[0, 80, 80, 81]),
-    ("out", "i32", &[1024]),
+    ("out", "i32", &[1024, 1024, 1024, -1]),
 ];
 
 /// The calls, each with its arguments.

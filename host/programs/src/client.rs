@@ -7,22 +7,23 @@
 //! |---|---|
 //! | `workload`, `registers`, `collections` | the choice of operations, and the meaning of their replies |
 //! | `protocol`, `http` | requests and replies as bytes |
-//! | `errands`, `call` | administration, and the state of each server |
+//! | `errands`, `rpc` | administration, and the state of each server |
 //! | `etcd` | revisions, watches and transactions |
 
-mod call;
 mod collections;
 mod errands;
 mod etcd;
 mod http;
 mod protocol;
 mod registers;
+mod rpc;
 mod workload;
 
 use crate::chance::Chance;
 use crate::clock::START;
 use crate::ending::Ending;
 use crate::errno::{Answer, Errno, Stop};
+use crate::net::Host;
 use crate::net::tcp::{Address, SocketId};
 use crate::process::{Ended, Execution, Process};
 pub use protocol::{Dialect, Protocol};
@@ -98,8 +99,7 @@ impl Config {
 pub struct Plan {
     /// The number of the client, from 1.
     pub client: u32,
-    /// The number and the address of each server.
-    pub servers: Vec<(u32, u32)>,
+    pub(crate) servers: Vec<Host>,
     /// The time at which the faults end.
     pub healed: u64,
     /// The time from then until the end of the run.
@@ -117,7 +117,7 @@ impl Plan {
         usize::try_from(chance.below(self.servers.len() as u64)).expect("there are few servers")
     }
 
-    fn any_server(&self, chance: &mut Chance) -> (u32, u32) {
+    fn any_server(&self, chance: &mut Chance) -> Host {
         self.servers[self.any_place(chance)]
     }
 }
@@ -168,7 +168,7 @@ struct Client<'a> {
 /// Starts a client.
 pub(crate) fn start(config: Config, mut plan: Plan, mut process: Process) -> Execution {
     Box::pin(async move {
-        plan.servers.retain(|(number, _)| config.servers.is_empty() || config.servers.contains(number));
+        plan.servers.retain(|server| config.servers.is_empty() || config.servers.contains(&server.node));
         let mut seed = [0; 8];
         process.choices.fill(&mut seed);
         let seed = u64::from_le_bytes(seed);
@@ -233,13 +233,13 @@ impl Client<'_> {
                 idle.get_or_insert(now);
             }
             let revision = self.etcd.as_ref().map_or(0, Etcd::revision);
-            self.errands.advance(self.process, (&self.config, &self.plan), idle.is_some(), revision)?;
+            self.errands.advance(self.process, &self.config, &self.plan, idle.is_some(), revision)?;
             self.etcd
                 .iter_mut()
-                .try_for_each(|etcd| etcd.advance(self.process, (&self.config, &self.plan), idle.is_some()))?;
+                .try_for_each(|etcd| etcd.advance(self.process, &self.config, &self.plan, idle.is_some()))?;
             let is_wrong = idle.is_some() && count > 0 && self.workload.mistake(&self.error).is_some();
             let is_done = idle.is_some()
-                && self.errands.is_done((&self.config, &self.plan), now)
+                && self.errands.is_done(&self.config, &self.plan, now)
                 && self.etcd.iter().all(Etcd::is_done);
             if is_wrong || is_done || now >= end {
                 return self.finish(idle.is_some_and(|since| now - since >= self.plan.settle / 2));
@@ -301,16 +301,16 @@ impl Client<'_> {
             Stage::Connecting(socket) => worker.idle = Some(socket),
             Stage::Asking(socket, Request { operation, last, floor, received, .. }) => {
                 worker.idle = Some(socket);
-                let server = self.plan.servers[worker.server].0;
+                let server = self.plan.servers[worker.server].node;
                 self.etcd.iter_mut().for_each(|etcd| etcd.reply(server, operation, floor, &received));
-                let outcome = self.workload.complete((operation, last), &reply, &text);
+                let outcome = self.workload.complete(operation, last, &reply, &text);
                 self.print(worker, outcome.kind, operation, &outcome.value, outcome.has_error.then_some(&text))?;
                 // The write can still happen, so the worker continues as another process.
                 worker.process += if outcome.kind == "info" { u64::from(self.config.workers) } else { 0 };
             }
         }
         if !matches!(reply, Reply::Value(_) | Reply::Done) {
-            let server = self.plan.servers[worker.server].0;
+            let server = self.plan.servers[worker.server].node;
             self.error = format!("s{server}:{}: {text}", self.config.port);
             self.errors.extend(self.is_healed().then_some((server, text)));
         }
@@ -326,7 +326,7 @@ impl Client<'_> {
 
     /// Returns the next reply of a worker, or `Again` if it must wait.
     fn poll(&mut self, worker: &mut Worker) -> Answer<(Reply, String)> {
-        let (number, ip) = self.plan.servers[worker.server];
+        let Host { node: number, ip } = self.plan.servers[worker.server];
         loop {
             let (network, clock) = self.process.kernel.network();
             let now = clock.now;

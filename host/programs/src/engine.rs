@@ -6,6 +6,7 @@ mod simulated;
 mod storage;
 
 use crate::clock::Clock;
+use crate::net::Host;
 use crate::process::{self, Execution, Process, run_turn};
 use crate::{Ending, Program, Schedule, Settings, client};
 use raftbox_abi::Boot;
@@ -105,10 +106,11 @@ impl ProgramNode {
             |node: &NodeId| format!("{} {}\n", address(*node).map(|part| part.to_string()).join("."), name(*node));
         settings.hosts = voters.iter().map(host).collect();
         settings.host_name = name(node);
-        let machines: Arc<[_]> = voters.iter().map(|node| (*node, u32::from_be_bytes(address(*node)))).collect();
+        let machines: Arc<[_]> =
+            voters.iter().map(|node| Host { node: *node, ip: u32::from_be_bytes(address(*node)) }).collect();
         let plan = client::Plan {
             client: number,
-            servers: machines.iter().copied().filter(|(node, _)| *node <= SERVERS_MAX).collect(),
+            servers: machines.iter().copied().filter(|host| host.node <= SERVERS_MAX).collect(),
             healed: boot.healed.saturating_mul(1_000),
             settle: boot.settle.saturating_mul(1_000),
         };

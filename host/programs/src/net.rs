@@ -5,9 +5,17 @@ pub(crate) mod udp;
 
 use crate::clock::Clock;
 use crate::errno::{Answer, Errno};
+use raftbox_event::NodeId;
 use std::collections::BTreeSet;
 use tcp::{Address, Ip, LOCALHOST, SocketId, SocketOption, Sockets, is_loopback};
 use udp::Udp;
+
+/// A machine of a cluster.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct Host {
+    pub(crate) node: NodeId,
+    pub(crate) ip: Ip,
+}
 
 /// The sockets of a machine.
 pub(crate) trait Network {

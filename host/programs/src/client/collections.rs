@@ -15,15 +15,24 @@ const FIRST: u64 = 100_000;
 /// A read returns all elements. So reads become rarer once there are this many.
 const ELEMENTS: u64 = 200;
 
+#[derive(Default)]
+struct Tally {
+    /// The number of operations with a result.
+    results: u64,
+    count: u64,
+    last_reply: String,
+}
+
 pub(super) struct Collections {
     kind: Workload,
     chance: Chance,
     /// The first and the last number that was used.
-    values: (u64, u64),
+    first: u64,
+    newest: u64,
     /// The owners that may hold the lock, each with whether it has certainly acquired it.
     owners: Vec<(u64, bool)>,
-    /// For both kinds of operations, the number of those with a result, and of all, and the last reply.
-    tallies: [(u64, u64, String); 2],
+    /// One for each of its two operations.
+    tallies: [Tally; 2],
     /// Whether a read has shown an element.
     has_seen: bool,
     /// The number of final steps that have succeeded: one of each kind.
@@ -38,8 +47,17 @@ fn elements(reply: &str) -> Vec<u64> {
 impl Collections {
     /// Creates a workload whose values follow `value`.
     pub(super) fn new(kind: Workload, seed: u64, value: u64) -> Self {
-        let (chance, values) = (Chance::new(seed, Purpose::Program), (value + FIRST, value + FIRST));
-        Self { kind, chance, values, owners: Vec::new(), tallies: Default::default(), has_seen: false, finished: 0 }
+        let (chance, first) = (Chance::new(seed, Purpose::Program), value + FIRST);
+        Self {
+            kind,
+            chance,
+            first,
+            newest: first,
+            owners: Vec::new(),
+            tallies: Default::default(),
+            has_seen: false,
+            finished: 0,
+        }
     }
 
     /// Returns the names of its two operations.
@@ -81,8 +99,8 @@ impl Generator for Collections {
     }
 
     fn next(&mut self, is_healed: bool) -> (Operation, Option<u32>) {
-        self.values.1 += 1;
-        let (count, new) = (self.values.1 - self.values.0, self.values.1);
+        self.newest += 1;
+        let (count, new) = (self.newest - self.first, self.newest);
         let action = match (self.kind, self.owners.len() as u64) {
             (Workload::Lock, owners @ 1..) if self.chance.below(2) == 0 => {
                 let place = if self.chance.below(2) == 0 { owners - 1 } else { self.chance.below(owners) };
@@ -110,7 +128,7 @@ impl Generator for Collections {
         (self.names()[place(action)], value)
     }
 
-    fn complete(&mut self, (operation, last): (Operation, Option<u32>), reply: &Reply, text: &str) -> Outcome {
+    fn complete(&mut self, operation: Operation, last: Option<u32>, reply: &Reply, text: &str) -> Outcome {
         let (action, (_, argument)) = (operation.action, self.entry(operation));
         self.follow(action, reply);
         let all =
@@ -122,8 +140,8 @@ impl Generator for Collections {
             (Reply::Unknown, _) if action != Action::Read || self.kind == Workload::Queue => ("info", argument),
             _ => ("fail", argument),
         };
-        let (results, count, reply_text) = &mut self.tallies[place(action)];
-        (*results, *count, *reply_text) = (*results + u64::from(kind == "ok"), *count + 1, text.to_owned());
+        let Tally { results, count, last_reply } = &mut self.tallies[place(action)];
+        (*results, *count, *last_reply) = (*results + u64::from(kind == "ok"), *count + 1, text.to_owned());
         let has_any = all.is_some_and(|all| !all.is_empty());
         self.has_seen |= has_any;
         let is_step = match self.kind {
@@ -146,10 +164,10 @@ impl Generator for Collections {
 
     fn mistake(&self, error: &str) -> Option<String> {
         let (names, last) = (self.names(), |place: usize| match &self.tallies[place] {
-            (_, 0, _) => format!("last error: {error}"),
-            (.., reply) => format!("last reply: {reply}"),
+            Tally { count: 0, .. } => format!("last error: {error}"),
+            Tally { last_reply, .. } => format!("last reply: {last_reply}"),
         });
-        match self.tallies.iter().position(|(results, ..)| *results == 0) {
+        match self.tallies.iter().position(|tally| tally.results == 0) {
             Some(place) => Some(format!("no {} succeeded; {}", names[place], last(place))),
             None => (!self.has_seen && self.kind != Workload::Lock)
                 .then(|| format!("no {} found an element; {}", names[1], last(1))),
@@ -157,8 +175,11 @@ impl Generator for Collections {
     }
 
     fn counts(&self) -> String {
-        let each =
-            self.names().into_iter().zip(&self.tallies).map(|(name, (ok, all, _))| format!("{name}: {ok} ok of {all}"));
+        let each = self
+            .names()
+            .into_iter()
+            .zip(&self.tallies)
+            .map(|(name, Tally { results, count, .. })| format!("{name}: {results} ok of {count}"));
         Vec::from_iter(each).join("; ")
     }
 }

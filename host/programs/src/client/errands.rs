@@ -1,7 +1,7 @@
 //! The requests of the built-in client that are in no history: administration, and the question for the state of each server.
 
-use super::call::Call;
 use super::protocol::excerpt;
+use super::rpc::Rpc;
 use super::{Config, Plan};
 use crate::chance::{Chance, Purpose};
 use crate::clock::START;
@@ -30,8 +30,9 @@ struct Errand {
     server: usize,
     /// The time of its next request.
     next: u64,
-    /// Its request, with whether it was sent after the last operation.
-    call: Option<(Call, bool)>,
+    call: Option<Rpc>,
+    /// Whether that request was sent after the last operation.
+    is_fresh: bool,
 }
 
 pub(super) struct Errands {
@@ -64,10 +65,16 @@ impl Errands {
         let asked = (0..plan.servers.len()).filter(|_| config.state.is_some());
         let all = admin.chain(asked.map(|server| (Job::State, server, 0)));
         let all = all
-            .map(|(job, server, pause)| Errand { job, server, next: now.saturating_add(pause), call: None })
+            .map(|(job, server, pause)| Errand {
+                job,
+                server,
+                next: now.saturating_add(pause),
+                call: None,
+                is_fresh: false,
+            })
             .collect();
         let rules = config.applied.iter().map(|rule| (APPLIED, rule.clone())).collect();
-        let progress = Progress::new(rules, false, plan.servers.iter().map(|(number, _)| *number).collect());
+        let progress = Progress::new(rules, false, plan.servers.iter().map(|server| server.node).collect());
         Self { all, chance, progress, fresh: BTreeSet::new(), goal: None, error: String::new() }
     }
 
@@ -80,7 +87,7 @@ impl Errands {
     pub(super) fn until(&self) -> u64 {
         self.all
             .iter()
-            .map(|errand| errand.call.as_ref().map_or(errand.next, |(call, _)| call.until))
+            .map(|errand| errand.call.as_ref().map_or(errand.next, |call| call.until))
             .fold(u64::MAX, u64::min)
     }
 
@@ -88,22 +95,25 @@ impl Errands {
     pub(super) fn advance(
         &mut self,
         process: &mut Process,
-        setup: (&Config, &Plan),
+        config: &Config,
+        plan: &Plan,
         is_idle: bool,
         revision: u64,
     ) -> Answer {
         let mut all = std::mem::take(&mut self.all);
         for errand in &mut all {
             if errand.call.is_none() && process.kernel.clock.now >= errand.next {
-                errand.call = self.begin(errand, process, setup, (is_idle, revision))?.map(|call| (call, is_idle));
+                errand.call = self.begin(errand, process, config, plan, is_idle, revision)?;
+                errand.is_fresh = is_idle;
             }
-            let Some((call, _)) = &mut errand.call else { continue };
-            let Some(reply) = call.reply(process, setup.0)? else { continue };
-            if let Some((call, is_fresh)) = errand.call.take() {
-                self.fresh.extend((is_fresh && reply.0 && matches!(errand.job, Job::State)).then_some(call.server));
+            let Some(call) = &mut errand.call else { continue };
+            let Some((is_ok, text)) = call.reply(process, config)? else { continue };
+            if let Some(call) = errand.call.take() {
+                self.fresh
+                    .extend((errand.is_fresh && is_ok && matches!(errand.job, Job::State)).then_some(call.server));
                 call.close(process);
             }
-            self.end(errand, process, setup, &reply)?;
+            self.end(errand, process, config, plan, is_ok, &text)?;
         }
         self.all = all;
         Ok(())
@@ -113,9 +123,11 @@ impl Errands {
         &mut self,
         errand: &mut Errand,
         process: &mut Process,
-        (config, plan): (&Config, &Plan),
-        (is_idle, revision): (bool, u64),
-    ) -> Answer<Option<Call>> {
+        config: &Config,
+        plan: &Plan,
+        is_idle: bool,
+        revision: u64,
+    ) -> Answer<Option<Rpc>> {
         let now = process.kernel.clock.now;
         let request = match errand.job {
             Job::Admin(..) if now >= START + plan.healed => {
@@ -125,7 +137,7 @@ impl Errands {
             Job::Admin(place, refusals) => {
                 let mut any = || plan.any_place(&mut self.chance);
                 errand.server = if refusals == 0 { any() } else { (errand.server + 1) % plan.servers.len() };
-                let request = config.admin[place].0.replace("{node}", &plan.servers[any()].0.to_string());
+                let request = config.admin[place].0.replace("{node}", &plan.servers[any()].node.to_string());
                 request.replace(
                     "{revision}",
                     &revision.saturating_sub(self.chance.below(REVISIONS_BACK)).max(1).to_string(),
@@ -138,17 +150,19 @@ impl Errands {
             }
             Job::State => config.state.clone().unwrap_or_default(),
         };
-        Call::start(process, config, plan.servers[errand.server], &request).map(Some)
+        Rpc::start(process, config, plan.servers[errand.server], &request).map(Some)
     }
 
     fn end(
         &mut self,
         errand: &mut Errand,
         process: &mut Process,
-        (config, plan): (&Config, &Plan),
-        (is_ok, text): &(bool, String),
+        config: &Config,
+        plan: &Plan,
+        is_ok: bool,
+        text: &str,
     ) -> Answer {
-        let (now, server) = (process.kernel.clock.now, plan.servers[errand.server].0);
+        let (now, server) = (process.kernel.clock.now, plan.servers[errand.server].node);
         errand.next = now + ASK_EVERY;
         let line = match &mut errand.job {
             Job::Admin(_, refusals) if !is_ok && *refusals + 1 < plan.servers.len() => {
@@ -159,7 +173,7 @@ impl Errands {
                 let (request, every) = &config.admin[*place];
                 (*refusals, errand.next) = (0, now.saturating_add(pause(&mut self.chance, *every)));
                 let name = Vec::from_iter(request.split_whitespace().take(2)).join(" ");
-                ClientLine::Request { name, succeeds: *is_ok, server, reply: excerpt(text) }
+                ClientLine::Request { name, succeeds: is_ok, server, reply: excerpt(text) }
             }
             Job::State if !is_ok => {
                 self.error = format!("s{server}: {}", excerpt(text));
@@ -177,7 +191,7 @@ impl Errands {
     /// Whether all servers have the same state, or have reached the same index, since the last operation.
     ///
     /// The checker fixes that index when the clients end, or in the middle of `settle`. Until then it follows each reply, and so must this.
-    pub(super) fn is_done(&mut self, (config, plan): (&Config, &Plan), now: u64) -> bool {
+    pub(super) fn is_done(&mut self, config: &Config, plan: &Plan, now: u64) -> bool {
         if config.state.is_none() || self.fresh.len() < self.progress.members().len() {
             return config.state.is_none();
         }

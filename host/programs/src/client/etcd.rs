@@ -17,7 +17,7 @@ use crate::errno::Answer;
 use crate::process::Process;
 use raftbox_observe::client_line::ClientLine;
 use raftbox_observe::client_line::etcd::{REVISIONS, TRANSACTIONS, WATCH};
-use record::Record;
+use record::{Change, Record};
 use serde_json::Value;
 use transactions::Transactions;
 use watch::Watch;
@@ -67,15 +67,15 @@ impl Etcd {
             Action::Cas(_, new) if body["succeeded"] == true => Some(new),
             _ => None,
         };
-        let written = written.map(|new| (operation.key(), new.to_string()));
-        self.record.reply((server, operation.name()), floor, &body, (&body["kvs"][0], written));
+        let written = written.map(|new| Change { key: operation.key(), value: new.to_string() });
+        self.record.reply(server, operation.name(), floor, &body, &body["kvs"][0], written);
     }
 
     /// Does all that it can do without waiting. `is_idle` says whether the operations have ended.
-    pub(super) fn advance(&mut self, process: &mut Process, setup: (&Config, &Plan), is_idle: bool) -> Answer {
+    pub(super) fn advance(&mut self, process: &mut Process, config: &Config, plan: &Plan, is_idle: bool) -> Answer {
         let Self { record, watches, transactions, chance, .. } = self;
-        transactions.advance(process, setup, (record, chance), is_idle)?;
-        watches.iter_mut().try_for_each(|watch| watch.advance(process, setup, (record, chance)))?;
+        transactions.advance(process, config, plan, record, chance, is_idle)?;
+        watches.iter_mut().try_for_each(|watch| watch.advance(process, config, plan, record, chance))?;
         for (property, what) in std::mem::take(&mut self.record.found) {
             self.print(process, property, false, &what)?;
         }

@@ -45,7 +45,8 @@ pub(super) struct Registers {
     /// The last two values of each key, the newest first.
     seen: Vec<[Option<u64>; 2]>,
     /// The key of the current burst, and the number of its remaining operations.
-    burst: (u32, u32),
+    burst_key: u32,
+    burst_left: u32,
     /// The number of final steps that have succeeded: a read of each key, a write, a read of it, and a compare-and-set.
     finished: u32,
     tallies: [Tally; 3],
@@ -69,7 +70,8 @@ impl Registers {
             padding: config.padding,
             value,
             seen: vec![[None; 2]; config.keys as usize],
-            burst: (0, 0),
+            burst_key: 0,
+            burst_left: 0,
             finished: 0,
             tallies: Default::default(),
             impossible: BTreeSet::new(),
@@ -110,15 +112,15 @@ impl Generator for Registers {
     }
 
     fn pause(&mut self, is_healed: bool) -> (u64, bool) {
-        let starts = self.burst.1 == 0 && !is_healed && self.chance.below(BURST_EVERY) == 0;
+        let starts = self.burst_left == 0 && !is_healed && self.chance.below(BURST_EVERY) == 0;
         if starts {
-            self.burst = (self.key(), BURST * self.workers);
+            (self.burst_key, self.burst_left) = (self.key(), BURST * self.workers);
         }
-        (self.chance.within(if self.burst.1 > 0 && !is_healed { BURST_PAUSE } else { PAUSE }), starts)
+        (self.chance.within(if self.burst_left > 0 && !is_healed { BURST_PAUSE } else { PAUSE }), starts)
     }
 
     fn calm_down(&mut self) {
-        self.burst.1 = 0;
+        self.burst_left = 0;
     }
 
     fn next(&mut self, is_healed: bool) -> (Operation, Option<u32>) {
@@ -134,9 +136,9 @@ impl Generator for Registers {
             let key = if self.finished < self.keys { self.finished } else { 0 };
             return (Operation { key, action }, Some(self.finished));
         }
-        let is_burst = self.burst.1 > 0;
-        self.burst.1 = self.burst.1.saturating_sub(1);
-        let key = if is_burst { self.burst.0 } else { self.key() };
+        let is_burst = self.burst_left > 0;
+        self.burst_left = self.burst_left.saturating_sub(1);
+        let key = if is_burst { self.burst_key } else { self.key() };
         let [newest, stale] = self.seen[key as usize].map(|value| value.filter(|_| self.has_cas));
         let action = match (self.chance.below(16), newest) {
             (0..4, _) => Action::Read,
@@ -158,7 +160,7 @@ impl Generator for Registers {
         (operation.name(), operation.value())
     }
 
-    fn complete(&mut self, (operation, last): (Operation, Option<u32>), reply: &Reply, text: &str) -> Outcome {
+    fn complete(&mut self, operation: Operation, last: Option<u32>, reply: &Reply, text: &str) -> Outcome {
         let kind = KINDS.iter().position(|name| *name == operation.name()).expect("each action has a name");
         self.tallies[kind].last = Some(text.to_owned());
         let ended = |kind, has_error| Outcome { kind, value: operation.value(), has_error };

@@ -34,7 +34,7 @@ pub(super) trait Generator: Send {
     fn entry(&self, operation: Operation) -> (&'static str, Value);
 
     /// Takes the reply to an operation, which has its place among the final ones.
-    fn complete(&mut self, operation: (Operation, Option<u32>), reply: &Reply, text: &str) -> Outcome;
+    fn complete(&mut self, operation: Operation, last: Option<u32>, reply: &Reply, text: &str) -> Outcome;
 
     /// Whether nothing is left to do.
     fn is_done(&self) -> bool;

@@ -11,7 +11,7 @@ use crate::files::{Files, InodeId, NameChange};
 use crate::kernel::Kernel;
 use crate::kernel::machine::Machine;
 use crate::net::tcp;
-use crate::net::{Network, Stack};
+use crate::net::{Host, Network, Stack};
 use raftbox_event::{Connection, Signal};
 use raftbox_scenario::DiskRules;
 use raftbox_sim::engine::{self, Host as _};
@@ -68,15 +68,12 @@ impl From<engine::Stop> for Stop {
     }
 }
 
-/// The addresses of all machines, each with its number.
-pub(crate) type Machines = Arc<[(u32, u32)]>;
-
 /// A machine.
 pub(crate) struct Simulated {
     exchange: SharedExchange,
     /// The current turn.
     turn: Option<Box<Turn>>,
-    machines: Machines,
+    machines: Arc<[Host]>,
     /// The addresses that no machine has, each with the time at which connections to it fail.
     nobody: BTreeMap<u32, u64>,
     stack: Stack,
@@ -100,7 +97,7 @@ impl Simulated {
     pub(crate) fn boot(
         mut turn: Box<Turn>,
         exchange: SharedExchange,
-        machines: Machines,
+        machines: Arc<[Host]>,
         own: tcp::Ip,
         rules: DiskRules,
         later: i64,
@@ -141,7 +138,7 @@ impl Simulated {
 
     /// Returns the number of the machine with an address.
     fn machine_at(&self, ip: u32) -> Option<u32> {
-        self.machines.iter().find(|(_, other)| *other == ip).map(|(machine, _)| *machine)
+        self.machines.iter().find(|host| host.ip == ip).map(|host| host.node)
     }
 
     /// Passes what the sockets have done to the simulator.
@@ -220,7 +217,7 @@ impl Simulated {
         let now = self.begin(clock);
         match input {
             Some(Input::Datagram(from, datagram)) => {
-                if let Some((_, ip)) = self.machines.iter().find(|(machine, _)| *machine == from) {
+                if let Some(Host { ip, .. }) = self.machines.iter().find(|host| host.node == from) {
                     self.stack.tcp.receive(*ip, &datagram, now);
                     self.stack.udp.receive(*ip, &datagram);
                 }

@@ -11,7 +11,11 @@ use std::ops::Range;
 const GAP_MAX: usize = 1_000;
 
 /// A key with the number in its value. A deleted key has no number.
-pub(super) type Change = (String, String);
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(super) struct Change {
+    pub(super) key: String,
+    pub(super) value: String,
+}
 
 #[derive(Debug, Default)]
 pub(super) struct Record {
@@ -34,10 +38,13 @@ pub(super) fn number(value: &Value) -> Option<u64> {
 pub(super) fn change(pair: &Value) -> Option<(u64, Change)> {
     let text =
         |name: &str| String::from_utf8(BASE64_STANDARD.decode(pair[name].as_str().unwrap_or_default()).ok()?).ok();
-    Some((number(&pair["mod_revision"])?, (text("key")?, text("value")?.trim_end_matches('x').to_owned())))
+    Some((
+        number(&pair["mod_revision"])?,
+        Change { key: text("key")?, value: text("value")?.trim_end_matches('x').to_owned() },
+    ))
 }
 
-pub(super) fn words((key, value): &Change) -> String {
+pub(super) fn words(Change { key, value }: &Change) -> String {
     if value.is_empty() { format!("the deletion of {key}") } else { format!("{key} = {value}") }
 }
 
@@ -56,10 +63,12 @@ impl Record {
     /// value, and may have made a change.
     pub(super) fn reply(
         &mut self,
-        (server, request): (u32, &str),
+        server: u32,
+        request: &str,
         floor: u64,
         body: &Value,
-        (read, written): (&Value, Option<Change>),
+        read: &Value,
+        written: Option<Change>,
     ) {
         let Some(revision) = number(&body["header"]["revision"]) else { return };
         if revision < floor + u64::from(written.is_some()) {
@@ -68,12 +77,12 @@ impl Record {
         }
         self.revision = self.revision.max(revision);
         for (revision, change) in change(read).into_iter().chain(written.map(|change| (revision, change))) {
-            self.learn((&format!("S{server}"), false), revision, &change);
+            self.learn(&format!("S{server}"), false, revision, &change);
         }
     }
 
     /// A server or a watch shows the change of a revision.
-    pub(super) fn learn(&mut self, (who, is_watch): (&str, bool), revision: u64, change: &Change) {
+    pub(super) fn learn(&mut self, who: &str, is_watch: bool, revision: u64, change: &Change) {
         self.found.extend(self.gaps.remove(&revision).map(|what| (WATCH, format!("{what}, {}", words(change)))));
         let (known, is_of_watch) = self.changes.entry(revision).or_insert_with(|| (change.clone(), is_watch));
         if known != change {
@@ -112,7 +121,14 @@ impl Record {
     pub(super) fn write(&mut self, revisions: &[u64]) {
         for (value, revision) in (1..).zip(revisions) {
             let body = serde_json::json!({ "header": { "revision": revision.to_string() } });
-            self.reply((1, "write"), self.revision, &body, (&Value::Null, Some(("k0".into(), format!("{value}")))));
+            self.reply(
+                1,
+                "write",
+                self.revision,
+                &body,
+                &Value::Null,
+                Some(Change { key: "k0".into(), value: format!("{value}") }),
+            );
         }
     }
 }

@@ -2,7 +2,7 @@
 
 use super::record::{Change, Record, change, words};
 use crate::chance::Chance;
-use crate::client::call::Call;
+use crate::client::rpc::Rpc;
 use crate::client::{Config, Plan};
 use crate::errno::Answer;
 use crate::process::Process;
@@ -25,15 +25,23 @@ pub(super) fn is_own(key: &str) -> bool {
 
 /// Whether these are both keys of a pair, with the same revision and value.
 pub(super) fn is_whole(changes: &[(u64, Change)]) -> bool {
-    matches!(changes, [(one, (_, first)), (other, (_, second))] if one == other && first == second)
+    matches!(changes, [(one, first), (other, second)] if one == other && first.value == second.value)
+}
+
+/// A transaction that waits for its reply.
+struct Pending {
+    call: Rpc,
+    /// The value that it sets. The empty value deletes.
+    new: Option<String>,
+    /// The highest revision at its start.
+    floor: u64,
 }
 
 #[derive(Default)]
 pub(super) struct Transactions {
     /// The two keys, and the end of their range.
     keys: [String; 3],
-    /// The request, with the value that it sets and the highest revision at its start. The empty value deletes.
-    call: Option<(Call, Option<String>, u64)>,
+    pending: Option<Pending>,
     /// The time of the next request.
     due: u64,
     sent: usize,
@@ -50,35 +58,37 @@ impl Transactions {
 
     /// Returns the next time at which it has something to do.
     pub(super) fn until(&self) -> u64 {
-        self.call.as_ref().map_or(self.due, |(call, ..)| call.until)
+        self.pending.as_ref().map_or(self.due, |Pending { call, .. }| call.until)
     }
 
     /// Does all that it can do without waiting. No transaction begins once the client `is_idle`.
     pub(super) fn advance(
         &mut self,
         process: &mut Process,
-        (config, plan): (&Config, &Plan),
-        (record, chance): (&mut Record, &mut Chance),
+        config: &Config,
+        plan: &Plan,
+        record: &mut Record,
+        chance: &mut Chance,
         is_idle: bool,
     ) -> Answer {
         let now = process.kernel.clock.now;
         if is_idle {
             self.due = u64::MAX;
         }
-        if self.call.is_none() && now >= self.due {
+        if self.pending.is_none() && now >= self.due {
             self.sent += 1;
             let new = match chance.below(4) {
                 0 => None,
                 1 if !self.value.is_empty() => Some(String::new()),
                 _ => Some(self.sent.to_string()),
             };
-            let call = Call::start(process, config, plan.any_server(chance), &self.request(new.as_deref()))?;
-            self.call = Some((call, new, record.revision));
+            let call = Rpc::start(process, config, plan.any_server(chance), &self.request(new.as_deref()))?;
+            self.pending = Some(Pending { call, new, floor: record.revision });
         }
-        let Some((call, ..)) = &mut self.call else { return Ok(()) };
+        let Some(Pending { call, .. }) = &mut self.pending else { return Ok(()) };
         let Some((_, text)) = call.reply(process, config)? else { return Ok(()) };
-        if let Some((call, new, floor)) = self.call.take() {
-            self.take((call.server, floor), new, &serde_json::from_str(&text).unwrap_or_default(), record);
+        if let Some(Pending { call, new, floor }) = self.pending.take() {
+            self.take(call.server, floor, new, &serde_json::from_str(&text).unwrap_or_default(), record);
             call.close(process);
         }
         self.due = now + chance.within(PAUSE);
@@ -100,14 +110,14 @@ impl Transactions {
     }
 
     /// Takes the reply to a transaction that sets a new value, or none.
-    fn take(&mut self, (server, floor): (u32, u64), new: Option<String>, body: &Value, record: &mut Record) {
+    fn take(&mut self, server: u32, floor: u64, new: Option<String>, body: &Value, record: &mut Record) {
         let range = &body["responses"][0]["response_range"];
         if !range.is_object() {
             return self.unknown.extend(new);
         }
         let read = Vec::from_iter(range["kvs"].as_array().into_iter().flatten().filter_map(change));
-        let seen = read.first().map(|(_, (_, value))| value.clone()).unwrap_or_default();
-        let state = |value: &str| words(&(self.keys[0].clone(), value.to_owned()));
+        let seen = read.first().map(|(_, change)| change.value.clone()).unwrap_or_default();
+        let state = |value: &str| words(&Change { key: self.keys[0].clone(), value: value.to_owned() });
         let mistake = match self.unknown.iter().position(|value| *value == seen) {
             _ if !read.is_empty() && !is_whole(&read) => {
                 let all = read.iter().map(|(revision, change)| format!("{} of revision {revision}", words(change)));
@@ -121,8 +131,9 @@ impl Transactions {
             None => Some(format!("{}, but the last one left {}", state(&seen), state(&self.value))),
         };
         record.found.extend(mistake.map(|what| (TRANSACTIONS, format!("a transaction at S{server} sees {what}"))));
-        let written = new.clone().filter(|new| *new != seen).map(|new| (self.keys[0].clone(), new));
-        record.reply((server, "transaction"), floor, body, (&range["kvs"][0], written));
+        let written =
+            new.clone().filter(|new| *new != seen).map(|new| Change { key: self.keys[0].clone(), value: new });
+        record.reply(server, "transaction", floor, body, &range["kvs"][0], written);
         (self.value, self.answered) = (new.unwrap_or(seen), self.answered + 1);
     }
 }
@@ -144,9 +155,9 @@ mod tests {
         ] {
             let (mut transactions, mut record) = (Transactions::new(1), Record::default());
             let reply = |read: &[Value]| json!({ "responses": [{ "response_range": { "kvs": read } }] });
-            transactions.take((1, 0), Some("1".into()), &reply(&[]), &mut record);
-            transactions.take((1, 0), Some("2".into()), &Value::Null, &mut record);
-            reads.iter().for_each(|read| transactions.take((1, 0), None, &reply(read), &mut record));
+            transactions.take(1, 0, Some("1".into()), &reply(&[]), &mut record);
+            transactions.take(1, 0, Some("2".into()), &Value::Null, &mut record);
+            reads.iter().for_each(|read| transactions.take(1, 0, None, &reply(read), &mut record));
             assert_eq!(record.violated(), [TRANSACTIONS][..usize::from(!holds)], "{reads:?}");
         }
     }

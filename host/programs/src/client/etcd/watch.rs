@@ -3,7 +3,7 @@
 use super::record::{Record, change, number, words};
 use super::transactions;
 use crate::chance::Chance;
-use crate::client::call::Call;
+use crate::client::rpc::Rpc;
 use crate::client::{Config, Plan, http};
 use crate::errno::Answer;
 use crate::process::Process;
@@ -26,7 +26,7 @@ const ASKS_EVERY: u64 = 8;
 pub(super) struct Watch {
     begins_anew: bool,
     /// The request, with the text of its unfinished message once its head has come.
-    call: Option<(Call, Option<Vec<u8>>)>,
+    call: Option<(Rpc, Option<Vec<u8>>)>,
     /// The time of the next request.
     due: u64,
     /// The first revision of the request, and the first one that the watch has not passed.
@@ -50,13 +50,15 @@ impl Watch {
     pub(super) fn advance(
         &mut self,
         process: &mut Process,
-        (config, plan): (&Config, &Plan),
-        (record, chance): (&mut Record, &mut Chance),
+        config: &Config,
+        plan: &Plan,
+        record: &mut Record,
+        chance: &mut Chance,
     ) -> Answer {
         let now = process.kernel.clock.now;
         if self.call.is_none() && now >= self.due {
             let request = self.request(record.revision, chance);
-            let mut call = Call::start(process, config, plan.any_server(chance), &request)?;
+            let mut call = Rpc::start(process, config, plan.any_server(chance), &request)?;
             call.until = now + chance.within(STAY);
             self.call = Some((call, None));
         }
@@ -79,10 +81,10 @@ impl Watch {
         }
         self.start = self.next;
         let [key, end] = KEYS.map(|key| BASE64_STANDARD.encode(key));
-        let wish = json!({ "key": key, "range_end": end, "start_revision": self.start, "progress_notify": true });
+        let create = json!({ "key": key, "range_end": end, "start_revision": self.start, "progress_notify": true });
         let asks = self.begins_anew && chance.below(ASKS_EVERY) == 0;
         let question = if asks { r#"{"progress_request":{}}"# } else { "" };
-        format!("POST /v3/watch {}{question}", json!({ "create_request": wish }))
+        format!("POST /v3/watch {}{question}", json!({ "create_request": create }))
     }
 
     /// Takes a message. Returns whether the watch goes on.
@@ -107,11 +109,11 @@ impl Watch {
             };
             record.found.extend(mistake.map(|how| (WATCH, format!("{who} delivers revision {revision} {how}"))));
             record.skip(&who, self.next..revision, "passes");
-            if transactions::is_own(&first.0) && !transactions::is_whole(group) {
+            if transactions::is_own(&first.key) && !transactions::is_whole(group) {
                 let what = format!("{who} delivers only a part of a transaction, {}", words(first));
                 record.found.push((TRANSACTIONS, what));
             } else {
-                record.learn((&who, true), revision, first);
+                record.learn(&who, true, revision, first);
             }
             (self.next, self.events) = (self.next.max(revision.saturating_add(1)), self.events + group.len());
         }

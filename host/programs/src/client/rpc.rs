@@ -2,10 +2,11 @@
 
 use super::{Config, REPLY_BYTES_MAX, describe};
 use crate::errno::{Answer, Errno, Stop};
+use crate::net::Host;
 use crate::net::tcp::{Address, SocketId};
 use crate::process::Process;
 
-pub(super) struct Call {
+pub(super) struct Rpc {
     /// The number of the server.
     pub(super) server: u32,
     /// The time at which it is given up.
@@ -16,12 +17,12 @@ pub(super) struct Call {
     unsent: Vec<u8>,
 }
 
-impl Call {
-    /// Connects to a server, which has its number and its address.
+impl Rpc {
+    /// Connects to a server.
     pub(super) fn start(
         process: &mut Process,
         config: &Config,
-        (server, ip): (u32, u32),
+        Host { node: server, ip }: Host,
         request: &str,
     ) -> Answer<Self> {
         let (network, clock) = process.kernel.network();
