@@ -3,5 +3,6 @@
 mod boundary;
 mod docs;
 mod exports;
+mod machine;
 mod outline;
 mod tidy;

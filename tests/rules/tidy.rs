@@ -52,7 +52,7 @@ fn code_around_tests_is_read() {
 }
 
 /// Fails with every place below `folder`, but for the `allowed` files, whose code holds one of the words.
-fn absent(folder: &str, words: &[&str], allowed: &[&str], rule: &str) {
+pub(crate) fn absent(folder: &str, words: &[&str], allowed: &[&str], rule: &str) {
     let mut places = Vec::new();
     for (path, text) in sources(folder) {
         if allowed.iter().any(|allowed| path.starts_with(allowed)) {
@@ -173,7 +173,7 @@ fn nothing_that_makes_a_run_reads_the_machine() {
 #[test]
 fn the_world_and_the_scheduler_never_decode_raft() {
     let words = ["Note::", "note::Body", "raftbox_abi::Note"];
-    for folder in ["host/sim/src/world", "host/sim/src/scheduler", "host/sim/src/engine"] {
+    for folder in ["host/sim/src/world", "host/sim/src/scheduler", "host/sim/src/engine", "host/programs"] {
         absent(folder, &words, &[], "notes are for checkers, text and view");
     }
 }

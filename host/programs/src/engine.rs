@@ -5,10 +5,14 @@
 mod simulated;
 mod storage;
 
+use crate::client;
 use crate::clock::Clock;
+use crate::ending::Ending;
 use crate::net::Host;
 use crate::process::{self, Execution, Process, run_turn};
-use crate::{Ending, Program, Schedule, Settings, client};
+use crate::program::Program;
+use crate::schedule::Schedule;
+use crate::settings::Settings;
 use raftbox_abi::Boot;
 use raftbox_abi::boundary::status;
 use raftbox_event::{Endpoint, NodeId, SERVERS_MAX};
