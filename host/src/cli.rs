@@ -17,7 +17,7 @@
 //! | `schedules`, `lanes` | print the interruptions that a failing test needs |
 //! | `tool_flags` | separates the flags of raftbox from those of Go and cargo |
 //! | `interrupts` | handles Ctrl-C and other signals |
-//! | `paint`, `patient` | colours, line lengths, and an output that may fail |
+//! | `paint`, `deferred` | colours, line lengths, and an output that may fail |
 
 mod account;
 mod cache;
@@ -27,6 +27,7 @@ mod cluster;
 mod completions;
 mod conformance;
 mod course;
+mod deferred;
 mod events;
 mod findings;
 mod go;
@@ -40,7 +41,6 @@ mod lint;
 mod merge;
 mod new;
 mod paint;
-mod patient;
 mod plan;
 mod programs;
 mod replay;

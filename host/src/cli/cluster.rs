@@ -1,11 +1,11 @@
 //! `cluster`: runs a cluster of programs with one seed or many. It does what `run` and `hunt` do, and prints as `go test` does.
 
 use super::account::{Explained, Inquirer, Questions};
+use super::deferred::DeferredErrors;
 use super::events::Filter;
 use super::findings::{Printer, code_of};
 use super::hunt::{chosen, tell_variables, write_pack};
 use super::paint::FAINT;
-use super::patient::Patient;
 use super::programs::{Options, status};
 use super::run::{Files, explain, link_of_programs, tell};
 use super::shrink::Reduced;
@@ -98,7 +98,7 @@ pub(super) fn run(
     out: &mut dyn Write,
     err: &mut dyn Write,
 ) -> Result<u8, Error> {
-    let (out, Options { seeds, twice, execution, .. }) = (&mut Patient::new(out), &args.options);
+    let (out, Options { seeds, twice, execution, .. }) = (&mut DeferredErrors::new(out), &args.options);
     let (name, is_text) = (args.file.to_string_lossy(), execution.reports.is_text());
     let recipe = Recipe::read(&name, true, &Changes { scheduling: args.options.scheduling(), ..args.what.changes() })?;
     if !recipe.scenario.has_programs() {

@@ -1,7 +1,7 @@
 //! `conformance`: runs a node in all situations that raftbox knows, and prints a table.
 
+use super::deferred::DeferredErrors;
 use super::paint::{BAD, BOLD, DOUBT, FAINT, GOOD, wrap};
-use super::patient::Patient;
 use super::plan::command;
 use super::report::exit_code;
 use super::{EXIT_CODES, Environment, Error, Format, What, code, interrupts, number_range, quantity, wrong};
@@ -102,7 +102,7 @@ impl Args {
 
 /// Runs a node in all situations.
 pub(super) fn run(args: &Args, environment: &Environment, out: &mut dyn Write) -> Result<u8, Error> {
-    let out = &mut Patient::new(out);
+    let out = &mut DeferredErrors::new(out);
     let cases = args.cases()?;
     let guests = Guests::read(&Scenario::default(), args.guest().map(PathBuf::as_path), environment)?;
     let mut compiled: BTreeMap<u64, Compiled> = BTreeMap::new();
@@ -156,7 +156,12 @@ struct Results<'a> {
 
 impl Results<'_> {
     /// Takes all results, until the last case has ended. Returns the first error.
-    fn follow(&mut self, new: &Receiver<Numbered>, stop: &AtomicBool, out: &mut Patient<'_>) -> Result<(), Abort> {
+    fn follow(
+        &mut self,
+        new: &Receiver<Numbered>,
+        stop: &AtomicBool,
+        out: &mut DeferredErrors<'_>,
+    ) -> Result<(), Abort> {
         let bar = if self.environment.progress {
             let style = ProgressStyle::with_template("{pos} of {len} runs, {msg} {wide_bar}");
             let bar = ProgressBar::new(self.cases.len() as u64);
@@ -166,7 +171,7 @@ impl Results<'_> {
         };
         let (mut ended, mut failed) = (Ok(()), 0);
         loop {
-            if interrupts::received().is_some() || out.is_alone() {
+            if interrupts::received().is_some() || out.has_failed() {
                 stop.store(true, Ordering::Relaxed);
             }
             match new.recv_timeout(Duration::from_millis(100)) {

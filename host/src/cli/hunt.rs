@@ -1,9 +1,9 @@
 //! `hunt`: runs many seeds of a scenario, and prints every failure.
 
 use super::account::{Inquirer, Questions};
+use super::deferred::DeferredErrors;
 use super::findings::{Printer, code_of};
 use super::paint::{FAINT, grouped, wrap};
-use super::patient::Patient;
 use super::run::Files;
 use super::seeds::Execution;
 use super::shrink::Reduced;
@@ -84,7 +84,7 @@ pub(super) fn hunt(
     out: &mut dyn Write,
     err: &mut dyn Write,
 ) -> Result<u8, Error> {
-    let (out, is_text) = (&mut Patient::new(out), args.execution.reports.is_text());
+    let (out, is_text) = (&mut DeferredErrors::new(out), args.execution.reports.is_text());
     let recipe = Recipe::read(&args.scenario, Recipe::is_file(&args.scenario), &args.what.changes())?;
     let execution = args.execution.prepare(&args.seeds, err)?;
     let files = Files::prepare([&args.out, &args.history, &args.html, &args.perfetto], environment)?;

@@ -1,7 +1,7 @@
 //! `merge`: prints one report for the ledgers of several machines.
 
+use super::deferred::DeferredErrors;
 use super::findings::{Printer, code_of};
-use super::patient::Patient;
 use super::seeds::Reports;
 use super::{EXIT_CODES, Environment, Error, code, files, notes};
 use clap::ValueHint;
@@ -34,7 +34,7 @@ pub(super) struct Args {
 }
 
 /// Prints each failing seed.
-struct Failures<'a, 'b>(&'a Printer<'a>, &'a mut Patient<'b>);
+struct Failures<'a, 'b>(&'a Printer<'a>, &'a mut DeferredErrors<'b>);
 
 impl Observer for Failures<'_, '_> {
     fn fail(&mut self, seed: u64, failures: &[Failure], is_new: bool) {
@@ -50,7 +50,7 @@ pub(super) fn run(
     out: &mut dyn Write,
     err: &mut dyn Write,
 ) -> Result<u8, Error> {
-    let (out, reports) = (&mut Patient::new(out), &args.reports);
+    let (out, reports) = (&mut DeferredErrors::new(out), &args.reports);
     reports.check_junit()?;
     let read = |file: &PathBuf| Ok((file.display().to_string(), files::read_text(file, "ledger")?));
     let ledgers = args.ledgers.iter().map(read).collect::<Result<Vec<_>, Error>>()?;

@@ -1,9 +1,9 @@
 //! `test`: runs a WASI command under one seed or many. `go test` and `cargo test` use the same code.
 
 use super::course::{self, Course};
+use super::deferred::DeferredErrors;
 use super::findings::{Printer, code_of};
 use super::paint::grouped;
-use super::patient::Patient;
 use super::schedules::Shrink;
 use super::seeds::Execution;
 use super::{EXIT_CODES, Environment, Error, code, files, interrupts, kept, notes, number_range, quantity, wrong};
@@ -180,7 +180,7 @@ impl<'a> Session<'a> {
             return Ok(writeln!(notes(is_text, out), "?   \t{name}\t[no tests to run]")?);
         };
         self.course.admit(&runner)?;
-        let (last, out) = (Mutex::new((None, Report::default())), &mut Patient::new(out));
+        let (last, out) = (Mutex::new((None, Report::default())), &mut DeferredErrors::new(out));
         let keep = |run: Run, report: Report| {
             let (last, watched) = &mut *last.lock().expect("no thread fails with it");
             watched.add(report);

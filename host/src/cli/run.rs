@@ -1,9 +1,9 @@
 //! `run`: runs a scenario, prints the results, and writes the requested files.
 
 use super::account::{self, Explained, Inquirer};
+use super::deferred::DeferredErrors;
 use super::findings::summary_json;
 use super::paint::{self, FAINT};
-use super::patient::Patient;
 use super::plan::{self, Opened, Source, reproduce};
 use super::replay::{Parting, SAME, compared_with_link};
 use super::report::Report;
@@ -37,7 +37,7 @@ pub(super) fn run(
     let source = Source::of(args)?;
     let files = Files::prepare([&args.out, &args.history, &args.html, &args.perfetto], environment)?;
     // A reader that stops early, or a full disk, must not prevent the files.
-    let out = &mut Patient::new(out).unless(!files.is_wanted());
+    let out = &mut DeferredErrors::new(out).strict(!files.is_wanted());
     let (built, header, link) = source.build(args, environment, &mut notes(args.show.format == Format::Text, out))?;
     let (nodes, disk) = (&built.nodes, built.nodes.disk().recorder());
     // With --current, the run is not the run of the link.

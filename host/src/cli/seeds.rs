@@ -1,8 +1,8 @@
 //! The options of a search, and its progress: the bar, signs of life, and the reasons to stop early.
 
+use super::deferred::DeferredErrors;
 use super::findings::{Printer, counted};
 use super::paint::grouped;
-use super::patient::Patient;
 use super::{Environment, Error, Format, files, interrupts, junit, quantity};
 use crate::{Search, Summary, pack};
 use clap::ValueHint;
@@ -112,7 +112,7 @@ impl Execution {
         &self,
         (subject, seeds, twice): (Subject<'_>, Range<u64>, bool),
         printer: &Printer<'_>,
-        out: &mut Patient<'_>,
+        out: &mut DeferredErrors<'_>,
         err: &mut dyn Write,
     ) -> Result<(Summary, Result<(), Error>), Error> {
         let (index, count) = self.shard.unwrap_or((1, 1));
@@ -158,7 +158,7 @@ struct Progress<'a, 'b> {
     next_sign: Duration,
     /// Whether the user knows that the command waits for the running seeds.
     is_waiting: bool,
-    out: &'a mut Patient<'b>,
+    out: &'a mut DeferredErrors<'b>,
     err: &'a mut dyn Write,
 }
 
@@ -191,7 +191,7 @@ impl Observer for Progress<'_, '_> {
             }
         }
         if interrupts::received().is_none() {
-            return (self.out.is_alone() && !self.keeps_results).then_some(Stop::Unread);
+            return (self.out.has_failed() && !self.keeps_results).then_some(Stop::Unread);
         }
         // After an interrupt the command waits for the running seeds. A single seed ends at once.
         if has_waited && summary.stopped.is_some() && !std::mem::replace(&mut self.is_waiting, true) {

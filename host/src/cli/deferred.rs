@@ -5,41 +5,41 @@ use std::io::{self, ErrorKind, Write};
 
 /// An output that may fail, because its reader closes the pipe or the disk is full. Later text is lost, but the command
 /// still writes its files.
-pub(super) struct Patient<'a> {
+pub(super) struct DeferredErrors<'a> {
     out: &'a mut dyn Write,
     /// The first error.
-    problem: Option<io::Error>,
+    error: Option<io::Error>,
     /// Whether errors end the command, as with any other output.
     is_strict: bool,
 }
 
-impl<'a> Patient<'a> {
+impl<'a> DeferredErrors<'a> {
     pub(super) fn new(out: &'a mut dyn Write) -> Self {
-        Self { out, problem: None, is_strict: false }
+        Self { out, error: None, is_strict: false }
     }
 
     /// Returns the output, in which errors end the command if `is_strict` is true.
-    pub(super) fn unless(self, is_strict: bool) -> Self {
+    pub(super) fn strict(self, is_strict: bool) -> Self {
         Self { is_strict, ..self }
     }
 
     /// Whether nobody can read the output any more.
-    pub(super) fn is_alone(&self) -> bool {
-        self.problem.is_some()
+    pub(super) fn has_failed(&self) -> bool {
+        self.error.is_some()
     }
 
     /// Returns the first error. A reader that closes the pipe causes none.
     pub(super) fn finish(&mut self) -> Result<(), Error> {
         drop(self.flush());
-        let problem = self.problem.take().filter(|error| error.kind() != ErrorKind::BrokenPipe);
-        problem.map_or(Ok(()), |error| Err(error.into()))
+        let error = self.error.take().filter(|error| error.kind() != ErrorKind::BrokenPipe);
+        error.map_or(Ok(()), |error| Err(error.into()))
     }
 
-    fn done<T>(&mut self, result: io::Result<T>, otherwise: T) -> io::Result<T> {
+    fn defer<T>(&mut self, result: io::Result<T>, otherwise: T) -> io::Result<T> {
         match result {
             Err(error) if self.is_strict || error.kind() == ErrorKind::Interrupted => Err(error),
             Err(error) => {
-                self.problem = Some(error);
+                self.error = Some(error);
                 Ok(otherwise)
             }
             result => result,
@@ -47,15 +47,15 @@ impl<'a> Patient<'a> {
     }
 }
 
-impl Write for Patient<'_> {
+impl Write for DeferredErrors<'_> {
     fn write(&mut self, bytes: &[u8]) -> io::Result<usize> {
-        let result = if self.is_alone() { Ok(bytes.len()) } else { self.out.write(bytes) };
-        self.done(result, bytes.len())
+        let result = if self.has_failed() { Ok(bytes.len()) } else { self.out.write(bytes) };
+        self.defer(result, bytes.len())
     }
 
     fn flush(&mut self) -> io::Result<()> {
-        let result = if self.is_alone() { Ok(()) } else { self.out.flush() };
-        self.done(result, ())
+        let result = if self.has_failed() { Ok(()) } else { self.out.flush() };
+        self.defer(result, ())
     }
 }
 
@@ -80,12 +80,12 @@ mod tests {
     fn a_reader_that_goes_or_a_full_disk_is_noticed_and_ends_nothing() {
         for (kind, is_well) in [(ErrorKind::BrokenPipe, true), (ErrorKind::StorageFull, false)] {
             let mut pipe = Pipe(5, kind);
-            let mut out = Patient::new(&mut pipe);
+            let mut out = DeferredErrors::new(&mut pipe);
             out.write_all(b"four").unwrap();
-            assert!(!out.is_alone());
+            assert!(!out.has_failed());
             out.write_all(b"and more").unwrap();
             out.write_all(b"and more").unwrap();
-            assert!(out.is_alone());
+            assert!(out.has_failed());
             assert_eq!(out.finish().is_ok(), is_well, "{kind}");
         }
     }
