@@ -11,6 +11,7 @@
 //! | `report` | prints the result of one run, as text or as JSON |
 //! | `account`, `kept`, `waiting` | print the account of a failure, save the files that it wrote, and show progress |
 //! | `plan` | links of runs, and warnings about a plan |
+//! | `search` | runs the seeds of a cluster, for `hunt` and `cluster` |
 //! | `seeds` | the options and the progress of a search |
 //! | `findings`, `junit` | print the failures and the result of a search |
 //! | `programs` | `test`, and the loop over test programs for `go` and `cargo` |
@@ -48,6 +49,7 @@ mod report;
 mod run;
 mod scenarios;
 mod schedules;
+mod search;
 mod seeds;
 pub mod serve;
 mod shrink;

@@ -290,6 +290,36 @@ fn a_module_in_a_folder_sees_the_files_beside_the_cluster_file_and_a_saved_run_n
     assert!(code == 0 && said.contains("note: the run file contains these files: @note\n"), "{said}");
 }
 
+#[test]
+fn a_client_has_its_own_name_everywhere() {
+    let folder = crate::folder::Folder::new();
+    folder.server(&[""]);
+    folder.write(
+        "trap.wasm",
+        wat::parse_str(format!(r#"(module {HEAD} (func (export "_start") unreachable))"#)).unwrap(),
+    );
+    folder.write("c.toml", "nodes = 1\nprogram.wasm = 'server.wasm'\nclient.wasm = 'trap.wasm'");
+    for (flags, expected) in [("", "C1 traps and is down"), (" --node C1", "C1       ✗ traps")] {
+        let (said, code) = folder.command(&format!("cluster @c.toml{flags}"));
+        assert!(code == 1 && said.contains(expected) && !said.contains("S10"), "{said}");
+    }
+}
+
+#[test]
+fn the_manual_names_each_flag_of_go_test_that_a_cluster_lacks() {
+    let flags = |words: &[&str]| {
+        let flag = |line: &str| line.split_whitespace().take(2).find(|word| word.starts_with("--")).map(str::to_owned);
+        Vec::from_iter(command(words).0.lines().filter(|line| line.trim_start().starts_with('-')).filter_map(flag))
+    };
+    let (mut lacking, own) = (flags(&["go", "test", "--help"]), flags(&["cluster", "--help"]));
+    lacking.retain(|flag| !own.contains(flag));
+    let (_, rest) = include_str!("../../docs/clusters.md").split_once("[go.md#flags], except").unwrap();
+    let mut named = Vec::from_iter(rest.split('.').next().unwrap().split('`').skip(1).step_by(2));
+    lacking.sort();
+    named.sort_unstable();
+    assert_eq!(lacking, named);
+}
+
 /// A program that prints a line some seconds after each start.
 fn prints(seconds: u64, line: &str) -> Kind {
     let print = format!(

@@ -10,12 +10,9 @@ use raftbox_explain::failure::FailureAccount;
 use raftbox_scenario::judgement::{Failure, first_breach};
 use raftbox_scenario::plan::Header;
 use raftbox_tools::likelihood::Likelihood;
+use raftbox_tools::search::examples;
 use serde::Serialize;
-use std::collections::BTreeSet;
 use std::io::{self, Write};
-
-/// The most causes of a search that get an account. Each needs a run.
-const CAUSES_MAX: usize = 3;
 
 /// The questions about a failure that need many runs.
 #[derive(clap::Args, Clone, Debug, Default)]
@@ -67,23 +64,14 @@ impl Inquirer<'_> {
     }
 
     /// Explains the shortest run of the most frequent causes of a search. The questions are about its first failing seed.
-    /// An aborted search gets no account, and a quiet one only if there are questions.
     pub(super) fn explain_search(
         &mut self,
         built: &Built,
-        (summary, ended): (&Summary, &Result<(), Error>),
-        is_quiet: bool,
+        summary: &Summary,
         questions: &Questions,
     ) -> Result<Vec<Explained>, Error> {
-        if matches!(ended, Err(Error::Aborted(_))) || is_quiet && !questions.likelihood {
-            return Ok(Vec::new());
-        }
-        let (asked, causes) = (summary.first().filter(|_| questions.likelihood), summary.by_cause());
-        // The first failing seed stands for its cause, if there is no other.
-        let shortest = causes.iter().filter(|_| asked.is_none() || causes.len() > 1).map(|cause| cause.seed);
-        // One seed can be the shortest run of several causes.
-        let (mut all, mut seen) = (Vec::new(), BTreeSet::from_iter(asked));
-        for seed in asked.into_iter().chain(shortest.filter(|seed| seen.insert(*seed)).take(CAUSES_MAX)) {
+        let (asked, mut all) = (summary.first().filter(|_| questions.likelihood), Vec::new());
+        for seed in examples::to_explain(summary, asked) {
             if interrupts::received().is_none() {
                 let questions = Questions { likelihood: Some(seed) == asked };
                 all.extend(self.explain(&built.header(seed), &summary.failures[&seed], &questions)?);

@@ -58,8 +58,7 @@ pub(super) fn run(
     let Some((Test { options, no_run, shrink, .. }, words)) = tool_flags::parse(&args.words, out)? else {
         return Ok(code::WELL);
     };
-    let (mut session, is_text) =
-        (Session::new("cargo test", (&options, &shrink), environment, err)?, options.is_text());
+    let (mut session, is_text) = (Session::new("cargo test", &options, &shrink, environment, err)?, options.is_text());
     let built = cargo_tests(Path::new("."), &words, environment, &mut notes(is_text, out));
     let binaries = match built {
         Ok(_) if no_run && options.execution.pack.is_none() => return Ok(code::WELL),

@@ -262,8 +262,15 @@ fn inconclusive(source: &Source, judgement: &Judgement<'_>, args: &Args, is_over
 
 /// The drawings that are not written yet.
 struct Pictures<'a> {
-    /// The flag, its file, and whether the drawing is part of an HTML page.
-    wanted: Vec<(&'static str, &'a Path, bool)>,
+    wanted: Vec<Picture<'a>>,
+}
+
+/// A requested drawing.
+struct Picture<'a> {
+    flag: &'static str,
+    file: &'a Path,
+    /// Whether it is part of an HTML page.
+    is_page: bool,
 }
 
 impl<'a> Pictures<'a> {
@@ -272,18 +279,18 @@ impl<'a> Pictures<'a> {
         let mut wanted = Vec::new();
         if let Some(file) = &args.svg {
             files::check_new("--svg", file, PICTURE_MARK, "drawing by raftbox")?;
-            wanted.push(("--svg", file.as_path(), false));
+            wanted.push(Picture { flag: "--svg", file, is_page: false });
         }
         if let Some(file) = &args.html {
             files::check_new("--html", file, PAGE_MARK, "drawing by raftbox")?;
-            wanted.push(("--html", file.as_path(), true));
+            wanted.push(Picture { flag: "--html", file, is_page: true });
         }
         Ok(Self { wanted })
     }
 
     /// Draws this counterexample if it is the first one.
     fn draw(&mut self, source: &Source, found: &Counterexample, out: &mut dyn Write) -> Result<(), Error> {
-        for (flag, file, is_page) in self.wanted.drain(..) {
+        for Picture { flag, file, is_page } in self.wanted.drain(..) {
             let draw = if is_page { drawing::page } else { drawing::draw };
             files::write_new(flag, file, draw(&source.history, found, &source.place).as_bytes())?;
             writeln!(out, "  drawing written to {}", file.display())?;
@@ -293,7 +300,7 @@ impl<'a> Pictures<'a> {
 
     /// Prints which files were not written.
     fn miss(&self, out: &mut dyn Write) -> Result<(), Error> {
-        for (flag, file, _) in &self.wanted {
+        for Picture { flag, file, .. } in &self.wanted {
             writeln!(out, "{flag} {}: not written, because no history failed", file.display())?;
         }
         Ok(())

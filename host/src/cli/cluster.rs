@@ -1,26 +1,16 @@
 //! `cluster`: runs a cluster of programs with one seed or many. It does what `run` and `hunt` do, and prints as `go test` does.
 
-use super::account::{Explained, Inquirer, Questions};
-use super::deferred::DeferredErrors;
+use super::account::Questions;
 use super::events::Filter;
-use super::findings::{Printer, code_of};
-use super::hunt::{chosen, tell_variables, write_pack};
-use super::paint::FAINT;
-use super::programs::{Options, status};
-use super::run::{Files, explain, link_of_programs, tell};
-use super::shrink::Reduced;
-use super::watch::Watch;
-use super::{EXIT_CODES, Environment, Error, Format, Show, What, files, kept, notes, wrong};
-use crate::cluster::{Built, Changes, Recipe, with_engine};
-use crate::environment::quoted;
+use super::programs::Options;
+use super::run::Paths;
+use super::search::{ClusterSearch, Layout};
+use super::shrink::Destination;
+use super::{EXIT_CODES, Environment, Error, Show, What, wrong};
+use crate::cluster::{Changes, Recipe};
 use clap::ValueHint;
-use raftbox_event::trace::Keep;
-use raftbox_tools::hunt::Outcome;
-use raftbox_tools::search::Worker;
-use raftbox_tools::shrink::{Shrunk, told};
-use serde_json::json;
 use std::io::Write;
-use std::path::{Path, PathBuf};
+use std::path::PathBuf;
 
 const EXAMPLES: &str = "\
 Examples:
@@ -88,9 +78,6 @@ pub(super) struct Args {
     options: Options,
 }
 
-/// The start of each file with a shrunk cluster.
-const SHRUNK_MARK: &str = "# It violates ";
-
 /// Runs a cluster.
 pub(super) fn run(
     args: &Args,
@@ -98,153 +85,26 @@ pub(super) fn run(
     out: &mut dyn Write,
     err: &mut dyn Write,
 ) -> Result<u8, Error> {
-    let (out, Options { seeds, twice, execution, .. }) = (&mut DeferredErrors::new(out), &args.options);
-    let (name, is_text) = (args.file.to_string_lossy(), execution.reports.is_text());
+    let (name, Options { seeds, twice, execution, keep, .. }) = (args.file.to_string_lossy(), &args.options);
     let recipe = Recipe::read(&name, true, &Changes { scheduling: args.options.scheduling(), ..args.what.changes() })?;
     if !recipe.scenario.has_programs() {
         let what = "there is no table [program]; it says what the nodes run, for example go = \"./server\"";
         return Err(wrong(format!("{name}: {what}. `raftbox run` and `raftbox hunt` take scenarios of Raft guests")));
     }
-    let execution = execution.prepare(seeds.as_ref().unwrap_or(&(0..1)), err)?;
-    args.shrink.as_ref().map_or(Ok(()), |file| files::check_new("--shrink", file, SHRUNK_MARK, "shrunk cluster"))?;
-    let files = Files::prepare([&args.out, &args.history, &args.html, &args.perfetto], environment)?;
     let show =
         Show { events: args.events, quiet: false, format: execution.reports.format, filter: args.filter.clone() };
-    let is_single = seeds.as_ref().is_none_or(|seeds| seeds.end - seeds.start == 1);
-    if show.lists_events() && !is_single {
-        return Err(wrong("--events needs a single seed, for example --seeds 17"));
-    }
-    let built = recipe.build(environment, &mut notes(is_text, out))?;
-    if let Some(file) = &execution.pack {
-        return write_pack(file, &built, &mut notes(is_text, out));
-    }
-    let seeds = seeds.clone().unwrap_or(built.usual_seed()..built.usual_seed().saturating_add(1));
-    let is_shown = is_single && (is_text || show.lists_events());
-    let mut inquirer = Inquirer { nodes: &built.nodes, threads: execution.threads(), environment, err };
-    let shown = is_shown.then(|| watch(&built, seeds.start, (&show, args), &mut inquirer, out)).transpose()?;
-    let mut subject = built.subject("cluster");
-    if let Some((outcome, ..)) = shown.as_ref().filter(|_| !twice && execution.ledger.is_none()) {
-        // Only these two options need another run of the seed.
-        subject.worker = Box::new(|_| Ok(Box::new(|_| Ok(Some(outcome.clone()))) as Worker<'_>));
-    }
-    let (about, preface) = (&subject.about.clone(), Default::default());
-    let printer =
-        Printer { about, reports: &execution.reports, preface, is_quiet: false, shows_run: is_shown, environment };
-    let (summary, ended) = execution.search((subject, seeds.clone(), *twice), &printer, out, inquirer.err)?;
-    let summaries = std::slice::from_ref(&summary);
-    let junit = execution.reports.write_junit("cluster", summaries);
-    let mut accounts = match &shown {
-        Some((.., accounts)) => accounts.clone(),
-        None => inquirer.explain_search(&built, (&summary, &ended), args.quiet, &args.questions)?,
+    let search = ClusterSearch {
+        layout: Layout::Cluster(show),
+        what: &args.what,
+        seeds: seeds.clone(),
+        twice: *twice,
+        execution,
+        is_quiet: args.quiet,
+        questions: &args.questions,
+        shrink: args.shrink.as_deref().map(Destination::File),
+        paths: Paths { out: &args.out, history: &args.history, html: &args.html, perfetto: &args.perfetto },
+        keep: keep.as_deref(),
+        share: args.share,
     };
-    let is_told = is_text && summary.seeds == 1 && summary.first().is_none_or(|seed| seed == seeds.start);
-    match &shown {
-        Some((_, time, _)) if is_told => {
-            printer.single(&summary, (seeds.start, &status(&name, summary.is_well(), *time)), out)?;
-        }
-        Some(_) => printer.summary(&summary, "", out)?,
-        None => printer.explained((&summary, &accounts), "", out)?,
-    }
-    let ended = if let Err(Error::Aborted(abort)) = ended { return Err(abort.into()) } else { ended };
-    tell_variables(&built, &summary, &mut notes(is_text, out))?;
-    let shrink = |file: &PathBuf| shrink(&built, (summary.first(), &mut accounts), (file, is_text), &mut inquirer, out);
-    let shrunk = args.shrink.as_ref().map_or(Ok(()), shrink);
-    let saved = files.save(&built, (chosen(&summary), &accounts), &mut notes(is_text, out));
-    let kept = keep(&built, &summary, &args.options, out);
-    let shared = if args.share { share(&built, chosen(&summary), is_text, out) } else { Ok(()) };
-    files::all_written([ended, junit, shrunk, saved, kept, shared, out.finish()])?;
-    Ok(code_of(summaries))
-}
-
-/// Runs a seed, and prints what happens; if it is quiet, only after a failure. Returns its outcome, its time in nanoseconds, and its
-/// account.
-fn watch(
-    built: &Built,
-    seed: u64,
-    (show, args): (&Show, &Args),
-    inquirer: &mut Inquirer<'_>,
-    out: &mut dyn Write,
-) -> Result<(Outcome, u64, Vec<Explained>), Error> {
-    let (header, environment, mut held) = (built.header(seed), inquirer.environment, Vec::new());
-    let mut watch = Watch::new(&header, show, environment, if args.quiet { &mut held } else { &mut *out });
-    watch.title(&header)?;
-    let run = (&header, &*header.bytes());
-    let (record, turns) = with_engine!(built.nodes.engine()?, |engine| watch.live(engine, run, Keep::Nothing))?;
-    let seen = watch.end(&record)?;
-    let report = seen.report(&header, &record, turns);
-    if !report.is_well() {
-        out.write_all(&held)?;
-    }
-    let accounts = explain(&report, (show, &args.questions), inquirer)?;
-    if show.format == Format::Json {
-        seen.write_json(&report.json(&accounts).into(), out)?;
-    } else {
-        tell((&report, &accounts), show, environment, out)?;
-        writeln!(out, "{FAINT}digest      {FAINT:#}{}", report.digest)?;
-    }
-    Ok((report.outcome(), report.sim_us * 1_000, accounts))
-}
-
-/// Saves the files of all machines at the first failure.
-fn keep(built: &Built, summary: &crate::Summary, options: &Options, out: &mut dyn Write) -> Result<(), Error> {
-    let last = |seed| summary.failures.get(&seed).and_then(|failures| failures.first()?.event).unwrap_or(u64::MAX);
-    let written = |seed| Ok(built.nodes.files(&built.header(seed), last(seed))?);
-    kept::save(options.keep.as_deref(), summary.first(), &written, options.is_text(), out)
-}
-
-/// Reduces the failing run of a seed, and writes each better result to a file. The account of the seed gets the needed faults.
-fn shrink(
-    built: &Built,
-    (seed, accounts): (Option<u64>, &mut [Explained]),
-    (file, is_text): (&Path, bool),
-    inquirer: &mut Inquirer<'_>,
-    out: &mut dyn Write,
-) -> Result<(), Error> {
-    let name = file.to_string_lossy();
-    let Some(seed) = seed else {
-        return Ok(writeln!(notes(is_text, out), "no seed failed, so {name} was not written")?);
-    };
-    let write = |shrunk: &Shrunk| {
-        let mut shrunk = shrunk.clone();
-        shrunk.plan.scenario.place_programs(file.parent().unwrap_or(Path::new("")))?;
-        files::write_new(
-            "--shrink",
-            file,
-            told(&shrunk, &format!("Reduced from seed {seed} of {}", built.name)).as_bytes(),
-        )
-    };
-    // The last write reports an error. A pipe gets only that one.
-    let save = &mut |better: &Shrunk| drop((!files::is_device(file)).then(|| write(better)));
-    let Some(Reduced { shrunk, is_interrupted, explained, .. }) =
-        Reduced::find(inquirer, &built.header(seed), (None, None), save)?
-    else {
-        let why = if super::interrupts::received().is_some() {
-            "interrupted".into()
-        } else {
-            format!("seed {seed} violates no property")
-        };
-        return Ok(writeln!(notes(is_text, out), "{why}, so {name} was not written")?);
-    };
-    write(&shrunk)?;
-    let (out, needed) = (&mut notes(is_text, out), explained.as_ref().and_then(|one| one.account.needed.as_ref()));
-    if let Some(original) = accounts.iter_mut().find(|one| one.seed == seed) {
-        original.account.needed = needed.map(|needed| format!("in the shrunk run: {needed}"));
-    }
-    if let Some(explained) = &explained {
-        explained.tell("Account of the shrunk run", inquirer.environment, out)?;
-        writeln!(out)?;
-    }
-    let (before, steps, runs) = (shrunk.before, shrunk.len(), shrunk.runs);
-    let rest = if is_interrupted { ", then interrupted" } else { "" };
-    Ok(writeln!(out, "{before} steps shrunk to {steps} in {runs} runs{rest}: raftbox cluster {}", quoted(&name))?)
-}
-
-/// Prints the link to the run of a seed.
-fn share(built: &Built, seed: Option<u64>, is_text: bool, out: &mut dyn Write) -> Result<(), Error> {
-    let Some(seed) = seed else { return Ok(writeln!(notes(is_text, out), "no seed failed, so there is no link")?) };
-    let link = link_of_programs(&built.nodes, &built.header(seed))?;
-    match is_text {
-        true => Ok(writeln!(out, "{FAINT}link        {FAINT:#}{link}")?),
-        false => Ok(writeln!(out, "{}", json!({ "seed": seed, "link": link }))?),
-    }
+    search.run(recipe, environment, out, err)
 }

@@ -54,7 +54,8 @@ impl Course {
     /// Writes the page of a seed, if the user wants that.
     pub(super) fn write(
         &self,
-        (runner, seed): (&Runner, u64),
+        runner: &Runner,
+        seed: u64,
         environment: &Environment,
         out: &mut dyn Write,
     ) -> Result<(), Error> {

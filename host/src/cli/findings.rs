@@ -10,24 +10,27 @@ use super::seeds::Reports;
 use super::{Environment, Signal, code, interrupts};
 use crate::Summary;
 use raftbox_check::needs::NEEDS;
-use raftbox_scenario::judgement::Failure;
-
 use raftbox_event::printable;
+use raftbox_event::units::seconds;
+use raftbox_scenario::judgement::Failure;
 use raftbox_tools::hunt::DETERMINISM;
 use raftbox_tools::hunt::causes::{Cause, Tested};
 use raftbox_tools::hunt::ledger::Before;
-use raftbox_tools::hunt::tally::{Counts, Tally};
+use raftbox_tools::hunt::tally::{Counts, Tally, is_log_rule};
 use raftbox_tools::search::{About, Stop};
 use serde_json::{Value, json};
 use std::collections::BTreeSet;
 use std::io::{self, Write};
+use std::path::Path;
 
 /// Prints a search.
 pub(super) struct Printer<'a> {
     pub(super) about: &'a About,
     pub(super) reports: &'a Reports,
-    /// The text after the title of a hunt: the end of its line, and warnings after an empty line.
-    pub(super) preface: [String; 2],
+    /// The end of a hunt's title.
+    pub(super) title_end: String,
+    /// The lines below that title.
+    pub(super) warnings: String,
     /// Whether the text has only the failures and the result.
     pub(super) is_quiet: bool,
     /// Whether the command prints the whole run of a single seed instead of its failures.
@@ -119,10 +122,27 @@ pub(super) fn summary_json(summary: &Summary) -> Value {
     named(about, whole)
 }
 
-impl Printer<'_> {
+impl<'a> Printer<'a> {
+    pub(super) fn new(about: &'a About, reports: &'a Reports, environment: &'a Environment) -> Self {
+        Self {
+            about,
+            reports,
+            title_end: String::new(),
+            warnings: String::new(),
+            is_quiet: false,
+            shows_run: false,
+            environment,
+        }
+    }
+
     /// Whether the text is that of `hunt`. Other commands print as `go test` does.
     fn is_hunt(&self) -> bool {
         self.about.tool == "hunt"
+    }
+
+    /// Whether the text has a title and totals.
+    fn has_frame(&self) -> bool {
+        self.is_hunt() && !self.is_quiet && self.reports.is_text()
     }
 
     fn wrapped(&self, text: &str, indent: usize) -> String {
@@ -131,10 +151,10 @@ impl Printer<'_> {
 
     /// Prints the title of a hunt.
     pub(super) fn title(&self, before: &Before, out: &mut dyn Write) -> io::Result<()> {
-        if !self.is_hunt() || self.is_quiet || !self.reports.is_text() {
+        if !self.has_frame() {
             return Ok(());
         }
-        let (About { scenario: (name, nodes), seeds, .. }, [end, warnings]) = (self.about, &self.preface);
+        let Self { about: About { scenario: (name, nodes), seeds, .. }, title_end: end, warnings, .. } = self;
         let last = seeds.end.saturating_sub(1);
         writeln!(out, "{BOLD}{}{BOLD:#}: {nodes} nodes, seeds {} to {last}{end}", printable(name), seeds.start)?;
         if *before != Before::default() {
@@ -148,6 +168,26 @@ impl Printer<'_> {
         out.flush()
     }
 
+    /// Prints the speed and the ledger of a hunt.
+    pub(super) fn totals(&self, summary: &Summary, ledger: Option<&Path>, out: &mut dyn Write) -> io::Result<()> {
+        if !self.has_frame() {
+            return Ok(());
+        }
+        let micros = u64::try_from(summary.wall.as_micros()).unwrap_or(u64::MAX).max(1);
+        let rate = |count: u64| u64::try_from(u128::from(count) * 1_000_000 / u128::from(micros)).unwrap_or(u64::MAX);
+        let speed = format!(
+            "{} wall time, {} seeds per minute, {} events per second",
+            seconds(micros),
+            grouped(rate(summary.seeds * 60)),
+            grouped(rate(summary.events))
+        );
+        writeln!(out, "{FAINT}speed       {FAINT:#}{}", wrap(&speed, 12, self.environment.width))?;
+        if let Some(file) = ledger {
+            writeln!(out, "{FAINT}ledger      {FAINT:#}{}", file.display())?;
+        }
+        Ok(())
+    }
+
     /// Prints the failures of a seed.
     pub(super) fn seed(&self, seed: u64, failures: &[Failure], is_new: bool, out: &mut dyn Write) -> io::Result<()> {
         if !self.reports.is_text() {
@@ -155,13 +195,13 @@ impl Printer<'_> {
             let line = json!({ "seed": seed, "failures": failures, "command": self.about.command(seed) });
             writeln!(out, "{}", named(self.about, line))?;
         } else if !self.shows_run && (is_new || self.reports.verbose) {
-            self.failures((&format!("seed {seed}"), seed), failures, out)?;
+            self.failures(&format!("seed {seed}"), seed, failures, out)?;
         }
         out.flush()
     }
 
     /// Prints the different ones of some failures, and the command that runs their seed again. `whose` stands in front of each.
-    fn failures(&self, (whose, seed): (&str, u64), failures: &[Failure], out: &mut dyn Write) -> io::Result<()> {
+    fn failures(&self, whose: &str, seed: u64, failures: &[Failure], out: &mut dyn Write) -> io::Result<()> {
         let mut seen = BTreeSet::new();
         for failure in failures.iter().filter(|one| one.exit.is_none() || seen.insert(&one.cause)) {
             let (mark, style) = if failure.event.is_some() { ('✗', BAD) } else { ('?', DOUBT) };
@@ -173,13 +213,14 @@ impl Printer<'_> {
 
     /// Prints the result. `remark` follows that of a test that has run all seeds.
     pub(super) fn summary(&self, summary: &Summary, remark: &str, out: &mut dyn Write) -> io::Result<()> {
-        self.explained((summary, &[]), remark, out)
+        self.explained(summary, &[], remark, out)
     }
 
     /// The same with the accounts of some seeds.
     pub(super) fn explained(
         &self,
-        (summary, accounts): (&Summary, &[Explained]),
+        summary: &Summary,
+        accounts: &[Explained],
         remark: &str,
         out: &mut dyn Write,
     ) -> io::Result<()> {
@@ -224,7 +265,7 @@ impl Printer<'_> {
     }
 
     /// Prints the end of a single run whose failures the user has seen: its status, and what only the search knows.
-    pub(super) fn single(&self, summary: &Summary, (seed, status): (u64, &str), out: &mut dyn Write) -> io::Result<()> {
+    pub(super) fn single(&self, summary: &Summary, seed: u64, status: &str, out: &mut dyn Write) -> io::Result<()> {
         // A round number is probably meant as a count.
         if summary.is_well() && seed > 0 && seed.is_multiple_of(10) {
             writeln!(out, "note: only seed {seed} ran; --seeds 0..{seed} runs {seed} seeds")?;
@@ -233,7 +274,7 @@ impl Printer<'_> {
         for failure in summary.failures.values().flatten().filter(|failure| failure.property == DETERMINISM) {
             writeln!(out, "{}: {}", failure.property, failure.what)?;
         }
-        summary.first().map_or(Ok(()), |seed| self.failures(("", seed), &[], out))
+        summary.first().map_or(Ok(()), |seed| self.failures("", seed, &[], out))
     }
 
     /// Prints what no seed has done.
@@ -241,7 +282,7 @@ impl Printer<'_> {
         let steps = tally.never_happened().into_iter().map(|remark| format!("{remark} (in every seed)"));
         let never = |(kind, name): (&str, &str)| match self.about.tested {
             Tested::Guests => format!("the guest's property {name:?} ({kind}) was never reached"),
-            _ if name.starts_with("`log.") => format!("warning: in no seed {name}"),
+            _ if is_log_rule(name) => format!("warning: in no seed {name}"),
             _ => format!("warning: the assertion \"{name}\" ({kind}) was never true"),
         };
         let lacks_notes = self.about.tested == Tested::Guests && tally.notes == 0 && *seeds > 0;
@@ -267,7 +308,7 @@ impl Printer<'_> {
             causes => writeln!(out, "\nThey have {} causes. These are their shortest runs:", causes.len())?,
         }
         for Cause { seed, first, seeds, later } in causes {
-            self.failures((&counted(*seeds), *seed), std::slice::from_ref(first), out)?;
+            self.failures(&counted(*seeds), *seed, std::slice::from_ref(first), out)?;
             if !later.is_empty() {
                 let later = later.iter().map(|(property, seeds)| format!("{property} in {}", counted(*seeds)));
                 let text = format!("failed later: {}", later.collect::<Vec<_>>().join(", "));

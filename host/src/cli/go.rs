@@ -63,7 +63,7 @@ pub(super) fn run(
     let set = default_flags().map_err(|failure| wrong(failure.to_string()))?;
     let mut flags = Flags::split(&[set, theirs].concat()).map_err(wrong)?;
     options.seeds = options.seeds.or_else(|| flags.count.map(|count| 0..count.max(1)));
-    let mut session = Session::new("go test", (&options, &shrink), environment, err)?;
+    let mut session = Session::new("go test", &options, &shrink, environment, err)?;
     course.check(environment)?;
     (flags.is_unwatched, session.course) = (course.no_watch, course);
     if schedule == 1 && (options.interrupt.is_some() || shrink.is_wanted()) {

@@ -1,24 +1,16 @@
 //! `hunt`: runs many seeds of a scenario, and prints every failure.
 
-use super::account::{Inquirer, Questions};
-use super::deferred::DeferredErrors;
-use super::findings::{Printer, code_of};
-use super::paint::{FAINT, grouped, wrap};
-use super::run::Files;
+use super::account::Questions;
+use super::run::Paths;
+use super::search::{ClusterSearch, Layout};
 use super::seeds::Execution;
-use super::shrink::Reduced;
-use super::{EXIT_CODES, Environment, Error, What, code, files, interrupts, notes, number_range, plan};
-use crate::cluster::{Built, Nodes, Recipe};
-use crate::environment::quoted;
-use crate::{Summary, pack};
+use super::shrink::Destination;
+use super::{EXIT_CODES, Environment, Error, What, number_range};
+use crate::cluster::Recipe;
 use clap::ValueHint;
-use raftbox_event::units::seconds;
-use raftbox_tools::hunt::DETERMINISM;
-use raftbox_tools::search::About;
-use std::collections::BTreeMap;
-use std::io::{self, Write};
+use std::io::Write;
 use std::ops::Range;
-use std::path::{Path, PathBuf};
+use std::path::PathBuf;
 
 const EXAMPLES: &str = "\
 Examples:
@@ -84,116 +76,21 @@ pub(super) fn hunt(
     out: &mut dyn Write,
     err: &mut dyn Write,
 ) -> Result<u8, Error> {
-    let (out, is_text) = (&mut DeferredErrors::new(out), args.execution.reports.is_text());
     let recipe = Recipe::read(&args.scenario, Recipe::is_file(&args.scenario), &args.what.changes())?;
-    let execution = args.execution.prepare(&args.seeds, err)?;
-    let files = Files::prepare([&args.out, &args.history, &args.html, &args.perfetto], environment)?;
-    let built = recipe.build(environment, &mut notes(is_text, out))?;
-    built.check_settings(args.seeds.start)?;
-    if let Some(file) = &execution.pack {
-        return write_pack(file, &built, &mut notes(is_text, out));
-    }
-    let (subject, mut warnings) = (built.subject("hunt"), Vec::new());
-    plan::warn(&built.scenario, &args.what, environment, &mut warnings)?;
-    let about = &About { seeds: args.seeds.clone(), ..subject.about.clone() };
-    let preface = [execution.describe(), String::from_utf8_lossy(&warnings).into_owned()];
-    let printer =
-        Printer { about, reports: &execution.reports, preface, is_quiet: args.quiet, shows_run: false, environment };
-    let (summary, ended) = execution.search((subject, args.seeds.clone(), args.twice), &printer, out, err)?;
-    let summaries = std::slice::from_ref(&summary);
-    let junit = execution.reports.write_junit("hunt", summaries);
-    let inquirer = &mut Inquirer { nodes: &built.nodes, threads: execution.threads(), environment, err };
-    let accounts = inquirer.explain_search(&built, (&summary, &ended), args.quiet, &args.questions)?;
-    printer.explained((&summary, &accounts), "", out)?;
-    tell_variables(&built, &summary, &mut notes(is_text, out))?;
-    if args.shrink && !matches!(ended, Err(Error::Aborted(_))) {
-        shrink(&built, &summary, is_text, inquirer, out)?;
-    }
-    if is_text && !args.quiet {
-        numbers(&summary, execution.ledger.as_deref(), environment, out)?;
-    }
-    let saved = files.save(&built, (chosen(&summary), &accounts), &mut notes(is_text, out));
-    files::all_written([ended, junit, saved, out.finish()])?;
-    Ok(code_of(summaries))
-}
-
-/// Returns the seed whose files a search writes: the first one that failed, or its only one.
-pub(super) fn chosen(summary: &Summary) -> Option<u64> {
-    let Range { start, end } = summary.about.seeds;
-    summary.first().or((end - start == 1 && summary.stopped.is_none()).then_some(start))
-}
-
-/// Returns the names of the variables that the programs of a cluster have from the user's shell, if there are any.
-fn variables(built: &Built) -> Option<String> {
-    let Nodes::Programs(servers) = &built.nodes else { return None };
-    Some(Vec::from_iter(servers.inherited.iter().map(String::as_str)).join(", ")).filter(|names| !names.is_empty())
-}
-
-/// Names these variables after a failure.
-pub(super) fn tell_variables(built: &Built, summary: &Summary, out: &mut dyn Write) -> io::Result<()> {
-    let Some(names) = variables(built).filter(|_| !summary.is_well()) else { return Ok(()) };
-    writeln!(out, "note: the programs got {names} from your shell; other values can give other runs")
-}
-
-/// Writes a cluster into a pack.
-pub(super) fn write_pack(file: &Path, built: &Built, out: &mut dyn Write) -> Result<u8, Error> {
-    let (size, name) = (pack::write_cluster(file, built)?, quoted(&file.to_string_lossy()));
-    writeln!(out, "packed {}, {} KiB: raftbox hunt {name}", built.name, grouped(size >> 10))?;
-    if built.scenario.has_programs() {
-        let variables = variables(built).map(|names| format!(", and your values of {names}")).unwrap_or_default();
-        writeln!(out, "note: it contains all files that the programs see{variables}")?;
-    }
-    Ok(code::WELL)
-}
-
-/// Shrinks the first run that violates each property, and prints the result. Programs fail in many ways with one property, so
-/// each of their causes counts.
-fn shrink(
-    built: &Built,
-    summary: &Summary,
-    is_text: bool,
-    inquirer: &mut Inquirer<'_>,
-    out: &mut dyn Write,
-) -> Result<(), Error> {
-    let mut firsts = BTreeMap::new();
-    // Later violations of a run may follow from its first one.
-    for (seed, first) in summary.failures.iter().map(|(seed, failures)| (*seed, &failures[0])) {
-        let cause = first.exit.is_some().then_some(&first.cause);
-        if first.event.is_some() && first.property != DETERMINISM {
-            firsts.entry((&first.property, cause)).or_insert((seed, &first.property));
-        }
-    }
-    // The result names the modules of a cluster with several.
-    let guest = built.changes.guest.as_deref().filter(|_| built.scenario.modules().next().is_none());
-    for (seed, property) in firsts.into_values().take_while(|_| interrupts::received().is_none()) {
-        match Reduced::find(inquirer, &built.header(seed), (Some(property), guest), &mut |_| ())? {
-            Some(reduced) if is_text => writeln!(out).map_err(Error::from).and_then(|()| reduced.tell(out))?,
-            Some(reduced) => writeln!(out, "{}", reduced.json())?,
-            None => {}
-        }
-    }
-    Ok(())
-}
-
-fn numbers(
-    summary: &Summary,
-    ledger: Option<&Path>,
-    environment: &Environment,
-    out: &mut dyn Write,
-) -> Result<(), Error> {
-    let micros = u64::try_from(summary.wall.as_micros()).unwrap_or(u64::MAX).max(1);
-    let rate = |count: u64| u64::try_from(u128::from(count) * 1_000_000 / u128::from(micros)).unwrap_or(u64::MAX);
-    let speed = format!(
-        "{} wall time, {} seeds per minute, {} events per second",
-        seconds(micros),
-        grouped(rate(summary.seeds * 60)),
-        grouped(rate(summary.events))
-    );
-    writeln!(out, "{FAINT}speed       {FAINT:#}{}", wrap(&speed, 12, environment.width))?;
-    if let Some(file) = ledger {
-        writeln!(out, "{FAINT}ledger      {FAINT:#}{}", file.display())?;
-    }
-    Ok(())
+    let search = ClusterSearch {
+        layout: Layout::Hunt,
+        what: &args.what,
+        seeds: Some(args.seeds.clone()),
+        twice: args.twice,
+        execution: &args.execution,
+        is_quiet: args.quiet,
+        questions: &args.questions,
+        shrink: args.shrink.then_some(Destination::Output),
+        paths: Paths { out: &args.out, history: &args.history, html: &args.html, perfetto: &args.perfetto },
+        keep: None,
+        share: false,
+    };
+    search.run(recipe, environment, out, err)
 }
 
 #[cfg(test)]

@@ -215,7 +215,7 @@ impl Teller<'_> {
         let engine = guests.engine(header.plan.scenario.arena.0, self.environment)?;
         let show = Show { events: false, quiet: false, format: Format::Text, filter: Filter::default() };
         let mut watch = Watch::new(header, &show, self.environment, self.out);
-        let (record, turns) = watch.live(engine, (header, &header.bytes()), Keep::Nothing)?;
+        let (record, turns) = watch.live(engine, header, &header.bytes(), Keep::Nothing)?;
         let seen = watch.end(&record)?;
         Ok(seen.report(header, &record, turns).is_well())
     }

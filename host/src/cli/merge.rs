@@ -56,8 +56,8 @@ pub(super) fn run(
     let ledgers = args.ledgers.iter().map(read).collect::<Result<Vec<_>, Error>>()?;
     let mut summaries = Vec::new();
     for merged in merge::read(&ledgers)? {
-        let (about, preface) = (&merged.about, Default::default());
-        let printer = Printer { about, reports, preface, is_quiet: args.quiet, shows_run: false, environment };
+        let about = &merged.about;
+        let printer = Printer { is_quiet: args.quiet, ..Printer::new(about, reports, environment) };
         printer.title(&Before::default(), out)?;
         let summary = merged.follow(&mut Failures(&printer, out));
         printer.summary(&summary, "", out)?;

@@ -134,20 +134,13 @@ impl Opened {
     }
 }
 
-/// Prints a warning if a run is too short for its random faults, for each time without a unit, and if no node can ever win an
+/// Returns a line if a run is too short for its random faults, for each time without a unit, and if no node can ever win an
 /// election. Only the settings of the built-in node are known.
-pub(super) fn warn(
-    scenario: &Scenario,
-    what: &What,
-    environment: &Environment,
-    out: &mut dyn Write,
-) -> Result<(), Error> {
+pub(super) fn warnings(scenario: &Scenario, what: &What, environment: &Environment) -> String {
     let of_built_in = || scenario.times_without_unit().into_iter().chain(scenario.no_leader_possible());
     let settings = (what.guest.is_none() && !scenario.has_programs()).then(of_built_in).into_iter().flatten();
-    for warning in scenario.faults_begin_too_late().into_iter().chain(settings) {
-        writeln!(out, "{DOUBT}!{DOUBT:#} {}", paint::wrap(&warning, 2, environment.width))?;
-    }
-    Ok(())
+    let line = |warning: String| format!("{DOUBT}!{DOUBT:#} {}\n", paint::wrap(&warning, 2, environment.width));
+    scenario.faults_begin_too_late().into_iter().chain(settings).map(line).collect()
 }
 
 /// Returns the command that reproduces a run with this seed.

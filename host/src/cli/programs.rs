@@ -12,13 +12,12 @@ use crate::test::{Binary, Runner, Scheduling, See, build};
 use crate::{Summary, pack};
 use clap::{ValueEnum, ValueHint};
 use raftbox_course::Report;
-use raftbox_event::printable;
 use raftbox_event::units::{Span, seconds};
+use raftbox_event::{Micros, printable};
 use raftbox_programs::interrupt::Choice;
 use raftbox_programs::{Ending, Order, Outcome as Run};
 use raftbox_scenario::schedule::Overrides;
 use raftbox_tools::hunt::Outcome;
-use raftbox_tools::search::Worker;
 use std::io::Write;
 use std::ops::Range;
 use std::path::PathBuf;
@@ -150,7 +149,8 @@ impl<'a> Session<'a> {
     /// Checks before the build whether the files can be written.
     pub(super) fn new(
         tool: &'a str,
-        (options, shrink): (&Options, &'a Shrink),
+        options: &Options,
+        shrink: &'a Shrink,
         environment: &'a Environment,
         err: &mut dyn Write,
     ) -> Result<Self, Error> {
@@ -190,15 +190,11 @@ impl<'a> Session<'a> {
         let is_live = is_text && runner.binary.is_verbose && !options.twice && execution.is_plain();
         let watched = options.single().filter(|_| is_text && !options.twice && execution.is_plain());
         if let Some(outcome) = watched.map(|seed| watch(&runner, seed, is_live, &keep, out)).transpose()? {
-            let outcome = Some(outcome).filter(|_| !interrupts::ends_seeds().load(Ordering::Relaxed));
-            subject.worker = Box::new(move |_| {
-                let outcome = outcome.clone();
-                Ok(Box::new(move |_| Ok(outcome.clone())) as Worker<'_>)
-            });
+            subject.reuse(Some(outcome).filter(|_| !interrupts::ends_seeds().load(Ordering::Relaxed)));
         }
-        let (about, preface, shows_run) = (&subject.about.clone(), Default::default(), options.single().is_some());
-        let printer = Printer { about, reports: &execution.reports, preface, is_quiet: false, shows_run, environment };
-        let (summary, ended) = execution.search((subject, options.range(), options.twice), &printer, out, err)?;
+        let (about, shows_run) = (&subject.about.clone(), options.single().is_some());
+        let printer = Printer { shows_run, ..Printer::new(about, &execution.reports, environment) };
+        let (summary, ended) = execution.search(subject, options.range(), options.twice, &printer, out, err)?;
         let ended = if let Err(Error::Aborted(abort)) = ended { return Err(abort.into()) } else { ended };
         let (last, watched) = last.into_inner().expect("no thread fails with it");
         match last {
@@ -210,7 +206,8 @@ impl<'a> Session<'a> {
                 }
                 printer.single(
                     &summary,
-                    (options.range().start, &(status(&name, summary.is_well(), run.time) + remark(&run))),
+                    options.range().start,
+                    &(status(&name, summary.is_well(), run.time / 1_000) + remark(&run)),
                     out,
                 )?;
             }
@@ -228,9 +225,9 @@ impl<'a> Session<'a> {
     /// Shrinks the first failure and writes its page, as far as the user wants that.
     fn explain(&self, runner: &Runner, failed: Option<u64>, out: &mut dyn Write) -> Result<(), Error> {
         let is_text = self.options.is_text();
-        let shrunk = self.shrink.run(runner, (failed, self.options.execution.threads()), is_text, out)?;
-        let shown = (shrunk.as_ref().unwrap_or(runner), failed.unwrap_or(self.options.range().start));
-        self.course.write(shown, self.environment, &mut notes(is_text, out))
+        let shrunk = self.shrink.run(runner, failed, self.options.execution.threads(), is_text, out)?;
+        let (runner, seed) = (shrunk.as_ref().unwrap_or(runner), failed.unwrap_or(self.options.range().start));
+        self.course.write(runner, seed, self.environment, &mut notes(is_text, out))
     }
 
     /// Returns the exit code so far. A failure counts more than an interrupt.
@@ -320,10 +317,10 @@ fn exit_status(code: u32) -> String {
     signal.map_or_else(|| format!("exit status {code}"), |(_, name)| format!("signal: {name}"))
 }
 
-/// Returns the last line of a single run, in the form of `go test`. `time` is in nanoseconds.
-pub(super) fn status(name: &str, is_well: bool, time: u64) -> String {
+/// Returns the last line of a single run, in the form of `go test`.
+pub(super) fn status(name: &str, is_well: bool, time: Micros) -> String {
     let word = if is_well { "ok  " } else { "FAIL" };
-    format!("{word}\t{name}\t{}", seconds(time / 1_000).replace(' ', ""))
+    format!("{word}\t{name}\t{}", seconds(time).replace(' ', ""))
 }
 
 /// Runs a WASI command.
@@ -337,7 +334,7 @@ pub(super) fn test(
         let why = "a test runs alone until it ends, without faults or events; its seed repeats it";
         return Err(wrong(format!("--for, --nodes, --without, --history, --out and --html are for clusters: {why}")));
     }
-    let mut session = Session::new("test", (&args.options, &args.shrink), environment, err)?;
+    let mut session = Session::new("test", &args.options, &args.shrink, environment, err)?;
     let binaries = build::command(&args.program, &args.args, &args.env, &args.dir)?;
     if !args.dir.is_dir() {
         return Err(wrong(format!("--dir {}: there is no such folder", args.dir.display())));

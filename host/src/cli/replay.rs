@@ -56,7 +56,7 @@ pub(super) fn replay(args: &Replay, environment: &Environment, out: &mut dyn Wri
     let corrected = if args.current { None } else { corrected(file, &nodes)? };
     let (record, turns) = with_engine!(engine.clone(), |engine| match &now {
         None if corrected.is_some() => watch.recorded(file),
-        Some(header) => watch.live(engine, (header, &header.bytes()), Keep::All),
+        Some(header) => watch.live(engine, header, &header.bytes(), Keep::All),
         None => again(&mut watch, engine, file),
     })?;
     let seen = watch.end(&record)?;
@@ -88,7 +88,7 @@ pub(super) fn replay(args: &Replay, environment: &Environment, out: &mut dyn Wri
         }
         seen.write_json(&json.into(), out)?;
     } else {
-        tell((&report, accounts), &args.show, environment, out)?;
+        tell(&report, accounts, &args.show, environment, out)?;
         let (verdict, style) = match recorded {
             _ if args.current && nodes.guests().is_none() => ("(run with the current programs)", FAINT),
             _ if args.current => ("(run with the current node)", FAINT),
@@ -236,12 +236,12 @@ fn parting(then: &Events, record: &Record, engine: &cluster::Engine) -> Result<O
 
 /// Runs a run file again. It replays the causes, or runs the plan if the file has no causes.
 fn again<E: Engine<Turn>>(watch: &mut Watch<'_>, engine: Rc<E>, file: &RunFile) -> Result<(Record, u64), Error> {
-    let run = (&file.header(), file.identity());
+    let (header, identity) = (&file.header(), file.identity());
     if file.head.body == Body::Plan {
-        return watch.live(engine, run, Keep::Nothing);
+        return watch.live(engine, header, identity, Keep::Nothing);
     }
     let keep = if file.head.body == Body::Events { Keep::All } else { Keep::Nothing };
-    watch.again(engine, run, &trace::causes(file.events()), keep)
+    watch.again(engine, header, identity, &trace::causes(file.events()), keep)
 }
 
 /// The first difference between two runs.

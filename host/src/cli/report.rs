@@ -74,7 +74,7 @@ const HEADS: [&str; 11] =
     ["node", "role", "term", "vote", "leader", "log", "durable", "commit", "applied", "boots", "crashes"];
 
 /// Returns the row of a node in the table.
-fn row((number, node): (u32, &Node)) -> [String; 11] {
+fn row(number: u32, node: &Node) -> [String; 11] {
     let name = |node: u32| if node == 0 { "-".to_owned() } else { format!("S{node}") };
     let role = node.role.map_or("-", raftbox_abi::note::Role::word);
     let log = match (node.log.first(), node.log.last()) {
@@ -191,7 +191,7 @@ impl Report<'_> {
     }
 
     pub(super) fn table(&self, environment: &Environment, out: &mut dyn Write) -> Result<(), Error> {
-        let rows: Vec<_> = self.nodes.iter().map(row).collect();
+        let rows: Vec<_> = self.nodes.iter().map(|(number, node)| row(number, node)).collect();
         let width = |column: usize| {
             let cells = rows.iter().map(|row| row[column].len());
             cells.chain([HEADS[column].len()]).max().unwrap_or(0)

@@ -7,20 +7,21 @@ use super::paint::{self, FAINT};
 use super::plan::{self, Opened, Source, reproduce};
 use super::replay::{Parting, SAME, compared_with_link};
 use super::report::Report;
-use super::watch::Watch;
+use super::watch::{Watch, Watched};
 use super::{Environment, Error, Format, Run, Show, code, files, notes, wrong};
 use crate::Summary;
 use crate::cluster::guests::Guests;
-use crate::cluster::{Built, Nodes, with_engine};
+use crate::cluster::{Built, Nodes};
 use crate::environment::quoted;
 use crate::site::html::Page;
 use raftbox_check::history::edn;
+use raftbox_event::Micros;
 use raftbox_event::trace::Keep;
 use raftbox_explain::perfetto;
 use raftbox_programs::Disk;
 use raftbox_scenario::plan::Header;
 use raftbox_sim::simulation::Record;
-use raftbox_tools::hunt::cores;
+use raftbox_tools::hunt::{Outcome, cores};
 use raftbox_tools::run_file::RunFile;
 use raftbox_tools::share_link;
 use serde_json::{Map, Value};
@@ -35,7 +36,8 @@ pub(super) fn run(
     err: &mut dyn Write,
 ) -> Result<u8, Error> {
     let source = Source::of(args)?;
-    let files = Files::prepare([&args.out, &args.history, &args.html, &args.perfetto], environment)?;
+    let paths = Paths { out: &args.out, history: &args.history, html: &args.html, perfetto: &args.perfetto };
+    let files = Files::prepare(paths, environment)?;
     // A reader that stops early, or a full disk, must not prevent the files.
     let out = &mut DeferredErrors::new(out).strict(!files.is_wanted());
     let (built, header, link) = source.build(args, environment, &mut notes(args.show.format == Format::Text, out))?;
@@ -45,20 +47,16 @@ pub(super) fn run(
     let identity = recorded.map_or_else(|| header.bytes(), |written| header.identity(written.format));
     built.check_settings(header.plan.seed)?;
     let has_own_guest = nodes.guests().is_some_and(Guests::has_own);
-    let mut watch = Watch::new(&header, &args.show, environment, out).with_own_guest(has_own_guest);
-    watch.title(&header)?;
-    let (record, turns) =
-        with_engine!(nodes.engine_on(&disk)?, |engine| watch.live(engine, (&header, &identity), kept(args)))?;
-    let seen = watch.end(&record)?;
+    let watch = Watch::new(&header, &args.show, environment, out).with_own_guest(has_own_guest);
+    let Watched { seen, record, turns } = watch.run(nodes.engine_on(&disk)?, &header, &identity, kept(args))?;
     let report = seen.report(&header, &record, turns);
     let opened = link.as_ref().map(|link| Opened::of(link, &header, report.digest, args.current));
     let code = report.code(opened.as_ref().is_none_or(Opened::is_well));
     let compare = |written| compared_with_link(written, &record, nodes, environment);
     let difference = link.as_ref().filter(|_| args.current).map(compare).transpose()?.flatten();
     let accounts =
-        &explain(&report, (&args.show, &args.questions), &mut Inquirer { nodes, threads: cores(), environment, err })?;
-    let (private, written) =
-        (files.private_parts(nodes, &disk), files.write((&header, accounts), &record, nodes, &disk));
+        &explain(&report, &args.show, &args.questions, &mut Inquirer { nodes, threads: cores(), environment, err })?;
+    let (private, written) = (files.private_parts(nodes, &disk), files.write(&header, accounts, &record, nodes, &disk));
     let share = || match nodes.guests() {
         Some(_) => Ok(plan::share(&header, report.digest, recorded)),
         None => link_of_programs(nodes, &header),
@@ -79,8 +77,8 @@ pub(super) fn run(
             false => writeln!(out, "{}", as_search(json, &built, &report))?,
         }
     } else {
-        tell((&report, accounts), &args.show, environment, out)?;
-        plan::warn(&header.plan.scenario, &args.what, environment, out)?;
+        tell(&report, accounts, &args.show, environment, out)?;
+        write!(out, "{}", plan::warnings(&header.plan.scenario, &args.what, environment))?;
         writeln!(out, "{FAINT}digest      {FAINT:#}{}", report.digest)?;
         if let (Some(file), Ok(Some(bytes))) = (&args.out, &written) {
             let bytes = paint::grouped(*bytes);
@@ -100,10 +98,46 @@ pub(super) fn run(
     Ok(code)
 }
 
+/// The only seed of a search, after the user has seen its run.
+pub(super) struct Shown {
+    pub(super) outcome: Outcome,
+    /// The simulated time at its end.
+    pub(super) time: Micros,
+    pub(super) accounts: Vec<Explained>,
+}
+
+/// Prints a run up to its digest; the search adds the rest. A quiet run prints its timeline only if it fails.
+pub(super) fn show_seed(
+    header: &Header,
+    show: &Show,
+    is_quiet: bool,
+    questions: &account::Questions,
+    inquirer: &mut Inquirer<'_>,
+    out: &mut dyn Write,
+) -> Result<Shown, Error> {
+    let (environment, mut held) = (inquirer.environment, Vec::new());
+    let watch = Watch::new(header, show, environment, if is_quiet { &mut held } else { &mut *out });
+    let Watched { seen, record, turns } =
+        watch.run(inquirer.nodes.engine()?, header, &header.bytes(), Keep::Nothing)?;
+    let report = seen.report(header, &record, turns);
+    if !report.is_well() {
+        out.write_all(&held)?;
+    }
+    let accounts = explain(&report, show, questions, inquirer)?;
+    if show.format == Format::Json {
+        seen.write_json(&report.json(&accounts).into(), out)?;
+    } else {
+        tell(&report, &accounts, show, environment, out)?;
+        writeln!(out, "{FAINT}digest      {FAINT:#}{}", report.digest)?;
+    }
+    Ok(Shown { outcome: report.outcome(), time: report.sim_us, accounts })
+}
+
 /// Returns the account of a single run, if it fails and the output has a place for it.
-pub(super) fn explain(
+fn explain(
     report: &Report<'_>,
-    (show, questions): (&Show, &account::Questions),
+    show: &Show,
+    questions: &account::Questions,
     inquirer: &mut Inquirer<'_>,
 ) -> Result<Vec<Explained>, Error> {
     let explains = questions.likelihood || show.has_account();
@@ -141,6 +175,15 @@ pub(super) fn link_of_programs(nodes: &Nodes, header: &Header) -> Result<String,
     })
 }
 
+/// The values of the flags that write files of a run.
+#[derive(Clone, Copy)]
+pub(super) struct Paths<'a> {
+    pub(super) out: &'a Option<PathBuf>,
+    pub(super) history: &'a Option<PathBuf>,
+    pub(super) html: &'a Option<PathBuf>,
+    pub(super) perfetto: &'a Option<PathBuf>,
+}
+
 /// The files that a user wants of a run.
 pub(super) struct Files<'a> {
     out: Option<&'a Path>,
@@ -150,9 +193,10 @@ pub(super) struct Files<'a> {
 }
 
 impl<'a> Files<'a> {
-    /// Checks before the run whether the files of `--out`, `--history`, `--html` and `--perfetto` can be written.
-    pub(super) fn prepare(paths: [&'a Option<PathBuf>; 4], environment: &'a Environment) -> Result<Self, Error> {
-        let [out, history, html, perfetto] = paths.map(Option::as_deref);
+    /// Checks before the run whether the files can be written.
+    pub(super) fn prepare(paths: Paths<'a>, environment: &'a Environment) -> Result<Self, Error> {
+        let [out, history, html, perfetto] =
+            [paths.out, paths.history, paths.html, paths.perfetto].map(Option::as_deref);
         out.map_or(Ok(()), files::check_out)?;
         history.map_or(Ok(()), files::check_history)?;
         perfetto.map_or(Ok(()), |file| files::check_new("--perfetto", file, perfetto::MARK, "trace by raftbox"))?;
@@ -172,7 +216,8 @@ impl<'a> Files<'a> {
     /// Writes the files of a run that has read from this recorder. Returns the size of the run file, if the user wants one.
     fn write(
         &self,
-        (header, accounts): (&Header, &[Explained]),
+        header: &Header,
+        accounts: &[Explained],
         record: &Record,
         nodes: &Nodes,
         disk: &Disk,
@@ -210,7 +255,8 @@ impl<'a> Files<'a> {
     pub(super) fn save(
         &self,
         built: &Built,
-        (seed, accounts): (Option<u64>, &[Explained]),
+        seed: Option<u64>,
+        accounts: &[Explained],
         out: &mut dyn Write,
     ) -> Result<(), Error> {
         let Some(seed) = seed.filter(|_| self.is_wanted()) else {
@@ -222,7 +268,7 @@ impl<'a> Files<'a> {
         let keep = if self.out.is_some() { Keep::All } else { Keep::Nothing };
         let record = built.nodes.run((&header, &header.bytes()), &disk, keep)?;
         let private = self.private_parts(&built.nodes, &disk);
-        self.write((&header, accounts), &record, &built.nodes, &disk)?;
+        self.write(&header, accounts, &record, &built.nodes, &disk)?;
         for file in self.paths() {
             let replay =
                 (Some(file) == self.out).then(|| format!(": raftbox replay {}", quoted(&file.to_string_lossy())));
@@ -240,7 +286,8 @@ impl<'a> Files<'a> {
 
 /// Prints the report as text, without the digest.
 pub(super) fn tell(
-    (report, accounts): (&Report<'_>, &[Explained]),
+    report: &Report<'_>,
+    accounts: &[Explained],
     show: &Show,
     environment: &Environment,
     out: &mut dyn Write,

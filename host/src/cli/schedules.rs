@@ -33,7 +33,8 @@ impl Shrink {
     pub(super) fn run(
         &self,
         runner: &Runner,
-        (seed, threads): (Option<u64>, usize),
+        seed: Option<u64>,
+        threads: usize,
         is_text: bool,
         out: &mut dyn Write,
     ) -> Result<Option<Runner>, Error> {

@@ -110,7 +110,9 @@ impl Execution {
     /// Runs the seeds, and prints each failure. The results are there also after the errors that follow them.
     pub(super) fn search(
         &self,
-        (subject, seeds, twice): (Subject<'_>, Range<u64>, bool),
+        subject: Subject<'_>,
+        seeds: Range<u64>,
+        twice: bool,
         printer: &Printer<'_>,
         out: &mut DeferredErrors<'_>,
         err: &mut dyn Write,

@@ -3,8 +3,9 @@
 use super::account::{Explained, Inquirer, Questions};
 use super::paint::FAINT;
 use super::waiting::Waiting;
-use super::{EXIT_CODES, Environment, Error, code, files, interrupts, plan, wrong};
-use crate::cluster::{Nodes, with_engine};
+use super::{EXIT_CODES, Environment, Error, code, files, interrupts, notes, plan, wrong};
+use crate::Summary;
+use crate::cluster::{Built, Nodes, with_engine};
 use crate::environment::quoted;
 use clap::ValueHint;
 use raftbox_event::printable;
@@ -12,6 +13,7 @@ use raftbox_event::trace::Keep;
 use raftbox_scenario::plan::Header;
 use raftbox_scenario::release;
 use raftbox_tools::hunt::{cores, judge};
+use raftbox_tools::search::examples;
 use raftbox_tools::shrink::{Shrunk, shrunk_header, told};
 use serde_json::{Value, json};
 use std::io::Write;
@@ -67,7 +69,7 @@ pub(super) fn run(
     let is_own = nodes.guests().is_some_and(|guests| guests.foreign().any(|(name, _)| name.is_none()));
     let guest = args.guest.as_deref().or((is_own && release::of(&header).is_none()).then(|| Path::new("GUEST.wasm")));
     let inquirer = &mut Inquirer { nodes: &nodes, threads: args.jobs.unwrap_or_else(cores), environment, err };
-    let Some(reduced) = Reduced::find(inquirer, &header, (args.property.as_deref(), guest), &mut |_| ())? else {
+    let Some(reduced) = Reduced::find(inquirer, &header, args.property.as_deref(), guest, &mut |_| ())? else {
         let nothing = || wrong(format!("{name}: this run violates nothing, so there is nothing to shrink"));
         return interrupts::received().map(super::Signal::code).ok_or_else(nothing);
     };
@@ -98,9 +100,115 @@ fn check_property(property: &str, nodes: &Nodes, header: &Header) -> Result<(), 
     Err(wrong(format!("--property {property}: {what}; the run violates {violated}")))
 }
 
+/// The start of each file with a shrunk cluster.
+const SHRUNK_MARK: &str = "# It violates ";
+
+/// The place for the shrunk runs of a search.
+#[derive(Clone, Copy)]
+pub(super) enum Destination<'a> {
+    /// The output gets one for each violated property.
+    Output,
+    /// This file gets the first failing run.
+    File(&'a Path),
+}
+
+impl Destination<'_> {
+    /// Checks before the search whether the result can be written.
+    pub(super) fn check(self) -> Result<(), Error> {
+        match self {
+            Self::Output => Ok(()),
+            Self::File(file) => files::check_new("--shrink", file, SHRUNK_MARK, "shrunk cluster"),
+        }
+    }
+
+    /// Shrinks the failures of a search.
+    pub(super) fn shrink(
+        self,
+        built: &Built,
+        summary: &Summary,
+        accounts: &mut [Explained],
+        is_text: bool,
+        inquirer: &mut Inquirer<'_>,
+        out: &mut dyn Write,
+    ) -> Result<(), Error> {
+        match self {
+            Self::Output => print_each(built, summary, is_text, inquirer, out),
+            Self::File(file) => write_one(built, summary.first(), accounts, file, inquirer, &mut notes(is_text, out)),
+        }
+    }
+}
+
+/// Shrinks the first run that violates each property, and prints the result.
+fn print_each(
+    built: &Built,
+    summary: &Summary,
+    is_text: bool,
+    inquirer: &mut Inquirer<'_>,
+    out: &mut dyn Write,
+) -> Result<(), Error> {
+    // The result names the modules of a cluster with several.
+    let guest = built.changes.guest.as_deref().filter(|_| built.scenario.modules().next().is_none());
+    for (seed, property) in examples::to_shrink(summary).into_iter().take_while(|_| interrupts::received().is_none()) {
+        match Reduced::find(inquirer, &built.header(seed), Some(property), guest, &mut |_| ())? {
+            Some(reduced) if is_text => writeln!(out).map_err(Error::from).and_then(|()| reduced.tell(out))?,
+            Some(reduced) => writeln!(out, "{}", reduced.json())?,
+            None => {}
+        }
+    }
+    Ok(())
+}
+
+/// Reduces the failing run of a seed, and writes each better result to a file. The account of the seed gets the needed faults.
+fn write_one(
+    built: &Built,
+    seed: Option<u64>,
+    accounts: &mut [Explained],
+    file: &Path,
+    inquirer: &mut Inquirer<'_>,
+    out: &mut dyn Write,
+) -> Result<(), Error> {
+    let name = file.to_string_lossy();
+    let Some(seed) = seed else {
+        return Ok(writeln!(out, "no seed failed, so {name} was not written")?);
+    };
+    let write = |shrunk: &Shrunk| {
+        let mut shrunk = shrunk.clone();
+        shrunk.plan.scenario.place_programs(file.parent().unwrap_or(Path::new("")))?;
+        files::write_new(
+            "--shrink",
+            file,
+            told(&shrunk, &format!("Reduced from seed {seed} of {}", built.name)).as_bytes(),
+        )
+    };
+    // The last write reports an error. A pipe gets only that one.
+    let save = &mut |better: &Shrunk| drop((!files::is_device(file)).then(|| write(better)));
+    let Some(Reduced { shrunk, is_interrupted, explained, .. }) =
+        Reduced::find(inquirer, &built.header(seed), None, None, save)?
+    else {
+        let why = if interrupts::received().is_some() {
+            "interrupted".into()
+        } else {
+            format!("seed {seed} violates no property")
+        };
+        return Ok(writeln!(out, "{why}, so {name} was not written")?);
+    };
+    write(&shrunk)?;
+    let needed = explained.as_ref().and_then(|one| one.account.needed.as_ref());
+    if let Some(original) = accounts.iter_mut().find(|one| one.seed == seed) {
+        original.account.needed = needed.map(|needed| format!("in the shrunk run: {needed}"));
+    }
+    if let Some(explained) = &explained {
+        explained.tell("Account of the shrunk run", inquirer.environment, out)?;
+        writeln!(out)?;
+    }
+    let (before, steps, runs) = (shrunk.before, shrunk.len(), shrunk.runs);
+    let rest = if is_interrupted { ", then interrupted" } else { "" };
+    Ok(writeln!(out, "{before} steps shrunk to {steps} in {runs} runs{rest}: raftbox cluster {}", quoted(&name))?)
+}
+
 /// A reduced run, with everything that its text says.
-pub(super) struct Reduced {
-    pub(super) shrunk: Shrunk,
+struct Reduced {
+    shrunk: Shrunk,
     /// The seed of the original run.
     seed: u64,
     /// The name of the original scenario.
@@ -110,18 +218,19 @@ pub(super) struct Reduced {
     /// The release that made the run, if it is an earlier one.
     release: Option<&'static str>,
     /// Whether an interrupt ended the search early.
-    pub(super) is_interrupted: bool,
+    is_interrupted: bool,
     /// The account of the result, with the faults that it needs.
-    pub(super) explained: Option<Explained>,
+    explained: Option<Explained>,
 }
 
 impl Reduced {
     /// Shrinks a run, and keeps the violation of a property, or its first one. `guest` reproduces it. Returns `None` if the run violates
     /// nothing, or a signal came before any result. `save` gets each better result.
-    pub(super) fn find(
+    fn find(
         inquirer: &mut Inquirer<'_>,
         header: &Header,
-        (property, guest): (Option<&str>, Option<&Path>),
+        property: Option<&str>,
+        guest: Option<&Path>,
         save: &mut dyn FnMut(&Shrunk),
     ) -> Result<Option<Self>, Error> {
         let (&mut Inquirer { nodes, threads, environment, .. }, ends) = (&mut *inquirer, interrupts::ends_search());
@@ -153,7 +262,7 @@ impl Reduced {
     }
 
     /// Prints the result as a scenario file.
-    pub(super) fn tell(&self, out: &mut dyn Write) -> Result<(), Error> {
+    fn tell(&self, out: &mut dyn Write) -> Result<(), Error> {
         if self.is_interrupted {
             writeln!(out, "{FAINT}# Interrupted: this is the best result so far.{FAINT:#}")?;
         }
@@ -175,7 +284,7 @@ impl Reduced {
     }
 
     /// Returns the result in a format for programs.
-    pub(super) fn json(&self) -> Value {
+    fn json(&self) -> Value {
         let Shrunk { property, before, runs, .. } = &self.shrunk;
         json!({
             "shrunk": property, "seed": self.seed, "steps": self.shrunk.len(), "before": before, "runs": runs,

@@ -53,7 +53,8 @@ impl Place {
     pub(super) fn in_plan<E: Engine<Turn>>(
         &self,
         engine: Rc<E>,
-        (header, identity): (&Header, &[u8]),
+        header: &Header,
+        identity: &[u8],
     ) -> Result<Vec<State>, Abort> {
         let mut simulation = Simulation::start_as(engine, header, identity, Keep::Nothing)?;
         for _ in 0..self.steps {

@@ -5,7 +5,7 @@ use super::paint::{self, BOLD, FAINT};
 use super::report::Report;
 use super::state::{Place, State as NodeState};
 use super::{Environment, Error, Format, Show};
-use crate::cluster::Built;
+use crate::cluster::{self, Built, with_engine};
 use raftbox_check::Ruling;
 use raftbox_event::trace::Keep;
 use raftbox_event::{Cause, Endpoint, Micros, one_line};
@@ -121,11 +121,25 @@ impl<'a> Watch<'a> {
         Ok(writeln!(self.out)?)
     }
 
+    /// Prints a whole run, from its title to its end.
+    pub(super) fn run(
+        mut self,
+        engine: cluster::Engine,
+        header: &Header,
+        identity: &[u8],
+        keep: Keep,
+    ) -> Result<Watched, Error> {
+        self.title(header)?;
+        let (record, turns) = with_engine!(engine, |engine| self.live(engine, header, identity, keep))?;
+        Ok(Watched { seen: self.end(&record)?, record, turns })
+    }
+
     /// Runs a plan to its end. The digest starts with `identity`.
     pub(super) fn live<E: Engine<Turn>>(
         &mut self,
         engine: Rc<E>,
-        (header, identity): (&Header, &[u8]),
+        header: &Header,
+        identity: &[u8],
         keep: Keep,
     ) -> Result<(Record, u64), Error> {
         let mut text = Text::new(describer(&*engine)?);
@@ -157,7 +171,7 @@ impl<'a> Watch<'a> {
         let violation = violation.flatten().filter(|_| !self.show.quiet);
         let place = if self.asked.nodes.is_empty() { violation.as_ref() } else { Some(&self.asked) };
         if let Some(place) = place {
-            self.states = place.in_plan(engine, (header, identity))?;
+            self.states = place.in_plan(engine, header, identity)?;
         }
         Ok((simulation.record().clone(), turns))
     }
@@ -174,15 +188,16 @@ impl<'a> Watch<'a> {
     pub(super) fn again<E: Engine<Turn>>(
         &mut self,
         engine: Rc<E>,
-        run: (&Header, &[u8]),
+        header: &Header,
+        identity: &[u8],
         causes: &[(Micros, Cause)],
         keep: Keep,
     ) -> Result<(Record, u64), Error> {
         let mut text = Text::new(describer(&*engine)?);
         let see = |seen: &Observed<'_>, lines: &[LogLine]| self.see(seen, lines, &mut text);
-        let done = simulation::replay(Rc::clone(&engine), run.0, run.1, causes, keep, see)?;
+        let done = simulation::replay(Rc::clone(&engine), header, identity, causes, keep, see)?;
         if !self.asked.nodes.is_empty() {
-            self.states = self.asked.in_causes(engine, run.0, causes)?;
+            self.states = self.asked.in_causes(engine, header, causes)?;
         }
         self.check()?;
         Ok(done)
@@ -283,6 +298,13 @@ impl<'a> Watch<'a> {
             states: self.states,
         })
     }
+}
+
+/// A run that has ended.
+pub(super) struct Watched {
+    pub(super) seen: Seen,
+    pub(super) record: Record,
+    pub(super) turns: u64,
 }
 
 /// The collected data of a run.

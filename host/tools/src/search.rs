@@ -9,6 +9,7 @@
 //! | `merge` | reads the results of several machines from their ledgers |
 
 mod book;
+pub mod examples;
 pub mod merge;
 pub mod shard;
 mod subject;

@@ -144,6 +144,15 @@ const REACHED: [&str; 9] = [
     "sessions expired",
 ];
 
+/// The start of the name under which a tally counts a rule for logs. Ledgers store only that name.
+const LOG_RULE: &str = "`log.";
+
+/// Whether a property of a tally is a rule for logs, and not an assertion of a program.
+#[must_use]
+pub fn is_log_rule(name: &str) -> bool {
+    name.starts_with(LOG_RULE)
+}
+
 impl Tally {
     /// Creates the counts of a plan before its first event.
     #[must_use]
@@ -302,7 +311,7 @@ impl Tally {
     pub(super) fn count_programs(&mut self, scenario: &Scenario, programs: Option<&Programs>) {
         let Some(programs) = programs else { return };
         for key in scenario.logs().unmatched().chain(scenario.progress().unmatched()) {
-            let name = (PropertyKind::Sometimes.word().to_owned(), format!("`log.{key}` matches a line"));
+            let name = (PropertyKind::Sometimes.word().to_owned(), format!("{LOG_RULE}{key}` matches a line"));
             self.properties.insert(name, [1, u64::from(programs.has_matched(key))]);
         }
         self.properties.extend(programs.assertions().clone());

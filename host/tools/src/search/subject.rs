@@ -31,6 +31,14 @@ pub struct Subject<'a> {
 }
 
 impl<'a> Subject<'a> {
+    /// Takes the outcome of its only seed from a run that the caller has made. `None` says that the user has ended that run.
+    pub fn reuse(&mut self, outcome: Option<Outcome>) {
+        self.worker = Box::new(move |_| {
+            let outcome = outcome.clone();
+            Ok(Box::new(move |_| Ok(outcome.clone())))
+        });
+    }
+
     /// Returns a worker for a cluster.
     ///
     /// # Errors

@@ -1,0 +1,204 @@
+//! Runs the seeds of a cluster, prints the results, and writes the requested files. `hunt` and `cluster` only fill in their flags.
+
+use super::account::{Explained, Inquirer, Questions};
+use super::deferred::DeferredErrors;
+use super::findings::{Printer, code_of};
+use super::paint::{FAINT, grouped};
+use super::programs::status;
+use super::run::{Files, Paths, Shown, link_of_programs, show_seed};
+use super::seeds::Execution;
+use super::shrink::Destination;
+use super::{Environment, Error, Show, What, code, files, kept, notes, plan, wrong};
+use crate::cluster::{Built, Nodes, Recipe};
+use crate::environment::quoted;
+use crate::{Summary, pack};
+use raftbox_tools::search::{About, examples};
+use serde_json::json;
+use std::io::{self, Write};
+use std::ops::Range;
+use std::path::Path;
+
+/// The form of the output.
+pub(super) enum Layout {
+    /// A title, the failures, and the totals.
+    Hunt,
+    /// The failures, and the last line of `go test`. A single seed is shown in this way, as by `run`.
+    Cluster(Show),
+}
+
+/// A search as the user has asked for it.
+pub(super) struct ClusterSearch<'a> {
+    pub(super) layout: Layout,
+    pub(super) what: &'a What,
+    /// `None` stands for the usual seed of the cluster.
+    pub(super) seeds: Option<Range<u64>>,
+    pub(super) twice: bool,
+    pub(super) execution: &'a Execution,
+    pub(super) is_quiet: bool,
+    pub(super) questions: &'a Questions,
+    pub(super) shrink: Option<Destination<'a>>,
+    pub(super) paths: Paths<'a>,
+    /// The folder for the files that the first failing seed wrote.
+    pub(super) keep: Option<&'a Path>,
+    pub(super) share: bool,
+}
+
+impl ClusterSearch<'_> {
+    /// Checks the flags, builds the cluster, and then packs or searches it. Returns the exit code.
+    pub(super) fn run(
+        self,
+        recipe: Recipe,
+        environment: &Environment,
+        out: &mut dyn Write,
+        err: &mut dyn Write,
+    ) -> Result<u8, Error> {
+        let out = &mut DeferredErrors::new(out);
+        let execution = &self.execution.prepare(self.seeds.as_ref().unwrap_or(&(0..1)), err)?;
+        self.shrink.map_or(Ok(()), Destination::check)?;
+        let files = Files::prepare(self.paths, environment)?;
+        if matches!(&self.layout, Layout::Cluster(show) if show.lists_events()) && !self.is_single() {
+            return Err(wrong("--events needs a single seed, for example --seeds 17"));
+        }
+        let built = recipe.build(environment, &mut notes(self.is_text(), out))?;
+        built.check_settings(self.range(&built).start)?;
+        if let Some(file) = &execution.pack {
+            return write_pack(file, &built, &mut notes(self.is_text(), out));
+        }
+        let inquirer = &mut Inquirer { nodes: &built.nodes, threads: execution.threads(), environment, err };
+        ClusterSearch { execution, ..self }.search(&built, &files, inquirer, out)
+    }
+
+    fn is_text(&self) -> bool {
+        self.execution.reports.is_text()
+    }
+
+    fn is_single(&self) -> bool {
+        self.seeds.as_ref().is_none_or(|seeds| seeds.end - seeds.start == 1)
+    }
+
+    fn range(&self, built: &Built) -> Range<u64> {
+        self.seeds.clone().unwrap_or(built.usual_seed()..built.usual_seed().saturating_add(1))
+    }
+
+    /// Runs the seeds. A file that cannot be written prevents no other result, so its error comes last.
+    fn search(
+        &self,
+        built: &Built,
+        files: &Files<'_>,
+        inquirer: &mut Inquirer<'_>,
+        out: &mut DeferredErrors<'_>,
+    ) -> Result<u8, Error> {
+        let (execution, seeds, is_text) = (self.execution, self.range(built), self.is_text());
+        let is_hunt = matches!(self.layout, Layout::Hunt);
+        let mut subject = built.subject(if is_hunt { "hunt" } else { "cluster" });
+        let shown = self.show(built, inquirer, out)?;
+        // Only these two options need another run of the seed.
+        if let Some(shown) = shown.as_ref().filter(|_| !self.twice && execution.ledger.is_none()) {
+            subject.reuse(Some(shown.outcome.clone()));
+        }
+        let about = &About { seeds: seeds.clone(), ..subject.about.clone() };
+        let printer = Printer {
+            title_end: execution.describe(),
+            warnings: plan::warnings(&built.scenario, self.what, inquirer.environment),
+            is_quiet: self.is_quiet && is_hunt,
+            shows_run: shown.is_some(),
+            ..Printer::new(about, &execution.reports, inquirer.environment)
+        };
+        let (summary, ended) = execution.search(subject, seeds, self.twice, &printer, out, inquirer.err)?;
+        let (summaries, is_aborted) = (std::slice::from_ref(&summary), matches!(ended, Err(Error::Aborted(_))));
+        let junit = execution.reports.write_junit(&about.tool, summaries);
+
+        let mut accounts = match &shown {
+            Some(shown) => shown.accounts.clone(),
+            None if is_aborted || self.is_quiet && !self.questions.likelihood => Vec::new(),
+            None => inquirer.explain_search(built, &summary, self.questions)?,
+        };
+        tell_result(&printer, &summary, shown.as_ref(), &accounts, out)?;
+        // Only a hunt reports on the seeds before one that could not run.
+        if is_aborted && !is_hunt {
+            return ended.map(|()| code::ABORTED);
+        }
+        tell_variables(built, &summary, &mut notes(is_text, out))?;
+        let shrunk = match self.shrink.filter(|_| !is_aborted) {
+            Some(destination) => destination.shrink(built, &summary, &mut accounts, is_text, inquirer, out),
+            None => Ok(()),
+        };
+        printer.totals(&summary, execution.ledger.as_deref(), out)?;
+
+        let example = examples::to_save(&summary);
+        let saved = files.save(built, example, &accounts, &mut notes(is_text, out));
+        let kept = self.keep_files(built, &summary, out);
+        let shared = if self.share { share(built, example, is_text, out) } else { Ok(()) };
+        files::all_written([ended, junit, shrunk, saved, kept, shared, out.finish()])?;
+        Ok(code_of(summaries))
+    }
+
+    /// Shows the run of a single seed, if the output has a place for it.
+    fn show(&self, built: &Built, inquirer: &mut Inquirer<'_>, out: &mut dyn Write) -> Result<Option<Shown>, Error> {
+        match &self.layout {
+            Layout::Cluster(show) if self.is_single() && (self.is_text() || show.lists_events()) => {
+                let header = built.header(self.range(built).start);
+                show_seed(&header, show, self.is_quiet, self.questions, inquirer, out).map(Some)
+            }
+            _ => Ok(None),
+        }
+    }
+
+    /// Saves the files of all machines at the first failure.
+    fn keep_files(&self, built: &Built, summary: &Summary, out: &mut dyn Write) -> Result<(), Error> {
+        let last = |seed| summary.failures.get(&seed).and_then(|failures| failures.first()?.event).unwrap_or(u64::MAX);
+        let written = |seed| Ok(built.nodes.files(&built.header(seed), last(seed))?);
+        kept::save(self.keep, summary.first(), &written, self.is_text(), out)
+    }
+}
+
+/// Prints the result, without the parts that the user has seen with a shown run.
+fn tell_result(
+    printer: &Printer<'_>,
+    summary: &Summary,
+    shown: Option<&Shown>,
+    accounts: &[Explained],
+    out: &mut dyn Write,
+) -> io::Result<()> {
+    let Some(Shown { outcome, time, .. }) = shown else { return printer.explained(summary, accounts, "", out) };
+    // A ledger can add seeds that failed before, or skip this one.
+    let is_all = summary.seeds == 1 && summary.first().is_none_or(|seed| seed == outcome.seed);
+    if is_all && printer.reports.is_text() {
+        printer.single(summary, outcome.seed, &status(&printer.about.name, summary.is_well(), *time), out)
+    } else {
+        printer.summary(summary, "", out)
+    }
+}
+
+/// Returns the names of the variables that the programs of a cluster have from the user's shell, if there are any.
+fn variables(built: &Built) -> Option<String> {
+    let Nodes::Programs(servers) = &built.nodes else { return None };
+    Some(Vec::from_iter(servers.inherited.iter().map(String::as_str)).join(", ")).filter(|names| !names.is_empty())
+}
+
+/// Names these variables after a failure.
+fn tell_variables(built: &Built, summary: &Summary, out: &mut dyn Write) -> io::Result<()> {
+    let Some(names) = variables(built).filter(|_| !summary.is_well()) else { return Ok(()) };
+    writeln!(out, "note: the programs got {names} from your shell; other values can give other runs")
+}
+
+/// Writes a cluster into a pack.
+fn write_pack(file: &Path, built: &Built, out: &mut dyn Write) -> Result<u8, Error> {
+    let (size, name) = (pack::write_cluster(file, built)?, quoted(&file.to_string_lossy()));
+    writeln!(out, "packed {}, {} KiB: raftbox hunt {name}", built.name, grouped(size >> 10))?;
+    if built.scenario.has_programs() {
+        let variables = variables(built).map(|names| format!(", and your values of {names}")).unwrap_or_default();
+        writeln!(out, "note: it contains all files that the programs see{variables}")?;
+    }
+    Ok(code::WELL)
+}
+
+/// Prints the link to the run of a seed.
+fn share(built: &Built, seed: Option<u64>, is_text: bool, out: &mut dyn Write) -> Result<(), Error> {
+    let Some(seed) = seed else { return Ok(writeln!(notes(is_text, out), "no seed failed, so there is no link")?) };
+    let link = link_of_programs(&built.nodes, &built.header(seed))?;
+    match is_text {
+        true => Ok(writeln!(out, "{FAINT}link        {FAINT:#}{link}")?),
+        false => Ok(writeln!(out, "{}", json!({ "seed": seed, "link": link }))?),
+    }
+}
