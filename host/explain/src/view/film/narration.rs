@@ -1,6 +1,6 @@
 //! The story of a cluster of programs, as sentences of its film.
 //!
-//! The page's first module has no story. It gets the narration from the second one, as lines beside an [account](crate::account).
+//! The page's first module has no story. It gets the narration from the second one, as lines of a [judged run](crate::judged_run).
 
 use super::script::{Told, Weight, upper};
 use crate::signs::Tone;
@@ -11,7 +11,7 @@ use raftbox_event::sorted::SharedSort as _;
 use raftbox_event::{Endpoint, names, printable};
 use std::collections::BTreeSet;
 
-/// The first field of a line, for each weight. An account has none of them, and skips such lines.
+/// The first field of a line, for each weight. The other lines of a judged run have none of them.
 const TAGS: [(&str, Weight); 3] = [("may", Weight::May), ("must", Weight::Must), ("now", Weight::Now)];
 
 /// The sentences of a film of programs, in order.
@@ -43,7 +43,7 @@ impl Narration {
         self.0.iter().map(line).collect()
     }
 
-    /// Reads those lines, and skips the lines of an account.
+    /// Reads those lines, and skips all others.
     #[must_use]
     pub fn read(lines: &str) -> Self {
         let told = |line: &str| {
@@ -115,7 +115,6 @@ fn reason(Sentence { topic, details, entry, .. }: &Sentence) -> Option<&'static 
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::account::Account;
 
     #[test]
     fn the_topic_decides_and_the_narration_survives_its_lines() {
@@ -133,7 +132,6 @@ mod tests {
         ]);
         let marks = Vec::from_iter(narration.all().iter().map(|told| (told.weight, told.mark.as_deref())));
         assert_eq!(marks, [(Weight::May, None), (Weight::Now, None), (Weight::Now, Some("S1 pauses"))]);
-        let lines = narration.write();
-        assert_eq!((Narration::read(&lines), Account::read(&lines)), (narration, Account::default()));
+        assert_eq!(Narration::read(&format!("h\tliveness\n{}", narration.write())), narration);
     }
 }
