@@ -13,12 +13,13 @@ pub(crate) struct Name {
     origin: Origin,
 }
 
-#[derive(PartialEq)]
+/// In this order, an origin is less and less likely to be a module.
+#[derive(PartialEq, Eq, PartialOrd, Ord)]
 enum Origin {
     Module,
-    Item,
     /// A `use` of this path.
     Import(String),
+    Item,
 }
 
 /// An `impl` block without a trait.
@@ -93,10 +94,10 @@ impl Outline {
         let mut segments = path.split("::").enumerate().peekable();
         let mut at = module.to_owned();
         while let Some((place, segment)) = segments.next() {
-            // A private module can have the name of the function that it defines.
-            let is_last = segments.peek().is_none();
+            // A module and a function can have one name. Only the last segment can mean the function.
             let named = self.names(&at).filter(|name| name.name == segment);
-            let origin = named.map(|name| &name.origin).min_by_key(|origin| (**origin == Origin::Module) == is_last);
+            let origins = named.map(|name| &name.origin);
+            let origin = if segments.peek().is_none() { origins.max() } else { origins.min() };
             at = match (segment, origin) {
                 ("self", _) => at,
                 ("super", _) => at.rsplit_once("::").unwrap().0.into(),
