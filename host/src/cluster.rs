@@ -207,7 +207,7 @@ impl Cluster {
         let (built, file) = (self.built()?, file.as_ref());
         files::check_new("shrink", file, "# It violates ", "shrunk scenario")?;
         let (header, ends) = (built.header(seed), AtomicBool::new(false));
-        let shrunk = built.nodes.shrink(&header, None, (&self.environment, cores()), &mut |_, _| (), &ends)?;
+        let shrunk = built.nodes.shrink(&header, None, &self.environment, cores(), &mut |_, _| (), &ends)?;
         let Some(mut shrunk) = shrunk else { return Ok(None) };
         shrunk.plan.scenario.place_programs(file.parent().unwrap_or(Path::new("")))?;
         let text = told(&shrunk, &format!("Shrunk from {}, seed {seed}.", self.name));
@@ -226,7 +226,7 @@ impl Cluster {
     pub fn page(&self, seed: u64, file: impl AsRef<Path>) -> Result<(), Error> {
         let built = self.built()?;
         let (header, page) = (built.header(seed), site::html::Page::find(file.as_ref(), &self.environment)?);
-        page.write(&built.nodes, (&header, &header.bytes()), None)
+        page.write(&built.nodes, &header, &header.bytes(), None)
     }
 
     /// Writes the built nodes and their files into one file. Other machines [`open`](Self::open) it, and need neither Go nor Rust.

@@ -98,7 +98,7 @@ fn each_better_result_is_reported_and_threads_change_none() {
         let progress =
             &mut |best: &raftbox_tools::shrink::Shrunk, is_new: bool| better.extend(is_new.then(|| best.plan.clone()));
         let last =
-            shrink_on((threads, &|| Ok((wasmtime(), None))), (&header.load(), None), progress, &AtomicBool::new(false));
+            shrink_on(threads, &|| Ok((wasmtime(), None)), &header.load(), None, progress, &AtomicBool::new(false));
         assert_eq!(Some(&last.unwrap().unwrap().plan), better.last());
         better
     };

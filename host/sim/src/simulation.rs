@@ -247,12 +247,7 @@ impl<E: Engine<Turn>> Simulation<E> {
     /// # Errors
     /// If the engine failed.
     #[doc(hidden)]
-    pub fn forked(
-        engine: Rc<E>,
-        header: &Header,
-        (events, faults_for): (u64, Micros),
-        seed: u64,
-    ) -> Result<Self, Abort> {
+    pub fn forked(engine: Rc<E>, header: &Header, events: u64, faults_for: Micros, seed: u64) -> Result<Self, Abort> {
         let mut run = Self::start(engine, header, Keep::Nothing)?;
         run.scheduler = Scheduler::forked(&header.plan, seed, faults_for);
         while run.record.trace.events() < events && run.step(|_| ())? {}

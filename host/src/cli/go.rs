@@ -83,7 +83,7 @@ pub(super) fn run(
             writeln!(notes(is_text, out), "?   \t{name}\t[no test files]")?;
             continue;
         }
-        let built = go_package((&go, &flags), &package, environment, &mut notes(is_text, out));
+        let built = go_package(&go, &flags, &package, environment, &mut notes(is_text, out));
         session.has_broken_build |= built.is_err();
         match built {
             Ok((binary, left_out)) => {

@@ -222,7 +222,7 @@ pub(super) fn compared_with_link(
         return Err(wrong("--current: raftbox does not have the guest that made this run, so it cannot compare them"));
     }
     let then = Nodes::of_guests(guests, &plan.scenario, environment)?;
-    let then = then.run((&header, &header.bytes()), &then.disk(), Keep::All)?;
+    let then = then.run(&header, &header.bytes(), &then.disk(), Keep::All)?;
     parting(&Events::Made(Box::new(then)), record, &nodes.engine()?)
 }
 

@@ -169,7 +169,7 @@ fn as_search(mut json: Map<String, Value>, built: &Built, report: &Report<'_>) -
 
 /// Returns a link with the events of a run of programs.
 pub(super) fn link_of_programs(nodes: &Nodes, header: &Header) -> Result<String, Error> {
-    let record = nodes.run((header, &header.bytes()), &nodes.disk(), Keep::All)?;
+    let record = nodes.run(header, &header.bytes(), &nodes.disk(), Keep::All)?;
     share_link::recorded(&RunFile::of(header.store(), &record.trace)).map_err(|too_long| {
         wrong(format!("--share: {too_long}; use a shorter run, or share a page or a run file (--html or --out)"))
     })
@@ -245,7 +245,7 @@ impl<'a> Files<'a> {
         files::all_written([
             self.perfetto.map_or(Ok(()), trace),
             self.history.map_or(Ok(()), history),
-            self.html.as_ref().map_or(Ok(()), |page| page.write(nodes, (header, record.trace.identity()), findings)),
+            self.html.as_ref().map_or(Ok(()), |page| page.write(nodes, header, record.trace.identity(), findings)),
             self.out.map_or(Ok(()), run),
         ])?;
         Ok(size)
@@ -266,7 +266,7 @@ impl<'a> Files<'a> {
         };
         let (header, disk) = (built.header(seed), built.nodes.disk().recorder());
         let keep = if self.out.is_some() { Keep::All } else { Keep::Nothing };
-        let record = built.nodes.run((&header, &header.bytes()), &disk, keep)?;
+        let record = built.nodes.run(&header, &header.bytes(), &disk, keep)?;
         let private = self.private_parts(&built.nodes, &disk);
         self.write(&header, accounts, &record, &built.nodes, &disk)?;
         for file in self.paths() {

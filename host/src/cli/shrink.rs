@@ -84,7 +84,7 @@ pub(super) fn run(
 
 /// Returns an error if the run does not violate a property.
 fn check_property(property: &str, nodes: &Nodes, header: &Header) -> Result<(), Error> {
-    let rulings = nodes.run((header, &header.bytes()), &nodes.disk(), Keep::Nothing)?.rulings();
+    let rulings = nodes.run(header, &header.bytes(), &nodes.disk(), Keep::Nothing)?.rulings();
     let mut violated: Vec<&str> =
         rulings.iter().filter(|ruling| ruling.is_violated()).map(|ruling| ruling.property).collect();
     violated.dedup();
@@ -241,7 +241,7 @@ impl Reduced {
             }
             waiting.tell(|| format!("shrinking: {} runs, {}", best.runs, size(best)));
         };
-        let shrunk = nodes.shrink(header, property, (environment, threads), progress, ends)?;
+        let shrunk = nodes.shrink(header, property, environment, threads, progress, ends)?;
         drop(waiting);
         let Some(shrunk) = shrunk else { return Ok(None) };
         let is_interrupted = interrupts::received().is_some();

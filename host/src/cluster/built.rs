@@ -115,7 +115,7 @@ impl Nodes {
     }
 
     /// Runs a plan, whose digest starts with `identity`.
-    pub(crate) fn run(&self, (header, identity): (&Header, &[u8]), disk: &Disk, keep: Keep) -> Result<Record, Abort> {
+    pub(crate) fn run(&self, header: &Header, identity: &[u8], disk: &Disk, keep: Keep) -> Result<Record, Abort> {
         with_engine!(self.engine_on(disk)?, |engine| {
             let mut simulation = Simulation::start_as(engine, header, identity, keep)?;
             simulation.run()?;
@@ -126,7 +126,7 @@ impl Nodes {
     /// Runs a plan, and returns its file with the nodes.
     pub(crate) fn record(&self, header: &Header, keep: Keep) -> Result<RunFile, Error> {
         let disk = self.disk().recorder();
-        let record = self.run((header, &header.bytes()), &disk, keep)?;
+        let record = self.run(header, &header.bytes(), &disk, keep)?;
         Ok(RunFile::of(header.store(), &record.trace).with_guests(self.packed(&disk)?))
     }
 
@@ -134,7 +134,7 @@ impl Nodes {
     pub(crate) fn replay(&self, file: &RunFile, keep: Keep) -> Result<Record, Abort> {
         let (header, identity, causes) = (&file.header(), file.identity(), trace::causes(file.events()));
         if file.head.body == Body::Plan {
-            return self.run((header, identity), &self.disk(), keep);
+            return self.run(header, identity, &self.disk(), keep);
         }
         Ok(with_engine!(self.engine()?, |engine| replay(engine, header, identity, &causes, keep, |_, _| ()))?.0)
     }
@@ -145,20 +145,20 @@ impl Nodes {
         &self,
         header: &Header,
         property: Option<&str>,
-        (environment, threads): (&Environment, usize),
+        environment: &Environment,
+        threads: usize,
         progress: Progress<'_>,
         ends: &AtomicBool,
     ) -> Result<Option<Shrunk>, Error> {
-        let run = (header, property);
         let found = match self {
             Self::Guests(guests, compiled) => {
                 let reference = guests.reference(header.plan.scenario.arena.0, environment)?;
                 let engine = |compiled| Wasmtime::new(compiled).map(Rc::new);
                 let engines = || Ok((engine(compiled)?, reference.as_ref().map(engine).transpose()?));
-                shrink_on((threads, &engines), run, progress, ends)
+                shrink_on(threads, &engines, header, property, progress, ends)
             }
             Self::Programs(servers) => {
-                shrink_on((threads, &|| Ok((servers.engine(&servers.disk), None))), run, progress, ends)
+                shrink_on(threads, &|| Ok((servers.engine(&servers.disk), None)), header, property, progress, ends)
             }
         };
         match found {

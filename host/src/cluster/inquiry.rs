@@ -42,7 +42,7 @@ fn unless_ended<T>(result: Result<Option<T>, Abort>, ends: &AtomicBool) -> Resul
 impl Nodes {
     /// Runs a failing plan without each of its faults. Returns `None` if `ends` became true.
     pub(crate) fn needed(&self, header: &Header, threads: usize, ends: &AtomicBool) -> Result<Option<Needed>, Abort> {
-        unless_ended(on_engines!(self, |start| needed::find((threads, start), header, ends)), ends)
+        unless_ended(on_engines!(self, |start| needed::find(threads, start, header, ends)), ends)
     }
 
     /// Measures when a failure became certain. `progress` gets the number of runs. Returns `None` if `ends` became true.
@@ -62,7 +62,7 @@ impl Nodes {
 
     /// Runs a plan, and returns its trace for Perfetto.
     pub(crate) fn perfetto(&self, header: &Header) -> Result<String, Abort> {
-        let trace = self.run((header, &header.bytes()), &self.disk(), Keep::All)?.trace;
+        let trace = self.run(header, &header.bytes(), &self.disk(), Keep::All)?.trace;
         let evidence = Evidence::collect(&header.plan, trace.iter(), None);
         with_engine!(self.engine()?, |engine| {
             let mut node = engine.node(0)?;

@@ -84,16 +84,22 @@ impl<'a> Page<'a> {
     }
 
     /// Writes the document with a run, whose digest starts with this identity, and with the findings of more runs.
-    pub(crate) fn write(&self, nodes: &Nodes, run: (&Header, &[u8]), findings: Option<Vec<u8>>) -> Result<(), Error> {
+    pub(crate) fn write(
+        &self,
+        nodes: &Nodes,
+        header: &Header,
+        identity: &[u8],
+        findings: Option<Vec<u8>>,
+    ) -> Result<(), Error> {
         let mut more = match nodes.guests() {
-            Some(guests) => run_and_guests(run, guests, self.environment),
+            Some(guests) => run_and_guests(header, identity, guests, self.environment),
             None => vec![(
                 RUN.to_owned(),
-                RunFile::of(run.0.store(), &nodes.run(run, &nodes.disk(), Keep::All)?.trace).write(),
+                RunFile::of(header.store(), &nodes.run(header, identity, &nodes.disk(), Keep::All)?.trace).write(),
             )],
         };
         more.extend(findings.map(|findings| (FINDINGS.to_owned(), findings)));
-        let title = format!("raftbox: {}, seed {}", run.0.plan.scenario.name, run.0.plan.seed);
+        let title = format!("raftbox: {}, seed {}", header.plan.scenario.name, header.plan.seed);
         files::write_new("--html", self.file, document(&self.folder, &title, &[], more)?.as_bytes()).map(drop)
     }
 
@@ -139,7 +145,7 @@ pub(crate) fn lesson_files(
     let mut all =
         vec![("lessons.json".into(), serde_json::json!({ "lessons": [list], "challenges": [] }).to_string().into())];
     let mut add = |path: String, header: &Header, guests: &Guests| {
-        let files = run_and_guests((header, &header.bytes()), guests, environment).into_iter();
+        let files = run_and_guests(header, &header.bytes(), guests, environment).into_iter();
         all.extend(files.map(|(own, bytes)| (if own == RUN { path.clone() } else { own }, bytes)));
     };
     for run in &lesson.runs {
@@ -192,7 +198,8 @@ fn document(
 /// - The current broken nodes have their names.
 /// - The run file holds all others, which are the guests of an earlier release.
 fn run_and_guests(
-    (header, identity): (&Header, &[u8]),
+    header: &Header,
+    identity: &[u8],
     guests: &Guests,
     environment: &Environment,
 ) -> Vec<(String, Vec<u8>)> {

@@ -122,7 +122,8 @@ pub(crate) fn warn_of_builds(go: &Toolchain, warnings: &mut dyn Write) -> std::i
 
 /// Builds the tests of a Go package. It has no program if all its tests are left out.
 pub(crate) fn go_package(
-    (go, flags): (&Toolchain, &Flags),
+    go: &Toolchain,
+    flags: &Flags,
     package: &Package,
     environment: &Environment,
     warnings: &mut dyn Write,
@@ -154,7 +155,7 @@ pub(crate) fn go_packages(
 ) -> Result<Vec<Binary>, Error> {
     let (go, mut binaries) = (toolchain(flags, environment, warnings)?, Vec::new());
     for package in go.packages(flags).map_err(|failure| wrong(failure.0))?.iter().filter(|package| package.has_tests) {
-        binaries.extend(go_package((&go, flags), package, environment, warnings)?.0);
+        binaries.extend(go_package(&go, flags, package, environment, warnings)?.0);
     }
     Ok(binaries)
 }

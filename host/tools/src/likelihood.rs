@@ -117,7 +117,7 @@ pub fn measure<E: Engine<Turn> + 'static>(
         let (engine, is_ended) = (engine(), || ends.load(Ordering::Relaxed));
         Box::new(move |(Fork { events, at }, sample), _| {
             let seed = mix(mix(header.plan.seed) ^ u64::from(sample));
-            let mut run = Simulation::forked(engine.clone()?, header, (events, at.saturating_sub(began)), seed)?;
+            let mut run = Simulation::forked(engine.clone()?, header, events, at.saturating_sub(began), seed)?;
             Ok(wanted.run(&mut run, &is_ended)?.unwrap_or_else(|| wanted.in_record(run.record())).is_some())
         })
     };

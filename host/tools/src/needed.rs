@@ -74,7 +74,8 @@ fn each_fault(scenario: &Scenario, seed: u64) -> Vec<(String, Scenario)> {
 /// # Errors
 /// If an engine failed.
 pub fn find<E: Engine<Turn> + 'static>(
-    (threads, engine): (usize, Start<'_, E>),
+    threads: usize,
+    engine: Start<'_, E>,
     header: &Header,
     ends: &AtomicBool,
 ) -> Result<Option<Needed>, Abort> {

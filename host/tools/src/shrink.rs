@@ -144,7 +144,7 @@ pub fn shrink_until<E: Engine<Turn>>(
     let engines = (engine, reference);
     let trials = &mut Trials::Here(runner(Ok(engines.clone()), header, ends));
     let progress = &mut |best: &Shrunk, _| told(best.runs, best.len());
-    search(engines, trials, (header, property), progress, ends)
+    search(engines, trials, header, property, progress, ends)
 }
 
 /// Does the same as [`shrink_until`] on several threads.
@@ -153,19 +153,22 @@ pub fn shrink_until<E: Engine<Turn>>(
 /// If the plan violates no property, or an engine failed.
 #[doc(hidden)]
 pub fn shrink_on<E: Engine<Turn> + 'static>(
-    (threads, engines): (usize, &(dyn Fn() -> Result<Engines<E>, Abort> + Sync)),
-    (header, property): (&Header, Option<&str>),
+    threads: usize,
+    engines: &(dyn Fn() -> Result<Engines<E>, Abort> + Sync),
+    header: &Header,
+    property: Option<&str>,
     progress: Progress<'_>,
     ends: &AtomicBool,
 ) -> Result<Option<Shrunk>, Failure> {
     let start = || runner(engines(), header, ends);
-    on_threads(threads, &start, |trials| search(engines()?, trials, (header, property), progress, ends))
+    on_threads(threads, &start, |trials| search(engines()?, trials, header, property, progress, ends))
 }
 
 fn search<E: Engine<Turn>>(
     (engine, reference): Engines<E>,
     trials: &mut Trials<'_, Trial, Tried>,
-    (header, property): (&Header, Option<&str>),
+    header: &Header,
+    property: Option<&str>,
     progress: Progress<'_>,
     ends: &AtomicBool,
 ) -> Result<Option<Shrunk>, Failure> {
