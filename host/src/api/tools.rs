@@ -134,7 +134,7 @@ pub mod share_link {
 /// Details: [`raftbox_tools::shrink`].
 #[cfg(not(target_family = "wasm"))]
 pub mod shrink {
-    pub use raftbox_tools::released::plans::{Shrunk, materialized, shrink, shrink_until, shrunk_header, told};
+    pub use raftbox_tools::released::shrinking::{Shrunk, materialized, shrink, shrink_until, shrunk_header, told};
     pub use raftbox_tools::shrink::Failure;
     #[doc(hidden)]
     pub use raftbox_tools::shrink::{Engines, Progress, minimize, shrink_on, without};

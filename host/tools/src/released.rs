@@ -4,3 +4,5 @@
 pub mod failures;
 #[cfg(not(target_family = "wasm"))]
 pub mod plans;
+#[cfg(not(target_family = "wasm"))]
+pub mod shrinking;
