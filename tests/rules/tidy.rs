@@ -130,11 +130,14 @@ fn the_page_stands_on_the_host_and_nothing_stands_on_the_page() {
         let names = text.lines().filter(|line| line.starts_with("raftbox"));
         names.filter_map(|line| Some(line.split(['.', ' ', '=']).next()?.to_owned())).collect()
     };
-    let engine = ["raftbox", "raftbox-explain", "raftbox-guest-bytes", "raftbox-web-engine", "raftbox-abi"];
-    assert_eq!(own(&manifest("web/Cargo.toml")), engine);
-    assert_eq!(own(&manifest("web/engine/Cargo.toml")), ["raftbox", "raftbox-guest-bytes", "raftbox-abi"]);
-    assert_eq!(own(&manifest("web/explain/Cargo.toml")), ["raftbox", "raftbox-abi", "raftbox-web-engine"]);
-    assert_eq!(own(&manifest("web/gate/Cargo.toml")), ["raftbox"]);
+    // The page works on the open types of the layers, and on none that builds or runs programs.
+    let layers =
+        ["check", "event", "explain", "observe", "scenario", "sim", "tools"].map(|name| format!("raftbox-{name}"));
+    let others = |path| Vec::from_iter(own(&manifest(path)).into_iter().filter(|name| !layers.contains(name)));
+    assert_eq!(others("web/Cargo.toml"), ["raftbox-guest-bytes", "raftbox-web-engine", "raftbox-abi"]);
+    assert_eq!(others("web/engine/Cargo.toml"), ["raftbox-guest-bytes", "raftbox-abi"]);
+    assert_eq!(others("web/explain/Cargo.toml"), ["raftbox-abi", "raftbox-web-engine"]);
+    assert_eq!(others("web/gate/Cargo.toml"), [""; 0]);
     // An installation runs this crate, and must not compile the library for it again.
     assert_eq!(
         own(&manifest("web/build/Cargo.toml")),
