@@ -90,7 +90,7 @@ fn at_hand(Opened { header, identity, .. }: &Opened) -> Kept {
 
 /// Opens the run of a plan by the guests in use, at a place in it; `false` if it cannot be opened.
 pub(crate) fn open(page: Page, plan: &Plan, goal: Goal) -> bool {
-    open_run(page, Opened::new(plan.store()), goal, || ())
+    open_run(page, Opened::new(plan.clone()), goal, || ())
 }
 
 /// Opens a run, at a place in it, and then does something; `false` if it cannot be opened.
