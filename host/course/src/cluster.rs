@@ -27,8 +27,10 @@ use crate::{Film, Options, Report};
 use calls::{Calls, Handler};
 use diagnosis::Calm;
 use raftbox_abi::note::{Body, EntryKind, Role};
+use raftbox_check::Breach;
 use raftbox_event::{Cause, Effect, Endpoint, Micros, NodeId, SERVERS_MAX, place_of};
-use raftbox_explain::recorded::Finding;
+use raftbox_explain::failure::{FailureAccount, LabHints};
+use raftbox_observe::EventRef;
 use std::collections::{BTreeMap, BTreeSet};
 use xxhash_rust::xxh3::xxh3_64;
 
@@ -103,7 +105,7 @@ pub(crate) struct Cluster {
     changed: Option<Micros>,
     level: Level,
     off: BTreeSet<String>,
-    pub(crate) finding: Option<Finding>,
+    pub(crate) finding: Option<FailureAccount>,
     /// Whether the tester has ended it.
     pub(crate) is_over: bool,
 }
@@ -307,6 +309,10 @@ impl Cluster {
 
     /// Reports a wrong step of a server, unless there is an earlier one or the rule is off.
     fn fail(&mut self, rule: Rule, id: NodeId, place: &Place, broken: String, evidence: &[Option<Told>]) {
+        self.record(rule, id, place, Breach::new(rule.name, self.journal.moment(), broken), evidence);
+    }
+
+    fn record(&mut self, rule: Rule, id: NodeId, place: &Place, breach: Breach, evidence: &[Option<Told>]) {
         if self.finding.is_none() && rule.needs <= self.level {
             let evidence = Vec::from_iter(evidence.iter().flatten().cloned());
             let chain = self.journal.account(id, &evidence);
@@ -315,21 +321,18 @@ impl Cluster {
             // That lesson is about a crash.
             let has_restarted = chain.iter().any(|told| told.is_restart_of(id));
             let lesson = if rule == ONE_VOTE && !has_restarted { HAS_VOTES.lesson } else { rule.lesson };
-            let finding = Finding::new(
-                self.journal.moment(),
-                [rule.name, rule.text, lesson],
-                broken,
-                chain.into_iter().map(Into::into).collect(),
-            );
-            self.finding = Some(finding.at(id, [place, suspect]));
+            let (chain, lab) = (chain.into_iter().map(Into::into).collect(), LabHints::new(place, suspect, lesson));
+            self.finding = Some(FailureAccount::in_lab(breach.by(id), rule.text, chain, lab));
         }
     }
 
     /// Reports what the checkers have found in the notes of a server's step.
     fn consult(&mut self, id: NodeId, place: &Place, evidence: &[Option<Told>]) {
         for rule in OF_CHECKERS {
-            if let Some(what) = self.journal.checkers.breach_of(rule.name).map(|breach| breach.sentence.clone()) {
-                self.fail(rule, id, place, what, evidence);
+            if let Some(breach) = self.journal.checkers.breach_of(rule.name).cloned() {
+                // A step has several notes, and the account ends with the last one. The rule names the section of the paper.
+                let EventRef { event, at } = self.journal.moment();
+                self.record(rule, id, place, Breach { event, at, section: None, ..breach }, evidence);
             }
         }
     }

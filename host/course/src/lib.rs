@@ -30,7 +30,8 @@ pub use watcher::Watcher;
 use raftbox_event::trace::{Keep, Trace};
 use raftbox_event::units::Span;
 use raftbox_event::{Encoder, Micros};
-use raftbox_explain::recorded::{self, Finding};
+use raftbox_explain::failure::FailureAccount;
+use raftbox_explain::recorded;
 use raftbox_explain::view::EventRef;
 use raftbox_scenario::Scenario;
 use raftbox_scenario::plan::{Header, Plan};
@@ -51,7 +52,7 @@ pub struct Options {
 #[non_exhaustive]
 pub struct Report {
     /// The first wrong step. If there is none and the test has failed: the diagnosis.
-    pub finding: Option<Finding>,
+    pub finding: Option<FailureAccount>,
     /// The numbers of RPCs, of leaders, and of committed entries.
     pub counts: [u64; 3],
     /// The rules that are off, each with the reason.
@@ -91,7 +92,7 @@ impl Film {
 
     /// Returns the run with a name and a seed, for a run file.
     #[must_use]
-    pub fn run(&self, (name, seed): (&str, u64), finding: Option<&Finding>) -> (Header, Trace) {
+    pub fn run(&self, name: &str, seed: u64, finding: Option<&FailureAccount>) -> (Header, Trace) {
         let end = self.steps.last().map_or(0, |(at, _)| *at);
         let (name, duration) = (name.to_owned(), Span(end.max(1_000)));
         let mut scenario = Scenario { name, nodes: self.servers, duration, ..Scenario::default() };
@@ -99,7 +100,7 @@ impl Film {
         let header = Header::new(Plan { scenario, seed, interventions: Vec::new() }, recorded::GUEST.to_owned());
         let (mut trace, mut last) = (Trace::new(&header.bytes(), Keep::All), Encoder::default());
         self.steps.iter().for_each(|(at, step)| trace.append(*at, step));
-        let body = serde_json::json!([self.checked, finding]).to_string();
+        let body = recorded::result_note(&self.checked, finding);
         last.effect(&raftbox_event::Effect::Note { node: 1, kind: recorded::RESULT, body: body.as_bytes() });
         trace.append(end, &last);
         (header, trace)

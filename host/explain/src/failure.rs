@@ -68,6 +68,33 @@ pub struct FailureAccount {
     pub needed: Option<String>,
     /// The events between which the failure became certain, if that was measured.
     pub certain: Option<String>,
+    /// The hints, if the failure is in the lab of a course.
+    #[doc(hidden)]
+    #[serde(flatten)]
+    pub lab: Option<LabHints>,
+    /// The violation with its fields.
+    #[doc(hidden)]
+    #[serde(skip)]
+    pub breach: Breach,
+}
+
+/// The hints for a student, whose failure cannot be tried with other faults. A hint that is not known is empty.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct LabHints {
+    /// The line and the function of the wrong step in the student's sources.
+    pub place: String,
+    /// The same for an earlier step that is probably its cause.
+    pub suspect: String,
+    /// The built-in lesson about the rule.
+    pub lesson: String,
+}
+
+impl LabHints {
+    /// Creates the hints. The places are foreign text.
+    #[must_use]
+    pub fn new(place: &str, suspect: &str, lesson: &str) -> Self {
+        Self { place: printable(place).into(), suspect: printable(suspect).into(), lesson: lesson.into() }
+    }
 }
 
 impl FailureAccount {
@@ -104,21 +131,58 @@ impl FailureAccount {
             chain: chain.finish(),
             needed: None,
             certain: None,
+            lab: None,
+            breach: breach.clone(),
         }
+    }
+
+    /// Returns the account of a violation in the lab of a course, whose watcher has chosen the lines.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn in_lab(breach: Breach, promise: &str, chain: Vec<Line>, lab: LabHints) -> Self {
+        Self {
+            property: breach.property.to_string(),
+            promise: promise.to_owned(),
+            server: breach.culprit.map(|server| server.to_string()),
+            broken: breach.sentence.clone(),
+            chain,
+            needed: None,
+            certain: None,
+            lab: Some(lab),
+            breach,
+        }
+    }
+
+    /// Returns it as one line, with the place that is most probably wrong.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn summary(&self) -> String {
+        let place = self.lab.iter().flat_map(|lab| [&lab.suspect, &lab.place]).find(|place| !place.is_empty());
+        let place = place.map(|place| format!(" ({place})")).unwrap_or_default();
+        format!("{}: {}{place}", self.property, self.broken)
     }
 
     /// Returns its lines. Each has a word or a time, a mark or a space, and a text.
     #[must_use]
     pub fn rows(&self) -> Vec<(String, char, String)> {
+        let Self { property, promise, broken, .. } = self;
         let row = |word: &str, text: &str| (word.to_owned(), ' ', text.to_owned());
-        let mut rows =
-            vec![row("promise", &format!("{} ({})", self.promise, self.property)), row("broken", &self.broken)];
-        rows.extend(self.chain.iter().map(|line| (seconds(line.at), line.mark, line.text.clone())));
-        rows.push(row(
-            "needed",
-            self.needed.as_deref().unwrap_or("not tried; --shrink finds the faults that this failure needs"),
-        ));
-        rows.extend(self.certain.as_deref().map(|certain| row("certain", certain)));
+        let chain = self.chain.iter().map(|line| (seconds(line.at), line.mark, line.text.clone()));
+        let mut rows = Vec::new();
+        if let Some(LabHints { place, suspect, lesson }) = &self.lab {
+            rows.extend([row("rule", &format!("{property}: {promise}")), row("broken", broken)]);
+            rows.extend((!place.is_empty()).then(|| row("seen at", place)));
+            rows.extend((!suspect.is_empty()).then(|| ("suspect".into(), '!', suspect.clone())));
+            rows.extend(chain);
+            rows.push(row("servers", "S1 has me = 0, S2 has me = 1, and so on"));
+            rows.extend((!lesson.is_empty()).then(|| row("lesson", &format!("raftbox lesson {lesson}"))));
+        } else {
+            let untried = "not tried; --shrink finds the faults that this failure needs";
+            rows.extend([row("promise", &format!("{promise} ({property})")), row("broken", broken)]);
+            rows.extend(chain);
+            rows.push(row("needed", self.needed.as_deref().unwrap_or(untried)));
+            rows.extend(self.certain.as_deref().map(|certain| row("certain", certain)));
+        }
         rows
     }
 }

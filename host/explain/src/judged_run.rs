@@ -4,7 +4,7 @@
 //! writes this as a text, a line for each item, with tabs between the fields.
 
 use crate::evidence::Evidence;
-use crate::recorded::{self, Finding};
+use crate::recorded;
 use crate::signs::Tone;
 use crate::timeline::{Entry, Timeline};
 use crate::view::film::narration::Narration;
@@ -106,11 +106,8 @@ impl JudgedRun {
         story.sort_by_key(|entry| entry.event);
         let held = checked.iter().filter(|name| finding.as_ref().is_none_or(|finding| finding.property != **name));
         let mut rulings = Vec::from_iter(held.map(|name| Ruling::new(property(name), Status::Held)));
-        if let Some(Finding { property: name, event, time: at, broken: what, .. }) = finding {
-            rulings.insert(
-                0,
-                Ruling::new(property(&name), Breach::new(name.clone(), EventRef { event, at }, what).into()),
-            );
+        if let Some(finding) = finding {
+            rulings.insert(0, Ruling::new(property(&finding.property), finding.breach.into()));
         }
         Self { story, rulings, ..Self::default() }
     }

@@ -38,7 +38,7 @@ pub mod perfetto {
 
 #[doc(hidden)]
 pub mod recorded {
-    pub use raftbox_explain::recorded::{COMMAND, Finding, GUEST, RESULT, is_one, result};
+    pub use raftbox_explain::recorded::{COMMAND, GUEST, RESULT, is_one, result};
 }
 
 #[doc(hidden)]

@@ -2,9 +2,10 @@
 
 use super::lab::{Lab, Steps};
 use super::runner::{Judged, Runner, keep_needed};
+use raftbox_check::{Breach, claim};
 use raftbox_course::faults::Plan;
-use raftbox_explain::recorded::Finding;
-use raftbox_explain::view::EventRef;
+use raftbox_explain::failure::{FailureAccount, LabHints};
+
 use raftbox_scenario::judgement::Failure;
 use raftbox_sim::engine::Abort;
 use raftbox_tools::run_file::RunFile;
@@ -17,7 +18,7 @@ pub(crate) struct Fewest {
     /// The number of steps before.
     pub(crate) before: usize,
     pub(crate) runs: u32,
-    pub(crate) finding: Option<Finding>,
+    pub(crate) finding: Option<FailureAccount>,
     pub(crate) failure: Option<Failure>,
 }
 
@@ -47,12 +48,15 @@ impl Runner {
         let failures = self.run_with(&mut lab, seed, &settings)?.failures;
         let Some(film) = &lab.report.film else { return Ok(None) };
         let of_tester = |failure: &Failure| {
-            let rule = ["test", "The test passes", ""];
-            Finding::new(film.end().unwrap_or(EventRef { event: 0, at: 0 }), rule, failure.what.clone(), Vec::new())
+            let breach = Breach::new("test", film.end().unwrap_or_default(), failure.what.clone());
+            FailureAccount::in_lab(breach, claim("test"), Vec::new(), LabHints::default())
         };
         let finding = lab.report.finding.clone().or_else(|| failures.first().map(of_tester));
         let name = failures.first().map_or("lab", |failure| &failure.property);
-        let (header, trace) = film.run((name, seed), finding.as_ref());
-        Ok(Some((RunFile::of(header.store(), &trace), finding.map(|finding| finding.lesson).unwrap_or_default())))
+        let (header, trace) = film.run(name, seed, finding.as_ref());
+        Ok(Some((
+            RunFile::of(header.store(), &trace),
+            finding.and_then(|finding| finding.lab).unwrap_or_default().lesson,
+        )))
     }
 }

@@ -6,9 +6,11 @@ use super::{Cluster, Server};
 use crate::logs::Tip;
 use crate::rules::Level;
 use raftbox_abi::note::Role;
+use raftbox_check::programs::LIVENESS;
+use raftbox_check::{Breach, BreachKind};
 use raftbox_event::units::seconds;
 use raftbox_event::{Micros, NodeId, place_of};
-use raftbox_explain::recorded::Finding;
+use raftbox_explain::failure::{FailureAccount, LabHints};
 use raftbox_explain::view::EventRef;
 use std::collections::BTreeMap;
 
@@ -87,7 +89,7 @@ pub(super) struct Calm {
     held: BTreeMap<NodeId, Held>,
     pub(super) acknowledged: u64,
     /// The event and the diagnosis before the last faults, which may be those of the cleanup.
-    before: Option<(EventRef, Option<Finding>)>,
+    before: Option<(EventRef, Option<FailureAccount>)>,
 }
 
 impl Calm {
@@ -187,7 +189,7 @@ impl Cluster {
     }
 
     /// Returns the diagnosis at the end of a failed test.
-    pub(super) fn diagnosis(&mut self, now: Micros) -> Option<Finding> {
+    pub(super) fn diagnosis(&mut self, now: Micros) -> Option<FailureAccount> {
         if self.calm.last(now, self.is_over).is_some() {
             self.calm.before.as_mut()?.1.take()
         } else {
@@ -195,7 +197,7 @@ impl Cluster {
         }
     }
 
-    fn diagnose(&self, now: Micros) -> Option<Finding> {
+    fn diagnose(&self, now: Micros) -> Option<FailureAccount> {
         let up = Vec::from_iter(self.ids().zip(&self.servers).filter(|(_, server)| server.is_up));
         let peers = |id| up.iter().filter(|(other, _)| *other == id || self.is_linked(id, *other)).count();
         let majority = Vec::from_iter(up.iter().copied().filter(|(id, _)| peers(*id) > self.servers.len() / 2));
@@ -207,14 +209,10 @@ impl Cluster {
         let mut reasons = reasons.into_iter().flatten();
         let Reason { lesson, id, place, text } = reasons.next()?;
         let broken = reasons.fold(text, |text, more| format!("{text}. Also, {}", more.text));
-        let rule = ["liveness", "A connected majority elects a leader and commits new entries", lesson];
-        let finding = Finding::new(
-            self.journal.moment(),
-            rule,
-            broken,
-            self.journal.account(id, &[]).into_iter().map(Into::into).collect(),
-        );
-        Some(finding.at(id, [place.as_deref().unwrap_or_default(), ""]))
+        let breach = Breach::new(LIVENESS, self.journal.moment(), broken).by(id).kind(BreachKind::Standstill);
+        let chain = self.journal.account(id, &[]).into_iter().map(Into::into).collect();
+        let lab = LabHints::new(place.as_deref().unwrap_or_default(), "", lesson);
+        Some(FailureAccount::in_lab(breach, "A connected majority elects a leader and commits new entries", chain, lab))
     }
 
     fn lock_reason(&self, now: Micros, id: NodeId, server: &Server) -> Option<Reason> {
