@@ -194,6 +194,15 @@ fn only_the_events_know_how_signals_and_scopes_are_stored() {
 }
 
 #[test]
+fn only_released_functions_read_the_text_of_a_violation() {
+    let edges = ["check", "scenarios", "explain", "tools"].map(|layer| format!("host/{layer}/src/released"));
+    let words = ["Breach::from_released", "Ruling::from_released", "Failure::load"];
+    for folder in ["host", "web"] {
+        absent(folder, &words, &edges.each_ref().map(String::as_str), "read the fields of a Breach");
+    }
+}
+
+#[test]
 fn the_story_and_the_film_never_read_their_own_words() {
     let words = [".starts_with(", ".ends_with(", ".strip_prefix(", ".split_once(", ".contains(\"", ".replacen("];
     // Guests describe their messages in a fixed form.
