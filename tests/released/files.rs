@@ -100,18 +100,6 @@ fn a_run_of_an_own_guest_is_made_again_without_its_events() {
     }
 }
 
-/// Go programs take much longer to compile, so `tests/system/released.rs` replays their runs.
-#[test]
-fn the_run_of_a_rust_server_opens_whole_and_names_the_correction_that_changes_it() {
-    let (out, err, code) =
-        raftbox(&["replay", &KEPT[2].file("rust-cluster.run").display().to_string(), "--format", "json"]);
-    assert_eq!((err.as_str(), code), ("", 1), "{out}");
-    let report: serde_json::Value = serde_json::from_str(&out).unwrap();
-    assert_eq!((&report["digest"], &report["events"]), (&report["recorded_digest"], &2117.into()));
-    assert_eq!(report["verdicts"]["linearizability"], "pass");
-    assert_eq!(report["corrections"][0], "the built-in client sends other requests");
-}
-
 /// The links of a release, each with the digest of its run.
 fn links(release: &Release, file: &str) -> Vec<(String, String)> {
     let text = fs::read_to_string(release.file(file)).unwrap();

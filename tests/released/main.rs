@@ -7,6 +7,7 @@
 //! | `items` | the paths of earlier releases lead to their items |
 //! | `program` | a program as README, rustdoc and docs/guests.md show it |
 //! | `files` | run files, links, ledgers and lessons |
+//! | `clusters` | saved runs of programs |
 //! | `failures` | the digests of runs that fail, with their accounts |
 //! | `command` | flags, exit codes, scenario keys, and the fields of JSON and JUnit |
 //! | `reports` | the JSON that a release printed, and its ledgers and packs of programs |
@@ -14,6 +15,7 @@
 //! Each release has a folder here with what it wrote, and its [`Release`] below. Promises are only ever added.
 
 mod api;
+mod clusters;
 mod command;
 mod failures;
 mod files;

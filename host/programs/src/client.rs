@@ -9,6 +9,7 @@
 //! | `protocol`, `http` | requests and replies as bytes |
 //! | `errands`, `rpc` | administration, and the state of each server |
 //! | `etcd` | revisions, watches and transactions |
+//! | `v0_1_2` | the workload of runs that release 0.1.2 saved |
 
 mod collections;
 mod errands;
@@ -17,10 +18,12 @@ mod http;
 mod protocol;
 mod registers;
 mod rpc;
+mod v0_1_2;
 mod workload;
 
 use crate::chance::Chance;
 use crate::clock::START;
+use crate::corrections::Addition;
 use crate::ending::Ending;
 use crate::errno::{Answer, Errno, Stop};
 use crate::net::Host;
@@ -33,10 +36,11 @@ use raftbox_scenario::Workload;
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
 use std::collections::BTreeMap;
+use v0_1_2::PlainRegisters;
 use workload::Generator;
 use {collections::Collections, errands::Errands, etcd::Etcd, registers::Registers};
 
-/// The start of an encoded client. Run files contain it. A change of its behaviour is one of the [corrections](crate::corrections).
+/// The start of an encoded client. Run files contain it. A new behaviour needs an [`Addition`].
 const MARK: &[u8] = b"raftbox client 1\n";
 /// The size above which a reply is not read.
 const REPLY_BYTES_MAX: usize = 1 << 20;
@@ -166,19 +170,22 @@ struct Client<'a> {
 }
 
 /// Starts a client.
-pub(crate) fn start(config: Config, mut plan: Plan, mut process: Process) -> Execution {
+pub(crate) fn start(mut config: Config, mut plan: Plan, mut process: Process) -> Execution {
     Box::pin(async move {
         plan.servers.retain(|server| config.servers.is_empty() || config.servers.contains(&server.node));
         let mut seed = [0; 8];
         process.choices.fill(&mut seed);
         let seed = u64::from_le_bytes(seed);
+        config.dialect.is_verbatim = !process.kernel.version.has(Addition::RequestSyntax);
+        let is_plain = !process.kernel.version.has(Addition::HarderClient);
         let mut client = Client {
             workload: match config.kind {
+                _ if is_plain => Box::new(PlainRegisters::new(&config, seed, plan.first_number())),
                 Workload::Register | Workload::None => Box::new(Registers::new(&config, seed, plan.first_number())),
                 kind => Box::new(Collections::new(kind, seed, plan.first_number())),
             },
             errands: Errands::new(&config, &plan, seed, process.kernel.clock.now),
-            etcd: (matches!(config.protocol, Protocol::Etcd) && config.kind != Workload::None)
+            etcd: (matches!(config.protocol, Protocol::Etcd) && config.kind != Workload::None && !is_plain)
                 .then(|| Etcd::new(&plan, seed)),
             error: "no server answered".into(),
             errors: BTreeMap::new(),
@@ -261,8 +268,8 @@ impl Client<'_> {
     /// long ago.
     fn finish(&mut self, has_waited: bool) -> Answer {
         let has_operations = self.config.kind != Workload::None;
-        if has_operations {
-            self.process.print(format!("{}\n", self.workload.counts()).as_bytes())?;
+        if let Some(counts) = self.workload.counts().filter(|_| has_operations) {
+            self.process.print(format!("{counts}\n").as_bytes())?;
         }
         let mistake = self.workload.mistake(&self.error).filter(|_| has_operations);
         if let Some(mistake) = mistake.or_else(|| self.errands.mistake(&self.config)) {
@@ -312,7 +319,9 @@ impl Client<'_> {
         if !matches!(reply, Reply::Value(_) | Reply::Done) {
             let server = self.plan.servers[worker.server].node;
             self.error = format!("s{server}:{}: {text}", self.config.port);
-            self.errors.extend(self.is_healed().then_some((server, text)));
+            if self.is_healed() && self.process.kernel.version.has(Addition::HarderClient) {
+                self.errors.insert(server, text);
+            }
         }
         if let Reply::Rejected | Reply::Unknown = reply {
             self.workload.calm_down();

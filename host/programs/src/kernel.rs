@@ -20,6 +20,7 @@ pub use failpoints::has_failpoints;
 pub use monitor::Monitor;
 
 use crate::clock::{Clock, NEVER, START, Skew, WALL};
+use crate::corrections::Version;
 use crate::ending::Ending;
 use crate::errno::{Answer, Stop};
 use crate::files::{Descriptor, Descriptors, Files, Interest, Kept, event};
@@ -60,6 +61,7 @@ pub(crate) struct Kernel {
     ends: Option<&'static AtomicBool>,
     /// Whether programs see what release 0.1.1 showed them.
     pub(crate) is_released_0_1_1: bool,
+    pub(crate) version: Version,
 }
 
 impl Kernel {
@@ -79,6 +81,7 @@ impl Kernel {
             deadline: START.saturating_add(settings.timeout),
             ends: settings.ends,
             is_released_0_1_1: settings.is_released_0_1_1,
+            version: settings.version,
         })
     }
 

@@ -8,6 +8,7 @@
 //! | module | contents |
 //! |---|---|
 //! | `chance`, `ending`, `errno`, `clock`, `memory` | random numbers, endings, error codes, the virtual clock, and the memory of a program |
+//! | [`corrections`] | the versions of the machine, and their differences |
 //! | `rewrite` | rewrites modules before they are compiled |
 //! | `net` | TCP and UDP, as state machines over datagrams that can be lost |
 //! | `files` | the file system, with all changes in memory |
@@ -19,7 +20,7 @@
 //! | [`client`] | built-in clients for etcd, Redis and HTTP |
 //! | `program` | compiles a program, and runs it without a cluster |
 //! | [`engine`] | runs a program as a node of a simulated cluster |
-//! | [`corrections`], [`v0_1_1`] | the differences from the machines of earlier releases, and the clusters of release 0.1.1 |
+//! | [`v0_1_1`] | the clusters of release 0.1.1 |
 
 mod calls;
 mod chance;

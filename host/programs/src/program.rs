@@ -8,6 +8,7 @@ pub use outcome::Outcome;
 use crate::calls;
 use crate::client;
 use crate::clock::START;
+use crate::corrections::Addition;
 use crate::ending::{Ending, Failure};
 use crate::errno::Stop;
 use crate::files::mappings::Part;
@@ -223,7 +224,8 @@ impl Program {
         };
         let ready =
             if !process.is_child() && process.kernel.machine.is_some() { in_cluster.clone() } else { alone.clone() };
-        process.runtime.has_free_date = calls::rust::is_rust(ready.module());
+        process.runtime.has_free_date =
+            calls::rust::is_rust(ready.module()) && process.kernel.version.has(Addition::FreeDate);
         if !process.is_child() {
             process.kernel.clock.has_peeks = process.runtime.has_free_date || calls::steady::is_used_by(ready.module());
         }

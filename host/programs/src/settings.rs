@@ -1,6 +1,7 @@
 //! The environment of a program when it starts.
 
 use crate::clock;
+use crate::corrections::Version;
 use crate::errno::Answer;
 use crate::files::{Device, Disk, Files};
 use crate::schedule::interrupt;
@@ -31,6 +32,9 @@ pub struct Settings {
     /// Whether the program sees what release 0.1.1 showed it. Replays of its runs need that.
     #[serde(default = "yes")]
     pub is_released_0_1_1: bool,
+    /// The version of the machine. A run file stores it once for all programs.
+    #[serde(skip)]
+    pub version: Version,
     /// The most instructions that the program may run without waiting. A program that runs more is in an endless loop.
     pub work: u64,
     /// The virtual time after which the program is ended, in nanoseconds.
@@ -94,6 +98,7 @@ impl Settings {
             hosts: String::new(),
             host_name: "localhost".into(),
             is_released_0_1_1: false,
+            version: Version::CURRENT,
             work: WORK_MAX,
             timeout: TIMEOUT,
             interrupt: interrupt::Plan::default(),

@@ -15,8 +15,9 @@ use raftbox_event::trace::{self, CHECKPOINT_EVENTS, Keep};
 use raftbox_event::{Effect, Event, Micros};
 use raftbox_explain::event_lines::{Line, Text, printable, seconds};
 use raftbox_observe::Observed;
+use raftbox_programs::corrections::{self, Correction, Version};
 use raftbox_programs::engine::Programs;
-use raftbox_programs::{Failure, corrections, v0_1_1};
+use raftbox_programs::{Failure, v0_1_1};
 use raftbox_scenario::Scenario;
 use raftbox_scenario::judgement::{self, first_breach};
 use raftbox_scenario::plan::Header;
@@ -38,12 +39,16 @@ pub(super) const SAME: &str = "every event is the same";
 /// The number of events to print before a difference.
 const CONTEXT: usize = 3;
 
-/// Replays a run file.
+/// Replays a saved run of any release.
 pub(super) fn replay(args: &Replay, environment: &Environment, out: &mut dyn Write) -> Result<u8, Error> {
     if files::starts_with(&args.run, files::CLUSTER_MARK) {
         return of_0_1_1(args, environment, out);
     }
-    let file = &files::read_run(&args.run)?;
+    of_run_file(&files::read_run(&args.run)?, args, environment, out)
+}
+
+/// Replays a run file, and compares the result with the recording.
+fn of_run_file(file: &RunFile, args: &Replay, environment: &Environment, out: &mut dyn Write) -> Result<u8, Error> {
     let header = &file.header();
     let nodes = match args.current {
         true => current(file, args, environment, &mut notes(args.show.format == Format::Text, out))?,
@@ -53,9 +58,9 @@ pub(super) fn replay(args: &Replay, environment: &Environment, out: &mut dyn Wri
     let has_own_guest = nodes.guests().is_some_and(Guests::has_own);
     let mut watch = Watch::new(header, &args.show, environment, out).with_own_guest(has_own_guest);
     watch.title(header)?;
-    let corrected = if args.current { None } else { corrected(file, &nodes)? };
+    let diverged = if args.current { None } else { divergence(file, &nodes)? };
     let (record, turns) = with_engine!(engine.clone(), |engine| match &now {
-        None if corrected.is_some() => watch.recorded(file),
+        None if diverged.is_some() => watch.recorded(file),
         Some(header) => watch.live(engine, header, &header.bytes(), Keep::All),
         None => again(&mut watch, engine, file),
     })?;
@@ -64,22 +69,22 @@ pub(super) fn replay(args: &Replay, environment: &Environment, out: &mut dyn Wri
     let report = seen.report(now.as_ref().unwrap_or(header), &record, turns);
     let release = plan::earlier(release::of(header));
     let recorded = file.head.digest;
-    let same = corrected.is_none() && recorded.is_none_or(|digest| digest == report.digest);
+    let same = diverged.is_none() && recorded.is_none_or(|digest| digest == report.digest);
     let failures = if args.show.has_account() { report.outcome().failures } else { Vec::new() };
-    let accounts = &Vec::from_iter(explain((file, corrected.is_some()), &record, &failures, &nodes)?);
-    let (difference, corrections) = corrected.unzip();
+    let accounts = &Vec::from_iter(explain(file, diverged.is_some(), &record, &failures, &nodes)?);
     let difference = match &now {
-        None if difference.is_some() => difference,
+        None if let Some(diverged) = &diverged => Some(diverged.parting.clone()),
         Some(_) => parting(&Events::of(&args.run, file.clone(), None, environment)?, &record, &engine)?,
         None if same => None,
         None => Some(first_difference(file, &record, &engine)?),
     };
     let code = report.code(same || args.current);
     if args.show.format == Format::Json {
+        let correction = diverged.and_then(|diverged| diverged.correction);
         let mut json = report.json(accounts);
         json.insert("recorded_digest".into(), recorded.map(|digest| digest.to_string()).into());
         json.insert("recorded_release".into(), release.into());
-        json.insert("corrections".into(), corrections.unwrap_or_default().into());
+        json.insert("corrections".into(), correction.iter().map(Correction::to_string).collect());
         json.insert("same".into(), same.into());
         json.insert("first_difference".into(), difference.as_ref().map(Parting::json).into());
         json.insert("ok".into(), (code == code::WELL).into());
@@ -92,16 +97,16 @@ pub(super) fn replay(args: &Replay, environment: &Environment, out: &mut dyn Wri
         let (verdict, style) = match recorded {
             _ if args.current && nodes.guests().is_none() => ("(run with the current programs)", FAINT),
             _ if args.current => ("(run with the current node)", FAINT),
-            _ if corrections.is_some() => ("(these are the recorded events; this version runs them differently)", BAD),
+            _ if diverged.is_some() => ("(these are the recorded events; this version runs them differently)", BAD),
             Some(_) if same => ("✓ as recorded", GOOD),
             Some(_) => ("✗ not as recorded", BAD),
             None => ("(no digest was recorded)", FAINT),
         };
         writeln!(out, "{FAINT}digest      {FAINT:#}{}  {style}{verdict}{style:#}", report.digest)?;
-        if let (Some(recorded), false) = (recorded, same || corrections.is_some()) {
+        if let (Some(recorded), false) = (recorded, same || diverged.is_some()) {
             writeln!(out, "{FAINT}recorded    {FAINT:#}{recorded}")?;
         }
-        corrections.iter().flatten().try_for_each(|one| writeln!(out, "{FAINT}corrected   {FAINT:#}{one}"))?;
+        diverged.iter().try_for_each(|diverged| diverged.print_cause(out))?;
         plan::tell_release(release, args.current, out)?;
         match difference {
             Some(difference) => difference.tell(["recorded", "now"], environment, out)?,
@@ -114,7 +119,8 @@ pub(super) fn replay(args: &Replay, environment: &Environment, out: &mut dyn Wri
 
 /// Returns the account of a replay's failure. If it `is_shown`, the replay has only shown the events of the file.
 fn explain(
-    (file, is_shown): (&RunFile, bool),
+    file: &RunFile,
+    is_shown: bool,
     record: &Record,
     failures: &[judgement::Failure],
     nodes: &Nodes,
@@ -128,10 +134,26 @@ fn explain(
     Ok(Some(Explained::new(header, breach, account)))
 }
 
-/// Returns the first difference and the corrections that can explain it, if an earlier machine saved a run that this one does not repeat.
-fn corrected(file: &RunFile, nodes: &Nodes) -> Result<Option<(Parting, Vec<&'static str>)>, Error> {
+/// A run that an earlier version of the machine saved, and that does not repeat.
+struct Divergence {
+    parting: Parting,
+    /// The correction that causes the first difference, if one does.
+    correction: Option<Correction>,
+}
+
+impl Divergence {
+    fn print_cause(&self, out: &mut dyn Write) -> std::io::Result<()> {
+        match self.correction {
+            Some(correction) => writeln!(out, "{FAINT}corrected   {FAINT:#}{correction}"),
+            None => writeln!(out, "{BAD}✗{BAD:#} no known correction explains the difference"),
+        }
+    }
+}
+
+/// Compares a run with its replay, if an earlier version of the machine saved it.
+fn divergence(file: &RunFile, nodes: &Nodes) -> Result<Option<Divergence>, Error> {
     let Nodes::Programs(servers) = nodes else { return Ok(None) };
-    if servers.version >= corrections::MACHINE || file.head.body != Body::Events {
+    if servers.version >= Version::CURRENT || file.head.body != Body::Events {
         return Ok(None);
     }
     let record = nodes.replay(file, Keep::All)?;
@@ -139,9 +161,8 @@ fn corrected(file: &RunFile, nodes: &Nodes) -> Result<Option<(Parting, Vec<&'sta
         return Ok(None);
     }
     let parting = first_difference(file, &record, &nodes.engine()?)?;
-    let before = (0..=parting.event).zip(file.events()).map(|(_, (_, event))| event);
-    let found = corrections::since(servers.version, before);
-    Ok(Some((parting, found)))
+    let (recorded, replayed) = (file.events().map(|(_, event)| event), record.trace.iter().map(|(_, event)| event));
+    Ok(Some(Divergence { parting, correction: corrections::explain(servers.version, recorded, replayed) }))
 }
 
 /// Runs a file of a cluster of release 0.1.1 again.
@@ -245,6 +266,7 @@ fn again<E: Engine<Turn>>(watch: &mut Watch<'_>, engine: Rc<E>, file: &RunFile) 
 }
 
 /// The first difference between two runs.
+#[derive(Clone)]
 pub(super) struct Parting {
     /// The number of the event. If only a range is known, the first event of the range.
     event: u64,

@@ -4,7 +4,7 @@ use super::source;
 use crate::Error;
 use crate::environment::{ENDS_SEEDS, Environment};
 use raftbox_event::{names, printable};
-use raftbox_programs::corrections::MACHINE;
+use raftbox_programs::corrections::Version;
 use raftbox_programs::engine::{Kind, Programs};
 use raftbox_programs::{Disk, Recording, Settings};
 use raftbox_scenario::plan::sha256;
@@ -33,7 +33,7 @@ pub(crate) struct Servers {
     pub(crate) disk: Disk,
     is_tested: bool,
     /// The version of the machine that saved them, or the current one.
-    pub(crate) version: u32,
+    pub(crate) version: Version,
     /// The names of the variables that the programs get from the user's shell.
     pub(crate) inherited: BTreeSet<String>,
 }
@@ -47,11 +47,15 @@ struct Surroundings {
     /// Whether the client is a Go test.
     is_tested: bool,
     /// The version of the machine.
-    #[serde(default)]
-    version: u32,
+    #[serde(default = "unnumbered")]
+    version: Version,
     machine: Recording,
     /// The files that the programs read, with their sizes. Their contents follow.
     files: Vec<(PathBuf, usize)>,
+}
+
+fn unnumbered() -> Version {
+    Version::V0_1_2
 }
 
 /// Programs that are not compiled yet.
@@ -97,7 +101,7 @@ impl Servers {
             packed: OnceLock::new(),
             disk,
             is_tested,
-            version: MACHINE,
+            version: Version::CURRENT,
             inherited: BTreeSet::new(),
         })
     }
@@ -138,7 +142,12 @@ impl Servers {
     /// Returns an engine. It reads the files of the machine from `disk`.
     pub(super) fn engine(&self, disk: &Disk) -> Rc<Programs> {
         let kind = |kind: &Kind| {
-            let settings = Settings { disk: disk.clone(), ends: Some(&ENDS_SEEDS), ..kind.settings.clone() };
+            let settings = Settings {
+                disk: disk.clone(),
+                ends: Some(&ENDS_SEEDS),
+                version: self.version,
+                ..kind.settings.clone()
+            };
             Kind { program: kind.program.clone(), settings }
         };
         Rc::new(Programs::new(self.kinds.iter().map(kind).collect()))
@@ -163,7 +172,7 @@ impl Servers {
         let surroundings = Surroundings {
             settings: self.kinds.iter().map(|kind| kind.settings.clone()).collect(),
             is_tested: self.is_tested,
-            version: MACHINE,
+            version: self.version,
             machine,
             files: read.iter().map(|(path, bytes)| (path.clone(), bytes.len())).collect(),
         };

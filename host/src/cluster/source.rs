@@ -86,6 +86,7 @@ fn client(source: &scenario::Program, scenario: &Scenario) -> (Vec<u8>, Settings
         mismatch: texts(&keys.mismatch),
         rejected: texts(&keys.rejected),
         unknown: texts(&keys.unknown),
+        is_verbatim: false,
     };
     let config = Config {
         padding: keys.padding.map_or_else(|| protocol.padding(), |padding| padding.0),

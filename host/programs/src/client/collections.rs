@@ -174,13 +174,13 @@ impl Generator for Collections {
         }
     }
 
-    fn counts(&self) -> String {
+    fn counts(&self) -> Option<String> {
         let each = self
             .names()
             .into_iter()
             .zip(&self.tallies)
             .map(|(name, Tally { results, count, .. })| format!("{name}: {results} ok of {count}"));
-        Vec::from_iter(each).join("; ")
+        Some(Vec::from_iter(each).join("; "))
     }
 }
 

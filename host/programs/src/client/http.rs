@@ -1,16 +1,17 @@
 //! Requests and responses of HTTP/1.1, as bytes.
 
+use super::Dialect;
 use httparse::Status;
-use std::collections::BTreeMap;
 
 /// The most headers of a response.
 const HEADERS_MAX: usize = 100;
 
-/// Returns a request. The headers in `own` replace the usual ones.
-pub(super) fn request(method: &str, path: &str, body: &str, host: &str, own: &BTreeMap<String, String>) -> Vec<u8> {
+/// Returns a request. The headers of the dialect replace the usual ones.
+pub(super) fn request(method: &str, path: &str, body: &str, host: &str, dialect: &Dialect) -> Vec<u8> {
+    let Dialect { headers: own, is_verbatim, .. } = dialect;
     let kind = match body {
         _ if body.starts_with(['{', '[', '"']) => "application/json",
-        _ if body.contains('=') && !body.contains(' ') => "application/x-www-form-urlencoded",
+        _ if body.contains('=') && !body.contains(' ') && !is_verbatim => "application/x-www-form-urlencoded",
         _ => "text/plain",
     };
     let length = body.len().to_string();

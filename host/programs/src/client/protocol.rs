@@ -37,6 +37,9 @@ pub struct Dialect {
     pub rejected: Vec<String>,
     /// Statuses and texts that mean that an operation may have an effect.
     pub unknown: Vec<String>,
+    /// Whether quotation marks in a command and `=` in a body mean nothing, as in runs that release 0.1.2 saved.
+    #[serde(skip)]
+    pub is_verbatim: bool,
 }
 
 impl Dialect {
@@ -165,7 +168,7 @@ impl Protocol {
     ) -> Vec<u8> {
         let (Self::Redis(read, write, cas) | Self::Http(read, write, cas)) = self else {
             let (path, body) = etcd_request(operation, text);
-            return http::request("POST", path, &body.to_string(), host, &dialect.headers);
+            return http::request("POST", path, &body.to_string(), host, dialect);
         };
         let (request, old, new) = match operation.action {
             Action::Read => (read.as_str(), 0, 0),
@@ -180,12 +183,13 @@ impl Protocol {
     /// Returns a request as the cluster file has it, without placeholders.
     pub(super) fn encode(&self, request: &str, host: &str, dialect: &Dialect) -> Vec<u8> {
         if let Self::Redis(..) = self {
-            let words: Vec<String> = words(request).map(|word| format!("${}\r\n{word}\r\n", word.len())).collect();
+            let words: Vec<String> =
+                words(request, dialect).map(|word| format!("${}\r\n{word}\r\n", word.len())).collect();
             return format!("*{}\r\n{}", words.len(), words.concat()).into_bytes();
         }
         let (method, rest) = first_word(request);
         let (path, body) = first_word(rest);
-        http::request(method, path, body, host, &dialect.headers)
+        http::request(method, path, body, host, dialect)
     }
 
     /// Returns whether the reply to such a request reports success, and its whole text. Returns `None` if it is incomplete.
@@ -236,13 +240,13 @@ impl Protocol {
 }
 
 /// Splits a command of Redis into its words. A text in quotation marks is one word.
-fn words(mut command: &str) -> impl Iterator<Item = &str> {
+fn words<'a>(mut command: &'a str, dialect: &Dialect) -> impl Iterator<Item = &'a str> {
     std::iter::from_fn(move || {
         command = command.trim();
         let quote = command.chars().next()?;
         let quoted = command.strip_prefix(['"', '\'']).and_then(|rest| rest.split_once(quote));
         let word;
-        (word, command) = quoted.unwrap_or_else(|| first_word(command));
+        (word, command) = quoted.filter(|_| !dialect.is_verbatim).unwrap_or_else(|| first_word(command));
         Some(word)
     })
 }

@@ -250,13 +250,21 @@ impl Generator for Registers {
         })
     }
 
-    fn counts(&self) -> String {
+    fn counts(&self) -> Option<String> {
         let kind = |(name, tally): (&&str, &Tally)| {
             let empty = if *name == "read" { "missing" } else { "mismatched" };
             let others = [(tally.empty, empty), (tally.failed, "failed"), (tally.unknown, "unknown")];
             let others = others.into_iter().filter(|(count, _)| *count > 0);
             others.fold(format!("{name}: {} ok", tally.ok), |text, (count, word)| format!("{text}, {count} {word}"))
         };
-        KINDS.iter().zip(&self.tallies).take(2 + usize::from(self.has_cas)).map(kind).collect::<Vec<_>>().join("; ")
+        Some(
+            KINDS
+                .iter()
+                .zip(&self.tallies)
+                .take(2 + usize::from(self.has_cas))
+                .map(kind)
+                .collect::<Vec<_>>()
+                .join("; "),
+        )
     }
 }

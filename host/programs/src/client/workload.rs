@@ -45,6 +45,6 @@ pub(super) trait Generator: Send {
     /// Returns the mistake in the cluster file that the replies show. `error` is the last error of a connection.
     fn mistake(&self, error: &str) -> Option<String>;
 
-    /// Returns the numbers of operations by kind and result.
-    fn counts(&self) -> String;
+    /// Returns the numbers of operations by kind and result, if it counts them.
+    fn counts(&self) -> Option<String>;
 }

@@ -5,6 +5,7 @@
 
 use super::storage::Storage;
 use crate::clock::{Clock, START, Skew};
+use crate::corrections::Addition;
 use crate::ending::Ending;
 use crate::errno::{Answer, Errno, Stop};
 use crate::files::{Files, InodeId, NameChange};
@@ -103,14 +104,18 @@ impl Simulated {
         later: i64,
         kernel: &mut Kernel,
     ) -> Self {
-        let Kernel { files, clock, .. } = kernel;
-        let (boot, storage) = (turn.boot(), Storage::open(&mut turn, files, rules));
+        let Kernel { files, clock, version, .. } = kernel;
+        let (boot, storage) = (turn.boot(), Storage::open(&mut turn, files, rules, *version));
+        let mut stack = Stack::new(own, boot);
+        if !version.has(Addition::OptionalKeepalive) {
+            stack.tcp.keep_alive_by_default();
+        }
         let mut machine = Self {
             exchange,
             turn: Some(turn),
             machines,
             nobody: BTreeMap::new(),
-            stack: Stack::new(own, boot),
+            stack,
             signal: None,
             storage,
             later,

@@ -8,6 +8,7 @@
 //! | a file | covers it if the file has changed, or was created or renamed | covers it only for new rights |
 
 use crate::clock::START;
+use crate::corrections::{Addition, Version};
 use crate::errno::{Answer, Errno};
 use crate::files::{Content, Files, Freed, InodeId, Journal, NameChange, ROOT};
 use raftbox_event::{FileName, NAMES_FILE, SyncScope};
@@ -19,6 +20,7 @@ use std::collections::{BTreeMap, BTreeSet};
 /// The disk of a machine. Changes have numbers, from 1.
 pub(crate) struct Storage {
     rules: DiskRules,
+    version: Version,
     journal: Journal,
     /// The number of the last change.
     changes: u64,
@@ -40,7 +42,10 @@ pub(crate) struct Storage {
 
 impl Storage {
     /// Reads the disk after a boot into the files of the program.
-    pub(crate) fn open(turn: &mut Turn, files: &mut Files, rules: DiskRules) -> Self {
+    pub(crate) fn open(turn: &mut Turn, files: &mut Files, mut rules: DiskRules, version: Version) -> Self {
+        if !version.has(Addition::DiskSpace) {
+            rules.size = u64::MAX;
+        }
         if !rules.stale_cache {
             turn.retry_failed_writes();
         }
@@ -56,13 +61,14 @@ impl Storage {
             used += files.size(inode);
         }
         for (path, inode) in files.paths_below(ROOT, "") {
-            if let Some(file) = files.disk_file(inode) {
+            if let Some(file) = files.disk_file(inode).filter(|_| version.has(Addition::PathNotes)) {
                 turn.name_file(&FileName::Found { file, size: files.size(inode), path: &path });
             }
         }
         let (changed, covering) = (BTreeMap::new(), BTreeMap::new());
         Self {
             rules,
+            version,
             journal,
             changes,
             changed,
@@ -93,7 +99,9 @@ impl Storage {
         if let Some(path) = files.path_to(inode) {
             // Its name is old, so a sync of the file alone must keep the new data.
             self.change(inode);
-            turn.name_file(&FileName::Given { file, size: files.size(inode), path: &path });
+            if self.version.has(Addition::PathNotes) {
+                turn.name_file(&FileName::Given { file, size: files.size(inode), path: &path });
+            }
             self.record(turn, &NameChange::File(path, file))?;
         }
         Ok(file)
@@ -107,7 +115,9 @@ impl Storage {
     /// Frees the space of the files that have lost their last name and descriptor.
     fn free(&mut self, turn: &mut Turn, files: &mut Files) {
         for Freed { file, size } in files.take_freed() {
-            turn.drop_unsynced(file);
+            if self.version.has(Addition::DiskSpace) {
+                turn.drop_unsynced(file);
+            }
             self.removed.insert(file, self.changes);
             self.used = self.used.checked_sub(size).expect("each byte of a file was counted");
         }
@@ -122,7 +132,7 @@ impl Storage {
         if self.rules.names == NameRule::Ext4 {
             self.change(inode);
         }
-        Ok((file, files.size(inode) + self.rules.size.saturating_sub(self.used)))
+        Ok((file, files.size(inode).saturating_add(self.rules.size.saturating_sub(self.used))))
     }
 
     /// Writes to a file. Returns the number of bytes that had room.
@@ -143,7 +153,7 @@ impl Storage {
         let was_full = std::mem::replace(&mut self.is_full, written == Written::Full);
         let count = match written {
             // The write that fills a disk is short, and the next one fails.
-            Written::Full if !was_full && bytes.len() > 1 => {
+            Written::Full if !was_full && bytes.len() > 1 && self.version.has(Addition::DiskSpace) => {
                 turn.write_part(file, at, &bytes[..bytes.len() / 2])?;
                 bytes.len() / 2
             }
@@ -206,7 +216,9 @@ impl Storage {
             }
         }
         self.free(turn, files);
-        tell_names(turn, files, &change);
+        if self.version.has(Addition::PathNotes) {
+            tell_names(turn, files, &change);
+        }
         self.record(turn, &change)
     }
 
@@ -217,7 +229,7 @@ impl Storage {
         let is_folder = matches!(files.inode(inode).content, Content::Folder { .. });
         let last = self.changed.get(&inode).map_or(self.anywhere, |last| self.anywhere.max(*last));
         assert!(last.max(self.durable) <= self.changes, "only recorded changes are synced");
-        if last <= self.durable && (is_posix || !is_folder) {
+        if last <= self.durable && (is_posix || !is_folder) && self.version.has(Addition::UnsyncedNames) {
             return Ok(turn.sync_file(SyncScope::alone(file, is_posix))?);
         }
         let number = turn.sync_file(SyncScope::with_names(file))?;

@@ -120,6 +120,8 @@ pub(crate) struct Sockets {
     boot: u32,
     next_id: u32,
     next_port: u16,
+    /// The options of a new socket.
+    defaults: Options,
     listeners: BTreeMap<SocketId, Listener>,
     listening: BTreeMap<Address, SocketId>,
     /// The connections that exist, or that the program has not closed.
@@ -151,6 +153,7 @@ impl Sockets {
             boot,
             next_id: 0,
             next_port: 0,
+            defaults: Options::default(),
             listeners: BTreeMap::new(),
             listening: BTreeMap::new(),
             connections: BTreeMap::new(),
@@ -167,6 +170,11 @@ impl Sockets {
         };
         sockets.choose_first_port();
         sockets
+    }
+
+    /// Turns keepalive on for each new socket.
+    pub(crate) fn keep_alive_by_default(&mut self) {
+        self.defaults.keepalive.is_on = true;
     }
 
     fn next_id(&mut self) -> SocketId {
@@ -187,7 +195,7 @@ impl Sockets {
         let at = self.address_to_listen(at)?;
         let id = self.next_id();
         self.listening.insert(at, id);
-        self.listeners.insert(id, Listener { at, options: Options::default(), waiting: VecDeque::new() });
+        self.listeners.insert(id, Listener { at, options: self.defaults, waiting: VecDeque::new() });
         Ok(id)
     }
 
@@ -197,7 +205,7 @@ impl Sockets {
         let id = self.next_id();
         let start = self.first_sequence(id);
         let is_local = self.is_own(route.other.ip);
-        let connection = Connection::new(route, is_local, None, start, Options::default(), now);
+        let connection = Connection::new(route, is_local, None, start, self.defaults, now);
         self.insert(id, connection, None);
         self.settle(id, now);
         Ok(id)

@@ -1,0 +1,82 @@
+//! A saved cluster repeats, unless a correction causes its first difference. Then `replay` names that correction, and no other.
+//!
+//! Go programs take much longer to compile, so `tests/system/released.rs` replays their runs. The runs without Go and Rust are of
+//! `0.1.3/programs/echo.wat`.
+
+use super::KEPT;
+use super::command::raftbox;
+use raftbox::event::{Effect, Event};
+use raftbox::tools::run_file::{PackedGuest, RunFile};
+use serde_json::{Value, json};
+use std::fs;
+use std::path::Path;
+
+/// The runs that do not repeat: the release, the file, the first event that differs, and the correction.
+const CORRECTED: [(&str, &str, u64, &str); 3] = [
+    ("0.1.2", "full-disk-cluster.run", 409, "a file can shrink on a full disk"),
+    ("0.1.2", "refusal-cluster.run", 98, "the built-in client does not take `false` or the status 202 for a success"),
+    (
+        "0.1.2",
+        "failed-sync-cluster.run",
+        503,
+        "a failed sync loses no names, and no data in a page that is written again",
+    ),
+];
+
+fn replay(file: &Path) -> Value {
+    let (out, err, _) = raftbox(&["replay", file.to_str().unwrap(), "--format=json"]);
+    serde_json::from_str(&out).unwrap_or_else(|_| panic!("{}: {out}{err}", file.display()))
+}
+
+/// Returns the parts of a report that compare the replay with the recording.
+fn comparison(report: &Value) -> Value {
+    json!([report["same"], report["first_difference"]["event"], report["corrections"]])
+}
+
+#[test]
+fn each_run_repeats_or_names_its_correction() {
+    let mut corrected = 0;
+    for release in &KEPT[2..] {
+        let names = release.files("-cluster.run");
+        assert!(
+            ["client", "go", "rust"].iter().all(|kind| names.contains(&format!("{kind}-cluster.run"))),
+            "{names:?}"
+        );
+        for name in names.iter().filter(|name| !name.starts_with("go-")) {
+            let row = CORRECTED.iter().find(|(version, file, ..)| *version == release.version && file == name);
+            corrected += usize::from(row.is_some());
+            let expected = row.map_or(json!([true, null, []]), |(.., event, text)| json!([false, event, [text]]));
+            assert_eq!(comparison(&replay(&release.file(name))), expected, "{}/{name}", release.version);
+        }
+    }
+    assert_eq!(corrected, CORRECTED.len());
+}
+
+#[test]
+fn a_difference_that_no_correction_causes_is_reported_as_such() {
+    let folder = tempfile::tempdir().unwrap();
+    let changed = folder.path().join("changed.run");
+    for (release, text) in [(&KEPT[2], "no known correction explains the difference"), (&KEPT[3], "✗ not as recorded")]
+    {
+        // With one more argument, the server ends after its first line.
+        let file = RunFile::read(&fs::read(release.file("client-cluster.run")).unwrap()).unwrap();
+        let is_ready = |event: &Event<'_>| matches!(event, Event::Effect(Effect::Printed { line: b"ready", .. }));
+        let after_ready = file.events().position(|(_, event)| is_ready(&event)).unwrap() + 1;
+        let mut parts = file.guests().to_vec();
+        let settings = String::from_utf8(parts.pop().unwrap().unpack().unwrap()).unwrap();
+        parts.push(PackedGuest::new(settings.replace(r#""args":["#, r#""args":["more","#).as_bytes()));
+        fs::write(&changed, file.with_guests(parts).write()).unwrap();
+        assert_eq!(comparison(&replay(&changed)), json!([false, after_ready, []]), "{}", release.version);
+        let (out, err, code) = raftbox(&["replay", changed.to_str().unwrap(), "--quiet"]);
+        assert!(code == 1 && out.contains(text), "{out}{err}");
+    }
+}
+
+#[test]
+fn a_run_that_is_shrunk_keeps_its_machine() {
+    let folder = tempfile::tempdir().unwrap();
+    let (saved, small) = (KEPT[2].file("client-cluster.run"), folder.path().join("small.run"));
+    let (out, err, _) = raftbox(&["shrink", saved.to_str().unwrap(), "--out", small.to_str().unwrap()]);
+    assert!(small.exists(), "{out}{err}");
+    assert_eq!(comparison(&replay(&small)), json!([true, null, []]));
+}
