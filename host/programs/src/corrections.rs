@@ -1,6 +1,6 @@
 //! The versions of the simulated machine, and the differences between them.
 //!
-//! A saved cluster runs on the version that saved it, so it repeats: each later [`Addition`] is off. Only a [`Correction`] applies to
+//! A saved cluster runs on the version that saved it, so it repeats: each later addition is off. Only a [`Correction`] applies to
 //! every version, because it replaces a result that no real machine gives. It can change a saved run, and [`explain`] then names it.
 
 use raftbox_abi::boundary::status;
