@@ -5,7 +5,7 @@
 //! | data | place |
 //! |---|---|
 //! | most keys | JSON in two entries of `node`, under names that no setting can have |
-//! | `start` and `restart` | entries of `log`, under names that no rule can have |
+//! | `start`, `restart` and later keys of a program | entries of `log`, under names that no rule can have |
 //! | `[setup]` | one more client, with a mark in its `log` |
 //! | verbs | a private field in the fact of an `expect` |
 //!
@@ -24,26 +24,34 @@ use serde_json::Value;
 use std::collections::BTreeMap;
 use std::str::FromStr;
 
-/// Lists fields of a table, as [`Keys`].
+/// Lists fields as [`Keys`]: `keys!(disk: a b)`, or `keys!(scenario.disk: a b)` for a table within another.
 macro_rules! keys {
     ($table:ident: $($key:ident)*) => {
         (stringify!($table), vec![$((stringify!($key), &mut $table.$key as &mut dyn Key)),*])
     };
+    ($outer:ident.$table:ident: $($key:ident)*) => {
+        (stringify!($table), vec![$((stringify!($key), &mut $outer.$table.$key as &mut dyn Key)),*])
+    };
 }
 
-/// The keys since release 0.1.3, such as `keys!(disk: a b)`. Their order is part of a digest, so a new one goes to the end.
+/// The keys after release 0.1.3, with one `keys!` for each table. Their order is part of a digest, so a new one goes to the end.
 fn later_keys(_scenario: &mut Scenario) -> Vec<Keys<'_>> {
     Vec::new()
 }
 
+/// The same for the table of any program.
+fn later_keys_of_program(_program: &mut Program) -> Vec<Keys<'_>> {
+    Vec::new()
+}
+
 /// The keys of release 0.1.3. [`AddedKeys`] reads the same JSON, so this list cannot grow.
-fn added_keys(Scenario { faults, disk, clock, client, .. }: &mut Scenario) -> Vec<Keys<'_>> {
+fn added_keys(scenario: &mut Scenario) -> Vec<Keys<'_>> {
     let mut all = vec![
-        keys!(faults: kill terminate blackout bridge leader after),
-        keys!(disk: names size stale_cache rot),
-        keys!(clock: date),
+        keys!(scenario.faults: kill terminate blackout bridge leader after),
+        keys!(scenario.disk: names size stale_cache rot),
+        keys!(scenario.clock: date),
     ];
-    if let Some(client) = client {
+    if let Some(client) = &mut scenario.client {
         all.push(keys!(client: headers answer mismatch rejected unknown padding workload release state admin));
     }
     all
@@ -52,16 +60,17 @@ fn added_keys(Scenario { faults, disk, clock, client, .. }: &mut Scenario) -> Ve
 /// The name of a table, and some of its fields with their names.
 type Keys<'a> = (&'static str, Vec<(&'static str, &'a mut dyn Key)>);
 
-/// An entry of `node` with keys.
-struct Entry {
+/// An entry of `node` or `log` that has some keys of a `T`.
+struct Entry<T> {
     name: &'static str,
-    keys: fn(&mut Scenario) -> Vec<Keys<'_>>,
+    keys: fn(&mut T) -> Vec<Keys<'_>>,
 }
 
-const ADDED: Entry = Entry { name: "added keys", keys: added_keys };
-const LATER: Entry = Entry { name: "later keys", keys: later_keys };
+const ADDED: Entry<Scenario> = Entry { name: "added keys", keys: added_keys };
+const LATER: Entry<Scenario> = Entry { name: "later keys", keys: later_keys };
 
-/// The entries of `log`.
+// The entries of `log`.
+const LATER_OF_PROGRAM: Entry<Program> = Entry { name: "(later keys)", keys: later_keys_of_program };
 const START: &str = "(start)";
 const RESTART: &str = "(restart)";
 const SETUP: &str = "(setup)";
@@ -88,28 +97,25 @@ fn object(members: &mut dyn Iterator<Item = (&str, Option<String>)>) -> Option<S
     (!members.is_empty()).then(|| format!("{{{}}}", members.join(",")))
 }
 
-impl Entry {
-    fn store(&self, scenario: &mut Scenario) {
+impl<T> Entry<T> {
+    /// Returns the name and the JSON of the entry, unless all its keys have their defaults.
+    fn store(&self, from: &mut T) -> Option<(String, String)> {
         let table =
             |(table, keys): Keys<'_>| (table, object(&mut keys.iter().map(|(name, key)| (*name, key.to_json()))));
-        let json = object(&mut (self.keys)(scenario).into_iter().map(table));
-        if let Some(json) = json {
-            scenario.node.insert(self.name.into(), Setting::Text(json));
-        }
+        Some((self.name.into(), object(&mut (self.keys)(from).into_iter().map(table))?))
     }
 
-    fn load(&self, scenario: &mut Scenario, mistakes: &mut Vec<WrongKey>) {
-        let Some(json) = scenario.node.remove(self.name) else { return };
+    fn load(&self, json: Option<String>, into: &mut T, mistakes: &mut Vec<WrongKey>) {
+        let Some(json) = json else { return };
         let unknown = |what: String| WrongKey {
             key: "node".into(),
             what: format!("a later release of raftbox wrote this scenario: {what}"),
         };
-        let tables: BTreeMap<String, serde_json::Map<String, Value>> =
-            match serde_json::from_slice(json.to_string().as_bytes()) {
-                Ok(tables) => tables,
-                Err(error) => return mistakes.push(unknown(error.to_string())),
-            };
-        let mut known = (self.keys)(scenario);
+        let tables: BTreeMap<String, serde_json::Map<String, Value>> = match serde_json::from_slice(json.as_bytes()) {
+            Ok(tables) => tables,
+            Err(error) => return mistakes.push(unknown(error.to_string())),
+        };
+        let mut known = (self.keys)(into);
         for (table, values) in tables {
             for (name, value) in values {
                 let mut fields = known.iter_mut().filter(|(own, _)| *own == table).flat_map(|(_, keys)| keys);
@@ -158,7 +164,8 @@ impl Scenario {
     #[must_use]
     pub fn store(&self) -> stored::Scenario {
         let mut with_entries = self.clone();
-        [ADDED, LATER].iter().for_each(|entry| entry.store(&mut with_entries));
+        let entries = [ADDED, LATER].map(|entry| entry.store(&mut with_entries));
+        with_entries.node.extend(entries.into_iter().flatten().map(|(name, json)| (name, Setting::Text(json))));
         stored::Scenario {
             program: self.program.as_ref().map(Program::store),
             client: self.store_clients(),
@@ -212,7 +219,9 @@ impl stored::Scenario {
             step: load_steps(&self.step),
             ..self.load_common()
         };
-        [ADDED, LATER].iter().for_each(|entry| entry.load(&mut scenario, mistakes));
+        for entry in [ADDED, LATER] {
+            entry.load(scenario.node.remove(entry.name).map(|json| json.to_string()), &mut scenario, mistakes);
+        }
         scenario
     }
 
@@ -252,6 +261,7 @@ impl Program {
         stored.other = self.other.iter().map(Self::store).collect();
         stored.log.extend(self.start.as_ref().map(|start| (START.into(), start.to_string())));
         stored.log.extend(self.restart.as_ref().map(|restart| (RESTART.into(), restart.to_string())));
+        stored.log.extend(LATER_OF_PROGRAM.store(&mut self.clone()));
         stored
     }
 }
@@ -262,6 +272,7 @@ impl stored::Program {
         program.protocol = parse(self.protocol.clone(), format!("{table}.protocol"), mistakes);
         program.start = parse(program.log.remove(START), format!("{table}.start"), mistakes);
         program.restart = parse(program.log.remove(RESTART), format!("{table}.restart"), mistakes);
+        LATER_OF_PROGRAM.load(program.log.remove(LATER_OF_PROGRAM.name), &mut program, mistakes);
         for (place, other) in self.other.iter().enumerate() {
             program.other.push(other.load(&format!("{table}.other.{place}"), mistakes));
         }
