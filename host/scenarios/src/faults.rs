@@ -36,6 +36,12 @@
 //!
 //! `replace` always removes the same member. Two replaced nodes could elect a third one that does not know of their
 //! removal, since an empty disk does not remember a vote.
+//!
+//! | a kind that | is also in |
+//! |---|---|
+//! | only programs have, or only guests | [`Faults::OF_PROGRAMS`], or [`FAULTS_OF_GUESTS`](crate::swarm::FAULTS_OF_GUESTS) |
+//! | a program can be spared | `MACHINE_FAULTS` in `program/check.rs`. If it hits several machines, its schedule asks `Scenario::spares` for each |
+//! | Raft need not survive | [`raftbox_check::assumptions`], and `LASTING` in the scheduler's `bursts.rs` if the damage stays |
 
 use super::fact::Fact;
 use super::mistake::{Checked, unknown, wrong};
