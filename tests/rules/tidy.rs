@@ -92,7 +92,7 @@ fn only_the_boundary_is_foreign() {
     let foreign = [
         "host/sim/src/engine/wasmtime",
         "host/sim/src/cache.rs",
-        "host/programs/src/kernel/fibers/memory.rs",
+        "host/programs/src/process/fibers/memory.rs",
         "host/toolchain/rust",
     ];
     absent("host", &["unsafe "], &foreign, "only the engine and the cache load compiled code");

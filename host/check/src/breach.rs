@@ -1,4 +1,4 @@
-//! A violation as data. Accounts, causes and shrinking read its fields; only people read its text.
+//! A violation as data. Accounts, causes and shrinking read its fields, and no code takes a fact from its text.
 
 use crate::mentions::Mentions;
 use raftbox_event::{Endpoint, Micros, NodeId};
@@ -29,7 +29,8 @@ pub struct Breach {
     pub term: Option<u64>,
     /// Its kind.
     pub kind: BreachKind,
-    /// The wrong step in words.
+    /// The wrong step in words. Without its numbers it also tells the causes of one property apart, and ledgers store that key. So new
+    /// words count as another cause when `raftbox merge` joins ledgers of two versions.
     pub sentence: String,
     /// The place of the rule in the paper or the thesis.
     pub section: Option<Cow<'static, str>>,

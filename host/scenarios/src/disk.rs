@@ -25,7 +25,7 @@ pub struct Disk {
     /// The most bytes of the files that a program's machine writes to.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub size: Option<Size>,
-    /// Whether a sync does not save the data of a failed one even after a restart of the program, as on ext4.
+    /// Whether the data of a failed sync stays unsaved after a restart of the program, as on ext4.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub stale_cache: bool,
     /// The files of programs in which `rot` changes a byte, such as `*.blk`.

@@ -176,7 +176,7 @@ pub struct Disk {
     durable: Files,
     /// The content as the node reads it, if it was built and differs from `durable`.
     current: Option<Files>,
-    /// Whether a sync failed in this boot. The node then reads data that will never be durable.
+    /// Whether a sync failed in this boot. The node then reads data that may never be durable.
     failed: bool,
     operations: VecDeque<Operation>,
     /// The bytes of the writes among `operations`.
@@ -428,7 +428,8 @@ impl Disk {
         }
     }
 
-    /// Lets the next sync of each file save the bytes that failed syncs have given up.
+    /// Lets the next sync of each file save the bytes that failed syncs have given up. Each start of a program calls this, unless
+    /// the scenario has `disk.stale_cache`.
     #[cfg(any(test, feature = "wasmtime"))]
     pub(super) fn retry_failed_writes(&mut self) {
         self.retried.append(&mut self.given_up);
