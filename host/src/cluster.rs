@@ -30,6 +30,7 @@ use crate::{Error, Outcome, Search, pack, site};
 use raftbox_event::trace::Keep;
 use raftbox_explain::failure::FailureAccount;
 use raftbox_scenario::judgement::{Failure, first_breach};
+use raftbox_sim::bug;
 use raftbox_tools::error::wrong;
 use raftbox_tools::files;
 use raftbox_tools::hunt::{self, DETERMINISM, cores, judge};
@@ -166,9 +167,15 @@ impl Cluster {
         }
         self.mistake.clone().map_or(Ok(()), |mistake| Err(wrong(mistake)))?;
         let recipe = Recipe::read(&self.name, self.is_file, &self.changes)?;
-        let built = recipe.build(&self.environment, &mut std::io::stderr())?;
-        built.check_settings(0)?;
+        let built = bug::catch_in(None, || recipe.build(&self.environment, &mut std::io::stderr()))?;
+        bug::catch_in(Some(0), || built.check_settings(0))?;
         Ok(self.built.get_or_init(|| built))
+    }
+
+    /// Works on a seed. A bug in raftbox ends that with an error.
+    fn with_seed<T>(&self, seed: u64, work: impl FnOnce(&Built) -> Result<T, Error>) -> Result<T, Error> {
+        let built = self.built()?;
+        bug::catch_in(Some(seed), || work(built))
     }
 
     /// Returns a search over these seeds.
@@ -185,48 +192,54 @@ impl Cluster {
     }
 
     fn judge(&self, seed: u64) -> Result<hunt::Outcome, Error> {
-        let built = self.built()?;
-        Ok(with_engine!(built.nodes.engine()?, |engine| judge(engine, &built.header(seed)))?)
+        self.with_seed(seed, |built| {
+            Ok(with_engine!(built.nodes.engine()?, |engine| judge(engine, &built.header(seed)))?)
+        })
     }
 
     /// Returns what happens in a seed, as `raftbox run` prints it: faults, elections and the output of programs.
     pub fn story(&self, seed: u64) -> Result<String, Error> {
-        Ok(self.built()?.story(seed)?)
+        self.with_seed(seed, |built| Ok(built.story(seed)?))
     }
 
     /// Returns the account of the first violation in a seed, or `None` if there is none. This runs the seed twice.
     pub fn account(&self, seed: u64) -> Result<Option<FailureAccount>, Error> {
-        let (built, outcome) = (self.built()?, self.judge(seed)?);
-        let Some(breach) = first_breach(&outcome.failures) else { return Ok(None) };
-        Ok(built.nodes.account(&built.header(seed), breach)?)
+        self.with_seed(seed, |built| {
+            let outcome = self.judge(seed)?;
+            let Some(breach) = first_breach(&outcome.failures) else { return Ok(None) };
+            Ok(built.nodes.account(&built.header(seed), breach)?)
+        })
     }
 
     /// Reduces a failing seed to the few faults and nodes that it needs, and writes these as a file for [`open`](Self::open). Returns
     /// its text, or `None` if the seed violates no property.
     pub fn shrink(&self, seed: u64, file: impl AsRef<Path>) -> Result<Option<String>, Error> {
-        let (built, file) = (self.built()?, file.as_ref());
-        files::check_new("shrink", file, "# It violates ", "shrunk scenario")?;
-        let (header, ends) = (built.header(seed), AtomicBool::new(false));
-        let shrunk = built.nodes.shrink(&header, None, &self.environment, cores(), &mut |_, _| (), &ends)?;
-        let Some(mut shrunk) = shrunk else { return Ok(None) };
-        shrunk.plan.scenario.place_programs(file.parent().unwrap_or(Path::new("")))?;
-        let text = told(&shrunk, &format!("Shrunk from {}, seed {seed}.", self.name));
-        files::write_new("shrink", file, text.as_bytes()).map(|_| Some(text))
+        self.with_seed(seed, |built| {
+            let file = file.as_ref();
+            files::check_new("shrink", file, "# It violates ", "shrunk scenario")?;
+            let (header, ends) = (built.header(seed), AtomicBool::new(false));
+            let shrunk = built.nodes.shrink(&header, None, &self.environment, cores(), &mut |_, _| (), &ends)?;
+            let Some(mut shrunk) = shrunk else { return Ok(None) };
+            shrunk.plan.scenario.place_programs(file.parent().unwrap_or(Path::new("")))?;
+            let text = told(&shrunk, &format!("Shrunk from {}, seed {seed}.", self.name));
+            files::write_new("shrink", file, text.as_bytes()).map(|_| Some(text))
+        })
     }
 
     /// Saves a seed with its nodes, for [`replay`](Self::replay) and `raftbox serve FILE` on any machine. The file has the variables
     /// that programs get from your shell.
     pub fn save(&self, seed: u64, file: impl AsRef<Path>) -> Result<(), Error> {
         files::check_out(file.as_ref())?;
-        let built = self.built()?;
-        files::write_run(file.as_ref(), &built.nodes.record(&built.header(seed), Keep::All)?).map(drop)
+        let run = self.with_seed(seed, |built| Ok(built.nodes.record(&built.header(seed), Keep::All)?))?;
+        files::write_run(file.as_ref(), &run).map(drop)
     }
 
     /// Writes a seed as one HTML file, to watch it in a browser. This needs the feature `full`, or a checkout of raftbox.
     pub fn page(&self, seed: u64, file: impl AsRef<Path>) -> Result<(), Error> {
-        let built = self.built()?;
-        let (header, page) = (built.header(seed), site::html::Page::find(file.as_ref(), &self.environment)?);
-        page.write(&built.nodes, &header, &header.bytes(), None)
+        self.with_seed(seed, |built| {
+            let (header, page) = (built.header(seed), site::html::Page::find(file.as_ref(), &self.environment)?);
+            page.write(&built.nodes, &header, &header.bytes(), None)
+        })
     }
 
     /// Writes the built nodes and their files into one file. Other machines [`open`](Self::open) it, and need neither Go nor Rust.
@@ -237,13 +250,15 @@ impl Cluster {
 
     /// Runs a saved run again. If it differs from the file, it fails with the property `determinism`.
     pub fn replay(file: impl AsRef<Path>) -> Result<Outcome, Error> {
-        let run = files::read_run(file.as_ref())?;
-        let nodes = Nodes::recorded(file.as_ref(), &run, None, &Environment::of_library())?;
-        let mut outcome = hunt::Outcome::of(&run.header(), &nodes.replay(&run, Keep::Nothing)?, None);
-        if let Some(recorded) = run.head.digest.filter(|recorded| *recorded != outcome.digest) {
-            let what = format!("the file has the digest {recorded}; `raftbox replay` shows the first difference");
-            outcome.failures.insert(0, Failure::new(DETERMINISM, Some(0), what));
-        }
-        Ok(outcome.store())
+        bug::catch_in(None, || {
+            let run = files::read_run(file.as_ref())?;
+            let nodes = Nodes::recorded(file.as_ref(), &run, None, &Environment::of_library())?;
+            let mut outcome = hunt::Outcome::of(&run.header(), &nodes.replay(&run, Keep::Nothing)?, None);
+            if let Some(recorded) = run.head.digest.filter(|recorded| *recorded != outcome.digest) {
+                let what = format!("the file has the digest {recorded}; `raftbox replay` shows the first difference");
+                outcome.failures.insert(0, Failure::new(DETERMINISM, Some(0), what));
+            }
+            Ok(outcome.store())
+        })
     }
 }

@@ -23,6 +23,7 @@ pub(crate) use runner::{Reduced, Runner, Scheduling, See};
 
 use crate::environment::{Environment, quoted, spaced};
 use crate::{Error, Outcome, Search, pack};
+use raftbox_sim::bug;
 use raftbox_toolchain::go::SCHEDULE;
 use raftbox_toolchain::go::flags::Flags;
 use raftbox_tools::error::wrong;
@@ -121,6 +122,11 @@ impl Test {
         if let Some(built) = self.built.get() {
             return Ok(built);
         }
+        let runners = bug::catch_in(None, || self.build())?;
+        Ok(self.built.get_or_init(|| runners))
+    }
+
+    fn build(&self) -> Result<Vec<Runner>, Error> {
         let environment = Environment::of_library();
         let (binaries, before, after) = self.binaries(&environment)?;
         let runner =
@@ -130,7 +136,13 @@ impl Test {
         if runners.is_empty() {
             return Err(wrong(format!("{}: there are no tests to run", self.path.display())));
         }
-        Ok(self.built.get_or_init(|| runners))
+        Ok(runners)
+    }
+
+    /// Works on a seed. A bug in raftbox ends that with an error.
+    fn with_seed<T>(&self, seed: u64, work: impl FnOnce(&[Runner]) -> Result<T, Error>) -> Result<T, Error> {
+        let built = self.built()?;
+        bug::catch_in(Some(seed), || work(built))
     }
 
     /// Returns a search over these seeds.
@@ -143,20 +155,23 @@ impl Test {
     /// # Errors
     /// If the tests do not build, or cannot run. The same holds for all methods below.
     pub fn run(&self, seed: u64) -> Result<Outcome, Error> {
-        Ok(Runner::outcome(self.built()?, seed, false, &|_, _| ())?.store())
+        self.with_seed(seed, |built| Ok(Runner::outcome(built, seed, false, &|_, _| ())?.store()))
     }
 
     /// Returns what the tests print in a seed.
     pub fn output(&self, seed: u64) -> Result<String, Error> {
-        Ok(Runner::output(self.built()?, seed)?)
+        self.with_seed(seed, |built| Ok(Runner::output(built, seed)?))
     }
 
     /// Reduces a failing seed to the few interruptions that it needs, and returns the command that repeats it with these. With
     /// `--shrink`, that command prints the steps around them. Returns `None` if the seed passes.
     pub fn shrink(&self, seed: u64) -> Result<Option<String>, Error> {
-        let reduce =
-            |runner: &Runner| runner.shrink(seed, raftbox_tools::hunt::cores(), &AtomicBool::new(false)).transpose();
-        Ok(self.built()?.iter().find_map(reduce).transpose()?.map(|reduced| reduced.command))
+        self.with_seed(seed, |built| {
+            let reduce = |runner: &Runner| {
+                runner.shrink(seed, raftbox_tools::hunt::cores(), &AtomicBool::new(false)).transpose()
+            };
+            Ok(built.iter().find_map(reduce).transpose()?.map(|reduced| reduced.command))
+        })
     }
 
     /// Writes the built tests and their files into one file. Other machines run it with [`wasm`](Self::wasm), and need neither Go

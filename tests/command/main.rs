@@ -2,6 +2,7 @@
 
 mod accounts;
 mod aimed;
+mod bugs;
 mod builds;
 mod cli;
 mod clusters;

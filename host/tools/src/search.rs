@@ -24,6 +24,7 @@ use crate::hunt::{Hunt, Outcome, cores};
 use book::Book;
 use raftbox_scenario::judgement::Failure;
 use raftbox_scenario::released::failures::Broken;
+use raftbox_sim::bug;
 use raftbox_sim::engine::Abort;
 use std::collections::{BTreeMap, BTreeSet};
 use std::iter::Peekable;
@@ -135,7 +136,7 @@ impl<'a> Search<'a> {
     pub fn check(self) {
         let checked = || {
             if let (Ok(subject), Some(seed)) = (&self.subject, variable(SEED)?) {
-                println!("{}", (subject.story)(seed)?);
+                println!("{}", bug::catch_in(Some(seed), || (subject.story)(seed))?);
             }
             self.run().map(|summary| summary.problems())
         };
@@ -195,9 +196,11 @@ impl<'a> Search<'a> {
         let (summary, waiting) = (Summary::new(subject.about.clone(), wanted), BTreeMap::new());
         let mut results =
             Results { summary, order, waiting, again, book, observer, stop: &stop, budget, started: now() };
-        let worker = &subject.worker;
+        let worker = || bug::catch_in(None, || (subject.worker)(twice));
         let one = |worker: &mut Worker<'_>, seed: u64| {
-            let outcome = worker(seed)?;
+            // After an error the worker is unusable, so it must not start another seed.
+            let outcome =
+                bug::catch_in(Some(seed), || worker(seed)).inspect_err(|_| stop.store(true, Ordering::Relaxed))?;
             if fail_fast && outcome.as_ref().is_some_and(|outcome| !outcome.is_well()) {
                 // This thread must not start another seed before the result is known.
                 stop.store(true, Ordering::Relaxed);
@@ -209,11 +212,10 @@ impl<'a> Search<'a> {
         let seed_at = |place: u64| again[usize::try_from(place).expect("it is the place of one of them")];
         let mut ended = Ok(());
         if !again.is_empty() {
-            ended =
-                earlier.collect(|| worker(twice), |own, place| one(own, seed_at(place)), |new| results.follow(&new));
+            ended = earlier.collect(worker, |own, place| one(own, seed_at(place)), |new| results.follow(&new));
         }
         let unknown = |own: &mut Worker<'_>, seed| if known.contains(&seed) { Ok(None) } else { one(own, seed) };
-        let ended = ended.and_then(|()| all.collect(|| worker(twice), unknown, |new| results.follow(&new)));
+        let ended = ended.and_then(|()| all.collect(worker, unknown, |new| results.follow(&new)));
         let (summary, unwritten) = results.finish();
         Ok((summary, ended.err().map(Error::from).into_iter().chain(unwritten).collect()))
     }
