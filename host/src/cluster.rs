@@ -230,7 +230,7 @@ impl Cluster {
     /// that programs get from your shell.
     pub fn save(&self, seed: u64, file: impl AsRef<Path>) -> Result<(), Error> {
         files::check_out(file.as_ref())?;
-        let run = self.with_seed(seed, |built| Ok(built.nodes.record(&built.header(seed), Keep::All)?))?;
+        let run = self.with_seed(seed, |built| built.nodes.record(&built.header(seed), Keep::All))?;
         files::write_run(file.as_ref(), &run).map(drop)
     }
 

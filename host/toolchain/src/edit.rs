@@ -47,7 +47,7 @@ fn parse(text: &str) -> Vec<Edit<'_>> {
             (Some(edit), ("-", old)) => edit.old.push(old),
             (Some(edit), ("+", new)) => edit.new.push(new),
             (Some(edit), _) if ["if", "unless"].contains(&verb) => {
-                edit.conditions.push(Condition { file, text: argument, is_wanted: verb == "if" })
+                edit.conditions.push(Condition { file, text: argument, is_wanted: verb == "if" });
             }
             _ => edits.push(Edit { verb, file, argument, ..Edit::default() }),
         }
