@@ -6,6 +6,7 @@ use crate::engine::Abort;
 use std::cell::Cell;
 use std::io::Write as _;
 use std::panic::{AssertUnwindSafe, catch_unwind, set_hook, take_hook};
+use std::sync::Mutex;
 
 /// The exit code, which is the usual one of a panic.
 const EXIT_CODE: i32 = 101;
@@ -46,8 +47,10 @@ pub fn catch_in<T, E: From<Abort>>(seed: Option<u64>, work: impl FnOnce() -> Res
 
 /// Lets a panic of any thread end the process, before a report or a ledger gets a result of its run.
 pub fn exit_on_panic() {
-    let print = take_hook();
+    let (print, first) = (take_hook(), Mutex::new(()));
     set_hook(Box::new(move |panic| {
+        // One bug often hits several threads. Only the first one prints.
+        let _first = first.lock();
         print(panic);
         drop(writeln!(std::io::stderr(), "error: {}", describe(panic.payload())));
         std::process::exit(EXIT_CODE);
