@@ -94,6 +94,7 @@ impl Mappings {
     }
 
     /// Whether the memory of a process has all changes of its mapped files.
+    #[inline]
     pub(crate) fn are_fresh(&self, pid: u32) -> bool {
         self.all.iter().all(|mapping| mapping.pid != pid || mapping.stale.is_empty())
     }

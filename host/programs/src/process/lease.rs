@@ -43,12 +43,14 @@ impl Lease {
 impl Deref for Lease {
     type Target = Kernel;
 
+    #[inline]
     fn deref(&self) -> &Kernel {
         self.held.as_deref().expect(HELD)
     }
 }
 
 impl DerefMut for Lease {
+    #[inline]
     fn deref_mut(&mut self) -> &mut Kernel {
         self.held.as_deref_mut().expect(HELD)
     }
