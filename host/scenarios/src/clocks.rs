@@ -3,12 +3,12 @@
 use crate::faults::DRIFT_MAX;
 use crate::mistake::{Checked, of_programs, wrong};
 use crate::spelled::{Spelled, Value};
-use chrono::NaiveDate;
+use jiff::civil::{Date, date};
 use raftbox_event::units::Spans;
 use serde::{Deserialize, Serialize};
 
 /// The day on which a run starts, unless its scenario has a date.
-const FIRST_DAY: NaiveDate = NaiveDate::from_ymd_opt(2026, 1, 1).expect("this day exists");
+const FIRST_DAY: Date = date(2026, 1, 1);
 
 /// The clocks at the start.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -20,7 +20,7 @@ pub struct Clocks {
     pub drift: u32,
     /// The day on which a run of programs starts, such as `2027-03-01`.
     #[serde(skip_serializing_if = "Option::is_none")]
-    pub date: Option<Spelled<NaiveDate>>,
+    pub date: Option<Spelled<Date>>,
 }
 
 impl Default for Clocks {
@@ -38,13 +38,13 @@ impl Clocks {
 
     /// Returns the day on which a run starts.
     #[must_use]
-    pub fn first_day(&self) -> NaiveDate {
+    pub fn first_day(&self) -> Date {
         self.date.as_ref().map_or(FIRST_DAY, |date| *date.value())
     }
 
     /// Returns the seconds from the default start of a run to that day.
     pub(crate) fn offset_seconds(&self) -> i64 {
-        (self.first_day() - FIRST_DAY).num_seconds()
+        self.first_day().duration_since(FIRST_DAY).as_secs()
     }
 
     pub(crate) fn check(&self, has_programs: bool) -> Checked {
@@ -55,16 +55,18 @@ impl Clocks {
     }
 }
 
-impl Value for NaiveDate {
+impl Value for Date {
     const EXPECTED: &str = "a day in quotation marks, such as \"2027-03-01\"";
 
     fn parse(text: &str) -> Result<Self, String> {
-        let parts: Option<Vec<u16>> = text.split('-').map(|part| part.parse().ok()).collect();
-        let date = match parts.as_deref() {
-            Some(&[year @ 1970..2200, month, day]) => Self::from_ymd_opt(year.into(), month.into(), day.into()),
+        let parts: Option<Vec<i16>> = text.split('-').map(|part| part.parse().ok()).collect();
+        let date = || match parts.as_deref() {
+            Some(&[year @ 1970..2200, month, day]) => {
+                Self::new(year, month.try_into().ok()?, day.try_into().ok()?).ok()
+            }
             _ => None,
         };
-        date.ok_or_else(|| format!("date is {text:?}; expected a day from 1970 to 2199, such as \"2027-03-01\""))
+        date().ok_or_else(|| format!("date is {text:?}; expected a day from 1970 to 2199, such as \"2027-03-01\""))
     }
 }
 

@@ -2,7 +2,7 @@
 
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
-use chrono::NaiveDate;
+use jiff::civil::{Date, date};
 use raftbox_event::printable;
 use raftbox_scenario::Scenario;
 use std::collections::{BTreeSet, VecDeque};
@@ -78,7 +78,9 @@ fn certificates(sources: impl Iterator<Item = PathBuf>) -> Vec<PathBuf> {
 }
 
 /// Returns the first and the last day of each certificate in a PEM file. Days after 2049 count as the last one of that year.
-fn validities(file: &Path) -> Vec<[NaiveDate; 2]> {
+///
+/// This serves only a warning, and a library for X.509 would add about 2 % to the first build.
+fn validities(file: &Path) -> Vec<[Date; 2]> {
     let day = |digits: &[u8]| {
         let digits = str::from_utf8(digits).ok().filter(|text| text.bytes().all(|digit| digit.is_ascii_digit()))?;
         let century = if digits < "50" { 20 } else { 19 };
@@ -88,7 +90,7 @@ fn validities(file: &Path) -> Vec<[NaiveDate; 2]> {
         let der = STANDARD.decode(block.split('-').next()?.split_whitespace().collect::<String>()).ok()?;
         // The validity is a sequence of two times. Up to 2049 each has the tag 0x17, and the text YYMMDDhhmmssZ.
         let times = der.windows(25).find(|bytes| matches!(bytes, [0x30, 0x1e | 0x20, 0x17, 13, ..]))?;
-        let until = if times[17] == 0x17 { day(&times[19..])? } else { NaiveDate::from_ymd_opt(2049, 12, 31)? };
+        let until = if times[17] == 0x17 { day(&times[19..])? } else { date(2049, 12, 31) };
         Some([day(&times[4..10])?, until])
     };
     let is_small = fs::metadata(file).is_ok_and(|about| about.is_file() && about.len() <= PEM_BYTES_MAX);
