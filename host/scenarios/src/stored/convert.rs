@@ -305,8 +305,8 @@ macro_rules! common_variants {
         impl Act {
             /// Returns the stored form.
             #[must_use]
-            pub fn store(&self) -> stored::Act {
-                match self.clone() {
+            pub fn store(self) -> stored::Act {
+                match self {
                     $(Self::$variant $fields => stored::Act::$variant $fields,)*
                     newer => carry(newer),
                 }
@@ -353,7 +353,7 @@ impl Step {
     /// Returns the stored form.
     #[must_use]
     pub fn store(&self) -> stored::Step {
-        stored::Step { when: self.when.clone(), act: self.act.store() }
+        stored::Step { when: self.when.clone(), act: self.act.clone().store() }
     }
 }
 
