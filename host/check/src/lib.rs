@@ -84,8 +84,9 @@ use raftbox_abi::note::{Body, Note};
 use raftbox_event::{Cause, Effect, Endpoint, Event, Input, MessageName};
 pub use raftbox_observe::Observed;
 use raftbox_observe::builds::Builds;
-use released::Kept;
-pub use released::{Verdict, Violation};
+pub use released::Verdict;
+use released::violation::Kept;
+pub use released::violation::Violation;
 pub use ruling::{Missing, Ruling, Status};
 pub use wording::Wording;
 

@@ -2,12 +2,15 @@
 //!
 //! Released functions and old ledgers also hand such texts back. Only this file takes facts from the sentences of the checkers, and only for them.
 
+pub(crate) mod violation;
+
 use crate::mentions::number_after;
 use crate::programs::{LIVENESS, PROGRAMS};
 use crate::{Breach, BreachKind, Caveat, Checkers, LINEARIZABILITY, Missing, Ruling, Status};
 use raftbox_event::{Endpoint, Micros};
 use raftbox_observe::EventRef;
 use serde::Serialize;
+use violation::Violation;
 
 /// The verdict on a property in a run.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
@@ -63,33 +66,9 @@ impl Verdict {
     }
 }
 
-/// The first violation of a property.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Violation {
-    /// The number of the event that showed it, from 0.
-    pub event: u64,
-    /// The time of that event.
-    pub at: Micros,
-    /// A description of the violation.
-    pub what: String,
-}
-
 impl From<&Violation> for Verdict {
     fn from(Violation { event, at, what }: &Violation) -> Self {
         Self::Violated { event: *event, at: *at, what: what.clone() }
-    }
-}
-
-/// A violation that a checker keeps, beside the form that [`Checkers::first_violation`] lends.
-#[derive(Clone, Debug)]
-pub(crate) struct Kept {
-    pub(crate) breach: Breach,
-    released: Violation,
-}
-
-impl From<Breach> for Kept {
-    fn from(breach: Breach) -> Self {
-        Self { released: Violation { event: breach.event, at: breach.at, what: breach.to_string() }, breach }
     }
 }
 
