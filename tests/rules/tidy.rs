@@ -145,12 +145,16 @@ fn the_page_stands_on_the_host_and_nothing_stands_on_the_page() {
     );
     for package in ["web", "web/engine", "web/explain", "web/gate"] {
         let manifest = manifest(&format!("{package}/Cargo.toml"));
-        let host = manifest.lines().find(|line| line.starts_with("raftbox = ")).unwrap();
-        assert!(host.contains("default-features = false"), "{package} takes more of the host than it needs");
+        let mut host = manifest.lines().filter(|line| line.starts_with("raftbox"));
+        assert!(!host.any(|line| line.contains("features")), "{package} takes more of the host than it needs");
     }
     let layers = ["event", "observe", "check", "scenarios", "gate", "sim", "programs", "toolchain", "explain", "tools"]
         .map(|layer| format!("host/{layer}"));
     for below in layers.iter().map(String::as_str).chain(["host", "node-guest", "node-guest/abi", "node-guest/bytes"]) {
+        assert!(
+            !below.starts_with("host/") || !manifest(&format!("{below}/Cargo.toml")).contains("\ndefault ="),
+            "the page would get the default features of {below}"
+        );
         assert!(!manifest(&format!("{below}/Cargo.toml")).contains("raftbox-web"), "{below} points to the page");
     }
 }
