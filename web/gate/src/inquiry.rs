@@ -81,8 +81,9 @@ impl Inquiry {
     /// Returns all lines that the programs print.
     #[must_use]
     pub fn output(&self) -> String {
+        let is_lab = recorded::is_one(&self.file.header());
         let lines = self.evidence.output().iter().map(|line| {
-            let is_tester = line.node > SERVERS_MAX && recorded::is_one(&self.file.header());
+            let is_tester = line.node > SERVERS_MAX && is_lab;
             let machine = if is_tester { "test".into() } else { Endpoint::of_node(line.node).to_string() };
             let text = line.text.replace('\t', "    ");
             json!({ "event": line.moment.event, "at_us": line.moment.at, "mark": machine, "text": printable(&text), "history": is_entry(&text) })
