@@ -17,7 +17,7 @@ const OVERTAKEN_MAX: u32 = 200;
 const BUSY: u32 = 25;
 const RARE: u32 = 64;
 
-/// What a thread waits for, besides a time.
+/// The event for which a thread waits, besides a time.
 #[derive(Debug, PartialEq, Eq)]
 pub(crate) enum WaitFor {
     Time,

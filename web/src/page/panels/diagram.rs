@@ -1,6 +1,6 @@
 //! The space-time diagram: a lane for each node, time downwards, messages as lines between lanes.
 //!
-//! What is marked and what is left out is [`Recording::diagram`](raftbox_explain::view::Recording::diagram)'s to say. Around the event
+//! [`Recording::diagram`](raftbox_explain::view::Recording::diagram) chooses the events to mark and to leave out. Around the event
 //! that is shown, bars beside the lanes tell what may have moved it, and what it may have moved: the past is a solid bar,
 //! the future a dashed one. Places are counted from an origin that seldom moves, so when the window moves on only what is
 //! new in it is drawn.

@@ -24,7 +24,7 @@ pub(super) const FENCE: u8 = 3;
 const POLLS: [&str; 8] =
     ["fd_filestat_get", "fd_pread", "fd_read", "lock", "path_filestat_get", "path_open", "sock_accept", "udp_receive"];
 
-/// What can happen before an atomic instruction.
+/// The action that can precede an atomic instruction.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Weight {
     /// Nothing.
