@@ -31,6 +31,7 @@ mod durable_state_monotonic;
 mod election_ends;
 mod election_safety;
 mod exactly_once;
+mod excuse;
 mod finding;
 mod guest_trap;
 pub mod history;
@@ -71,6 +72,7 @@ pub use claim::claim;
 #[doc(hidden)]
 pub use claim::known;
 use election_ends::ElectionEnds;
+pub use excuse::{Excuse, Ground};
 use finding::Finding;
 pub use linearizability::Contradiction;
 pub use liveness::Expected;
@@ -440,6 +442,21 @@ impl Checkers {
             }
         }
         rulings
+    }
+
+    /// The failures so far that do not count.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn excuses(&self) -> Vec<Excuse> {
+        if let Some(programs) = self.programs() {
+            return programs.excuses();
+        }
+        let unwanted = self.properties.findings().into_iter().filter(|(property, _)| !self.is_wanted(property));
+        let leases = unwanted.filter_map(|(property, finding)| {
+            let Breach { culprit, event, .. } = finding.excused()?.violation.breach;
+            Some(Excuse { property, node: culprit?.program(), event, ground: Ground::Clocks })
+        });
+        leases.collect()
     }
 
     fn is_wanted(&self, property: &str) -> bool {

@@ -31,7 +31,7 @@ pub use released::{Failure, Judged};
 pub use starts::{STABLE, Starts};
 
 use crate::assertions::{self, Assertion, Counts};
-use crate::{Missing, Ruling, Status, election_safety, liveness};
+use crate::{Excuse, Missing, Ruling, Status, election_safety, liveness};
 use client_checks::ClientChecks;
 use disks::Disks;
 use exits::Exits;
@@ -206,6 +206,13 @@ impl Programs {
         rulings.extend(self.log_rules_ruling());
         rulings.extend(history.map(|history| history.ruling.clone()));
         rulings
+    }
+
+    /// The failures so far that do not count.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn excuses(&self) -> Vec<Excuse> {
+        Vec::new()
     }
 
     /// Only a cluster whose logs name roles is known to be Raft, and must make progress with a majority.
