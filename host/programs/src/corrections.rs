@@ -17,8 +17,10 @@ impl Version {
     pub const V0_1_2: Self = Self(0);
     /// The machine of release 0.1.3.
     pub const V0_1_3: Self = Self(1);
+    /// The machine of release 0.1.4.
+    pub const V0_1_4: Self = Self(2);
     /// The machine of new runs.
-    pub const CURRENT: Self = Self::V0_1_3;
+    pub const CURRENT: Self = Self::V0_1_4;
 
     pub(crate) fn has(self, addition: Addition) -> bool {
         self >= addition.since()
