@@ -110,6 +110,9 @@ pub struct Program {
     /// The path of the value in the JSON that answers a read, such as `node.value`.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub answer: Option<String>,
+    /// Statuses and texts that mean that a key has no value.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub missing: Vec<Setting>,
     /// Statuses and texts that mean that a compare-and-set found another value.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub mismatch: Vec<Setting>,

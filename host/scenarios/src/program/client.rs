@@ -103,6 +103,7 @@ impl Program {
         let keys = [
             ("headers", !self.headers.is_empty(), &[Http, Etcd][..]),
             ("answer", self.answer.is_some(), &[Http]),
+            ("missing", !self.missing.is_empty(), own_requests),
             ("mismatch", !self.mismatch.is_empty(), own_requests),
             ("rejected", !self.rejected.is_empty(), own_requests),
             ("unknown", !self.unknown.is_empty(), own_requests),

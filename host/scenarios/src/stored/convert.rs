@@ -40,8 +40,8 @@ fn later_keys(_scenario: &mut Scenario) -> Vec<Keys<'_>> {
 }
 
 /// The same for the table of any program.
-fn later_keys_of_program(_program: &mut Program) -> Vec<Keys<'_>> {
-    Vec::new()
+fn later_keys_of_program(program: &mut Program) -> Vec<Keys<'_>> {
+    vec![keys!(program: missing)]
 }
 
 /// The keys of release 0.1.3. [`AddedKeys`] reads the same JSON, so this list cannot grow.

@@ -25,6 +25,7 @@ const CLUSTER: &str = r#"
     write = "PUT /lock {value}"
     headers = { a = "\"b\"" }
     answer = "value"
+    missing = ["no such key"]
     mismatch = [412]
     rejected = ["busy"]
     unknown = [500, "lost"]
