@@ -49,6 +49,7 @@ mod report;
 mod run;
 mod scenarios;
 mod schedules;
+mod scope;
 mod search;
 mod seeds;
 pub mod serve;
@@ -67,6 +68,7 @@ use crate::Error;
 use crate::cluster::Changes;
 use clap::builder::styling::{AnsiColor, Styles};
 use clap::{Args, Parser, Subcommand, ValueEnum, ValueHint};
+use deferred::DeferredErrors;
 use events::Filter;
 use raftbox_event::units::{Size, Span};
 use raftbox_scenario::{GUIDE, Scenario};
@@ -97,7 +99,7 @@ Exit codes:
   0  success
   1  a property was violated, or two runs differ
   2  the input is invalid; the message says where, and how to fix it
-  3  no result: a property could not be judged, seeds are missing, memory or time ran out, or a file could not be written
+  3  no result: a fault or a check never happened, a property could not be judged, seeds are missing, memory or time ran out, or a file could not be written
   130, 143  interrupted by Ctrl-C or by a signal to terminate, before anything failed";
 
 const USES: &str = "\
@@ -436,8 +438,6 @@ fn notes(is_text: bool, out: &mut dyn Write) -> Box<dyn Write + '_> {
 fn report(error: &Error, err: &mut dyn Write) -> u8 {
     let (text, code) = match error {
         Error::Input(_) | Error::Build(_) => (error.to_string(), code::INPUT),
-        // The reader closed the pipe, which is no error.
-        Error::Output(error) if error.kind() == io::ErrorKind::BrokenPipe => return code::WELL,
         _ => (error.to_string(), code::ABORTED),
     };
     for message in text.split(|c| c == '\n' && matches!(error, Error::File(_))) {
@@ -466,7 +466,8 @@ pub fn main_with(
         }
     };
     interrupts::reset();
-    let done = cli.execute(environment, out, err).and_then(|code| Ok(out.flush().map(|()| code)?));
+    let out = &mut DeferredErrors::new(out);
+    let done = cli.execute(environment, out, err).and_then(|code| out.finish().map(|()| code));
     if let Some(what) = cache::keep_small(environment) {
         drop(writeln!(err, "warning: {what}"));
     }
@@ -474,7 +475,12 @@ pub fn main_with(
 }
 
 impl Cli {
-    fn execute(self, environment: &Environment, out: &mut dyn Write, err: &mut dyn Write) -> Result<u8, Error> {
+    fn execute(
+        self,
+        environment: &Environment,
+        out: &mut DeferredErrors<'_>,
+        err: &mut dyn Write,
+    ) -> Result<u8, Error> {
         match self.command {
             None => match Self::parse_from(["raftbox", "run"]).command {
                 Some(Command::Run(run)) => run::run(&run, environment, out, err),

@@ -13,6 +13,7 @@ use raftbox_scenario::release::gzip;
 use raftbox_scenario::{Scenario, stored};
 use raftbox_tools::error::wrong;
 use raftbox_tools::files::{self, PACK_MARK};
+use raftbox_tools::scope::Scope;
 use serde::{Deserialize, Serialize};
 use std::path::{Path, PathBuf};
 
@@ -27,7 +28,12 @@ const BYTES_MAX: usize = 2 << 30;
 #[serde(rename_all = "lowercase")]
 enum Head {
     /// The parts are its guests. For programs they are those of a run file.
-    Cluster { scenario: Box<stored::Scenario>, seed: Option<u64> },
+    Cluster {
+        scenario: Box<stored::Scenario>,
+        seed: Option<u64>,
+        #[serde(default, skip_serializing_if = "Scope::is_empty")]
+        scope: Scope,
+    },
     /// The parts are the module of each test program, and then the files with these paths.
     Tests { binaries: Vec<Binary>, machine: Recording, files: Vec<PathBuf> },
 }
@@ -80,7 +86,8 @@ fn everything(disk: &Disk, paths: impl IntoIterator<Item = PathBuf>) -> Result<D
 
 /// Writes a cluster, and returns the size of the file.
 pub(crate) fn write_cluster(file: &Path, built: &Built) -> Result<u64, Error> {
-    let head = Head::Cluster { scenario: Box::new(built.scenario.store()), seed: built.seed };
+    let head =
+        Head::Cluster { scenario: Box::new(built.scenario.store()), seed: built.seed, scope: built.scope.clone() };
     match &built.nodes {
         Nodes::Guests(guests, _) => write(file, &head, &guests.modules()),
         Nodes::Programs(servers) => {
@@ -97,11 +104,12 @@ pub(crate) struct Packed {
     /// The names of the guests in its scenario.
     names: Vec<Option<String>>,
     parts: Vec<Vec<u8>>,
+    pub(crate) scope: Scope,
 }
 
 /// Reads a cluster: its scenario, the seed in its file, and its nodes.
 pub(crate) fn read_cluster(file: &Path) -> Result<(Scenario, Option<u64>, Packed), Error> {
-    let (Head::Cluster { scenario, seed }, parts) = read(file)? else {
+    let (Head::Cluster { scenario, seed, scope }, parts) = read(file)? else {
         return Err(wrong(format!(
             "{}: this pack has tests, not a cluster; run it with `raftbox test`",
             file.display()
@@ -109,13 +117,13 @@ pub(crate) fn read_cluster(file: &Path) -> Result<(Scenario, Option<u64>, Packed
     };
     let scenario = scenario.load_checked().map_err(|_| damaged(file))?;
     let names = scenario.guests().into_iter().map(|name| name.map(str::to_owned)).collect();
-    Ok((scenario, seed, Packed { file: file.to_owned(), names, parts }))
+    Ok((scenario, seed, Packed { file: file.to_owned(), names, parts, scope }))
 }
 
 impl Packed {
     /// Compiles the nodes for their scenario, which can have changed.
     pub(crate) fn compile(self, scenario: &Scenario, environment: &Environment) -> Result<Nodes, Error> {
-        let Self { file, names, parts } = self;
+        let Self { file, names, parts, .. } = self;
         if scenario.has_programs() {
             let servers = PackedServers::read(parts).ok_or_else(|| damaged(&file))?;
             return servers.compile(environment).map(Nodes::Programs);

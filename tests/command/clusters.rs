@@ -461,8 +461,8 @@ fn run_and_hunt_take_clusters_and_check_their_expectations() {
     }
     let idle = path("idle.toml");
     fs::write(&idle, "step = [{ at = '1s', do = 'crash', node = 'leader' }]\n[program]\nwasm = 'a.wasm'").unwrap();
-    let (said, _) = command(&["cluster", &idle, "--seeds", "0..3"]);
-    assert!(said.contains("(in every seed)") && said.contains("no server has logged"), "{said}");
+    let (said, code) = command(&["cluster", &idle, "--seeds", "0..3"]);
+    assert!(code == 3 && said.contains("never had an effect: no server has logged"), "{said}");
     let (said, code) = command(&["run", &met, "--nodes", "3"]);
     assert!(code == 0 && said.contains("S3: ready"), "{said}");
     let (said, code) = command(&["run", "calm", "--set", "x=1"]);

@@ -126,16 +126,17 @@ fn a_file_that_probably_means_something_else_gets_a_warning() {
         ("clock.date = '2026-12-26'", "", "s1.crt becomes valid during 2026-12-26"),
         ("clock.date = '2036-12-24'", "", "s1.crt expired on 2036-12-23"),
         ("program.args = ['/{key}', '-id={Node}']", "", "program passes {Node} on unchanged"),
-        ("program.log.vote = 'for {node}'", "--seeds 0..2", "in no seed `log.vote` matches a line"),
-        ("step = [{ at = '1s', do = 'crash', node = 'leader' }]", "--format json", "\"ignored_steps\":[\"step 1 "),
+        ("program.log.vote = 'for {node}'", "--seeds 0..2", "warning: `log.vote` matches no line"),
+        ("step = [{ at = '1s', do = 'resume', node = 'leader' }]", "--format json", "\"ignored_steps\":[\"step 1 "),
         ("", "--seeds 100", "only seed 100 ran"),
     ] {
         let (said, code) = run(&format!("{plain}{keys}"), flags);
         assert!(code == 0 && said.contains(text), "{text}: {said}");
     }
     let (said, _) = run(&format!("{plain}program.args = ['{{node}}']\nprogram.log.leader = 'ready'"), "--seeds 0..2");
-    let untested = "so they are untested: changes of leader, snapshots installed\n";
-    assert!(said.starts_with("ok") && said.lines().count() == 2 && said.ends_with(untested), "{said}");
+    let warnings = Vec::from_iter(said.lines().filter_map(|line| line.strip_prefix("· warning: no seed has reached ")));
+    assert!(said.starts_with("ok") && said.matches("warning").count() == 2, "{said}");
+    assert_eq!(warnings, ["changes of leader", "snapshots installed"]);
 }
 
 #[test]

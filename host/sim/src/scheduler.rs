@@ -64,7 +64,7 @@ use raftbox_scenario::plan::Plan;
 use raftbox_scenario::step::{Step, Survive, Sync};
 pub use raftbox_scenario::swarm;
 use raftbox_scenario::{Scenario, Sites};
-use script::{Number, Remark, Script};
+use script::{Miss, Number, Remark, Script};
 use starts::Starts;
 use std::collections::VecDeque;
 use sync_overrides::SyncOverrides;
@@ -307,9 +307,9 @@ impl Scheduler {
         self.script.remarks()
     }
 
-    /// The remarks about steps that did nothing.
-    pub(crate) fn ignored_steps(&self) -> &[Remark] {
-        &self.script.ignored
+    /// The steps that did nothing.
+    pub(crate) fn misses(&self) -> &[Miss] {
+        &self.script.misses
     }
 
     /// Removes the earliest item from the queue or the alarms.

@@ -5,7 +5,7 @@
 
 use crate::engine::{Abort, Engine};
 use crate::scheduler::healed_majority::{core, members_change};
-use crate::scheduler::script::Remark;
+use crate::scheduler::script::{Miss, Remark};
 use crate::scheduler::{Action, Rules, Scheduler};
 use crate::world::injector::Injector;
 use crate::world::turn::{LogLine, Turn};
@@ -320,11 +320,11 @@ impl<E: Engine<Turn>> Simulation<E> {
         self.scheduler.remarks()
     }
 
-    /// The remarks about steps that did nothing.
+    /// The steps that did nothing.
     #[doc(hidden)]
     #[must_use]
-    pub fn ignored_steps(&self) -> &[Remark] {
-        self.scheduler.ignored_steps()
+    pub fn misses(&self) -> &[Miss] {
+        self.scheduler.misses()
     }
 
     /// The time at which the fact `once` of the random faults became true, if it has.

@@ -1,6 +1,7 @@
 //! `cluster`: runs a cluster of programs with one seed or many. It does what `run` and `hunt` do, and prints as `go test` does.
 
 use super::account::Questions;
+use super::deferred::DeferredErrors;
 use super::events::Filter;
 use super::programs::Options;
 use super::run::Paths;
@@ -82,11 +83,12 @@ pub(super) struct Args {
 pub(super) fn run(
     args: &Args,
     environment: &Environment,
-    out: &mut dyn Write,
+    out: &mut DeferredErrors<'_>,
     err: &mut dyn Write,
 ) -> Result<u8, Error> {
     let (name, Options { seeds, twice, execution, keep, .. }) = (args.file.to_string_lossy(), &args.options);
-    let recipe = Recipe::read(&name, true, &Changes { scheduling: args.options.scheduling(), ..args.what.changes() })?;
+    let changes = &Changes { scheduling: args.options.scheduling(), ..args.what.changes() };
+    let recipe = Recipe::read(&name, true, changes)?;
     if !recipe.scenario.has_programs() {
         let what = "there is no table [program]; it says what the nodes run, for example go = \"./server\"";
         return Err(wrong(format!("{name}: {what}. `raftbox run` and `raftbox hunt` take scenarios of Raft guests")));
@@ -95,7 +97,8 @@ pub(super) fn run(
         Show { events: args.events, quiet: false, format: execution.reports.format, filter: args.filter.clone() };
     let search = ClusterSearch {
         layout: Layout::Cluster(show),
-        what: &args.what,
+        name: &name,
+        changes,
         seeds: seeds.clone(),
         twice: *twice,
         execution,
@@ -106,5 +109,5 @@ pub(super) fn run(
         keep: keep.as_deref(),
         share: args.share,
     };
-    search.run(recipe, environment, out, err)
+    search.run(Ok(recipe), environment, out, err)
 }

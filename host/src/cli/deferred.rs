@@ -4,23 +4,16 @@ use super::Error;
 use std::io::{self, ErrorKind, Write};
 
 /// An output that may fail, because its reader closes the pipe or the disk is full. Later text is lost, but the command
-/// still writes its files.
+/// still writes its files, and its exit code still has the result.
 pub(super) struct DeferredErrors<'a> {
     out: &'a mut dyn Write,
     /// The first error.
     error: Option<io::Error>,
-    /// Whether errors end the command, as with any other output.
-    is_strict: bool,
 }
 
 impl<'a> DeferredErrors<'a> {
     pub(super) fn new(out: &'a mut dyn Write) -> Self {
-        Self { out, error: None, is_strict: false }
-    }
-
-    /// Returns the output, in which errors end the command if `is_strict` is true.
-    pub(super) fn strict(self, is_strict: bool) -> Self {
-        Self { is_strict, ..self }
+        Self { out, error: None }
     }
 
     /// Whether nobody can read the output any more.
@@ -37,7 +30,7 @@ impl<'a> DeferredErrors<'a> {
 
     fn defer<T>(&mut self, result: io::Result<T>, otherwise: T) -> io::Result<T> {
         match result {
-            Err(error) if self.is_strict || error.kind() == ErrorKind::Interrupted => Err(error),
+            Err(error) if error.kind() == ErrorKind::Interrupted => Err(error),
             Err(error) => {
                 self.error = Some(error);
                 Ok(otherwise)

@@ -3,11 +3,12 @@
 //!
 //! One bug fails many seeds. So the text has only the first seed with each cause, unless the user wants all of them.
 
+use super::Environment;
 use super::account::{self, Explained};
 use super::paint::{BAD, BOLD, DOUBT, FAINT, GOOD, grouped, wrap};
-use super::report::{exit_code, next_note};
+use super::report::next_note;
+use super::scope::{self, Sign};
 use super::seeds::Reports;
-use super::{Environment, Signal, code, interrupts};
 use crate::Summary;
 use raftbox_check::needs::NEEDS;
 use raftbox_event::printable;
@@ -16,8 +17,9 @@ use raftbox_scenario::judgement::Failure;
 use raftbox_tools::hunt::DETERMINISM;
 use raftbox_tools::hunt::causes::{Cause, Tested};
 use raftbox_tools::hunt::ledger::Before;
-use raftbox_tools::hunt::tally::{Counts, Tally, is_log_rule};
-use raftbox_tools::search::{About, Stop};
+use raftbox_tools::hunt::tally::{Counts, Tally};
+use raftbox_tools::scope::{Scope, Topic};
+use raftbox_tools::search::{About, Conclusion, Stop};
 use serde_json::{Value, json};
 use std::collections::BTreeSet;
 use std::io::{self, Write};
@@ -64,14 +66,21 @@ fn stop(reason: Stop) -> (&'static str, &'static str) {
     }
 }
 
-/// Returns the exit code of some searches. A failure counts more than an interrupt.
+/// Whether searches of tests have run none. Each one may lack tests, if another has some.
+pub(super) fn lack_tests(summaries: &[Summary]) -> bool {
+    summaries.iter().filter_map(|summary| summary.scope().total(Topic::Test)).max() == Some(0)
+}
+
+/// Returns the exit code of some searches.
 pub(super) fn code_of(summaries: &[Summary]) -> u8 {
-    let has = |stop| summaries.iter().any(|summary| summary.stopped == Some(stop));
-    match exit_code(summaries.iter().flat_map(|summary| summary.failures.values().flatten())) {
-        code::WELL if has(Stop::Incomplete) => code::ABORTED,
-        code::WELL if has(Stop::Interrupted) => interrupts::received().map_or(code::ABORTED, Signal::code),
-        code => code,
-    }
+    let each = summaries.iter().map(|summary| match summary.conclusion() {
+        // `go test` and `cargo test` count it as a failed test.
+        Conclusion::FailedBuild if summary.about.tested == Tested::Test => Conclusion::Failure,
+        conclusion => conclusion,
+    });
+    scope::exit_code(
+        each.chain(lack_tests(summaries).then_some(Conclusion::NoResult)).min().unwrap_or(Conclusion::Pass),
+    )
 }
 
 /// Returns a failure as JSON. For programs, `name` is the machine or the test, and `message` follows it.
@@ -109,6 +118,10 @@ pub(super) fn summary_json(summary: &Summary) -> Value {
         "stopped": summary.stopped.map(|reason| stop(reason).0), "causes": Vec::from_iter(summary.by_cause().into_iter().map(cause)),
         "events": summary.events, "wall_us": u64::try_from(summary.wall.as_micros()).unwrap_or(u64::MAX),
     });
+    (whole["result"], whole["scope"]) = (json!(summary.conclusion()), scope::json(&summary.scope()));
+    if let Some(messages) = &about.build {
+        whole["build"] = json!(messages);
+    }
     if about.tested != Tested::Test {
         (whole["faults"], whole["occurred"], whole["reached"]) =
             (json!(tally.drawn), json!(tally.befell), json!(tally.reached));
@@ -142,7 +155,7 @@ impl<'a> Printer<'a> {
 
     /// Whether the text has a title and totals.
     fn has_frame(&self) -> bool {
-        self.is_hunt() && !self.is_quiet && self.reports.is_text()
+        self.is_hunt() && !self.is_quiet && self.reports.is_text() && self.about.build.is_none()
     }
 
     fn wrapped(&self, text: &str, indent: usize) -> String {
@@ -231,17 +244,19 @@ impl<'a> Printer<'a> {
             }
             return writeln!(out, "{whole}");
         }
+        if let Some(messages) = &self.about.build {
+            return writeln!(out, "{messages}\nFAIL\t{} [build failed]", self.about.name);
+        }
         for seed in &summary.mended {
             writeln!(out, "{GOOD}✓{GOOD:#} seed {seed} failed before, and passes now")?;
         }
         let (failed, ran, name) = (summary.failures.len(), counted(summary.seeds), &self.about.name);
         let rest = reason(summary).map_or_else(|| remark.to_owned(), |reason| format!("; {reason}"));
-        let (mark, style, word) = match (failed, summary.stopped) {
-            (0, None | Some(Stop::Budget)) => ('✓', GOOD, "ok  "),
-            (0, _) => ('?', DOUBT, "?   "),
-            _ => ('✗', BAD, "FAIL"),
-        };
+        let (conclusion, scope) = (summary.conclusion(), summary.scope());
+        let Sign { mark, style, word } = Sign::of(conclusion);
         let result = match failed {
+            0 if conclusion == Conclusion::NoResult && !scope.earns_pass() => format!("{ran}, no result{rest}"),
+            1.. if conclusion == Conclusion::NoResult => format!("no result in {failed} of {ran}{rest}"),
             0 if self.is_hunt() => format!("{ran}, no violations{rest}"),
             0 => format!("{ran}{rest}"),
             _ => format!("{failed} of {ran} failed{rest}"),
@@ -250,10 +265,13 @@ impl<'a> Printer<'a> {
             true => writeln!(out, "{style}{mark} {}{style:#}", self.wrapped(&result, 2))?,
             false => writeln!(out, "{word}\t{name}\t{result}")?,
         }
-        self.remarks(summary, out)?;
+        self.remarks(summary, &scope, out)?;
         self.causes(summary, out)?;
         if let Some(coverage) = summary.tally.coverage.summary() {
             writeln!(out, "  {FAINT}{coverage}{FAINT:#}")?;
+        }
+        for (label, text) in scope::overview(&scope).iter().filter(|_| !self.is_hunt()) {
+            writeln!(out, "  {FAINT}{}{FAINT:#}", self.wrapped(&format!("{label}: {text}"), 2))?;
         }
         let reached = summary.tally.reached.iter().filter(|(_, count)| **count > 0 && !self.is_hunt());
         let reached = Vec::from_iter(reached.map(|(name, count)| format!("{name} {}", grouped(*count))));
@@ -261,7 +279,7 @@ impl<'a> Printer<'a> {
             writeln!(out, "  {FAINT}{}{FAINT:#}", self.wrapped(&format!("reached: {}", reached.join(", ")), 2))?;
         }
         account::tell_each(accounts, self.environment, out)?;
-        if self.is_hunt() && !self.is_quiet { self.counts(&summary.tally, out) } else { Ok(()) }
+        if self.is_hunt() && !self.is_quiet { self.counts(&summary.tally, &scope, out) } else { Ok(()) }
     }
 
     /// Prints the end of a single run whose failures the user has seen: its status, and what only the search knows.
@@ -271,28 +289,23 @@ impl<'a> Printer<'a> {
             writeln!(out, "note: only seed {seed} ran; --seeds 0..{seed} runs {seed} seeds")?;
         }
         writeln!(out, "{status}")?;
+        // The report of a cluster's run has its scope already.
+        if self.about.tested == Tested::Test {
+            self.remarks(summary, &summary.scope(), out)?;
+        }
         for failure in summary.failures.values().flatten().filter(|failure| failure.property == DETERMINISM) {
             writeln!(out, "{}: {}", failure.property, failure.what)?;
         }
         summary.first().map_or(Ok(()), |seed| self.failures("", seed, &[], out))
     }
 
-    /// Prints what no seed has done.
-    fn remarks(&self, Summary { tally, seeds, .. }: &Summary, out: &mut dyn Write) -> io::Result<()> {
-        let steps = tally.never_happened().into_iter().map(|remark| format!("{remark} (in every seed)"));
-        let never = |(kind, name): (&str, &str)| match self.about.tested {
-            Tested::Guests => format!("the guest's property {name:?} ({kind}) was never reached"),
-            _ if is_log_rule(name) => format!("warning: in no seed {name}"),
-            _ => format!("warning: the assertion \"{name}\" ({kind}) was never true"),
-        };
+    /// Prints the exceptions and the gaps of the scope. A failure ends its run early, so the gaps of failed seeds say little.
+    fn remarks(&self, summary: &Summary, scope: &Scope, out: &mut dyn Write) -> io::Result<()> {
+        let Summary { tally, seeds, failures, .. } = summary;
+        scope::tell(scope, &|_| failures.is_empty() || (failures.len() as u64) < *seeds, self.environment, out)?;
         let lacks_notes = self.about.tested == Tested::Guests && tally.notes == 0 && *seeds > 0;
         let hint = next_note(&NEEDS, None).filter(|_| lacks_notes);
-        let none =
-            Vec::from_iter(tally.reached.iter().filter(|(_, count)| **count == 0).map(|(name, _)| name.as_str()));
-        let untested = (self.about.tested == Tested::Programs && !none.is_empty())
-            .then(|| format!("warning: no seed has reached these, so they are untested: {}", none.join(", ")));
-        let mut all = steps.chain(tally.never().into_iter().map(never)).chain(untested).chain(hint);
-        all.try_for_each(|text| writeln!(out, "{DOUBT}·{DOUBT:#} {}", self.wrapped(&text, 2)))
+        hint.map_or(Ok(()), |text| writeln!(out, "{DOUBT}·{DOUBT:#} {}", self.wrapped(&text, 2)))
     }
 
     /// Prints the number of seeds with each cause, and its shortest run. Prints nothing if all causes have one seed, because the text
@@ -319,15 +332,20 @@ impl<'a> Printer<'a> {
     }
 
     /// Prints how often each fault and state occurred.
-    fn counts(&self, tally: &Tally, out: &mut dyn Write) -> io::Result<()> {
+    fn counts(&self, tally: &Tally, scope: &Scope, out: &mut dyn Write) -> io::Result<()> {
         writeln!(out)?;
+        for (label, text) in scope::overview(scope) {
+            writeln!(out, "{FAINT}{label:<12}{FAINT:#}{}", self.wrapped(&text, 12))?;
+        }
         let list = |counts: &Counts| {
             let each = counts.iter().map(|(name, count)| format!("{name} {}", grouped(*count)));
             wrap(&each.collect::<Vec<_>>().join(", "), 12, self.environment.width)
         };
         let Tally { drawn, befell, reached, properties, .. } = tally;
         let mut never = Vec::new();
-        for (name, counts) in [("faults", drawn), ("occurred", befell), ("reached", reached)] {
+        // Ledgers before format 4 know only the drawn faults.
+        let drawn = scope.total(Topic::Fault).is_none().then_some(("faults", drawn));
+        for (name, counts) in drawn.into_iter().chain([("occurred", befell), ("reached", reached)]) {
             let (none, some): (Counts, Counts) = counts.clone().into_iter().partition(|(_, count)| *count == 0);
             never.extend(none.into_keys());
             if !some.is_empty() {

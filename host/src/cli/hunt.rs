@@ -1,6 +1,7 @@
 //! `hunt`: runs many seeds of a scenario, and prints every failure.
 
 use super::account::Questions;
+use super::deferred::DeferredErrors;
 use super::run::Paths;
 use super::search::{ClusterSearch, Layout};
 use super::seeds::Execution;
@@ -73,13 +74,16 @@ pub(super) struct Args {
 pub(super) fn hunt(
     args: &Args,
     environment: &Environment,
-    out: &mut dyn Write,
+    out: &mut DeferredErrors<'_>,
     err: &mut dyn Write,
 ) -> Result<u8, Error> {
-    let recipe = Recipe::read(&args.scenario, Recipe::is_file(&args.scenario), &args.what.changes())?;
+    let changes = &args.what.changes();
+    // This step builds the crate of a guest.
+    let recipe = Recipe::read(&args.scenario, Recipe::is_file(&args.scenario), changes);
     let search = ClusterSearch {
         layout: Layout::Hunt,
-        what: &args.what,
+        name: &args.scenario,
+        changes,
         seeds: Some(args.seeds.clone()),
         twice: args.twice,
         execution: &args.execution,

@@ -1,24 +1,54 @@
 //! The JUnit report of searches.
 
-use super::findings::reason;
+use super::findings::{lack_tests, reason};
+use super::scope::overview;
 use crate::Summary;
 use quick_junit::{NonSuccessKind, Report, TestCase, TestCaseStatus, TestSuite};
 use raftbox_scenario::judgement::Failure;
 
 use raftbox_tools::hunt::causes::Tested;
-use raftbox_tools::search::Stop;
+use raftbox_tools::search::{Conclusion, Stop};
 use std::collections::BTreeMap;
 use std::ops::Range;
 
 /// Returns the report of a command.
 pub(super) fn report(tool: &str, summaries: &[Summary]) -> String {
     let mut report = Report::new(format!("raftbox {tool}"));
-    report.add_test_suites(summaries.iter().map(suite));
-    report.to_string().expect("a report of texts can be written")
+    let lack_tests = lack_tests(summaries);
+    report.add_test_suites(summaries.iter().map(|summary| suite(summary, lack_tests)));
+    // XML has no form for these two characters.
+    report.to_string().expect("a report of texts can be written").replace(['\u{fffe}', '\u{ffff}'], "\u{fffd}")
+}
+
+/// Returns the status of a search as a whole. Failures have test cases of their own.
+fn status(found: &Summary, lack_tests: bool) -> TestCaseStatus {
+    let gaps = found.scope().gaps().into_iter().filter(|gap| gap.prevents_pass).map(|gap| gap.to_string());
+    let message = match (found.conclusion(), found.stopped) {
+        (Conclusion::FailedBuild, _) => Some("the build failed".into()),
+        // Seeds that never ran have not passed.
+        (_, Some(Stop::Interrupted | Stop::Incomplete | Stop::Error | Stop::Unread)) => reason(found),
+        (Conclusion::NoResult, _) if found.failures.is_empty() => Some(Vec::from_iter(gaps).join("\n")),
+        _ => lack_tests.then(|| "no test ran".into()),
+    };
+    let Some(message) = message else { return TestCaseStatus::success() };
+    let mut status = TestCaseStatus::non_success(NonSuccessKind::Error);
+    status.set_message(message);
+    if let Some(messages) = &found.about.build {
+        status.set_description(messages);
+    }
+    status
+}
+
+/// Returns the counts and the scope of a search as text.
+fn described(found: &Summary) -> String {
+    let (scope, counts) = (found.scope(), format!("{} seeds ran, and {} failed", found.seeds, found.failures.len()));
+    let overview = overview(&scope).into_iter().map(|(label, text)| format!("{label}: {text}"));
+    let gaps = scope.gaps().into_iter().map(|gap| gap.to_string());
+    Vec::from_iter([counts].into_iter().chain(overview).chain(scope.exceptions()).chain(gaps)).join("\n")
 }
 
 /// Returns the part for one search: a test case for each property or test that failed, and one for all seeds.
-fn suite(found: &Summary) -> TestSuite {
+fn suite(found: &Summary, lack_tests: bool) -> TestSuite {
     let about = &found.about;
     // The flags distinguish several hunts in one job.
     let name = &format!("{}{}", about.name, if about.tool == "hunt" { &about.flags } else { "" });
@@ -39,14 +69,8 @@ fn suite(found: &Summary) -> TestSuite {
         }
     }
     let Range { start, end } = about.seeds;
-    let mut status = TestCaseStatus::success();
-    if let (Some(Stop::Interrupted | Stop::Incomplete), Some(reason)) = (found.stopped, reason(found)) {
-        // Seeds that never ran have not passed.
-        status = TestCaseStatus::non_success(NonSuccessKind::Error);
-        status.set_message(reason);
-    }
-    let mut all = case(format!("seeds {start}..{end}"), status);
-    all.set_system_out(format!("{} seeds ran, and {} failed", found.seeds, found.failures.len()));
+    let mut all = case(format!("seeds {start}..{end}"), status(found, lack_tests));
+    all.set_system_out(described(found));
     suite.add_test_case(all);
     for ((property, is_violated), lines) in properties {
         let (kind, what) = if is_violated {

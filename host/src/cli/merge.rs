@@ -47,10 +47,10 @@ impl Observer for Failures<'_, '_> {
 pub(super) fn run(
     args: &Args,
     environment: &Environment,
-    out: &mut dyn Write,
+    out: &mut DeferredErrors<'_>,
     err: &mut dyn Write,
 ) -> Result<u8, Error> {
-    let (out, reports) = (&mut DeferredErrors::new(out), &args.reports);
+    let reports = &args.reports;
     reports.check_junit()?;
     let read = |file: &PathBuf| Ok((file.display().to_string(), files::read_text(file, "ledger")?));
     let ledgers = args.ledgers.iter().map(read).collect::<Result<Vec<_>, Error>>()?;

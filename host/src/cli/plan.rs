@@ -3,7 +3,7 @@
 use super::paint::{self, BAD, DOUBT, FAINT, GOOD, grouped};
 use super::{Environment, Error, Run, What, wrong};
 use crate::cluster::guests::Guests;
-use crate::cluster::{Built, Nodes, Recipe};
+use crate::cluster::{Built, Changes, Nodes, Recipe};
 use crate::environment::quoted;
 use raftbox_event::trace::Digest;
 use raftbox_scenario::Scenario;
@@ -62,7 +62,14 @@ impl Source {
         let nodes = Nodes::of_guests(guests, &scenario, environment)?;
         let header = nodes.header(written.link.plan.load());
         Ok((
-            Built { name: String::new(), changes: args.what.changes(), scenario, seed: Some(seed), nodes },
+            Built {
+                name: String::new(),
+                changes: args.what.changes(),
+                scenario,
+                seed: Some(seed),
+                nodes,
+                scope: Default::default(),
+            },
             header,
             Some(written),
         ))
@@ -134,13 +141,13 @@ impl Opened {
     }
 }
 
-/// Returns a line if a run is too short for its random faults, for each time without a unit, and if no node can ever win an
+/// Returns a line for each time without a unit, and if no node can ever win an
 /// election. Only the settings of the built-in node are known.
-pub(super) fn warnings(scenario: &Scenario, what: &What, environment: &Environment) -> String {
+pub(super) fn warnings(scenario: &Scenario, changes: &Changes, environment: &Environment) -> String {
     let of_built_in = || scenario.times_without_unit().into_iter().chain(scenario.no_leader_possible());
-    let settings = (what.guest.is_none() && !scenario.has_programs()).then(of_built_in).into_iter().flatten();
+    let settings = (changes.guest.is_none() && !scenario.has_programs()).then(of_built_in).into_iter().flatten();
     let line = |warning: String| format!("{DOUBT}!{DOUBT:#} {}\n", paint::wrap(&warning, 2, environment.width));
-    scenario.faults_begin_too_late().into_iter().chain(settings).map(line).collect()
+    settings.map(line).collect()
 }
 
 /// Returns the command that reproduces a run with this seed.

@@ -5,6 +5,7 @@ use super::deferred::DeferredErrors;
 use super::findings::{Printer, code_of};
 use super::paint::grouped;
 use super::schedules::Shrink;
+use super::scope::Sign;
 use super::seeds::Execution;
 use super::{EXIT_CODES, Environment, Error, code, files, interrupts, kept, notes, number_range, quantity, wrong};
 use crate::environment::{quoted, spaced};
@@ -18,6 +19,7 @@ use raftbox_programs::interrupt::Choice;
 use raftbox_programs::{Ending, Order, Outcome as Run};
 use raftbox_scenario::schedule::Overrides;
 use raftbox_tools::hunt::Outcome;
+use raftbox_tools::search::Conclusion;
 use std::io::Write;
 use std::ops::Range;
 use std::path::PathBuf;
@@ -207,7 +209,7 @@ impl<'a> Session<'a> {
                 printer.single(
                     &summary,
                     options.range().start,
-                    &(status(&name, summary.is_well(), run.time / 1_000) + remark(&run)),
+                    &(status(&name, summary.conclusion(), run.time / 1_000) + remark(&run)),
                     out,
                 )?;
             }
@@ -318,8 +320,8 @@ fn exit_status(code: u32) -> String {
 }
 
 /// Returns the last line of a single run, in the form of `go test`.
-pub(super) fn status(name: &str, is_well: bool, time: Micros) -> String {
-    let word = if is_well { "ok  " } else { "FAIL" };
+pub(super) fn status(name: &str, conclusion: Conclusion, time: Micros) -> String {
+    let word = Sign::of(conclusion).word;
     format!("{word}\t{name}\t{}", seconds(time).replace(' ', ""))
 }
 

@@ -26,6 +26,7 @@ use raftbox_sim::engine::Engine;
 use raftbox_sim::simulation::Record;
 use raftbox_sim::world::turn::Turn;
 use raftbox_tools::run_file::{Body, PackedGuest, RunFile};
+use raftbox_tools::search::Conclusion;
 use raftbox_tools::share_link::Written;
 use serde_json::{Value, json};
 use std::collections::VecDeque;
@@ -187,7 +188,7 @@ fn of_0_1_1(args: &Replay, environment: &Environment, out: &mut dyn Write) -> Re
         writeln!(out, "{object}")?;
     } else {
         out.write_all(if args.show.quiet { &[] } else { &run.output })?;
-        writeln!(out, "{}", status(&name, is_well, run.time))?;
+        writeln!(out, "{}", status(&name, if is_well { Conclusion::Pass } else { Conclusion::Failure }, run.time))?;
         match is_same {
             true => writeln!(out, "{GOOD}✓ as recorded{GOOD:#}")?,
             false => writeln!(out, "{BAD}✗ not as recorded{BAD:#}: another version of raftbox made this file")?,

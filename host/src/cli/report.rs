@@ -4,7 +4,8 @@ use super::account::Explained;
 use super::findings::failure_json;
 use super::paint::{BAD, BOLD, DOUBT, FAINT, GOOD, grouped, term, wrap};
 use super::state::State;
-use super::{Environment, Error, code};
+use super::{Environment, Error, code, scope};
+use crate::cluster::Built;
 use anstyle::Style;
 use raftbox_check::needs::{Need, NoteKinds};
 use raftbox_check::{Ruling, Status, TRAP};
@@ -17,8 +18,10 @@ use raftbox_scenario::expectation::Expectations;
 use raftbox_scenario::judgement::{Failure, failures};
 use raftbox_scenario::plan::Header;
 use raftbox_sim::scheduler::script::Remark;
-use raftbox_tools::hunt::Outcome;
 use raftbox_tools::hunt::causes::Tested;
+use raftbox_tools::hunt::{Outcome, tally};
+use raftbox_tools::scope::{Demand, Gap, Scope, Topic};
+use raftbox_tools::search::Conclusion;
 use serde_json::{Map, Value, json};
 use std::io::Write;
 
@@ -56,6 +59,11 @@ pub(super) struct Report<'a> {
     pub(super) rulings: &'a [Ruling],
     pub(super) nodes: &'a Nodes,
     pub(super) tally: Tally,
+    /// The counts for a search.
+    pub(super) counts: &'a tally::Tally,
+    pub(super) scope: Scope,
+    /// Whether gaps in the scope prevent a pass. A replay, a link and a lesson only repeat a run.
+    pub(super) is_test: bool,
     /// The remarks about steps. `None` in a replay, which performs no steps.
     pub(super) remarks: Option<&'a [Remark]>,
     /// The expectations of the scenario and its steps. `None` in a replay.
@@ -118,15 +126,24 @@ fn remarks(remarks: &[Remark]) -> Vec<String> {
 
 /// Returns the exit code for runs with these failures.
 pub(super) fn exit_code<'a>(failures: impl IntoIterator<Item = &'a Failure>) -> u8 {
-    let codes =
-        failures.into_iter().map(|failure| if failure.event.is_some() { code::VIOLATED } else { code::ABORTED });
-    codes.min().unwrap_or(code::WELL)
+    scope::exit_code(Conclusion::of(failures, &Scope::default(), None))
 }
 
 impl Report<'_> {
-    /// Whether the run has no failures.
+    /// Makes this the report of a new test, which passes only if it has the faults and checks of its file.
+    pub(super) fn asked_by(mut self, built: &Built) -> Self {
+        self.scope.merge(&built.scope);
+        Self { is_test: true, ..self }
+    }
+
+    fn conclusion(&self) -> Conclusion {
+        let nothing = Scope::default();
+        Conclusion::of(&self.failures(), if self.is_test { &self.scope } else { &nothing }, None)
+    }
+
+    /// Whether the run is a pass.
     pub(super) fn is_well(&self) -> bool {
-        self.failures().is_empty()
+        self.conclusion() == Conclusion::Pass
     }
 
     /// Returns the violated properties and the inconclusive ones.
@@ -135,16 +152,16 @@ impl Report<'_> {
         failures(&self.header.plan.scenario, expectations, self.rulings, self.events.saturating_sub(1))
     }
 
-    /// Returns the outcome, without its counts.
+    /// Returns the outcome.
     pub(super) fn outcome(&self) -> Outcome {
         let (seed, digest, events) = (self.header.plan.seed, self.digest, self.events);
-        Outcome { seed, digest, events, failures: self.failures(), tally: Default::default() }
+        Outcome { seed, digest, events, failures: self.failures(), tally: self.counts.clone() }
     }
 
     /// Returns the exit code. A run that differs from its recording counts as a violation. An inconclusive property is
     /// none.
     pub(super) fn code(&self, as_recorded: bool) -> u8 {
-        if as_recorded { exit_code(&self.failures()) } else { code::VIOLATED }
+        if as_recorded { scope::exit_code(self.conclusion()) } else { code::VIOLATED }
     }
 
     /// Returns a count per second of wall time.
@@ -160,6 +177,8 @@ impl Report<'_> {
         let Tally { acknowledged, failed, unknown } = self.tally;
         let whole = json!({
             "ok": self.is_well(),
+            "result": self.conclusion(),
+            "scope": scope::json(&self.scope),
             "scenario": self.header.plan.scenario.name,
             "seed": self.header.plan.seed,
             // Many readers of JSON round numbers above 2^53.
@@ -264,6 +283,14 @@ impl Report<'_> {
         for remark in remarks(self.remarks.unwrap_or_default()) {
             writeln!(out, "{DOUBT}·{DOUBT:#} {}", wrap(&printable(&remark), 2, environment.width))?;
         }
+        // The lines above have the other warnings that concern a single run.
+        let tells_gaps = self.is_test && self.failures().is_empty();
+        let lacks = |gap: &Gap| {
+            tells_gaps
+                && (gap.prevents_pass
+                    || matches!(gap.topic, Topic::Fault | Topic::Reached) && gap.demand > Demand::Warning)
+        };
+        scope::tell(&self.scope, &lacks, environment, out)?;
         for error in &self.errors {
             writeln!(out, "{BAD}!{BAD:#} {}", wrap(&printable(error), 2, environment.width))?;
         }

@@ -32,14 +32,12 @@ use std::path::{Path, PathBuf};
 pub(super) fn run(
     args: &Run,
     environment: &Environment,
-    out: &mut dyn Write,
+    out: &mut DeferredErrors<'_>,
     err: &mut dyn Write,
 ) -> Result<u8, Error> {
     let source = Source::of(args)?;
     let paths = Paths { out: &args.out, history: &args.history, html: &args.html, perfetto: &args.perfetto };
     let files = Files::prepare(paths, environment)?;
-    // A reader that stops early, or a full disk, must not prevent the files.
-    let out = &mut DeferredErrors::new(out).strict(!files.is_wanted());
     let (built, header, link) = source.build(args, environment, &mut notes(args.show.format == Format::Text, out))?;
     let (nodes, disk) = (&built.nodes, built.nodes.disk().recorder());
     // With --current, the run is not the run of the link.
@@ -50,6 +48,8 @@ pub(super) fn run(
     let watch = Watch::new(&header, &args.show, environment, out).with_own_guest(has_own_guest);
     let Watched { seen, record, turns } = watch.run(nodes.engine_on(&disk)?, &header, &identity, kept(args))?;
     let report = seen.report(&header, &record, turns);
+    // A link asks only for the run that it was made of.
+    let report = if link.is_none() { report.asked_by(&built) } else { report };
     let opened = link.as_ref().map(|link| Opened::of(link, &header, report.digest, args.current));
     let code = report.code(opened.as_ref().is_none_or(Opened::is_well));
     let compare = |written| compared_with_link(written, &record, nodes, environment);
@@ -78,7 +78,7 @@ pub(super) fn run(
         }
     } else {
         tell(&report, accounts, &args.show, environment, out)?;
-        write!(out, "{}", plan::warnings(&header.plan.scenario, &args.what, environment))?;
+        write!(out, "{}", plan::warnings(&header.plan.scenario, &built.changes, environment))?;
         writeln!(out, "{FAINT}digest      {FAINT:#}{}", report.digest)?;
         if let (Some(file), Ok(Some(bytes))) = (&args.out, &written) {
             let bytes = paint::grouped(*bytes);
@@ -108,18 +108,19 @@ pub(super) struct Shown {
 
 /// Prints a run up to its digest; the search adds the rest. A quiet run prints its timeline only if it fails.
 pub(super) fn show_seed(
-    header: &Header,
+    built: &Built,
+    seed: u64,
     show: &Show,
     is_quiet: bool,
     questions: &account::Questions,
     inquirer: &mut Inquirer<'_>,
     out: &mut dyn Write,
 ) -> Result<Shown, Error> {
-    let (environment, mut held) = (inquirer.environment, Vec::new());
+    let (header, environment, mut held) = (&built.header(seed), inquirer.environment, Vec::new());
     let watch = Watch::new(header, show, environment, if is_quiet { &mut held } else { &mut *out });
     let Watched { seen, record, turns } =
         watch.run(inquirer.nodes.engine()?, header, &header.bytes(), Keep::Nothing)?;
-    let report = seen.report(header, &record, turns);
+    let report = seen.report(header, &record, turns).asked_by(built);
     if !report.is_well() {
         out.write_all(&held)?;
     }

@@ -2,14 +2,14 @@
 
 use super::account::{Explained, Inquirer, Questions};
 use super::deferred::DeferredErrors;
-use super::findings::{Printer, code_of};
+use super::findings::{Printer, code_of, summary_json};
 use super::paint::{FAINT, grouped};
 use super::programs::status;
 use super::run::{Files, Paths, Shown, link_of_programs, show_seed};
 use super::seeds::Execution;
 use super::shrink::Destination;
-use super::{Environment, Error, Show, What, code, files, kept, notes, plan, wrong};
-use crate::cluster::{Built, Nodes, Recipe};
+use super::{Environment, Error, Show, code, files, kept, notes, plan, wrong};
+use crate::cluster::{Built, Changes, Nodes, Recipe};
 use crate::environment::quoted;
 use crate::{Summary, pack};
 use raftbox_tools::search::{About, examples};
@@ -29,7 +29,9 @@ pub(super) enum Layout {
 /// A search as the user has asked for it.
 pub(super) struct ClusterSearch<'a> {
     pub(super) layout: Layout,
-    pub(super) what: &'a What,
+    /// The scenario or file, as the user wrote it.
+    pub(super) name: &'a str,
+    pub(super) changes: &'a Changes,
     /// `None` stands for the usual seed of the cluster.
     pub(super) seeds: Option<Range<u64>>,
     pub(super) twice: bool,
@@ -47,25 +49,40 @@ impl ClusterSearch<'_> {
     /// Checks the flags, builds the cluster, and then packs or searches it. Returns the exit code.
     pub(super) fn run(
         self,
-        recipe: Recipe,
+        recipe: Result<Recipe, Error>,
         environment: &Environment,
-        out: &mut dyn Write,
+        out: &mut DeferredErrors<'_>,
         err: &mut dyn Write,
     ) -> Result<u8, Error> {
-        let out = &mut DeferredErrors::new(out);
         let execution = &self.execution.prepare(self.seeds.as_ref().unwrap_or(&(0..1)), err)?;
         self.shrink.map_or(Ok(()), Destination::check)?;
         let files = Files::prepare(self.paths, environment)?;
         if matches!(&self.layout, Layout::Cluster(show) if show.lists_events()) && !self.is_single() {
             return Err(wrong("--events needs a single seed, for example --seeds 17"));
         }
-        let built = recipe.build(environment, &mut notes(self.is_text(), out))?;
+        let built = recipe.and_then(|recipe| recipe.build(environment, &mut notes(self.is_text(), out)));
+        if let Err(Error::Build(messages)) = &built {
+            self.report_failed_build(execution, messages, out)?;
+        }
+        let built = built?;
         built.check_settings(self.range(&built).start)?;
         if let Some(file) = &execution.pack {
             return write_pack(file, &built, &mut notes(self.is_text(), out));
         }
         let inquirer = &mut Inquirer { nodes: &built.nodes, threads: execution.threads(), environment, err };
         ClusterSearch { execution, ..self }.search(&built, &files, inquirer, out)
+    }
+
+    /// Writes a failed build into all outputs but the text, which gets the error. Otherwise they could show an earlier pass.
+    fn report_failed_build(&self, execution: &Execution, messages: &str, out: &mut dyn Write) -> Result<(), Error> {
+        let about = About { seeds: self.seeds.clone().unwrap_or(0..1), ..self.changes.about(self.tool(), self.name) };
+        let summary = execution.failed_build(about, messages.to_owned())?;
+        writeln!(notes(!self.is_text(), out), "{}", summary_json(&summary))?;
+        execution.reports.write_junit(self.tool(), &[summary])
+    }
+
+    fn tool(&self) -> &'static str {
+        if let Layout::Hunt = self.layout { "hunt" } else { "cluster" }
     }
 
     fn is_text(&self) -> bool {
@@ -90,7 +107,7 @@ impl ClusterSearch<'_> {
     ) -> Result<u8, Error> {
         let (execution, seeds, is_text) = (self.execution, self.range(built), self.is_text());
         let is_hunt = matches!(self.layout, Layout::Hunt);
-        let mut subject = built.subject(if is_hunt { "hunt" } else { "cluster" });
+        let mut subject = built.subject(self.tool());
         let shown = self.show(built, inquirer, out)?;
         // Only these two options need another run of the seed.
         if let Some(shown) = shown.as_ref().filter(|_| !self.twice && execution.ledger.is_none()) {
@@ -99,7 +116,7 @@ impl ClusterSearch<'_> {
         let about = &About { seeds: seeds.clone(), ..subject.about.clone() };
         let printer = Printer {
             title_end: execution.describe(),
-            warnings: plan::warnings(&built.scenario, self.what, inquirer.environment),
+            warnings: plan::warnings(&built.scenario, self.changes, inquirer.environment),
             is_quiet: self.is_quiet && is_hunt,
             shows_run: shown.is_some(),
             ..Printer::new(about, &execution.reports, inquirer.environment)
@@ -136,9 +153,10 @@ impl ClusterSearch<'_> {
     /// Shows the run of a single seed, if the output has a place for it.
     fn show(&self, built: &Built, inquirer: &mut Inquirer<'_>, out: &mut dyn Write) -> Result<Option<Shown>, Error> {
         match &self.layout {
-            Layout::Cluster(show) if self.is_single() && (self.is_text() || show.lists_events()) => {
-                let header = built.header(self.range(built).start);
-                show_seed(&header, show, self.is_quiet, self.questions, inquirer, out).map(Some)
+            Layout::Cluster(show)
+                if self.is_single() && self.execution.has_first_seed() && (self.is_text() || show.lists_events()) =>
+            {
+                show_seed(built, self.range(built).start, show, self.is_quiet, self.questions, inquirer, out).map(Some)
             }
             _ => Ok(None),
         }
@@ -164,7 +182,7 @@ fn tell_result(
     // A ledger can add seeds that failed before, or skip this one.
     let is_all = summary.seeds == 1 && summary.first().is_none_or(|seed| seed == outcome.seed);
     if is_all && printer.reports.is_text() {
-        printer.single(summary, outcome.seed, &status(&printer.about.name, summary.is_well(), *time), out)
+        printer.single(summary, outcome.seed, &status(&printer.about.name, summary.conclusion(), *time), out)
     } else {
         printer.summary(summary, "", out)
     }
@@ -178,7 +196,7 @@ fn variables(built: &Built) -> Option<String> {
 
 /// Names these variables after a failure.
 fn tell_variables(built: &Built, summary: &Summary, out: &mut dyn Write) -> io::Result<()> {
-    let Some(names) = variables(built).filter(|_| !summary.is_well()) else { return Ok(()) };
+    let Some(names) = variables(built).filter(|_| summary.first().is_some()) else { return Ok(()) };
     writeln!(out, "note: the programs got {names} from your shell; other values can give other runs")
 }
 

@@ -11,7 +11,7 @@ use raftbox_event::units::Span;
 use raftbox_scenario::judgement::Failure;
 use raftbox_tools::hunt::cores;
 use raftbox_tools::hunt::ledger::Before;
-use raftbox_tools::search::{Observer, Stop, Subject, shard};
+use raftbox_tools::search::{About, Observer, Stop, Subject, failed_build, shard};
 use std::io::Write;
 use std::ops::Range;
 use std::path::PathBuf;
@@ -97,7 +97,17 @@ impl Execution {
 
     /// Whether a single seed needs no more than one run.
     pub(super) fn is_plain(&self) -> bool {
-        self.ledger.is_none() && self.shard.is_none_or(|(index, _)| index == 1)
+        self.ledger.is_none() && self.has_first_seed()
+    }
+
+    /// Whether this shard runs the first seed of its range.
+    pub(super) fn has_first_seed(&self) -> bool {
+        self.shard.is_none_or(|(index, _)| index == 1)
+    }
+
+    /// Returns the summary of a search whose programs do not build, and adds it to the ledger.
+    pub(super) fn failed_build(&self, about: About, messages: String) -> Result<Summary, Error> {
+        failed_build(About { shard: self.shard.unwrap_or((1, 1)), ..about }, messages, self.ledger.clone())
     }
 
     /// Returns the shard and the threads, as the end of a title.

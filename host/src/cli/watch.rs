@@ -14,13 +14,13 @@ use raftbox_explain::summary::Summary;
 use raftbox_explain::timeline::{Entry, seconds, with_violations};
 use raftbox_observe::nodes::State;
 use raftbox_observe::{EventRef, Observed};
-use raftbox_scenario::expectation::Expectations;
 use raftbox_scenario::plan::{Header, Plan};
 use raftbox_sim::engine::{Engine, Node as _};
 use raftbox_sim::scheduler::script::Remark;
 use raftbox_sim::scheduler::swarm;
 use raftbox_sim::simulation::{self, Record, Simulation};
 use raftbox_sim::world::turn::{LogLine, Turn};
+use raftbox_tools::hunt::tally::{ScriptResults, Tally};
 use raftbox_tools::run_file::RunFile;
 use std::io::{self, Write};
 use std::rc::Rc;
@@ -43,6 +43,7 @@ enum Listing {
 
 /// Prints a run while it runs, and collects the data for the report.
 pub(super) struct Watch<'a> {
+    plan: Plan,
     show: &'a Show,
     environment: &'a Environment,
     out: &'a mut dyn Write,
@@ -52,7 +53,8 @@ pub(super) struct Watch<'a> {
     listing: Option<Listing>,
     /// The remarks about steps. `None` in a replay, which performs no steps.
     remarks: Option<Vec<Remark>>,
-    expectations: Option<Expectations>,
+    script: Option<ScriptResults>,
+    counts: Tally,
     /// The nodes in the event filter, and the last event in its range.
     asked: Place,
     /// Whether the user runs a guest of their own, and may want to know more about its failures.
@@ -78,7 +80,9 @@ impl<'a> Watch<'a> {
             started: Instant::now(),
             listing,
             remarks: None,
-            expectations: None,
+            script: None,
+            plan: header.plan.clone(),
+            counts: Tally::for_plan(&header.plan),
             asked: Place { nodes: show.filter.nodes(), steps: 0, event: 0, at: 0 },
             has_own_guest: false,
             states: Vec::new(),
@@ -167,7 +171,7 @@ impl<'a> Watch<'a> {
         }
         let turns = simulation.world().turns();
         self.remarks = Some(simulation.remarks().to_vec());
-        self.expectations = Some(simulation.judge_expectations());
+        self.script = Some(ScriptResults::of(&simulation));
         let violation = violation.flatten().filter(|_| !self.show.quiet);
         let place = if self.asked.nodes.is_empty() { violation.as_ref() } else { Some(&self.asked) };
         if let Some(place) = place {
@@ -211,6 +215,7 @@ impl<'a> Watch<'a> {
         text: &mut Text<D>,
     ) {
         self.summary.observe(observed);
+        self.counts.count(observed);
         for LogLine { node, level, line } in lines {
             self.summary.log(*node, *level, line);
         }
@@ -272,6 +277,7 @@ impl<'a> Watch<'a> {
         let wall_us = u64::try_from(self.started.elapsed().as_micros()).unwrap_or(u64::MAX);
         let last = EventRef { event: record.trace.events().saturating_sub(1), at: record.trace.at() };
         self.summary.finish();
+        self.counts.conclude(&self.plan, &record.checkers, &rulings, self.script.as_ref());
         let entries = std::mem::take(&mut self.summary.entries);
         for entry in with_violations(entries, &record.checkers, &rulings, last) {
             self.print(&entry);
@@ -293,7 +299,8 @@ impl<'a> Watch<'a> {
             rulings,
             listing: self.listing,
             remarks: self.remarks,
-            expectations: self.expectations,
+            script: self.script,
+            counts: self.counts,
             has_own_guest: self.has_own_guest,
             states: self.states,
         })
@@ -314,7 +321,8 @@ pub(super) struct Seen {
     rulings: Vec<Ruling>,
     listing: Option<Listing>,
     remarks: Option<Vec<Remark>>,
-    expectations: Option<Expectations>,
+    script: Option<ScriptResults>,
+    counts: Tally,
     has_own_guest: bool,
     states: Vec<NodeState>,
 }
@@ -357,7 +365,10 @@ impl Seen {
             nodes: self.summary.timeline.nodes(),
             tally: self.summary.timeline.tally(),
             remarks: self.remarks.as_deref(),
-            expectations: self.expectations.as_ref(),
+            expectations: self.script.as_ref().map(|script| &script.expectations),
+            counts: &self.counts,
+            scope: self.counts.scope(),
+            is_test: false,
             notes: self.summary.notes,
             has_own_guest: self.has_own_guest,
             states: &self.states,

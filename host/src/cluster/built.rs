@@ -4,7 +4,7 @@ use super::Changes;
 use super::guests::Guests;
 use super::servers::Servers;
 use crate::Error;
-use crate::environment::{ENDS_SEEDS, Environment, quoted};
+use crate::environment::{ENDS_SEEDS, Environment};
 use raftbox_event::printable;
 use raftbox_event::trace::{self, Keep};
 use raftbox_programs::Disk;
@@ -20,6 +20,7 @@ use raftbox_tools::hunt::causes::Tested;
 use raftbox_tools::hunt::ledger::{self, Before};
 use raftbox_tools::hunt::{settings, story};
 use raftbox_tools::run_file::{Body, PackedGuest, RunFile};
+use raftbox_tools::scope::Scope;
 use raftbox_tools::search::{About, Subject};
 use raftbox_tools::shrink::{Failure, Progress, Shrunk, shrink_on};
 use std::path::Path;
@@ -177,6 +178,8 @@ pub(crate) struct Built {
     /// The seed in its file.
     pub(crate) seed: Option<u64>,
     pub(crate) nodes: Nodes,
+    /// The part of the scope that is known before the first seed.
+    pub(crate) scope: Scope,
 }
 
 impl Built {
@@ -206,16 +209,11 @@ impl Built {
 
     /// Describes a search with the report of this command.
     pub(crate) fn about(&self, tool: &str) -> About {
-        let (name, flags, has_programs) = (quoted(&self.name), self.changes.flags(), self.scenario.has_programs());
-        let before = if tool == "cluster" { format!("cluster {name} --seeds") } else { format!("run {name} --seed") };
         About {
-            tested: if has_programs { Tested::Programs } else { Tested::Guests },
-            tool: tool.to_owned(),
-            name: self.name.clone(),
+            tested: if self.scenario.has_programs() { Tested::Programs } else { Tested::Guests },
             scenario: (self.scenario.name.clone(), self.scenario.nodes),
-            command: Some([format!("raftbox {before} "), flags.clone()]),
-            flags,
-            ..About::default()
+            scope: self.scope.clone(),
+            ..self.changes.about(tool, &self.name)
         }
     }
 

@@ -10,6 +10,7 @@ use raftbox_scenario::plan::Plan;
 use raftbox_scenario::step::{Act, Step, Target, When};
 use raftbox_scenario::{Faults, Network, Pace, Scenario};
 use raftbox_sim::simulation::Simulation;
+use raftbox_tools::scope::{Demand, Item, Topic};
 use std::io::Write;
 
 /// The number of runs. Timeouts are random, so the median counts.
@@ -18,22 +19,36 @@ const RUNS: u64 = 3;
 const PATIENCE: Micros = 20_000_000;
 /// The time for which the first leader leads.
 const REIGN: Micros = 500_000;
+/// The same in a second attempt. Servers that join the first leader may not have been members yet.
+const LONG_REIGN: Micros = 15_000_000;
+/// The pace of servers whose elections raftbox cannot measure.
+const ASSUMED: Pace = Pace { start: 1_000_000, election: 600_000 };
 /// The shortest election that counts. Quicker faults would outrun TCP and restarts.
 const QUICKEST: Micros = 100_000;
 
 /// Returns the cluster without faults, except a crash of its first leader.
-fn probe(scenario: &Scenario) -> Result<Scenario, Error> {
+fn probe(scenario: &Scenario, reign: Micros) -> Result<Scenario, Error> {
     let step = vec![
         Step { when: When::Once("a leader is known".parse().map_err(Error::Input)?), act: Act::Resume(Target::Leader) },
-        Step { when: When::Then(Span(REIGN)), act: Act::Crash(Target::Leader, None) },
+        Step { when: When::Then(Span(reign)), act: Act::Crash(Target::Leader, None) },
     ];
     let (network, duration) = (Network { latency: scenario.network.latency, ..Network::default() }, Span(3 * PATIENCE));
     Ok(Scenario { step, network, duration, faults: Faults::default(), expect: None, ..scenario.clone() })
 }
 
-/// Returns the time of the first leader, and the time from its crash to the next one.
-fn elections(built: &Built, scenario: &Scenario, seed: u64) -> Result<Option<Pace>, Error> {
-    let Engine::Programs(engine) = built.nodes.engine()? else { return Ok(None) };
+/// The result of a crash of the first leader.
+enum Succession {
+    Measured(Pace),
+    /// The logs show no leader, or the run ends too early.
+    Unseen,
+    /// No other server led within [`PATIENCE`].
+    Missing,
+}
+
+/// Measures the time of the first leader, and the time from its crash to the next one.
+fn elections(built: &Built, reign: Micros, seed: u64) -> Result<Succession, Error> {
+    let Engine::Programs(engine) = built.nodes.engine()? else { return Ok(Succession::Unseen) };
+    let scenario = probe(&built.scenario, reign)?;
     let header = built.nodes.header(Plan { scenario: scenario.clone(), seed, interventions: Vec::new() });
     let (mut run, mut logs) = (Simulation::start(engine, &header, Keep::Nothing)?, scenario.logs());
     let (mut first, mut crash, mut second) = (None, None, None);
@@ -47,15 +62,43 @@ fn elections(built: &Built, scenario: &Scenario, seed: u64) -> Result<Option<Pac
             second = second.or(crash.filter(|_| leads).map(|crash| seen.at - crash));
         })?
     {}
-    Ok(first.zip(second).map(|(start, election)| Pace { start, election }))
+    Ok(match (first, crash, second) {
+        (Some(start), _, Some(election)) => Succession::Measured(Pace { start, election }),
+        // A cluster without events and clients has waited to its end.
+        (_, Some(crash), None) if run.record().trace.at() >= crash + PATIENCE || scenario.client_programs() == 0 => {
+            Succession::Missing
+        }
+        _ => Succession::Unseen,
+    })
 }
 
-/// Returns the medians of these times, if the logs show elections, and says what follows from that.
-pub(super) fn measure(built: &Built, notes: &mut dyn Write) -> Result<Option<Pace>, Error> {
-    let (probe, mut all) = (probe(&built.scenario)?, Vec::new());
+/// Replaces the scenario by the one that `paced` reads for its servers. A leader without a successor prevents a pass.
+pub(super) fn fit(
+    built: &mut Built,
+    paced: &dyn Fn(Pace) -> Result<Scenario, Error>,
+    notes: &mut dyn Write,
+) -> Result<(), Error> {
+    let (assumed, mut all) = (paced(ASSUMED)?, Vec::new());
+    let needs_successor = assumed.nodes >= 3 && !assumed.faults.without.iter().any(|kind| kind == "leader");
     for seed in 0..RUNS {
-        let Some(times) = elections(built, &probe, seed)? else { break };
-        all.push(times);
+        let found = match elections(built, REIGN, seed)? {
+            Succession::Missing if needs_successor => elections(built, LONG_REIGN, seed)?,
+            found => found,
+        };
+        if let (Succession::Missing, true) = (&found, needs_successor) {
+            let why = format!(
+                "raftbox crashed the leader, and no log showed a new one for {}. Repair the elections or `log.leader`, \
+             or set `faults.leader = false` if these servers need not replace their leader",
+                Span(PATIENCE)
+            );
+            built.scope.add(
+                Topic::Reached,
+                "a successor of a crashed leader",
+                Item::counted(0).or_else(Demand::Always, why),
+            );
+        }
+        let Succession::Measured(pace) = found else { break };
+        all.push(pace);
     }
     let median = |time: fn(&Pace) -> Micros| {
         let mut times = Vec::from_iter(all.iter().map(time));
@@ -63,10 +106,19 @@ pub(super) fn measure(built: &Built, notes: &mut dyn Write) -> Result<Option<Pac
         times.get(times.len() / 2).copied()
     };
     let Some((start, election)) = median(|pace| pace.start).zip(median(|pace| pace.election)) else {
-        let why =
-            "no log shows a new leader after a crash, so the faults of chaos keep their usual times, from 10 s to 50 s";
-        return Ok(writeln!(notes, "warning: {why}").map(|()| None)?);
+        let Scenario { faults: Faults { from, until, .. }, duration, .. } = &built.scenario;
+        let result = if duration >= until && duration > from {
+            format!("keep their usual times, from {from} on")
+        } else {
+            built.scenario = assumed;
+            format!("assume elections of {}", seconds(ASSUMED.election))
+        };
+        return Ok(writeln!(
+            notes,
+            "warning: no log shows a new leader after a crash, so the faults of chaos {result}"
+        )?);
     };
     writeln!(notes, "chaos: the servers replace a leader in {}, and the faults follow that pace", seconds(election))?;
-    Ok(Some(Pace { start, election: election.max(QUICKEST) }))
+    built.scenario = paced(Pace { start, election: election.max(QUICKEST) })?;
+    Ok(())
 }

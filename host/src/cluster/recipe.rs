@@ -13,9 +13,10 @@ use raftbox_event::units::{Size, Span};
 use raftbox_scenario::Program;
 use raftbox_scenario::lesson::LessonFile;
 use raftbox_scenario::mistake::{Mistake, find};
-use raftbox_scenario::swarm::FAULTS_OF_GUESTS;
 use raftbox_scenario::{OwnFile, PROFILES, Scenario, Setting, Source, WrongKey, node_settings, profile_text};
 use raftbox_tools::error::wrong;
+use raftbox_tools::scope::{Demand, Item, Scope, Topic};
+use raftbox_tools::search::About;
 use raftbox_tools::{conformance, files};
 use std::io::Write;
 use std::path::{Path, PathBuf};
@@ -35,6 +36,21 @@ pub(crate) struct Changes {
 }
 
 impl Changes {
+    /// Describes a search of a scenario with these changes, as far as the command line shows it.
+    pub(crate) fn about(&self, tool: &str, name: &str) -> About {
+        let (word, flags) = (quoted(name), self.flags());
+        let before = if tool == "cluster" { format!("cluster {word} --seeds") } else { format!("run {word} --seed") };
+        let command = Some([format!("raftbox {before} "), flags.clone()]);
+        About {
+            tool: tool.to_owned(),
+            name: name.to_owned(),
+            scenario: (name.to_owned(), 0),
+            command,
+            flags,
+            ..About::default()
+        }
+    }
+
     /// Returns the flags, each with a leading space.
     pub(crate) fn flags(&self) -> String {
         let mut words = Vec::new();
@@ -59,6 +75,7 @@ pub(crate) struct Recipe {
     /// The seed in its file.
     seed: Option<u64>,
     origin: Origin,
+    scope: Scope,
 }
 
 enum Origin {
@@ -105,7 +122,7 @@ impl Recipe {
             }
             (scenario, seed, Origin::File(path, text, variant.map(str::to_owned)))
         };
-        Ok(Self { name: name.to_owned(), changes: Changes::default(), scenario, seed, origin })
+        Ok(Self { name: name.to_owned(), changes: Changes::default(), scenario, seed, origin, scope: Scope::default() })
     }
 
     /// Reads a scenario, and changes it.
@@ -159,7 +176,7 @@ impl Recipe {
     }
 
     fn change(&mut self) -> Result<(), Error> {
-        let Self { name, changes, scenario, origin, .. } = self;
+        let Self { name, changes, scenario, origin, scope, .. } = self;
         let has_built_in_node =
             changes.guest.is_none() && !scenario.has_programs() && !matches!(origin, Origin::Pack(_));
         scenario.arena = changes.arena.unwrap_or(scenario.arena);
@@ -194,9 +211,14 @@ impl Recipe {
             scenario.set(key, setting);
         }
         scenario.set_builds(changes.guest.as_deref(), changes.old.as_deref());
-        if !flags.is_empty() || !changes.set.is_empty() || !changes.without.is_empty() || changes.profile.is_some() {
-            // The expectations of a scenario hold only for the unchanged scenario.
-            scenario.expect = None;
+        let is_changed =
+            !flags.is_empty() || !changes.set.is_empty() || !changes.without.is_empty() || changes.profile.is_some();
+        if let Some(expect) = scenario.expect.take_if(|_| is_changed)
+            && let count @ 1.. = expect.facts.len() + expect.violates.len()
+        {
+            let item =
+                Item::counted(count as u64).because("[expect] holds only without flags that change the scenario");
+            scope.add(Topic::LeftOut, "expectations", item);
         }
         scenario.check().map_err(|WrongKey { key, what }| {
             wrong(match key.as_str() {
@@ -209,7 +231,7 @@ impl Recipe {
 
     /// Builds and compiles the nodes.
     pub(crate) fn build(self, environment: &Environment, warnings: &mut dyn Write) -> Result<Built, Error> {
-        let Self { name, changes, scenario, seed, origin } = self;
+        let Self { name, changes, scenario, seed, origin, mut scope } = self;
         let is_packed = matches!(origin, Origin::Pack(_));
         let file = if let Origin::File(path, text, variant) = &origin {
             Some((path.clone(), text.clone(), variant.clone()))
@@ -217,7 +239,10 @@ impl Recipe {
             None
         };
         let nodes = match origin {
-            Origin::Pack(packed) => packed.compile(&scenario, environment)?,
+            Origin::Pack(packed) => {
+                scope.merge(&packed.scope);
+                packed.compile(&scenario, environment)?
+            }
             _ if scenario.has_programs() => Nodes::Programs(Servers::build(&scenario, environment, warnings)?),
             _ => Nodes::of_guests(
                 Guests::read(&scenario, changes.guest.as_deref(), environment)?,
@@ -233,35 +258,36 @@ impl Recipe {
                 .try_for_each(|text| writeln!(warnings, "warning: {text}"))?;
         }
         if let Nodes::Programs(servers) = &nodes
+            && scenario.faults.sites.is_some()
+            && !scenario.faults.without.iter().any(|kind| kind == "sites")
             && !scenario.wants_pace()
-            && let ignored = ignored(&scenario, servers)
-            && !ignored.is_empty()
+            && !servers.has_failpoints()
         {
-            writeln!(warnings, "ignored: {}; only Raft guests have these faults", ignored.join(", "))?;
+            let why = "the fault `sites` never happened: the programs have no failpoints of gofail; remove it";
+            scope.add(Topic::Fault, "sites", Item::counted(0).or_else(Demand::Always, why));
         }
-        let mut built = Built { name, changes, scenario, seed, nodes };
-        if let Some((path, text, variant)) = file.filter(|_| built.scenario.wants_pace())
-            && let Some(pace) = pace::measure(&built, warnings)?
-        {
-            let paced = Scenario::read_paced(&path, &text, variant.as_deref(), pace);
-            let mut scenario = paced.map_err(|mistake| wrong(mistake.to_string()))?;
-            locate_programs(&mut scenario, &path, &text)?;
+        let mut built = Built { name, changes, scenario, seed, nodes, scope };
+        if let Some((path, text, variant)) = file.filter(|_| built.scenario.wants_pace()) {
             let (name, changes) = (built.name.clone(), built.changes.clone());
-            let mut recipe = Self { name, changes, scenario, seed, origin: Origin::File(path, text, variant) };
-            recipe.change()?;
-            built.scenario = recipe.scenario;
+            let paced = |pace| {
+                let read = Scenario::read_paced(&path, &text, variant.as_deref(), pace);
+                let mut scenario = read.map_err(|mistake| wrong(mistake.to_string()))?;
+                locate_programs(&mut scenario, &path, &text)?;
+                let origin = Origin::File(path.clone(), text.clone(), variant.clone());
+                let mut recipe = Self {
+                    name: name.clone(),
+                    changes: changes.clone(),
+                    scenario,
+                    seed,
+                    origin,
+                    scope: Scope::default(),
+                };
+                recipe.change().map(|()| recipe.scenario)
+            };
+            pace::fit(&mut built, &paced, warnings)?;
         }
         Ok(built)
     }
-}
-
-/// Returns the kinds of random faults in a scenario that its programs cannot have.
-fn ignored(scenario: &Scenario, servers: &Servers) -> Vec<&'static str> {
-    let mut faults = scenario.faults.clone();
-    faults.leave_out_switched_off();
-    let sites = faults.sites.take().filter(|_| !servers.has_failpoints()).map(|_| "sites");
-    let kinds = faults.every().into_iter().map(|(kind, _)| kind).filter(|kind| FAULTS_OF_GUESTS.contains(kind));
-    kinds.chain(sites).collect()
 }
 
 /// A module sees its own folder as `/`. Adds the entries beside the cluster file that this folder lacks.

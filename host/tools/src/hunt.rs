@@ -39,7 +39,7 @@ use std::ops::Range;
 use std::rc::Rc;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::sync::mpsc::{self, Receiver};
-use tally::Tally;
+use tally::{ScriptResults, Tally};
 
 /// Returns the number of cores, which is the default number of threads.
 #[must_use]
@@ -67,8 +67,12 @@ impl Outcome {
     #[doc(hidden)]
     #[must_use]
     pub fn of(header: &Header, record: &Record, expectations: Option<&[Expectation]>) -> Self {
+        Self::ruled(header, record, &record.rulings(), expectations)
+    }
+
+    fn ruled(header: &Header, record: &Record, rulings: &[Ruling], expectations: Option<&[Expectation]>) -> Self {
         let (digest, events) = (record.trace.digest(), record.trace.events());
-        let failures = failures(&header.plan.scenario, expectations, &record.rulings(), events.saturating_sub(1));
+        let failures = failures(&header.plan.scenario, expectations, rulings, events.saturating_sub(1));
         Self { seed: header.plan.seed, digest, events, failures, tally: Tally::default() }
     }
 
@@ -125,10 +129,10 @@ pub fn judge_and_observe<E: Engine<Turn>>(
 
 /// Returns the outcome of a run that has ended.
 fn finished<E: Engine<Turn>>(simulation: &Simulation<E>, header: &Header, mut tally: Tally) -> Outcome {
-    tally.count_run(simulation.ignored_steps());
-    let (record, expectations) = (simulation.record(), simulation.judge_expectations().results);
-    tally.count_programs(&header.plan.scenario, record.checkers.programs());
-    Outcome { tally, ..Outcome::of(header, record, Some(&expectations)) }
+    let (record, script) = (simulation.record(), ScriptResults::of(simulation));
+    let rulings = record.rulings();
+    tally.conclude(&header.plan, &record.checkers, &rulings, Some(&script));
+    Outcome { tally, ..Outcome::ruled(header, record, &rulings, Some(&script.expectations.results)) }
 }
 
 /// Returns the timeline of a run, like `raftbox run`.

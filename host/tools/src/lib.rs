@@ -21,6 +21,8 @@ pub mod likelihood;
 pub mod needed;
 pub mod released;
 pub mod run_file;
+#[doc(hidden)]
+pub mod scope;
 #[cfg(not(target_family = "wasm"))]
 #[doc(hidden)]
 pub mod search;

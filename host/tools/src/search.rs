@@ -15,8 +15,9 @@ pub mod shard;
 mod subject;
 mod summary;
 
+pub use book::failed_build;
 pub use subject::{About, Subject, Worker};
-pub use summary::{Stop, Summary};
+pub use summary::{Conclusion, Stop, Summary};
 
 use crate::error::{Error, wrong};
 use crate::hunt::ledger::Before;
@@ -185,15 +186,16 @@ impl<'a> Search<'a> {
         let about = &mut subject.about;
         (about.seeds, about.shard) = (seeds.clone(), (index, shards));
         (about.has_budget, about.fails_fast) = (budget.is_some(), fail_fast);
-        let (book, before) = Book::open(ledger.map(|file| shard::fill(&file, (index, shards))), &subject)?;
+        let (mut book, before) = Book::open(ledger.map(|file| shard::fill(&file, (index, shards))), &subject)?;
         let (again, stop, jobs) = (&before.broke, AtomicBool::new(false), jobs.unwrap_or_else(cores));
         let known: BTreeSet<u64> = before.held.iter().chain(again).copied().collect();
         let all = Hunt { seeds: seeds.clone(), shard: index - 1, shards, jobs, stop: &stop };
-        let skipped = known.range(seeds.clone()).filter(|seed| (*seed - seeds.start) % shards == index - 1).count();
+        let skipped = known.iter().filter(|seed| subject.about.has(**seed)).count();
         let wanted = all.count() - skipped as u64 + again.len() as u64;
         observer.begin(&before, wanted);
         let order = again.iter().copied().chain(all.each().filter(|seed| !known.contains(seed))).peekable();
-        let (summary, waiting) = (Summary::new(subject.about.clone(), wanted), BTreeMap::new());
+        let (mut summary, waiting) = (Summary::new(subject.about.clone(), wanted), BTreeMap::new());
+        summary.skipped = std::mem::take(&mut book.skipped);
         let mut results =
             Results { summary, order, waiting, again, book, observer, stop: &stop, budget, started: now() };
         let worker = || bug::catch_in(None, || (subject.worker)(twice));
@@ -268,7 +270,7 @@ impl<I: Iterator<Item = u64>> Results<'_, I> {
         let reasons = [
             has_error.then_some(Stop::Error),
             self.observer.poll(summary, has_waited),
-            (summary.about.fails_fast && !summary.is_well()).then_some(Stop::FailFast),
+            (summary.about.fails_fast && summary.first().is_some()).then_some(Stop::FailFast),
             self.budget.filter(|budget| summary.wall > *budget).map(|_| Stop::Budget),
         ];
         summary.stopped = summary.stopped.or(reasons.into_iter().flatten().next());
@@ -296,6 +298,7 @@ impl<I: Iterator<Item = u64>> Results<'_, I> {
         }
         let Summary { seeds, wanted, stopped, .. } = self.summary;
         (self.summary.wall, self.summary.stopped) = (self.started.elapsed(), stopped.filter(|_| seeds < wanted));
+        self.book.finish(&self.summary);
         (self.summary, self.book.problem)
     }
 }

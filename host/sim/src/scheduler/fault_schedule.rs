@@ -14,6 +14,7 @@ use raftbox_scenario::plan::Plan;
 use raftbox_scenario::step::{Act, CrashPoint, Damage, Jump, Later, Mail, Name, Step, Syncs, Target, When};
 use raftbox_scenario::{Recurring, Scenario};
 use std::collections::BTreeMap;
+use std::ops::Range;
 
 /// The kinds of faults, as the key of their draws.
 #[derive(Clone, Copy)]
@@ -123,15 +124,33 @@ pub fn count(plan: &Plan) -> BTreeMap<&'static str, u64> {
     let every = scenario.faults.every().into_iter().map(|(kind, _)| (kind, 0));
     let mut counts: BTreeMap<_, _> = every.collect();
     let mixed = mix(&plan.scenario, plan.seed);
-    counts.extend(schedule(&mixed, plan.seed, plan.seed).counts);
+    for (kind, _) in schedule(&mixed, plan.seed, plan.seed).faults {
+        *counts.entry(kind.word()).or_default() += 1;
+    }
     counts
+}
+
+/// For each kind in a plan, the steps that do its harm, by their places among the random steps.
+#[must_use]
+pub fn onsets(plan: &Plan) -> BTreeMap<&'static str, Vec<usize>> {
+    let mut onsets: BTreeMap<_, Vec<_>> = BTreeMap::new();
+    for (kind, mut steps) in schedule(&mix(&plan.scenario, plan.seed), plan.seed, plan.seed).faults {
+        // The earlier steps only prepare these faults.
+        let onset = match kind {
+            FaultKind::After | FaultKind::Replace => steps.nth(1),
+            FaultKind::Wipe | FaultKind::Swap => steps.last(),
+            _ => steps.next(),
+        };
+        onsets.entry(kind.word()).or_default().extend(onset);
+    }
+    onsets
 }
 
 /// Draws the faults of a seed. `first_seed` chooses the nodes that may be damaged permanently.
 fn schedule(scenario: &Scenario, seed: u64, first_seed: u64) -> Schedule<'_> {
-    let (bursts, steps, starts, counts) = Default::default();
+    let (bursts, steps, starts, faults) = Default::default();
     let mut schedule =
-        Schedule { scenario, seed, damaged: damaged(scenario, first_seed), bursts, steps, starts, counts };
+        Schedule { scenario, seed, damaged: damaged(scenario, first_seed), bursts, steps, starts, faults };
     schedule.bursts();
     schedule.clocks();
     schedule.nodes();
@@ -165,8 +184,8 @@ struct Schedule<'a> {
     steps: Vec<Step>,
     /// The time at which the fault of each step begins.
     starts: Vec<Micros>,
-    /// How often each kind was drawn.
-    counts: BTreeMap<&'static str, u64>,
+    /// Each fault with the places of its steps.
+    faults: Vec<(FaultKind, Range<usize>)>,
 }
 
 impl Schedule<'_> {
@@ -217,7 +236,7 @@ impl Schedule<'_> {
         fault(self);
         match self.steps.get(before).and_then(|step| step.act.target()) {
             Some(Target::Node(node)) if self.scenario.spares(node, kind.word()) => self.steps.truncate(before),
-            _ => *self.counts.entry(kind.word()).or_default() += 1,
+            _ => self.faults.push((kind, before..self.steps.len())),
         }
         if let Some(Step { when: When::At(start), .. }) = self.steps.get(before) {
             self.starts.resize(self.steps.len(), start.0);
@@ -609,10 +628,12 @@ mod tests {
         let mut scenario = Scenario::built_in("calm", None).unwrap();
         scenario.faults.until = scenario.duration;
         scenario.faults.lie = Some(Recurring { every: Span(1_000_000), lasts: Spans::micros(500_000, 3_000_000) });
-        let lies = |scenario: &Scenario| schedule(scenario, 1, 1).counts.get("lie").copied();
-        assert!(lies(&scenario) > Some(0));
+        let lies = |scenario: &Scenario| {
+            schedule(scenario, 1, 1).faults.iter().any(|(kind, _)| matches!(kind, FaultKind::Lie))
+        };
+        assert!(lies(&scenario));
         scenario.faults.members = Some(raftbox_scenario::Rare { every: Span(4_000_000) });
-        assert_eq!(lies(&scenario), None);
+        assert!(!lies(&scenario));
     }
 
     #[test]
@@ -626,7 +647,7 @@ mod tests {
                 bursts: Vec::new(),
                 steps: Vec::new(),
                 starts: Vec::new(),
-                counts: BTreeMap::new(),
+                faults: Vec::new(),
             };
             let mut most = 0;
             for n in 0..200 {

@@ -21,7 +21,7 @@ impl Scheduler {
         self.schedule_next_step(Some(number));
         if self.healed && self.script.origin(number) != Origin::Intervention {
             // The fault window is over: nothing breaks after it.
-            self.script.ignore(number, "the fault window had ended");
+            self.script.skip(number, "the fault window had ended");
             return;
         }
         if self.healed {
@@ -242,7 +242,7 @@ impl Scheduler {
     pub(super) fn close(&mut self) {
         for step in self.script.untaken() {
             let why = self.script.waited_for(step);
-            self.script.ignore(step, &why);
+            self.script.skip(step, &why);
         }
         (1..=self.count()).for_each(|node| self.report_missed_crash(node));
         for step in self.message_overrides.ahead() {

@@ -62,6 +62,19 @@ impl fmt::Display for Remark {
     }
 }
 
+/// A step without an effect.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Miss {
+    /// The author.
+    pub origin: Origin,
+    /// The place among the author's steps, from 0.
+    pub place: usize,
+    /// Whether its turn came during the fault window.
+    pub was_tried: bool,
+    /// The reason.
+    pub why: String,
+}
+
 /// The reason to ignore a step that completes or fails a sync too early.
 pub(super) const EARLIER_SYNC: &str = "a disk completes syncs in order, and an earlier sync is still pending";
 
@@ -71,7 +84,7 @@ pub(super) fn no_alarm(node: NodeId) -> String {
 }
 
 /// The start of a remark about an ignored step.
-pub(crate) const IGNORED: &str = "ignored: ";
+pub const IGNORED: &str = "ignored: ";
 
 /// The index of a step among all steps of a run.
 pub(super) type Number = u32;
@@ -95,8 +108,7 @@ pub(super) struct Script {
     /// The steps that were not performed yet.
     untaken: BTreeSet<Number>,
     remarks: Vec<Remark>,
-    /// Those about steps that did nothing.
-    pub(super) ignored: Vec<Remark>,
+    pub(super) misses: Vec<Miss>,
     /// The facts of the run, if any step asks for one.
     facts: Option<Box<Facts>>,
     /// The steps with a time, sorted by author and time.
@@ -142,7 +154,7 @@ impl Script {
             faults_began: None,
             untaken: (0..all).collect(),
             remarks: Vec::new(),
-            ignored: Vec::new(),
+            misses: Vec::new(),
             facts,
             timed: Vec::new(),
             awaited: Vec::new(),
@@ -371,9 +383,18 @@ impl Script {
 
     /// Records that a step did nothing.
     pub(super) fn ignore(&mut self, number: Number, reason: &str) {
-        let before = self.remarks.len();
+        self.miss(number, true, reason);
+    }
+
+    /// Records that the turn of a step never came, or came too late.
+    pub(super) fn skip(&mut self, number: Number, reason: &str) {
+        self.miss(number, false, reason);
+    }
+
+    fn miss(&mut self, number: Number, was_tried: bool, reason: &str) {
         self.remark(number, format!("{IGNORED}{reason}"));
-        self.ignored.extend_from_slice(&self.remarks[before..]);
+        let (origin, place) = (self.origin(number), self.own(number) as usize - 1);
+        self.misses.push(Miss { origin, place, was_tried, why: reason.to_owned() });
     }
 
     /// The number of a step among its author's steps, from 1.

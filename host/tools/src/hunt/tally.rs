@@ -1,16 +1,22 @@
 //! Counts the events of a run: faults by kind, states of the cluster, and the properties that the guest reports.
 
 use super::coverage::Coverage;
+use crate::scope::{Demand, Item, Scope, Topic};
 use raftbox_abi::client::Reply;
 use raftbox_abi::note::{Body, PropertyKind, Role};
 use raftbox_check::programs::Programs;
+use raftbox_check::{Checkers, Ruling};
 use raftbox_event::{Cause, Decision, DiskFault, Effect, Event, MessageName, NodeId};
 use raftbox_observe::Observed;
 use raftbox_scenario::Scenario;
+use raftbox_scenario::expectation::Expectations;
 use raftbox_scenario::plan::Plan;
 use raftbox_scenario::swarm::FAULTS_OF_GUESTS;
+use raftbox_sim::engine::Engine;
 use raftbox_sim::scheduler::fault_schedule;
-use raftbox_sim::scheduler::script::{Origin, Remark};
+use raftbox_sim::scheduler::script::{IGNORED, Miss, Origin, Remark};
+use raftbox_sim::simulation::Simulation;
+use raftbox_sim::world::turn::Turn;
 use serde::{Deserialize, Serialize};
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -45,6 +51,24 @@ pub struct Tally {
     /// For a test: the interruptions.
     #[doc(hidden)]
     pub coverage: Coverage,
+    /// The [scope](Self::scope) without the assertions.
+    #[doc(hidden)]
+    pub recorded: Scope,
+}
+
+/// The results of the steps of a live run. A replay performs no steps.
+pub struct ScriptResults {
+    /// The steps without an effect.
+    pub misses: Vec<Miss>,
+    /// The expectations of the scenario and its steps.
+    pub expectations: Expectations,
+}
+
+impl ScriptResults {
+    /// Reads a run that has ended.
+    pub fn of<E: Engine<Turn>>(simulation: &Simulation<E>) -> Self {
+        Self { misses: simulation.misses().to_vec(), expectations: simulation.judge_expectations() }
+    }
 }
 
 /// The counts of one run in a ledger.
@@ -60,6 +84,9 @@ pub(crate) struct Saved {
     properties: Vec<((String, String), [u64; 2])>,
     #[serde(skip_serializing_if = "Vec::is_empty")]
     ignored: Vec<(u32, (u64, String))>,
+    /// Since format 4.
+    #[serde(skip_serializing_if = "Scope::is_empty")]
+    scope: Scope,
 }
 
 impl Saved {
@@ -77,6 +104,7 @@ impl Saved {
             properties,
             ignored,
             runs: 1,
+            recorded: self.scope,
             ..Tally::default()
         }
     }
@@ -144,19 +172,14 @@ const REACHED: [&str; 9] = [
     "sessions expired",
 ];
 
-/// The start of the name under which a tally counts a rule for logs. Ledgers store only that name.
+/// The start of the name under which a tally counts a rule for logs. Released JSON has that name.
 const LOG_RULE: &str = "`log.";
-
-/// Whether a property of a tally is a rule for logs, and not an assertion of a program.
-#[must_use]
-pub fn is_log_rule(name: &str) -> bool {
-    name.starts_with(LOG_RULE)
-}
 
 impl Tally {
     /// Creates the counts of a plan before its first event.
+    #[doc(hidden)]
     #[must_use]
-    pub(crate) fn for_plan(plan: &Plan) -> Self {
+    pub fn for_plan(plan: &Plan) -> Self {
         // raftbox does not see most of these in programs.
         let zero = |names: &[&str]| {
             names.iter().filter(|_| !plan.scenario.has_programs()).map(|name| ((*name).to_owned(), 0)).collect()
@@ -173,8 +196,9 @@ impl Tally {
             let mut others = counts.clone();
             (names.iter().map_while(|name| others.remove(*name)).collect(), others)
         };
-        (self.runs == 1 || !self.properties.is_empty()).then(|| Saved {
+        (self.runs == 1 || !self.properties.is_empty() || !self.recorded.is_empty()).then(|| Saved {
             faults: self.drawn.clone(),
+            scope: self.recorded.clone(),
             notes: self.notes,
             occurred: numbered(&BEFELL, &self.befell),
             reached: numbered(&REACHED, &self.reached),
@@ -196,7 +220,8 @@ impl Tally {
 
     /// Counts an event more quickly. The counts are complete only after [`finish`](Self::finish).
     #[inline]
-    pub(super) fn count(&mut self, observed: &Observed<'_>) {
+    #[doc(hidden)]
+    pub fn count(&mut self, observed: &Observed<'_>) {
         match observed.event {
             Event::Cause(cause) => {
                 match *cause {
@@ -307,9 +332,53 @@ impl Tally {
         }
     }
 
+    /// Completes the counts and the scope of a run.
+    #[doc(hidden)]
+    pub fn conclude(&mut self, plan: &Plan, checkers: &Checkers, rulings: &[Ruling], script: Option<&ScriptResults>) {
+        self.recorded = Scope::of_run(plan, rulings, &checkers.excuses());
+        if let Some(programs) = checkers.programs() {
+            self.count_programs(&plan.scenario, programs);
+        }
+        let Some(script) = script else { return self.count_run(&[]) };
+        let remark = |miss: &Miss| Remark {
+            origin: miss.origin,
+            number: u32::try_from(miss.place + 1).expect("there are few steps"),
+            step: plan.scenario.step[miss.place].store(),
+            why: format!("{IGNORED}{}", miss.why),
+        };
+        self.count_run(&Vec::from_iter(
+            script.misses.iter().filter(|miss| miss.origin == Origin::Scenario).map(remark),
+        ));
+        self.recorded.add_faults(plan, &script.misses, &self.befell);
+        self.recorded.add_steps(&plan.scenario, &script.misses);
+        self.recorded.add_expectations(&script.expectations);
+    }
+
+    /// Returns the scope of the runs.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn scope(&self) -> Scope {
+        let mut scope = self.recorded.clone();
+        for ((kind, name), [reports, held]) in &self.properties {
+            let is_rule = name.starts_with(LOG_RULE) && self.recorded.total(Topic::LogRule).is_some();
+            if is_rule || kind == PropertyKind::Unreachable.word() {
+                continue;
+            }
+            let (count, verb) =
+                if kind == PropertyKind::Always.word() { (reports, "never ran") } else { (held, "was never true") };
+            let why = format_args!("the assertion \"{name}\" ({kind}) {verb}");
+            scope.add(Topic::Assertion, name, Item::counted(*count).or_else(Demand::Warning, why));
+        }
+        // Ledgers before format 4 have no scope.
+        for remark in self.never_happened().into_iter().filter(|_| self.recorded.is_empty()) {
+            scope.add(Topic::Step, remark, Item::counted(0).or_else(Demand::Warning, remark));
+        }
+        scope
+    }
+
     /// Counts what the output of programs shows. Each rule for logs is a property that must be true in some run.
-    pub(super) fn count_programs(&mut self, scenario: &Scenario, programs: Option<&Programs>) {
-        let Some(programs) = programs else { return };
+    fn count_programs(&mut self, scenario: &Scenario, programs: &Programs) {
+        self.recorded.add_programs(scenario, programs);
         for key in scenario.logs().unmatched().chain(scenario.progress().unmatched()) {
             let name = (PropertyKind::Sometimes.word().to_owned(), format!("{LOG_RULE}{key}` matches a line"));
             self.properties.insert(name, [1, u64::from(programs.has_matched(key))]);
@@ -328,6 +397,7 @@ impl Tally {
     /// Adds the counts of another run.
     pub fn merge(&mut self, other: &Self) {
         self.notes += other.notes;
+        self.recorded.merge(&other.recorded);
         self.coverage.merge(&other.coverage);
         for (counts, others) in
             [(&mut self.drawn, &other.drawn), (&mut self.befell, &other.befell), (&mut self.reached, &other.reached)]

@@ -6,7 +6,7 @@ use crate::files;
 use crate::hunt::Outcome;
 use crate::hunt::coverage::Covered;
 use crate::hunt::ledger::{self, Before, Entry};
-use crate::hunt::tally::Saved;
+use crate::hunt::tally::{Saved, Tally};
 use crate::released::failures::{load, store};
 use raftbox_event::trace::Digest;
 use raftbox_scenario::judgement::{CauseKey, Exit, Failure};
@@ -69,25 +69,64 @@ impl Line {
     }
 }
 
+/// The content of a ledger before a search.
+#[derive(Default)]
+struct Earlier {
+    text: String,
+    before: Before,
+}
+
 /// The ledger of a search.
 pub(super) struct Book {
     run: String,
     file: Option<(PathBuf, fs::File)>,
     /// The error of the first entry that could not be written. The ledger gets no more entries then.
     pub(super) problem: Option<Error>,
+    /// The counts of the seeds that the search skips.
+    pub(super) skipped: Tally,
+}
+
+/// Returns the summary of a search whose programs do not build, and adds it to a ledger. A merge then reports no earlier results.
+///
+/// # Errors
+/// If the ledger cannot be written.
+pub fn failed_build(about: About, messages: String, ledger: Option<PathBuf>) -> Result<Summary, Error> {
+    let (run, wanted) = (ledger::name_of(about.name.as_bytes(), "failed build"), about.seeds.end - about.seeds.start);
+    let (summary, (mut book, _)) = (
+        Summary::new(About { build: Some(messages), ..about }, wanted),
+        Book::append_to(ledger, run, &|text| Before::named(text, ""))?,
+    );
+    book.finish(&summary);
+    book.problem.map_or(Ok(summary), Err)
 }
 
 impl Book {
     /// Opens the ledger, if there is one, and reads the earlier results of a subject.
     pub(super) fn open(file: Option<PathBuf>, subject: &Subject<'_>) -> Result<(Self, Before), Error> {
-        let book = Self { run: subject.run.clone(), file: None, problem: None };
-        let Some(path) = file else { return Ok((book, Before::default())) };
+        let (mut book, Earlier { text, before }) = Self::append_to(file, subject.run.clone(), &subject.before)?;
+        let mut skipped = before.held.clone();
+        for (_, line) in ledger::lines::<Line>(&text).flatten() {
+            let Entry { run, seed, .. } = &line.entry;
+            if *run == book.run && line.counts.is_some() && subject.about.has(*seed) && skipped.remove(seed) {
+                book.skipped.merge(&line.outcome().tally);
+            }
+        }
+        Ok((book, before))
+    }
+
+    fn append_to(
+        file: Option<PathBuf>,
+        run: String,
+        read: &dyn Fn(&str) -> Result<Before, usize>,
+    ) -> Result<(Self, Earlier), Error> {
+        let book = Self { run, file: None, problem: None, skipped: Tally::default() };
+        let Some(path) = file else { return Ok((book, Earlier::default())) };
         let (file, name) = (path.as_path(), path.display());
         files::check_new("--ledger", file, ledger::MARK, "ledger")?;
-        let mut before = Before::default();
+        let Earlier { mut text, mut before } = Earlier::default();
         if file.exists() && !files::is_device(file) {
-            let text = files::read_text(file, "ledger")?;
-            before = (subject.before)(&text)
+            text = files::read_text(file, "ledger")?;
+            before = read(&text)
                 .map_err(|line| wrong(format!("--ledger {name}:{line}: this line is not a ledger entry; remove it")))?;
             let complete = complete(&text);
             if fs::read(file).is_ok_and(|bytes| bytes != complete.as_bytes()) {
@@ -97,12 +136,14 @@ impl Book {
         }
         let opened = OpenOptions::new().create(true).append(true).open(file);
         let opened = opened.map_err(|error| wrong(format!("--ledger {name}: cannot write this file: {error}")))?;
-        Ok((Self { file: Some((path, opened)), ..book }, before))
+        Ok((Self { file: Some((path, opened)), ..book }, Earlier { text, before }))
     }
 
     /// Adds the result of a seed, which `summary` does not have yet.
     pub(super) fn write(&mut self, outcome: &Outcome, summary: &Summary) {
-        let Some((path, file)) = self.file.as_mut().filter(|_| self.problem.is_none()) else { return };
+        if self.file.is_none() {
+            return;
+        }
         let line = Line {
             entry: Entry {
                 run: self.run.clone(),
@@ -116,7 +157,29 @@ impl Book {
             covered: outcome.tally.coverage.beyond(&summary.tally.coverage),
             search: (summary.seeds == 0).then(|| summary.about.clone()),
         };
-        let line = serde_json::to_string(&line).expect("every field has a JSON form") + "\n";
+        self.append(&line);
+    }
+
+    /// Describes a search in which no seed ran. Otherwise a merge would report the search before it.
+    pub(super) fn finish(&mut self, Summary { seeds, about, .. }: &Summary) {
+        if *seeds == 0 {
+            // No range has this seed, so an older release cannot take the line for a pass.
+            let entry =
+                Entry { run: self.run.clone(), seed: u64::MAX, digest: ledger::NO_RUN.into(), broken: Vec::new() };
+            self.append(&Line {
+                entry,
+                causes: Vec::new(),
+                events: 0,
+                counts: None,
+                covered: None,
+                search: Some(about.clone()),
+            });
+        }
+    }
+
+    fn append(&mut self, line: &Line) {
+        let Some((path, file)) = self.file.as_mut().filter(|_| self.problem.is_none()) else { return };
+        let line = serde_json::to_string(line).expect("every field has a JSON form") + "\n";
         self.problem = file.write_all(line.as_bytes()).err().map(|error| files::unwritten("--ledger", path, &error));
     }
 }

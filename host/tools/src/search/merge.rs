@@ -4,7 +4,7 @@ use super::book::Line;
 use super::{About, Observer, Stop, Summary};
 use crate::error::{Error, wrong};
 use crate::hunt::coverage::Coverage;
-use crate::hunt::ledger::{lines, plan_of};
+use crate::hunt::ledger::{NO_RUN, lines, plan_of};
 use std::collections::{BTreeMap, BTreeSet};
 
 /// The lines of one cluster or test in all ledgers.
@@ -37,7 +37,9 @@ pub fn read<'a>(ledgers: &'a [(String, String)]) -> Result<Vec<Merged<'a>>, Erro
                     false => wrong(format!("{file}: this is not a ledger; expected a file that --ledger wrote")),
                 })?;
             let merged = runs.entry(entry.run.clone()).or_default();
-            merged.lines.insert(entry.seed, text);
+            if entry.digest != NO_RUN {
+                merged.lines.insert(entry.seed, text);
+            }
             covered.into_iter().for_each(|covered| merged.coverage.merge(&Coverage::of(entry.seed, covered)));
             last.extend(search.map(|about| {
                 (about.command.as_ref().map_or_else(|| about.name.clone(), |words| words.concat()), (entry.run, about))
@@ -108,6 +110,9 @@ impl Merged<'_> {
     /// Shows the failures to an observer in the order of their seeds, and returns the summary.
     pub fn follow(&self, observer: &mut dyn Observer) -> Summary {
         let mut summary = Summary::new(self.about.clone(), self.wanted());
+        if self.about.build.is_some() {
+            return summary;
+        }
         for text in self.lines.values() {
             let outcome = serde_json::from_str::<Line>(text).expect("it was read before").outcome();
             summary.count(&outcome);
@@ -115,7 +120,7 @@ impl Merged<'_> {
         }
         summary.tally.coverage = self.coverage.clone();
         summary.stopped = (summary.seeds < summary.wanted).then(|| match self.unfinished().is_empty() {
-            _ if self.about.fails_fast && !summary.is_well() => Stop::FailFast,
+            _ if self.about.fails_fast && summary.first().is_some() => Stop::FailFast,
             true => Stop::Budget,
             false => Stop::Incomplete,
         });

@@ -3,6 +3,7 @@
 use crate::hunt::causes::Tested;
 use crate::hunt::ledger::Before;
 use crate::hunt::{Outcome, judge_twice_until, judge_until};
+use crate::scope::Scope;
 use raftbox_scenario::plan::Header;
 use raftbox_sim::engine::{Abort, Engine};
 use raftbox_sim::world::turn::Turn;
@@ -85,9 +86,21 @@ pub struct About {
     pub has_budget: bool,
     /// Whether it stops after a failure.
     pub fails_fast: bool,
+    /// The part of its scope that is known before the first seed.
+    #[serde(skip_serializing_if = "Scope::is_empty")]
+    pub scope: Scope,
+    /// The messages of the compiler, if its programs do not build.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub build: Option<String>,
 }
 
 impl About {
+    /// Whether a seed belongs to this shard.
+    #[must_use]
+    pub fn has(&self, seed: u64) -> bool {
+        self.seeds.contains(&seed) && (seed - self.seeds.start) % self.shard.1 + 1 == self.shard.0
+    }
+
     /// Returns the command that repeats a run.
     #[must_use]
     pub fn command(&self, seed: u64) -> Option<String> {

@@ -5,8 +5,10 @@ use crate::hunt::Outcome;
 use crate::hunt::causes::{Cause, Causes};
 use crate::hunt::tally::Tally;
 use crate::released::failures::store;
+use crate::scope::Scope;
 use raftbox_scenario::judgement::Failure;
 use raftbox_scenario::released::failures::Broken;
+use serde::Serialize;
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
 use std::time::Duration;
@@ -26,6 +28,35 @@ pub enum Stop {
     Unread,
     /// The merged ledgers lack seeds.
     Incomplete,
+}
+
+/// The end of a run or a search. Of several, the lowest one counts.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize)]
+#[serde(rename_all = "kebab-case")]
+pub enum Conclusion {
+    /// A property was violated, or a test failed.
+    Failure,
+    /// The programs do not build.
+    FailedBuild,
+    /// A property is undecided, seeds are missing, or the scope lacks something that the user asked for.
+    NoResult,
+    /// A signal came first.
+    Interrupted,
+    /// Everything that the user asked for was tested, and held.
+    Pass,
+}
+
+impl Conclusion {
+    /// Concludes from the failures and the scope of some runs, and the reason why they stopped early.
+    pub fn of<'a>(failures: impl IntoIterator<Item = &'a Failure>, scope: &Scope, stopped: Option<Stop>) -> Self {
+        let each =
+            failures.into_iter().map(|failure| if failure.event.is_some() { Self::Failure } else { Self::NoResult });
+        each.min().unwrap_or_else(|| match stopped {
+            Some(Stop::Interrupted) => Self::Interrupted,
+            None | Some(Stop::Budget) if scope.earns_pass() => Self::Pass,
+            _ => Self::NoResult,
+        })
+    }
 }
 
 /// The results of a search. It prints as the causes of its failures.
@@ -54,6 +85,8 @@ pub struct Summary {
     /// The same as `failed`, with all fields.
     #[doc(hidden)]
     pub failures: BTreeMap<u64, Vec<Failure>>,
+    /// The counts of the seeds that a ledger has as passed, and that did not run again.
+    pub(super) skipped: Tally,
     pub(crate) causes: Causes,
 }
 
@@ -98,10 +131,31 @@ impl Summary {
         }
     }
 
-    /// Whether no seed failed.
+    /// Whether the search is a pass: no seed failed, and the faults and checks that it asks for have happened.
     #[must_use]
     pub fn is_well(&self) -> bool {
-        self.failed.is_empty()
+        self.failed.is_empty() && self.conclusion() == Conclusion::Pass
+    }
+
+    /// Returns the scope of all seeds, also of those that were skipped.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn scope(&self) -> Scope {
+        let mut tally = self.skipped.clone();
+        tally.merge(&self.tally);
+        let mut scope = tally.scope();
+        scope.merge(&self.about.scope);
+        scope
+    }
+
+    /// Returns how the search has ended.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn conclusion(&self) -> Conclusion {
+        match self.about.build {
+            Some(_) => Conclusion::FailedBuild,
+            None => Conclusion::of(self.failures.values().flatten(), &self.scope(), self.stopped),
+        }
     }
 
     /// Returns the lowest seed that failed.
@@ -122,6 +176,7 @@ impl Summary {
         let mut lines = Vec::from_iter(self.by_cause().first().map(|Cause { seed, .. }| {
             format!("{self}\nto reproduce it: {SEED}={seed} and the same test, with --nocapture")
         }));
+        lines.extend((lines.is_empty() && !self.is_well()).then(|| self.to_string()));
         // One seed or one shard need not reach everything.
         let is_whole = matches!(variable(SEED), Ok(None)) && self.about.shard.1 < 2;
         for (kind, name) in self.tally.never().into_iter().filter(|_| is_whole) {
@@ -135,7 +190,9 @@ impl fmt::Display for Summary {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let (causes, name) = (self.by_cause(), &self.about.name);
         if causes.is_empty() {
-            return write!(f, "{} seeds of {name} passed", self.seeds);
+            write!(f, "{} seeds of {name} {}", self.seeds, if self.is_well() { "passed" } else { "are no pass:" })?;
+            let gaps = self.scope().gaps();
+            return gaps.iter().filter(|gap| gap.prevents_pass).try_for_each(|gap| write!(f, "\n  {gap}"));
         }
         write!(f, "{} of {} seeds of {name} failed:", self.failed.len(), self.seeds)?;
         for Cause { seed, first, seeds, later } in causes.iter().take(SHOWN) {

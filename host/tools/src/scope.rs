@@ -1,0 +1,304 @@
+//! The scope of a result: what was asked for, what happened, what was judged, and what was excused or left out.
+//!
+//! Each run has a scope, and that of a search is their sum. An item with a count of 0 was asked for, and never happened. Its
+//! [`Demand`] says whether the result is still a pass. All reports and the exit code derive from this value.
+//!
+//! | file | adds |
+//! |---|---|
+//! | `checks` | properties, rules for logs, operations and excuses |
+//! | `faults` | random faults and steps |
+
+mod checks;
+#[cfg(not(target_family = "wasm"))]
+mod faults;
+
+use serde::{Deserialize, Serialize};
+use std::collections::BTreeMap;
+use std::fmt;
+
+/// The kind of an item. Ledgers and JSON have these names.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub enum Topic {
+    /// A kind of random fault. It counts the faults that had an effect.
+    Fault,
+    /// A step of the scenario. It counts the runs in which it had an effect.
+    Step,
+    /// A property or the expectations. It counts the runs that judged it.
+    Property,
+    /// A rule for logs. It counts the runs with a line that matches.
+    LogRule,
+    /// An assertion of a guest or a program. It counts the times that it was true.
+    Assertion,
+    /// An operation or another action of a cluster. It counts the successes.
+    Reached,
+    /// The tests that ran.
+    Test,
+    /// A ground for excuses. It counts the excused failures.
+    Excused,
+    /// A part of the input that did not run. Each run leaves out the same parts, so their counts do not add up.
+    LeftOut,
+}
+
+/// The name of the item that counts tests.
+pub const TESTS: &str = "tests";
+
+/// The consequence if an item never happens.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub enum Demand {
+    /// None: the user has not named it.
+    #[default]
+    Optional,
+    /// A warning.
+    Warning,
+    /// It can be rare. A search that misses it gets a warning, and from [`MANY`] seeds on it is no pass.
+    InMany,
+    /// It needs a little luck. The same holds from [`FEW`] seeds on.
+    InFew,
+    /// The result is no pass.
+    Always,
+}
+
+/// See [`Demand::InFew`].
+pub const FEW: u64 = 3;
+/// See [`Demand::InMany`].
+pub const MANY: u64 = 20;
+
+/// A thing that was asked for, or that happened.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(from = "StoredItem", into = "StoredItem")]
+pub struct Item {
+    /// How often it happened.
+    pub count: u64,
+    /// The consequence of a count of 0.
+    pub demand: Demand,
+    /// For people: the reason for a count of 0 and its remedy, or the reason to leave it out.
+    pub why: String,
+    /// The lowest seed that shows it, if users should look at one.
+    pub seed: Option<u64>,
+}
+
+/// An item in a ledger. Most have only a count.
+#[derive(Serialize, Deserialize)]
+#[serde(untagged)]
+enum StoredItem {
+    Count(u64),
+    Whole(u64, Demand, String, Option<u64>),
+}
+
+impl From<Item> for StoredItem {
+    fn from(item: Item) -> Self {
+        match item == Item::counted(item.count) {
+            true => Self::Count(item.count),
+            false => Self::Whole(item.count, item.demand, item.why, item.seed),
+        }
+    }
+}
+
+impl From<StoredItem> for Item {
+    fn from(stored: StoredItem) -> Self {
+        match stored {
+            StoredItem::Count(count) => Self::counted(count),
+            StoredItem::Whole(count, demand, why, seed) => Self { count, demand, why, seed },
+        }
+    }
+}
+
+impl Item {
+    /// Creates an optional item.
+    #[must_use]
+    pub fn counted(count: u64) -> Self {
+        Self { count, ..Self::default() }
+    }
+
+    /// Sets the consequence of a count of 0, with a sentence that says what to change.
+    #[must_use]
+    pub fn or_else(self, demand: Demand, why: impl fmt::Display) -> Self {
+        if self.count > 0 || demand == Demand::Optional { self } else { Self { demand, ..self.because(why) } }
+    }
+
+    /// Sets the reason.
+    #[must_use]
+    pub fn because(self, why: impl fmt::Display) -> Self {
+        Self { why: why.to_string(), ..self }
+    }
+
+    /// Threads add their runs in any order, and the sum must not depend on it.
+    fn merge(&mut self, other: &Self, topic: Topic) {
+        self.count = if topic == Topic::LeftOut { self.count.max(other.count) } else { self.count + other.count };
+        self.seed = self.seed.into_iter().chain(other.seed).min();
+        if (other.demand, &other.why) > (self.demand, &self.why) {
+            (self.demand, self.why) = (other.demand, other.why.clone());
+        }
+    }
+}
+
+/// A thing that was asked for, and never happened.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize)]
+pub struct Gap {
+    /// Its kind.
+    pub topic: Topic,
+    /// Its name.
+    pub name: String,
+    /// The consequence with enough seeds.
+    #[serde(skip)]
+    pub demand: Demand,
+    /// Whether the result is no pass. Otherwise this is a warning.
+    pub prevents_pass: bool,
+    /// The reason and the remedy.
+    pub message: String,
+}
+
+impl fmt::Display for Gap {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "{}: {}", if self.prevents_pass { "not tested" } else { "warning" }, self.message)
+    }
+}
+
+/// The scope of a run, or of several runs.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(default)]
+pub struct Scope {
+    /// The number of runs of a cluster.
+    runs: u64,
+    /// Why a run had no random fault at all.
+    #[serde(skip_serializing_if = "String::is_empty")]
+    no_faults: String,
+    items: BTreeMap<Topic, BTreeMap<String, Item>>,
+}
+
+impl Scope {
+    /// Adds an item, or adds to the one with this name.
+    pub fn add(&mut self, topic: Topic, name: &str, item: Item) {
+        let items = self.items.entry(topic).or_default();
+        match items.get_mut(name) {
+            Some(known) => known.merge(&item, topic),
+            None => drop(items.insert(name.to_owned(), item)),
+        }
+    }
+
+    /// Adds the scope of other runs.
+    pub fn merge(&mut self, other: &Self) {
+        self.runs += other.runs;
+        if other.no_faults > self.no_faults {
+            self.no_faults.clone_from(&other.no_faults);
+        }
+        other.all().for_each(|(topic, name, item)| self.add(topic, name, item.clone()));
+    }
+
+    /// Whether it has no item.
+    #[must_use]
+    pub fn is_empty(&self) -> bool {
+        self.items.is_empty()
+    }
+
+    fn all(&self) -> impl Iterator<Item = (Topic, &str, &Item)> {
+        self.items.keys().flat_map(|topic| self.of(*topic).map(|(name, item)| (*topic, name, item)))
+    }
+
+    /// Returns the items of a kind, sorted by name.
+    pub fn of(&self, topic: Topic) -> impl Iterator<Item = (&str, &Item)> {
+        self.items.get(&topic).into_iter().flatten().map(|(name, item)| (name.as_str(), item))
+    }
+
+    /// Returns the sum of their counts, if there are any items.
+    #[must_use]
+    pub fn total(&self, topic: Topic) -> Option<u64> {
+        self.items.get(&topic).map(|items| items.values().map(|item| item.count).sum())
+    }
+
+    /// Returns the gaps that users must know.
+    #[must_use]
+    pub fn gaps(&self) -> Vec<Gap> {
+        let has_no_fault = self.total(Topic::Fault) == Some(0) && !self.no_faults.is_empty();
+        let mut gaps = Vec::from_iter(has_no_fault.then(|| Gap {
+            topic: Topic::Fault,
+            name: "faults".into(),
+            demand: Demand::Always,
+            prevents_pass: true,
+            message: self.no_faults.clone(),
+        }));
+        for (topic, name, item) in self.all().filter(|(_, _, item)| item.count == 0) {
+            let prevents_pass = match item.demand {
+                _ if has_no_fault && topic == Topic::Fault => continue,
+                Demand::Optional => continue,
+                Demand::Warning => false,
+                Demand::InMany => self.runs >= MANY,
+                Demand::InFew => self.runs >= FEW,
+                Demand::Always => true,
+            };
+            gaps.push(Gap {
+                topic,
+                name: name.to_owned(),
+                demand: item.demand,
+                prevents_pass,
+                message: item.why.clone(),
+            });
+        }
+        gaps
+    }
+
+    /// Whether runs without a failure are a pass.
+    #[must_use]
+    pub fn earns_pass(&self) -> bool {
+        self.gaps().iter().all(|gap| !gap.prevents_pass)
+    }
+
+    /// Returns a sentence for each ground of excuses, and for each part that was left out.
+    #[must_use]
+    pub fn exceptions(&self) -> Vec<String> {
+        let excused = self.of(Topic::Excused).map(|(ground, Item { count, seed, .. })| {
+            let example =
+                seed.filter(|_| self.runs > 1).map_or(String::new(), |seed| format!(", first in seed {seed}"));
+            let (noun, pronoun) = if *count == 1 { ("failure", "it") } else { ("failures", "them") };
+            format!("excused: {count} {noun} ({ground}){example}; `excuses = false` reports {pronoun}")
+        });
+        let left_out =
+            self.of(Topic::LeftOut).map(|(name, Item { count, why, .. })| format!("left out: {name} ({count}): {why}"));
+        excused.chain(left_out).collect()
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn run(count: u64, demand: Demand) -> Scope {
+        let mut scope = Scope { runs: 1, ..Scope::default() };
+        scope.add(Topic::Property, "p", Item::counted(count).or_else(demand, format_args!("{demand:?}")));
+        scope
+    }
+
+    fn sum<'a>(runs: impl IntoIterator<Item = &'a Scope>) -> Scope {
+        let mut sum = Scope::default();
+        runs.into_iter().for_each(|run| sum.merge(run));
+        sum
+    }
+
+    #[test]
+    fn a_gap_prevents_a_pass_from_its_number_of_seeds_on_and_one_hit_closes_it() {
+        for (demand, seeds) in [(Demand::Always, 1), (Demand::InFew, FEW), (Demand::InMany, MANY)] {
+            let miss = run(0, demand);
+            let misses = |count| sum((0..count).map(|_| &miss));
+            assert!(misses(seeds - 1).earns_pass() && !misses(seeds).earns_pass(), "{demand:?}");
+            assert_eq!(misses(1).gaps().len(), 1);
+            assert_eq!(sum([&misses(100), &run(1, demand)]).gaps(), []);
+        }
+        assert!(sum([&run(0, Demand::Warning); 100]).earns_pass());
+        assert_eq!(run(0, Demand::Optional).gaps(), []);
+    }
+
+    #[test]
+    fn a_sum_depends_neither_on_the_order_nor_on_a_ledger() {
+        let mut runs = [run(0, Demand::InMany), run(0, Demand::InFew), run(0, Demand::Optional)];
+        for (seed, run) in (4..).zip(&mut runs) {
+            run.add(Topic::Excused, "exit", Item { seed: Some(seed), ..Item::counted(2) });
+            run.add(Topic::LeftOut, "doc tests", Item::counted(2).because("no rustdoc"));
+        }
+        let stored: Vec<Scope> = serde_json::from_str(&serde_json::to_string(&runs).unwrap()).unwrap();
+        assert_eq!(sum(&runs), sum(stored.iter().rev()));
+        let excused = "excused: 6 failures (exit), first in seed 4; `excuses = false` reports them";
+        assert_eq!(sum(&runs).exceptions(), [excused, "left out: doc tests (2): no rustdoc"]);
+    }
+}

@@ -1,0 +1,78 @@
+//! The part of a scope that the events of a run show: the judged properties, and the excuses.
+
+use super::{Demand, Item, Scope, Topic};
+use raftbox_check::programs::{LOG_RULES, Programs};
+use raftbox_check::{Excuse, LINEARIZABILITY, Ruling};
+use raftbox_observe::logs::progress::APPLIED;
+use raftbox_scenario::Scenario;
+use raftbox_scenario::expectation::Expectations;
+use raftbox_scenario::judgement::EXPECTATION;
+use raftbox_scenario::plan::Plan;
+
+/// The actions of programs that no key asks for.
+const UNASKED: [&str; 2] = ["changes of leader", "snapshots installed"];
+
+/// Returns whether a scenario asks for a property. Programs have only the properties that their file or their output turns on.
+fn demand(scenario: &Scenario, property: &str) -> Demand {
+    let is_scripted = scenario.expect.is_some() || !scenario.step.is_empty();
+    match (scenario.has_programs(), property) {
+        (true, LINEARIZABILITY) => Demand::Always,
+        (true, _) if scenario.nodes > 1 => Demand::InFew,
+        (false, LINEARIZABILITY) if !is_scripted => Demand::InFew,
+        _ => Demand::Optional,
+    }
+}
+
+impl Scope {
+    /// Returns the scope of one run with these results.
+    #[must_use]
+    pub fn of_run(Plan { scenario, seed, .. }: &Plan, rulings: &[Ruling], excuses: &[Excuse]) -> Self {
+        let (mut scope, mut rulings) = (Self { runs: 1, ..Self::default() }, Vec::from_iter(rulings));
+        // Each failure of a program has a ruling of its own.
+        rulings.dedup_by_key(|ruling| ruling.property);
+        for ruling @ Ruling { property, .. } in rulings.into_iter().filter(|ruling| ruling.property != LOG_RULES) {
+            let remedy = "check the client and the rules for logs, or use a longer `for`";
+            let item = ruling.inconclusive().map_or(Item::counted(1), |why| {
+                let why = format_args!("{property} was never judged: {why}; {remedy}");
+                Item::counted(0).or_else(demand(scenario, property), why)
+            });
+            scope.add(Topic::Property, property, item);
+        }
+        for excuse in excuses {
+            scope.add(Topic::Excused, &excuse.ground.to_string(), Item { seed: Some(*seed), ..Item::counted(1) });
+        }
+        scope
+    }
+
+    /// Adds whether the expectations of a scenario were judged.
+    pub fn add_expectations(&mut self, Expectations { results, not_applicable }: &Expectations) {
+        let item = match not_applicable {
+            Some(why) => Item::counted(0).or_else(Demand::Always, format_args!("the expectations are {why}")),
+            None if results.is_empty() => return,
+            None => Item::counted(1),
+        };
+        self.add(Topic::Property, EXPECTATION, item);
+    }
+
+    /// Adds the rules for logs, and the operations and requests of clients.
+    pub fn add_programs(&mut self, scenario: &Scenario, programs: &Programs) {
+        for key in scenario.logs().unmatched().chain(scenario.progress().unmatched()) {
+            // The properties of these three rules are off without a line.
+            let demand = if matches!(key, "leader" | "term" | APPLIED) { Demand::Always } else { Demand::InMany };
+            let why = format_args!("`log.{key}` matches no line; compare it with the lines that --events prints");
+            self.add(Topic::LogRule, key, Item::counted(programs.has_matched(key).into()).or_else(demand, why));
+        }
+        let has_built_in_client = scenario.programs().any(|(_, program)| program.protocol.is_some());
+        for (name, count) in programs.reached() {
+            let item = if has_built_in_client && !UNASKED.contains(&name.as_str()) {
+                let why = format_args!(
+                    "{name} never succeeded; check that request in [client] against its replies in --events"
+                );
+                Item::counted(count).or_else(Demand::InFew, why)
+            } else {
+                Item::counted(count).or_else(Demand::Warning, format_args!("no seed has reached {name}"))
+            };
+            self.add(Topic::Reached, &name, item);
+        }
+    }
+}

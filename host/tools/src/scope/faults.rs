@@ -1,0 +1,161 @@
+//! The part of a scope that only a live run has: the random faults and the steps that had an effect.
+
+use super::{Demand, Item, Scope, Topic};
+use crate::hunt::tally::Counts;
+use raftbox_event::units::Span;
+use raftbox_scenario::plan::Plan;
+use raftbox_scenario::step::{Act, Damage, Syncs};
+use raftbox_scenario::swarm::FAULTS_OF_GUESTS;
+use raftbox_scenario::{Faults, Scenario};
+use raftbox_sim::scheduler::fault_schedule;
+use raftbox_sim::scheduler::script::{Miss, Origin};
+use std::collections::BTreeMap;
+use std::mem::discriminant;
+
+/// The kinds that must happen with the profile `chaos`: crashes, and those that only a file adds. The other kinds of the profile
+/// need not fit each cluster.
+const BEYOND_CHAOS: [&str; 7] = ["crash", "after", "terminate", "misdirect", "lie", "wipe", "swap"];
+/// The kinds that need a second node, and whose steps do not notice its absence.
+const DELAYS: [&str; 4] = ["jam", "clog", "swizzle", "slow"];
+
+/// For a kind that waits for a call of a node: the name of its event in a tally, and the reason for a miss.
+fn awaited(kind: &str) -> Option<(&'static str, &'static str)> {
+    const NO_WRITE: &str = "no node wrote to its disk at such a time";
+    Some(match kind {
+        "sync_fails" => ("syncs failed", "no node synced its disk at such a time"),
+        "write_fails" => ("writes failed", NO_WRITE),
+        "full" => ("disks full", NO_WRITE),
+        "misdirect" => ("writes misdirected", NO_WRITE),
+        "sites" => ("fault points fired", "no node reached an active fault point"),
+        _ => return None,
+    })
+}
+
+/// Describes the time of the random faults, if it is too short for a kind with this mean interval.
+fn short_window(
+    Scenario { faults: Faults { from, until, swarm, .. }, duration, .. }: &Scenario,
+    every: Span,
+) -> Option<String> {
+    let end = if until.0 == 0 { duration } else { until.min(duration) };
+    let earliest = from.0 + every.0 / if *swarm { 4 } else { 2 };
+    (earliest >= end.0).then(|| match from >= end {
+        true => format!("faults begin at {from} and end at {end}; use a longer `for`, or an earlier `faults.from`"),
+        false => format!("it comes every {every}, and faults last only from {from} to {end}; use a shorter `every`, or a longer `for`"),
+    })
+}
+
+/// Returns why no seed can have a kind, and what to change.
+fn obstacle(scenario: &Scenario, kind: &str, every: Span) -> Option<String> {
+    let why = if scenario.has_programs() && FAULTS_OF_GUESTS.contains(&kind) {
+        "only Raft guests have it; remove it"
+    } else if (1..=scenario.nodes).all(|node| scenario.spares(node, kind)) {
+        "each program has it in `without`; remove it there, or switch it off in [faults]"
+    } else if scenario.nodes == 1 && DELAYS.contains(&kind) {
+        "it needs two nodes; remove it"
+    } else {
+        return short_window(scenario, every);
+    };
+    Some(why.into())
+}
+
+/// Whether an act breaks something. Steps about single messages and syncs fit only one run, so a repaired node can lack them.
+fn is_fault(act: &Act) -> bool {
+    match act {
+        Act::Crash(..) | Act::Kill(_) | Act::Terminate(_) | Act::Pause(_) | Act::Clock(..) => true,
+        Act::Cut(..) | Act::Partition(_) | Act::Isolate(..) | Act::Fail(Syncs::Of(_)) | Act::Stall(Syncs::Of(_)) => {
+            true
+        }
+        Act::Disk(_, damage) => !matches!(damage, Damage::Lie(false) | Damage::Fill(false) | Damage::Slow(Span(0))),
+        _ => false,
+    }
+}
+
+fn is_same_verb(one: &Act, other: &Act) -> bool {
+    match (one, other) {
+        (Act::Disk(_, one), Act::Disk(_, other)) => discriminant(one) == discriminant(other),
+        _ => discriminant(one) == discriminant(other),
+    }
+}
+
+/// Returns the misses of an author, by the places of their steps.
+fn by_place(misses: &[Miss], origin: Origin) -> BTreeMap<usize, &Miss> {
+    misses.iter().filter(|miss| miss.origin == origin).map(|miss| (miss.place, miss)).collect()
+}
+
+impl Scope {
+    /// Adds each kind of random fault that a plan asks for. `occurred` counts the events of its run.
+    pub(crate) fn add_faults(&mut self, plan: &Plan, misses: &[Miss], occurred: &Counts) {
+        let (scenario, onsets, misses) =
+            (&plan.scenario, fault_schedule::onsets(plan), by_place(misses, Origin::Chance));
+        let mut faults = scenario.faults.clone();
+        faults.leave_out_switched_off();
+        // A burst only adds faults of other kinds.
+        faults.leave_out("burst");
+        let sites = faults.sites.is_some().then_some(("sites", Span(0)));
+        let mut first_reason = None;
+        for (kind, every) in faults.every().into_iter().map(|(kind, every)| (kind, *every)).chain(sites) {
+            let is_named = scenario.profile != "chaos" || BEYOND_CHAOS.contains(&kind);
+            if !is_named && scenario.has_programs() && FAULTS_OF_GUESTS.contains(&kind) {
+                continue;
+            }
+            let drawn = onsets.get(kind).map_or(&[][..], Vec::as_slice);
+            let count = match awaited(kind) {
+                _ if scenario.nodes == 1 && DELAYS.contains(&kind) => 0,
+                Some((event, _)) => occurred.get(event).copied().unwrap_or(0),
+                None => drawn.iter().filter(|place| !misses.contains_key(place)).count() as u64,
+            };
+            let miss = drawn.iter().find_map(|place| misses.get(place)).map(|miss| miss.why.as_str());
+            let (demand, why) = match (obstacle(scenario, kind, every), awaited(kind).map(|(_, why)| why).or(miss)) {
+                (Some(why), _) => (Demand::Always, why),
+                _ if kind == "after" && !drawn.is_empty() => {
+                    (Demand::InFew, "no server printed one of its `lines` while it waited; check their text".into())
+                }
+                (None, Some(why)) if !drawn.is_empty() => {
+                    (Demand::InFew, format!("{why}; change that, or remove the fault"))
+                }
+                (None, Some(why)) if kind == "sites" => {
+                    (Demand::InMany, format!("{why}; add one, or remove the fault"))
+                }
+                _ => (
+                    Demand::InMany,
+                    "no seed drew it; run more seeds, use a shorter `every`, or check `faults.budget`".into(),
+                ),
+            };
+            let why = format!("the fault `{kind}` never happened: {why}");
+            self.add(
+                Topic::Fault,
+                kind,
+                Item::counted(count).or_else(if is_named { demand } else { Demand::Optional }, &why),
+            );
+            first_reason.get_or_insert(why);
+        }
+        if let (Some(0), Some(why)) = (self.total(Topic::Fault), first_reason) {
+            let has_others = self.of(Topic::Fault).count() > 1;
+            self.no_faults = why + if has_others { ". No other random fault happened either" } else { "" };
+        }
+    }
+
+    /// Adds the steps of a scenario. Its faults must happen, unless it has expectations, which check its course.
+    pub(crate) fn add_steps(&mut self, Scenario { step: steps, expect, .. }: &Scenario, misses: &[Miss]) {
+        let misses = by_place(misses, Origin::Scenario);
+        let performed =
+            || steps.iter().enumerate().filter(|(place, _)| !misses.contains_key(place)).map(|(_, step)| &step.act);
+        for (place, step) in steps.iter().enumerate() {
+            let name = format!("step {}", place + 1);
+            let item = misses.get(&place).map_or(Item::counted(1), |Miss { was_tried, why, .. }| {
+                // An example is the crash of a node that is down already.
+                let is_repeat = *was_tried && performed().any(|other| is_same_verb(other, &step.act));
+                let demand = if is_fault(&step.act) && !is_repeat && expect.is_none() {
+                    Demand::Always
+                } else {
+                    Demand::Warning
+                };
+                Item::counted(0).or_else(
+                    demand,
+                    format_args!("{name} ({step}) never had an effect: {why}; change it, or remove it"),
+                )
+            });
+            self.add(Topic::Step, &name, item);
+        }
+    }
+}
