@@ -16,6 +16,7 @@ mod library;
 mod odd_calls;
 mod programs;
 mod real_logs;
+mod scope;
 mod searches;
 mod serve;
 mod starts;

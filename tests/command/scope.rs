@@ -1,0 +1,76 @@
+//! A search passes only if the faults and checks of its file have happened.
+
+use crate::folder::Folder;
+use raftbox::Cluster;
+use raftbox_test_support::wasi::HEAD;
+
+const CRASH: &str = "faults.crash = { every = '1s', lasts = '10ms' }";
+
+/// Returns a folder with the cluster `c.toml`. Its servers print "ready", and then "tick" each second. They never use their disks.
+fn cluster(keys: &str) -> Folder {
+    let start = r#"(data (i32.const 300) "ready\ntick\n") (func (export "_start") (call $print (i32.const 300) (i32.const 6))
+        (loop (call $sleep (i64.const 1000000000)) (call $print (i32.const 306) (i32.const 5)) (br 0)))"#;
+    let folder = Folder::new();
+    folder.write("server.wasm", wat::parse_str(format!("(module {HEAD} {start})")).unwrap());
+    folder.write(
+        "c.toml",
+        format!("nodes = 3\nfor = '5s'\nprogram.wasm = 'server.wasm'\n{}", keys.replace("CRASH", CRASH)),
+    );
+    folder
+}
+
+#[test]
+fn a_missing_fault_or_check_is_a_warning_or_no_pass() {
+    let after = |line| format!("CRASH\nfaults.after = {{ every = '1s', lasts = '1ms', lines = ['{line}'] }}");
+    let rare = "CRASH\nfaults.pause = { every = '9999ms', lasts = '1ms' }";
+    let crash = |at, node| format!("[[step]]\nat = '{at}'\ndo = 'crash'\nnode = '{node}'\n");
+    for (keys, seeds, code, text) in [
+        ("CRASH", 20, 0, "faults: crash "),
+        ("CRASH\nfaults.from = '6s'", 1, 3, "faults begin at 6s and end at 5s"),
+        ("CRASH\nprogram.without = ['crash']", 1, 3, "each program has it in `without`"),
+        ("CRASH\nfaults.pause = { every = '20s', lasts = '1ms' }", 1, 3, "use a shorter `every`"),
+        (rare, 19, 0, "warning: the fault `pause` never happened"),
+        (rare, 20, 3, "not tested: the fault `pause` never happened"),
+        ("CRASH\nfaults.sync_fails = { every = '1s', lasts = '1ms' }", 3, 3, "no node synced"),
+        ("CRASH\nfaults.full = { every = '1s', lasts = '1ms' }", 3, 3, "no node wrote"),
+        ("CRASH\nfaults.sites = { active = '1/1', fires = '1/1' }", 1, 3, "no failpoints"),
+        (&after("tick"), 3, 0, "faults: after "),
+        (&after("tock"), 1, 0, "warning: the fault `after`"),
+        (&after("tock"), 3, 3, "no server printed one of its `lines`"),
+        (&(crash("1s", "S1") + &crash("2s", "S1")), 2, 0, "warning: step 2"),
+        (&(crash("1s", "S1") + &crash("9s", "S2")), 2, 3, "not tested: step 2"),
+        ("step = [{ at = '1s', do = 'wipe', node = 'S1' }]", 1, 3, "S1 is up"),
+        ("program.log.applied = 'applied {index}'", 1, 3, "`log.applied` matches no line"),
+        ("profile = 'chaos'", 8, 0, " crash "),
+        ("profile = 'chaos'\nprogram.log.leader = 'ready'", 8, 3, "no log showed a new one"),
+        ("profile = 'chaos'\nprogram.log.leader = 'ready'\nfaults.leader = false", 8, 0, "ok "),
+    ] {
+        let (said, actual) = cluster(keys).command(&format!("cluster @c.toml --seeds 0..{seeds}"));
+        assert!(
+            actual == code && said.contains(text),
+            "{keys}: expected {code} and {text:?}, but got {actual} and\n{said}"
+        );
+    }
+}
+
+#[test]
+fn a_gap_survives_ledgers_shards_and_packs_and_reaches_the_library() {
+    let folder = cluster("CRASH\nfaults.full = { every = '1s', lasts = '1ms' }");
+    let code = |line: &str| folder.command(line).1;
+    let shards = [1, 2].map(|shard| code(&format!("hunt @c.toml --seeds 0..4 --shard {shard}/2 --ledger @a.jsonl")));
+    assert_eq!((shards, code("merge @a.jsonl")), ([0, 0], 3), "only both shards have enough seeds");
+    assert_eq!(code("hunt @c.toml --seeds 0..4 --ledger @a.jsonl"), 3, "skipped seeds keep their scope");
+    let summary = Cluster::open(folder.path("c.toml")).unwrap().search(0..4).run().unwrap();
+    assert!(!summary.is_well() && summary.to_string().contains("the fault `full` never happened"), "{summary}");
+
+    let folder = cluster("profile = 'chaos'\nprogram.log.leader = 'ready'");
+    folder.command("hunt @c.toml --pack @c.pack");
+    assert_eq!(folder.json("hunt @c.pack --seeds 0..8")["result"], "no-result");
+}
+
+#[test]
+fn a_flag_that_drops_the_expectations_says_so() {
+    let folder = cluster("expect.facts = ['S1 has printed tock']");
+    assert_eq!(folder.command("run @c.toml").1, 1);
+    assert!(folder.command("run @c.toml --nodes 2").0.contains("left out: expectations (1)"));
+}
