@@ -80,7 +80,7 @@ impl Record {
         Self { trace: Trace::new(identity, keep), checkers, log: Vec::new(), trap: None }
     }
 
-    /// Judges the events of a saved run of programs, without running it.
+    /// Judges the events of a saved run, without running it.
     #[doc(hidden)]
     pub fn of_events<'a>(
         header: &Header,
@@ -96,7 +96,12 @@ impl Record {
                 Event::Effect(effect) => step.effect(effect),
             }
             record.trace.append(at, &step);
-            let observed = Observed { index, at, event: &event, note: None };
+            let note = if let Event::Effect(Effect::Note { kind, body, .. }) = event {
+                Note::decode(kind, body)
+            } else {
+                None
+            };
+            let observed = Observed { index, at, event: &event, note: note.as_ref() };
             record.checkers.observe(&observed);
             see(&observed);
         }

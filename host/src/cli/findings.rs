@@ -270,7 +270,7 @@ impl<'a> Printer<'a> {
         if let Some(coverage) = summary.tally.coverage.summary() {
             writeln!(out, "  {FAINT}{coverage}{FAINT:#}")?;
         }
-        for (label, text) in scope::overview(&scope).iter().filter(|_| !self.is_hunt()) {
+        for (label, text) in scope.overview().iter().filter(|_| !self.is_hunt()) {
             writeln!(out, "  {FAINT}{}{FAINT:#}", self.wrapped(&format!("{label}: {text}"), 2))?;
         }
         let reached = summary.tally.reached.iter().filter(|(_, count)| **count > 0 && !self.is_hunt());
@@ -334,7 +334,7 @@ impl<'a> Printer<'a> {
     /// Prints how often each fault and state occurred.
     fn counts(&self, tally: &Tally, scope: &Scope, out: &mut dyn Write) -> io::Result<()> {
         writeln!(out)?;
-        for (label, text) in scope::overview(scope) {
+        for (label, text) in scope.overview() {
             writeln!(out, "{FAINT}{label:<12}{FAINT:#}{}", self.wrapped(&text, 12))?;
         }
         let list = |counts: &Counts| {

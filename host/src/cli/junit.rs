@@ -1,7 +1,6 @@
 //! The JUnit report of searches.
 
 use super::findings::{lack_tests, reason};
-use super::scope::overview;
 use crate::Summary;
 use quick_junit::{NonSuccessKind, Report, TestCase, TestCaseStatus, TestSuite};
 use raftbox_scenario::judgement::Failure;
@@ -41,10 +40,8 @@ fn status(found: &Summary, lack_tests: bool) -> TestCaseStatus {
 
 /// Returns the counts and the scope of a search as text.
 fn described(found: &Summary) -> String {
-    let (scope, counts) = (found.scope(), format!("{} seeds ran, and {} failed", found.seeds, found.failures.len()));
-    let overview = overview(&scope).into_iter().map(|(label, text)| format!("{label}: {text}"));
-    let gaps = scope.gaps().into_iter().map(|gap| gap.to_string());
-    Vec::from_iter([counts].into_iter().chain(overview).chain(scope.exceptions()).chain(gaps)).join("\n")
+    let counts = format!("{} seeds ran, and {} failed", found.seeds, found.failures.len());
+    [vec![counts], found.scope().lines()].concat().join("\n")
 }
 
 /// Returns the part for one search: a test case for each property or test that failed, and one for all seeds.

@@ -1,10 +1,10 @@
 //! Prints the scope of a result, and turns its conclusion into an exit code.
 
-use super::paint::{BAD, DOUBT, GOOD, grouped, wrap};
+use super::paint::{BAD, DOUBT, GOOD, wrap};
 use super::{Environment, Signal, code, interrupts};
 use anstyle::Style;
 use raftbox_event::printable;
-use raftbox_tools::scope::{Gap, Item, Scope, Topic};
+use raftbox_tools::scope::{Gap, Scope, Topic};
 use raftbox_tools::search::Conclusion;
 use serde_json::{Value, json};
 use std::io::{self, Write};
@@ -51,31 +51,6 @@ pub(super) fn json(scope: &Scope) -> Value {
         "log_rules": counts(Topic::LogRule), "assertions": counts(Topic::Assertion), "reached": counts(Topic::Reached),
         "tests": scope.total(Topic::Test), "excused": Vec::from_iter(excused), "left_out": Vec::from_iter(left_out), "gaps": scope.gaps(),
     })
-}
-
-/// Returns the faults that happened and the judged properties in a few words, each with its label.
-pub(super) fn overview(scope: &Scope) -> Vec<(&'static str, String)> {
-    let line = |(label, topic)| {
-        scope.total(topic)?;
-        let (some, none): (Vec<_>, Vec<_>) = scope.of(topic).partition(|(_, item)| item.count > 0);
-        let text = match topic {
-            _ if some.is_empty() => return Some((label, "none".into())),
-            Topic::Fault => {
-                Vec::from_iter(some.iter().map(|(name, item)| format!("{name} {}", grouped(item.count)))).join(", ")
-            }
-            _ if some.len() > NAMED_MAX => format!("{} properties", some.len()),
-            _ => names(&some),
-        };
-        Some((label, if none.is_empty() { text } else { format!("{text}; never: {}", names(&none)) }))
-    };
-    [("faults", Topic::Fault), ("judged", Topic::Property)].into_iter().filter_map(line).collect()
-}
-
-/// The most properties that a line names.
-const NAMED_MAX: usize = 10;
-
-fn names(items: &[(&str, &Item)]) -> String {
-    Vec::from_iter(items.iter().map(|(name, _)| *name)).join(", ")
 }
 
 /// Prints the excuses and the parts that were left out, and then those gaps that a report lacks.

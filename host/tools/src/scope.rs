@@ -7,10 +7,13 @@
 //! |---|---|
 //! | `checks` | properties, rules for logs, operations and excuses |
 //! | `faults` | random faults and steps |
+//! | `words` | the text for people |
 
 mod checks;
-#[cfg(not(target_family = "wasm"))]
 mod faults;
+mod words;
+
+pub use faults::Hits;
 
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
@@ -243,20 +246,6 @@ impl Scope {
     #[must_use]
     pub fn earns_pass(&self) -> bool {
         self.gaps().iter().all(|gap| !gap.prevents_pass)
-    }
-
-    /// Returns a sentence for each ground of excuses, and for each part that was left out.
-    #[must_use]
-    pub fn exceptions(&self) -> Vec<String> {
-        let excused = self.of(Topic::Excused).map(|(ground, Item { count, seed, .. })| {
-            let example =
-                seed.filter(|_| self.runs > 1).map_or(String::new(), |seed| format!(", first in seed {seed}"));
-            let (noun, pronoun) = if *count == 1 { ("failure", "it") } else { ("failures", "them") };
-            format!("excused: {count} {noun} ({ground}){example}; `excuses = false` reports {pronoun}")
-        });
-        let left_out =
-            self.of(Topic::LeftOut).map(|(name, Item { count, why, .. })| format!("left out: {name} ({count}): {why}"));
-        excused.chain(left_out).collect()
     }
 }
 

@@ -13,13 +13,13 @@ use raftbox_scenario::fact::{Fact, Facts, Quantity};
 use raftbox_scenario::plan::Plan;
 use raftbox_scenario::step::{Step, When};
 use raftbox_scenario::stored;
-use serde::Serialize;
+use serde::{Deserialize, Serialize};
 use std::collections::BTreeSet;
 use std::fmt;
 use xxhash_rust::xxh3::xxh3_64;
 
 /// The author of a step.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 #[serde(rename_all = "lowercase")]
 pub enum Origin {
     /// A step of the scenario.
@@ -63,7 +63,7 @@ impl fmt::Display for Remark {
 }
 
 /// A step without an effect.
-#[derive(Clone, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Miss {
     /// The author.
     pub origin: Origin,

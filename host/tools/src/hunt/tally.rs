@@ -1,7 +1,7 @@
 //! Counts the events of a run: faults by kind, states of the cluster, and the properties that the guest reports.
 
 use super::coverage::Coverage;
-use crate::scope::{Demand, Item, Scope, Topic};
+use crate::scope::{Demand, Hits, Item, Scope, Topic};
 use raftbox_abi::client::Reply;
 use raftbox_abi::note::{Body, PropertyKind, Role};
 use raftbox_check::programs::Programs;
@@ -39,6 +39,7 @@ pub struct Tally {
     /// The counts that [`flush`](Self::flush) has not yet added to `befell` and `reached`.
     faults: Pending,
     actions: Pending,
+    hits: Hits,
     /// The number of notes. A guest need not write any, but then most properties cannot be judged.
     pub notes: u64,
     /// The properties that the guest reports, by kind and name. Each has the number of reports, and of those that were
@@ -240,6 +241,7 @@ impl Tally {
                 }
                 if let Some(name) = Self::name(cause) {
                     self.faults.count(name);
+                    self.hits.observe(cause);
                 }
             }
             Event::Effect(Effect::Note { node, .. }) => {
@@ -335,7 +337,7 @@ impl Tally {
     /// Completes the counts and the scope of a run.
     #[doc(hidden)]
     pub fn conclude(&mut self, plan: &Plan, checkers: &Checkers, rulings: &[Ruling], script: Option<&ScriptResults>) {
-        self.recorded = Scope::of_run(plan, rulings, &checkers.excuses());
+        self.recorded = Scope::of_run(plan, checkers, rulings);
         if let Some(programs) = checkers.programs() {
             self.count_programs(&plan.scenario, programs);
         }
@@ -349,8 +351,7 @@ impl Tally {
         self.count_run(&Vec::from_iter(
             script.misses.iter().filter(|miss| miss.origin == Origin::Scenario).map(remark),
         ));
-        self.recorded.add_faults(plan, &script.misses, &self.befell);
-        self.recorded.add_steps(&plan.scenario, &script.misses);
+        self.recorded.add_script(plan, &script.misses, &self.hits);
         self.recorded.add_expectations(&script.expectations);
     }
 
@@ -378,7 +379,6 @@ impl Tally {
 
     /// Counts what the output of programs shows. Each rule for logs is a property that must be true in some run.
     fn count_programs(&mut self, scenario: &Scenario, programs: &Programs) {
-        self.recorded.add_programs(scenario, programs);
         for key in scenario.logs().unmatched().chain(scenario.progress().unmatched()) {
             let name = (PropertyKind::Sometimes.word().to_owned(), format!("{LOG_RULE}{key}` matches a line"));
             self.properties.insert(name, [1, u64::from(programs.has_matched(key))]);

@@ -2,7 +2,7 @@
 
 use super::{Demand, Item, Scope, Topic};
 use raftbox_check::programs::{LOG_RULES, Programs};
-use raftbox_check::{Excuse, LINEARIZABILITY, Ruling};
+use raftbox_check::{Checkers, LINEARIZABILITY, Ruling};
 use raftbox_observe::logs::progress::APPLIED;
 use raftbox_scenario::Scenario;
 use raftbox_scenario::expectation::Expectations;
@@ -26,7 +26,7 @@ fn demand(scenario: &Scenario, property: &str) -> Demand {
 impl Scope {
     /// Returns the scope of one run with these results.
     #[must_use]
-    pub fn of_run(Plan { scenario, seed, .. }: &Plan, rulings: &[Ruling], excuses: &[Excuse]) -> Self {
+    pub fn of_run(Plan { scenario, seed, .. }: &Plan, checkers: &Checkers, rulings: &[Ruling]) -> Self {
         let (mut scope, mut rulings) = (Self { runs: 1, ..Self::default() }, Vec::from_iter(rulings));
         // Each failure of a program has a ruling of its own.
         rulings.dedup_by_key(|ruling| ruling.property);
@@ -38,8 +38,11 @@ impl Scope {
             });
             scope.add(Topic::Property, property, item);
         }
-        for excuse in excuses {
+        for excuse in checkers.excuses() {
             scope.add(Topic::Excused, &excuse.ground.to_string(), Item { seed: Some(*seed), ..Item::counted(1) });
+        }
+        if let Some(programs) = checkers.programs() {
+            scope.add_programs(scenario, programs);
         }
         scope
     }
@@ -55,7 +58,7 @@ impl Scope {
     }
 
     /// Adds the rules for logs, and the operations and requests of clients.
-    pub fn add_programs(&mut self, scenario: &Scenario, programs: &Programs) {
+    fn add_programs(&mut self, scenario: &Scenario, programs: &Programs) {
         for key in scenario.logs().unmatched().chain(scenario.progress().unmatched()) {
             // The properties of these three rules are off without a line.
             let demand = if matches!(key, "leader" | "term" | APPLIED) { Demand::Always } else { Demand::InMany };

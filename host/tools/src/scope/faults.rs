@@ -1,8 +1,9 @@
 //! The part of a scope that only a live run has: the random faults and the steps that had an effect.
 
 use super::{Demand, Item, Scope, Topic};
-use crate::hunt::tally::Counts;
+use raftbox_abi::boundary::status::FULL;
 use raftbox_event::units::Span;
+use raftbox_event::{Cause, Decision};
 use raftbox_scenario::plan::Plan;
 use raftbox_scenario::step::{Act, Damage, Syncs};
 use raftbox_scenario::swarm::FAULTS_OF_GUESTS;
@@ -18,17 +19,41 @@ const BEYOND_CHAOS: [&str; 7] = ["crash", "after", "terminate", "misdirect", "li
 /// The kinds that need a second node, and whose steps do not notice its absence.
 const DELAYS: [&str; 4] = ["jam", "clog", "swizzle", "slow"];
 
-/// For a kind that waits for a call of a node: the name of its event in a tally, and the reason for a miss.
-fn awaited(kind: &str) -> Option<(&'static str, &'static str)> {
-    const NO_WRITE: &str = "no node wrote to its disk at such a time";
-    Some(match kind {
-        "sync_fails" => ("syncs failed", "no node synced its disk at such a time"),
-        "write_fails" => ("writes failed", NO_WRITE),
-        "full" => ("disks full", NO_WRITE),
-        "misdirect" => ("writes misdirected", NO_WRITE),
-        "sites" => ("fault points fired", "no node reached an active fault point"),
-        _ => return None,
-    })
+/// Counts the faults that wait for a call of a node. Only an event shows that such a fault had an effect.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct Hits {
+    sync_fails: u64,
+    write_fails: u64,
+    full: u64,
+    misdirect: u64,
+    sites: u64,
+}
+
+impl Hits {
+    /// Processes the next cause.
+    pub fn observe(&mut self, cause: &Cause) {
+        match cause {
+            Cause::Synced { status, .. } if *status != 0 => self.sync_fails += 1,
+            Cause::Decide { decision: Decision::Failed { status: FULL }, .. } => self.full += 1,
+            Cause::Decide { decision: Decision::Failed { .. }, .. } => self.write_fails += 1,
+            Cause::Decide { decision: Decision::Misdirected { .. }, .. } => self.misdirect += 1,
+            Cause::Decide { decision: Decision::Chance { .. }, .. } => self.sites += 1,
+            _ => {}
+        }
+    }
+
+    /// Returns the count of such a kind, and the reason for a count of 0.
+    fn of(&self, kind: &str) -> Option<(u64, &'static str)> {
+        const NO_WRITE: &str = "no node wrote to its disk at such a time";
+        Some(match kind {
+            "sync_fails" => (self.sync_fails, "no node synced its disk at such a time"),
+            "write_fails" => (self.write_fails, NO_WRITE),
+            "full" => (self.full, NO_WRITE),
+            "misdirect" => (self.misdirect, NO_WRITE),
+            "sites" => (self.sites, "no node reached an active fault point"),
+            _ => return None,
+        })
+    }
 }
 
 /// Describes the time of the random faults, if it is too short for a kind with this mean interval.
@@ -83,8 +108,14 @@ fn by_place(misses: &[Miss], origin: Origin) -> BTreeMap<usize, &Miss> {
 }
 
 impl Scope {
-    /// Adds each kind of random fault that a plan asks for. `occurred` counts the events of its run.
-    pub(crate) fn add_faults(&mut self, plan: &Plan, misses: &[Miss], occurred: &Counts) {
+    /// Adds the random faults and the steps of a live run.
+    pub fn add_script(&mut self, plan: &Plan, misses: &[Miss], hits: &Hits) {
+        self.add_faults(plan, misses, hits);
+        self.add_steps(&plan.scenario, misses);
+    }
+
+    /// Adds each kind of random fault that a plan asks for.
+    fn add_faults(&mut self, plan: &Plan, misses: &[Miss], hits: &Hits) {
         let (scenario, onsets, misses) =
             (&plan.scenario, fault_schedule::onsets(plan), by_place(misses, Origin::Chance));
         let mut faults = scenario.faults.clone();
@@ -99,13 +130,13 @@ impl Scope {
                 continue;
             }
             let drawn = onsets.get(kind).map_or(&[][..], Vec::as_slice);
-            let count = match awaited(kind) {
+            let count = match hits.of(kind) {
                 _ if scenario.nodes == 1 && DELAYS.contains(&kind) => 0,
-                Some((event, _)) => occurred.get(event).copied().unwrap_or(0),
+                Some((count, _)) => count,
                 None => drawn.iter().filter(|place| !misses.contains_key(place)).count() as u64,
             };
             let miss = drawn.iter().find_map(|place| misses.get(place)).map(|miss| miss.why.as_str());
-            let (demand, why) = match (obstacle(scenario, kind, every), awaited(kind).map(|(_, why)| why).or(miss)) {
+            let (demand, why) = match (obstacle(scenario, kind, every), hits.of(kind).map(|(_, why)| why).or(miss)) {
                 (Some(why), _) => (Demand::Always, why),
                 _ if kind == "after" && !drawn.is_empty() => {
                     (Demand::InFew, "no server printed one of its `lines` while it waited; check their text".into())
@@ -136,7 +167,7 @@ impl Scope {
     }
 
     /// Adds the steps of a scenario. Its faults must happen, unless it has expectations, which check its course.
-    pub(crate) fn add_steps(&mut self, Scenario { step: steps, expect, .. }: &Scenario, misses: &[Miss]) {
+    fn add_steps(&mut self, Scenario { step: steps, expect, .. }: &Scenario, misses: &[Miss]) {
         let misses = by_place(misses, Origin::Scenario);
         let performed =
             || steps.iter().enumerate().filter(|(place, _)| !misses.contains_key(place)).map(|(_, step)| &step.act);

@@ -1,0 +1,52 @@
+//! Describes a scope to people.
+
+use super::{Item, Scope, Topic};
+
+/// The most properties that a line names.
+const NAMED_MAX: usize = 10;
+
+fn names(items: &[(&str, &Item)]) -> String {
+    Vec::from_iter(items.iter().map(|(name, _)| *name)).join(", ")
+}
+
+impl Scope {
+    /// Returns the faults that happened and the judged properties in a few words, each with its label.
+    #[must_use]
+    pub fn overview(&self) -> Vec<(&'static str, String)> {
+        let line = |(label, topic)| {
+            self.total(topic)?;
+            let (some, none): (Vec<_>, Vec<_>) = self.of(topic).partition(|(_, item)| item.count > 0);
+            let text = match topic {
+                _ if some.is_empty() => return Some((label, "none".into())),
+                Topic::Fault => {
+                    Vec::from_iter(some.iter().map(|(name, item)| format!("{name} {}", item.count))).join(", ")
+                }
+                _ if some.len() > NAMED_MAX => format!("{} properties", some.len()),
+                _ => names(&some),
+            };
+            Some((label, if none.is_empty() { text } else { format!("{text}; never: {}", names(&none)) }))
+        };
+        [("faults", Topic::Fault), ("judged", Topic::Property)].into_iter().filter_map(line).collect()
+    }
+
+    /// Returns a sentence for each ground of excuses, and for each part that was left out.
+    #[must_use]
+    pub fn exceptions(&self) -> Vec<String> {
+        let excused = self.of(Topic::Excused).map(|(ground, Item { count, seed, .. })| {
+            let example =
+                seed.filter(|_| self.runs > 1).map_or(String::new(), |seed| format!(", first in seed {seed}"));
+            let (noun, pronoun) = if *count == 1 { ("failure", "it") } else { ("failures", "them") };
+            format!("excused: {count} {noun} ({ground}){example}; `excuses = false` reports {pronoun}")
+        });
+        let left_out =
+            self.of(Topic::LeftOut).map(|(name, Item { count, why, .. })| format!("left out: {name} ({count}): {why}"));
+        excused.chain(left_out).collect()
+    }
+
+    /// Returns the overview, the exceptions and the gaps.
+    #[must_use]
+    pub fn lines(&self) -> Vec<String> {
+        let overview = self.overview().into_iter().map(|(label, text)| format!("{label}: {text}"));
+        overview.chain(self.exceptions()).chain(self.gaps().iter().map(ToString::to_string)).collect()
+    }
+}
