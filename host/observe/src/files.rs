@@ -3,7 +3,7 @@
 use crate::Observed;
 use crate::unsynced::{self, Unsynced};
 use raftbox_event::units::seconds;
-use raftbox_event::{Cause, Effect, Event, FileName, Micros, NAMES_FILE, NodeId, names, place_of};
+use raftbox_event::{Cause, DiskFault, Effect, Event, FileName, Micros, NAMES_FILE, NodeId, names, place_of};
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
 
@@ -97,6 +97,8 @@ struct Machine {
     disk: Unsynced,
     /// The bytes whose sync has failed. The cache keeps them until the power fails.
     failed: Vec<(u32, Range<u64>)>,
+    /// How its whole disk was replaced since its last start, such as "wiped".
+    replaced: Option<&'static str>,
 }
 
 /// A restart whose files are being listed.
@@ -105,6 +107,7 @@ struct Booting {
     restart: Restart,
     files: BTreeMap<u32, File>,
     lost: Vec<(u32, Range<u64>)>,
+    replaced: Option<&'static str>,
 }
 
 /// The files of all machines.
@@ -185,6 +188,9 @@ impl Files {
             }
             self.machines[place_of(node)].observe(observed, name.map(|(_, name)| name));
         }
+        if let Event::Cause(Cause::Disk { node, fault }) = *observed.event {
+            self.replace(node, fault);
+        }
         let failing = if let Event::Cause(Cause::Synced { node, status: ..0, .. }) = observed.event {
             Some(place_of(*node))
         } else {
@@ -200,6 +206,20 @@ impl Files {
         restart
     }
 
+    fn replace(&mut self, node: NodeId, fault: DiskFault) {
+        let (how, other) = match fault {
+            DiskFault::Wiped => ("wiped", node),
+            DiskFault::Restored { .. } => ("restored from a backup", node),
+            DiskFault::Swapped { with } => ("swapped", with),
+            DiskFault::Rot { .. } | DiskFault::Lies { .. } | DiskFault::BackedUp => return,
+        };
+        for node in [node, other] {
+            if let Some(machine) = self.machines.get_mut(place_of(node)).filter(|machine| !machine.disk.is_up()) {
+                machine.replaced = Some(how);
+            }
+        }
+    }
+
     fn boot(&mut self, node: NodeId, event: (u64, Micros), survivors: &[raftbox_event::Survivor]) {
         let (before, machine) = (self.list(node), &mut self.machines[place_of(node)]);
         if machine.disk.boot() > 0 {
@@ -209,7 +229,8 @@ impl Files {
                 [std::mem::take(&mut machine.failed), machine.disk.lost(survivors)].concat()
             };
             let restart = Restart { node, event, before, ..Restart::default() };
-            self.booting = Some(Booting { restart, files: machine.files.clone(), lost });
+            self.booting =
+                Some(Booting { restart, files: machine.files.clone(), lost, replaced: machine.replaced.take() });
             machine.names.clear();
             if !machine.disk.is_up() {
                 machine.files.clear();
@@ -224,11 +245,15 @@ impl Files {
         None
     }
 
-    fn compare(&self, Booting { mut restart, files, lost }: Booting) -> Restart {
+    fn compare(&self, Booting { mut restart, files, lost, replaced }: Booting) -> Restart {
         restart.after = self.list(restart.node);
         let by_path: BTreeMap<&str, &Listed> = restart.after.iter().map(|one| (&*one.path, one)).collect();
         let by_file: BTreeMap<u32, &Listed> = restart.after.iter().map(|one| (one.file, one)).collect();
         let loss = |old: &Listed| {
+            if let Some(how) = replaced {
+                let fate = if by_path.contains_key(&*old.path) { "is replaced" } else { "is gone" };
+                return Some(format!("{fate}: the disk was {how}"));
+            }
             let reason = files.get(&old.file).map(File::reason).unwrap_or_default();
             Some(match (by_path.get(&*old.path), by_file.get(&old.file)) {
                 (Some(new), _) if new.file == old.file => data_loss(old, new, &lost)? + &reason,
@@ -243,6 +268,7 @@ impl Files {
             restart.before.iter().flat_map(|one| [(&*one.path, 0), ("", one.file)]).collect();
         let back =
             restart.after.iter().filter(|new| !known.contains(&(&*new.path, 0)) && !known.contains(&("", new.file)));
+        let back = back.filter(|_| replaced.is_none());
         let losses = restart.before.iter().filter_map(|old| Some((old.path.clone(), loss(old)?)));
         restart.losses =
             losses.chain(back.map(|new| (new.path.clone(), "is back: its removal was lost".into()))).collect();
@@ -334,6 +360,15 @@ mod tests {
 
     /// The losses of a machine with 1,000 durable bytes in `/a`, after these effects and a crash.
     fn losses(effects: &[Effect<'_>], survivors: &[Survivor], found: &[(u32, u64, &str)]) -> String {
+        losses_with(None, effects, survivors, found)
+    }
+
+    fn losses_with(
+        fault: Option<DiskFault>,
+        effects: &[Effect<'_>],
+        survivors: &[Survivor],
+        found: &[(u32, u64, &str)],
+    ) -> String {
         let given = FileName::Given { file: 1, size: 1_000, path: "/a" }.encode();
         let found =
             Vec::from_iter(found.iter().map(|&(file, size, path)| FileName::Found { file, size, path }.encode()));
@@ -345,7 +380,9 @@ mod tests {
                 events.push(Event::Cause(Cause::Synced { node: 1, boot: 1, sync, status: -1 }));
             }
         }
-        events.extend([Event::Cause(Cause::Crash { node: 1 }), boot(survivors)]);
+        events.push(Event::Cause(Cause::Crash { node: 1 }));
+        events.extend(fault.map(|fault| Event::Cause(Cause::Disk { node: 1, fault })));
+        events.push(boot(survivors));
         events.extend(found.iter().map(note).chain([Effect::WakeAt { node: 1, alarm: 0, at: 0 }]).map(Event::Effect));
         let mut files = Files::default();
         let observe = |(index, event)| files.observe(&Observed { index, at: 2_000_000, event, note: None });
@@ -365,6 +402,7 @@ mod tests {
             losses(&[write(1, 1_000, 158), sync], &[], &[(1, 1_000, "/a")]),
             "; /a lost its last 158 bytes (written at 2.000 s; its sync had not ended)"
         );
+        assert_eq!(losses_with(Some(DiskFault::Wiped), &[], &[], &[]), "; /a is gone: the disk was wiped");
         let second_sector = [Survivor { operation: 0, sector: 1, count: 1 }];
         assert_eq!(
             losses(&[write(1, 500, 100)], &second_sector, &[(1, 1_000, "/a")]),
