@@ -8,6 +8,10 @@ use std::collections::BTreeMap;
 
 /// The start of each line of the SDK, except those of a program's own events.
 const START: &str = "{\"antithesis_";
+/// The key of an assertion.
+const KEY: &str = "\"antithesis_assert\"";
+/// Describes a line with that key and another form. The text follows the name of the program.
+pub(crate) const UNREADABLE: &str = "prints an assertion that raftbox cannot read";
 /// The most characters of the details of a violation.
 const DETAILS_MAX: usize = 200;
 
@@ -22,6 +26,8 @@ pub struct Assertion {
     pub name: String,
     /// Its value, unless the line only declares it.
     value: Option<bool>,
+    /// Whether it is an `AlwaysOrUnreachable`, which need not run.
+    is_optional: bool,
     /// Its place in the source, and the values that the program has added.
     pub(crate) details: String,
 }
@@ -30,6 +36,11 @@ pub struct Assertion {
 #[must_use]
 pub fn start(line: &str) -> Option<usize> {
     line.find(START)
+}
+
+/// Reads each assertion in a line. An unreadable one is `None`.
+pub(crate) fn all_in(line: &str) -> impl Iterator<Item = Option<Assertion>> {
+    line.match_indices(KEY).map(|(key, _)| Assertion::read(&line[line[..key].rfind('{')?..]))
 }
 
 /// Returns a line of a test for people. Of the SDK's lines, only violations remain.
@@ -47,9 +58,9 @@ pub fn take(output: &mut Vec<u8>, counts: &mut Counts) -> Option<String> {
     start(&String::from_utf8_lossy(output))?;
     let mut first = None;
     for line in std::mem::take(output).split_inclusive(|byte| *byte == b'\n') {
-        if let Some(assertion) = Assertion::of(&String::from_utf8_lossy(line)) {
-            assertion.count(counts);
-            first = first.or_else(|| assertion.violation());
+        for assertion in all_in(&String::from_utf8_lossy(line)) {
+            assertion.iter().for_each(|assertion| assertion.count(counts));
+            first = first.or_else(|| assertion.map_or_else(|| Some(UNREADABLE.into()), |one| one.violation()));
         }
         output.extend(shown(line).as_ref());
     }
@@ -60,13 +71,20 @@ impl Assertion {
     /// Reads a line.
     #[must_use]
     pub fn of(line: &str) -> Option<Self> {
-        let whole = Reader::new(&line[start(line)?..], Syntax::Json).read().ok()??;
+        all_in(line).next()?
+    }
+
+    fn read(json: &str) -> Option<Self> {
+        let whole = Reader::new(json, Syntax::Json).read().ok()??;
         let all = whole.field("antithesis_assert")?;
-        let is = |name: &str| all.field(name) == Some(&Form::Word("true"));
+        let is = |name: &str| match all.field(name)? {
+            Form::Word(word) => word.parse::<bool>().ok(),
+            _ => None,
+        };
         let kind = match all.field("assert_type")?.name()? {
             "always" => PropertyKind::Always,
             "sometimes" => PropertyKind::Sometimes,
-            "reachability" if is("must_hit") => PropertyKind::Reachable,
+            "reachability" if is("must_hit")? => PropertyKind::Reachable,
             "reachability" => PropertyKind::Unreachable,
             _ => return None,
         };
@@ -83,8 +101,9 @@ impl Assertion {
         };
         Some(Self {
             kind,
+            is_optional: kind == PropertyKind::Always && is("must_hit") == Some(false),
             name: printable(all.field("message")?.name()?).into_owned(),
-            value: is("hit").then(|| is_visit || is("condition")),
+            value: if is("hit")? { Some(is_visit || is("condition")?) } else { None },
             details: printable(&(place.unwrap_or_default() + &values)).into_owned(),
         })
     }
@@ -92,7 +111,7 @@ impl Assertion {
     /// Describes the violation, if this report is one. The text follows the name of the program.
     #[must_use]
     pub fn violation(&self) -> Option<String> {
-        let Self { kind, name, value, details } = self;
+        let Self { kind, name, value, details, .. } = self;
         match (kind, value) {
             (PropertyKind::Always, Some(false)) => Some(format!("violates the assertion \"{name}\"{details}")),
             (PropertyKind::Unreachable, Some(true)) => Some(format!("reaches the unreachable \"{name}\"{details}")),
@@ -102,6 +121,9 @@ impl Assertion {
 
     /// Adds this report to the counts.
     pub fn count(&self, counts: &mut Counts) {
+        if self.is_optional && self.value.is_none() {
+            return;
+        }
         let [reports, held] = counts.entry((self.kind.word().to_owned(), self.name.clone())).or_default();
         (*reports, *held) = (*reports + u64::from(self.value.is_some()), *held + u64::from(self.value == Some(true)));
     }
@@ -140,6 +162,7 @@ mod tests {
     #[test]
     fn a_declaration_is_no_report() {
         let mut counts = Counts::new();
+        read("always", [false; 3]).count(&mut counts);
         for flags in [[false, true, false], [true, true, false], [true, true, true]] {
             read("sometimes", flags).count(&mut counts);
         }

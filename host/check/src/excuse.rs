@@ -19,14 +19,78 @@ pub struct Excuse {
 /// The reason for an excuse. Its text is a fixed phrase, by which a search counts the excuses.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Ground {
+    /// A program ended on purpose because of its disk.
+    Exit(DiskTrouble),
+    /// An assertion of a program failed because of its disk.
+    Assertion(DiskTrouble),
+    /// A server stopped applying entries because of its disk.
+    Lag(DiskTrouble),
+    /// A server with the key `restart` exited.
+    Restart,
+    /// A server chose an exit code other than 0 after SIGTERM.
+    Signal,
+    /// A server exited with code 0 while clients used the cluster, as a removed member does.
+    Retirement,
+    /// A guest halted after a fault of its disk.
+    DiskHalt,
+    /// A guest halted for another reason.
+    Halt,
     /// A lease was wrong, and so were the clocks.
     Clocks,
+}
+
+/// A fault of a disk, as a program meets it.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub enum DiskTrouble {
+    /// A write of this process failed.
+    FailedWrite,
+    /// A sync of this process failed.
+    FailedSync,
+    /// The process started on a disk with changed or missing bytes.
+    Damaged,
+    /// The process started on the data of another server.
+    Foreign,
 }
 
 impl fmt::Display for Ground {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
+            Self::Exit(trouble) => write!(f, "exit {trouble}"),
+            Self::Assertion(trouble) => write!(f, "false assertion {trouble}"),
+            Self::Lag(trouble) => write!(f, "lag {trouble}"),
+            Self::Restart => f.write_str("exit of a server with `restart`"),
+            Self::Signal => f.write_str("exit with an error after SIGTERM"),
+            Self::Retirement => f.write_str("early exit of a server without an error"),
+            Self::DiskHalt => f.write_str("halt after a disk fault"),
+            Self::Halt => f.write_str("halt without a disk fault"),
             Self::Clocks => f.write_str("wrong lease after a clock fault"),
         }
+    }
+}
+
+impl fmt::Display for DiskTrouble {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str(match self {
+            Self::FailedWrite => "after a failed write",
+            Self::FailedSync => "after a failed sync",
+            Self::Damaged => "on a damaged disk",
+            Self::Foreign => "on another server's disk",
+        })
+    }
+}
+
+/// The excuses of a run.
+#[derive(Clone, Debug, Default)]
+pub(crate) struct Excuses {
+    pub(crate) are_off: bool,
+    pub(crate) granted: Vec<Excuse>,
+}
+
+impl Excuses {
+    /// Excuses a failure if it has a ground and excuses are on. Returns whether it did.
+    pub(crate) fn grant(&mut self, property: &'static str, node: NodeId, event: u64, ground: Option<Ground>) -> bool {
+        let Some(ground) = ground.filter(|_| !self.are_off) else { return false };
+        self.granted.push(Excuse { property, node, event, ground });
+        true
     }
 }

@@ -1,9 +1,12 @@
-//! No guest traps: no panic, no bad pointer, no exceeded limit. A crash that the scenario causes is no trap, and
-//! neither is a deliberate halt.
+//! No guest traps: no panic, no bad pointer, no exceeded limit. A crash that the scenario causes is no trap.
+//! A deliberate halt is excused.
 
 use super::finding::Finding;
 use super::model::{Model, Seen, Transition};
-use super::{BreachKind, Missing, Status};
+use super::{Breach, BreachKind, Missing, Status};
+use crate::excuse::{Excuses, Ground};
+use raftbox_event::{Cause, Decision, DiskFault, Effect, Event, NodeId};
+use raftbox_observe::Observed;
 use raftbox_observe::builds::Builds;
 
 pub(super) const NAME: &str = "guest-trap";
@@ -15,6 +18,8 @@ pub(super) struct GuestTrap {
     pub(super) finding: Finding,
     booted: bool,
     pub(super) builds: Builds,
+    /// The nodes whose disk has had a fault.
+    faulty: Vec<NodeId>,
 }
 
 impl GuestTrap {
@@ -31,7 +36,50 @@ impl GuestTrap {
         }
     }
 
+    /// Follows disk faults and halts. Returns whether this event is a halt without an excuse.
+    #[inline]
+    pub(super) fn halts(&mut self, observed: &Observed<'_>, excuses: &mut Excuses) -> bool {
+        match *observed.event {
+            Event::Cause(Cause::Disk { fault, .. }) if fault.mends() => {}
+            Event::Cause(Cause::Disk { node, fault: DiskFault::Swapped { with } }) => self.faulty.extend([node, with]),
+            Event::Cause(
+                Cause::Disk { node, .. }
+                | Cause::Synced { node, status: ..0, .. }
+                | Cause::Decide { node, decision: Decision::Failed { .. } | Decision::Misdirected { .. }, .. },
+            ) => self.faulty.push(node),
+            Event::Effect(Effect::Halted { node, code, .. }) => {
+                let ground = if self.faulty.contains(&node) { Ground::DiskHalt } else { Ground::Halt };
+                if !excuses.grant(NAME, node, observed.index, Some(ground)) {
+                    let what = format!("S{node} halted with code {code}");
+                    self.finding.violated(|| Breach::new(NAME, observed.moment(), what).by(node));
+                    return true;
+                }
+            }
+            _ => {}
+        }
+        false
+    }
+
     pub(super) fn status(&self, _model: &Model) -> Status {
         self.finding.status((!self.booted).then(|| Missing::any("boot")))
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::Checkers;
+
+    #[test]
+    fn a_halt_is_counted_or_with_excuses_off_a_violation() {
+        for (are_on, grounds) in [(true, &[Ground::DiskHalt, Ground::Halt][..]), (false, &[])] {
+            let mut checkers = Checkers::new(2, 1).with_excuses(are_on);
+            let halt = |node| Event::Effect(Effect::Halted { node, code: 1, reason: b"" });
+            for event in &[Event::Cause(Cause::Synced { node: 1, boot: 1, sync: 0, status: -1 }), halt(1), halt(2)] {
+                checkers.observe(&Observed { index: 0, at: 0, event, note: None });
+            }
+            assert_eq!(Vec::from_iter(checkers.excuses().iter().map(|excuse| excuse.ground)), grounds);
+            assert_eq!(checkers.first_breach().is_none(), are_on);
+        }
     }
 }

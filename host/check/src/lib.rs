@@ -72,7 +72,8 @@ pub use claim::claim;
 #[doc(hidden)]
 pub use claim::known;
 use election_ends::ElectionEnds;
-pub use excuse::{Excuse, Ground};
+use excuse::Excuses;
+pub use excuse::{DiskTrouble, Excuse, Ground};
 use finding::Finding;
 pub use linearizability::Contradiction;
 pub use liveness::Expected;
@@ -202,6 +203,7 @@ pub struct Checkers {
     assumptions: Assumptions,
     /// The properties that the scenario expects to be violated.
     wanted: Vec<String>,
+    excuses: Excuses,
     /// The place of the property that was violated first.
     first: Option<usize>,
     /// In a cluster of programs, what they have shown. The other checkers need the notes of Raft guests.
@@ -226,6 +228,7 @@ impl Checkers {
             own: OwnProperties::default(),
             assumptions: Assumptions::new(nodes),
             wanted: Vec::new(),
+            excuses: Excuses::default(),
             first: None,
             programs: None,
             asks_all: false,
@@ -262,6 +265,14 @@ impl Checkers {
     pub fn assuming(mut self, lease_drift: Option<u32>, wanted: Vec<String>) -> Self {
         self.model.leases.drift = lease_drift.unwrap_or(self.model.leases.drift);
         self.wanted = wanted;
+        self
+    }
+
+    /// Switches the excuses of guests on or off.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn with_excuses(mut self, are_on: bool) -> Self {
+        self.excuses.are_off = !are_on;
         self
     }
 
@@ -406,7 +417,8 @@ impl Checkers {
 
     fn observe_disk(&mut self, observed: &Observed<'_>) {
         self.assumptions.follow_disks(observed.event);
-        if self.properties.durable_is_synced.disk(observed.event, &self.model) {
+        let halts = self.properties.guest_trap.halts(observed, &mut self.excuses);
+        if self.properties.durable_is_synced.disk(observed.event, &self.model) || halts {
             self.first = self.properties.violated();
         }
     }
@@ -428,7 +440,7 @@ impl Checkers {
         let stale = self.properties.read_safety.finding.excused();
         let slow = self.election_ends.too_slow(&self.calm);
         for ruling in &mut rulings {
-            if self.is_wanted(ruling.property) {
+            if self.always_counts(ruling.property) {
                 let excused = self.properties.finding(ruling.property).and_then(Finding::excused);
                 if let Some(excused) = excused.filter(|_| !ruling.is_violated()) {
                     ruling.status = excused.violation.breach.clone().into();
@@ -451,16 +463,17 @@ impl Checkers {
         if let Some(programs) = self.programs() {
             return programs.excuses();
         }
-        let unwanted = self.properties.findings().into_iter().filter(|(property, _)| !self.is_wanted(property));
-        let leases = unwanted.filter_map(|(property, finding)| {
+        let excusable = self.properties.findings().into_iter().filter(|(property, _)| !self.always_counts(property));
+        let leases = excusable.filter_map(|(property, finding)| {
             let Breach { culprit, event, .. } = finding.excused()?.violation.breach;
             Some(Excuse { property, node: culprit?.program(), event, ground: Ground::Clocks })
         });
-        leases.collect()
+        leases.chain(self.excuses.granted.iter().copied()).collect()
     }
 
-    fn is_wanted(&self, property: &str) -> bool {
-        self.wanted.iter().any(|wanted| wanted == property)
+    /// Whether a violation of this property counts although wrong clocks explain it.
+    fn always_counts(&self, property: &str) -> bool {
+        self.excuses.are_off || self.wanted.iter().any(|wanted| wanted == property)
     }
 
     /// Explains why the answers so far are not linearizable; `None` if they are. Each call repeats the search, as
@@ -501,6 +514,6 @@ impl Checkers {
         let all = self.first.map(|place| findings[place]).into_iter().chain(others);
         let violated = all.filter_map(|(name, finding)| Some((name, finding.violation()?)));
         let excused = findings.into_iter().filter_map(|(name, finding)| Some((name, &finding.excused()?.violation)));
-        violated.chain(excused.filter(|(name, _)| self.is_wanted(name))).min_by_key(|(_, kept)| kept.breach.event)
+        violated.chain(excused.filter(|(name, _)| self.always_counts(name))).min_by_key(|(_, kept)| kept.breach.event)
     }
 }

@@ -10,13 +10,17 @@
 //! | `history` | the printed history |
 //! | `client_checks` | the checks that the built-in client makes by itself |
 //! | `disks` | the disk faults that excuse a failure, or qualify it |
+//! | `lines` | long lines, and lines in a wrong form |
 //! | `reached` | the counts of what a run has tested |
 
 mod client_checks;
 mod disks;
+#[cfg(test)]
+mod excuse_tests;
 mod exits;
 mod history;
 mod leaders;
+mod lines;
 mod majority;
 mod own_assertions;
 mod reached;
@@ -30,19 +34,22 @@ pub use history::{JudgedHistory, is_entry};
 pub use released::{Failure, Judged};
 pub use starts::{STABLE, Starts};
 
-use crate::assertions::{self, Assertion, Counts};
+use crate::assertions::{self, Counts};
+use crate::excuse::{Excuses, Ground};
+use crate::member_catches_up::NAME as MEMBER_CATCHES_UP;
 use crate::{Excuse, Missing, Ruling, Status, election_safety, liveness};
 use client_checks::ClientChecks;
 use disks::Disks;
 use exits::Exits;
 use history::PrintedHistory;
 use leaders::Leaders;
+use lines::{LongLines, quote, resembles_entry};
 use majority::Majority;
 use own_assertions::OwnAssertions;
-use raftbox_event::{Effect, Event, Micros, NodeId, SERVERS_MAX};
+use raftbox_event::{Cause, Effect, Endpoint, Event, Micros, NodeId, SERVERS_MAX};
 use raftbox_observe::client_line::ClientLine;
-use raftbox_observe::logs::Logs;
 use raftbox_observe::logs::progress::Progress;
+use raftbox_observe::logs::{Logs, has_unreadable_value};
 use raftbox_observe::{EventRef, Observed};
 use reached::Reached;
 use replicas::Replicas;
@@ -60,7 +67,8 @@ pub const LIVENESS: &str = liveness::NAME;
 pub const HISTORY: &str = "history";
 /// The property that the term of a running server never falls.
 const TERM_MONOTONIC: &str = "term-monotonic";
-/// The property that each rule for logs in the cluster file matches a line. It is only reported if one does not.
+/// The property that each rule for logs in the cluster file matches a line. It is only reported if one does not, or if a
+/// value in such a line is unreadable.
 pub const LOG_RULES: &str = "log-rules";
 
 /// The properties that only programs have, each with its claim.
@@ -76,6 +84,10 @@ pub struct Programs {
     /// The time after the faults, in which the cluster must recover.
     calm: Option<Range<Micros>>,
     last: EventRef,
+    long_lines: LongLines,
+    /// Describes the first line that has the text of a rule for logs, but an unreadable value.
+    unreadable: Option<String>,
+    excuses: Excuses,
     disks: Disks,
     exits: Exits,
     leaders: Leaders,
@@ -90,7 +102,7 @@ pub struct Programs {
 }
 
 impl Programs {
-    /// Before the first event. `first` tells which program each server runs first. A server must lead during `calm`.
+    /// Before the first event. Servers with the same number in `first` are one Raft group. A server must lead during `calm`.
     #[must_use]
     pub fn new(first: Vec<usize>, logs: Logs, calm: Option<Range<Micros>>) -> Self {
         Self { leaders: Leaders::new(first, logs), calm, ..Self::default() }
@@ -107,13 +119,46 @@ impl Programs {
     #[doc(hidden)]
     #[must_use]
     pub fn with_replicas(self, progress: Progress, patience: Option<Micros>) -> Self {
-        Self { replicas: Replicas::new(progress), majority: patience.map(Majority::new), ..self }
+        let majority = patience.map(|patience| Majority::new(patience, self.leaders.group_of.clone()));
+        Self { replicas: Replicas::new(progress), majority, ..self }
+    }
+
+    /// Switches the excuses on or off.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn with_excuses(mut self, are_on: bool) -> Self {
+        self.excuses.are_off = !are_on;
+        self
     }
 
     /// Processes the next event.
     pub fn observe(&mut self, observed: &Observed<'_>) {
         self.released.take();
         self.last = observed.moment();
+        match *observed.event {
+            Event::Effect(Effect::Printed { node, line }) => {
+                if let Some(line) = self.long_lines.join(node, line) {
+                    self.judge_line(node, &line);
+                }
+            }
+            Event::Cause(Cause::Boot { node, .. })
+            | Event::Effect(Effect::Exited { node, .. } | Effect::Trapped { node })
+                if let Some(line) = self.long_lines.take(node) =>
+            {
+                self.judge_line(node, &line);
+                self.judge(observed);
+            }
+            _ => self.judge(observed),
+        }
+    }
+
+    fn judge_line(&mut self, node: NodeId, line: &[u8]) {
+        let event = &Event::Effect(Effect::Printed { node, line });
+        self.judge(&Observed { index: self.last.event, at: self.last.at, event, note: None });
+    }
+
+    /// Passes an event to the checkers. A printed line is whole.
+    fn judge(&mut self, observed: &Observed<'_>) {
         let calm = self.calm.as_ref();
         if let Some(majority) = &mut self.majority
             && calm.is_some_and(|calm| observed.at < calm.start)
@@ -125,16 +170,36 @@ impl Programs {
         let role = self.leaders.observe(observed, calm);
         self.reached.observe(observed.event, role.as_ref(), progress.as_ref());
         self.disks.observe(observed, node);
-        self.exits.observe(observed, node, &self.disks);
+        self.exits.observe(observed, node, &self.disks, &mut self.excuses);
         match observed.event {
-            Event::Effect(Effect::Printed { line, .. }) => self.printed(node, &String::from_utf8_lossy(line)),
+            Event::Effect(Effect::Printed { line, .. }) => {
+                let line = String::from_utf8_lossy(line);
+                if node <= SERVERS_MAX && progress.is_none() && role.is_none() {
+                    self.find_unreadable_value(node, &line);
+                }
+                self.printed(node, &line);
+            }
             Event::Effect(Effect::Exited { .. }) if self.exits.was_last_client(node) => self.replicas.fix_goal(),
             _ => {}
         }
     }
 
+    /// Looks at a line of a server that has matched no rule.
+    fn find_unreadable_value(&mut self, node: NodeId, line: &str) {
+        let mut rules = self.leaders.logs.own_rules().chain(self.replicas.progress.own_rules());
+        if self.unreadable.is_none()
+            && let Some(rule) = rules.find(|rule| has_unreadable_value(rule, line))
+        {
+            let advice = "a number must be decimal and fit into 64 bits, and a hash must be one word";
+            self.unreadable =
+                Some(format!("the rule {rule:?} cannot read a line of S{node}; {advice}: {}", quote(line)));
+        }
+    }
+
     /// Passes a line to the checkers that read its kind.
     fn printed(&mut self, node: NodeId, line: &str) {
+        self.assertions.printed(self.last, node, line, &self.disks, &mut self.excuses);
+        let line = &line[..assertions::start(line).unwrap_or(line.len())];
         if is_entry(line) {
             self.reached.operation(line);
             return self.history.add(self.last, line);
@@ -151,17 +216,21 @@ impl Programs {
                 // The replicas have read it as a line of that server.
                 ClientLine::State { .. } => {}
             }
+        } else if resembles_entry(line) {
+            let advice = "print one JSON object with \"process\", \"type\" and \"f\" on a line of its own";
+            let program = Endpoint::of_node(node);
+            self.history
+                .give_up(&format!("{program} prints an unreadable entry of the history; {advice}: {}", quote(line)));
         }
-        if assertions::start(line).is_none() {
-            self.exits.printed(self.last.at, node, line);
-        } else if let Some(assertion) = Assertion::of(line) {
-            self.assertions.reported(self.last, node, &assertion, &self.disks);
-        }
+        self.exits.printed(self.last.at, node, line);
     }
 
     /// Ends the run. All clients must have ended by now.
     pub fn finish(&mut self) {
         self.released.take();
+        while let Some((node, line)) = self.long_lines.pop() {
+            self.judge_line(node, &line);
+        }
         self.exits.finish(self.last, self.calm.as_ref(), &self.disks, self.leaders.has_roles);
     }
 
@@ -198,11 +267,7 @@ impl Programs {
             rulings.extend(self.client_checks.rulings());
         }
         rulings.extend(self.replicas.rulings(&self.disks));
-        if let Some(calm) = &self.calm {
-            // A server that may exit may also stop its work.
-            let runs = |node| self.exits.is_running(node) && !self.disks.excuses(node);
-            rulings.extend(self.replicas.catching_up(self.last, calm, self.exits.have_ended_well(), &runs));
-        }
+        rulings.extend(self.catching_up(&mut self.excuses.clone()));
         rulings.extend(self.log_rules_ruling());
         rulings.extend(history.map(|history| history.ruling.clone()));
         rulings
@@ -212,7 +277,32 @@ impl Programs {
     #[doc(hidden)]
     #[must_use]
     pub fn excuses(&self) -> Vec<Excuse> {
-        Vec::new()
+        let mut excuses = self.excuses.clone();
+        self.catching_up(&mut excuses);
+        excuses.granted
+    }
+
+    /// A disk fault excuses a server that has stopped applying entries at that fault.
+    fn catching_up(&self, excuses: &mut Excuses) -> Option<Ruling> {
+        let (calm, is_over) = (self.calm.as_ref()?, self.exits.have_ended_well());
+        let mut judged = Vec::from_iter((1..=SERVERS_MAX).filter(|node| self.exits.is_running(*node)));
+        loop {
+            let status = self.replicas.catching_up(self.last, calm, is_over, &judged)?;
+            let Status::Violated(breach) = status else { return Some(Ruling::new(MEMBER_CATCHES_UP, status)) };
+            // Of two different states, each can be the old one.
+            let suspects = breach.culprit.map_or_else(|| breach.others.clone(), |culprit| vec![culprit]);
+            let excused = suspects.into_iter().map(Endpoint::program).find(|node| {
+                let trouble = match self.replicas.advanced(*node) {
+                    Some(at) => self.disks.explaining(*node, at, ""),
+                    None => self.disks.unresolved(*node),
+                };
+                excuses.grant(MEMBER_CATCHES_UP, *node, breach.event, trouble.map(Ground::Lag))
+            });
+            match excused {
+                Some(excused) => judged.retain(|node| *node != excused),
+                None => return Some(Ruling::new(MEMBER_CATCHES_UP, Status::Violated(breach))),
+            }
+        }
     }
 
     /// Only a cluster whose logs name roles is known to be Raft, and must make progress with a majority.
@@ -225,6 +315,9 @@ impl Programs {
     }
 
     fn log_rules_ruling(&self) -> Option<Ruling> {
+        if let Some(why) = &self.unreadable {
+            return Some(Ruling::new(LOG_RULES, Status::Unknown(why.clone())));
+        }
         let keys: Vec<String> = self.unmatched().map(|key| format!("`log.{key}`")).collect();
         let missing = Missing::Any(format!("line that matches {}", keys.join(" or ")));
         (!keys.is_empty()).then(|| Ruling::new(LOG_RULES, Status::Unobserved(missing)))

@@ -2,6 +2,31 @@
 
 /// The starts of the lines by which Go or the host ends a program.
 const CRASHES: [&str; 3] = ["panic: ", "fatal error: ", "raftbox: "];
+/// The starts of the messages with which the runtimes of Go and Rust report a defect.
+const DEFECTS: [&str; 22] = [
+    "runtime error: ",
+    "assignment to entry in nil map",
+    "interface conversion: ",
+    "send on closed channel",
+    "close of closed channel",
+    "close of nil channel",
+    "sync: negative WaitGroup",
+    "sync: WaitGroup",
+    "sync: unlock of",
+    "sync: Unlock of",
+    "sync: RUnlock of",
+    "concurrent map ",
+    "all goroutines are asleep",
+    "stack overflow",
+    "called `Option::unwrap()`",
+    "index out of bounds",
+    "range start index",
+    "range end index",
+    "slice index starts",
+    "attempt to ",
+    "RefCell already",
+    "internal error: entered unreachable",
+];
 /// The most bytes of a reason.
 const BYTES_MAX: usize = 500;
 /// Go's own packages, by their first name. A failure is not in their frames.
@@ -34,6 +59,12 @@ pub fn is_logger(function: &str) -> bool {
 pub fn begins_crash(line: &str) -> bool {
     CRASHES.iter().any(|start| line.starts_with(start))
         || line.starts_with("thread '") && line.contains(" panicked at ")
+}
+
+/// Whether a line in the report of a crash names a defect, such as a nil pointer. No program ends in this way on purpose.
+pub(crate) fn names_defect(line: &str) -> bool {
+    let message = CRASHES.iter().find_map(|start| line.strip_prefix(start)).unwrap_or(line);
+    DEFECTS.iter().any(|start| message.starts_with(start))
 }
 
 fn short(text: &str) -> String {

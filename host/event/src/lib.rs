@@ -67,6 +67,9 @@ pub const fn place_of(node: NodeId) -> usize {
 /// The file with all names on the disk of a program. A sync of another file can cover it too: see [`SyncScope`].
 pub const NAMES_FILE: u32 = 0;
 
+/// The most bytes of a line in one [`Effect::Printed`]. With exactly this many, the line continues in the next one.
+pub const LINE_BYTES_MAX: usize = 64 << 10;
+
 /// In place of an operation: the message is a datagram from or to a client that is a program.
 pub const DATAGRAM: u64 = u64::MAX;
 

@@ -12,6 +12,7 @@ mod rule;
 use raftbox_abi::note::Role;
 use raftbox_event::sorted::Map;
 use raftbox_event::{Cause, Effect, Event, NodeId, place_of};
+pub use rule::has_unreadable_value;
 use rule::{fields, find, without_colours};
 
 /// The meaning of a rule.
@@ -126,7 +127,20 @@ impl Logs {
     /// Whether a running server reports that it leads any group.
     #[must_use]
     pub fn has_leader(&self) -> bool {
-        self.servers.iter().flat_map(|log| log.groups.values()).any(|server| server.role == Some(Role::Leader))
+        self.leaders().next().is_some()
+    }
+
+    /// Returns the running servers that report that they lead a group.
+    #[doc(hidden)]
+    pub fn leaders(&self) -> impl Iterator<Item = NodeId> {
+        let leads = |log: &Log| log.groups.values().any(|server| server.role == Some(Role::Leader));
+        (1..).zip(&self.servers).filter_map(move |(node, log)| leads(log).then_some(node))
+    }
+
+    /// Returns the rules of the cluster file.
+    #[doc(hidden)]
+    pub fn own_rules(&self) -> impl Iterator<Item = &str> {
+        self.own_rules.iter().map(|(rule, ..)| rule.as_str())
     }
 
     /// Returns the server that calls itself so. Otherwise the number at the end counts, as in `2`, `s2` and `10.0.0.2`.
@@ -224,6 +238,8 @@ mod tests {
                 false,
             ),
             ("[INFO] raft: election won: term=2 tally=2", Role::Leader, 2, true),
+            ("[INFO]  election won: term=3 tally=2", Role::Leader, 3, true),
+            ("7:C 01 Jan 2026 00:00:01.500 * entering candidate state: node=a term=3", Role::Candidate, 3, false),
             ("became leader at term 7", Role::Leader, 7, true),
             ("vote is changing from T0-N0:uncommitted to T4-N1:uncommitted", Role::Candidate, 4, false),
             ("vote is changing from T4-N1:uncommitted to T4-N1:committed", Role::Leader, 4, false),

@@ -102,6 +102,9 @@ pub struct Program {
     /// The pause after which a server starts again if it exits.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub restart: Option<Spelled<Restart>>,
+    /// The name of the Raft group of its servers, if they are no replicas of those of `[program]`.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub group: Option<String>,
 
     // Only `[client]` has the remaining keys. They apply to all built-in clients, also to those of `[[client.other]]`.
     /// Headers of each HTTP request.

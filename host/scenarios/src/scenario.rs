@@ -81,6 +81,9 @@ pub struct Scenario {
     /// The program that prepares the cluster. Clients and random faults wait for its end.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub setup: Option<Program>,
+    /// With `false`, a failure counts although a fault explains it.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub excuses: Option<bool>,
 }
 
 impl Default for Scenario {
@@ -109,6 +112,7 @@ impl Default for Scenario {
             expect: None,
             variant: (),
             setup: None,
+            excuses: None,
         }
     }
 }

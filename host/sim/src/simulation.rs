@@ -73,7 +73,7 @@ impl Record {
         let drift = node.get("lease_drift").and_then(|drift| drift.value().ok()?.parse().ok());
         let violates = expect.as_ref().map(|expect| expect.violates.clone()).unwrap_or_default();
         let checkers = checkers.expecting(expected(&header.plan)).assuming(drift, violates);
-        let checkers = checkers.naming(header.plan.scenario.builds());
+        let checkers = checkers.naming(header.plan.scenario.builds()).with_excuses(header.plan.scenario.has_excuses());
         let scenario = &header.plan.scenario;
         let checkers =
             if scenario.has_programs() { checkers.of_programs(header.plan.program_checks()) } else { checkers };

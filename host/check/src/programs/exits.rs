@@ -1,10 +1,11 @@
 //! Judges how programs end.
 //!
-//! A program fails if it exits with another code than 0, or if the host has to stop it. After a disk fault an exit is no failure. A
-//! server that got a signal fails only if it panics. So does one that expects restarts, unless it does not stay up.
+//! A program fails if it exits with another code than 0, or if the host has to stop it. So does a server that leaves its
+//! clients. Only a deliberate end can have an excuse: a disk fault, a signal, or the key `restart`.
 
 use super::disks::Disks;
 use super::{PROGRAMS, Starts};
+use crate::excuse::{Excuses, Ground};
 use crate::{Breach, BreachKind, Caveat, Ruling, Status, reasons};
 use raftbox_event::{Effect, Endpoint, Event, Input, Micros, NodeId, SERVERS_MAX, Signal, printable};
 use raftbox_observe::{EventRef, Observed};
@@ -64,9 +65,17 @@ struct Running {
     /// The time of its last line.
     printed: Micros,
     is_crashing: bool,
+    /// Whether the report of its crash names a defect.
+    has_defect: bool,
 }
 
 impl Running {
+    /// Returns the message of its crash, or the line that it has just printed.
+    fn last_words(&self, at: Micros) -> Option<String> {
+        reasons::crash(&self.output)
+            .or_else(|| reasons::last_line(&self.output).filter(|_| at - self.printed <= LAST_WORDS))
+    }
+
     /// Returns the failure of the program, with the reason in its output. Each failed test is a failure of its own.
     fn failures(&self, now: EventRef, node: NodeId, ending: Ending) -> Vec<Breach> {
         let mut tests = reasons::failed_tests(&self.output, &|_, _| None);
@@ -100,7 +109,7 @@ impl Exits {
     }
 
     /// Processes an event of a machine.
-    pub(super) fn observe(&mut self, observed: &Observed<'_>, node: NodeId, disks: &Disks) {
+    pub(super) fn observe(&mut self, observed: &Observed<'_>, node: NodeId, disks: &Disks, excuses: &mut Excuses) {
         match observed.event {
             Event::Cause(cause) => match cause.input() {
                 Input::Signal { signal: Signal::Terminate, .. } => self.running(node).signalled = Some(TERMINATED),
@@ -111,13 +120,11 @@ impl Exits {
                 }
                 _ => {}
             },
-            Event::Effect(Effect::Exited { code, .. }) => self.exits(observed.moment(), node, *code, disks),
-            Event::Effect(Effect::Trapped { .. }) => {
-                self.running(node).has_ended = true;
-                if !disks.excuses(node) {
-                    self.failures.extend(self.failures_of(observed.moment(), node, Ending::Trap, disks));
-                }
+            Event::Effect(Effect::Exited { code, .. }) => {
+                self.starts.exits(node, observed.at);
+                self.ends(observed.moment(), node, Ending::Code(*code), disks, excuses);
             }
+            Event::Effect(Effect::Trapped { .. }) => self.ends(observed.moment(), node, Ending::Trap, disks, excuses),
             Event::Effect(_) => {}
         }
     }
@@ -132,26 +139,57 @@ impl Exits {
         if line.is_empty() && !running.is_crashing {
             return;
         }
+        // The host also reports calls that it does not support, after which the program goes on.
+        let begins_crash = reasons::begins_crash(line) && !line.starts_with("raftbox: the program calls ");
+        running.has_defect |= (running.is_crashing || begins_crash) && reasons::names_defect(line);
         if node <= SERVERS_MAX && !running.is_crashing {
             running.output.clear();
         } else if node <= SERVERS_MAX && running.output.len() > CRASH_BYTES_MAX {
             return;
         }
-        running.is_crashing |= reasons::begins_crash(line);
+        running.is_crashing |= begins_crash;
         running.output.extend([line, "\n"]);
         running.printed = at;
     }
 
-    fn exits(&mut self, now: EventRef, node: NodeId, code: u32, disks: &Disks) {
-        self.starts.exits(node, now.at);
+    fn ends(&mut self, now: EventRef, node: NodeId, ending: Ending, disks: &Disks, excuses: &mut Excuses) {
         self.running(node).has_ended = true;
-        let Running { signalled, is_crashing, .. } = *self.running(node);
-        // The handler of a server can choose any exit code.
-        let is_asked = signalled == Some(code) || (signalled.is_some() && node <= SERVERS_MAX && !is_crashing);
-        let restarts = !is_crashing && self.starts.exits_of(node).is_some();
-        if !is_asked && (code != 0 || restarts) && !disks.excuses(node) {
-            let failures = self.failures_of(now, node, Ending::Code(code), disks);
-            self.starts.exits_of(node).filter(|_| restarts).unwrap_or(&mut self.failures).extend(failures);
+        if self.is_expected(node, ending) {
+            return;
+        }
+        let (ground, failures) = (self.ground(now.at, node, ending, disks), self.failures_of(now, node, ending, disks));
+        if !excuses.grant(PROGRAMS, node, now.event, ground) {
+            self.failures.extend(failures);
+        } else if ground == Some(Ground::Restart) {
+            self.starts.add_exits(node, failures);
+        }
+    }
+
+    /// Whether a program has obeyed a signal, or has ended without an error when nothing needs it.
+    fn is_expected(&self, node: NodeId, ending: Ending) -> bool {
+        let is_needed = node <= SERVERS_MAX && (self.starts.restarts(node) || self.running_clients().next().is_some());
+        match self.running[&node].signalled {
+            Some(code) => [Ending::Code(0), Ending::Code(code)].contains(&ending),
+            None => ending == Ending::Code(0) && !is_needed,
+        }
+    }
+
+    /// Returns the excuse for an unexpected end.
+    fn ground(&self, at: Micros, node: NodeId, ending: Ending, disks: &Disks) -> Option<Ground> {
+        let program = &self.running[&node];
+        // A panic can end in a trap. Any other trap is an endless loop or a forbidden instruction.
+        if node > SERVERS_MAX || program.has_defect || ending == Ending::Trap && !program.is_crashing {
+            return None;
+        }
+        let is_orderly = ending == Ending::Code(0) || !program.is_crashing;
+        // An orderly shutdown can take any time.
+        let shutdown = disks.unresolved(node).filter(|_| is_orderly);
+        match disks.explaining(node, at, &program.last_words(at).unwrap_or_default()).or(shutdown) {
+            Some(trouble) => Some(Ground::Exit(trouble)),
+            None if !is_orderly => None,
+            None if program.signalled.is_some() => Some(Ground::Signal),
+            None if self.starts.restarts(node) => Some(Ground::Restart),
+            None => (ending == Ending::Code(0)).then_some(Ground::Retirement),
         }
     }
 
@@ -167,9 +205,7 @@ impl Exits {
             let client = self.running(node);
             // Its last line is no reason for the end of the run.
             (client.has_ended, client.printed) = (true, 0);
-            if !disks.is_damaged(node) {
-                self.failures.extend(self.failures_of(now, node, Ending::Timeout, disks));
-            }
+            self.failures.extend(self.failures_of(now, node, Ending::Timeout, disks));
         }
         self.failures.extend(self.starts.loops(calm, now.at));
         if self.failures.is_empty() {

@@ -6,7 +6,7 @@ use crate::history::judgement::{Doubt, Judgement, judge};
 use crate::history::linearizability::{Options, Verdict as Found};
 use crate::history::{Answer, Call, History, Operation, edn, shown};
 use crate::linearizability::wrong_answer;
-use crate::{Breach, Contradiction, LINEARIZABILITY, Ruling, Status};
+use crate::{Breach, Contradiction, LINEARIZABILITY, Missing, Ruling, Status};
 use raftbox_event::units::seconds;
 use raftbox_event::{Micros, printable};
 use raftbox_observe::EventRef;
@@ -36,7 +36,7 @@ struct Entry {
 #[derive(Clone, Debug, Default)]
 pub(super) struct PrintedHistory {
     entries: Vec<Entry>,
-    /// The first mistake that the built-in client has found in the cluster file.
+    /// The first reason why the history cannot be judged.
     mistake: Option<String>,
 }
 
@@ -45,7 +45,7 @@ impl PrintedHistory {
         self.entries.push(Entry { moment, line: line.trim().to_owned() });
     }
 
-    /// The client cannot use the servers, so its history shows nothing.
+    /// The client cannot use the servers, or an entry is unreadable. So the history shows nothing.
     pub(super) fn give_up(&mut self, why: &str) {
         self.mistake.get_or_insert_with(|| printable(why).into_owned());
     }
@@ -123,7 +123,10 @@ impl PrintedHistory {
             }
             (Found::Unknown(_), _) => Status::Unknown("the history needs too much memory to check".into()),
             // Random faults can leave a client with few answers, but a run without any shows nothing.
-            (Found::Linearizable, None | Some(Doubt::NoValue | Doubt::OnlyFirstValues)) => Status::Held,
+            (Found::Linearizable, Some(Doubt::NoValue | Doubt::OnlyFirstValues)) => {
+                Status::Unobserved(Missing::any("read of a written value"))
+            }
+            (Found::Linearizable, None) => Status::Held,
             (Found::Linearizable, Some(doubt)) => Status::Unknown(doubt.to_string()),
         };
         let with_events = |operations: &[Operation]| {

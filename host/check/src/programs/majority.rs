@@ -4,7 +4,7 @@ use super::history::word;
 use super::{LIVENESS, is_entry};
 use crate::{Breach, BreachKind};
 use raftbox_event::units::seconds;
-use raftbox_event::{Cause, Effect, Endpoint, Event, Micros, NodeId, SERVERS_MAX, names};
+use raftbox_event::{Cause, DiskFault, Effect, Endpoint, Event, Micros, NodeId, SERVERS_MAX, names, place_of};
 use raftbox_observe::Observed;
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -12,6 +12,8 @@ use std::collections::{BTreeMap, BTreeSet};
 pub(super) struct Majority {
     /// The time in which it must answer.
     patience: Micros,
+    /// The Raft group of each server.
+    group_of: Vec<usize>,
     /// Whether each server that has started works.
     servers: BTreeMap<NodeId, bool>,
     /// The servers that a fault of their disk may still hinder.
@@ -23,9 +25,9 @@ pub(super) struct Majority {
 }
 
 impl Majority {
-    pub(super) fn new(patience: Micros) -> Self {
+    pub(super) fn new(patience: Micros, group_of: Vec<usize>) -> Self {
         let (servers, hindered, cuts) = Default::default();
-        Self { patience, servers, hindered, cuts, since: None, breach: None }
+        Self { patience, group_of, servers, hindered, cuts, since: None, breach: None }
     }
 
     pub(super) fn breach(&self) -> Option<&Breach> {
@@ -41,6 +43,8 @@ impl Majority {
             Event::Cause(Cause::Link { from, to, up: true }) => drop(self.cuts.remove(&(from, to))),
             Event::Cause(Cause::Link { from, to, up: false }) => drop(self.cuts.insert((from, to))),
             _ if node > SERVERS_MAX => return,
+            Event::Cause(Cause::Disk { fault: DiskFault::BackedUp, .. }) => return,
+            Event::Cause(Cause::Disk { fault: DiskFault::Swapped { with }, .. }) => self.hindered.extend([node, with]),
             Event::Cause(Cause::Boot { .. } | Cause::Resume { .. }) => drop(self.servers.insert(node, true)),
             Event::Cause(
                 Cause::Crash { .. } | Cause::Pause { .. } | Cause::Terminate { .. } | Cause::Decide { .. },
@@ -68,6 +72,14 @@ impl Majority {
         }
     }
 
+    /// An operation can need each Raft group.
+    fn is_majority(&self, some: &[NodeId]) -> bool {
+        self.group_of.iter().all(|group| {
+            let belongs = |node: &&NodeId| self.group_of.get(place_of(**node)) == Some(group);
+            some.iter().filter(belongs).count() * 2 > self.servers.keys().filter(belongs).count()
+        })
+    }
+
     /// Returns a majority of working servers with all links between them and to the clients.
     fn connected(&self) -> Option<Vec<NodeId>> {
         let works = self.servers.iter().filter(|(node, works)| **works && !self.hindered.contains(node));
@@ -77,7 +89,7 @@ impl Majority {
         };
         (0..1 << works.len()).map(subset).find(|all| {
             let is_needed = |end: &Endpoint| end.program() > SERVERS_MAX || all.contains(&end.program());
-            all.len() * 2 > self.servers.len() && !self.cuts.iter().any(|(from, to)| is_needed(from) && is_needed(to))
+            self.is_majority(all) && !self.cuts.iter().any(|(from, to)| is_needed(from) && is_needed(to))
         })
     }
 }
@@ -97,13 +109,20 @@ mod tests {
             to: Endpoint::Node(to),
             up: false,
         };
-        let mut majority = Majority::new(10);
+        let mut majority = Majority::new(10, vec![0; 3]);
         for (at, event) in
             boots.chain([(1, first)]).chain(cuts.iter().map(|link| (2, Event::Cause(cut(link))))).chain([(at, last)])
         {
             majority.observe(&Observed { index: at, at, event: &event, note: None });
         }
         majority.breach().is_some()
+    }
+
+    #[test]
+    fn each_group_needs_its_own_majority() {
+        let mut majority = Majority::new(10, vec![0, 0, 0, 1]);
+        majority.servers.extend((1..=4).map(|node| (node, true)));
+        assert!(majority.is_majority(&[1, 2, 4]) && !majority.is_majority(&[1, 2, 3]));
     }
 
     #[test]

@@ -1,8 +1,11 @@
 //! Judges the assertions that programs report.
 
 use super::disks::Disks;
-use crate::assertions::{Assertion, Counts};
-use crate::{Breach, OWN_PROPERTIES, Ruling};
+use super::lines::quote;
+use crate::assertions::{self, Counts, UNREADABLE};
+use crate::excuse::{Excuses, Ground};
+use crate::{Breach, OWN_PROPERTIES, Ruling, Status};
+use raftbox_abi::note::PropertyKind;
 use raftbox_event::{Endpoint, NodeId};
 use raftbox_observe::EventRef;
 
@@ -10,20 +13,40 @@ use raftbox_observe::EventRef;
 pub(super) struct OwnAssertions {
     pub(super) counts: Counts,
     first: Option<Breach>,
+    /// Describes the first line with an unreadable assertion.
+    unreadable: Option<String>,
 }
 
 impl OwnAssertions {
-    /// Servers also assert that their disk works, so an assertion does not count where an exit would not.
-    pub(super) fn reported(&mut self, now: EventRef, node: NodeId, assertion: &Assertion, disks: &Disks) {
-        assertion.count(&mut self.counts);
-        if let Some(what) = assertion.violation().filter(|_| self.first.is_none() && !disks.excuses(node)) {
-            let breach = Breach::new(OWN_PROPERTIES, now, format!("{} {what}", Endpoint::of_node(node))).by(node);
-            self.first = Some(disks.qualify(breach.quoting(&assertion.name).quoting(&assertion.details)));
+    /// Judges the assertions in a line. Servers also assert that their disk works, so a disk fault can excuse one.
+    pub(super) fn printed(&mut self, now: EventRef, node: NodeId, line: &str, disks: &Disks, excuses: &mut Excuses) {
+        let program = Endpoint::of_node(node);
+        for assertion in assertions::all_in(line) {
+            let Some(assertion) = assertion else {
+                self.unreadable.get_or_insert_with(|| format!("{program} {UNREADABLE}: {}", quote(line)));
+                continue;
+            };
+            assertion.count(&mut self.counts);
+            let Some(what) = assertion.violation() else { continue };
+            let ground = disks.explaining(node, now.at, &what).map(Ground::Assertion);
+            if !excuses.grant(OWN_PROPERTIES, node, now.event, ground) && self.first.is_none() {
+                let breach = Breach::new(OWN_PROPERTIES, now, format!("{program} {what}")).by(node);
+                self.first = Some(disks.qualify(breach.quoting(&assertion.name).quoting(&assertion.details)));
+            }
         }
     }
 
-    /// Programs without assertions get no ruling.
+    /// Programs whose assertions never ran get no ruling.
     pub(super) fn ruling(&self) -> Option<Ruling> {
-        (!self.counts.is_empty()).then(|| Ruling::new(OWN_PROPERTIES, self.first.clone().into()))
+        let is_judged = |((kind, _), [reports, _]): (&(String, String), &[u64; 2])| {
+            *reports > 0 || kind == PropertyKind::Unreachable.word()
+        };
+        let status = match (&self.first, &self.unreadable) {
+            (Some(breach), _) => breach.clone().into(),
+            (None, Some(why)) => Status::Unknown(why.clone()),
+            _ if self.counts.iter().any(is_judged) => Status::Held,
+            _ => return None,
+        };
+        Some(Ruling::new(OWN_PROPERTIES, status))
     }
 }

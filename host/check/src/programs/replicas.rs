@@ -4,9 +4,9 @@ use super::TERM_MONOTONIC;
 use super::disks::Disks;
 use crate::member_catches_up::NAME as MEMBER_CATCHES_UP;
 use crate::state_machine_safety::NAME as STATE_MACHINE_SAFETY;
-use crate::{Breach, Caveat, Ruling};
+use crate::{Breach, Missing, Ruling, Status};
 use raftbox_event::units::seconds;
-use raftbox_event::{Cause, Endpoint, Event, Micros, NodeId, printable};
+use raftbox_event::{Cause, Event, Micros, NodeId, printable};
 use raftbox_observe::logs::progress::{APPLIED, Goal, Lag, Progress, Report};
 use raftbox_observe::{EventRef, Observed};
 use std::collections::BTreeMap;
@@ -18,8 +18,12 @@ const STATE_MAX: usize = 60;
 #[derive(Clone, Debug, Default)]
 pub(super) struct Replicas {
     pub(super) progress: Progress,
-    /// The first hash of each group and index, with its server.
-    hashes: BTreeMap<(String, u64), (NodeId, String)>,
+    /// The first hash of each group and index, with its server and its event.
+    hashes: BTreeMap<(String, u64), (NodeId, u64, String)>,
+    /// The event of the last start of each server.
+    boots: BTreeMap<NodeId, u64>,
+    /// The highest applied index of each server and group, with its time.
+    advances: BTreeMap<(NodeId, String), (u64, Micros)>,
     /// The term of each server and group since its start.
     terms: BTreeMap<(NodeId, String), u64>,
     /// The entries that were applied when the clients had ended, or half of the time after the faults.
@@ -29,11 +33,18 @@ pub(super) struct Replicas {
     /// The first term that fell.
     fallen_term: Option<Breach>,
     has_terms: bool,
+    has_compared_hashes: bool,
+    has_compared_terms: bool,
 }
 
 /// Returns the words that name a Raft group after its term or index.
 pub(super) fn of_group(group: &str) -> String {
     if group.is_empty() { String::new() } else { format!(" of {group}") }
+}
+
+/// A property without a violation has held only if the run has tested it. Otherwise the run lacks the `missing` thing.
+fn status(breach: Option<Breach>, is_tested: bool, missing: &str) -> Status {
+    if breach.is_some() || is_tested { breach.into() } else { Status::Unobserved(Missing::any(missing)) }
 }
 
 impl Replicas {
@@ -47,12 +58,19 @@ impl Replicas {
             self.fix_goal();
         }
         if let Event::Cause(Cause::Boot { node, .. }) = *observed.event {
+            self.boots.insert(node, observed.index);
             self.terms.retain(|(server, _), _| *server != node);
         }
         let (node, report) = self.progress.observe(observed.event)?;
         match &report {
-            Report::Applied { group, index, hash: Some(hash) } => {
-                self.applied(observed.moment(), node, group, *index, hash);
+            Report::Applied { group, index, hash } => {
+                let highest = self.advances.entry((node, group.clone())).or_default();
+                if *index > highest.0 {
+                    *highest = (*index, observed.at);
+                }
+                if let Some(hash) = hash {
+                    self.applied(observed.moment(), node, group, *index, hash);
+                }
             }
             Report::Term { group, term } => self.entered(observed.moment(), node, group, *term),
             _ => {}
@@ -65,8 +83,15 @@ impl Replicas {
         self.goal.get_or_insert_with(|| self.progress.goal());
     }
 
+    /// Returns the time until which a server has applied new entries in all its groups.
+    pub(super) fn advanced(&self, node: NodeId) -> Option<Micros> {
+        self.advances.iter().filter(|((server, _), _)| *server == node).map(|(_, (_, at))| *at).min()
+    }
+
     fn applied(&mut self, now: EventRef, node: NodeId, group: &str, index: u64, hash: &str) {
-        let (first, known) = self.hashes.entry((group.to_owned(), index)).or_insert_with(|| (node, hash.to_owned()));
+        let (first, event, known) =
+            self.hashes.entry((group.to_owned(), index)).or_insert_with(|| (node, now.event, hash.to_owned()));
+        self.has_compared_hashes |= *first != node || self.boots.get(&node).is_some_and(|boot| *boot > *event);
         if known != hash && self.divergence.is_none() {
             let other = if *first == node { "earlier it".into() } else { format!("S{first}") };
             let what = format!(
@@ -79,7 +104,9 @@ impl Replicas {
 
     fn entered(&mut self, now: EventRef, node: NodeId, group: &str, term: u64) {
         self.has_terms = true;
-        if let Some(before) = self.terms.insert((node, group.to_owned()), term).filter(|before| term < *before) {
+        let before = self.terms.insert((node, group.to_owned()), term);
+        self.has_compared_terms |= before.is_some();
+        if let Some(before) = before.filter(|before| term < *before) {
             let what =
                 format!("S{node} went back from term {before} to term {term}{}, as its log says", of_group(group));
             self.fallen_term.get_or_insert(Breach::new(TERM_MONOTONIC, now, what).by(node).term(before));
@@ -88,34 +115,42 @@ impl Replicas {
 
     /// Returns the rulings on hashes and on terms, if the logs have any.
     pub(super) fn rulings(&self, disks: &Disks) -> impl Iterator<Item = Ruling> {
-        let divergence = self.divergence.clone().map(|breach| {
-            let damaged = breach.machines().map(Endpoint::program).find(|node| disks.is_damaged(*node));
-            breach.caveat(damaged.map(Caveat::DamagedDisk))
-        });
-        let hashes = (!self.hashes.is_empty()).then(|| Ruling::new(STATE_MACHINE_SAFETY, divergence.into()));
-        hashes.into_iter().chain(self.has_terms.then(|| Ruling::new(TERM_MONOTONIC, self.fallen_term.clone().into())))
+        let divergence = self.divergence.clone().map(|breach| disks.name_loss(breach));
+        let hashes = status(divergence, self.has_compared_hashes, "index with hashes of two servers");
+        let terms = status(self.fallen_term.clone(), self.has_compared_terms, "second term of a running server");
+        let hashes = (!self.hashes.is_empty()).then(|| Ruling::new(STATE_MACHINE_SAFETY, hashes));
+        hashes.into_iter().chain(self.has_terms.then(|| Ruling::new(TERM_MONOTONIC, terms)))
     }
 
-    /// Whether each server that still `runs` has caught up, if any has reported its progress. A run waits for the replicas, but idle
+    /// Whether each `judged` server has caught up, if any has reported its progress. A run waits for the replicas, but idle
     /// ones cause no events. So a run that `is_over` has waited long enough.
     pub(super) fn catching_up(
         &self,
         now: EventRef,
         calm: &Range<Micros>,
         is_over: bool,
-        runs: &dyn Fn(NodeId) -> bool,
-    ) -> Option<Ruling> {
+        judged: &[NodeId],
+    ) -> Option<Status> {
         if self.progress.goal().is_empty() && self.progress.states().is_empty() {
             return None;
         }
         let waited = seconds(now.at.max(calm.end) - calm.start);
         let breach = |what: String| Breach::new(MEMBER_CATCHES_UP, now, format!("{waited} after the faults, {what}"));
-        let behind = if self.progress.has_rule(APPLIED) {
-            self.lagging(runs, breach).filter(|_| now.at >= calm.end || is_over)
-        } else {
-            self.differing(runs, breach).filter(|_| now.at >= calm.end)
+        let (has_rule, runs) = (self.progress.has_rule(APPLIED), &|node| judged.contains(&node));
+        let behind = if has_rule { self.lagging(runs, breach) } else { self.differing(runs, breach) };
+        if let Some(behind) = behind {
+            let has_waited = now.at >= calm.end || has_rule && is_over;
+            return Some(status(has_waited.then_some(behind), false, "end of the time to catch up"));
+        }
+        if let Some(node) = judged.iter().find(|node| is_over && self.progress.is_silent(**node)) {
+            let advice = "give its table that rule if it is a replica, or else a `group` of its own";
+            return Some(Status::Unknown(format!("no line of S{node} matches `log.applied`; {advice}")));
+        }
+        let has_reported = |node: &NodeId| match has_rule {
+            true => self.goal.as_ref().is_some_and(|goal| !goal.is_empty()) && self.advanced(*node).is_some(),
+            false => self.progress.states().contains_key(node),
         };
-        Some(Ruling::new(MEMBER_CATCHES_UP, behind.into()))
+        Some(status(None, judged.iter().any(has_reported), "running replica after the faults"))
     }
 
     /// Finds a running server that has not applied all entries of the goal.
@@ -124,7 +159,9 @@ impl Replicas {
         let Lag { node, group, has, wanted } = lags.iter().find(|lag| runs(lag.node))?;
         let index = has.map_or_else(|| "nothing".into(), |index| format!("only up to index {index}"));
         // If most servers agree, the one that is ahead can be the wrong one.
-        let has_all = |other: &&NodeId| lags.iter().all(|lag| lag.node != **other || lag.group != *group);
+        let has_all = |other: &&NodeId| {
+            self.progress.are_peers(*node, **other) && lags.iter().all(|lag| lag.node != **other || lag.group != *group)
+        };
         let (alone, others) = match Vec::from_iter(self.progress.members().iter().filter(has_all))[..] {
             [one] => (Some(*one), format!("S{one} alone")),
             _ => (None, "others".into()),
@@ -142,9 +179,10 @@ impl Replicas {
             reply(node)
                 .map_or_else(|| format!("S{node} has not answered"), |reply| format!("S{node} answers {reply:?}"))
         };
-        let mut members = self.progress.members().iter().filter(|node| runs(**node));
-        let first = members.next()?;
-        let other = members.find(|other| self.progress.states().get(other) != self.progress.states().get(first))?;
+        let (members, states) = (|| self.progress.members().iter().filter(|node| runs(**node)), self.progress.states());
+        let mut pairs = members().flat_map(|first| members().map(move |other| (first, other)));
+        let (first, other) =
+            pairs.find(|(a, b)| self.progress.are_peers(**a, **b) && states.get(a) != states.get(b))?;
         let breach =
             breach(format!("the states differ: {}, and {}", state(other), state(first))).with([*other, *first]);
         Some([other, first].into_iter().filter_map(reply).fold(breach, |breach, reply| breach.quoting(&reply)))
@@ -172,7 +210,9 @@ mod tests {
         }
         let now = EventRef { event: 0, at: lines[lines.len() - 1].0 };
         let mut rulings = Vec::from_iter(replicas.rulings(&Disks::default()));
-        rulings.extend(replicas.catching_up(now, &(10..20), false, &|node| node != 3));
+        rulings.extend(
+            replicas.catching_up(now, &(10..20), false, &[1, 2]).map(|status| Ruling::new(MEMBER_CATCHES_UP, status)),
+        );
         assert!(!rulings.is_empty());
         rulings.into_iter().filter(Ruling::is_violated).map(|ruling| ruling.property).collect()
     }

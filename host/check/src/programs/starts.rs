@@ -47,9 +47,14 @@ impl Starts {
         }
     }
 
-    /// Returns the exits of a server, if it starts again after them.
-    pub(super) fn exits_of(&mut self, node: NodeId) -> Option<&mut Vec<Breach>> {
-        self.exits.get_mut(&node)
+    /// Whether a server starts again after an exit.
+    pub(super) fn restarts(&self, node: NodeId) -> bool {
+        self.exits.contains_key(&node)
+    }
+
+    /// Keeps the exits of such a server. They count if it does not stay up.
+    pub(super) fn add_exits(&mut self, node: NodeId, exits: Vec<Breach>) {
+        self.exits.entry(node).or_default().extend(exits);
     }
 
     /// Returns the reason why the run has tested nothing, if the setup took the whole fault window.

@@ -3,7 +3,7 @@
 use super::exits::{KILLED, TERMINATED};
 use super::*;
 use crate::{BreachKind, Verdict};
-use raftbox_event::{Cause, Decision, DiskFault, Endpoint};
+use raftbox_event::{Cause, Endpoint};
 
 /// The verdicts on a client that prints a line each second, and then exits with this code.
 fn judged(lines: &[&str], code: u32) -> Programs {
@@ -60,7 +60,7 @@ fn two_leaders_of_a_term_are_found_in_the_logs() {
     );
     assert_eq!(judge(&[(1, &won(2)), (2, &won(3)), (1, &won(2))], [0, 0]), Some(Verdict::Pass));
     let both = [(1, &*won(2)), (2, &*won(2))];
-    assert_eq!(judge(&both, [0, 2]), Some(Verdict::Pass), "different programs are no group");
+    assert_eq!(judge(&both, [0, 2]), Some(Verdict::Pass), "they are in different groups");
     let Some(Verdict::Violated { event: 1, what, .. }) = judge(&both, [0, 0]) else { panic!() };
     assert!(what.starts_with("S1 and S2 both led term 2"), "{what}");
 }
@@ -86,27 +86,11 @@ fn a_server_must_lead_after_the_faults() {
 }
 
 #[test]
-fn a_server_with_a_disk_fault_need_not_catch_up() {
-    let rot = Cause::Disk { node: 2, fault: DiskFault::Rot { file: 0, offset: 0, xor: 1 } };
-    let failed = Cause::Decide { node: 2, boot: 1, call: 0, n: 0, decision: Decision::Failed { status: -1 } };
-    for (fault, is_violated) in [(Cause::Pause { node: 2 }, true), (rot, false), (failed, false)] {
-        let progress = Progress::new(vec![("applied", "at {index}".into())], true, vec![1, 2]);
-        let mut programs = Programs::new(vec![0; 2], Logs::default(), Some(10..20)).with_replicas(progress, None);
-        let prints = |node, line: &'static str| Event::Effect(Effect::Printed { node, line: line.as_bytes() });
-        let events = [prints(1, "at 5"), prints(2, "at 4"), Event::Cause(fault), prints(1, "."), prints(1, ".")];
-        for (at, event) in [1, 2, 3, 16, 25].into_iter().zip(&events) {
-            programs.observe(&Observed { index: at, at, event, note: None });
-        }
-        assert_eq!(programs.verdicts().iter().any(|(_, verdict)| verdict.is_violated()), is_violated);
-    }
-}
-
-#[test]
 fn a_client_without_any_answer_does_not_pass() {
     let failed = r#"{"process": 0, "type": "fail", "f": "write", "key": "x", "value": 1}"#;
     let why = |lines: &[&str]| history(lines).and_then(|(_, verdict)| verdict.inconclusive());
     assert_eq!(why(&[WRITE, failed, READ]).as_deref(), Some("no operation succeeded"));
-    assert_eq!(why(&[WRITE, failed, READ, &read(0)]), None);
+    assert_eq!(why(&[WRITE, failed, READ, &read(0)]).as_deref(), Some("no read of a written value was observed"));
     let what = why(&[WRITE, failed, READ, &read(1)]).unwrap();
     assert!(what.starts_with("an answer fits only if \"x\" was \"1\" at first"), "{what}");
 }

@@ -35,13 +35,13 @@ const ETCD: Library = Library {
     },
 };
 
-/// The log of hashicorp/raft.
+/// The log of hashicorp/raft. Its logger can have any name, or none.
 const HASHICORP: Library = Library {
     rules: &[
-        (": election won: term={term}", LEADER),
-        (": entering leader state: ", LEADER),
-        (": entering follower state: ", FOLLOWER),
-        (": entering candidate state: * term={term}", CANDIDATE),
+        ("election won: term={term}", LEADER),
+        ("entering leader state: ", LEADER),
+        ("entering follower state: ", FOLLOWER),
+        ("entering candidate state: * term={term}", CANDIDATE),
         ("@message=election won * term={term}", LEADER),
         ("@message=entering leader state", LEADER),
         ("@message=entering follower state", FOLLOWER),

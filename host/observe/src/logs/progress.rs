@@ -4,7 +4,7 @@
 
 use super::rule::{fields, find, without_colours};
 use crate::client_line::ClientLine;
-use raftbox_event::{Effect, Event, NodeId, SERVERS_MAX};
+use raftbox_event::{Effect, Event, NodeId, SERVERS_MAX, place_of};
 use std::collections::BTreeMap;
 
 /// The keys of these rules in a cluster file.
@@ -54,6 +54,8 @@ pub struct Progress {
     has_built_in_rules: bool,
     /// The servers that must report their progress. Others must do so only in the groups that they have named.
     members: Vec<NodeId>,
+    /// The key `group` of each server, or "".
+    groups: Vec<String>,
     applied: BTreeMap<(String, NodeId), u64>,
     states: BTreeMap<NodeId, String>,
 }
@@ -64,6 +66,36 @@ impl Progress {
     pub fn new(rules: Vec<(&'static str, String)>, has_built_in_rules: bool, members: Vec<NodeId>) -> Self {
         let rules = rules.into_iter().map(|(key, rule)| (key, rule, false)).collect();
         Self { rules, has_built_in_rules, members, ..Self::default() }
+    }
+
+    /// Sets the Raft group of each server.
+    #[must_use]
+    pub fn with_groups(self, groups: Vec<String>) -> Self {
+        Self { groups, ..self }
+    }
+
+    fn group_of(&self, node: NodeId) -> &str {
+        self.groups.get(place_of(node)).map_or("", String::as_str)
+    }
+
+    /// Whether the cluster file has two servers in one Raft group.
+    #[must_use]
+    pub fn are_peers(&self, one: NodeId, other: NodeId) -> bool {
+        self.group_of(one) == self.group_of(other)
+    }
+
+    /// Whether a server without a rule of its own has printed no applied entry, although others in its group have.
+    #[must_use]
+    pub fn is_silent(&self, node: NodeId) -> bool {
+        self.states.is_empty()
+            && !self.members.contains(&node)
+            && self.applied.keys().any(|(group, _)| group == self.group_of(node))
+            && self.applied.keys().all(|(_, server)| *server != node)
+    }
+
+    /// Returns the rules of the cluster file.
+    pub fn own_rules(&self) -> impl Iterator<Item = &str> {
+        self.rules.iter().map(|(_, rule, _)| rule.as_str())
     }
 
     /// Whether the cluster file has a rule with this key.
@@ -95,7 +127,8 @@ impl Progress {
         let Event::Effect(Effect::Printed { node, line }) = *event else { return None };
         let line = String::from_utf8_lossy(line);
         if node <= SERVERS_MAX {
-            return Some((node, self.read(node, &line, &KEYS)?));
+            let installs = self.has_built_in_rules && INSTALLS.iter().any(|text| line.contains(text));
+            return Some((node, self.read(node, &line, &KEYS).or(installs.then_some(Report::Snapshot))?));
         }
         let Ok(ClientLine::State { server, state }) = line.parse() else { return None };
         let server = self.members.contains(&server).then_some(server)?;
@@ -109,10 +142,6 @@ impl Progress {
     }
 
     fn read(&mut self, node: NodeId, line: &str, keys: &[&str]) -> Option<Report> {
-        let is_built_in = self.has_built_in_rules && keys.contains(&SNAPSHOT);
-        if is_built_in && INSTALLS.iter().any(|text| line.contains(text)) {
-            return Some(Report::Snapshot);
-        }
         self.rules.first()?;
         let line = without_colours(line);
         let fields = fields(&line);
@@ -122,7 +151,10 @@ impl Progress {
             *has_matched = true;
             Some((*key, values))
         })?;
-        let group = values.group.unwrap_or_default().to_owned();
+        let group = match (self.group_of(node), values.group) {
+            (group, None) | ("", Some(group)) => group.to_owned(),
+            (outer, Some(inner)) => format!("{outer}/{inner}"),
+        };
         Some(match key {
             TERM => Report::Term { group, term: values.term? },
             APPLIED => {
@@ -149,7 +181,7 @@ impl Progress {
         goal.iter().flat_map(move |(group, wanted)| {
             (1..=SERVERS_MAX).filter_map(move |node| {
                 let has = self.applied.get(&(group.clone(), node)).copied();
-                let is_member = has.is_some() || group.is_empty() && self.members.contains(&node);
+                let is_member = has.is_some() || group == self.group_of(node) && self.members.contains(&node);
                 (is_member && has < Some(*wanted)).then(|| Lag { node, group: group.clone(), has, wanted: *wanted })
             })
         })

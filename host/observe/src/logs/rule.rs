@@ -13,6 +13,8 @@ pub(super) struct Values<'a> {
     pub(super) node: Option<&'a str>,
     pub(super) group: Option<&'a str>,
     pub(super) hash: Option<&'a str>,
+    /// Whether a number is too large, or a hash is no word.
+    is_unreadable: bool,
 }
 
 pub(super) fn is_in_name(letter: char) -> bool {
@@ -22,7 +24,7 @@ pub(super) fn is_in_name(letter: char) -> bool {
 /// Matches a rule without `*` at the start of a text, and returns the rest of the text.
 fn starts<'a>(mut rule: &str, mut text: &'a str, values: &mut Values<'a>) -> Option<&'a str> {
     /// Longer words are no numbers or names. The limit keeps the search linear.
-    const WORD_MAX: usize = 64;
+    const WORD_MAX: usize = 128;
     while let Some(letter) = rule.chars().next() {
         let Some(field) = FIELDS.into_iter().find(|field| rule.starts_with(field)) else {
             (rule, text) = (&rule[letter.len_utf8()..], text.strip_prefix(letter)?);
@@ -34,10 +36,17 @@ fn starts<'a>(mut rule: &str, mut text: &'a str, values: &mut Values<'a>) -> Opt
             "{hash}" => is_in_name(*letter) || "+/=@:".contains(*letter),
             _ => letter.is_ascii_digit(),
         };
-        let word = text[..text.chars().take_while(belongs).take(WORD_MAX).count()].trim_end_matches('.');
+        // Nothing can fail after the last placeholder, so a hash there can have any length.
+        let most = if field == "{hash}" && rule.is_empty() { usize::MAX } else { WORD_MAX };
+        let word = text[..text.chars().take_while(belongs).take(most).count()].trim_end_matches('.');
         match field {
-            "{term}" => values.term = Some(word.parse().ok()?),
-            "{index}" => values.index = Some(word.parse().ok()?),
+            "{term}" | "{index}" if word.is_empty() => return None,
+            "{term}" | "{index}" => {
+                let number = if field == "{term}" { &mut values.term } else { &mut values.index };
+                *number = word.parse().ok();
+                values.is_unreadable |= number.is_none() || word == "0" && text.starts_with("0x");
+            }
+            "{hash}" if text.starts_with(['[', '{', '<', '"']) => values.is_unreadable = true,
             "{group}" => values.group = Some(word).filter(|word| !word.is_empty()).or(values.group),
             "{hash}" => values.hash = Some(Some(word).filter(|word| !word.is_empty())?),
             _ => values.node = Some(word),
@@ -48,11 +57,26 @@ fn starts<'a>(mut rule: &str, mut text: &'a str, values: &mut Values<'a>) -> Opt
 }
 
 /// Returns the values of a rule in a line, if the line has its text.
-pub(super) fn find<'a>(rule: &str, mut line: &'a str) -> Option<Values<'a>> {
+pub(super) fn find<'a>(rule: &str, line: &'a str) -> Option<Values<'a>> {
+    search(rule, line).filter(|values| !values.is_unreadable)
+}
+
+/// Whether a line has the text of a rule, but a value that the rule cannot read.
+#[must_use]
+pub fn has_unreadable_value(rule: &str, line: &str) -> bool {
+    let line = without_colours(line);
+    let is_unreadable = |form: &str| search(rule, form).is_some_and(|values| values.is_unreadable);
+    is_unreadable(&line) || fields(&line).is_some_and(|fields| is_unreadable(&fields))
+}
+
+fn search<'a>(rule: &str, mut line: &'a str) -> Option<Values<'a>> {
     let mut values = Values::default();
     for part in rule.split('*') {
         let text = &line[line.find(part.split('{').next().unwrap_or_default())?..];
-        line = (0..=text.len()).find_map(|place| starts(part, text.get(place..)?, &mut values))?;
+        (line, values) = (0..=text.len()).find_map(|place| {
+            let mut values = values;
+            Some((starts(part, text.get(place..)?, &mut values)?, values))
+        })?;
     }
     Some(values)
 }

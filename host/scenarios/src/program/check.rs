@@ -8,9 +8,9 @@ use raftbox_event::Endpoint;
 use raftbox_observe::logs;
 
 /// The keys of a scenario for programs. The others describe Raft guests, and the clients that raftbox has for them.
-const KEYS: [&str; 18] = [
-    "about", "client", "clock", "disk", "draw", "expect", "faults", "for", "name", "network", "node", "nodes",
-    "profile", "program", "seed", "settle", "setup", "step",
+const KEYS: [&str; 19] = [
+    "about", "client", "clock", "disk", "draw", "excuses", "expect", "faults", "for", "name", "network", "node",
+    "nodes", "profile", "program", "seed", "settle", "setup", "step",
 ];
 const FIELDS: [&str; 5] = ["group", "hash", "index", "node", "term"];
 /// The random faults that hit one machine.
@@ -130,7 +130,11 @@ impl Program {
             if is_client { "[client]" } else { "[program]" },
             &[("other", !self.other.is_empty())],
         )?;
-        only(is_other && !is_client, "[[program.other]]", &[("boot", self.boot.is_some())])?;
+        only(
+            is_other && !is_client,
+            "[[program.other]]",
+            &[("boot", self.boot.is_some()), ("group", self.group.is_some())],
+        )?;
         only(key == ProgramKey::Client, "[client]", &[("count", self.count.is_some())])?;
         only(!is_client, "a server", &[("log", !self.log.is_empty()), ("without", !self.without.is_empty())])?;
         only(

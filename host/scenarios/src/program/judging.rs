@@ -14,17 +14,30 @@ impl Plan {
     #[must_use]
     pub fn program_checks(&self) -> Programs {
         let Self { scenario, interventions, .. } = self;
-        let first = (1..=scenario.nodes).map(|node| scenario.programs_of(node)[0].1).collect();
+        let groups = scenario.groups();
+        let first = groups.iter().map(|own| groups.iter().take_while(|group| *group != own).count()).collect();
         let calm = scenario.duration.0..scenario.duration.0 + scenario.settle.0 / 10 * 9;
         // Without a client nothing is healed, and a person can break the cluster again.
         let calm = (scenario.client_programs() > 0 && interventions.is_empty()).then_some(calm);
         let patience = calm.as_ref().filter(|_| scenario.shows_all_faults()).map(|calm| calm.end - calm.start);
         let programs = Programs::new(first, scenario.logs(), calm).with_starts(scenario.start_checks());
-        programs.with_replicas(scenario.progress(), patience)
+        programs.with_replicas(scenario.progress(), patience).with_excuses(scenario.has_excuses())
     }
 }
 
 impl Scenario {
+    /// Whether a fault can excuse a failure.
+    #[must_use]
+    pub fn has_excuses(&self) -> bool {
+        self.excuses != Some(false)
+    }
+
+    /// Returns the Raft group of each server. That of `[program]` is "".
+    fn groups(&self) -> Vec<String> {
+        let group = |node| self.run_by(node).find_map(|program| program.group.clone()).unwrap_or_default();
+        (1..=self.nodes).map(group).collect()
+    }
+
     /// Returns a reader for the logs of the servers, with the rules of this file.
     #[must_use]
     pub fn logs(&self) -> Logs {
@@ -53,6 +66,7 @@ impl Scenario {
             None => self.run_by(*node).any(|program| program.log.contains_key(progress::APPLIED)),
         };
         Progress::new(rules, self.has_built_in_rules(), (1..=self.nodes).filter(is_member).collect())
+            .with_groups(self.groups())
     }
 
     /// Whether the client tries all servers, and events show each fault. No event shows that a message or a sync waits.
@@ -75,6 +89,13 @@ impl Scenario {
 #[cfg(test)]
 mod tests {
     use crate::Scenario;
+
+    #[test]
+    fn another_table_is_in_the_same_group_unless_it_names_one() {
+        let other = "[{ go = 'a', nodes = ['S2'] }, { go = '.', nodes = ['S3'], group = 'b' }]";
+        let text = format!("nodes = 3\nprogram = {{ go = '.', other = {other} }}");
+        assert_eq!(Scenario::read("a", &text, None).unwrap().groups(), ["", "", "b"]);
+    }
 
     #[test]
     fn only_the_key_state_makes_servers_report_their_progress() {

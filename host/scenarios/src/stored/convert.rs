@@ -35,13 +35,13 @@ macro_rules! keys {
 }
 
 /// The keys after release 0.1.3, with one `keys!` for each table. Their order is part of a digest, so a new one goes to the end.
-fn later_keys(_scenario: &mut Scenario) -> Vec<Keys<'_>> {
-    Vec::new()
+fn later_keys(scenario: &mut Scenario) -> Vec<Keys<'_>> {
+    vec![keys!(scenario: excuses)]
 }
 
 /// The same for the table of any program.
 fn later_keys_of_program(program: &mut Program) -> Vec<Keys<'_>> {
-    vec![keys!(program: missing)]
+    vec![keys!(program: missing group)]
 }
 
 /// The keys of release 0.1.3. [`AddedKeys`] reads the same JSON, so this list cannot grow.

@@ -5,9 +5,10 @@ use std::collections::BTreeSet;
 
 /// A cluster with each key that the stored types have no field for.
 const CLUSTER: &str = r#"
+    excuses = false
     clock.date = "2027-3-01"
     disk = { names = "posix", size = "8MiB", stale_cache = true, rot = ["*.wal"] }
-    program = { go = ".", start = "0.5s", restart = "1000ms", other = [{ go = ".", nodes = ["S2"], start = "S1 has printed up" }] }
+    program = { go = ".", start = "0.5s", restart = "1000ms", other = [{ go = ".", nodes = ["S2"], group = "b", start = "S1 has printed up" }] }
     setup = { go = ".", start = "1s" }
     step = [{ at = "1s", do = "kill", node = "S1" }]
 
@@ -53,7 +54,7 @@ fn the_cluster_has_each_newer_key() {
         (&["disk."], &keys::<crate::Disk>() - &keys::<stored::Disk>()),
         (&["clock."], &keys::<crate::Clocks>() - &keys::<stored::Clocks>()),
         (&["faults."], &keys::<crate::Faults>() - &keys::<stored::Faults>()),
-        (&["program.", "client."], &keys::<crate::Program>() - &keys::<stored::Program>()),
+        (&["program.", "program.other.0.", "client."], &keys::<crate::Program>() - &keys::<stored::Program>()),
     ];
     for (tables, keys) in newer {
         assert!(!keys.is_empty(), "{tables:?}");

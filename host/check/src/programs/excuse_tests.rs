@@ -1,0 +1,211 @@
+//! Tests that a pass of programs is earned: excuses are narrow, no line is dropped, and a held property was tested.
+
+use super::*;
+use raftbox_event::{Decision, DiskFault, LINE_BYTES_MAX};
+
+/// Returns the events of a step of a script. Any other text is a printed line.
+fn events(node: NodeId, step: &str) -> Vec<Event<'_>> {
+    let disk = |fault| Cause::Disk { node, fault };
+    let cause = match step {
+        "boot" => Cause::Boot { node, survivors: Vec::new() },
+        "pause" => Cause::Pause { node },
+        "resume" => Cause::Resume { node },
+        "sigterm" => Cause::Terminate { node },
+        "sync" | "eio" => Cause::Synced { node, boot: 1, sync: 0, status: -i32::from(step == "eio") },
+        "full" => Cause::Decide { node, boot: 1, call: 0, n: 0, decision: Decision::Failed { status: -1 } },
+        "rot" => disk(DiskFault::Rot { file: 1, offset: 0, xor: 1 }),
+        "wipe" => disk(DiskFault::Wiped),
+        "swap" => disk(DiskFault::Swapped { with: 3 - node }),
+        "backup" => disk(DiskFault::BackedUp),
+        "restore" => disk(DiskFault::Restored { from: 1 }),
+        "wait" => Cause::Wake { node, boot: 1, alarm: 0 },
+        "trap" => return vec![Event::Effect(Effect::Trapped { node })],
+        "exit" | "done" => return vec![Event::Effect(Effect::Exited { node, code: (step == "exit").into() })],
+        _ => {
+            return step
+                .as_bytes()
+                .chunks(LINE_BYTES_MAX)
+                .map(|line| Event::Effect(Effect::Printed { node, line }))
+                .collect();
+        }
+    };
+    vec![Event::Cause(cause)]
+}
+
+/// Runs two servers and a client. A step belongs to S1 unless it begins with `S2 `, and `wait` takes two seconds.
+fn run(mut programs: Programs, script: &str) -> Programs {
+    let steps = script.split("; ").map(|step| step.strip_prefix("S2 ").map_or((1, step), |step| (2, step)));
+    let all =
+        [1, 2, SERVERS_MAX + 1].map(|node| (node, "boot")).into_iter().chain(steps).chain([(SERVERS_MAX + 1, "done")]);
+    let mut at = 0;
+    for (index, (node, step)) in (0..).zip(all) {
+        at += if step == "wait" { 2_000_000 } else { 1 };
+        events(node, step).iter().for_each(|event| programs.observe(&Observed { index, at, event, note: None }));
+    }
+    programs.finish();
+    programs
+}
+
+fn cluster(members: &[NodeId], groups: [&str; 2]) -> Programs {
+    let rules = vec![("applied", "applied {index} {hash}".into()), ("term", "term {term}".into())];
+    let progress = Progress::new(rules, true, members.into()).with_groups(groups.map(String::from).into());
+    Programs::new(vec![0; 2], Logs::default(), Some(60_000_000..70_000_000)).with_replicas(progress, None)
+}
+
+/// Returns the excuse or the status of a property.
+fn result(programs: &Programs, property: &str) -> String {
+    let rulings = programs.rulings(programs.judge_history().as_ref());
+    let excuse = programs.excuses().into_iter().find(|excuse| excuse.property == property);
+    match (rulings.iter().find(|ruling| ruling.property == property).map(|ruling| &ruling.status), excuse) {
+        (Some(Status::Violated(_)), _) => "violated".into(),
+        (_, Some(excuse)) => excuse.ground.to_string(),
+        (Some(Status::Held), _) => "held".into(),
+        (Some(Status::Unknown(_)), _) => "unknown".into(),
+        (Some(Status::Unobserved(_)) | None, _) => "unobserved".into(),
+    }
+}
+
+/// Checks the result of each script, and that each excused failure counts if excuses are off.
+fn check(property: &str, cases: &[(&str, &str)]) {
+    for (script, expected) in cases {
+        let [on, off] = [true, false].map(|are_on| run(cluster(&[1, 2], ["", ""]).with_excuses(are_on), script));
+        assert_eq!(result(&on, property), *expected, "{}", quote(script));
+        assert_eq!(result(&off, property), if expected.contains(' ') { "violated" } else { expected });
+        assert_eq!(off.excuses(), []);
+    }
+}
+
+#[test]
+fn a_disk_error_excuses_only_the_exit_that_it_causes() {
+    check(
+        PROGRAMS,
+        &[
+            ("eio; panic: no; exit", "exit after a failed sync"),
+            ("full; panic: no; trap", "exit after a failed write"),
+            ("eio; pause; wait; resume; panic: no; exit", "exit after a failed sync"),
+            ("eio; wait; exit", "exit after a failed sync"),
+            ("eio; wait; sync; panic: flush: I/O error; exit", "exit after a failed sync"),
+            ("eio; wait; sync; exit", "violated"),
+            ("eio; wait; panic: no; exit", "violated"),
+            ("eio; panic: assignment to entry in nil map; exit", "violated"),
+            ("eio; thread 'a' panicked at a.rs:1:1:; index out of bounds: 1; exit", "violated"),
+            ("eio; trying again; trap", "violated"),
+            ("eio; S2 exit", "violated"),
+            ("full; boot; exit", "violated"),
+        ],
+    );
+}
+
+#[test]
+fn damage_moves_with_the_data_and_an_empty_disk_has_none() {
+    check(
+        PROGRAMS,
+        &[
+            ("rot; boot; exit; wait; boot; panic: no; exit", "exit on a damaged disk"),
+            ("rot; boot; wait; panic: bad checksum; exit", "exit on a damaged disk"),
+            ("rot; backup; wipe; restore; boot; exit", "exit on a damaged disk"),
+            ("swap; S2 boot; S2 exit", "exit on another server's disk"),
+            ("backup; S2 restore; S2 boot; S2 exit", "exit on another server's disk"),
+            ("rot; exit", "violated"),
+            ("rot; boot; wait; panic: no; exit", "violated"),
+            ("rot; wipe; boot; exit", "violated"),
+            ("backup; rot; restore; boot; exit", "violated"),
+            ("swap; swap; boot; exit", "violated"),
+        ],
+    );
+}
+
+#[test]
+fn other_exits_of_servers_are_counted() {
+    check(
+        PROGRAMS,
+        &[
+            ("done", "early exit of a server without an error"),
+            ("sigterm; exit", "exit with an error after SIGTERM"),
+            ("sigterm; done", "held"),
+        ],
+    );
+    let restarting = Programs::default().with_starts(Starts::new(BTreeMap::new(), vec![1], None));
+    assert_eq!(result(&run(restarting, "exit; boot"), PROGRAMS), "exit of a server with `restart`");
+}
+
+#[test]
+fn a_server_that_works_after_a_disk_fault_must_catch_up() {
+    check(
+        MEMBER_CATCHES_UP,
+        &[
+            ("applied 1 a; eio; wait; applied 1 a; S2 applied 3 c", "lag after a failed sync"),
+            ("rot; boot; S2 applied 3 c", "lag on a damaged disk"),
+            ("eio; wait; applied 2 b; S2 applied 3 c", "violated"),
+            ("wipe; boot; S2 applied 3 c", "violated"),
+            ("eio; restored snapshot, applied 3 c; S2 applied 3 c", "held"),
+            ("applied 1 a; done; S2 done", "unobserved"),
+        ],
+    );
+}
+
+#[test]
+fn replicas_are_compared_within_their_group() {
+    let safety = crate::state_machine_safety::NAME;
+    let long = format!("applied 1 {0}a; S2 applied 1 {0}b", "0".repeat(LINE_BYTES_MAX));
+    check(
+        safety,
+        &[
+            ("applied 1 a; applied 1 a; S2 applied 2 b", "unobserved"),
+            ("applied 1 a; S2 applied 1 a", "held"),
+            ("applied 1 a; boot; applied 1 a", "held"),
+            (&long, "violated"),
+        ],
+    );
+    check(TERM_MONOTONIC, &[("term 1; S2 term 1", "unobserved"), ("term 1; term 2", "held")]);
+    let apart = run(cluster(&[1, 2], ["", "b"]), "applied 1 a; S2 applied 1 b; S2 applied 2 c");
+    assert_eq!([result(&apart, safety), result(&apart, MEMBER_CATCHES_UP)], ["unobserved", "held"]);
+    let silent = |group| result(&run(cluster(&[1], ["", group]), "applied 1 a"), MEMBER_CATCHES_UP);
+    assert_eq!([silent(""), silent("proxy")], ["unknown", "held"]);
+}
+
+#[test]
+fn each_assertion_is_judged_or_leaves_no_result() {
+    let always = |holds: bool, bytes: usize| {
+        let details = format!(r#""details":{{"process":1,"type":"ok","f":"{}"}}"#, "x".repeat(bytes));
+        format!(
+            r#"{{"antithesis_assert":{{"hit":true,"assert_type":"always","message":"m",{details},"condition":{holds}}}}}"#
+        )
+    };
+    let (right, wrong, long) = (always(true, 0), always(false, 0), always(false, 2 * LINE_BYTES_MAX));
+    check(
+        crate::OWN_PROPERTIES,
+        &[
+            (&always(true, LINE_BYTES_MAX), "held"),
+            (&long, "violated"),
+            (&long[..LINE_BYTES_MAX], "unknown"),
+            (&format!("{right}{wrong}"), "violated"),
+            (&wrong.replace("hit", "met"), "unknown"),
+            (&wrong.replace("true", "false"), "unobserved"),
+            (&format!("full; {wrong}"), "false assertion after a failed write"),
+            (&format!("full; wait; {wrong}"), "violated"),
+        ],
+    );
+}
+
+#[test]
+fn an_unreadable_entry_or_value_leaves_no_result() {
+    check(
+        crate::LINEARIZABILITY,
+        &[
+            (r#"12:00 {"process": 0, "type": "ok", "f": "read"}"#, "unknown"),
+            (r#"{"Process": 0, "Type": "invoke", "F": "read"}"#, "unknown"),
+            (r#"{"process": 0, "ty"#, "unknown"),
+            (r#"{"process": 7, "type": "info", "msg": "ready"}"#, "unobserved"),
+        ],
+    );
+    check(
+        LOG_RULES,
+        &[
+            ("term 99999999999999999999", "unknown"),
+            ("term 0x1f", "unknown"),
+            ("applied 1 [1 2]", "unknown"),
+            ("applied the settings", "unobserved"),
+        ],
+    );
+}

@@ -1,0 +1,54 @@
+//! Joins the pieces of long lines, and recognises lines that are meant for a checker but have another form.
+
+use super::history::word;
+use raftbox_event::{LINE_BYTES_MAX, NodeId, printable};
+use std::borrow::Cow;
+use std::collections::BTreeMap;
+
+/// The most bytes of a line in a message.
+const QUOTE_MAX: usize = 120;
+
+/// The start of the long line that each program is printing.
+#[derive(Clone, Debug, Default)]
+pub(super) struct LongLines(BTreeMap<NodeId, Vec<u8>>);
+
+impl LongLines {
+    /// Adds the bytes of an event. Returns the whole line if they end it.
+    pub(super) fn join<'a>(&mut self, node: NodeId, piece: &'a [u8]) -> Option<Cow<'a, [u8]>> {
+        if piece.len() == LINE_BYTES_MAX {
+            self.0.entry(node).or_default().extend(piece);
+            return None;
+        }
+        Some(self.take(node).map_or(piece.into(), |start| [&start, piece].concat().into()))
+    }
+
+    /// Takes the unfinished line of a program.
+    pub(super) fn take(&mut self, node: NodeId) -> Option<Vec<u8>> {
+        self.0.remove(&node)
+    }
+
+    /// Takes the unfinished line of any program.
+    pub(super) fn pop(&mut self) -> Option<(NodeId, Vec<u8>)> {
+        self.0.pop_first()
+    }
+}
+
+/// Returns the start of a line, for a message.
+pub(super) fn quote(line: &str) -> String {
+    let end = line.floor_char_boundary(QUOTE_MAX);
+    format!("{}{}", printable(&line[..end]), if end < line.len() { "…" } else { "" })
+}
+
+/// Whether a line seems to be an entry of a history: with other text around it, cut off, without a key, in capitals, or in EDN.
+pub(super) fn resembles_entry(line: &str) -> bool {
+    if !line.contains("rocess") && !line.contains("\"f\"") {
+        return false;
+    }
+    let line = line.trim().to_ascii_lowercase().replace("\\\"", "\"");
+    match word(&line, "type") {
+        Some("invoke" | "ok" | "fail") => line.contains("\"process\"") || line.contains("\"f\""),
+        // Structured logs have this type too.
+        Some("info") => line.contains("\"process\"") && line.contains("\"f\""),
+        _ => line.starts_with("{\"process\"") && !line.ends_with('}') || line.contains(":type :invoke"),
+    }
+}
