@@ -46,6 +46,8 @@ pub(crate) enum Addition {
     OptionalKeepalive,
     /// A Rust program reads the date without moving its clock.
     FreeDate,
+    /// An assertion or an entry of the history needs no newline.
+    UnfinishedLines,
     /// The built-in client sends bursts and wrong old values, watches etcd, and prints errors and counts.
     HarderClient,
     /// The built-in client recognises forms in HTTP, and quoted words in commands of Redis.
@@ -63,6 +65,7 @@ impl Addition {
             | Self::FreeDate
             | Self::HarderClient
             | Self::RequestSyntax => Version::V0_1_3,
+            Self::UnfinishedLines => Version::V0_1_4,
         }
     }
 }

@@ -2,6 +2,7 @@
 //!
 //! A program that waits has a native stack, so its state cannot be copied. A branch of such a run begins at the start.
 
+mod lines;
 mod simulated;
 mod storage;
 

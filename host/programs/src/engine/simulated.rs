@@ -3,6 +3,7 @@
 //! The files of a running program are in memory, as in the page cache of an operating system. Each change also goes to the
 //! simulated disk, where a crash can lose it.
 
+use super::lines::Lines;
 use super::storage::Storage;
 use crate::clock::{Clock, START, Skew};
 use crate::corrections::Addition;
@@ -26,8 +27,6 @@ const MICROSECOND: u64 = 1_000;
 const TURN: u64 = 1_000 * MICROSECOND;
 /// The time after which a machine knows that nobody has an address: three unanswered questions of ARP.
 const NOBODY: u64 = 3_000_000 * MICROSECOND;
-/// The maximum length of a printed line. A longer line is split.
-const LINE_BYTES_MAX: usize = 64 << 10;
 
 /// The reason for a turn.
 #[derive(Debug)]
@@ -89,8 +88,7 @@ pub(crate) struct Simulated {
     alarm: Option<u64>,
     /// The time at which the turn began.
     began: u64,
-    /// The incomplete last line of the output.
-    line: Vec<u8>,
+    lines: Lines,
 }
 
 impl Simulated {
@@ -122,7 +120,7 @@ impl Simulated {
             answers: BTreeMap::new(),
             alarm: None,
             began: 0,
-            line: Vec::new(),
+            lines: Lines::new(version.has(Addition::UnfinishedLines)),
         };
         clock.now = machine.begin(clock);
         machine
@@ -184,23 +182,14 @@ impl Simulated {
 
     /// Records the printed lines.
     fn lines(&mut self, bytes: &[u8]) -> Result<(), engine::Stop> {
-        for byte in bytes {
-            if *byte != b'\n' {
-                self.line.push(*byte);
-            }
-            if *byte == b'\n' || self.line.len() >= LINE_BYTES_MAX {
-                let line = std::mem::take(&mut self.line);
-                self.turn().print(&line)?;
-            }
-        }
-        Ok(())
+        self.lines.add(bytes).iter().try_for_each(|line| self.turn().print(line))
     }
 
     /// The program has ended by itself. Its connections are closed, and the machine goes on.
     pub(crate) fn exit(&mut self, code: u32, printed: &[u8], now: u64) -> Result<(), engine::Stop> {
         self.lines(printed)?;
-        if !self.line.is_empty() {
-            self.lines(b"\n")?;
+        if let Some(line) = self.lines.rest() {
+            self.turn().print(&line)?;
         }
         self.stack.tcp.close_all(now);
         self.stack.udp.close_all();
