@@ -12,7 +12,7 @@ use super::machine::Op;
 use super::order::Now;
 use super::part::{Ordered, Part, Selection};
 use super::reason;
-use super::search::Found;
+use super::search::{BYTES_A_STEP, Found};
 use super::unanswered::Unanswered;
 use raftbox_event::sorted::SharedSort as _;
 
@@ -158,7 +158,10 @@ impl Pieces {
         let piece = Selection { keeps_answers: aim == Aim::Continue, ..self.piece(part, answers) };
         let all = part.bounds;
         if aim == Aim::Compare || self.checkpoints.len() > 1 {
-            part.bounds.steps = STEPS * (piece.ops.len() + PIECE) as u64;
+            // Each append copies the value, so a long value needs more steps.
+            let read = piece.ops.iter().filter_map(|(number, _)| part.values.get(part.ops[*number].expects()?));
+            let copy = read.map(<[u8]>::len).fold(0, usize::max) as u64 / BYTES_A_STEP;
+            part.bounds.steps = (STEPS + 2 * copy) * (piece.ops.len() + PIECE) as u64;
         }
         let found = part.order_of(&piece, &mut None);
         part.bounds = all;

@@ -11,7 +11,7 @@
 
 use super::Counterexample;
 use super::first::First;
-use super::machine::{Op, Step, ValueId};
+use super::machine::{Op, Step};
 use super::part::{Part, Selection};
 use super::pieces::Pieces;
 use super::search::{Found, Watch};
@@ -124,14 +124,13 @@ fn sources(part: &Part<'_>, culprit: usize, end: usize) -> Vec<usize> {
     let Some(value) = ops[culprit].expects().filter(|_| ops.iter().all(is_register)) else {
         return (0..end).collect();
     };
-    let mut values = BTreeSet::from([value]);
-    loop {
-        let before = values.len();
-        let swaps = ops.iter().filter(|op| op.leaves().is_some_and(|value| values.contains(&value)));
-        let expected: Vec<ValueId> = swaps.filter_map(Op::expects).collect();
-        values.extend(expected);
-        if values.len() == before {
-            break;
+    let mut swaps = Vec::from_iter(ops.iter().filter_map(|op| op.leaves().zip(op.expects())));
+    swaps.shared_sort();
+    let (mut values, mut next) = (BTreeSet::new(), vec![value]);
+    while let Some(value) = next.pop() {
+        if values.insert(value) {
+            let from = &swaps[swaps.partition_point(|(new, _)| *new < value)..];
+            next.extend(from.iter().take_while(|(new, _)| *new == value).map(|(_, old)| old));
         }
     }
     let can_lead =
@@ -144,7 +143,7 @@ fn conflict(part: &mut Part<'_>, effort: &Effort, mut window: Selection, culprit
     let mut places: Vec<usize> = (0..window.ops.len()).filter(|place| !window.ops[*place].1).collect();
     places.retain(|place| window.ops[*place].0 != culprit);
     let mut needed = Vec::new();
-    while !places.is_empty() {
+    while !places.is_empty() && part.used.steps < effort.most {
         // This many of the oldest may be optional, and this many may not.
         let (mut fits, mut breaks) = (0, places.len() + 1);
         while fits + 1 < breaks {
@@ -157,6 +156,7 @@ fn conflict(part: &mut Part<'_>, effort: &Effort, mut window: Selection, culprit
         needed.extend(places.get(fits).map(|place| window.ops[*place].0));
         places.drain(..places.len().min(fits + 1));
     }
+    needed.extend(places.iter().map(|place| window.ops[*place].0));
     needed
 }
 

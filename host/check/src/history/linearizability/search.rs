@@ -71,7 +71,7 @@ pub(super) struct Used {
 }
 
 /// The number of bytes that are copied and hashed in the time of one step.
-const BYTES_A_STEP: u64 = 32;
+pub(super) const BYTES_A_STEP: u64 = 32;
 
 /// Records the values of the key each time that a watched operation does not fit.
 pub(super) struct Watch {
