@@ -11,10 +11,12 @@
 //! | `edn` | histories as text, read and written |
 //! | `form` | values in EDN and JSON |
 //! | `entry` | entries of processes, in each of the formats |
+//! | `porcupine` | operations of Porcupine, as entries |
 //! | `collections` | sets, lists, queues and locks, as operations on registers |
 //! | `pairing` | entries joined to operations |
 //! | `first_values` | values that keys held before the first operation |
 //! | `judgement` | whether a history shows anything, and the result of its check |
+//! | `scope` | the parts of a history that are judged, and those that are left out |
 
 mod collections;
 pub mod edn;
@@ -25,7 +27,12 @@ pub(crate) mod form;
 pub mod judgement;
 pub mod linearizability;
 mod pairing;
+mod porcupine;
+#[cfg(test)]
+mod reader_tests;
 pub mod recorder;
+#[doc(hidden)]
+pub mod scope;
 mod times;
 
 use hashbrown::HashTable;

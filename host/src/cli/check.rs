@@ -1,21 +1,23 @@
 //! `check`: checks whether histories are linearizable. Any program can have recorded them.
 
+mod compression;
 mod json;
+mod scope;
 
 use super::paint::{self, BAD, DOUBT, FAINT, GOOD};
 use super::{Environment, Error, Format, code, files, quantity, wrong};
 use clap::ValueHint;
-use raftbox_check::history::judgement::{Judgement, judge};
+use raftbox_check::history::judgement::Judgement;
 use raftbox_check::history::linearizability::drawing::{self, PAGE_MARK, PICTURE_MARK};
 use raftbox_check::history::linearizability::{Counterexample, Initial, Options, Verdict, explain};
-use raftbox_check::history::{History, Operation, edn, recorder::Recorder, shown};
+use raftbox_check::history::{edn, recorder::Recorder, shown};
 use raftbox_event::units::{Size, Span, seconds};
 use raftbox_explain::event_lines::printable;
 use raftbox_observe::Observed;
 use raftbox_tools::run_file::{Body, MARK, RunFile};
+use scope::HistoryScope;
 use std::io::Write;
 use std::path::{Path, PathBuf};
-use std::rc::Rc;
 use std::time::{Duration, Instant};
 
 const EXAMPLES: &str = "\
@@ -29,10 +31,12 @@ Examples:
   raftbox run chaos --history 1.edn        write the history of a run
   raftbox check my.run                     check the history of a run file that holds its events
 
-Formats: EDN (history.edn), JSON, JSON lines, history.txt, and the logs of Jepsen and Maelstrom.
+Formats: EDN (history.edn), JSON, JSON lines, history.txt, Porcupine's operations, and the logs of
+Jepsen and Maelstrom; also compressed with gzip.
 An entry has a process, a type (invoke, ok, fail or info), an f, a value, and a key if there are several.
 f is read or get, write or put, cas, append, delete, increment or add, or decrement.
 Sets have add and read, lists append and read, queues enqueue, dequeue and drain, and locks acquire and release.
+A dequeue may return any element: FIFO order is not checked.
 An operation without a reply, or with info, may take effect at any later time, or never.
 docs/histories.md has the details and the limits.
 
@@ -40,7 +44,7 @@ Exit codes:
   0  every history is linearizable
   1  a history is not linearizable
   2  the input is invalid; the message says where, and how to fix it
-  3  inconclusive: a history has nothing to check, or the check needs more memory or time than allowed";
+  3  inconclusive: a history has nothing to check or damaged lines, or the check needs more memory or time than allowed";
 
 #[derive(clap::Args, Debug)]
 #[command(after_help = EXAMPLES)]
@@ -51,7 +55,7 @@ pub(super) struct Args {
     /// Check all keys together instead of each key on its own
     #[arg(long)]
     together: bool,
-    /// Value of every key before the first operation, or nil if keys were absent [default: nil for histories of
+    /// Value of every register before the first operation, or nil if keys were absent [default: nil for histories of
     /// raftbox; otherwise unknown, and the first operation that sees a value determines it]
     #[arg(long, value_name = "VALUE", value_parser = initial, allow_hyphen_values = true)]
     initial: Option<Initial>,
@@ -84,21 +88,26 @@ fn initial(text: &str) -> Result<Initial, String> {
 
 /// A history that was read from a file.
 struct Source {
-    history: History,
-    /// The operations that did not happen.
-    failed: Vec<Operation>,
-    /// The values of its keys before the first operation, if no flag sets them.
-    initial: Initial,
-    /// Describes a place in the history.
-    place: Box<dyn Fn(u64) -> String>,
-    /// The line of a place, if the history has lines.
-    line: Box<dyn Fn(u64) -> Option<u64>>,
+    recorded: edn::Recorded,
+    /// Describes a place in the history of a run file, which has no lines.
+    time: Option<Box<dyn Fn(u64) -> String>>,
     /// A warning about lines that look like entries, but are none.
     warning: Option<String>,
 }
 
+impl Source {
+    fn place(&self, place: u64) -> String {
+        self.time.as_ref().map_or_else(|| self.recorded.place(place), |time| time(place))
+    }
+
+    fn line(&self, place: u64) -> Option<u64> {
+        self.recorded.line(place).filter(|_| self.time.is_none())
+    }
+}
+
 fn read(file: &Path) -> Result<Source, Error> {
-    let bytes = files::read(file, "history")?;
+    let bytes = compression::unpack(files::read(file, "history")?, compression::UNPACKED_MAX)
+        .map_err(|why| wrong(format!("{}: {why}", file.display())))?;
     if bytes.starts_with(MARK.as_bytes()) {
         let run = RunFile::read(&bytes).map_err(|broken| wrong(format!("{}: {broken}", file.display())))?;
         if run.head.body != Body::Events {
@@ -117,15 +126,15 @@ fn read(file: &Path) -> Result<Source, Error> {
             }
             let time = move |place: u64| Some(seconds(*times.get(usize::try_from(place).ok()?.checked_sub(1)?)?));
             let place = Box::new(move |place| time(place).unwrap_or_default());
-            return Ok(Source { place, line: Box::new(|_| None), ..parse(file, &text, true)? });
+            return Ok(Source { time: Some(place), ..parse(file, &text, true)? });
         }
         let mut recorder = Recorder::default();
         for (index, (at, event)) in (0..).zip(run.events()) {
             recorder.observe(index, at, &event);
         }
-        let (history, initial, warning) = (recorder.history(), Initial::Absent, None);
+        let recorded = edn::Recorded::of_run(recorder.history());
         let place = Box::new(move |place| seconds(recorder.time(place)));
-        return Ok(Source { history, failed: Vec::new(), initial, place, line: Box::new(|_| None), warning });
+        return Ok(Source { recorded, time: Some(place), warning: None });
     }
     let text = files::text(file, bytes, "history")?;
     parse(file, &text, text.starts_with(files::PRINTED_MARK))
@@ -134,12 +143,10 @@ fn read(file: &Path) -> Result<Source, Error> {
 /// Reads a history. If the programs of a cluster printed it, its order is right, whatever their clocks say.
 fn parse(file: &Path, text: &str, is_printed: bool) -> Result<Source, Error> {
     let recorded = if is_printed { edn::parse(text) } else { edn::parse_by_time(text) };
-    let mut recorded = recorded.map_err(|edn::Mistake { line, what }| {
+    let recorded = recorded.map_err(|edn::Mistake { line, what }| {
         let place = format!("{}:{line}: {what}", file.display());
         wrong(format!("{place}; see `raftbox check --help` for the formats"))
     })?;
-    let history = std::mem::take(&mut recorded.history);
-    let initial = recorded.initial().clone();
     let warning = recorded.ignored().map(|(count, edn::Mistake { line, what })| match count {
         1 => format!("ignored line {line}, which looks like an operation: {what}"),
         _ => format!("ignored {count} lines that look like operations; the first is line {line}: {what}"),
@@ -156,10 +163,7 @@ fn parse(file: &Path, text: &str, is_printed: bool) -> Result<Source, Error> {
         _ => None,
     };
     let warning = [warning, sorted].into_iter().flatten().reduce(|one, other| format!("{one}; {other}"));
-    let (failed, recorded) = (recorded.failed().to_vec(), Rc::new(recorded));
-    let lines = Rc::clone(&recorded);
-    let (place, line) = (Box::new(move |place| recorded.place(place)), Box::new(move |place| lines.line(place)));
-    Ok(Source { history, failed, initial, place, line, warning })
+    Ok(Source { recorded, time: None, warning })
 }
 
 /// The result for a history.
@@ -189,10 +193,10 @@ pub(super) fn run(args: &Args, environment: &Environment, out: &mut dyn Write) -
     let mut pictures = Pictures::new(args)?;
     for file in &args.histories {
         let source = read(file)?;
-        let initial = args.initial.as_ref().unwrap_or(&source.initial);
+        let initial = args.initial.as_ref().unwrap_or(source.recorded.initial());
         let begun = Instant::now();
         let is_over = || args.timeout.is_some_and(|limit| begun.elapsed() >= Duration::from_micros(limit.0));
-        let judgement = judge(&source.history, &source.failed, initial, options, &is_over);
+        let judgement = source.recorded.judge(args.initial.as_ref(), options, &is_over);
         let outcome = outcome(&judgement);
         outcomes.push(outcome);
         bytes = bytes.max(judgement.checked.report.bytes);
@@ -251,7 +255,7 @@ fn inconclusive(source: &Source, judgement: &Judgement<'_>, args: &Args, is_over
     let reached = match checked.reached {
         _ if args.together => String::new(),
         0 => format!("; no answer of {} was checked", shown(key)),
-        reached => format!("; {} has an order up to {}", shown(key), (source.place)(reached)),
+        reached => format!("; {} has an order up to {}", shown(key), source.place(reached)),
     };
     let decided = match checked.report.parts {
         1 => String::new(),
@@ -292,7 +296,11 @@ impl<'a> Pictures<'a> {
     fn draw(&mut self, source: &Source, found: &Counterexample, out: &mut dyn Write) -> Result<(), Error> {
         for Picture { flag, file, is_page } in self.wanted.drain(..) {
             let draw = if is_page { drawing::page } else { drawing::draw };
-            files::write_new(flag, file, draw(&source.history, found, &source.place).as_bytes())?;
+            files::write_new(
+                flag,
+                file,
+                draw(&source.recorded.history, found, &|place| source.place(place)).as_bytes(),
+            )?;
             writeln!(out, "  drawing written to {}", file.display())?;
         }
         Ok(())
@@ -316,16 +324,20 @@ fn tell(
     out: &mut dyn Write,
 ) -> Result<(), Error> {
     let (name, report) = (file.display(), &judgement.checked.report);
-    let operations = source.history.operations.len();
-    let open = source.history.operations.iter().filter(|operation| operation.answered.is_none()).count();
-    let keys = if report.parts == 1 { "1 part".to_owned() } else { format!("{} keys", report.parts) };
-    let failed = if source.failed.is_empty() { String::new() } else { format!("{} failed, ", source.failed.len()) };
+    let operations = source.recorded.history.operations.len();
+    let open = source.recorded.history.operations.iter().filter(|operation| operation.answered.is_none()).count();
+    // A set or a queue is one key, although the search has a part for each element.
+    let parts = report.parts.min(judgement.objects.len() as u64);
+    let keys = if parts == 1 { "1 part".to_owned() } else { format!("{parts} keys") };
+    let scope = HistoryScope::new(judgement, source.recorded.left_out());
+    let failed = source.recorded.failed().len();
+    let failed = if failed == 0 { String::new() } else { format!("{failed} failed, ") };
     let noun = if operations == 1 { "operation" } else { "operations" };
     let size = format!("{operations} {noun}, {open} without a reply, {failed}{keys}");
     match &report.verdict {
         Verdict::Not(found) => {
             writeln!(out, "{BAD}✗{BAD:#} {name}: {BAD}not linearizable{BAD:#} {FAINT}({size}){FAINT:#}")?;
-            for line in explain(&source.history, found, &source.place) {
+            for line in explain(&source.recorded.history, found, |place| source.place(place)) {
                 let indent = line.len() - line.trim_start().len();
                 let line = paint::wrap(&printable(line.trim_start()), 4 + indent, environment.width);
                 writeln!(out, "  {:indent$}{line}", "")?;
@@ -336,8 +348,11 @@ fn tell(
                 let why = printable(why);
                 writeln!(out, "{DOUBT}?{DOUBT:#} {name}: inconclusive: {why} {FAINT}({size}){FAINT:#}")?;
             }
-            None => writeln!(out, "{GOOD}✓{GOOD:#} {name}: linearizable {FAINT}({size}){FAINT:#}")?,
+            None => writeln!(out, "{GOOD}✓{GOOD:#} {name}: {} {FAINT}({size}){FAINT:#}", scope.guarantee())?,
         },
+    }
+    for line in scope.lines() {
+        writeln!(out, "  {}", paint::wrap(&printable(&line), 4, environment.width))?;
     }
     Ok(())
 }

@@ -9,7 +9,9 @@
 //!
 //! `docs/histories.md` lists the formats, and the meaning of each entry.
 
+use super::collections::Collections;
 use super::linearizability::Initial;
+use super::scope::{LeftOut, Model};
 use super::{Answer, Call, History, Operation, collections, entry, form, pairing, times};
 use std::collections::BTreeSet;
 use std::fmt::Write as _;
@@ -29,9 +31,34 @@ pub struct Recorded {
     initial: Initial,
     order: Order,
     ignored: Option<(u64, Mistake)>,
+    left_out: LeftOut,
+    pub(super) has_versions: bool,
+    pub(super) collections: Collections,
 }
 
 impl Recorded {
+    /// Wraps the history of a run.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn of_run(history: History) -> Self {
+        Self { history, is_ours: true, ..Self::default() }
+    }
+
+    #[doc(hidden)]
+    #[must_use]
+    pub fn left_out(&self) -> &LeftOut {
+        &self.left_out
+    }
+
+    /// Returns the first value of the key of an operation, if its model has one.
+    pub(super) fn fixed_initial(&self, operation: &Operation) -> Option<Initial> {
+        match self.collections.models.get(usize::try_from(operation.asked).ok()?.checked_sub(1)?)? {
+            Model::Register | Model::VersionedRegister => None,
+            Model::Set | Model::List | Model::Queue => Some(Initial::Absent),
+            Model::Lock => Some(Initial::Value(collections::FREE.into())),
+        }
+    }
+
     /// The name of a place of the history: its line, or its number among the entries if several share a line.
     #[must_use]
     pub fn place(&self, place: u64) -> String {
@@ -117,7 +144,7 @@ pub fn value(text: &str) -> Result<Option<Vec<u8>>, String> {
 /// # Errors
 /// The first mistake.
 pub fn parse(text: &str) -> Result<Recorded, Mistake> {
-    read(text, false)
+    read(entry::entries(text)?, is_written_by_raftbox(text), Order::AsWritten)
 }
 
 /// Reads a history, and sorts its entries if their times contradict their [order](Recorded::order).
@@ -125,35 +152,56 @@ pub fn parse(text: &str) -> Result<Recorded, Mistake> {
 /// # Errors
 /// The first mistake.
 pub fn parse_by_time(text: &str) -> Result<Recorded, Mistake> {
-    read(text, true)
+    let mut found = entry::entries(text)?;
+    if let Some([_, (line, time)]) = found.odd_times.windows(2).find(|two| two[1].1 < two[0].1) {
+        let what = "expected a number from 0, or a time in UTC such as \"2026-01-01T10:00:00.25Z\"";
+        return Err(Mistake { line: *line, what: format!("the time seems to go back to {time}; {what}") });
+    }
+    let order = times::order(&mut found.entries);
+    read(found, is_written_by_raftbox(text), order)
 }
 
-fn read(text: &str, may_sort: bool) -> Result<Recorded, Mistake> {
-    let is_ours = is_written_by_raftbox(text);
-    let entry::Entries { mut entries, ignored, are_pairs } = entry::entries(text)?;
+/// Reads the lines of JSON that programs have printed. The page calls only this reader, and so does not load the others.
+pub(crate) fn parse_printed(text: &str) -> Result<Recorded, Mistake> {
+    read(entry::values(text, form::Syntax::Json)?, false, Order::AsWritten)
+}
+
+fn read(found: entry::Entries<'_>, is_ours: bool, order: Order) -> Result<Recorded, Mistake> {
+    let entry::Entries { mut entries, ignored, are_pairs, has_versions, mut left_out, .. } = found;
     if entries.is_empty() {
         let nothing = Mistake { line: 1, what: "found no operation of any process".into() };
         return Err(ignored.map_or(nothing, |(_, first)| first));
     }
+    let mut has_lists = false;
     for entry in &mut entries {
+        has_lists |= collections::unwrap_transaction(entry)?;
         // raftbox leaves out operations without effect, so a failed compare-and-set found another value.
         entry.unequal |= is_ours;
     }
-    let order = if may_sort { times::order(&mut entries) } else { Order::AsWritten };
     let mut lines: Vec<u64> = entries.iter().map(|entry| entry.line).collect();
     let has_own_lines = || BTreeSet::from_iter(&lines).len() == lines.len() >> u8::from(are_pairs);
     if !lines.is_sorted_by(|one, next| one < next) && !has_own_lines() {
         lines.clear();
     }
-    let initial =
-        collections::rewrite(&mut entries)?.unwrap_or(if is_ours { Initial::Absent } else { Initial::Unknown });
-    let (history, failed) = pairing::history(entries, is_ours).map_err(|mut mistake| {
+    let pairs = pairing::pairs(&mut entries, &mut left_out).map_err(|mut mistake| {
         if let Some((_, first)) = ignored.as_ref().filter(|(_, first)| first.line < mistake.line) {
             mistake.what = format!("{}; line {} was ignored: {}", mistake.what, first.line, first.what);
         }
         mistake
     })?;
-    Ok(Recorded { history, failed, lines, is_ours, initial, order, ignored })
+    let collections = collections::rewrite(&mut entries, &pairs, has_lists)?;
+    let (mut history, failed) = pairing::history(&entries, &pairs)?;
+    if !is_ours {
+        pairing::drop_echoes(&mut history.operations, &mut left_out);
+    }
+    let initial = if is_ours || has_versions { Initial::Absent } else { Initial::Unknown };
+    let recorded =
+        Recorded { history, failed, lines, is_ours, initial, order, ignored, left_out, has_versions, collections };
+    let mut fixed = recorded.history.operations.iter().map(|operation| recorded.fixed_initial(operation));
+    Ok(match fixed.next().filter(|first| fixed.all(|other| other == *first)) {
+        Some(Some(initial)) => Recorded { initial, ..recorded },
+        _ => recorded,
+    })
 }
 
 /// A value as text, or nothing.

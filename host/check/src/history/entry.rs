@@ -9,7 +9,10 @@
 
 use super::edn::Mistake;
 use super::form::{Form, Reader, Syntax, is_space};
-use super::times::{Time, sort};
+use super::pairing::{KNOWN, text};
+use super::scope::LeftOut;
+use super::times::Time;
+use super::{REGISTER, porcupine};
 use std::borrow::Cow;
 use std::fmt;
 
@@ -28,6 +31,65 @@ pub(super) struct Entry<'a> {
     pub(super) unequal: bool,
     pub(super) time: Option<Time>,
     pub(super) index: Option<Time>,
+}
+
+impl Entry<'_> {
+    pub(super) fn mistake(&self, what: String) -> Mistake {
+        Mistake { line: self.line, what }
+    }
+
+    pub(super) fn key(&self) -> Vec<u8> {
+        self.key.as_ref().map_or_else(|| REGISTER.to_vec(), |key| text(key).into_bytes())
+    }
+
+    /// Returns the same name for operations that have two.
+    pub(super) fn operation(&self) -> &str {
+        match &*self.f {
+            "get" => "read",
+            "put" => "write",
+            "increment" => "add",
+            f => f,
+        }
+    }
+
+    pub(super) fn is_read(&self) -> bool {
+        self.operation() == "read"
+    }
+
+    /// Whether the value of this answer says no more than that its request succeeded.
+    fn is_plain(&self, request: &Self) -> bool {
+        let is_word = || matches!(text(&self.value).trim_start_matches(':'), "" | "ok" | "OK" | "true");
+        self.value == Form::Nil || is_same(&self.value, &request.value) || is_word()
+    }
+
+    /// Refuses an answer whose value has no known meaning.
+    pub(super) fn confirms(&self, request: &Self) -> Result<(), Mistake> {
+        if self.is_plain(request) {
+            return Ok(());
+        }
+        let (f, asked, found) = (&self.f, request.value.shown(), self.value.shown());
+        Err(self
+            .mistake(format!("expected the value of the request, {asked}, in this answer to :{f}, but found {found}")))
+    }
+
+    /// Whether this answer has a value that cannot change the effect of its request, such as a deleted value or a token.
+    pub(super) fn has_unchecked_value(&self, request: &Self) -> bool {
+        let is_extra = match &*self.f {
+            "delete" => true,
+            "acquire" | "release" => request.value == Form::Nil && self.value != Form::Word("false"),
+            _ => false,
+        };
+        is_extra && self.kind == EntryType::Ok && !self.is_plain(request)
+    }
+}
+
+fn is_same(one: &Form<'_>, other: &Form<'_>) -> bool {
+    match (one, other) {
+        (Form::List(one), Form::List(other)) => {
+            one.len() == other.len() && one.iter().zip(other).all(|(one, other)| is_same(one, other))
+        }
+        _ => one == other || text(one) == text(other),
+    }
 }
 
 /// The name or number of a process.
@@ -86,14 +148,23 @@ pub(super) struct Entries<'a> {
     pub(super) ignored: Option<(u64, Mistake)>,
     /// Whether they come from operations of Porcupine, two from each.
     pub(super) are_pairs: bool,
+    /// Whether those operations have versions.
+    pub(super) has_versions: bool,
+    /// The operations of Porcupine that are no entries yet, each after its line.
+    pub(super) operations: Vec<(u64, Form<'a>)>,
+    /// The times in an unknown format, each after its line. Entries with an index need no time.
+    pub(super) odd_times: Vec<(u64, String)>,
+    pub(super) left_out: LeftOut,
 }
 
 /// Reads all entries of a text, in any format.
 pub(super) fn entries(text: &str) -> Result<Entries<'_>, Mistake> {
-    match syntax(text) {
-        Some(syntax) => values(text, syntax),
-        None => lines(text),
+    let Some(syntax) = syntax(text) else { return lines(text) };
+    let mut found = values(text, syntax)?;
+    if !found.operations.is_empty() {
+        porcupine::convert(&mut found)?;
     }
+    Ok(found)
 }
 
 /// The syntax of a text that holds values; `None` if it is made of lines.
@@ -116,7 +187,7 @@ fn syntax(text: &str) -> Option<Syntax> {
 }
 
 /// The entries of a text that holds values, in lists or not.
-fn values(text: &str, syntax: Syntax) -> Result<Entries<'_>, Mistake> {
+pub(super) fn values(text: &str, syntax: Syntax) -> Result<Entries<'_>, Mistake> {
     let mut reader = Reader::new(text, syntax);
     let (mut found, mut open) = (Entries::default(), Vec::new());
     while let Some((next, line)) = reader.peek() {
@@ -133,20 +204,12 @@ fn values(text: &str, syntax: Syntax) -> Result<Entries<'_>, Mistake> {
             }
             reader.take(next);
         } else if let Some(form) = reader.read()? {
-            if form.field("Input").is_some() && form.field("Call").is_some() {
-                found.are_pairs = true;
-                found.entries.extend(operation(&form, line).map_err(here)?);
+            if form.field("Input").is_some() && form.field("Call").is_some() && form.field("f").is_none() {
+                found.operations.push((line, form));
             } else {
-                found.entries.extend(entry(form, line).map_err(here)?);
+                add_entry(&mut found, form, line).map_err(here)?;
             }
         }
-    }
-    if found.are_pairs {
-        // Porcupine needs no numbers of clients. Without them, each operation is a process.
-        if found.entries.windows(2).all(|two| two[0].process == two[1].process) {
-            (0..).zip(&mut found.entries).for_each(|(place, entry)| entry.process = Process::Number(place / 2));
-        }
-        sort(&mut found.entries);
     }
     match open.pop() {
         Some((_, line)) => {
@@ -160,8 +223,12 @@ fn values(text: &str, syntax: Syntax) -> Result<Entries<'_>, Mistake> {
 /// The fields of an entry that are read; `client` is another name for `process`, and `op` for `f`.
 const FIELDS: [&str; 9] = ["process", "client", "type", "f", "op", "key", "value", "time", "index"];
 
-/// Reads a value as an entry; `None` if the entry is not a client's.
-fn entry(form: Form<'_>, line: u64) -> Result<Option<Entry<'_>>, String> {
+/// Names that an entry must not have in place of `key` and `value`. It would be read as an entry without these.
+const MISNAMED: [(&str, &[&str]); 2] =
+    [("key", &["key", "k", "register"]), ("value", &["value", "values", "val", "v", "result", "output", "ret"])];
+
+/// Adds a value as an entry, if the entry is a client's.
+fn add_entry<'a>(found: &mut Entries<'a>, form: Form<'a>, line: u64) -> Result<(), String> {
     let Form::Map(pairs) = form else {
         if matches!(&form, Form::Text(text) if text.starts_with(['{', '['])) {
             return Err("this entry is in quotes, as spreadsheets save text: save the history as plain text".into());
@@ -171,10 +238,13 @@ fn entry(form: Form<'_>, line: u64) -> Result<Option<Entry<'_>>, String> {
             form.shown()
         ));
     };
-    let mut fields = [const { None }; FIELDS.len()];
+    let (mut fields, mut others) = ([const { None }; FIELDS.len()], Vec::new());
     for (name, value) in pairs {
         let place = name.name().and_then(|name| FIELDS.iter().position(|field| *field == name));
-        let Some(place) = place else { continue };
+        let Some(place) = place else {
+            others.push((name, value));
+            continue;
+        };
         if fields[place].replace(value).is_some() {
             return Err(format!("this entry has {} twice", FIELDS[place]));
         }
@@ -192,42 +262,66 @@ fn entry(form: Form<'_>, line: u64) -> Result<Option<Entry<'_>>, String> {
         _ => return Err("this entry has no process".into()),
     };
     if matches!(&process, Process::Name(name) if is_nemesis(name)) {
-        return Ok(None);
+        found.left_out.nemesis += 1;
+        return Ok(());
     }
     let kind = word(kind).ok_or("this entry has no type, for example invoke or ok")?;
     let kind =
         EntryType::of(&kind).ok_or_else(|| format!("expected the type invoke, ok, fail or info, but found {kind}"))?;
-    let f = word(f.or(op)).ok_or("this entry has no f, for example read or write")?;
-    let [time, index] = [time, index].map(|form| Time::of(&form?));
-    Ok(Some(Entry { line, process, kind, f, key, value: value.unwrap_or(Form::Nil), unequal: false, time, index }))
-}
-
-/// Reads an operation of Porcupine as its request and its answer.
-fn operation<'a>(form: &Form<'a>, line: u64) -> Result<[Entry<'a>; 2], String> {
-    let inner = |outer: &str, name: &str| form.field(outer)?.field(name).cloned();
-    let f = match inner("Input", "Op") {
-        // The numbers of Porcupine's own model of a store.
-        Some(Form::Number(number)) => {
-            number.parse().ok().and_then(|op: usize| ["get", "put", "append"].get(op)).map(|f| (*f).into())
+    // Elle needs no `f`.
+    let has_steps = matches!(&value, Some(Form::List(steps)) if matches!(steps[..], [Form::List(_), ..]));
+    let f =
+        word(f.or(op)).or(has_steps.then_some("txn".into())).ok_or("this entry has no f, for example read or write")?;
+    let needs_value = kind == EntryType::Ok && matches!(&*f, "read" | "get" | "dequeue" | "drain");
+    let lacks = [key.is_none() && kind == EntryType::Invoke, value.is_none() && needs_value];
+    for (name, value) in &others {
+        let name = name.name().map_or_else(|| name.shown(), str::to_owned);
+        check_other_field(&name, value, kind, lacks)?;
+        let is_reason = kind != EntryType::Ok && ["error", "exception"].contains(&&*name);
+        if !is_reason && name != "source" {
+            found.left_out.fields.insert(name);
         }
-        op => word(op),
-    };
-    let f = f.ok_or("expected an Input with an Op such as \"get\", or with 0, 1 or 2 for get, put and append")?;
-    let process = named(form.field("ClientId").map_or_else(|| "0".into(), ToString::to_string).into());
-    let [call, ret] = ["Call", "Return"].map(|name| Time::of(form.field(name)?));
-    if call.is_none() || ret < call {
-        return Err("expected the numbers Call and Return, and Return is not less than Call".into());
     }
-    let read =
-        inner("Output", "Value").or_else(|| form.field("Output").filter(|all| !matches!(all, Form::Map(_))).cloned());
-    let entry = |kind, value: Option<Form<'a>>, time| {
-        let (process, f, key, value) = (process.clone(), f.clone(), inner("Input", "Key"), value.unwrap_or(Form::Nil));
-        Entry { line, process, kind, f, key, value, unequal: false, time, index: None }
-    };
-    Ok([entry(EntryType::Invoke, inner("Input", "Value"), call), entry(EntryType::Ok, read, ret)])
+    let written = time.filter(|time| *time != Form::Nil);
+    let [time, index] = [&written, &index].map(|form| Time::of(form.as_ref()?));
+    if let (Some(written), None, None) = (&written, time, index) {
+        found.odd_times.push((line, written.shown()));
+        found.left_out.fields.insert("time".into());
+    }
+    found.entries.push(Entry {
+        line,
+        process,
+        kind,
+        f,
+        key,
+        value: value.unwrap_or(Form::Nil),
+        unequal: false,
+        time,
+        index,
+    });
+    Ok(())
 }
 
-fn named(name: Cow<'_, str>) -> Process<'_> {
+/// Refuses an unknown field that evidently changes the meaning of its entry. `lacks`: whether the entry has no key, and no value.
+fn check_other_field(name: &str, value: &Form<'_>, kind: EntryType, lacks: [bool; 2]) -> Result<(), String> {
+    let plain = name.to_ascii_lowercase();
+    if let Some(((field, _), _)) =
+        MISNAMED.iter().zip(lacks).find(|((_, names), lacks)| *lacks && names.contains(&&*plain))
+    {
+        return Err(format!("this entry has {name}, but no {field}; name the field {field}"));
+    }
+    if kind == EntryType::Ok
+        && ["ok", "success", "succeeded", "swapped"].contains(&&*plain)
+        && *value == Form::Word("false")
+    {
+        return Err(format!(
+            "this entry has the type ok, but {name} is false; use fail if the operation had no effect"
+        ));
+    }
+    Ok(())
+}
+
+pub(super) fn named(name: Cow<'_, str>) -> Process<'_> {
     name.trim().parse().map_or(Process::Name(name), Process::Number)
 }
 
@@ -237,7 +331,7 @@ fn is_nemesis(name: &str) -> bool {
 }
 
 /// Reads a keyword, or a text in its place: some tools write `":ok"`, `"OK"` or `"ok "`.
-fn word(form: Option<Form<'_>>) -> Option<Cow<'_, str>> {
+pub(super) fn word(form: Option<Form<'_>>) -> Option<Cow<'_, str>> {
     let text = match form? {
         Form::Keyword(word) => Cow::Borrowed(word),
         Form::Text(text) => text,
@@ -255,13 +349,22 @@ fn lines(text: &str) -> Result<Entries<'_>, Mistake> {
     let mut found = Entries::default();
     let lines = text.split('\n').flat_map(|line| line.strip_suffix('\r').unwrap_or(line).split('\r'));
     for (line, text) in (1..).zip(lines) {
-        if text.trim_start_matches(is_space).starts_with([';', '#']) {
+        if text.trim_start_matches(is_space).chars().next().is_none_or(|first| ";#".contains(first)) {
             continue;
         }
-        let Some(Event { before, process, kind, rest }) = event(text) else { continue };
+        let Some(Event { before, process, kind, rest }) = event(text) else {
+            match damaged(text) {
+                Some(what) => found.ignored.get_or_insert((0, Mistake { line, what })).0 += 1,
+                None => found.left_out.lines += 1,
+            }
+            continue;
+        };
         let (word, rest) = first_word(rest);
         let f = word.strip_prefix(':').filter(|f| !f.is_empty());
         let what = match (process.parse(), f) {
+            (Ok(_), Some("read" | "get")) if kind == EntryType::Ok && first_word(rest).0.is_empty() => {
+                format!("expected a value or nil after {word}")
+            }
             (Ok(number), Some(f)) => {
                 let (value, unexplained) = result(kind, rest).map_err(|what| Mistake { line, what })?;
                 let (process, f) = (Process::Number(number), f.into());
@@ -279,14 +382,41 @@ fn lines(text: &str) -> Result<Entries<'_>, Mistake> {
                 });
                 continue;
             }
-            (Err(_), Some(_)) if !process.starts_with(':') => format!("expected a process number, but found {process}"),
             (Ok(_), None) => format!("expected an operation after {}, for example :read", kind.word()),
-            // A nemesis, or a sentence with such a word.
-            (Err(_), _) => continue,
+            (Err(_), _) if is_nemesis(process) => {
+                found.left_out.nemesis += 1;
+                continue;
+            }
+            (Err(_), Some(f)) if is_operation(f) || !process.contains(':') => {
+                format!("expected a process number, but found {process}")
+            }
+            // A sentence with such a word.
+            (Err(_), _) => {
+                found.left_out.lines += 1;
+                continue;
+            }
         };
         found.ignored.get_or_insert((0, Mistake { line, what })).0 += 1;
     }
     Ok(found)
+}
+
+fn is_operation(word: &str) -> bool {
+    KNOWN.split(", ").any(|known| known == word)
+}
+
+/// Returns the mistake in a line that has an operation, but lacks a process or a valid type before it.
+fn damaged(line: &str) -> Option<String> {
+    let words = Vec::from_iter([""].into_iter().chain(line.split(is_space).filter(|word| !word.is_empty())));
+    let is_damaged = |three: &&[&str]| {
+        let (has_process, has_type) = (three[0].parse::<u64>().is_ok(), EntryType::of(three[1]).is_some());
+        match three[2].strip_prefix(':') {
+            Some(f) => is_operation(f) && (has_type || has_process && three[1] != ":f"),
+            None => is_operation(three[2]) && has_type && has_process,
+        }
+    };
+    let found = words.windows(3).find(is_damaged)?.join(" ");
+    Some(format!("expected a process, a type and an operation, for example 0 :ok :read, but found {}", found.trim()))
 }
 
 /// A line that looks like an entry: `... 0  :invoke  :write  1`.

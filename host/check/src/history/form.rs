@@ -330,7 +330,12 @@ fn unescape(raw: &str) -> Result<String, String> {
                 if second.is_some() && matches!(decoded, Some(Ok(_))) {
                     rest = &rest[6..];
                 }
-                decoded.and_then(Result::ok).unwrap_or(char::REPLACEMENT_CHARACTER)
+                let Some(Ok(letter)) = decoded else {
+                    // Python writes bytes as single surrogates, and different ones must not become equal.
+                    text.push_str(&format!("{}{first:04x}", char::REPLACEMENT_CHARACTER));
+                    continue;
+                };
+                letter
             }
             _ => return Err(letter.to_string()),
         });
@@ -383,6 +388,10 @@ fn number(word: &str) -> Option<Cow<'_, str>> {
 const SHOWN: usize = 60;
 
 impl Form<'_> {
+    pub(super) fn text(text: impl Into<String>) -> Self {
+        Self::Text(Cow::Owned(text.into()))
+    }
+
     /// The name in a keyword or a text.
     pub(crate) fn name(&self) -> Option<&str> {
         match self {

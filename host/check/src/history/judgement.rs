@@ -3,8 +3,10 @@
 //! A history whose answers could not be wrong shows nothing. Neither does one whose answers only fit a first value that
 //! was guessed against the history's own writes. Then there is a [`Doubt`].
 
+use super::edn::Recorded;
 use super::first_values::first_values;
 use super::linearizability::{Checked, Counterexample, Initial, Options, Verdict, check_until};
+use super::scope::{Model, Object};
 use super::{Answer, Call, History, Operation, by_key, shown};
 use std::collections::BTreeSet;
 use std::fmt;
@@ -22,6 +24,12 @@ pub enum Doubt {
     OwnValue { key: Vec<u8>, value: Vec<u8> },
     /// The key needs a first value that no answer shows.
     HiddenValue { key: Vec<u8> },
+    /// No answer shows the effect of a write, or could have missed one.
+    NoEffect,
+    /// Lines that look like entries were ignored.
+    IgnoredLines,
+    /// This queue has too many possible orders.
+    EqualElements { key: Vec<u8> },
 }
 
 impl fmt::Display for Doubt {
@@ -30,6 +38,13 @@ impl fmt::Display for Doubt {
             Self::NoAnswer => f.write_str("no operation succeeded"),
             Self::NoValue => f.write_str("no answer shows a value, so no answer could be wrong"),
             Self::OnlyFirstValues => f.write_str("the answers only show the unknown first values of the keys"),
+            Self::NoEffect => {
+                f.write_str("no answer tests the effect of another operation; read after a write has succeeded")
+            }
+            Self::IgnoredLines => f.write_str("the ignored lines could change the verdict; correct or remove them"),
+            Self::EqualElements { key } => {
+                write!(f, "the queue {} has too many possible orders; enqueue each value only once", shown(key))
+            }
             Self::OwnValue { key, value } => {
                 let (key, value) = (shown(key), shown(value));
                 write!(
@@ -45,6 +60,11 @@ impl fmt::Display for Doubt {
 }
 
 impl Doubt {
+    /// Whether the history has nothing to check. With any other doubt, it may hide a violation.
+    pub fn shows_nothing(&self) -> bool {
+        matches!(self, Self::NoAnswer | Self::NoValue | Self::OnlyFirstValues | Self::NoEffect)
+    }
+
     /// Whether a given first value could remove the doubt.
     pub fn is_about_first_values(&self) -> bool {
         matches!(self, Self::OnlyFirstValues | Self::OwnValue { .. } | Self::HiddenValue { .. })
@@ -58,9 +78,59 @@ pub struct Judgement<'a> {
     /// The keys that had a value before the first operation, sorted, each with that value. Empty if the caller gave the
     /// first values.
     pub first_values: Vec<(&'a [u8], &'a [u8])>,
+    /// The registers and collections.
+    pub objects: Vec<Object>,
 }
 
-/// Checks a history, and says whether it shows anything. `failed` are its operations that did not happen.
+impl Recorded {
+    /// Checks each key by its model, and says whether the history shows anything. `given` is the first value of plain registers.
+    #[doc(hidden)]
+    pub fn judge(&self, given: Option<&Initial>, options: Options, is_over: &dyn Fn() -> bool) -> Judgement<'_> {
+        let history = &self.history;
+        let (mut registers, mut fixed) = (Vec::new(), Vec::<(Initial, Vec<_>)>::new());
+        for key in by_key(&history.operations) {
+            match self.fixed_initial(&history.operations[key.1[0]]) {
+                None => registers.push(key),
+                Some(initial) => match fixed.iter_mut().find(|(other, _)| *other == initial) {
+                    Some((_, keys)) => keys.push(key),
+                    None => fixed.push((initial, vec![key])),
+                },
+            }
+        }
+        let initial = given.filter(|_| !self.has_versions).unwrap_or(self.initial());
+        let mut all = judge_keys(history, &registers, self.failed(), initial, options, is_over);
+        for (initial, keys) in &fixed {
+            all.checked
+                .join(check_until(history, keys, initial, Options { by_key: true, ..options }, is_over), history);
+        }
+        for (key, places) in &registers {
+            let model = if self.has_versions { Model::VersionedRegister } else { Model::Register };
+            let is_observed = match initial {
+                Initial::Unknown => can_be_wrong(history, places) && shows_effect(history, places),
+                _ if given.is_some() => places.iter().any(|place| depends_on_value(&history.operations[*place])),
+                _ => shows_effect(history, places),
+            };
+            all.objects.push(Object { key: key.to_vec(), model, is_observed });
+        }
+        all.objects.extend_from_slice(&self.collections.objects);
+        all.doubt = match (all.doubt, &self.collections.undecided) {
+            _ if self.ignored().is_some() => {
+                // An ignored write could explain a contradiction.
+                all.checked.report.verdict = Verdict::Linearizable;
+                Some(Doubt::IgnoredLines)
+            }
+            _ if all.checked.report.verdict != Verdict::Linearizable => None,
+            (_, Some(key)) => Some(Doubt::EqualElements { key: key.clone() }),
+            (doubt, _) if all.objects.iter().any(|object| object.is_observed) => {
+                doubt.filter(|doubt| !doubt.shows_nothing())
+            }
+            (doubt, _) => doubt.or(Some(Doubt::NoEffect)),
+        };
+        all
+    }
+}
+
+/// Checks a history of registers, and says whether it shows anything. `failed` are its operations that did not happen.
 pub fn judge<'a>(
     history: &'a History,
     failed: &[Operation],
@@ -68,20 +138,30 @@ pub fn judge<'a>(
     options: Options,
     is_over: &dyn Fn() -> bool,
 ) -> Judgement<'a> {
-    let keys = by_key(&history.operations);
-    let unknown = Some(keys.as_slice()).filter(|_| *initial == Initial::Unknown);
+    judge_keys(history, &by_key(&history.operations), failed, initial, options, is_over)
+}
+
+fn judge_keys<'a>(
+    history: &'a History,
+    keys: &[(&'a [u8], Vec<usize>)],
+    failed: &[Operation],
+    initial: &Initial,
+    options: Options,
+    is_over: &dyn Fn() -> bool,
+) -> Judgement<'a> {
+    let unknown = Some(keys).filter(|_| *initial == Initial::Unknown);
     let first_values = unknown.map(|keys| first_values(history, keys)).unwrap_or_default();
     let check = |keys: &[_], initial: &Initial| check_until(history, keys, initial, options, is_over);
     let hidden = |found: &Counterexample| Doubt::HiddenValue { key: history.operations[found.culprit].key.clone() };
     let (checked, guess) = if unknown.is_some() && first_values.is_empty() {
         // Most stores are empty at first, and then no value need be guessed.
-        let absent = check(&keys, &Initial::Absent);
+        let absent = check(keys, &Initial::Absent);
         match &absent.report.verdict {
-            Verdict::Not(found) => (check(&keys, initial), Some(hidden(found))),
+            Verdict::Not(found) => (check(keys, initial), Some(hidden(found))),
             _ => (absent, None),
         }
     } else {
-        let checked = check(&keys, initial);
+        let mut checked = check(keys, initial);
         let is_guess = unknown.is_some() && checked.report.verdict == Verdict::Linearizable;
         let guess = is_guess.then(|| {
             own_value(history, failed, &first_values).or_else(|| {
@@ -90,7 +170,10 @@ pub fn judge<'a>(
                 let others: Vec<_> = keys.iter().filter(is_unknown).cloned().collect();
                 match check(&others, &Initial::Absent).report.verdict {
                     Verdict::Not(found) => Some(hidden(&found)),
-                    _ => None,
+                    verdict => {
+                        checked.report.verdict = verdict;
+                        None
+                    }
                 }
             })
         });
@@ -98,7 +181,7 @@ pub fn judge<'a>(
     };
     let is_well = checked.report.verdict == Verdict::Linearizable;
     let doubt = if is_well { guess.or_else(|| missing(history, unknown)) } else { None };
-    Judgement { checked, doubt, first_values }
+    Judgement { checked, doubt, first_values, objects: Vec::new() }
 }
 
 /// Returns the first key that needs a first value which operations of the history write, or would have written.
@@ -141,18 +224,40 @@ pub(crate) fn missing(history: &History, keys: Option<&[(&[u8], Vec<usize>)]>) -
 /// Whether an answer to these operations of a key could be wrong, if the first value is unknown.
 fn can_be_wrong(history: &History, places: &[usize]) -> bool {
     let operations = || places.iter().map(|place| &history.operations[*place]);
-    let answer =
-        |operation: &&Operation| operation.answered.as_ref().is_some_and(|(_, answer)| *answer != Answer::Done);
     let is_full =
         |operation: &Operation| !matches!(operation.answered, None | Some((_, Answer::Done | Answer::Swapped(false))));
     // Two answers can contradict each other, if one of them shows the whole value.
-    if operations().filter(answer).nth(1).is_some() && operations().any(is_full) {
+    if operations().filter(|one| depends_on_value(one)).nth(1).is_some() && operations().any(is_full) {
         return true;
     }
     // After a write, the value is known.
+    follows_write(history, places)
+}
+
+fn depends_on_value(operation: &Operation) -> bool {
+    operation.answered.as_ref().is_some_and(|(_, answer)| *answer != Answer::Done)
+}
+
+/// Whether an answer to these operations of a key finds a value, or could have missed a write.
+fn shows_effect(history: &History, places: &[usize]) -> bool {
+    let finds = |place: &usize| match &history.operations[*place].answered {
+        None | Some((_, Answer::Done | Answer::Value(None) | Answer::Swapped(false))) => false,
+        Some((_, Answer::Value(Some(value)))) => !value.is_empty(),
+        // A swap that creates the key is only a write, until another answer tests it.
+        Some(_) => {
+            !matches!(history.operations[*place].call, Call::CompareAndSet(None, _))
+                || places.iter().any(|other| other != place && depends_on_value(&history.operations[*other]))
+        }
+    };
+    places.iter().any(finds) || follows_write(history, places)
+}
+
+/// Whether an operation that depends on the value began after a write was acknowledged.
+fn follows_write(history: &History, places: &[usize]) -> bool {
+    let operations = || places.iter().map(|place| &history.operations[*place]);
     let is_write = |operation: &&Operation| matches!(operation.call, Call::Put(_) | Call::Delete | Call::Append(_));
     let written = operations().filter(is_write).filter_map(|operation| Some(operation.answered.as_ref()?.0)).min();
-    written.is_some_and(|written| operations().filter(answer).any(|operation| operation.asked > written))
+    written.is_some_and(|written| operations().any(|one| depends_on_value(one) && one.asked > written))
 }
 
 #[cfg(test)]

@@ -42,6 +42,7 @@ mod unanswered;
 use crate::history::{Answer, History, by_key};
 use part::Part;
 use pieces::{Outcome, Pieces};
+use raftbox_event::sorted::SharedSort as _;
 use search::{Bounds, Found, Used};
 
 pub use explanation::explain;
@@ -176,6 +177,24 @@ pub struct Checked {
     pub decided: u64,
 }
 
+impl Checked {
+    /// Adds the result for other keys. The earliest impossible answer decides, and then a key without a verdict.
+    pub(super) fn join(&mut self, other: Self, history: &History) {
+        let rank = |verdict: &Verdict| match verdict {
+            Verdict::Not(found) => (0, history.operations[found.culprit].answered.as_ref().map(|(place, _)| *place)),
+            Verdict::Unknown(_) => (1, None),
+            Verdict::Linearizable => (2, None),
+        };
+        let Report { verdict, parts, configurations, bytes } = other.report;
+        if rank(&verdict) < rank(&self.report.verdict) {
+            (self.report.verdict, self.reached) = (verdict, other.reached);
+        }
+        self.report.add(Used { configurations, bytes, steps: 0 });
+        self.report.parts += parts;
+        self.decided += other.decided;
+    }
+}
+
 /// Checks a history like [`check_from`], but ends without a verdict soon after `is_over` returns true. The check calls
 /// `is_over` after a fixed amount of work. `keys` are those of [`by_key`].
 pub(crate) fn check_until(
@@ -189,7 +208,8 @@ pub(crate) fn check_until(
     if options.by_key {
         return each_key(history, keys, initial, bounds);
     }
-    let all: Vec<usize> = (0..history.operations.len()).collect();
+    let mut all: Vec<usize> = keys.iter().flat_map(|(_, places)| places).copied().collect();
+    all.shared_sort();
     let mut part = Part::new(history, initial, &all, false, bounds);
     let found = part.is_linearizable();
     if found == Found::Nothing {

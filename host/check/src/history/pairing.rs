@@ -3,39 +3,86 @@
 use super::edn::Mistake;
 use super::entry::{Entry, EntryType, Process};
 use super::form::Form;
-use super::{Answer, Call, History, Operation, REGISTER};
-use std::collections::{BTreeMap, BTreeSet};
+use super::scope::LeftOut;
+use super::{Answer, Call, History, Operation};
+use std::collections::BTreeMap;
 
-const KNOWN: &str = "read, get, write, put, cas, append, delete, increment, add, decrement, enqueue, dequeue, drain, acquire, release, txn";
+pub(super) const KNOWN: &str = "read, get, write, put, cas, append, delete, increment, add, decrement, enqueue, dequeue, drain, acquire, release, txn";
 
-/// Joins entries. The numbers of the entries, from 1, are the places of the history. Also returns the operations that
-/// did not happen.
-///
-/// `answers_sums`: whether the answer to an increment is known to be the sum, and that to an append the length.
-pub(super) fn history(entries: Vec<Entry<'_>>, answers_sums: bool) -> Result<(History, Vec<Operation>), Mistake> {
-    let mut pairing = Pairing {
-        has_pairs: entries.iter().any(is_pair),
-        names: names(&entries),
-        history: History::default(),
-        waiting: BTreeMap::new(),
-        void: BTreeSet::new(),
-    };
-    for (place, entry) in (1..).zip(entries) {
-        let line = entry.line;
-        pairing.entry(place, entry).map_err(|what| Mistake { line, what })?;
+/// An operation, by the places of its entries from 0.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub(super) struct Pair {
+    pub(super) asked: usize,
+    pub(super) ended: Option<usize>,
+}
+
+/// Finds the result of each request, and moves keys out of values.
+pub(super) fn pairs(entries: &mut [Entry<'_>], left_out: &mut LeftOut) -> Result<Vec<Pair>, Mistake> {
+    let has_pairs = entries.iter().any(is_pair);
+    for entry in entries.iter_mut().filter(|entry| has_pairs && entry.key.is_none()) {
+        if let Form::List(pair) = &mut entry.value
+            && pair.len() == 2
+        {
+            let value = pair.remove(1);
+            (entry.key, entry.value) = (pair.pop(), value);
+        }
     }
-    let Pairing { mut history, void, .. } = pairing;
-    let mut number = 0..;
-    let is_void = |_: &mut Operation| number.next().is_some_and(|number| void.contains(&number));
-    let failed = history.operations.extract_if(.., is_void).collect();
-    if !answers_sums {
-        drop_echoes(&mut history.operations);
+    let (mut pairs, mut waiting) = (Vec::new(), BTreeMap::new());
+    for (place, entry) in entries.iter().enumerate() {
+        let (Entry { process, f, .. }, wrong) = (entry, |what| Err(entry.mistake(what)));
+        if entry.kind == EntryType::Invoke {
+            if has_pairs && entry.key.is_none() {
+                return wrong(format!("this :{f} has no key, but other entries have one: [key value]"));
+            } else if waiting.insert(process, pairs.len()).is_some() {
+                return wrong(format!("{process} starts an operation before its last one is answered"));
+            }
+            pairs.push(Pair { asked: place, ended: None });
+            continue;
+        }
+        let Some(number) = waiting.remove(process) else {
+            return wrong(format!("{process} gets an answer, but has no open operation"));
+        };
+        pairs[number].ended = Some(place);
+        let request = &entries[pairs[number].asked];
+        if entry.key.is_some() && entry.key != request.key && entry.key() != request.key() {
+            return wrong(format!("{process} gets an answer for a different key than in its request"));
+        }
+        // A transaction that did not succeed need not repeat its steps.
+        if entry.operation() != request.operation() && (f != "txn" || entry.kind == EntryType::Ok) {
+            return wrong(format!("{process} gets an answer to :{f}, but its request was :{}", request.f));
+        }
+        left_out.values += usize::from(entry.has_unchecked_value(request));
+    }
+    Ok(pairs)
+}
+
+/// Returns the history, whose places count the entries from 1, and the operations that did not happen.
+pub(super) fn history(entries: &[Entry<'_>], pairs: &[Pair]) -> Result<(History, Vec<Operation>), Mistake> {
+    let (names, mut history, mut failed) = (names(entries), History::default(), Vec::new());
+    for pair in pairs {
+        let request = &entries[pair.asked];
+        let process = match &request.process {
+            Process::Number(number) => *number,
+            Process::Name(name) => names[&**name],
+        };
+        let call = call(&request.f, &request.value).map_err(|what| request.mistake(what))?;
+        history.empty_is_absent |= request.f == "get";
+        let (list, answer) = match pair.ended.map(|ended| (entries[ended].kind, &entries[ended])) {
+            Some((EntryType::Ok, end)) => (&mut history.operations, Some(answer(&call, request, end)?)),
+            Some((EntryType::Fail, end)) if end.unequal && request.f == "cas" => {
+                (&mut history.operations, Some(Answer::Swapped(false)))
+            }
+            Some((EntryType::Fail, _)) => (&mut failed, None),
+            _ => (&mut history.operations, None),
+        };
+        let answered = pair.ended.map(|ended| ended as u64 + 1).zip(answer);
+        list.push(Operation { process, key: request.key(), call, asked: pair.asked as u64 + 1, answered });
     }
     Ok((history, failed))
 }
 
 /// Whether the value of an entry is a pair of a key and a value, as those of Jepsen's independent keys are.
-pub(super) fn is_pair(entry: &Entry<'_>) -> bool {
+fn is_pair(entry: &Entry<'_>) -> bool {
     let of_two = |form: &Form<'_>| matches!(form, Form::List(forms) if forms.len() == 2);
     let value = match (&*entry.f, &entry.value) {
         ("cas", Form::List(forms)) => forms.get(1).unwrap_or(&Form::Nil),
@@ -62,7 +109,7 @@ fn names(entries: &[Entry<'_>]) -> BTreeMap<String, u64> {
 
 /// Some clients of Jepsen's counters answer an `:add` with its own value, and others with the sum. If every answer
 /// equals the added value, the answers are not sums.
-fn drop_echoes(operations: &mut [Operation]) {
+pub(super) fn drop_echoes(operations: &mut [Operation], left_out: &mut LeftOut) {
     let is_echo = |operation: &Operation| match (&operation.call, &operation.answered) {
         (Call::Increment(by), Some((_, Answer::Number(sum)))) => Some(by.unsigned_abs() == sum.unsigned_abs()),
         (Call::Append(value), Some((_, Answer::Length(length)))) => Some(*value == length.to_string().into_bytes()),
@@ -76,97 +123,30 @@ fn drop_echoes(operations: &mut [Operation]) {
             for operation in operations.iter_mut().filter(of_kind) {
                 if let (Some(true), Some((_, answer))) = (is_echo(operation), &mut operation.answered) {
                     *answer = Answer::Done;
+                    left_out.values += 1;
                 }
             }
         }
     }
 }
 
-struct Pairing {
-    /// Whether values are pairs of a key and a value.
-    has_pairs: bool,
-    /// The numbers of processes that have names.
-    names: BTreeMap<String, u64>,
-    history: History,
-    /// The operation that each process waits for, by its place.
-    waiting: BTreeMap<u64, usize>,
-    /// Operations without effect.
-    void: BTreeSet<usize>,
-}
-
-impl Pairing {
-    fn entry(&mut self, place: u64, entry: Entry<'_>) -> Result<(), String> {
-        let Entry { process, kind, f, key, value, unequal, .. } = entry;
-        let who = process;
-        let process = match &who {
-            Process::Number(number) => *number,
-            Process::Name(name) => self.names[&**name],
-        };
-        let (key, value) = match (key, value) {
-            (Some(key), value) => (Some(key), value),
-            (None, Form::List(pair)) if self.has_pairs && pair.len() == 2 => {
-                let [key, value] = two(pair, "a value with its key")?;
-                (Some(key), value)
-            }
-            (None, value) => (None, value),
-        };
-        let key = key.map(|key| bytes(&key).unwrap_or_else(|| key.to_string().into_bytes()));
-        if kind == EntryType::Invoke {
-            if self.has_pairs && key.is_none() {
-                return Err(format!("this :{f} has no key, but other entries have one: [key value]"));
-            }
-            let call = call(&f, value)?;
-            self.history.empty_is_absent |= f == "get";
-            if self.waiting.insert(process, self.history.operations.len()).is_some() {
-                return Err(format!("{who} starts an operation before its last one is answered"));
-            }
-            let key = key.unwrap_or_else(|| REGISTER.to_vec());
-            self.history.operations.push(Operation { process, key, call, asked: place, answered: None });
-            return Ok(());
-        }
-        let Some(number) = self.waiting.remove(&process) else {
-            return Err(format!("{who} gets an answer, but has no open operation"));
-        };
-        let operation = &mut self.history.operations[number];
-        if key.is_some_and(|key| key != operation.key) {
-            return Err(format!("{who} gets an answer for a different key than in its request"));
-        }
-        match (kind, &operation.call) {
-            (EntryType::Ok, call) => operation.answered = Some((place, answer(call, &value)?)),
-            (EntryType::Fail, Call::CompareAndSet(..)) if unequal => {
-                operation.answered = Some((place, Answer::Swapped(false)));
-            }
-            (EntryType::Fail, _) => drop(self.void.insert(number)),
-            (EntryType::Info | EntryType::Invoke, _) => {}
-        }
-        Ok(())
-    }
-}
-
-/// The bytes that a store has for a value: numbers and texts that look alike are equal. `None` for no value, and for
-/// collections.
-pub(super) fn bytes(form: &Form<'_>) -> Option<Vec<u8>> {
+/// The text that a store has for a value: numbers and texts that look alike are equal.
+pub(super) fn text(form: &Form<'_>) -> String {
     match form {
-        Form::Text(text) => Some(text.as_bytes().to_vec()),
-        Form::Number(_) | Form::Keyword(_) | Form::Word(_) => Some(form.to_string().into_bytes()),
-        Form::Nil | Form::List(_) | Form::Set(_) | Form::Map(_) => None,
+        Form::Text(text) | Form::Number(text) => String::from(&**text),
+        _ => form.to_string(),
     }
 }
 
 /// A value, or nothing.
 pub(super) fn held(form: &Form<'_>) -> Result<Option<Vec<u8>>, String> {
-    match bytes(form) {
-        None if *form != Form::Nil => {
+    match form {
+        Form::Nil => Ok(None),
+        Form::List(_) | Form::Set(_) | Form::Map(_) => {
             Err(format!("expected a number, a text or a word, but found a collection: {}", form.shown()))
         }
-        held => Ok(held),
+        _ => Ok(Some(text(form).into_bytes())),
     }
-}
-
-fn two<'a>(forms: Vec<Form<'a>>, of: &str) -> Result<[Form<'a>; 2], String> {
-    forms
-        .try_into()
-        .map_err(|forms| format!("expected a pair as {of}, for example [1 2], but found {}", Form::List(forms).shown()))
 }
 
 fn number(form: &Form<'_>) -> Option<i64> {
@@ -177,7 +157,7 @@ fn number(form: &Form<'_>) -> Option<i64> {
     }
 }
 
-fn call(f: &str, value: Form<'_>) -> Result<Call, String> {
+fn call(f: &str, value: &Form<'_>) -> Result<Call, String> {
     let some = |value: &Form<'_>| held(value)?.ok_or_else(|| format!("this :{f} has no value"));
     let amount = |value: &Form<'_>| {
         number(value)
@@ -185,34 +165,33 @@ fn call(f: &str, value: Form<'_>) -> Result<Call, String> {
     };
     Ok(match f {
         "read" | "get" => Call::Get,
-        "write" | "put" => Call::Put(some(&value)?),
-        "append" => Call::Append(some(&value)?),
+        "write" | "put" => Call::Put(some(value)?),
+        "append" => Call::Append(some(value)?),
         "delete" => Call::Delete,
-        "cas" => {
-            let pair = match value {
-                Form::List(forms) => forms,
-                value => {
-                    return Err(format!(
-                        "expected a pair as the value of :cas, for example [1 2], but found {}",
-                        value.shown()
-                    ));
-                }
-            };
-            let [old, new] = two(pair, "the value of :cas")?;
-            Call::CompareAndSet(held(&old)?, some(&new)?)
-        }
-        "increment" | "add" => Call::Increment(amount(&value)?),
-        "decrement" => Call::Increment(amount(&value)?.checked_neg().ok_or("this number is too small")?),
+        "cas" => match value {
+            Form::List(pair) if pair.len() == 2 => Call::CompareAndSet(held(&pair[0])?, some(&pair[1])?),
+            _ => {
+                return Err(format!(
+                    "expected a pair as the value of :cas, for example [1 2], but found {}",
+                    value.shown()
+                ));
+            }
+        },
+        "increment" | "add" => Call::Increment(amount(value)?),
+        "decrement" => Call::Increment(amount(value)?.checked_neg().ok_or("this number is too small")?),
         _ => return Err(format!("unknown operation :{f}; supported are {KNOWN}")),
     })
 }
 
-fn answer(call: &Call, value: &Form<'_>) -> Result<Answer, String> {
-    Ok(match (call, value) {
-        (Call::Get, value) => Answer::Value(held(value)?),
-        (Call::CompareAndSet(..), _) => Answer::Swapped(true),
-        (Call::Append(_), Form::Number(length)) => length.parse().map_or(Answer::Done, Answer::Length),
-        (Call::Increment(_), Form::Number(_)) => number(value).map_or(Answer::Done, Answer::Number),
-        _ => Answer::Done,
+fn answer(call: &Call, request: &Entry<'_>, end: &Entry<'_>) -> Result<Answer, Mistake> {
+    Ok(match (call, &end.value, number(&end.value)) {
+        (Call::Get, value, _) => Answer::Value(held(value).map_err(|what| end.mistake(what))?),
+        (Call::CompareAndSet(..), Form::Word("false"), _) => Answer::Swapped(false),
+        (Call::CompareAndSet(_, new), value, _) if text(value).as_bytes() == new => Answer::Swapped(true),
+        (Call::CompareAndSet(..), ..) => end.confirms(request).map(|()| Answer::Swapped(true))?,
+        (Call::Append(_), Form::Number(_), Some(length @ 0..)) => Answer::Length(length.unsigned_abs()),
+        (Call::Increment(_), _, Some(sum)) => Answer::Number(sum),
+        _ if end.has_unchecked_value(request) => Answer::Done,
+        _ => end.confirms(request).map(|()| Answer::Done)?,
     })
 }

@@ -10,10 +10,14 @@ use std::collections::BTreeMap;
 pub(super) struct Time(u128, u64);
 
 impl Time {
+    /// The end of an operation that timed out: Go's `math.MaxInt64`.
+    pub(super) const NEVER: Self = Self((1 << 63) - 1, 0);
+
     /// Reads a number from 0, or a time of UTC such as `2026-01-01T10:00:00.25Z`.
     pub(super) fn of(form: &Form<'_>) -> Option<Self> {
         let text = match form {
             Form::Number(number) => number.to_string(),
+            Form::Text(text) if text.bytes().all(|byte| byte.is_ascii_digit() || byte == b'.') => text.to_string(),
             Form::Text(text) => {
                 text.strip_suffix('Z').or(text.strip_suffix("+00:00"))?.replace(['-', ':', 'T', ' '], "")
             }
@@ -65,6 +69,12 @@ pub(super) fn sort(entries: &mut Vec<Entry<'_>>) {
         (entry.time, *rank, place)
     };
     let mut keys: Vec<_> = entries.iter().enumerate().map(&mut key).collect();
+    // An answer comes after all requests of its time, unless its own process makes one of them.
+    for ((time, rank, _), entry) in keys.iter_mut().zip(&*entries) {
+        if entry.kind != EntryType::Invoke && ranks[&(entry.process.to_string(), *time)] == *rank {
+            *rank = u64::MAX;
+        }
+    }
     keys.shared_sort();
     let mut old: Vec<_> = entries.drain(..).map(Some).collect();
     entries.extend(keys.into_iter().filter_map(|(.., place)| old[place].take()));

@@ -2,7 +2,7 @@
 
 use super::HISTORY;
 use super::disks::Disks;
-use crate::history::judgement::{Doubt, Judgement, judge};
+use crate::history::judgement::{Doubt, Judgement};
 use crate::history::linearizability::{Options, Verdict as Found};
 use crate::history::{Answer, Call, History, Operation, edn, shown};
 use crate::linearizability::wrong_answer;
@@ -97,7 +97,7 @@ impl PrintedHistory {
             return Some(unread(Ruling::new(LINEARIZABILITY, Status::Unknown(why.clone()))));
         }
         let (first, last) = (self.entries.first()?, self.entries.last()?);
-        let recorded = match edn::parse(&self.text()) {
+        let recorded = match edn::parse_printed(&self.text()) {
             Ok(recorded) => recorded,
             Err(mistake) => {
                 let moment = self.event(mistake.line).unwrap_or(first.moment);
@@ -107,8 +107,7 @@ impl PrintedHistory {
         };
         let place = |place: u64| self.event(place).map_or_else(|| recorded.place(place), |moment| seconds(moment.at));
         let history = &recorded.history;
-        let Judgement { checked, doubt, .. } =
-            judge(history, recorded.failed(), recorded.initial(), Options::default(), &|| false);
+        let Judgement { checked, doubt, .. } = recorded.judge(None, Options::default(), &|| false);
         let event = |place: u64| self.event(place).unwrap_or(last.moment);
         let mut contradiction = None;
         let status = match (checked.report.verdict, doubt) {
@@ -123,7 +122,7 @@ impl PrintedHistory {
             }
             (Found::Unknown(_), _) => Status::Unknown("the history needs too much memory to check".into()),
             // Random faults can leave a client with few answers, but a run without any shows nothing.
-            (Found::Linearizable, Some(Doubt::NoValue | Doubt::OnlyFirstValues)) => {
+            (Found::Linearizable, Some(Doubt::NoValue | Doubt::OnlyFirstValues | Doubt::NoEffect)) => {
                 Status::Unobserved(Missing::any("read of a written value"))
             }
             (Found::Linearizable, None) => Status::Held,

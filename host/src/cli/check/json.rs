@@ -1,9 +1,9 @@
 //! The result of `raftbox check` as JSON.
 
-use super::Source;
+use super::{HistoryScope, Source};
 use raftbox_check::LINEARIZABILITY;
 use raftbox_check::history::Operation;
-use raftbox_check::history::judgement::{Doubt, Judgement};
+use raftbox_check::history::judgement::Judgement;
 use raftbox_check::history::linearizability::{Verdict, explain, in_one_line};
 use serde_json::{Map, Value, json};
 use std::path::Path;
@@ -19,11 +19,11 @@ pub(super) fn object(
     let report = &judgement.checked.report;
     let verdict = match (&report.verdict, &judgement.doubt) {
         (Verdict::Not(_), _) => "violated",
-        (Verdict::Unknown(_), _) | (_, Some(Doubt::OwnValue { .. } | Doubt::HiddenValue { .. })) => "unknown",
-        (Verdict::Linearizable, Some(_)) => "unobserved",
+        (Verdict::Linearizable, Some(doubt)) if doubt.shows_nothing() => "unobserved",
+        (Verdict::Unknown(_), _) | (_, Some(_)) => "unknown",
         (Verdict::Linearizable, None) => "pass",
     };
-    let operations = &source.history.operations;
+    let operations = &source.recorded.history.operations;
     let acknowledged = operations.iter().filter(|operation| operation.answered.is_some()).count();
     let mut object = json!({
         "ok": verdict == "pass",
@@ -32,12 +32,15 @@ pub(super) fn object(
         "verdict": verdict,
         "operations": {
             "acknowledged": acknowledged,
-            "failed": source.failed.len(),
+            "failed": source.recorded.failed().len(),
             "unknown": operations.len() - acknowledged,
         },
         "keys": report.parts,
     });
     let mut add = |name: &str, value: Value| object[name] = value;
+    for (name, value) in HistoryScope::new(judgement, source.recorded.left_out()).fields() {
+        add(name, value);
+    }
     if let Some(why) = why {
         add("why", why.into());
     }
@@ -52,7 +55,7 @@ pub(super) fn object(
     match &report.verdict {
         Verdict::Not(found) => {
             let all = |places: &[usize]| places.iter().map(|place| one(source, &operations[*place])).collect::<Value>();
-            let what = in_one_line(&explain(&source.history, found, &source.place));
+            let what = in_one_line(&explain(&source.recorded.history, found, |place| source.place(place)));
             add("what", what.into());
             add("culprit", one(source, &operations[found.culprit]));
             add("possible", found.instead.iter().map(ToString::to_string).collect());
@@ -63,7 +66,7 @@ pub(super) fn object(
             let reached = judgement.checked.reached;
             add("key", shown_key(key));
             add("decided_keys", judgement.checked.decided.into());
-            add("ordered_to", if reached == 0 { Value::Null } else { (source.place)(reached).into() });
+            add("ordered_to", if reached == 0 { Value::Null } else { source.place(reached).into() });
         }
         Verdict::Linearizable => {}
     }
@@ -82,9 +85,9 @@ fn one(source: &Source, operation: &Operation) -> Value {
         "process": operation.process,
         "operation": operation.call.to_string(),
         "answer": answered.map(|(_, answer)| answer.to_string()),
-        "from": (source.place)(operation.asked),
-        "to": answered.map(|(place, _)| (source.place)(*place)),
-        "line": (source.line)(operation.asked),
-        "answer_line": answered.and_then(|(place, _)| (source.line)(*place)),
+        "from": source.place(operation.asked),
+        "to": answered.map(|(place, _)| source.place(*place)),
+        "line": source.line(operation.asked),
+        "answer_line": answered.and_then(|(place, _)| source.line(*place)),
     })
 }

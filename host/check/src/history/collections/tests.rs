@@ -1,0 +1,284 @@
+//! Compares the verdicts on collections and versioned registers with a plain search of all orders, and damages correct histories.
+
+use crate::history::edn;
+use crate::history::entry::EntryType::{self, Fail, Info, Ok as Done};
+use crate::history::reader_tests::{self, verdict};
+use crate::history::scope::Model::{self, List, Lock, Queue, Set, VersionedRegister};
+use proptest::prelude::Rng as _;
+use proptest::test_runner::{RngAlgorithm, TestRng};
+use std::collections::BTreeSet;
+
+const CASES: usize = 3_000;
+
+#[derive(Clone, Debug)]
+struct Op {
+    key: usize,
+    f: &'static str,
+    argument: usize,
+    /// The version that a put expects.
+    version: usize,
+    answer: Vec<usize>,
+    result: EntryType,
+    start: usize,
+    end: usize,
+}
+
+/// The plain model: returns each answer that an operation can have, with the state after it.
+fn outcomes(op: &Op, state: &[usize]) -> Vec<(Vec<usize>, Vec<usize>)> {
+    let mut next = state.to_vec();
+    let mut answer = Vec::new();
+    match op.f {
+        "add" => {
+            next.push(op.argument);
+            next.sort_unstable();
+            next.dedup();
+        }
+        "append" | "enqueue" => next.push(op.argument),
+        "read" => answer.extend(state),
+        "drain" => answer.append(&mut next),
+        "dequeue" if state.is_empty() => {}
+        "dequeue" => {
+            return (0..state.len()).map(|at| (vec![state[at]], [&state[..at], &state[at + 1..]].concat())).collect();
+        }
+        "acquire" if state.is_empty() => next.push(op.argument),
+        "release" if state == [op.argument] => next.clear(),
+        "put" if state.len() == op.version => next.push(op.argument),
+        // Any answer to a put stands for `ErrVersion`.
+        "put" => answer.push(0),
+        "get" => answer.extend(state.last().map(|last| [*last, state.len()]).into_iter().flatten()),
+        _ => return Vec::new(),
+    }
+    vec![(answer, next)]
+}
+
+/// Tries all orders of the operations of one key. `placed` has a bit for each operation that has taken effect.
+fn has_order(ops: &[&Op], placed: u64, state: &[usize], tried: &mut BTreeSet<(u64, Vec<usize>)>) -> bool {
+    let rest = || ops.iter().enumerate().filter(move |(at, _)| placed >> at & 1 == 0);
+    let Some(deadline) = rest().filter(|(_, op)| op.result == Done).map(|(_, op)| op.end).min() else { return true };
+    tried.insert((placed, state.to_vec()))
+        && rest().filter(|(_, op)| op.start < deadline).any(|(at, op)| {
+            let (all, placed) = match op.f {
+                // It has no result, so it may take one element after the other.
+                "drain" => (outcomes(&Op { f: "dequeue", ..(*op).clone() }, state), placed),
+                _ => (outcomes(op, state), placed | 1 << at),
+            };
+            all.iter().any(|(answer, next)| {
+                (op.result == Info || *answer == op.answer) && has_order(ops, placed, next, tried)
+            })
+        })
+}
+
+fn brute_force(ops: &[Op]) -> bool {
+    let split = |op: &Op| match (op.f, op.result) {
+        (_, Fail) => Vec::new(),
+        ("drain", Done) => {
+            let answers = op.answer.iter().map(|element| vec![*element]).chain([Vec::new()]);
+            answers.map(|answer| Op { f: "dequeue", answer, ..op.clone() }).collect()
+        }
+        _ => vec![op.clone()],
+    };
+    let ops = Vec::from_iter(ops.iter().flat_map(split));
+    (0..2).all(|key| has_order(&Vec::from_iter(ops.iter().filter(|op| op.key == key)), 0, &[], &mut BTreeSet::new()))
+}
+
+fn entries(ops: &[Op]) -> String {
+    let mut lines = Vec::new();
+    for (process, Op { key, f, argument, answer, result, start, end, .. }) in ops.iter().enumerate() {
+        let (request, answer) = match *f {
+            "read" | "drain" => ("nil".into(), format!("{answer:?}")),
+            "dequeue" => ("nil".into(), answer.first().map_or("nil".into(), usize::to_string)),
+            _ => (argument.to_string(), argument.to_string()),
+        };
+        lines.push((start, format!("{process} invoke {f} [{key} {request}]")));
+        lines.push((end, format!("{process} {result:?} {f} [{key} {answer}]")));
+    }
+    lines.sort();
+    lines.iter().map(|(_, line)| reader_tests::edn(line)).collect()
+}
+
+fn versioned(Op { key, f, argument, version, answer, result, start, end }: &Op) -> String {
+    let output = match (result, *f, &answer[..]) {
+        (Info, ..) => ":Err ErrMaybe".into(),
+        (_, "get", [value, version]) => format!(":Err OK :Value v{value} :Version {version}"),
+        (_, "get", _) => ":Err ErrNoKey".into(),
+        (_, _, []) => ":Err OK".into(),
+        _ => ":Err ErrVersion".into(),
+    };
+    let input = format!(":Op :{f} :Key {key} :Value v{argument} :Version {version}");
+    format!("{{:Input {{{input}}} :Output {{{output}}} :Call {start} :Return {end}}}\n")
+}
+
+fn is_accepted(text: &str) -> bool {
+    verdict(text).unwrap_or_else(|doubt| {
+        assert!(doubt.shows_nothing(), "{doubt}\n{text}");
+        true
+    })
+}
+
+fn holds(entries: &str) -> bool {
+    is_accepted(&reader_tests::edn(entries))
+}
+
+struct Cases(TestRng);
+
+impl Cases {
+    fn new() -> Self {
+        Self(TestRng::deterministic_rng(RngAlgorithm::ChaCha))
+    }
+
+    fn below(&mut self, end: usize) -> usize {
+        self.0.next_u32() as usize % end
+    }
+
+    /// Returns an interval around a step. Starts are even and ends are odd, so no operations touch.
+    fn around(&mut self, step: usize) -> (usize, usize) {
+        let width = [1, 10, 40][self.below(3)];
+        (2 * (50 + 10 * step - self.below(width)), 2 * (50 + 10 * step + self.below(width)) + 1)
+    }
+
+    /// Runs operations on the plain model. Returns them, and the last state of key 0.
+    fn correct(&mut self, model: Model, count: usize, results: &[EntryType]) -> (Vec<Op>, Vec<usize>) {
+        let names: &[_] = match model {
+            Queue => &["enqueue", "enqueue", "enqueue", "dequeue", "dequeue", "dequeue", "drain"],
+            VersionedRegister => &["put", "get"],
+            _ => &super::operations(model)[..2],
+        };
+        let (keys, values) =
+            ([1, 1, 2][self.below(3)], if model == Lock { 2 } else { [1, 2, 4, 1_000_000][self.below(4)] });
+        let (mut ops, mut states) = (Vec::new(), [Vec::new(), Vec::new()]);
+        for step in 0..count {
+            let (key, f, (start, end)) = (self.below(keys), names[self.below(names.len())], self.around(step));
+            let (argument, result) = (10 + self.below(values), results[self.below(results.len())]);
+            let version = (states[key].len() + [0, 1, 1, 2][self.below(4)]).saturating_sub(1);
+            let mut op = Op { key, f, argument, version, answer: Vec::new(), result, start, end };
+            let mut all = outcomes(&op, &states[key]);
+            if all.is_empty() {
+                op.result = Fail;
+            } else if result == Done || result == Info && self.below(2) == 0 {
+                (op.answer, states[key]) = all.swap_remove(self.below(all.len()));
+            }
+            ops.push(op);
+        }
+        (ops, states[0].clone())
+    }
+
+    /// Changes an operation at random. The history may still be correct.
+    fn disturb(&mut self, model: Model, ops: &mut [Op], results: &[EntryType]) {
+        let (other, step) = (ops[self.below(ops.len())].clone(), self.below(ops.len()));
+        let op = &mut ops[self.below(ops.len())];
+        match (self.below(5), op.f, op.answer.len()) {
+            (0, ..) => op.result = results[self.below(results.len())],
+            (1, "read" | "drain" | "dequeue" | "put", size @ 1..) => drop(op.answer.remove(self.below(size))),
+            (2, "read" | "drain", size) | (2, "dequeue", size @ 0) => {
+                op.answer.insert(self.below(size + 1), other.argument)
+            }
+            (2, "get", 2) | (3, "read" | "dequeue", 1..) => op.answer[0] = other.argument,
+            (4, "read", 2..) if model == List => op.answer.swap(0, 1),
+            _ => (op.start, op.end) = self.around(step),
+        }
+        if model == Set {
+            op.answer.sort_unstable();
+        }
+    }
+}
+
+#[test]
+fn each_model_has_the_verdict_of_a_search_of_all_orders() {
+    for model in [Set, List, Queue, Lock, VersionedRegister] {
+        let results = &[Fail, Info, Done, Done, Done, Done, Done][usize::from(model == VersionedRegister)..];
+        let (mut cases, mut violations) = (Cases::new(), 0);
+        for case in 0..CASES {
+            let (mut ops, _) = cases.correct(model, 4 + case % 7, results);
+            (0..case % 4).for_each(|_| cases.disturb(model, &mut ops, results));
+            let text = if model == VersionedRegister { ops.iter().map(versioned).collect() } else { entries(&ops) };
+            let expected = brute_force(&ops);
+            assert_eq!(is_accepted(&text), expected, "{model:?}\n{text}");
+            violations += usize::from(!expected);
+        }
+        assert!((CASES / 10..CASES * 3 / 4).contains(&violations), "{model:?}: {violations}");
+    }
+}
+
+/// Ends of a history, as the start, a right end, and a wrong end. `@` stands for the elements before them, and `+` for the operation that adds.
+const GROWING: &[(&str, &str, &str)] = &[
+    ("+ 1 = 1", "read = [@ 1]", "read = [@]"),
+    ("+ 1 = 1", "read = [@ 1]", "read = [@ 1 1]"),
+    ("+ 1 = 1", "read = [@ 1]", "read = [@ 2 1]"),
+    ("0 invoke + 1", "0 info + 1; read = [@ 1]", "0 fail + 1; read = [@ 1]"),
+    ("0 invoke read", "+ 1 = 1; 0 ok read [@ 1]", "0 ok read [@ 1]; + 1 = 1"),
+    ("0 invoke + 1; + 2 = 2; read = [@ 1 2]", "read = [@ 1 2]", "read = [@ 2]"),
+    ("0 invoke read; + 1 = 1; + 2 = 2", "0 ok read [@ 1]", "0 ok read [@ 2]"),
+    ("0 invoke read; 1 invoke + 1; 2 invoke + 2; read = [@ 1]", "0 ok read [@ 1 2]", "0 ok read [@ 2]"),
+];
+const ORDERED: &[(&str, &str, &str)] = &[
+    ("+ 1 = 1; + 2 = 2", "read = [@ 1 2]", "read = [@ 2 1]"),
+    ("0 invoke + 1; + 2 = 2; read = [@ 2 1]", "read = [@ 2 1]", "read = [@ 1 2]"),
+    ("+ 1 = 1; + 1 = 1", "read = [@ 1 1]", "read = [@ 1]"),
+    ("+ \"1 2\" = nil; + 3 = 3", "read = [@ \"1 2\" 3]", "read = [@ 1 \"2 3\"]"),
+];
+const QUEUES: &[(&str, &str, &str)] = &[
+    ("+ 1 = 1; + 1 = 1", "drain = [@ 1 1]", "drain = [@ 1]"),
+    ("+ 1 = 1", "drain = [1 @]", "drain = [1 1 @]"),
+    ("+ 1 = 1; dequeue = 1", "+ 1 = 1; dequeue = 1", "dequeue = 1; + 1 = 1"),
+    ("0 invoke + 1", "0 info + 1; drain = [1 @]", "0 fail + 1; drain = [1 @]"),
+    ("+ 1 = 1", "0 invoke dequeue; drain = [@]", "drain = [@]; 0 invoke dequeue"),
+    ("drain = [@]; + 1 = 1; 0 invoke drain", "dequeue = 1; dequeue = nil", "dequeue = nil; dequeue = 1"),
+    (
+        "drain = [@]; + 1 = 1; 0 invoke dequeue",
+        "dequeue = 1; + 2 = 2; 0 ok dequeue",
+        "+ 2 = 2; dequeue = 1; 0 ok dequeue",
+    ),
+];
+const LOCKS: &[(&str, &str, &str)] = &[
+    ("+ 1 = 1", "release 1 = 1; + 2 = 2", "+ 2 = 2"),
+    ("+ 1 = 1", "release 1 = 1", "release 2 = 2"),
+    ("+ 1 = 1; release 1 = 1", "+ 1 = 1", "release 1 = 1"),
+    ("+ 1 = 1; 0 invoke release 1", "0 info release 1; + 2 = 2", "0 fail release 1; + 2 = 2"),
+];
+
+#[test]
+fn each_forbidden_damage_is_found_after_a_correct_history() {
+    let mut cases = Cases::new();
+    for (model, damages) in [(Set, GROWING), (List, GROWING), (List, ORDERED), (Queue, QUEUES), (Lock, LOCKS)] {
+        for ((start, right, wrong), count) in damages.iter().cycle().zip(0..100) {
+            let (ops, state) = cases.correct(model, count, &[Done, Done, Done, Fail]);
+            let elements = Vec::from_iter(state.iter().map(usize::to_string)).join(" ");
+            let free = if model == Lock && !state.is_empty() { "release @ = @; " } else { "" };
+            for (end, expected) in [(right, true), (wrong, false)] {
+                let end =
+                    format!("{free}{start}; {end}").replace('@', &elements).replace('+', super::operations(model)[0]);
+                let text = entries(&ops) + &reader_tests::edn(&end).replace(":value", ":key 0, :value");
+                assert_eq!(verdict(&text), Ok(expected), "{text}");
+            }
+        }
+    }
+}
+
+#[test]
+fn each_kind_has_its_violations_and_its_correct_twins() {
+    for (start, right, wrong) in [
+        ("add 1 = 1; add 2 = 2", "read = #{1 2}", "read = #{1}"),
+        ("add 1 = 1", "read = [1]", "read = [1 1]"),
+        ("add 1 = 1; 0 invoke add 2; 0 fail add 2", "read = #{1}", "read = #{2 1}"),
+        ("add 1 = 1; 0 invoke add 2; 0 info add 2", "read = #{1}; read = #{1 2}", "read = #{2 1}; read = #{1}"),
+        ("add [a 1] = [a 1]; add [b 2] = [b 2]", "read [a nil] = [a #{1}]", "read [a nil] = [a #{2}]"),
+        ("append 1 = 1; append 2 = 2", "read = [1 2]", "read = [2 1]"),
+        ("txn [[:append 7 1]] = [[:append 7 1]]", "txn [[:r 7 nil]] = [[:r 7 [1]]]", "txn [[:r 7 nil]] = [[:r 7 nil]]"),
+        ("acquire = nil", "release = nil; acquire = nil", "acquire = nil"),
+        ("acquire 1 = 1", "release 1 = 1", "release 2 = 2"),
+        ("enqueue 1 = 1; enqueue 2 = 2; dequeue = 2", "dequeue = 1; dequeue = nil", "dequeue = 2"),
+        ("enqueue 1 = 1; enqueue 2 = 2", "drain = [2 1]", "drain = [2]"),
+        ("enqueue 1 = 1; dequeue = 1", "drain = []", "drain = [1]"),
+        ("enqueue 1 = 1; enqueue 1 = 1; dequeue = 1", "dequeue = 1", "dequeue = 1; dequeue = 1"),
+        ("enqueue 1 = 1; 0 invoke dequeue", "dequeue = nil", "enqueue 2 = 2; dequeue = nil"),
+        ("enqueue 1 = 1", "dequeue = 1", "dequeue = 3"),
+    ] {
+        assert_eq!([right, wrong].map(|end| holds(&format!("{start}; {end}"))), [true, false], "{start}; {wrong}");
+    }
+}
+
+#[test]
+fn a_longer_transaction_is_refused() {
+    let mistake = edn::parse("{:process 0, :type :invoke, :f :txn, :value [[:r 1 nil] [:r 2 nil]]}").unwrap_err();
+    assert!(mistake.what.contains("one step"), "{mistake:?}");
+}

@@ -1,0 +1,49 @@
+//! The parts of a history that its check judges, and those that it leaves out.
+
+use std::collections::BTreeSet;
+
+/// The model by which the operations of a key are judged.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub enum Model {
+    Register,
+    VersionedRegister,
+    Set,
+    List,
+    Queue,
+    Lock,
+}
+
+impl Model {
+    pub fn name(self) -> &'static str {
+        match self {
+            Self::Register => "register",
+            Self::VersionedRegister => "versioned register",
+            Self::Set => "set",
+            Self::List => "list",
+            Self::Queue => "unordered queue",
+            Self::Lock => "lock",
+        }
+    }
+}
+
+/// A key as the clients named it.
+#[derive(Clone, Debug)]
+pub struct Object {
+    pub key: Vec<u8>,
+    pub model: Model,
+    /// Whether an answer tests it.
+    pub is_observed: bool,
+}
+
+/// The parts of a text that have no effect on the verdict.
+#[derive(Clone, Debug, Default)]
+pub struct LeftOut {
+    /// The number of lines of a log that are no entries.
+    pub lines: usize,
+    /// The number of entries of a nemesis.
+    pub nemesis: usize,
+    /// The names of unknown fields.
+    pub fields: BTreeSet<String>,
+    /// The number of answers whose value is not checked, such as the token of a lock.
+    pub values: usize,
+}
