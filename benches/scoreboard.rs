@@ -2,7 +2,8 @@
 //!
 //! `cargo run --release -p raftbox-benches --bin scoreboard` tries five campaigns of a thousand seeds each; other numbers may be
 //! given, and names of mutants: `... -- 3 200 vote_forgotten`. `... -- known` tries each by the seed that is known to show it
-//! alone, shrinks that run, and fails where forty steps or more are left.
+//! alone, shrinks that run, and fails where forty steps or more are left. `... -- chaos 100` tries 100 seeds of `chaos` on each
+//! broken node that has an exact schedule.
 
 use raftbox_mutants::{Mutant, all, build, here};
 use raftbox_test_support::scoreboard::{Broken, each};
@@ -67,6 +68,19 @@ fn small(mutants: &[Mutant], guests: &BTreeMap<String, Vec<u8>>) {
     assert_eq!(wrong, 0, "so many do not show, or are not small");
 }
 
+/// Prints which of the broken nodes with an exact schedule `chaos` finds too.
+fn in_chaos(mutants: &[Mutant], guests: &BTreeMap<String, Vec<u8>>, seeds: u64) {
+    let hunt = |broken: &Broken<'_>| broken.has_schedule().then(|| broken.find_in_chaos(0..seeds)).transpose();
+    println!("| mutant | first failing seed of `chaos` | noticed first by |\n|---|---|---|");
+    for (name, found) in each(mutants, guests, hunt) {
+        match found.unwrap_or_else(|wrong| panic!("{name}: {wrong}")) {
+            Some(Some(found)) => println!("| `{name}` | {} | {} |", found.header.plan.seed, found.first),
+            Some(None) => println!("| `{name}` | none of {seeds} | |"),
+            None => {}
+        }
+    }
+}
+
 #[allow(clippy::disallowed_methods, reason = "what is to be tried is the caller's choice; a run is not")]
 fn main() {
     let arguments: Vec<String> = std::env::args().skip(1).collect();
@@ -74,14 +88,17 @@ fn main() {
     let (campaigns, seeds) = (numbers.first().copied().unwrap_or(5).max(1), numbers.get(1).copied().unwrap_or(1_000));
     let named: Vec<&String> = arguments.iter().filter(|argument| argument.parse::<u64>().is_err()).collect();
     let all = all(here()).unwrap_or_else(|wrong| panic!("a patch does not apply any more: {wrong}"));
-    let known = named.iter().any(|name| *name == "known");
-    let is_wanted = |name: &String| named.is_empty() || known || named.contains(&name);
+    let [known, chaos] = ["known", "chaos"].map(|mode| named.iter().any(|name| *name == mode));
+    let is_wanted = |name: &String| named.is_empty() || known || chaos || named.contains(&name);
     let mut mutants = all.clone();
     mutants.retain(|mutant| mutant.is_broken() && is_wanted(&mutant.name));
     let names: Vec<&str> = mutants.iter().map(|mutant| mutant.name.as_str()).collect();
     let guests = build(here(), &all, Some(&names)).unwrap_or_else(|wrong| panic!("{wrong}"));
     if known {
         return small(&mutants, &guests);
+    }
+    if chaos {
+        return in_chaos(&mutants, &guests, numbers.first().copied().unwrap_or(100));
     }
     let scores = each(&mutants, &guests, |broken| score(broken, campaigns, seeds));
     println!("| mutant | what is wrong | seen in | scenario | breaks | noticed first by | seeds | time | steps left |");

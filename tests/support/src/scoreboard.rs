@@ -44,13 +44,24 @@ pub struct Broken<'a> {
     scenario: Scenario,
 }
 
-/// A run in which a broken node breaks the property that it is expected to.
+/// A run in which a broken node violates a property.
 #[derive(Clone, Debug)]
 pub struct Found {
     /// What was run.
     pub header: Header,
     /// The property that was broken first there.
     pub first: String,
+}
+
+impl Found {
+    /// Checks that the built-in node violates nothing in this run.
+    fn controlled(self) -> Result<Self, String> {
+        let broken = judge(wasmtime(), &self.header).map_err(|abort| abort.to_string())?.broken;
+        match broken.iter().find(|broken| is_violation(broken)) {
+            Some(broken) => Err(format!("the built-in node breaks {} as well", broken.property)),
+            None => Ok(self),
+        }
+    }
 }
 
 impl<'a> Broken<'a> {
@@ -86,6 +97,29 @@ impl<'a> Broken<'a> {
         Ok(None)
     }
 
+    /// Whether its patch names an exact schedule, and no scenario with random faults.
+    #[must_use]
+    pub fn has_schedule(&self) -> bool {
+        !self.scenario.step.is_empty()
+    }
+
+    /// Returns the first of these seeds in which `raftbox hunt chaos` finds a violation of any property.
+    ///
+    /// # Errors
+    /// If the built-in node fails that seed too, or the engine failed.
+    pub fn find_in_chaos(&self, seeds: Range<u64>) -> Result<Option<Found>, String> {
+        let chaos = scenario("chaos")?;
+        for seed in seeds {
+            let plan = Plan { scenario: chaos.clone(), seed, interventions: Vec::new() };
+            let header = Header::new(plan, self.sha256.clone());
+            let broken = judge(Rc::clone(&self.engine), &header).map_err(|abort| abort.to_string())?.broken;
+            if let Some(first) = broken.into_iter().find(is_violation) {
+                return Found { header, first: first.property }.controlled().map(Some);
+            }
+        }
+        Ok(None)
+    }
+
     /// The run of the seed that is known to show it; the built-in node breaks nothing there.
     ///
     /// # Errors
@@ -100,11 +134,7 @@ impl<'a> Broken<'a> {
                 "seed {known} breaks {property} no more; of 0 to {SEEDS}, {seed:?} does, and {others:?} is broken"
             ));
         };
-        let broken = judge(wasmtime(), &found.header).map_err(|abort| abort.to_string())?.broken;
-        match broken.iter().find(|broken| is_violation(broken)) {
-            Some(broken) => Err(format!("the built-in node breaks {} as well", broken.property)),
-            None => Ok(found),
-        }
+        found.controlled()
     }
 
     /// How many steps are left of that run when it is shrunk.
