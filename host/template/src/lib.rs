@@ -39,6 +39,7 @@ struct Waiting {
 
 /// What is durable when a sync is done, and the messages that wait for it.
 struct Sync {
+    began: u64,
     vote: (u64, u32),
     has_new_vote: bool,
     last: u64,
@@ -64,6 +65,7 @@ impl Guest for Node {
             election_max: time("election_max", 300_000),
             no_op: boot.setting("no_op") != Some("false"),
             sticky_leader: boot.setting("sticky_leader") != Some("false"),
+            check_quorum: boot.setting("check_quorum") != Some("false"),
             term,
             vote,
             log,
@@ -95,6 +97,7 @@ impl Guest for Node {
             imports.halt(5, "cannot sync the journal");
         };
         self.journal.synced = sync.len;
+        self.raft.sync_time = imports.now().saturating_sub(sync.began);
         if sync.has_new_vote {
             note(imports, Body::HardState { term: sync.vote.0, vote: sync.vote.1 });
         }
@@ -179,7 +182,7 @@ impl Node {
         let (last, len) = (self.journal.last, self.journal.len);
         if len > before {
             imports.disk_sync(0);
-            self.syncs.push_back(Sync { vote, has_new_vote, last, len, messages: Vec::new() });
+            self.syncs.push_back(Sync { began: self.raft.now, vote, has_new_vote, last, len, messages: Vec::new() });
         }
     }
 

@@ -8,8 +8,8 @@ use crate::message::{Entry, Kind, Message};
 use raftbox_abi::note::Role;
 use std::collections::{BTreeMap, BTreeSet};
 
-/// A message gets no more entries when it has this size, in bytes.
-const BATCH: usize = 64 << 10;
+/// A message gets no more entries when it has this size, in bytes. On a slow link, a larger one delays heartbeats too long.
+const BATCH: usize = 8 << 10;
 
 /// What a leader knows about another node.
 pub struct Peer {
@@ -30,9 +30,13 @@ pub struct Raft {
     pub no_op: bool,
     /// A node that hears from a leader ignores candidates (thesis, 4.2.3).
     pub sticky_leader: bool,
+    /// A leader that hears from no quorum steps down (thesis, 6.2).
+    pub check_quorum: bool,
 
     pub now: u64,
     pub random: u64,
+    /// How long the last sync took.
+    pub sync_time: u64,
     pub alarm: u64,
     pub outbox: Vec<(u32, Message)>,
 
@@ -58,8 +62,8 @@ pub struct Raft {
 impl Raft {
     pub fn timeout(&mut self) {
         if self.role == Role::Leader {
-            let is_alive = |peer: &&Peer| self.now.saturating_sub(peer.heard) < self.election_max;
-            if self.peers.values().filter(is_alive).count() + 1 < self.quorum() {
+            let is_alive = |peer: &&Peer| self.now.saturating_sub(peer.heard) < self.election_max + self.disk_delay();
+            if self.check_quorum && self.peers.values().filter(is_alive).count() + 1 < self.quorum() {
                 return self.follow(self.term, 0); // The others may have a new leader.
             }
             return self.send_heartbeats();
@@ -212,7 +216,13 @@ impl Raft {
     }
 
     pub fn restart_timer(&mut self) {
-        self.alarm = self.now + self.election_min + self.random % (self.election_max - self.election_min + 1);
+        let timeout = self.election_min + self.random % (self.election_max - self.election_min + 1);
+        self.alarm = self.now + timeout + self.disk_delay();
+    }
+
+    /// A message and its answer each wait for a sync. Timeouts allow for that, or slow disks would depose each leader.
+    fn disk_delay(&self) -> u64 {
+        2 * self.sync_time.min(self.election_max)
     }
 
     fn has_leader(&self) -> bool {
