@@ -61,11 +61,31 @@ fn failures_are_told_apart_from_what_does_not_apply() {
     };
     let only = |guest: &str| command(&["conformance", guest, "--only", "figure-8", "--format", "json"]);
     let (text, code) = only(&guest("halts.wasm", &node("(call $halt (i32.const 1) (i32.const 0) (i32.const 15))")));
-    assert!(text.contains("it refuses the settings: no such setting") && code == 0, "{text}");
+    assert!(text.contains("it refuses the settings: no such setting") && code == 3, "{text}");
     let (text, code) = only(&guest("idle.wasm", &node("")));
     assert!(text.contains(r#""name":"liveness""#) && text.contains(r#""violated":1"#) && code == 1, "{text}");
     let (text, code) = only(&guest("traps.wasm", &node("unreachable")));
     assert!(text.contains(r#""name":"guest-trap""#) && text.contains(r#""violated":1"#) && code == 1, "{text}");
     let (text, code) = command(&["conformance", "--only", "figur-8"]);
     assert!(text.contains("did you mean figure-8?") && code == 2, "{text}");
+}
+
+#[test]
+fn the_new_node_violates_nothing_until_it_gets_a_bug() {
+    let folder = tempfile::tempdir().unwrap();
+    let node = folder.path().join("node");
+    let path = node.to_str().unwrap();
+    assert_eq!(command(&["new", path]).1, 0);
+    let (text, code) = command(&["conformance", path, "--seeds", "0..1"]);
+    assert!(code == 0 && text.contains("because it asks for no pre-votes"), "{text}");
+    // The node meets all expectations here, but it has refused the transfer.
+    let (text, code) = command(&["conformance", path, "--only", "transfer-to-a-dead-node"]);
+    assert!(code == 3 && text.contains("no scenario applies"), "{text}");
+
+    let source = node.join("src/raft.rs");
+    let broken = std::fs::read_to_string(&source).unwrap().replace(" && previous >= self.last_entry()", "");
+    std::fs::write(source, broken).unwrap();
+    let only = ["--only", "election-restriction", "--only", "denied-vote"];
+    let (text, code) = command(&[&["conformance", path], &only[..]].concat());
+    assert!(code == 1 && text.matches("  rule: ").count() == 2, "{text}");
 }

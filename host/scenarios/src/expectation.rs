@@ -62,7 +62,7 @@ pub struct Expectations {
 }
 
 /// The start of that remark.
-pub(crate) const NOT_APPLICABLE: &str = "not applicable: ";
+pub const NOT_APPLICABLE: &str = "not applicable: ";
 
 impl fmt::Display for Expectation {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {

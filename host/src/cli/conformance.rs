@@ -137,6 +137,7 @@ pub(super) fn run(args: &Args, environment: &Environment, out: &mut dyn Write) -
     let is_complete = results.verdicts.iter().all(Option::is_some);
     Ok(match (exit_code(broken.flatten()), interrupts::received()) {
         (code::WELL, Some(signal)) if !is_complete => signal.code(),
+        (code::WELL, _) if !is_complete || results.has_tested_nothing() => code::ABORTED,
         (code, _) => code,
     })
 }
@@ -231,8 +232,15 @@ impl Results<'_> {
         let ran = self.verdicts.iter().flatten().count();
         if ran < self.cases.len() {
             writeln!(out, "{DOUBT}? interrupted after {ran} of {} runs{DOUBT:#}", self.cases.len())?;
+        } else if self.has_tested_nothing() {
+            let text = "no result: no scenario applies to this node; add what it lacks, or choose other scenarios";
+            writeln!(out, "{DOUBT}? {}{DOUBT:#}", wrap(text, 2, self.environment.width))?;
         }
         Ok(())
+    }
+
+    fn has_tested_nothing(&self) -> bool {
+        matches!(self.count(None), [0, 0, _])
     }
 
     /// Counts the results of a group, or of all.
@@ -288,6 +296,7 @@ impl Results<'_> {
             let seeds = if seeds > 1 { format!(" ({seeds} seeds)") } else { String::new() };
             let text = printable(&format!("{}{seeds}: {broken}", case.name)).to_string();
             writeln!(out, "{BAD}✗{BAD:#} {}", wrap(&text, 2, width))?;
+            writeln!(out, "  {}", wrap(&format!("rule: {}", case.rule(broken)), 2, width))?;
             writeln!(out, "  {FAINT}{}{FAINT:#}", self.args.command(case))?;
         }
         for (reason, names) in lacking {
@@ -306,7 +315,7 @@ impl Results<'_> {
         let mut line = json!({
             "group": case.group, "scenario": case.name, "seed": case.seed, "command": self.args.command(case),
         });
-        let failure = |one: &Failure| json!({ "name": one.property, "message": one.what, "event": one.event });
+        let failure = |one: &Failure| json!({ "name": one.property, "message": one.what, "event": one.event, "rule": case.rule(one) });
         line["result"] = match verdict {
             Verdict::Passed => "passed".into(),
             Verdict::Violated(broken) => {

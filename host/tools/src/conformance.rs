@@ -2,31 +2,27 @@
 //! faults.
 //!
 //! Each scenario says how a correct node behaves. But many of them need something that not every Raft has, such as changes of
-//! members. If a run differs from its scenario, violates no property, and the node lacks something that the scenario
-//! needs, the scenario does not apply to the node.
+//! members. If the node lacks it, the scenario does not apply. A violated property counts even then, unless the missing
+//! feature causes it.
 
+mod lacks;
 mod reports;
 
 pub use reports::REPORTS;
 
-use super::hunt::{judge_and_observe, settings};
-use raftbox_abi::client::{Attempt, Operation, Reply, Request};
-use raftbox_abi::note::{Body, EntryKind};
-use raftbox_event::{ClientId, Effect, Event, Input};
-use raftbox_observe::Observed;
-use raftbox_scenario::fact::{Fact, OfNode, Quantity};
-use raftbox_scenario::judgement::{EXPECTATION, Failure};
+use super::hunt::settings;
+use lacks::{Shown, without_refusals};
+use raftbox_event::trace::Keep;
+use raftbox_scenario::expectation::NOT_APPLICABLE;
+use raftbox_scenario::judgement::{EXPECTATION, Failure, failures};
 use raftbox_scenario::plan::{Header, Plan};
-
-use raftbox_scenario::step::{Act, When};
-use raftbox_scenario::stored;
-use raftbox_scenario::{LIBRARY, Mistake, Scenario, Setting, parted, variants};
+use raftbox_scenario::{LIBRARY, Mistake, Scenario, parted, stored, variants};
 use raftbox_sim::engine::{Abort, Engine};
+use raftbox_sim::simulation::Simulation;
 use raftbox_sim::world::turn::Turn;
-use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
 use std::rc::Rc;
-use std::sync::atomic::AtomicBool;
+use std::sync::atomic::{AtomicBool, Ordering};
 
 /// The groups of scenarios: a name, and a description.
 pub const GROUPS: [(&str, &str); 4] = [
@@ -126,92 +122,71 @@ impl Case {
         guest: &str,
         ends: &AtomicBool,
     ) -> Result<Option<Verdict>, Abort> {
-        let plan = Plan { scenario: self.scenario.load(), seed: self.seed, interventions: Vec::new() };
-        let header = Header::by(plan, vec![guest.to_owned()]);
-        if let Some(reason) = settings::refused(Rc::clone(engine), &header)? {
+        let header = |scenario| {
+            Header::by(Plan { scenario, seed: self.seed, interventions: Vec::new() }, vec![guest.to_owned()])
+        };
+        let run = |scenario| run(Rc::clone(engine), &header(scenario), ends);
+        let own = self.scenario.load();
+        if let Some(reason) = settings::refused(Rc::clone(engine), &header(own.clone()))? {
             return Ok(Some(Verdict::NotApplicable(format!("it refuses the settings: {reason}"))));
         }
-        let mut lacks = Lacks::default();
-        let outcome = judge_and_observe(Rc::clone(engine), &header, ends, |observed| lacks.observe(observed))?;
-        Ok(outcome.map(|outcome| {
-            let is_other_run = outcome.failures.iter().all(|failure| failure.property == EXPECTATION);
-            match lacks.reason(&self.scenario.load()) {
-                _ if outcome.failures.is_empty() => Verdict::Passed,
-                Some(reason) if is_other_run => Verdict::NotApplicable(reason),
-                _ => Verdict::Violated(outcome.failures),
+        let Some((verdict, shown)) = run(own.clone())? else { return Ok(None) };
+        let Some(rest) = without_refusals(&own).filter(|_| verdict != Verdict::Passed && !shown.notes_refusals())
+        else {
+            return Ok(Some(verdict));
+        };
+        // The node notes no refusals, or it wrongly refused nothing. In a split vote, each candidate refuses the other.
+        let split_vote = Scenario { arena: own.arena, ..scenario("split-vote", None).expect("it is built in") };
+        let Some((_, shown)) = run(split_vote)? else { return Ok(None) };
+        if shown.notes_refusals() {
+            return Ok(Some(verdict));
+        }
+        Ok(run(rest)?.map(|(verdict, _)| match verdict {
+            Verdict::Passed => {
+                Verdict::NotApplicable("it writes no `Refused` notes; all other expectations held".into())
             }
+            other => other,
         }))
     }
-}
 
-/// What a node does not do in a run, although the scenario needs it.
-#[derive(Clone, Debug, Default)]
-struct Lacks {
-    writes_notes: bool,
-    takes_snapshots: bool,
-    appends_no_op: bool,
-    /// The open requests for something that not every node offers.
-    asked: BTreeMap<(ClientId, u64), &'static str>,
-    granted: BTreeSet<&'static str>,
-    refused: BTreeSet<&'static str>,
-}
-
-impl Lacks {
-    fn observe(&mut self, observed: &Observed<'_>) {
-        if let Some(note) = observed.note {
-            self.writes_notes = true;
-            self.takes_snapshots |= matches!(note.body, Body::Snapshot { .. });
-            self.appends_no_op |= matches!(note.body, Body::Append { kind: EntryKind::Noop, .. });
+    /// Returns the rule that a failure breaks: the claim of its property, or the behaviour that the scenario describes.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn rule(&self, failure: &Failure) -> String {
+        if failure.property != EXPECTATION {
+            return raftbox_check::claim(&failure.property).into();
         }
-        match observed.event {
-            Event::Cause(cause) if let Input::Request { client, operation, attempt, body, .. } = cause.input() => {
-                let what = match Request::decode(body).map(|request| request.operation) {
-                    Some(Operation::Members { .. }) => "changes of members",
-                    Some(Operation::Transfer(_)) => "transfers of leadership",
-                    Some(Operation::Compact) => "requests for snapshots",
-                    Some(Operation::Read(..)) => "reads without the log",
-                    _ => return,
-                };
-                let attempt = Attempt { operation, attempt }.pack();
-                self.asked.insert((client, attempt), what);
-            }
-            Event::Effect(Effect::Received { client, operation, body }) => {
-                let Some(what) = self.asked.remove(&(*client, *operation)) else { return };
-                match Reply::decode(body) {
-                    Some(Reply::Ok(_)) => drop(self.granted.insert(what)),
-                    Some(Reply::Refused(_)) => drop(self.refused.insert(what)),
-                    _ => {}
-                }
-            }
-            _ => {}
+        // A variant describes only its difference.
+        match scenario(parted(&self.name).0, None) {
+            Ok(base) if base.about != self.scenario.about => format!("{} {}", base.about, self.scenario.about),
+            _ => self.scenario.about.clone(),
         }
-    }
-
-    /// Returns the first thing that the node lacks.
-    fn reason(&self, scenario: &Scenario) -> Option<String> {
-        if !self.writes_notes {
-            return Some("it writes no notes".into());
-        }
-        if let Some(what) = self.refused.difference(&self.granted).next() {
-            return Some(format!("it refuses {what}"));
-        }
-        if !self.takes_snapshots && needs_snapshots(scenario) {
-            return Some("it takes no snapshots".into());
-        }
-        let is_off = scenario.node.get("no_op") == Some(&Setting::Switch(false));
-        (is_off && self.appends_no_op).then(|| "its new leaders append an empty entry, although no_op = false".into())
     }
 }
 
-/// Whether a scenario waits for a snapshot, or expects one.
-fn needs_snapshots(scenario: &Scenario) -> bool {
-    let waited = scenario.step.iter().filter_map(|step| match (&step.when, &step.act) {
-        (_, Act::Expect(fact)) | (When::Once(fact), _) => Some(fact),
-        _ => None,
-    });
-    let expected = scenario.expect.iter().flat_map(|expect| &expect.facts);
-    let mut quantities = waited.chain(expected).flat_map(Fact::quantities);
-    quantities.any(|quantity| matches!(quantity, Quantity::Node(OfNode::Installed, _)))
+/// Runs a plan, and judges it. Returns `None` if `ends` became true.
+fn run<E: Engine<Turn>>(engine: Rc<E>, header: &Header, ends: &AtomicBool) -> Result<Option<(Verdict, Shown)>, Abort> {
+    let (mut simulation, mut shown) = (Simulation::start(engine, header, Keep::Nothing)?, Shown::default());
+    while simulation.step(|observed| shown.observe(observed))? {
+        if ends.load(Ordering::Relaxed) {
+            return Ok(None);
+        }
+    }
+    let (scenario, record, expectations) =
+        (&header.plan.scenario, simulation.record(), simulation.judge_expectations());
+    let end = record.trace.events().saturating_sub(1);
+    let failures = failures(scenario, Some(&expectations.results), &record.rulings(), end);
+    let unjudged = expectations.not_applicable.map(|why| why.trim_start_matches(NOT_APPLICABLE).to_owned());
+    let differs = !failures.is_empty() || unjudged.is_some();
+    let lacks = || shown.lacks(scenario, simulation.facts(), &failures).or(unjudged).filter(|_| differs);
+    let verdict = match (shown.lacks_subject(scenario).or_else(lacks), failures.first()) {
+        (None, None) => Verdict::Passed,
+        (Some(what), first) if first.is_none_or(|first| shown.may_explain(scenario, first)) => {
+            Verdict::NotApplicable(what)
+        }
+        _ => Verdict::Violated(failures),
+    };
+    Ok(Some((verdict, shown)))
 }
 
 #[cfg(test)]
