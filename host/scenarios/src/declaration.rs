@@ -45,7 +45,7 @@ impl Declaration {
     /// The first mistake, with its place.
     pub fn read(text: &str) -> Result<Self, Mistake> {
         const FILE: &str = "declaration";
-        let declaration: Self = toml::from_str(text).map_err(|error| Mistake::of_toml(FILE, text, &error))?;
+        let declaration: Self = crate::reader::read_file(FILE, text)?;
         let mistake = |key: &str, what| Mistake::at(FILE, text, find(text, key), what);
         if let Some(kind) = declaration.survives.iter().find(|kind| !DECLARED.contains(&kind.as_str())) {
             return Err(mistake("survives", unknown("random fault to declare", kind, DECLARED)));
@@ -70,7 +70,7 @@ pub struct OwnFile<'a> {
 
 impl OwnFile<'_> {
     /// Whether the file or its variant has a key, for example `faults.replace`.
-    fn has(&self, key: &str) -> bool {
+    pub(crate) fn has(&self, key: &str) -> bool {
         let in_variant = |variant| find(self.text, &format!("variant.{variant}.{key}")).is_some();
         !self.text.is_empty() && (find(self.text, key).is_some() || self.variant.is_some_and(in_variant))
     }

@@ -28,7 +28,17 @@ macro_rules! keywords {
             }
         }
 
-        raftbox_event::as_text!($name, "a text in quotation marks");
+        impl serde::Serialize for $name {
+            fn serialize<S: serde::Serializer>(&self, to: S) -> Result<S::Ok, S::Error> {
+                to.collect_str(self)
+            }
+        }
+
+        impl<'de> serde::Deserialize<'de> for $name {
+            fn deserialize<D: serde::Deserializer<'de>>(from: D) -> Result<Self, D::Error> {
+                $crate::spelled::from_text(from, concat!("one of" $(, " \"", $word, "\"")*))
+            }
+        }
     )*};
 }
 pub(crate) use keywords;

@@ -1,6 +1,7 @@
 //! Mistakes in a scenario, with their places and suggestions.
 
 use strsim::osa_distance;
+use toml::de::{DeTable, DeValue};
 
 /// A mistake in a scenario, with its place.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
@@ -25,12 +26,18 @@ impl Mistake {
         }
     }
 
-    /// A mistake that the TOML reader found.
-    pub(crate) fn of_toml(file: &str, text: &str, error: &toml::de::Error) -> Self {
-        let offset = wrong_step(text, error).or_else(|| error.span().map(|span| span.start));
-        let odd = offset.and_then(|offset| odd_character(text, offset));
-        let usual = || offset.and_then(|offset| usual_mistake(text, offset));
-        Self::at(file, text, offset, odd.or_else(usual).map_or_else(|| in_words(error.message()), str::to_owned))
+    /// A text that is not TOML.
+    pub(crate) fn of_syntax(file: &str, text: &str, error: &toml::de::Error) -> Self {
+        let offset = error.span().map(|span| span.start);
+        let what = match offset.and_then(|offset| odd_character(text, offset)) {
+            // The parser takes numbers of any size.
+            _ if DeTable::parse(text).is_ok() => {
+                "this number is too large for TOML; write a seed in quotation marks".into()
+            }
+            Some(odd) => odd.into(),
+            None => error.message().replace('\n', ", "),
+        };
+        Self::at(file, text, offset, what)
     }
 }
 
@@ -64,17 +71,6 @@ pub(crate) fn of_programs(has_programs: bool, table: &str, keys: &[(&str, bool)]
     given.map_or(Ok(()), |(key, _)| wrong(format!("{table}.{key}"), format!("only programs have `{key}`")))
 }
 
-/// The start of the step whose keys do not fit together, if that is the error. The TOML reader points at the first step.
-fn wrong_step(text: &str, error: &toml::de::Error) -> Option<usize> {
-    let file = toml::de::DeTable::parse(text).ok()?;
-    let has_error = |step: &&toml::Spanned<toml::de::DeValue<'_>>| {
-        let read =
-            <crate::step::Step as serde::Deserialize>::deserialize(toml::de::ValueDeserializer::from((*step).clone()));
-        read.is_err_and(|own| own.span().is_none() && own.message() == error.message())
-    };
-    Some(file.get_ref().get("step")?.get_ref().as_array()?.iter().find(has_error)?.span().start)
-}
-
 /// Line and column of a byte of a text, from 1.
 fn place(text: &str, offset: usize) -> String {
     let before = &text[..offset.min(text.len())];
@@ -94,32 +90,6 @@ fn shown(text: &str, offset: usize) -> String {
     format!("\n{number:>4} | {line}\n     | {:column$}^", "")
 }
 
-/// The cause of an error in a line of a cluster file, if it is one that newcomers often make.
-fn usual_mistake(text: &str, offset: usize) -> Option<&'static str> {
-    let start = text[..offset.min(text.len())].rfind('\n').map_or(0, |end| end + 1);
-    let line = text[start..].lines().next()?.split('#').next()?.replace(' ', "");
-    let table = text[..start].lines().map(str::trim).rfind(|line| line.starts_with('[')).unwrap_or_default();
-    let (key, value) = line.trim().split_once('=').unwrap_or((line.trim(), ""));
-    Some(match (table, key) {
-        (_, "[[program]]") => "write [program]; tables [[program.other]] follow it if some servers run another program",
-        (_, "[[setup]]") => "expected one table, [setup]",
-        ("[program]" | "[client]", "nodes") if value.parse::<u32>().is_ok() => {
-            "the number of servers belongs at the top of the file, before the first table"
-        }
-        ("[clients]", "protocol" | "go" | "go_test" | "rust" | "wasm") => "the table of a client program is [client]",
-        (_, "log" | "log.built_in") if value == "false" => {
-            "to switch the built-in rules off, write log.built_in = \"off\""
-        }
-        ("[clock]", "date") | (_, "clock.date") if !value.starts_with(['"', '\'']) => {
-            "write the date in quotation marks"
-        }
-        ("[[step]]", "after") if value.starts_with(['"', '\'']) => {
-            "`after` is a number of events; for a time after the previous step, write `then`"
-        }
-        _ => return None,
-    })
-}
-
 /// The likely cause of an error in a line, if an editor or a web page put a character there that TOML does not know.
 fn odd_character(text: &str, offset: usize) -> Option<&'static str> {
     let start = text[..offset.min(text.len())].rfind('\n').map_or(0, |end| end + 1);
@@ -134,30 +104,6 @@ fn odd_character(text: &str, offset: usize) -> Option<&'static str> {
     } else {
         None
     }
-}
-
-/// A message of the TOML reader, without names of Rust types.
-pub(super) fn in_words(message: &str) -> String {
-    if let Some(what) = unknown_key(message) {
-        return what;
-    }
-    let mut words = message.replace('\n', ", ");
-    words = words.replace("expected u8", "expected a whole number from 0 to 255");
-    for number in ["u32", "u64", "i32", "i64"] {
-        words = words.replace(&format!("expected {number}"), "expected a whole number from 0");
-    }
-    words = words.replace("expected a string", "expected a text in quotation marks");
-    match words.split_once("expected struct ") {
-        Some((what, _)) => format!("{what}expected a table"),
-        None => words,
-    }
-}
-
-/// The answer to an unknown key, for the message of the TOML reader that lists all keys.
-fn unknown_key(message: &str) -> Option<String> {
-    let (key, known) = message.strip_prefix("unknown field `")?.split_once("`, expected ")?;
-    let known: Vec<&str> = known.split('`').skip(1).step_by(2).collect();
-    Some(format!("unknown key `{key}`; {}", alternatives(key, &known)))
 }
 
 /// The known names that are most similar to this one, if somebody could have meant them. Case, spaces and hyphens do not
@@ -181,7 +127,7 @@ pub fn nearest<'a>(name: &str, known: impl IntoIterator<Item = &'a str>) -> Opti
 const FEW: usize = 8;
 
 /// All names, or the one that somebody probably meant if there are many.
-fn alternatives(name: &str, known: &[&str]) -> String {
+pub(crate) fn alternatives(name: &str, known: &[&str]) -> String {
     let similar = if known.len() > FEW { similar(name, known.iter().copied()) } else { Vec::new() };
     if similar.is_empty() {
         format!("available: {}", known.join(", "))
@@ -197,26 +143,22 @@ pub(crate) fn unknown(what: &str, name: &str, known: &[&str]) -> String {
 
 /// The place of a key in a text: `clients.count`, or `step.2` for the third step.
 pub fn find(text: &str, path: &str) -> Option<usize> {
-    use toml::de::{DeTable, DeValue};
-    let root = DeTable::parse(text).ok()?;
-    let mut table = root.get_ref();
-    let mut place = None;
-    let mut parts = path.split('.').peekable();
-    while let Some(part) = parts.next() {
-        let (key, value) = table.get_key_value(part)?;
-        place = Some(key.span().start);
-        let mut value = value;
-        if let (DeValue::Array(list), Some(number)) = (value.get_ref(), parts.peek()) {
-            value = list.get(number.parse::<usize>().ok()?)?;
-            place = Some(value.span().start);
-            parts.next();
-        }
-        match value.get_ref() {
-            DeValue::Table(inner) => table = inner,
+    locate(text, &mut path.split('.')).map(|(key, _)| key)
+}
+
+/// The places of a key and of its value. A path ends early at a value that has no parts.
+pub(crate) fn locate(text: &str, path: &mut dyn Iterator<Item = &str>) -> Option<(usize, usize)> {
+    let root = DeValue::Table(DeTable::parse(text).ok()?.into_inner());
+    let (mut outer, mut places) = (&root, None);
+    for part in path {
+        let (key, value) = match outer {
+            DeValue::Table(table) => table.get_key_value(part).map(|(key, value)| (key.span(), value))?,
+            DeValue::Array(list) => list.get(part.parse::<usize>().ok()?).map(|item| (item.span(), item))?,
             _ => break,
-        }
+        };
+        (outer, places) = (value.get_ref(), Some((key.start, value.span().start)));
     }
-    place
+    places
 }
 
 #[cfg(test)]
@@ -241,13 +183,5 @@ mod tests {
             assert_eq!(unknown("fault", name, &known), format!("there is no fault {name:?}; did you mean {near}?"));
         }
         assert_eq!(unknown("fault", "c", &known[..2]), "there is no fault \"c\"; available: crash, partition");
-    }
-
-    #[test]
-    fn messages_of_the_reader_name_no_rust() {
-        let long = "unknown field `crahs`, expected one of `a`, `b`, `c`, `d`, `e`, `f`, `g`, `from`, `crash`";
-        assert_eq!(in_words(long), "unknown key `crahs`; did you mean crash?");
-        assert_eq!(in_words("unknown field `x`, expected `go` or `wasm`"), "unknown key `x`; available: go, wasm");
-        assert_eq!(in_words("expected a string"), "expected a text in quotation marks");
     }
 }

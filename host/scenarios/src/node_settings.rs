@@ -57,6 +57,11 @@ const COMMANDS_IN_ARENA: u64 = 64;
 /// Room for the other parts of a command with a value: its key, client and number.
 const COMMAND_HEAD_BYTES: u64 = 64;
 
+/// Returns the names of the settings.
+pub(crate) fn names() -> impl Iterator<Item = &'static str> {
+    SETTINGS.iter().map(|(name, _)| *name)
+}
+
 fn kind(key: &str) -> Option<Kind> {
     SETTINGS.iter().find(|(known, _)| *known == key).map(|(_, kind)| *kind)
 }

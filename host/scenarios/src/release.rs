@@ -96,7 +96,7 @@ impl Release {
             .or_else(|| both(&|library| library.read("", "", None, profile)))?;
         let [changed, today, mut then] = [scenario, &today, &then].map(toml::Table::try_from);
         rebase(&today.ok()?, &changed.ok()?, then.as_mut().ok()?);
-        then.ok()?.try_into().ok()
+        crate::reader::read(&then.ok()?.into()).ok()
     }
 
     /// The SHA-256 of its guests for a scenario, in the order of [`Scenario::guests`]. `None` if it lacks one of them.

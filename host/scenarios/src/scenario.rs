@@ -1,9 +1,12 @@
 //! A scenario has one field for each key of its file. `read` fills them in, and `check` finds values that do not fit together.
 
 mod check;
+mod hints;
 mod read;
+mod unused;
 
 pub(crate) use read::lay;
+pub use unused::SHRUNK_MARK;
 
 use crate::expectation::Expect;
 use crate::step::Step;

@@ -1,13 +1,12 @@
 //! The seed in a scenario file. It is not part of the scenario: a plan has the scenario and the seed separately.
 
-use super::Scenario;
+use crate::reader::{Misfit, read};
 use serde::de::{self, Deserialize, Deserializer, Visitor};
 use std::fmt;
 use toml::Table;
-use toml::de::{DeTable, ValueDeserializer};
 
 /// The key.
-const KEY: &str = "seed";
+pub(crate) const KEY: &str = "seed";
 
 /// The largest number that TOML can write.
 const NUMBER_MAX: u64 = i64::MAX.unsigned_abs();
@@ -43,19 +42,10 @@ impl<'de> Deserialize<'de> for Seed {
     }
 }
 
-/// Reads a file without its seed and its switches, but checks the seed.
-pub(super) fn without(text: &str) -> Result<Scenario, toml::de::Error> {
-    let mut file = DeTable::parse(text)?;
-    if let Some(seed) = file.get_mut().remove(KEY) {
-        Seed::deserialize(ValueDeserializer::from(seed))?;
-    }
-    super::switches::removed(file.get_mut());
-    Scenario::deserialize(toml::Deserializer::from(file))
-}
-
 /// Removes the seed from a file and returns it.
-pub(super) fn taken(file: &mut Table) -> Result<Option<u64>, toml::de::Error> {
-    file.remove(KEY).map(|seed| Seed::deserialize(seed).map(|Seed(seed)| seed)).transpose()
+pub(super) fn taken(file: &mut Table) -> Result<Option<u64>, Misfit> {
+    let Some(value) = file.remove(KEY) else { return Ok(None) };
+    read(&value).map(|Seed(seed)| Some(seed)).map_err(|misfit| misfit.under(KEY, &value))
 }
 
 /// Writes a seed to a file.
@@ -67,7 +57,8 @@ pub fn put(seed: u64, file: &mut Table) {
 
 #[cfg(test)]
 mod tests {
-    use super::{Scenario, Table, put};
+    use super::{Table, put};
+    use crate::Scenario;
 
     fn seed(text: &str, variant: Option<&str>) -> Result<Option<u64>, String> {
         let read = Scenario::read_seeded("a", text, variant, None);

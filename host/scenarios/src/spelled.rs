@@ -52,6 +52,25 @@ impl<T> Serialize for Spelled<T> {
 
 impl<'de, T: Value> Deserialize<'de> for Spelled<T> {
     fn deserialize<D: Deserializer<'de>>(from: D) -> Result<Self, D::Error> {
-        raftbox_event::units::from_text(from, T::EXPECTED)
+        from_text(from, T::EXPECTED)
     }
+}
+
+/// Reads a value from a text, if the errors of its type are whole sentences.
+pub(crate) fn from_text<'de, D: Deserializer<'de>, T: FromStr<Err = String>>(
+    from: D,
+    expected: &'static str,
+) -> Result<T, D::Error> {
+    struct Text(String);
+
+    impl FromStr for Text {
+        type Err = String;
+
+        fn from_str(text: &str) -> Result<Self, String> {
+            Ok(Self(text.into()))
+        }
+    }
+
+    let Text(text) = raftbox_event::units::from_text(from, expected)?;
+    text.parse().map_err(serde::de::Error::custom)
 }

@@ -4,7 +4,6 @@
 //! A kind that is off stays in the scenario, with its name in `faults.without`. So a seed mixes the other kinds as before.
 
 use crate::Faults;
-use toml::de::{DeTable, DeValue};
 use toml::{Table, Value};
 
 /// The table of random faults.
@@ -13,13 +12,9 @@ const FAULTS: &str = "faults";
 const WITHOUT: &str = "without";
 
 /// Removes the switches from a file that is read without its profile, so that the rest can be checked.
-pub(super) fn removed(file: &mut DeTable<'_>) {
-    if let Some(DeValue::Table(faults)) = file.get_mut(FAULTS).map(toml::Spanned::get_mut) {
-        for &kind in Faults::KINDS {
-            if faults.get(kind).is_some_and(|value| value.get_ref().is_bool()) {
-                faults.remove(kind);
-            }
-        }
+pub(super) fn removed(file: &mut Table) {
+    if let Some(Value::Table(faults)) = file.get_mut(FAULTS) {
+        faults.retain(|key, value| !(value.is_bool() && Faults::KINDS.contains(&key)));
     }
 }
 

@@ -10,6 +10,7 @@ use crate::environment::quoted;
 use clap::ValueHint;
 use raftbox_event::printable;
 use raftbox_event::trace::Keep;
+use raftbox_scenario::SHRUNK_MARK;
 use raftbox_scenario::plan::Header;
 use raftbox_scenario::release;
 use raftbox_tools::hunt::{cores, judge};
@@ -99,9 +100,6 @@ fn check_property(property: &str, nodes: &Nodes, header: &Header) -> Result<(), 
     let violated = if violated.is_empty() { "no property".to_owned() } else { violated.join(", ") };
     Err(wrong(format!("--property {property}: {what}; the run violates {violated}")))
 }
-
-/// The start of each file with a shrunk cluster.
-const SHRUNK_MARK: &str = "# It violates ";
 
 /// The place for the shrunk runs of a search.
 #[derive(Clone, Copy)]

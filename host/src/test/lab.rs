@@ -6,6 +6,8 @@ use raftbox_course::faults::{Plan, VARIABLE};
 use raftbox_course::{Names, Options, Report, Watcher};
 use raftbox_event::Micros;
 use raftbox_programs::{Ending, Failure, Monitor, Outcome as Run, Program, Schedule, Settings};
+use raftbox_scenario::mistake::{Mistake, find};
+use raftbox_scenario::reader::read_file;
 use raftbox_tools::error::wrong;
 use std::collections::BTreeMap;
 use std::path::Path;
@@ -53,11 +55,12 @@ impl Steps {
 pub(super) fn names(Settings { environment, disk, .. }: &Settings) -> Result<Names, Error> {
     let folder = environment.iter().find(|(name, _)| name == "PWD").map_or("", |(_, folder)| folder);
     let (file, mut names) = (Path::new(folder).join(Names::FILE), Names::default());
-    let mistake = |what: String| wrong(format!("{}: {}", file.display(), what.trim_end()));
-    let text =
-        String::from_utf8(disk.read(&file)).map_err(|_| mistake("this is not UTF-8; save it as UTF-8".into()))?;
-    let given: BTreeMap<String, String> = toml::from_str(&text).map_err(|error| mistake(error.to_string()))?;
-    given.iter().try_for_each(|(key, name)| names.add(key, name)).map_err(mistake)?;
+    let text = String::from_utf8(disk.read(&file))
+        .map_err(|_| wrong(format!("{}: this is not UTF-8; save it as UTF-8", file.display())))?;
+    let (path, placed) = (file.to_string_lossy(), |mistake: Mistake| wrong(mistake.to_string()));
+    for (key, name) in read_file::<BTreeMap<String, String>>(&path, &text).map_err(placed)? {
+        names.add(&key, &name).map_err(|what| placed(Mistake::at(&path, &text, find(&text, &key), what)))?;
+    }
     Ok(names)
 }
 

@@ -132,5 +132,5 @@ fn a_lab_without_a_module_and_with_other_names_needs_one_line() {
     assert!(said.contains("one-durable-vote") && !said.contains("warning"), "{said}");
     fs::write(folder.join("raftbox.toml"), "granted = \"Yes\"").unwrap();
     let (said, code) = run();
-    assert!(code == 2 && said.contains("raftbox.toml: unknown key \"granted\""), "{said}");
+    assert!(code == 2 && said.contains("raftbox.toml:1:1: unknown key \"granted\""), "{said}");
 }

@@ -4,6 +4,7 @@ use super::{Focus, LESSONS, Lesson, Shown};
 use crate::expectation::Expect;
 use crate::fact::Fact;
 use crate::mistake::find;
+use crate::reader::{parse, read_table};
 use crate::{Mistake, Scenario};
 use raftbox_event::Micros;
 use raftbox_event::units::Span;
@@ -108,15 +109,14 @@ impl LessonFile {
     }
 
     fn with_scenario(path: &str, text: &str, scenario: Option<&str>) -> Result<Self, Mistake> {
-        let of_toml = |error| Mistake::of_toml(path, text, &error);
-        let mut table = DeTable::parse(text).map_err(of_toml)?;
-        if !table.get_ref().contains_key("title") {
+        let mut table = parse(path, text)?;
+        if !table.contains_key("title") {
             let what = "a lesson needs a `title`. If this file is a scenario, `raftbox run` runs it";
             return Err(Mistake::at(path, text, None, what.into()));
         }
-        let added = Added::deserialize(toml::Deserializer::from(table.clone())).map_err(of_toml)?;
-        table.get_mut().remove("scenario");
-        let mut lesson = Lesson::deserialize(toml::Deserializer::from(table)).map_err(of_toml)?;
+        let added: Added = read_table(path, text, table.clone())?;
+        table.remove("scenario");
+        let mut lesson: Lesson = read_table(path, text, table)?;
         if lesson.watch.is_empty() {
             let own = lesson.step.iter().filter(|step| lesson.variant(step).is_none());
             lesson.watch = own.map(|step| format!("{}. {}", step.title, step.text)).collect();

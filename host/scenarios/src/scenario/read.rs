@@ -1,7 +1,9 @@
 //! Reads a scenario from TOML: the file over its profile, and a variant over the file.
 
-use crate::mistake::{Mistake, WrongKey, find, in_words, unknown};
-use crate::{PROFILES, Program, Scenario, profile_text, seed, switches, variant};
+use super::{SHRUNK_MARK, hints};
+use crate::mistake::{Mistake, WrongKey, find, unknown};
+use crate::reader::{self, Misfit, Part};
+use crate::{OwnFile, PROFILES, Program, Scenario, profile_text, seed, switches, variant};
 
 /// Merges `over` into `under`: tables are merged, other values replace the old ones.
 pub(crate) fn lay(under: &mut toml::Table, over: &toml::Table) {
@@ -41,7 +43,11 @@ impl Scenario {
         variant: Option<&str>,
         profile: Option<&str>,
     ) -> Result<(Self, Option<u64>), Mistake> {
-        Self::read_over(PROFILES, file, text, variant, profile)
+        let (scenario, seed) = Self::read_over(PROFILES, file, text, variant, profile)?;
+        if !text.starts_with(SHRUNK_MARK) {
+            scenario.refuse_unused_keys(file, OwnFile { text, variant })?;
+        }
+        Ok((scenario, seed))
     }
 
     /// Reads a variant of a scenario, or the scenario itself, with one of these profiles, and the seed.
@@ -53,10 +59,7 @@ impl Scenario {
         profile: Option<&str>,
     ) -> Result<(Self, Option<u64>), Mistake> {
         let (scenario, seed) = Self::parse(profiles, file, text, variant, profile)?;
-        scenario.check_new().map_err(|WrongKey { key, what }| match variant {
-            Some(variant) => in_variant(file, text, variant, &what),
-            None => Mistake::at(file, text, find(text, &key), what),
-        })?;
+        scenario.check_new().map_err(|wrong| placed(file, OwnFile { text, variant }, wrong))?;
         Ok((scenario, seed))
     }
 
@@ -69,15 +72,16 @@ impl Scenario {
         profile: Option<&str>,
     ) -> Result<(Self, Option<u64>), Mistake> {
         let mistake = |offset: Option<usize>, what: String| Mistake::at(file, text, offset, what);
-        let told = |error: &toml::de::Error| Mistake::of_toml(file, text, error);
-        // The file is first read without its profile, so that mistakes in a single line are reported with their place.
-        let alone = seed::without(text).map_err(|error| told(&error))?;
+        let mut own = reader::parse(file, text)?;
+        // The file must be valid without its profile and its variants.
+        let mut alone = own.clone();
+        switches::removed(&mut alone);
+        let unfit = |misfit: Misfit| mistake(misfit.offset(text, &[]), hints::describe(&misfit));
+        let (alone, _) = Self::of_table(alone).map_err(unfit)?;
         let name = profile.unwrap_or(&alone.profile);
-        let offset = text.find("profile").filter(|_| profile.is_none());
-        let base = profile_text(profiles, name).map_err(|what| mistake(offset, what))?;
-        let table = |text: &str| toml::from_str::<toml::Table>(text).map_err(|error| told(&error));
-        let mut whole = table(base)?;
-        let mut own = table(text)?;
+        let base = profile_text(profiles, name)
+            .map_err(|what| mistake(find(text, "profile").filter(|_| profile.is_none()), what))?;
+        let mut whole = reader::parse(name, base)?;
         let variants = variant::taken(&mut own).map_err(|what| mistake(find(text, "variant"), what))?;
         let switched = |key: String, kind: &str| {
             let what = format!("the profile does not have {kind}, so true is not enough; describe it with a table");
@@ -114,18 +118,52 @@ impl Scenario {
             whole.insert("name".into(), variant::whole(&alone.name, variant).into());
         }
         whole.insert("profile".into(), name.into());
-        let unfit = |error: toml::de::Error| match variant {
-            Some(variant) => in_variant(file, text, variant, &in_words(error.message())),
-            None => mistake(None, in_words(error.message())),
+        Self::of_table(whole).map_err(|mut misfit| {
+            let Some(variant) = variant else { return unfit(misfit) };
+            // The steps of a variant follow those of the file.
+            if let [Part::Key(key), Part::Item(place), ..] = &mut misfit.path[..]
+                && key == "step"
+            {
+                *place = place.saturating_sub(alone.step.len());
+            }
+            in_variant(file, text, variant, misfit.offset(text, &["variant", variant]), &hints::describe(&misfit))
+        })
+    }
+
+    fn of_table(mut table: toml::Table) -> Result<(Self, Option<u64>), Misfit> {
+        let seed = seed::taken(&mut table)?;
+        Ok((reader::read(&table.into())?, seed))
+    }
+
+    /// Refuses a key that has no effect here, unless the file shares it with a variant in which it has one.
+    fn refuse_unused_keys(&self, file: &str, own: OwnFile<'_>) -> Result<(), Mistake> {
+        let OwnFile { text, variant } = own;
+        let is_used_in = |variant: Option<&str>, wrong: &WrongKey| {
+            let other = Self::read_over(PROFILES, file, text, variant, None);
+            other.is_ok_and(|(other, _)| !other.unused_keys(OwnFile { text, variant }).contains(wrong))
         };
-        let seed = seed::taken(&mut whole).map_err(unfit)?;
-        Ok((whole.try_into().map_err(unfit)?, seed))
+        let is_used_elsewhere = |wrong: &WrongKey| {
+            let is_shared = variant.is_none_or(|name| find(text, &format!("variant.{name}.{}", wrong.key)).is_none());
+            let in_a_variant = || variant::variants("", text).iter().any(|one| is_used_in(Some(&one.name), wrong));
+            is_shared && (is_used_in(None, wrong) || in_a_variant())
+        };
+        let unused = self.unused_keys(own).into_iter().find(|wrong| !is_used_elsewhere(wrong));
+        unused.map_or(Ok(()), |wrong| Err(placed(file, own, wrong)))
     }
 }
 
-/// Returns a mistake at the table of a variant.
-fn in_variant(file: &str, text: &str, variant: &str, what: &str) -> Mistake {
-    Mistake::at(file, text, find(text, &format!("variant.{variant}")), format!("variant {variant}: {what}"))
+/// Returns the mistake of a key, with its place.
+fn placed(file: &str, OwnFile { text, variant }: OwnFile<'_>, WrongKey { key, what }: WrongKey) -> Mistake {
+    let Some(variant) = variant else { return Mistake::at(file, text, find(text, &key), what) };
+    // The numbers of steps count those of the file too.
+    let own = find(text, &format!("variant.{variant}.{key}")).filter(|_| !key.starts_with("step."));
+    in_variant(file, text, variant, own, &what)
+}
+
+/// Returns a mistake in a variant: at this place, or else at its table.
+fn in_variant(file: &str, text: &str, variant: &str, offset: Option<usize>, what: &str) -> Mistake {
+    let offset = offset.or_else(|| find(text, &format!("variant.{variant}")));
+    Mistake::at(file, text, offset, format!("variant {variant}: {what}"))
 }
 
 #[cfg(test)]

@@ -13,6 +13,8 @@ const CLUSTER: &str = r#"
     step = [{ at = "1s", do = "kill", node = "S1" }]
 
     [faults]
+    rot = { every = "1s" }
+    sync_fails = { every = "1s", lasts = "1s" }
     kill = { every = "1s", lasts = "1s" }
     terminate = { every = "2s", lasts = "1s" }
     blackout = { every = "3s", lasts = "1s" }

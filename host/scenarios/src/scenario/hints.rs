@@ -1,0 +1,53 @@
+//! Words a key or a value that does not fit a scenario, with the facts that its types lack.
+
+use crate::reader::{Kind, Misfit, Part, tables};
+use crate::{Scenario, node_settings, seed};
+
+/// All programs have one type. These are the keys of `[program]`, and `[client]` has the others.
+const OF_SERVERS: [&str; 13] =
+    ["go", "go_test", "wasm", "rust", "flags", "args", "env", "files", "log", "without", "other", "start", "restart"];
+
+pub(super) fn describe(misfit: &Misfit) -> String {
+    // The page reads only texts that raftbox wrote.
+    if cfg!(target_family = "wasm") {
+        return format!("{} is not valid", misfit.key());
+    }
+    let hint = match (&misfit.kind, misfit.key().as_str()) {
+        (Kind::Form(_), "program") => "tables [[program.other]] follow it if some servers run another program",
+        (Kind::Form(_), "program.nodes" | "client.nodes") => {
+            "the number of servers belongs at the top of the file, before the first table"
+        }
+        (Kind::Form(_), "program.log" | "program.log.built_in") => {
+            "log.built_in = \"off\" switches the built-in rules off"
+        }
+        (Kind::Form(_), "step.after") => {
+            return "`after` is a number of events; for a time after the previous step, write `then`".into();
+        }
+        (Kind::Unknown(_), "clients.protocol" | "clients.go" | "clients.go_test" | "clients.rust" | "clients.wasm") => {
+            return "the table of a client program is [client]".into();
+        }
+        (Kind::Unknown(_) | Kind::Missing(_), _) => return with_tables(misfit),
+        _ => return misfit.to_string(),
+    };
+    format!("{misfit}; {hint}")
+}
+
+fn with_tables(misfit: &Misfit) -> String {
+    let mut tables = tables::<Scenario>();
+    for table in &mut tables {
+        let Some((Part::Key(top), rest)) = table.path.split_first() else {
+            table.add([seed::KEY]);
+            continue;
+        };
+        match (top.as_str(), rest) {
+            ("node", []) => table.add(node_settings::names()),
+            ("program", []) => table.keys.retain(|(key, _)| OF_SERVERS.contains(key)),
+            ("client", []) => table.keys.retain(|(key, _)| !OF_SERVERS.contains(key) && *key != "boot"),
+            ("client", [Part::Key(inner), ..]) if inner != "other" => {}
+            ("program", _) => table.keys.retain(|(key, _)| *key == "boot"),
+            ("client" | "setup", _) => table.keys.clear(),
+            _ => {}
+        }
+    }
+    misfit.describe(&tables)
+}

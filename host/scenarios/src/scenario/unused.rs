@@ -1,0 +1,165 @@
+//! Finds the keys of a user's file that can have no effect. With them, a run would test less than the file says.
+
+use crate::fact::{Fact, OfNode, Quantity};
+use crate::mistake::WrongKey;
+use crate::step::{Act, Damage};
+use crate::swarm::FAULTS_OF_GUESTS;
+use crate::{OwnFile, PROFILES, ProgramKey, Scenario, Setting};
+
+/// The start of a file that `shrink` wrote. Such a file can keep a key whose fault was not needed.
+pub const SHRUNK_MARK: &str = "# It violates ";
+
+/// The properties of guests that a cluster of programs has too.
+const SHARED_PROPERTIES: [&str; 5] =
+    ["election-safety", "state-machine-safety", "linearizability", "member-catches-up", "liveness"];
+
+/// Keys, each with the reason why it has no effect.
+#[derive(Default)]
+struct Unused(Vec<WrongKey>);
+
+impl Unused {
+    fn add(&mut self, is_unused: bool, key: &str, why: &str) {
+        if is_unused {
+            self.0.push(WrongKey { key: key.into(), what: format!("this has no effect: {why}") });
+        }
+    }
+}
+
+impl Scenario {
+    /// Returns the keys that a file writes, and that have no effect in this scenario.
+    pub(super) fn unused_keys(&self, own: OwnFile<'_>) -> Vec<WrongKey> {
+        let mut unused = Unused::default();
+        self.unused_in_network(own, &mut unused);
+        self.unused_in_settings(own, &mut unused);
+        if self.has_programs() {
+            self.unused_by_programs(&mut unused);
+            self.unused_facts(&mut unused);
+        }
+        // `members = false` asks for nothing.
+        let is_off = |key: &str| self.faults.without.iter().any(|kind| key.strip_prefix("faults.") == Some(kind));
+        unused.0.retain(|WrongKey { key, .. }| own.has(key) && !is_off(key));
+        unused.0
+    }
+
+    fn unused_in_network(&self, own: OwnFile<'_>, unused: &mut Unused) {
+        let (network, usual) = (&self.network, crate::Network::default());
+        let is_in_order = network.reorder.is_never() && network.duplicate.is_never();
+        for (key, is_alone, needed, example) in [
+            ("queue", !network.queue.is_zero() && network.bandwidth.is_zero(), "bandwidth", "1MiB"),
+            ("spike", !network.spike.is_never() && network.spike_delay.is_zero(), "spike_delay", "200ms"),
+            ("spike_delay", !network.spike_delay.is_zero() && network.spike.is_never(), "spike", "1/50"),
+            ("late_delay", network.late_delay != usual.late_delay && network.late.is_never(), "late", "1/50"),
+            ("reorder_delay", network.reorder_delay != usual.reorder_delay && is_in_order, "reorder", "1/50"),
+        ] {
+            // A file that writes `spike = 0` means it.
+            let is_unused = is_alone && !own.has(&format!("network.{needed}"));
+            let why = format!("`{key}` needs `{needed}`, for example {needed} = {example:?}");
+            unused.add(is_unused, &format!("network.{key}"), &why);
+        }
+    }
+
+    fn unused_in_settings(&self, own: OwnFile<'_>, unused: &mut Unused) {
+        // A guest gets any key of [node], and can ignore it.
+        let is_profile = |value: &Setting| PROFILES.iter().any(|(name, _)| *name == value.to_string());
+        for (key, value) in &self.node {
+            let is_misplaced = matches!(key.as_str(), "for" | "settle") || key == "profile" && is_profile(value);
+            let why = format!("`{key}` belongs at the top of the file, before the first table");
+            unused.add(is_misplaced && !self.passes_on(key), &format!("node.{key}"), &why);
+            if self.draw.get(key).is_some_and(|values| !values.is_empty()) {
+                let fixer = if own.has(&format!("node.{key}")) { "[node]" } else { "the profile" };
+                unused.add(true, &format!("draw.{key}"), &format!("{fixer} sets `{key}`, so no seed draws it"));
+            }
+        }
+        for (place, version) in self.version.iter().enumerate() {
+            let why = "a version needs nodes, for example [\"S1\"]";
+            unused.add(version.nodes.is_empty(), &format!("version.{place}.nodes"), why);
+        }
+        let ([_, _, gets, ..], [_, modes @ ..]) = (self.clients.mix, self.clients.reads);
+        let why = "clients never read, because the 3rd weight of `mix` is 0";
+        unused.add(gets == 0 && modes != [0; 3] && !self.clients.simple, "clients.reads", why);
+    }
+
+    fn unused_by_programs(&self, unused: &mut Unused) {
+        let acts = || self.step.iter().map(|step| &step.act);
+        let rots = self.faults.has("rot") || acts().any(|act| matches!(act, Act::Disk(_, Damage::Rot(_))));
+        let why = "`rot` in [disk] only chooses the files; add rot = { every = \"5s\" } to [faults]";
+        unused.add(!self.disk.rot.is_empty() && !rots, "disk.rot", why);
+        let fails = self.faults.has("sync_fails") || acts().any(|act| matches!(act, Act::Fail(_)));
+        let why = "no sync fails; add sync_fails = { every = \"5s\", lasts = \"1s\" } to [faults]";
+        unused.add(self.disk.stale_cache && !fails, "disk.stale_cache", why);
+        for kind in FAULTS_OF_GUESTS {
+            let why = format!("only Raft guests have the fault {kind}; `admin` in [client] sends such requests");
+            unused.add(self.faults.has(kind), &format!("faults.{kind}"), &why);
+        }
+        for key in ["arena", "clients", "guest", "version", "voters", "expect.no_op"] {
+            unused.add(true, key, &format!("only Raft guests have `{key}`"));
+        }
+        for property in self.expect.iter().flat_map(|expect| &expect.violates) {
+            let why = format!("only Raft guests can violate {property}; available: {}", SHARED_PROPERTIES.join(", "));
+            unused.add(!SHARED_PROPERTIES.contains(&property.as_str()), "expect.violates", &why);
+        }
+        let used = Vec::from_iter(self.machines().flat_map(|node| self.programs_of(node)).map(|(_, place)| place));
+        for (place, (key, _)) in self.programs().enumerate() {
+            let is_other = matches!(key, ProgramKey::OtherServer(_) | ProgramKey::OtherClient(_));
+            let why = "later tables name all its nodes, so no machine runs this program";
+            unused.add(is_other && !used.contains(&place), &key.to_string(), why);
+        }
+    }
+
+    /// Adds the facts about quantities that the logs of programs never report.
+    fn unused_facts(&self, unused: &mut Unused) {
+        let is_of_guests = |quantity| match quantity {
+            Quantity::Node(of, _) => !matches!(of, OfNode::Term | OfNode::Role | OfNode::Leader | OfNode::Commit),
+            Quantity::Entry(..) | Quantity::Answer(_) => true,
+            Quantity::Winner(_) | Quantity::Elections | Quantity::Leaderless | Quantity::Lines(_) => false,
+        };
+        let mut add = |key: String, fact: &Fact| {
+            let known = "facts about programs know roles, terms, elections, commits and printed lines";
+            unused.add(fact.quantities().any(is_of_guests), &key, &format!("\"{fact}\" needs Raft guests; {known}"));
+        };
+        for (place, fact) in self.expect.iter().flat_map(|expect| &expect.facts).enumerate() {
+            add(format!("expect.facts.{place}"), fact);
+        }
+        for (place, step) in self.step.iter().enumerate() {
+            step.facts().for_each(|fact| add(format!("step.{place}"), fact));
+        }
+        self.faults.once.iter().for_each(|fact| add("faults.once".into(), fact));
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_key_without_effect_is_refused_and_its_twin_is_not() {
+        let other =
+            |node| format!("program.other = [{{ go = 'a', nodes = ['S1'] }}, {{ go = 'b', nodes = ['{node}'] }}]");
+        let of_programs = [
+            ("disk.rot = ['*']", "disk.rot = ['*']\nfaults.rot.every = '1s'"),
+            ("disk.rot = ['*']\nvariant.b.nodes = 1", "disk.rot = ['*']\nvariant.b.faults.rot.every = '1s'"),
+            ("disk.stale_cache = true", "disk.stale_cache = true\nprofile = 'chaos'"),
+            ("faults.members.every = '1s'", "profile = 'chaos'\nfaults.members = false"),
+            ("expect.facts = ['entries dropped by S1 = 0']", "expect.facts = ['term of S1 = 1']"),
+            ("expect.violates = ['log-matching']", "expect.violates = ['liveness']"),
+            ("expect.no_op = true", "[expect]"),
+            (&other("S1"), &other("S2")),
+        ];
+        let of_guests = [
+            ("network.queue = '1KiB'", "network = { queue = '1KiB', bandwidth = '1MiB' }"),
+            ("network.spike_delay = '1s'", "network = { spike_delay = '1s', spike = 0 }"),
+            ("node.profile = 'chaos'", "node.profile = 'fast'"),
+            ("draw.a = [1, 2]\nnode.a = 1", "draw.a = [1, 2]\nnode.b = 1"),
+            ("version = [{ nodes = [] }]", "version = [{ nodes = ['S1'] }]"),
+            ("clients.reads = [0, 1, 0, 0]\nclients.mix = [1, 0, 0, 0, 0, 0]", "clients.reads = [0, 1, 0, 0]"),
+        ];
+        for (head, pairs) in [("program.go = '.'", &of_programs[..]), ("", &of_guests)] {
+            for (unused, twin) in pairs {
+                let mistake = Scenario::read("a", &format!("{head}\n{unused}"), None).expect_err(unused);
+                assert!(mistake.place.starts_with(":2:") && mistake.what.contains("no effect"), "{mistake}");
+                Scenario::read("a", &format!("{head}\n{twin}"), None).unwrap();
+                Scenario::read("a", &format!("{SHRUNK_MARK}\n{head}\n{unused}"), None).unwrap();
+            }
+        }
+    }
+}
