@@ -101,8 +101,7 @@ impl Args {
 }
 
 /// Runs a node in all situations.
-pub(super) fn run(args: &Args, environment: &Environment, out: &mut dyn Write) -> Result<u8, Error> {
-    let out = &mut DeferredErrors::new(out);
+pub(super) fn run(args: &Args, environment: &Environment, out: &mut DeferredErrors<'_>) -> Result<u8, Error> {
     let cases = args.cases()?;
     let guests = Guests::read(&Scenario::default(), args.guest().map(PathBuf::as_path), environment)?;
     let mut compiled: BTreeMap<u64, Compiled> = BTreeMap::new();
@@ -129,7 +128,6 @@ pub(super) fn run(args: &Args, environment: &Environment, out: &mut dyn Write) -
     let ended = hunt.collect(begin, one, |new| results.follow(&new, &stop, out));
     results.finish(out)?;
     ended?;
-    out.finish()?;
     let broken = results.verdicts.iter().flatten().filter_map(|verdict| match verdict {
         Verdict::Violated(broken) => Some(broken),
         _ => None,
