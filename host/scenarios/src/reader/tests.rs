@@ -28,7 +28,7 @@ fn try_all<T: DeserializeOwned>(read_text: impl Fn(&str) -> Option<Mistake>) -> 
             // No key takes this type, so it also tests the whole way from a text.
             if value.is_float() {
                 let Mistake { place, what, .. } = read_text(&text).expect(&text);
-                assert!(!place.is_empty() && what.contains(&format!("{key} is ")), "{text}{what}");
+                assert!(!place.is_empty() && what.replace('`', "").contains(&format!("{key} is ")), "{text}{what}");
             }
         }
     }

@@ -4,8 +4,10 @@ use crate::reader::{Kind, Misfit, Part, tables};
 use crate::{Scenario, node_settings, seed};
 
 /// All programs have one type. These are the keys of `[program]`, and `[client]` has the others.
-const OF_SERVERS: [&str; 13] =
-    ["go", "go_test", "wasm", "rust", "flags", "args", "env", "files", "log", "without", "other", "start", "restart"];
+const OF_SERVERS: [&str; 14] = [
+    "go", "go_test", "wasm", "rust", "flags", "args", "env", "files", "log", "without", "other", "start", "restart",
+    "group",
+];
 
 pub(super) fn describe(misfit: &Misfit) -> String {
     // The page reads only texts that raftbox wrote.

@@ -65,10 +65,10 @@ impl Scenario {
             let is_misplaced = matches!(key.as_str(), "for" | "settle") || key == "profile" && is_profile(value);
             let why = format!("`{key}` belongs at the top of the file, before the first table");
             unused.add(is_misplaced && !self.passes_on(key), &format!("node.{key}"), &why);
-            if self.draw.get(key).is_some_and(|values| !values.is_empty()) {
-                let fixer = if own.has(&format!("node.{key}")) { "[node]" } else { "the profile" };
-                unused.add(true, &format!("draw.{key}"), &format!("{fixer} sets `{key}`, so no seed draws it"));
-            }
+            // A file that sets a drawn setting itself means to pin it.
+            let is_drawn = self.draw.get(key).is_some_and(|values| !values.is_empty());
+            let why = format!("the profile sets `{key}`, so no seed draws it; use another profile");
+            unused.add(is_drawn && !own.has(&format!("node.{key}")), &format!("draw.{key}"), &why);
         }
         for (place, version) in self.version.iter().enumerate() {
             let why = "a version needs nodes, for example [\"S1\"]";
@@ -149,7 +149,7 @@ mod tests {
             ("network.queue = '1KiB'", "network = { queue = '1KiB', bandwidth = '1MiB' }"),
             ("network.spike_delay = '1s'", "network = { spike_delay = '1s', spike = 0 }"),
             ("node.profile = 'chaos'", "node.profile = 'fast'"),
-            ("draw.a = [1, 2]\nnode.a = 1", "draw.a = [1, 2]\nnode.b = 1"),
+            ("draw.no_op = [true]\nprofile = 'scripted'", "draw.no_op = [true]\nnode.no_op = false"),
             ("version = [{ nodes = [] }]", "version = [{ nodes = ['S1'] }]"),
             ("clients.reads = [0, 1, 0, 0]\nclients.mix = [1, 0, 0, 0, 0, 0]", "clients.reads = [0, 1, 0, 0]"),
         ];
