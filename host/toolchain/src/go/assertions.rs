@@ -42,9 +42,12 @@ pub(super) fn declarations(source: &str) -> String {
     let alias = before.rsplit('\n').next().and_then(|line| line.split_whitespace().last());
     let (name, masked) = (alias.filter(|alias| *alias != "import").unwrap_or("assert"), code::masked(source));
     let mut lines = String::new();
-    for (function, kind) in [("Sometimes", "sometimes"), ("Reachable", "reachability")] {
+    for (function, kind) in [("Always", "always"), ("Sometimes", "sometimes"), ("Reachable", "reachability")] {
         for (place, _) in masked.match_indices(&format!("{name}.{function}")) {
             let start = masked[place..].find('(').map_or(masked.len(), |offset| place + offset + 1);
+            if masked[place..start].contains("OrUnreachable") {
+                continue;
+            }
             let line = |message: String| {
                 let fields = json!({ "assert_type": kind, "message": message, "hit": false, "must_hit": true });
                 format!("{}\n", json!({ "antithesis_assert": fields }))
@@ -89,12 +92,12 @@ mod tests {
         let calls = r#"
             sdk.Sometimes(f("a", 1) == "b", "a \"retry\"", nil); sdk.Always(true, "always", nil) // sdk.Reachable("no", nil)
             sdk.SometimesGreaterThan(a, b, `more`, map[string]any{"c": 1}); sdk.Reachable(constant, nil); g("other")
-            sdk.Reachable(
+            sdk.AlwaysOrUnreachable(true, "optional", nil); sdk.Reachable(
                 "the end", nil)"#;
         assert_eq!(declarations(calls), "");
         let lines = declarations(&format!("import (\n\tsdk \"{MODULE}/assert\"\n){calls}"));
         let read =
             |line| serde_json::from_str::<serde_json::Value>(line).unwrap()["antithesis_assert"]["message"].clone();
-        assert_eq!(Vec::from_iter(lines.lines().map(read)), ["a \"retry\"", "more", "the end"]);
+        assert_eq!(Vec::from_iter(lines.lines().map(read)), ["always", "a \"retry\"", "more", "the end"]);
     }
 }

@@ -3,7 +3,7 @@
 use super::code;
 
 /// The start of a failpoint as a comment.
-const COMMENT: &str = "// gofail: var ";
+const COMMENT: &str = "// gofail:";
 /// The text before the name of a failpoint after `gofail enable`.
 const ENABLED: &str = ", __fpErr := __fp_";
 
@@ -11,7 +11,10 @@ const ENABLED: &str = ", __fpErr := __fp_";
 fn name<'a>(line: &'a str, masked: &str) -> Option<&'a str> {
     let rest = match masked.trim_start() {
         code if code.len() == masked.len() => return None,
-        code if code.starts_with("//") => line.trim_start().strip_prefix(COMMENT)?,
+        code if code.starts_with("//") => {
+            let mut words = line.trim_start().strip_prefix(COMMENT)?.split_whitespace();
+            words.next().filter(|word| *word == "var").and(words.next())?
+        }
         code if code.starts_with("if ") && code.contains(ENABLED) => line.split_once(ENABLED)?.1,
         _ => return None,
     };
@@ -34,6 +37,13 @@ pub(super) fn enable(source: &str) -> Option<String> {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn any_spaces_can_separate_the_words() {
+        let of = |line| name(line, &code::masked(line));
+        assert_eq!([" // gofail:  var\ta int", " // gofail:var a int"].map(of), [Some("a"); 2]);
+        assert_eq!([" // gofail: variable a", " // gofail: label:"].map(of), [None; 2]);
+    }
 
     #[test]
     fn failpoints_in_code_get_a_call_and_others_do_not() {
