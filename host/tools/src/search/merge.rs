@@ -3,6 +3,7 @@
 use super::book::Line;
 use super::{About, Observer, Stop, Summary};
 use crate::error::{Error, wrong};
+use crate::hunt::causes::Tested;
 use crate::hunt::coverage::Coverage;
 use crate::hunt::ledger::{NO_RUN, lines, plan_of};
 use std::collections::{BTreeMap, BTreeSet};
@@ -29,7 +30,7 @@ pub fn read<'a>(ledgers: &'a [(String, String)]) -> Result<Vec<Merged<'a>>, Erro
     // The run of each command, and of each plan and name, with a ledger that has it.
     let mut current: BTreeMap<(String, String), (String, &str)> = BTreeMap::new();
     for (file, text) in ledgers {
-        let mut last = BTreeMap::new();
+        let mut last: BTreeMap<(String, String), (String, About)> = BTreeMap::new();
         for line in lines::<Line>(text) {
             let (text, Line { entry, search, covered, .. }) =
                 line.map_err(|line| match lines::<Line>(text).any(|line| line.is_ok()) {
@@ -41,12 +42,17 @@ pub fn read<'a>(ledgers: &'a [(String, String)]) -> Result<Vec<Merged<'a>>, Erro
                 merged.lines.insert(entry.seed, text);
             }
             covered.into_iter().for_each(|covered| merged.coverage.merge(&Coverage::of(entry.seed, covered)));
-            last.extend(search.map(|about| {
-                (about.command.as_ref().map_or_else(|| about.name.clone(), |words| words.concat()), (entry.run, about))
-            }));
+            let Some(about) = search else { continue };
+            let command = about.command.as_ref().map_or_else(|| about.name.clone(), |words| words.concat());
+            // One command can run several test programs. A failed build stands for all of them.
+            last.retain(|(other, _), (_, earlier)| {
+                *other != command || earlier.build.is_none() && about.build.is_none()
+            });
+            let program = if about.tested == Tested::Test { about.name.clone() } else { String::new() };
+            last.insert((command, program), (entry.run, about));
         }
         for (command, (run, about)) in last {
-            for key in [(command, String::new()), (about.scenario.0.clone(), plan_of(&run).to_owned())] {
+            for key in [command, (about.scenario.0.clone(), plan_of(&run).to_owned())] {
                 if let Some((_, other)) =
                     current.insert(key, (run.clone(), file)).filter(|(other, at)| *other != run && at != file)
                 {
