@@ -5,11 +5,13 @@
 //! | `build` | builds test programs |
 //! | `runner` | runs, judges and shrinks one of them |
 //! | `go` | runs each Go test alone, and finds the failed ones |
+//! | `count` | counts the tests that ran, for the scope |
 //! | `judge` | the interface for those who know more about a failure than its output |
 //! | `lab` | the judge for the Raft lab of a course, and raftbox's own faults in it |
 //! | `course` | shrinks those faults, and records a run for the page |
 
 pub(crate) mod build;
+pub(crate) mod count;
 mod course;
 mod go;
 mod judge;
@@ -19,11 +21,12 @@ mod runner;
 pub(crate) use build::{Binary, Language};
 pub(crate) use course::Fewest;
 pub(crate) use lab::Steps;
-pub(crate) use runner::{Reduced, Runner, Scheduling, See};
+pub(crate) use runner::{Compiled, Reduced, Runner, Scheduling, See};
 
 use crate::environment::{Environment, quoted, spaced};
 use crate::{Error, Outcome, Search, pack};
 use raftbox_sim::bug;
+use raftbox_toolchain::census::Census;
 use raftbox_toolchain::go::SCHEDULE;
 use raftbox_toolchain::go::flags::Flags;
 use raftbox_tools::error::wrong;
@@ -129,13 +132,21 @@ impl Test {
     fn build(&self) -> Result<Vec<Runner>, Error> {
         let environment = Environment::of_library();
         let (binaries, before, after) = self.binaries(&environment)?;
-        let runner =
-            |binary: Binary| binary.compile([before.clone(), after.clone()], Scheduling::default(), &environment);
-        let runners: Vec<Runner> =
-            binaries.into_iter().filter_map(|binary| runner(binary).transpose()).collect::<Result<_, _>>()?;
-        if runners.is_empty() {
-            return Err(wrong(format!("{}: there are no tests to run", self.path.display())));
+        let (mut runners, mut left_out) = (Vec::new(), Vec::new());
+        for binary in binaries {
+            match binary.compile([before.clone(), after.clone()], Scheduling::default(), &environment)? {
+                Compiled::Tests(mut runner) => {
+                    left_out.append(&mut runner.binary.left_out);
+                    runners.push(*runner);
+                }
+                Compiled::Nothing(tests) => left_out.extend(tests),
+            }
         }
+        let census = Census { ran: 0, left_out };
+        count::scope(&census).exceptions().iter().for_each(|line| eprintln!("warning: {line}"));
+        let first =
+            runners.first_mut().ok_or_else(|| wrong(format!("{}: there are no tests to run", self.path.display())))?;
+        first.binary.left_out = census.left_out;
         Ok(runners)
     }
 
@@ -150,12 +161,18 @@ impl Test {
         Search::new(self.built().map(|runners| Runner::subject(runners, "test", &|_, _| ())), seeds)
     }
 
-    /// Runs one seed.
+    /// Runs one seed. It is an error if no test has a result.
     ///
     /// # Errors
     /// If the tests do not build, or cannot run. The same holds for all methods below.
     pub fn run(&self, seed: u64) -> Result<Outcome, Error> {
-        self.with_seed(seed, |built| Ok(Runner::outcome(built, seed, false, &|_, _| ())?.store()))
+        self.with_seed(seed, |built| {
+            let outcome = Runner::outcome(built, seed, false, &|_, _| ())?;
+            match outcome.tally.recorded.gaps().iter().find(|gap| gap.prevents_pass && outcome.is_well()) {
+                Some(gap) => Err(wrong(format!("{}: {}", self.path.display(), gap.message))),
+                None => Ok(outcome.store()),
+            }
+        })
     }
 
     /// Returns what the tests print in a seed.

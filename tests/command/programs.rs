@@ -172,7 +172,7 @@ fn a_go_test_program_without_tests_is_reported_as_such() {
     std::fs::write(&file, wat::parse_str(format!("(module {HEAD} {body})")).unwrap()).unwrap();
     for seeds in ["0", "0..3"] {
         let (text, code) = command(&["test", file.to_str().unwrap(), "--seeds", seeds]);
-        assert!(code == 0 && text.ends_with("[no tests to run]\n"), "{text}");
+        assert!(code == 3 && text.contains("[no tests to run]\n") && !text.contains("ok "), "{text}");
     }
 }
 

@@ -58,6 +58,21 @@ fn seeds_find_a_bug_and_the_printed_command_repeats_it() {
 }
 
 #[test]
+fn a_merge_has_each_program_and_the_last_build() {
+    let folder = tempfile::tempdir().unwrap();
+    let ledger = folder.path().join("ledger").display().to_string();
+    let codes = |words: &str, jobs: &str| {
+        let mut test = in_own_cache(&["cargo", "test", "--ledger", &ledger]);
+        [run(test.args(words.split(' ')).env("CARGO_BUILD_JOBS", jobs)).1, raftbox(&["merge", &ledger]).1]
+    };
+    assert_eq!(codes("--test=unix no_such_test", "2"), [3, 3]);
+    fs::remove_file(&ledger).unwrap();
+    // Cargo builds nothing with 0 jobs.
+    assert_eq!(["2", "0", "2"].map(|jobs| codes("--test=unix --test=lacking", jobs)), [[0, 0], [1, 1], [0, 0]]);
+    assert_eq!(codes("--test=linux --test=unix", "2"), [1, 1]);
+}
+
+#[test]
 fn threads_behave_as_on_linux() {
     let (plain, code) = run(Command::new(env!("CARGO")).args(["test", "--locked", "--test", "threads"]));
     assert_eq!(code, 0, "{plain}");
@@ -70,10 +85,14 @@ fn code_for_unix_runs_or_is_named() {
     let (plain, code) = run(Command::new(env!("CARGO")).args(["test", "--locked", "--test", "unix"]));
     assert!(code == 0 && plain.contains("4 passed"), "{plain}");
     let (said, code) = raftbox(&["cargo", "test", "--test=unix"]);
-    assert!(code == 0 && said.contains("4 passed") && !said.contains("warning"), "{said}");
+    assert!(
+        code == 0 && said.contains("4 passed") && !said.contains("warning") && !said.contains("left out"),
+        "{said}"
+    );
     // The second command compiles nothing.
     for _ in 0..2 {
-        let (said, _) = raftbox(&["cargo", "test", "--test=lacking"]);
+        let (said, code) = raftbox(&["cargo", "test", "--test=lacking"]);
+        assert!(code == 3 && said.contains("left out: tests for this machine (1): a_pair_of_sockets"), "{said}");
         assert!(said.contains("warning: tests/lacking.rs:6: ") && said.contains("this crate for Unix"), "{said}");
     }
 }

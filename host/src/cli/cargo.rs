@@ -1,11 +1,11 @@
 //! `cargo test`: builds the tests of Rust packages with the user's cargo, and runs them.
 
+use super::deferred::DeferredErrors;
 use super::programs::{Options, Session};
 use super::schedules::Shrink;
 use super::{EXIT_CODES, Environment, Error, code, notes, tool_flags};
 use crate::environment::spaced;
 use crate::test::build::cargo_tests;
-use serde_json::json;
 use std::io::Write;
 use std::path::Path;
 
@@ -15,7 +15,7 @@ Examples:
   raftbox cargo test --seeds 0..1000          run them under 1000 seeds
   raftbox cargo test -p queue pop -- --exact  the flags of `cargo test` work as usual
 
-Doctests do not run. The exit code is 1 if a test fails or does not compile.";
+Doc tests do not run. The exit code is 1 if a test fails or does not compile, and 3 if no test runs.";
 
 #[derive(clap::Args, Debug)]
 pub(super) struct Args {
@@ -52,7 +52,7 @@ pub fn wrap_rustc() -> Option<i32> {
 pub(super) fn run(
     args: &Args,
     environment: &Environment,
-    out: &mut dyn Write,
+    out: &mut DeferredErrors<'_>,
     err: &mut dyn Write,
 ) -> Result<u8, Error> {
     let Some((Test { options, no_run, shrink, .. }, words)) = tool_flags::parse(&args.words, out)? else {
@@ -60,19 +60,18 @@ pub(super) fn run(
     };
     let (mut session, is_text) = (Session::new("cargo test", &options, &shrink, environment, err)?, options.is_text());
     let built = cargo_tests(Path::new("."), &words, environment, &mut notes(is_text, out));
+    let command = ["cargo test".into(), spaced(&words)];
     let binaries = match built {
         Ok(_) if no_run && options.execution.pack.is_none() => return Ok(code::WELL),
-        Err(Error::Build(failure)) if is_text => {
-            return Ok(writeln!(out, "{failure}\nFAIL [build failed]").map(|()| code::VIOLATED)?);
-        }
-        Err(Error::Build(failure)) => {
-            return Ok(writeln!(out, "{}", json!({ "build": failure })).map(|()| code::VIOLATED)?);
+        Err(Error::Build(messages)) => {
+            session.fail_build("cargo test", &command, messages, out)?;
+            Vec::new()
         }
         built => built?,
     };
     for binary in binaries {
         if session.signal().is_none() {
-            session.run(binary, ["cargo test".into(), spaced(&words)], out, err)?;
+            session.run(binary, &command, out, err)?;
         }
     }
     session.finish(out)

@@ -70,9 +70,8 @@ impl Course {
 }
 
 /// Prints what the watcher has judged in all seeds.
-pub(super) fn tell(Report { counts, off, .. }: &Report, is_text: bool, out: &mut dyn Write) -> Result<(), Error> {
+pub(super) fn tell(Report { counts, .. }: &Report, is_text: bool, out: &mut dyn Write) -> Result<(), Error> {
     let out = &mut notes(is_text, out);
-    off.iter().try_for_each(|off| writeln!(out, "warning: {off}"))?;
     let [rpcs, leaders, entries] = counts.map(grouped);
     Ok(writeln!(out, "  {FAINT}watched: RPCs {rpcs}, leaders {leaders}, committed entries {entries}{FAINT:#}")?)
 }

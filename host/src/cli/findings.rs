@@ -66,14 +66,45 @@ fn stop(reason: Stop) -> (&'static str, &'static str) {
     }
 }
 
+/// The result of a program in which no test ran, in the words of `go test`.
+pub(super) const NO_TESTS: &str = "[no tests to run]";
+
+/// Whether a search of tests has ended as planned, and has run no test.
+pub(super) fn is_idle(summary: &Summary) -> bool {
+    summary.failures.is_empty()
+        && matches!(summary.stopped, None | Some(Stop::Budget))
+        && summary.scope().total(Topic::Test) == Some(0)
+}
+
 /// Whether searches of tests have run none. Each one may lack tests, if another has some.
 pub(super) fn lack_tests(summaries: &[Summary]) -> bool {
-    summaries.iter().filter_map(|summary| summary.scope().total(Topic::Test)).max() == Some(0)
+    !summaries.is_empty() && summaries.iter().all(is_idle)
+}
+
+/// Prints the last lines of a command with test programs: the sum of all that they left out, and whether any test ran.
+pub(super) fn conclude(summaries: &[Summary], out: &mut dyn Write) -> io::Result<()> {
+    let tests = Vec::from_iter(summaries.iter().filter(|summary| summary.about.tested == Tested::Test));
+    let (mut all, mut left_out) = (Scope::default(), Counts::new());
+    for scope in tests.iter().map(|summary| summary.scope()) {
+        scope.of(Topic::LeftOut).for_each(|(name, item)| *left_out.entry(name.to_owned()).or_default() += item.count);
+        all.merge(&scope);
+    }
+    if tests.len() > 1 && !left_out.is_empty() {
+        let each = Vec::from_iter(left_out.iter().map(|(name, count)| format!("{name} ({count})")));
+        writeln!(out, "{DOUBT}·{DOUBT:#} left out in total: {}", each.join(", "))?;
+    }
+    if let Some(gap) = all.gaps().iter().find(|gap| gap.topic == Topic::Test && lack_tests(summaries)) {
+        writeln!(out, "{DOUBT}?{DOUBT:#} {gap}")?;
+    }
+    if tests.first().is_some_and(|first| first.about.tool == "go test") && code_of(summaries) == super::code::VIOLATED {
+        writeln!(out, "FAIL")?;
+    }
+    Ok(())
 }
 
 /// Returns the exit code of some searches.
 pub(super) fn code_of(summaries: &[Summary]) -> u8 {
-    let each = summaries.iter().map(|summary| match summary.conclusion() {
+    let each = summaries.iter().filter(|summary| !is_idle(summary)).map(|summary| match summary.conclusion() {
         // `go test` and `cargo test` count it as a failed test.
         Conclusion::FailedBuild if summary.about.tested == Tested::Test => Conclusion::Failure,
         conclusion => conclusion,
@@ -255,6 +286,7 @@ impl<'a> Printer<'a> {
         let (conclusion, scope) = (summary.conclusion(), summary.scope());
         let Sign { mark, style, word } = Sign::of(conclusion);
         let result = match failed {
+            0 if is_idle(summary) => if remark.is_empty() { NO_TESTS } else { remark }.to_owned(),
             0 if conclusion == Conclusion::NoResult && !scope.earns_pass() => format!("{ran}, no result{rest}"),
             1.. if conclusion == Conclusion::NoResult => format!("no result in {failed} of {ran}{rest}"),
             0 if self.is_hunt() => format!("{ran}, no violations{rest}"),
@@ -302,7 +334,9 @@ impl<'a> Printer<'a> {
     /// Prints the exceptions and the gaps of the scope. A failure ends its run early, so the gaps of failed seeds say little.
     fn remarks(&self, summary: &Summary, scope: &Scope, out: &mut dyn Write) -> io::Result<()> {
         let Summary { tally, seeds, failures, .. } = summary;
-        scope::tell(scope, &|_| failures.is_empty() || (failures.len() as u64) < *seeds, self.environment, out)?;
+        // A lack of tests counts only for the whole command, so `conclude` prints it.
+        let has_gaps = !is_idle(summary) && (failures.is_empty() || (failures.len() as u64) < *seeds);
+        scope::tell(scope, &|_| has_gaps, self.environment, out)?;
         let lacks_notes = self.about.tested == Tested::Guests && tally.notes == 0 && *seeds > 0;
         let hint = next_note(&NEEDS, None).filter(|_| lacks_notes);
         hint.map_or(Ok(()), |text| writeln!(out, "{DOUBT}·{DOUBT:#} {}", self.wrapped(&text, 2)))

@@ -1,13 +1,14 @@
 //! `go test`: builds the tests of Go packages with the user's Go, and runs them.
 
 use super::course::Course;
+use super::deferred::DeferredErrors;
 use super::programs::{Options, Session};
 use super::schedules::Shrink;
 use super::{EXIT_CODES, Environment, Error, code, notes, tool_flags, wrong};
 use crate::environment::{quoted, spaced};
 use crate::test::build::{go_package, toolchain};
 use raftbox_toolchain::go::flags::Flags;
-use raftbox_toolchain::go::{LeftOut, SCHEDULE, default_flags};
+use raftbox_toolchain::go::{SCHEDULE, Uncompiled, default_flags};
 use serde_json::json;
 use std::io::Write;
 
@@ -20,7 +21,7 @@ Examples:
   raftbox go test ./queue -run TestPop -v     the flags of `go test` work as usual
   raftbox go test --faults --seeds 0..200     in the Raft lab of a course: run raftbox's own faults
 
-`-count N` runs N seeds. The exit code is 1 if a test fails or does not compile.";
+`-count N` runs N seeds. The exit code is 1 if a test fails or does not compile, and 3 if no test runs.";
 
 #[derive(clap::Args, Debug)]
 pub(super) struct Args {
@@ -53,7 +54,7 @@ struct Test {
 pub(super) fn run(
     args: &Args,
     environment: &Environment,
-    out: &mut dyn Write,
+    out: &mut DeferredErrors<'_>,
     err: &mut dyn Write,
 ) -> Result<u8, Error> {
     let Some((Test { mut options, schedule, shrink, course, .. }, theirs)) = tool_flags::parse(&args.words, out)?
@@ -79,28 +80,20 @@ pub(super) fn run(
         let name = &package.path;
         if session.signal().is_some() {
             break;
-        } else if !package.has_tests {
-            writeln!(notes(is_text, out), "?   \t{name}\t[no test files]")?;
-            continue;
         }
+        let own = format!(" --schedule {schedule}{}", if flags.is_unwatched { " --no-watch" } else { "" });
+        let command = [format!("go test {}", quoted(&package.pattern())), own + &spaced(&flags.words)];
         let built = go_package(&go, &flags, &package, environment, &mut notes(is_text, out));
-        session.has_broken_build |= built.is_err();
         match built {
-            Ok((binary, left_out)) => {
-                if let Some(LeftOut { files, reason }) = left_out.filter(|_| !is_text) {
+            Ok((binary, uncompiled)) => {
+                if let Some(Uncompiled { files, reason }) = uncompiled.filter(|_| !is_text) {
                     writeln!(out, "{}", json!({ "program": name, "left_out": files, "reason": reason }))?;
                 }
-                let own = format!(" --schedule {schedule}{}", if flags.is_unwatched { " --no-watch" } else { "" });
-                let command = [format!("go test {}", quoted(&package.pattern())), own + &spaced(&flags.words)];
-                binary.map_or(Ok(()), |binary| session.run(binary, command, out, err))?;
+                session.run(binary, &command, out, err)?;
             }
-            Err(Error::Build(failure)) if is_text => writeln!(out, "{failure}\nFAIL\t{name} [build failed]")?,
-            Err(Error::Build(failure)) => writeln!(out, "{}", json!({ "program": name, "build": failure }))?,
+            Err(Error::Build(messages)) => session.fail_build(name, &command, messages, out)?,
             Err(error) => return Err(error),
         }
-    }
-    if session.code() == code::VIOLATED {
-        writeln!(notes(is_text, out), "FAIL")?;
     }
     session.finish(out)
 }

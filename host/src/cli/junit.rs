@@ -1,6 +1,6 @@
 //! The JUnit report of searches.
 
-use super::findings::{lack_tests, reason};
+use super::findings::{is_idle, lack_tests, reason};
 use crate::Summary;
 use quick_junit::{NonSuccessKind, Report, TestCase, TestCaseStatus, TestSuite};
 use raftbox_scenario::judgement::Failure;
@@ -23,11 +23,12 @@ pub(super) fn report(tool: &str, summaries: &[Summary]) -> String {
 fn status(found: &Summary, lack_tests: bool) -> TestCaseStatus {
     let gaps = found.scope().gaps().into_iter().filter(|gap| gap.prevents_pass).map(|gap| gap.to_string());
     let message = match (found.conclusion(), found.stopped) {
+        _ if is_idle(found) && !lack_tests => return TestCaseStatus::skipped(),
         (Conclusion::FailedBuild, _) => Some("the build failed".into()),
         // Seeds that never ran have not passed.
         (_, Some(Stop::Interrupted | Stop::Incomplete | Stop::Error | Stop::Unread)) => reason(found),
         (Conclusion::NoResult, _) if found.failures.is_empty() => Some(Vec::from_iter(gaps).join("\n")),
-        _ => lack_tests.then(|| "no test ran".into()),
+        _ => None,
     };
     let Some(message) = message else { return TestCaseStatus::success() };
     let mut status = TestCaseStatus::non_success(NonSuccessKind::Error);

@@ -1,9 +1,9 @@
 //! `merge`: prints one report for the ledgers of several machines.
 
 use super::deferred::DeferredErrors;
-use super::findings::{Printer, code_of};
+use super::findings::{Printer, code_of, conclude};
 use super::seeds::Reports;
-use super::{EXIT_CODES, Environment, Error, code, files, notes};
+use super::{EXIT_CODES, Environment, Error, files, notes};
 use clap::ValueHint;
 use raftbox_event::names;
 use raftbox_scenario::judgement::Failure;
@@ -68,9 +68,7 @@ pub(super) fn run(
         summaries.push(summary);
     }
     let (tool, code) = (&summaries[0].about.tool, code_of(&summaries));
-    if tool == "go test" && code == code::VIOLATED {
-        writeln!(notes(reports.is_text(), out), "FAIL")?;
-    }
+    conclude(&summaries, &mut notes(reports.is_text(), out))?;
     files::all_written([reports.write_junit(tool, &summaries), out.finish()])?;
     Ok(code)
 }

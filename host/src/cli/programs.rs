@@ -2,14 +2,14 @@
 
 use super::course::{self, Course};
 use super::deferred::DeferredErrors;
-use super::findings::{Printer, code_of};
+use super::findings::{NO_TESTS, Printer, code_of, conclude, is_idle, lack_tests};
 use super::paint::grouped;
 use super::schedules::Shrink;
 use super::scope::Sign;
 use super::seeds::Execution;
 use super::{EXIT_CODES, Environment, Error, code, files, interrupts, kept, notes, number_range, quantity, wrong};
 use crate::environment::{quoted, spaced};
-use crate::test::{Binary, Runner, Scheduling, See, build};
+use crate::test::{Binary, Compiled, Language, Runner, Scheduling, See, build, count};
 use crate::{Summary, pack};
 use clap::{ValueEnum, ValueHint};
 use raftbox_course::Report;
@@ -18,8 +18,10 @@ use raftbox_event::{Micros, printable};
 use raftbox_programs::interrupt::Choice;
 use raftbox_programs::{Ending, Order, Outcome as Run};
 use raftbox_scenario::schedule::Overrides;
+use raftbox_toolchain::census::{Census, LeftOut};
 use raftbox_tools::hunt::Outcome;
-use raftbox_tools::search::Conclusion;
+use raftbox_tools::hunt::causes::Tested;
+use raftbox_tools::search::{About, Conclusion};
 use std::io::Write;
 use std::ops::Range;
 use std::path::PathBuf;
@@ -142,8 +144,6 @@ pub(super) struct Session<'a> {
     packed: Vec<Binary>,
     /// The errors of files that could not be written.
     written: Vec<Result<(), Error>>,
-    /// Whether a program does not build.
-    pub(super) has_broken_build: bool,
     pub(super) course: Course,
 }
 
@@ -159,30 +159,66 @@ impl<'a> Session<'a> {
         let options = Options { execution: options.execution.prepare(&options.range(), err)?, ..options.clone() };
         shrink.check()?;
         let (summaries, packed, written, course) = Default::default();
-        Ok(Self { tool, options, shrink, environment, summaries, packed, written, has_broken_build: false, course })
+        Ok(Self { tool, options, shrink, environment, summaries, packed, written, course })
+    }
+
+    fn scheduling(&self) -> Scheduling {
+        Scheduling { steps: self.course.steps(), ..self.options.scheduling() }
+    }
+
+    /// Describes a search without a program. A ledger knows it by the command that the program would have.
+    fn about(&self, name: &str, command: &[String; 2]) -> About {
+        let (tool, command) = (self.tool.to_owned(), Some(self.scheduling().command(command)));
+        About { tested: Tested::Test, tool, name: name.into(), scenario: (name.into(), 0), command, ..About::default() }
+    }
+
+    fn report(&mut self, summary: Summary, remark: &str, out: &mut dyn Write) -> Result<(), Error> {
+        Printer::new(&summary.about, &self.options.execution.reports, self.environment)
+            .summary(&summary, remark, out)?;
+        self.summaries.push(summary);
+        Ok(())
+    }
+
+    /// Reports a program that does not build.
+    pub(super) fn fail_build(
+        &mut self,
+        name: &str,
+        command: &[String; 2],
+        messages: String,
+        out: &mut dyn Write,
+    ) -> Result<(), Error> {
+        let about = About { seeds: self.options.range(), ..self.about(name, command) };
+        self.report(self.options.execution.failed_build(about, messages)?, "", out)
+    }
+
+    /// Reports a program that has no test to run.
+    fn skip(&mut self, about: About, left_out: LeftOut, remark: &str, out: &mut dyn Write) -> Result<(), Error> {
+        let about = About { scope: count::scope(&Census { ran: 0, left_out }), ..about };
+        self.report(self.options.execution.without_program(about)?, remark, out)
     }
 
     /// Runs the seeds of a program, and prints the results. `command` has the words that repeat a run, before and after its seed.
     pub(super) fn run(
         &mut self,
         binary: Binary,
-        command: [String; 2],
-        out: &mut dyn Write,
+        command: &[String; 2],
+        out: &mut DeferredErrors<'_>,
         err: &mut dyn Write,
     ) -> Result<(), Error> {
         let Self { options, environment, .. } = &*self;
         let (execution, name, is_text) = (&options.execution, binary.name.clone(), options.is_text());
+        let has_tests = !binary.module.is_empty() || !binary.left_out.is_empty();
         if execution.pack.is_some() {
-            self.packed.push(binary);
+            self.packed.extend(has_tests.then_some(binary));
             return Ok(());
         }
-        let Some(runner) =
-            binary.compile(command, Scheduling { steps: self.course.steps(), ..options.scheduling() }, environment)?
-        else {
-            return Ok(writeln!(notes(is_text, out), "?   \t{name}\t[no tests to run]")?);
+        let remark = if !has_tests && binary.language == Language::Go { "[no test files]" } else { "" };
+        let runner = match binary.compile(command.clone(), self.scheduling(), environment)? {
+            Compiled::Tests(runner) => *runner,
+            Compiled::Nothing(left_out) => return self.skip(self.about(&name, command), left_out, remark, out),
         };
         self.course.admit(&runner)?;
-        let (last, out) = (Mutex::new((None, Report::default())), &mut DeferredErrors::new(out));
+        let last = Mutex::new((None, Report::default()));
         let keep = |run: Run, report: Report| {
             let (last, watched) = &mut *last.lock().expect("no thread fails with it");
             watched.add(report);
@@ -201,25 +237,22 @@ impl<'a> Session<'a> {
         let (last, watched) = last.into_inner().expect("no thread fails with it");
         match last {
             Some(run) if is_text && shows_run && summary.seeds == 1 => {
-                tell_output(&run, !is_live && (!summary.is_well() || runner.binary.is_verbose), is_live, out)?;
-                if let (Some(file), false, None) = (run.files.first(), summary.is_well(), &options.keep) {
+                tell_output(&run, !is_live && (summary.first().is_some() || runner.binary.is_verbose), is_live, out)?;
+                if let (Some(file), Some(_), None) = (run.files.first(), summary.first(), &options.keep) {
                     let path = printable(&file.path[file.path.find('/').unwrap_or(0)..]);
                     writeln!(out, "note: the run wrote {path} only in memory; --keep FOLDER saves its files")?;
                 }
-                printer.single(
-                    &summary,
-                    options.range().start,
-                    &(status(&name, summary.conclusion(), run.time / 1_000) + remark(&run)),
-                    out,
-                )?;
+                let mut status = status(&name, summary.conclusion(), run.time / 1_000);
+                status.extend(is_idle(&summary).then(|| format!(" {NO_TESTS}")));
+                printer.single(&summary, options.range().start, &status, out)?;
             }
-            last => printer.summary(&summary, last.as_ref().map_or("", remark), out)?,
+            _ => printer.summary(&summary, "", out)?,
         }
         let files = |seed| Ok(runner.files(seed)?);
         let kept = kept::save(options.keep.as_deref(), summary.first(), &files, is_text, out);
         let told = if runner.is_watched() { course::tell(&watched, is_text, out) } else { Ok(()) };
         let explained = self.explain(&runner, summary.first(), out);
-        self.written.extend([ended, kept, told, explained, out.finish()]);
+        self.written.extend([ended, kept, told, explained]);
         self.summaries.push(summary);
         Ok(())
     }
@@ -233,9 +266,9 @@ impl<'a> Session<'a> {
     }
 
     /// Returns the exit code so far. A failure counts more than an interrupt.
-    pub(super) fn code(&self) -> u8 {
+    fn code(&self) -> u8 {
         match (code_of(&self.summaries), self.signal()) {
-            _ if self.has_broken_build => code::VIOLATED,
+            (_, Some(signal)) if lack_tests(&self.summaries) => signal,
             (code::WELL, Some(signal)) => signal,
             (code, _) => code,
         }
@@ -247,10 +280,14 @@ impl<'a> Session<'a> {
     }
 
     /// Writes the files of all programs, and returns the exit code.
-    pub(super) fn finish(self, out: &mut dyn Write) -> Result<u8, Error> {
+    pub(super) fn finish(mut self, out: &mut DeferredErrors<'_>) -> Result<u8, Error> {
+        if self.summaries.is_empty() && self.options.execution.pack.is_none() {
+            self.skip(self.about(self.tool, &[self.tool.into(), String::new()]), Vec::new(), "", out)?;
+        }
+        conclude(&self.summaries, &mut notes(self.options.is_text(), out))?;
         let (code, execution) = (self.code(), &self.options.execution);
         if let Some(file) = execution.pack.as_ref().filter(|_| code == code::WELL) {
-            if self.packed.is_empty() {
+            if self.packed.iter().all(|binary| binary.module.is_empty()) {
                 return Err(wrong("--pack: there are no tests"));
             }
             let (size, name) = (grouped(pack::write_tests(file, &self.packed)? >> 10), quoted(&file.to_string_lossy()));
@@ -262,7 +299,7 @@ impl<'a> Session<'a> {
             )?;
         }
         files::all_written(
-            self.written.into_iter().chain([execution.reports.write_junit(self.tool, &self.summaries)]),
+            self.written.into_iter().chain([execution.reports.write_junit(self.tool, &self.summaries), out.finish()]),
         )?;
         Ok(code)
     }
@@ -294,14 +331,6 @@ fn tell_output(run: &Run, is_wanted: bool, is_printed: bool, out: &mut dyn Write
     Ok(())
 }
 
-/// The end of the output of a Go test program that ran no test, for example because of a mistake in `-run`.
-const NO_TESTS: &[u8] = b"testing: warning: no tests to run\nPASS\n";
-
-/// Returns the remark of `go test` about a run without tests.
-fn remark(run: &Run) -> &'static str {
-    if run.output.ends_with(NO_TESTS) { " [no tests to run]" } else { "" }
-}
-
 /// Describes an exit code, as `go test` does. A program that dies of a signal has 128 and its number.
 fn exit_status(code: u32) -> String {
     const SIGNALS: [(u32, &str); 9] = [
@@ -329,7 +358,7 @@ pub(super) fn status(name: &str, conclusion: Conclusion, time: Micros) -> String
 pub(super) fn test(
     args: &Args,
     environment: &Environment,
-    out: &mut dyn Write,
+    out: &mut DeferredErrors<'_>,
     err: &mut dyn Write,
 ) -> Result<u8, Error> {
     if !args.of_clusters.is_empty() {
@@ -350,7 +379,7 @@ pub(super) fn test(
     let command = [format!("test {}", quoted(&args.program.to_string_lossy())), spaced(&words)];
     for binary in binaries {
         if session.signal().is_none() {
-            session.run(binary, command.clone(), out, err)?;
+            session.run(binary, &command, out, err)?;
         }
     }
     session.finish(out)

@@ -11,7 +11,7 @@ use raftbox_event::units::Span;
 use raftbox_scenario::judgement::Failure;
 use raftbox_tools::hunt::cores;
 use raftbox_tools::hunt::ledger::Before;
-use raftbox_tools::search::{About, Observer, Stop, Subject, failed_build, shard};
+use raftbox_tools::search::{About, Observer, Stop, Subject, shard, without_program};
 use std::io::Write;
 use std::ops::Range;
 use std::path::PathBuf;
@@ -107,7 +107,12 @@ impl Execution {
 
     /// Returns the summary of a search whose programs do not build, and adds it to the ledger.
     pub(super) fn failed_build(&self, about: About, messages: String) -> Result<Summary, Error> {
-        failed_build(About { shard: self.shard.unwrap_or((1, 1)), ..about }, messages, self.ledger.clone())
+        self.without_program(About { build: Some(messages), ..about })
+    }
+
+    /// Does the same for any search that has no program to run.
+    pub(super) fn without_program(&self, about: About) -> Result<Summary, Error> {
+        without_program(About { shard: self.shard.unwrap_or((1, 1)), ..about }, self.ledger.clone())
     }
 
     /// Returns the shard and the threads, as the end of a title.

@@ -3,8 +3,9 @@
 use crate::environment::{Environment, variables};
 use crate::{Error, pack};
 use raftbox_programs::Settings;
+use raftbox_toolchain::census::LeftOut;
 use raftbox_toolchain::go::flags::Flags;
-use raftbox_toolchain::go::{LeftOut, Package, Tests, Toolchain};
+use raftbox_toolchain::go::{Package, Tests, Toolchain, Uncompiled};
 use raftbox_toolchain::rust::{Artifact, Cargo, Limits};
 use raftbox_tools::error::wrong;
 use raftbox_tools::files;
@@ -58,6 +59,7 @@ pub(crate) struct Binary {
     /// Its package, its main source file or its path.
     pub(crate) name: String,
     pub(crate) language: Language,
+    /// It is empty if raftbox can run none of the tests.
     #[serde(skip)]
     pub(crate) module: Vec<u8>,
     pub(crate) settings: Settings,
@@ -66,6 +68,9 @@ pub(crate) struct Binary {
     /// Whether each Go test runs in an instance of its own.
     #[serde(default)]
     pub(crate) runs_apart: bool,
+    /// The tests that the build has left out.
+    #[serde(default)]
+    pub(crate) left_out: LeftOut,
 }
 
 impl Binary {
@@ -92,7 +97,15 @@ pub(crate) fn command(
         }
         let mut settings = Settings::new(name.rsplit(['/', '\\']).next().unwrap_or(&name).to_owned());
         settings.mounts = vec![("/".into(), root.to_owned())];
-        vec![Binary { name, language: Language::Wasi, module, settings, is_verbose: true, runs_apart: false }]
+        vec![Binary {
+            name,
+            language: Language::Wasi,
+            module,
+            settings,
+            is_verbose: true,
+            runs_apart: false,
+            left_out: Vec::new(),
+        }]
     };
     for Binary { settings, .. } in &mut binaries {
         settings.args.extend(args.iter().cloned());
@@ -120,31 +133,30 @@ pub(crate) fn warn_of_builds(go: &Toolchain, warnings: &mut dyn Write) -> std::i
     go.take_warnings().iter().try_for_each(|warning| writeln!(warnings, "warning: {warning}"))
 }
 
-/// Builds the tests of a Go package. It has no program if all its tests are left out.
+/// Builds the tests of a Go package.
 pub(crate) fn go_package(
     go: &Toolchain,
     flags: &Flags,
     package: &Package,
     environment: &Environment,
     warnings: &mut dyn Write,
-) -> Result<(Option<Binary>, Option<LeftOut>), Error> {
+) -> Result<(Binary, Option<Uncompiled>), Error> {
     let shown = environment.spinner(&format!("compiling {}", package.path));
-    let Tests { module, left_out } = go.build_tests(package, flags).map_err(|failure| Error::Build(failure.0))?;
+    let Tests { module, uncompiled, left_out } =
+        go.build_tests(package, flags).map_err(|failure| Error::Build(failure.0))?;
     drop(shown);
     warn_of_builds(go, warnings)?;
-    if let Some(LeftOut { files, reason }) = &left_out {
+    if let Some(Uncompiled { files, reason }) = &uncompiled {
         let (name, files) = (&package.path, files.join(", "));
         writeln!(
             warnings,
             "warning: {name}: the tests in {files} do not run: they do not compile for wasip1: {reason}"
         )?;
     }
-    let binary = |module: Vec<u8>| {
-        let settings = go.settings(package, &module, flags, &variables());
-        let (is_verbose, runs_apart) = (flags.is_verbose, flags.is_steady());
-        Binary { name: package.path.clone(), language: Language::Go, module, settings, is_verbose, runs_apart }
-    };
-    Ok((module.map(binary), left_out))
+    let module = module.unwrap_or_default();
+    let (name, settings) = (package.path.clone(), go.settings(package, &module, flags, &variables()));
+    let (is_verbose, runs_apart) = (flags.is_verbose, flags.is_steady());
+    Ok((Binary { name, language: Language::Go, module, settings, is_verbose, runs_apart, left_out }, uncompiled))
 }
 
 /// Builds the tests of all Go packages in some flags.
@@ -154,8 +166,8 @@ pub(crate) fn go_packages(
     warnings: &mut dyn Write,
 ) -> Result<Vec<Binary>, Error> {
     let (go, mut binaries) = (toolchain(flags, environment, warnings)?, Vec::new());
-    for package in go.packages(flags).map_err(|failure| wrong(failure.0))?.iter().filter(|package| package.has_tests) {
-        binaries.extend(go_package(&go, flags, package, environment, warnings)?.0);
+    for package in go.packages(flags).map_err(|failure| wrong(failure.0))? {
+        binaries.push(go_package(&go, flags, &package, environment, warnings)?.0);
     }
     Ok(binaries)
 }
@@ -215,6 +227,7 @@ pub(crate) fn cargo_tests(
             settings,
             is_verbose: true,
             runs_apart: false,
+            left_out: artifact.left_out,
         }
     };
     let artifacts = cargo.build(true, environment.progress).map_err(|failure| Error::Build(failure.0))?;

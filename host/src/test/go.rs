@@ -1,19 +1,34 @@
 //! Runs the tests of a Go program under a seed, and finds the failed ones in their output.
 
+use super::count::GoCounter;
 use super::judge::{Failed, Judge, PROGRAM, ended};
 use raftbox_check::reasons;
 use raftbox_programs::interrupt::Report;
 use raftbox_programs::{Ending, Failure, Outcome as Run, Program, Schedule, Settings, WrittenFile};
 use raftbox_scenario::judgement::CauseKey;
 use raftbox_sim::engine::Abort;
-use raftbox_toolchain::go::harness::{self, Test, selecting};
+use raftbox_toolchain::census::Census;
+use raftbox_toolchain::go::harness::{self, NO_TESTS, Test, selecting};
 use std::path::Path;
 use std::sync::OnceLock;
 
 /// The number of seeds that must agree before a test counts as dependent on earlier ones.
 const SAMPLES: u64 = 4;
-/// The line of a run without tests.
-const NO_TESTS: &str = "testing: warning: no tests to run\n";
+/// Texts of errors that come from a limit, each with that limit. Each error has all of its texts.
+const LIMITS: [(&[&str], &str); 9] = [
+    (&["fork/exec", "function not implemented"], CHILDREN),
+    (&["executable file not found in"], CHILDREN),
+    (&["function not implemented"], CALL),
+    (&["which raftbox does not support"], CALL),
+    (&["fatal error: ", "out of memory"], MEMORY),
+    (&["cannot allocate memory"], MEMORY),
+    (&["stat ", ".sock", "no such file"], "Unix sockets have no files"),
+    (&["CGO_ENABLED=0"], "Go has no cgo"),
+    (&["lookup ", "no such host"], "a test cannot reach other machines"),
+];
+const CHILDREN: &str = "a test can start only itself and the programs of its module";
+const CALL: &str = "Go lacks some system calls";
+const MEMORY: &str = "a program has 4 GiB of memory, with its mappings";
 
 /// Runs one instance of a program under a seed.
 pub(super) type Start<'a> = &'a dyn Fn(&Settings) -> Result<Run, Failure>;
@@ -22,6 +37,9 @@ pub(super) type Start<'a> = &'a dyn Fn(&Settings) -> Result<Run, Failure>;
 pub(super) struct Tests {
     /// Each test, and whether it passes only after the earlier ones.
     all: Vec<(Test, OnceLock<bool>)>,
+    /// The counter of each test.
+    counters: Vec<GoCounter>,
+    can_skip: bool,
 }
 
 /// Removes the last line of a test program, which the sum of all tests has only once.
@@ -39,8 +57,11 @@ pub(super) fn certain(output: &[u8]) -> usize {
 
 impl Tests {
     /// Lists the tests. Returns `None` if they must run together.
-    pub(super) fn list(program: &Program, settings: &Settings) -> Option<Self> {
-        Some(Self { all: harness::list(program, settings)?.into_iter().map(|test| (test, OnceLock::new())).collect() })
+    pub(super) fn list(program: &Program, settings: &Settings, can_skip: bool) -> Option<Self> {
+        let each =
+            harness::list(program, settings)?.into_iter().map(|test| ((test, OnceLock::new()), GoCounter::default()));
+        let (all, counters) = each.unzip();
+        Some(Self { all, counters, can_skip })
     }
 
     /// Returns the pattern with which a test runs, unless it is the only one.
@@ -63,9 +84,12 @@ impl Tests {
             let run = judge.run(program, &selecting(&plain, pattern), seed, Schedule::USUAL).ok();
             run.is_some_and(|(run, _)| {
                 let failed = failed_in(&run, &plain, &|| None);
-                failed
-                    .iter()
-                    .all(|(name, _)| *name != test.name && self.all.iter().any(|(other, _)| other.name == *name))
+                // An earlier test can exit with code 0 before this one begins.
+                let has_result = !failed.is_empty() || String::from_utf8_lossy(&run.output).contains("PASS\n");
+                has_result
+                    && failed
+                        .iter()
+                        .all(|(name, _)| *name != test.name && self.all.iter().any(|(other, _)| other.name == *name))
             })
         };
         let differs = |seed| !passes(&test.pattern, seed) && passes(&self.up_to(place), seed);
@@ -79,17 +103,17 @@ impl Tests {
         program: &Program,
         settings: &Settings,
         start: impl Fn(&J, &Settings) -> Result<(Run, J::Notes), Failure>,
-    ) -> Result<(Run, Failed), Abort> {
+    ) -> Result<(Run, Failed, Census), Abort> {
         let (mut sum, mut failures) = (Run::new(Ending::Exit(0), Vec::new(), 0, 0), Failed::new());
         let tell = |sum: &mut Run, text: &str| {
             sum.output.extend(text.as_bytes());
             settings.listener.iter().for_each(|listener| drop(listener.send(text.into())));
         };
-        let mut has_run = false;
+        let (mut has_run, mut census) = (false, Census::default());
         for (place, (Test { name, pattern }, _)) in self.all.iter().enumerate() {
             let (mut run, mut notes) = start(judge, &selecting(settings, pattern))?;
             let is_alone = run.ending == Ending::Exit(0)
-                || J::is_independent(&notes)
+                || J::has_worked(&notes)
                 || !self.is_dependent(place, judge, program, settings);
             if !is_alone {
                 tell(&mut sum, &format!("note: {name} passes only after the tests before it, so they run together\n"));
@@ -97,9 +121,17 @@ impl Tests {
             }
             let mut failed = failed_in(&run, settings, &|| Some(name.clone()));
             failed.retain(|(test, _)| is_alone || self.all[..place].iter().all(|(other, _)| other.name != *test));
-            has_run |= !run.output.ends_with(format!("{NO_TESTS}PASS\n").as_bytes());
+            let is_selected = !run.output.ends_with(format!("{NO_TESTS}PASS\n").as_bytes());
+            let has_passed = is_selected && !self.can_skip && run.output.ends_with(b"PASS\n");
+            census.add(if has_passed || !failed.is_empty() || !is_alone || J::has_worked(&notes) {
+                Census::of(1)
+            } else {
+                let again = |settings: &Settings| Ok(start(judge, settings)?.0);
+                self.counters[place].count(&run, name, program, &selecting(settings, pattern), &again)?
+            });
+            has_run |= is_selected;
             sum.output.extend(without_result(&run.output));
-            let account = judge.review(notes, &run, name, &mut failed);
+            let account = judge.review(notes, &run, name, &mut failed) + &name_limits(&mut failed);
             if !account.is_empty() {
                 tell(&mut sum, &account);
             }
@@ -123,8 +155,21 @@ impl Tests {
         }
         let none = if has_run { "" } else { NO_TESTS };
         sum.output.extend(format!("{none}{}\n", if failures.is_empty() { "PASS" } else { "FAIL" }).as_bytes());
-        Ok((sum, failures))
+        Ok((sum, failures, census))
     }
+}
+
+/// Adds to each failure the limit that it has probably met. Returns the text to print after the output.
+pub(super) fn name_limits(failed: &mut Failed) -> String {
+    let mut notes = String::new();
+    for (_, what) in failed {
+        if let Some((_, limit)) = LIMITS.iter().find(|(texts, _)| texts.iter().all(|text| what.contains(text))) {
+            let note = format!("perhaps no bug: a limit of raftbox is that {limit}");
+            *what += &format!(" ({note})");
+            notes += &format!("note: {note}\n");
+        }
+    }
+    notes
 }
 
 /// Returns the failed tests of one instance. `exiting` returns the test that has ended the program, if that is known.

@@ -18,8 +18,8 @@ pub(super) trait Judge {
         schedule: Schedule,
     ) -> Result<(Run, Self::Notes), Failure>;
 
-    /// Whether the test of an instance cannot depend on earlier tests.
-    fn is_independent(_notes: &Self::Notes) -> bool {
+    /// Whether the judge has seen the test of an instance at work. Then it neither depends on earlier tests, nor was it skipped.
+    fn has_worked(_notes: &Self::Notes) -> bool {
         false
     }
 

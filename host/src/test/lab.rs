@@ -143,7 +143,7 @@ impl Judge for Lab {
     }
 
     /// The tests of a lab are independent, and too long to try that.
-    fn is_independent(report: &Report) -> bool {
+    fn has_worked(report: &Report) -> bool {
         let [rpcs, ..] = report.counts;
         rpcs > 0
     }

@@ -1,6 +1,7 @@
 //! Runs a compiled test program under a seed, judges the run, and shrinks its interruptions.
 
 use super::build::{Binary, Language};
+use super::count::{self, GoCounter};
 use super::go::{self, Start};
 use super::judge::{ByOutput, Failed, Judge, PROGRAM, ended};
 use super::lab::{self, Lab, Steps};
@@ -16,6 +17,8 @@ use raftbox_scenario::judgement::Failure;
 use raftbox_scenario::plan::sha256;
 use raftbox_scenario::schedule::Overrides;
 use raftbox_sim::engine::Abort;
+use raftbox_toolchain::census::{Census, LeftOut, Reason};
+use raftbox_toolchain::go::harness::{can_skip, selecting};
 use raftbox_toolchain::rust::harness;
 use raftbox_tools::error::wrong;
 use raftbox_tools::hunt::DETERMINISM;
@@ -24,6 +27,7 @@ use raftbox_tools::hunt::causes::Tested;
 use raftbox_tools::hunt::coverage::Coverage;
 use raftbox_tools::hunt::ledger::{self, Before};
 use raftbox_tools::hunt::tally::Tally;
+use raftbox_tools::scope::{Item, Topic};
 use raftbox_tools::search::{About, Subject, Worker};
 use raftbox_tools::shrink::{minimize, without};
 use raftbox_tools::trials;
@@ -49,6 +53,11 @@ pub(crate) struct Scheduling {
 }
 
 impl Scheduling {
+    /// Completes the words of a command that repeats a run, before and after its seed.
+    pub(crate) fn command(&self, [before, after]: &[String; 2]) -> [String; 2] {
+        [format!("raftbox {before} --seeds "), format!("{}{after}", self.flags())]
+    }
+
     /// Returns them as flags, each with a leading space.
     pub(crate) fn flags(&self) -> String {
         let chosen = self.fixed.settings().into_iter().map(|(name, value)| format!(" --{name} {value}"));
@@ -68,6 +77,7 @@ enum Tests {
 /// The run of a seed, with its failures.
 pub(super) struct Judged {
     run: Run,
+    census: Census,
     pub(super) failures: Vec<Failure>,
     /// The report of the watcher, if the program is a lab.
     pub(super) watched: Report,
@@ -79,11 +89,20 @@ pub(crate) struct Runner {
     program: Program,
     optimized: Optimized,
     tests: Tests,
+    /// Counts Go tests that run together.
+    counter: GoCounter,
     /// The names of the fields in its messages, if it is the lab of a course.
     pub(super) lab: Option<Names>,
     pub(super) scheduling: Scheduling,
     /// The words of the command that repeats a run, before and after the seed and the schedule.
     command: [String; 2],
+}
+
+/// A test program after its compilation.
+pub(crate) enum Compiled {
+    Tests(Box<Runner>),
+    /// Its arguments select no test, or only these.
+    Nothing(LeftOut),
 }
 
 /// A failure with the few interruptions that it needs.
@@ -101,13 +120,24 @@ pub(crate) struct Reduced {
 pub(crate) type See<'a> = &'a (dyn Fn(Run, Report) + Sync);
 
 impl Binary {
-    /// Compiles the program to machine code. Returns `None` if its arguments select no Rust test.
+    /// Whether the user wants a list or the help, and no run of the tests.
+    fn only_prints(&self) -> bool {
+        let flags = ["--list", "--help", "-h", "-test.list"];
+        self.settings.args.iter().any(|arg| flags.contains(&arg.split('=').next().unwrap_or(arg)))
+    }
+
+    /// Compiles the program to machine code.
     pub(crate) fn compile(
-        self,
+        mut self,
         command: [String; 2],
         scheduling: Scheduling,
         environment: &Environment,
-    ) -> Result<Option<Runner>, Error> {
+    ) -> Result<Compiled, Error> {
+        self.left_out
+            .retain(|(_, name)| self.language != Language::Rust || harness::selects(&self.settings.args, name));
+        if self.module.is_empty() {
+            return Ok(Compiled::Nothing(self.left_out));
+        }
         // A student runs the lab once after each change, so the wait for the first result counts.
         let is_watched = raftbox_programs::has_reports(&self.module);
         let (program, optimized) = match is_watched && scheduling.is_once {
@@ -115,33 +145,41 @@ impl Binary {
             false => (environment.compile(&self.name, &self.module)?, Optimized::default()),
         };
         let lab = is_watched.then(|| lab::names(&self.settings)).transpose()?;
-        let only_prints = self.settings.args.iter().any(|arg| ["--list", "--help", "-h"].contains(&arg.as_str()));
         let tests = match self.language {
-            Language::Rust if !only_prints => {
+            Language::Rust if !self.only_prints() => {
                 let tests = harness::Tests::list(&program, &self.module, &self.settings);
                 tests.map_err(|failure| wrong(failure.0))?.map(Tests::Rust)
             }
             Language::Go if self.runs_apart && scheduling.steps.is_none() => {
-                go::Tests::list(&program, &self.settings).map(Tests::Go)
+                go::Tests::list(&program, &self.settings, can_skip(&self.module)).map(Tests::Go)
             }
             _ => None,
         };
         let tests = tests.unwrap_or_default();
-        let has_tests = !matches!(&tests, Tests::Rust(tests) if tests.is_empty());
-        Ok(has_tests.then_some(Runner { binary: self, program, optimized, tests, lab, scheduling, command }))
+        let lacks = |name: &str| matches!(&tests, Tests::Rust(tests) if !tests.has(name));
+        self.left_out.retain(|(reason, name)| *reason != Reason::Cfg || lacks(name));
+        if matches!(&tests, Tests::Rust(tests) if tests.is_empty()) {
+            return Ok(Compiled::Nothing(self.left_out));
+        }
+        let counter = GoCounter::default();
+        Ok(Compiled::Tests(Box::new(Runner {
+            binary: self,
+            program,
+            optimized,
+            tests,
+            counter,
+            lab,
+            scheduling,
+            command,
+        })))
     }
 }
 
 impl Runner {
-    fn command(&self, scheduling: &Scheduling) -> [String; 2] {
-        let [before, after] = &self.command;
-        [format!("raftbox {before} --seeds "), format!("{}{after}", scheduling.flags())]
-    }
-
     /// Returns the same program with the Go tests of another pattern.
     fn selecting(&self, pattern: &str) -> Self {
-        let settings = raftbox_toolchain::go::harness::selecting(&self.binary.settings, pattern);
-        let tests = go::Tests::list(&self.program, &settings).map_or(Tests::Together, Tests::Go);
+        let settings = selecting(&self.binary.settings, pattern);
+        let tests = go::Tests::list(&self.program, &settings, false).map_or(Tests::Together, Tests::Go);
         self.with(settings, tests, self.scheduling.clone())
     }
 
@@ -155,12 +193,19 @@ impl Runner {
     }
 
     fn with(&self, settings: Settings, tests: Tests, scheduling: Scheduling) -> Self {
-        let binary = Binary { name: self.binary.name.clone(), module: Vec::new(), settings, ..self.binary };
+        let binary = Binary {
+            name: self.binary.name.clone(),
+            module: Vec::new(),
+            left_out: Vec::new(),
+            settings,
+            ..self.binary
+        };
         Self {
             binary,
             program: self.program.clone(),
             optimized: self.optimized.clone(),
             tests,
+            counter: GoCounter::default(),
             lab: self.lab.clone(),
             scheduling,
             command: self.command.clone(),
@@ -174,7 +219,7 @@ impl Runner {
 
     /// Returns the command that repeats a seed.
     pub(crate) fn repeating(&self, seed: u64) -> String {
-        self.command(&self.scheduling).join(&seed.to_string())
+        self.scheduling.command(&self.command).join(&seed.to_string())
     }
 
     /// Returns the settings of a run with the interruptions of its seed, or with those that the user chose.
@@ -207,17 +252,33 @@ impl Runner {
             run
         };
         let without_notes = |settings: &Settings| start(judge, settings).map(|(run, _)| run);
-        let (mut run, mut failed) = match &self.tests {
-            Tests::Rust(tests) => tests.run_seed(seed, settings, without_notes)?,
+        let (mut run, mut failed, census) = match &self.tests {
+            Tests::Rust(tests) => tests.run(seed, settings, without_notes)?,
             Tests::Go(tests) => tests.run(judge, &self.program, settings, start)?,
             Tests::Together => {
                 let (mut run, notes) = start(judge, settings)?;
                 let mut failed = self.failed(&run, settings, &without_notes);
                 let name = failed.first().map_or(PROGRAM, |(name, _)| name).to_owned();
-                let account = judge.review(notes, &run, &name, &mut failed);
+                let is_go = self.binary.language == Language::Go;
+                let census =
+                    if !failed.is_empty() || J::has_worked(&notes) || stepped.is_some() || self.binary.only_prints() {
+                        Census::of(failed.len().max(1))
+                    } else if is_go {
+                        self.counter.count(
+                            &run,
+                            "all tests, unless TestMain calls m.Run",
+                            &self.program,
+                            settings,
+                            &without_notes,
+                        )?
+                    } else {
+                        count::of_program(&run)
+                    };
+                let mut account = judge.review(notes, &run, &name, &mut failed);
+                account.extend(is_go.then(|| go::name_limits(&mut failed)));
                 run.output.extend(account.as_bytes());
                 settings.listener.iter().for_each(|listener| drop(listener.send(account.clone().into())));
-                (run, failed)
+                (run, failed, census)
             }
         };
         if let Some(what) = assertions::take(&mut run.output, &mut run.assertions) {
@@ -227,7 +288,7 @@ impl Runner {
             }
         }
         let failures = failed.into_iter().map(|(property, what)| Failure::new(&property, Some(run.clock_reads), what));
-        Ok(Judged { failures: failures.collect(), run, watched: Report::default() })
+        Ok(Judged { failures: failures.collect(), run, census, watched: Report::default() })
     }
 
     /// Returns the failed tests of a program that runs them all in one instance, each with its reason.
@@ -264,14 +325,11 @@ impl Runner {
             }
             running.join().unwrap_or_else(|panic| std::panic::resume_unwind(panic))
         });
-        let Judged { run, failures, watched } = ran?;
+        let judged = ran?;
         if is_split {
-            print(&run.output[go::without_result(&run.output).len()..]);
+            print(&judged.run.output[go::without_result(&judged.run.output).len()..]);
         }
-        let mut outcome = Self::nothing(seed);
-        Self::add(&mut outcome, &run, failures);
-        see(run, watched);
-        Ok(outcome)
+        Self::sum(seed, [Ok((self, judged))].into_iter(), see)
     }
 
     /// Returns the files that the failed tests of a seed write, with those that they remove.
@@ -279,8 +337,32 @@ impl Runner {
         Ok(self.run(seed, &Settings { keeps_files: Some(REMOVED_BYTES_MAX), ..self.settings(false) })?.run.files)
     }
 
-    fn nothing(seed: u64) -> Outcome {
-        Outcome { seed, digest: Digest(0), events: 0, failures: Vec::new(), tally: Tally::default() }
+    /// Returns the outcome of a seed from the runs of its programs.
+    fn sum<'a>(
+        seed: u64,
+        all: impl Iterator<Item = Result<(&'a Self, Judged), Abort>>,
+        see: See<'_>,
+    ) -> Result<Outcome, Abort> {
+        let mut outcome = Outcome { seed, digest: Digest(0), events: 0, failures: Vec::new(), tally: Tally::default() };
+        let mut tests = Census::default();
+        for one in all {
+            let (runner, Judged { run, census, failures, watched }) = one?;
+            Self::add(&mut outcome, &run, failures);
+            tests.add(census);
+            tests.left_out.extend_from_slice(&runner.binary.left_out);
+            if !watched.off.is_empty() {
+                let why = Vec::from_iter(watched.off.iter().map(String::as_str));
+                outcome.tally.recorded.add(
+                    Topic::LeftOut,
+                    "groups of rules",
+                    Item::counted(why.len() as u64).because(why.join("; ")),
+                );
+            }
+            see(run, watched);
+        }
+        outcome.failures.sort_by_key(|failure| failure.property != DETERMINISM);
+        outcome.tally.recorded.merge(&count::scope(&tests));
+        Ok(outcome)
     }
 
     fn add(outcome: &mut Outcome, run: &Run, failures: Vec<Failure>) {
@@ -296,19 +378,17 @@ impl Runner {
 
     /// Runs a seed of several programs, and judges it. With `twice`, each runs a second time.
     pub(crate) fn outcome(all: &[Self], seed: u64, twice: bool, see: See<'_>) -> Result<Outcome, Abort> {
-        let mut outcome = Self::nothing(seed);
-        for runner in all {
+        let each = all.iter().map(|runner| {
             let settings = runner.settings(twice);
-            let Judged { run, failures, watched } = runner.run(seed, &settings)?;
+            let mut judged = runner.run(seed, &settings)?;
             let again = twice.then(|| runner.run(seed, &settings)).transpose()?;
-            if again.is_some_and(|again| again.run != run || again.watched != watched) {
+            if again.is_some_and(|again| again.run != judged.run || again.watched != judged.watched) {
                 let what = "two runs of this seed differ in their output, time or memory".to_owned();
-                outcome.failures.insert(0, Failure::new(DETERMINISM, Some(0), what));
+                judged.failures.push(Failure::new(DETERMINISM, Some(0), what));
             }
-            Self::add(&mut outcome, &run, failures);
-            see(run, watched);
-        }
-        Ok(outcome)
+            Ok((runner, judged))
+        });
+        Self::sum(seed, each, see)
     }
 
     /// Returns what several programs print in a seed.
@@ -331,7 +411,7 @@ impl Runner {
             (ledger::name_of((each(&Binary::package) + &plan).as_bytes(), &modules), &first.binary.settings);
         let earlier =
             format!("{name} {args:?} {environment:?} {mounts:?} {} --seeds 0{flags}", sha256(&first.binary.module));
-        let (command, scenario) = (Some(first.command(&first.scheduling)), (each(&Binary::package), 0));
+        let (command, scenario) = (Some(first.scheduling.command(&first.command)), (each(&Binary::package), 0));
         let worker = move |twice| -> Result<Worker<'a>, Abort> {
             Ok(Box::new(move |seed| {
                 let outcome = Self::outcome(all, seed, twice, see);
@@ -375,7 +455,7 @@ impl Runner {
         }
         let Judged { run: last, failures: again, .. } = run(scheduling.fixed.interrupt.clone(), after <= SHOWN_MAX)?;
         let selected = pattern.map(|pattern| format!(" -run {}", quoted(&pattern))).unwrap_or_default();
-        let command = self.command(&scheduling).join(&seed.to_string()) + &selected;
+        let command = scheduling.command(&self.command).join(&seed.to_string()) + &selected;
         let failure = again.into_iter().next().unwrap_or(failure);
         Ok(Some(Reduced { failure, points: (before, after), runs, story: last.interruptions.story, command }))
     }

@@ -11,6 +11,7 @@
 //! | `assertions` | switches on the SDK of Antithesis |
 //! | `failpoints` | turns the comments of gofail into calls |
 //! | `build` | the steps of one build |
+//! | `packages` | the packages that the user names |
 //! | `listing` | the packages and files that Go has for a system |
 //! | `linux_files` | gives packages their files for Linux |
 //! | `linux_library` | gives the package `syscall` its declarations for Linux |
@@ -39,10 +40,12 @@ mod listing;
 mod modules;
 mod native;
 mod overlay;
+mod packages;
 mod points;
 mod signature;
 
-pub use linux_tests::{LeftOut, Tests};
+pub use linux_tests::{Tests, Uncompiled};
+pub use packages::Package;
 
 use crate::surroundings;
 use flags::Flags;
@@ -54,33 +57,6 @@ use std::fs::File;
 use std::path::{Path, PathBuf};
 use std::process::{Command, Output};
 use std::sync::{Arc, Mutex, PoisonError};
-
-/// A Go package.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Package {
-    /// The import path.
-    pub path: String,
-    /// The folder with its sources.
-    pub folder: PathBuf,
-    /// The folder of its module.
-    pub module: PathBuf,
-    /// Whether it has tests.
-    pub has_tests: bool,
-    /// The files of its tests.
-    files: Vec<String>,
-    /// The files of its tests on Linux.
-    linux_files: Vec<String>,
-    /// The way from the current folder to a package without an import path.
-    relative: Option<String>,
-}
-
-impl Package {
-    /// Returns the word that names it in a command of Go. Without a module, that can be a relative path.
-    #[must_use]
-    pub fn pattern(&self) -> String {
-        self.relative.clone().unwrap_or_else(|| self.path.clone())
-    }
-}
 
 /// The Go that the user has.
 #[derive(Clone, Debug)]
@@ -114,6 +90,8 @@ pub const SCHEDULE: u8 = 3;
 /// The systems for which Go can list files: that of the tests, and the one that they see.
 const WASI: [&str; 2] = ["wasip1", "wasm"];
 const LINUX: [&str; 2] = ["linux", "arm64"];
+/// The user's machine, with its own setting for cgo.
+const NATIVE: [&str; 2] = ["", ""];
 
 /// The place where Go runs.
 #[derive(Clone, Copy, Default)]
@@ -136,7 +114,8 @@ fn go(args: &[String], place: Place<'_>, [system, processor]: [&str; 2]) -> Resu
         command.env("GO111MODULE", "off").env("GOPATH", gopath);
     }
     command.current_dir(place.folder.unwrap_or(Path::new(".")));
-    command.args(args).env("GOOS", system).env("GOARCH", processor).env("CGO_ENABLED", "0");
+    command.args(args).env("GOOS", system).env("GOARCH", processor);
+    command.envs(([system, processor] != NATIVE).then_some(("CGO_ENABLED", "0")));
     command.output().map_err(|error| Failure(format!("cannot run `go`: {error}; install Go from https://go.dev/dl")))
 }
 
@@ -146,7 +125,10 @@ fn printed(args: &[String], place: Place<'_>, system: [&str; 2]) -> Result<Strin
     if status.success() {
         return Ok(String::from_utf8_lossy(&stdout).into_owned());
     }
-    Err(Failure([stdout, stderr].map(|text| String::from_utf8_lossy(&text).trim().to_owned()).join("\n").trim().into()))
+    let text = [stdout, stderr].map(|text| String::from_utf8_lossy(&text).trim().to_owned()).join("\n");
+    // The command prints its own result.
+    let errors = text.lines().filter(|line| line.split('\t').next() != Some("FAIL"));
+    Err(Failure(Vec::from_iter(errors).join("\n").trim().into()))
 }
 
 /// Returns the flags in `GOFLAGS` that are for the test, or that raftbox refuses. Go itself applies those for the build.
@@ -257,36 +239,6 @@ impl Toolchain {
         })
     }
 
-    /// Lists the packages that match the patterns, with those that have files for Linux only.
-    ///
-    /// # Errors
-    /// If Go finds no such packages.
-    pub fn packages(&self, flags: &Flags) -> Result<Vec<Package>, Failure> {
-        let (wasi, linux) = std::thread::scope(|scope| {
-            let linux = scope.spawn(|| list(flags, self.place(flags), LINUX));
-            (list(flags, self.place(flags), WASI), linux.join().expect("it does not panic"))
-        });
-        let linux = linux.unwrap_or_default();
-        let mut packages = match wasi {
-            Err(failure) if linux.is_empty() => return Err(failure),
-            packages => packages.unwrap_or_default(),
-        };
-        for mut other in linux {
-            match packages.iter_mut().find(|package| package.path == other.path) {
-                Some(package) => package.linux_files = other.files,
-                None => {
-                    other.linux_files = std::mem::take(&mut other.files);
-                    packages.push(other);
-                }
-            }
-        }
-        for package in &mut packages {
-            package.has_tests = !package.files.is_empty() || !package.linux_files.is_empty();
-        }
-        packages.sort_by(|one, other| one.path.cmp(&other.path));
-        Ok(packages)
-    }
-
     /// Builds the tests of a package, and returns the module.
     ///
     /// # Errors
@@ -375,24 +327,6 @@ impl Toolchain {
         surroundings::pass_on(&mut settings, environment, module);
         settings
     }
-}
-
-/// Lists packages with their files for a system.
-fn list(flags: &Flags, place: Place<'_>, system: [&str; 2]) -> Result<Vec<Package>, Failure> {
-    const FORMAT: &str = "{{.ImportPath}}\t{{.Dir}}\t{{if .Module}}{{.Module.Dir}}{{else}}{{.Dir}}{{end}}\t{{join .TestGoFiles \"\t\"}}\t{{join .XTestGoFiles \"\t\"}}";
-    // `go list` is no part of `go test`, so it does not know this flag.
-    let build = flags.build.iter().filter(|flag| !flag.starts_with("-vet=")).cloned().collect();
-    let args = [vec!["list".into(), "-f".into(), FORMAT.into()], build, flags.packages.clone()];
-    let lines = printed(&args.concat(), place, system)?;
-    let package = |line: &str| {
-        let mut parts = line.split('\t');
-        let [path, folder, module] = [parts.next()?, parts.next()?, parts.next()?];
-        let files: Vec<String> = parts.filter(|file| !file.is_empty()).map(str::to_owned).collect();
-        let relative = path.starts_with("_/").then(|| relative(flags, folder.as_ref()));
-        let (path, folder, module) = (path.to_owned(), folder.into(), module.into());
-        Some(Package { path, folder, module, has_tests: !files.is_empty(), files, linux_files: Vec::new(), relative })
-    };
-    Ok(lines.lines().filter_map(package).collect())
 }
 
 /// The most instructions without waiting. Tests with `testing/synctest` never wait for the host, and their timeout ends them

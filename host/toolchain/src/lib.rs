@@ -4,11 +4,13 @@
 //! |---|---|
 //! | [`go`] | builds Go programs and tests |
 //! | [`rust`] | builds Rust programs and tests |
+//! | [`census`] | the tests that ran, and those that are left out |
 //! | `edit` | applies the `.edits` files in the folders `go` and `rust` to copies of libraries |
 //! | [`wrapper`] | the program that cargo calls in place of rustc |
 //! | `systems` | compiles a crate with its code for Linux or Unix |
 //! | [`surroundings`] | the shell variables of a program, and the path of its sources |
 
+pub mod census;
 mod edit;
 pub mod go;
 pub mod rust;

@@ -7,15 +7,21 @@
 //! | file | contents |
 //! |---|---|
 //! | `limits` | finds what cannot work, before the build |
+//! | `symptoms` | recognises a limit in a failed test or build |
+//! | `sources`, `tokens` | find the tests that a program lacks |
 //! | `sysroot` | builds the standard library |
 //! | [`harness`] | runs the tests of a program, apart or together |
 
 pub mod harness;
 mod limits;
+mod sources;
+mod symptoms;
 mod sysroot;
+mod tokens;
 
 pub use limits::Limits;
 
+use crate::census::{LeftOut, Reason};
 use crate::edit;
 use crate::surroundings;
 use crate::systems::{LEFT_OUT, LIBC_FILE};
@@ -66,6 +72,20 @@ const WRAPPER: [(&str, &str); 17] = [
 /// The functions in `threads.rs` that the rewrite or the host calls.
 const EXPORTED: [&str; 6] = ["leave", "notify", "overflow", "point", "slice", "wait"];
 
+/// The flags that select targets. With one of them, cargo runs no doc tests.
+const TARGETS: [&str; 10] = [
+    "--lib",
+    "--bin=",
+    "--bins",
+    "--example=",
+    "--examples",
+    "--test=",
+    "--tests",
+    "--bench=",
+    "--benches",
+    "--all-targets",
+];
+
 /// Runs a command, and returns its output. Its error messages become the failure.
 fn run(command: &mut Command) -> Result<String, Failure> {
     let name = command.get_program().to_string_lossy().into_owned();
@@ -95,8 +115,10 @@ pub struct Artifact {
     pub source: PathBuf,
     /// The folder of its package.
     pub package: PathBuf,
-    /// The module.
+    /// The module. It is empty if raftbox can run no test of this target.
     pub module: Vec<u8>,
+    /// The tests that it lacks. It may still have those with [`Reason::Cfg`].
+    pub left_out: LeftOut,
 }
 
 /// The cargo that the user has, for one workspace.
@@ -300,22 +322,57 @@ impl Cargo {
             cargo.envs([("CARGO_PROFILE_DEV_OPT_LEVEL", "2"), ("CARGO_PROFILE_DEV_CODEGEN_UNITS", "1")]);
         }
         let messages =
-            run(if is_shown { cargo.stderr(Stdio::inherit()) } else { cargo.env("CARGO_TERM_QUIET", "true") })?;
+            run(if is_shown { cargo.stderr(Stdio::inherit()) } else { cargo.env("CARGO_TERM_QUIET", "true") });
+        let messages = messages.map_err(|Failure(errors)| {
+            // The terminal has got the errors, so cargo must repeat them.
+            let again =
+                is_shown.then(|| run(cargo.stderr(Stdio::piped()).env("CARGO_TERM_QUIET", "true")).err()).flatten();
+            match symptoms::of_build(again.as_ref().map_or(&errors, |again| &again.0)) {
+                Some(limit) => Failure(format!("{errors}\nnote: perhaps no bug: {limit}")),
+                None => Failure(errors),
+            }
+        })?;
         let messages: Vec<Value> = messages.lines().filter_map(|line| serde_json::from_str(line).ok()).collect();
+        self.artifacts(&messages, tests)
+    }
+
+    /// Returns the programs or the tests in the messages of a build.
+    fn artifacts(&self, messages: &[Value], tests: bool) -> Result<Vec<Artifact>, Failure> {
         let packages = messages.iter().filter_map(|message| own_package(message["package_id"].as_str()?)).collect();
         let workspace = Workspace { folder: self.workspace.to_string_lossy().into(), packages };
-        let mut artifacts = Vec::new();
-        for message in messages {
+        let machine =
+            tests.then(|| run(Command::new("rustc").current_dir(&self.rust.folder).arg("--print=cfg"))).transpose()?;
+        let (mut artifacts, wants_docs) = (Vec::new(), selected(&self.flags, &TARGETS).is_empty());
+        let programs = Vec::from_iter(
+            messages.iter().filter(|one| one["executable"].is_string() && one["profile"]["test"] == tests),
+        );
+        // A library with `test = false` has no program, but can have doc tests.
+        let has_only_docs = |one: &&Value| {
+            let is_selected = programs.iter().any(|program| program["package_id"] == one["package_id"]);
+            tests && wants_docs && is_selected && one["target"]["doctest"] == true && one["target"]["test"] == false
+        };
+        for message in programs.iter().copied().chain(messages.iter().filter(has_only_docs)) {
             let text = |pointer| message.pointer(pointer).and_then(Value::as_str).unwrap_or_default();
             let (file, source) = (text("/executable"), Path::new(text("/target/src_path")));
-            if file.ends_with(".wasm") && message["profile"]["test"] == tests {
-                artifacts.push(Artifact {
-                    name: text("/target/name").into(),
-                    source: source.strip_prefix(&self.workspace).unwrap_or(source).into(),
-                    package: Path::new(text("/manifest_path")).parent().unwrap_or(&self.workspace).into(),
-                    module: lowered(Path::new(file), &workspace)?,
+            let (is_module, mut left_out) = (file.ends_with(".wasm"), Vec::new());
+            if let Some(machine) = &machine {
+                let features =
+                    message["features"].as_array().into_iter().flatten().map(|name| format!("feature={name}"));
+                let cfg = machine.lines().map(str::to_owned).chain(features).collect();
+                let reason = (!is_module).then_some(Reason::ProcMacro);
+                left_out = sources::Crate { cfg, workspace: &self.workspace, reason }.doubtful_tests(source);
+                left_out.retain(|(reason, _)| match reason {
+                    Reason::Doc => wants_docs && message["target"]["doctest"] == true,
+                    _ => !file.is_empty(),
                 });
             }
+            artifacts.push(Artifact {
+                name: text("/target/name").into(),
+                source: source.strip_prefix(&self.workspace).unwrap_or(source).into(),
+                package: Path::new(text("/manifest_path")).parent().unwrap_or(&self.workspace).into(),
+                module: if is_module { lowered(Path::new(file), &workspace)? } else { Vec::new() },
+                left_out,
+            });
         }
         artifacts.sort_by(|one, other| one.source.cmp(&other.source));
         Ok(artifacts)

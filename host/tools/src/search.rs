@@ -15,7 +15,7 @@ pub mod shard;
 mod subject;
 mod summary;
 
-pub use book::failed_build;
+pub use book::without_program;
 pub use subject::{About, Subject, Worker};
 pub use summary::{Conclusion, Stop, Summary};
 

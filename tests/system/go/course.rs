@@ -125,11 +125,11 @@ fn a_lab_without_a_module_and_with_other_names_needs_one_line() {
     let run =
         || output(raftbox(&Vec::from_iter(words.split(' '))).current_dir(&folder).env("COURSE_BUG", "votes-twice"));
     let (said, _) = run();
-    let warning = "warning: the rules on votes and logs are off: RequestVoteReply has no known field for vote_granted";
+    let warning = "the rules on votes and logs are off: RequestVoteReply has no known field for vote_granted";
     assert!(said.contains(warning) && !said.contains("one-durable-vote"), "{said}");
     fs::write(folder.join("raftbox.toml"), "\u{feff}vote_granted = \"Yes\"\r\n").unwrap();
     let (said, _) = run();
-    assert!(said.contains("one-durable-vote") && !said.contains("warning"), "{said}");
+    assert!(said.contains("one-durable-vote") && !said.contains("warning") && !said.contains("left out"), "{said}");
     fs::write(folder.join("raftbox.toml"), "granted = \"Yes\"").unwrap();
     let (said, code) = run();
     assert!(code == 2 && said.contains("raftbox.toml:1:1: unknown key \"granted\""), "{said}");

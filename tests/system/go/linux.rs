@@ -192,11 +192,12 @@ fn tests_for_linux_run_if_they_compile() {
         "warning: time is virtual here",
         "warning: example.com/app/left: the tests in left_linux_test.go do not run: they do not compile for wasip1: ",
         "undefined: syscall.Iopl",
+        "left out: tests that do not compile for WASI (1): TestPorts",
         "\nexit status 5\nFAIL\texample.com/app/left\t",
         "\nok  \texample.com/app/only\t",
         "--- PASS: TestReadsAnotherModule",
         "runs_linux_test.go:6: this is unix",
-        "\nFAIL\nFAIL\texample.com/app/runs\t",
+        "\nFAIL\texample.com/app/runs\t",
     ];
     for line in lines {
         assert!(text.contains(line), "{line:?} is missing:\n{text}");
@@ -204,4 +205,50 @@ fn tests_for_linux_run_if_they_compile() {
     let (text, code) =
         command(&["go", "test", "-C", app.to_str().unwrap(), "-bench=.", "-run=Another", "./runs", "-v"]);
     assert!(code == 0 && text.contains("runs_test.go:19: runs 1\n"), "{text}");
+    for (pattern, wanted) in [
+        ("Another", 0),
+        ("Another|Skips", 0),
+        ("Skips", 3),
+        ("Typo", 3),
+        ("Only", 0),
+        ("Quits", 3),
+        ("Quits|Shell", 1),
+        ("OnLinux", 1),
+    ] {
+        let (text, code) = command(&[
+            "go",
+            "test",
+            "-C",
+            app.to_str().unwrap(),
+            "-vet=off",
+            "-short",
+            "-run",
+            pattern,
+            "./runs",
+            "./only",
+        ]);
+        let notes =
+            ["skipped tests (1): TestSkips", "a limit of raftbox", "no test ran"].map(|note| text.contains(note));
+        assert_eq!(
+            (code, notes),
+            (wanted, [pattern.contains("Skips"), pattern.contains("Shell"), wanted == 3]),
+            "{text}"
+        );
+    }
+}
+
+#[test]
+fn a_package_that_does_not_build_fails_each_report_until_it_builds() {
+    needs_go();
+    let folder = tempfile::tempdir().unwrap();
+    let [root, ledger, junit] = ["", "ledger", "junit"].map(|name| folder.path().join(name).display().to_string());
+    fs::write(folder.path().join("go.mod"), "module a\ngo 1.25").unwrap();
+    for (source, wanted) in [("var a int = true", 1), ("import _ \"a/missing\"", 1), ("", 3)] {
+        fs::write(folder.path().join("a.go"), format!("package a\n{source}")).unwrap();
+        for words in [&["go", "test", "-C", &root, "--ledger"][..], &["merge"]] {
+            let (text, code) = command(&[words, &[&ledger, "--junit", &junit]].concat());
+            let reports = [&text, &fs::read_to_string(&junit).unwrap()].map(|report| report.contains("build failed"));
+            assert_eq!((code, reports), (wanted, [wanted == 1; 2]), "{text}");
+        }
+    }
 }

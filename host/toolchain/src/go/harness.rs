@@ -1,5 +1,6 @@
 //! Selects single tests of a Go test program. Each runs in an instance of its own, so no other test changes what its seed does.
 
+use crate::census::{Census, Reason};
 use raftbox_programs::{Ending, Outcome, Program, Schedule, Settings};
 use std::collections::BTreeMap;
 
@@ -10,6 +11,9 @@ const TOGETHER: [&str; 3] = ["-test.bench", "-test.list", "-test.shuffle"];
 /// The starts of the names of tests.
 const KINDS: [&str; 3] = ["Test", "Fuzz", "Example"];
 
+/// The line of a run without tests.
+pub const NO_TESTS: &str = "testing: warning: no tests to run\n";
+
 /// A test that the arguments select.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Test {
@@ -17,6 +21,11 @@ pub struct Test {
     pub name: String,
     /// The pattern for it and its selected subtests.
     pub pattern: String,
+}
+
+/// Whether a text can be the name of a test.
+pub(super) fn is_name(text: &str) -> bool {
+    KINDS.iter().any(|kind| text.starts_with(kind)) && text.chars().all(|c| c.is_alphanumeric() || c == '_')
 }
 
 /// Splits a pattern as Go does: into alternatives, each with a part for the test and the rest for its subtests.
@@ -63,10 +72,8 @@ pub fn list(program: &Program, settings: &Settings) -> Option<Vec<Test>> {
         let mut own = settings.clone();
         own.args.insert(1, format!("-test.list={}", if pattern.is_empty() { "." } else { pattern }));
         let Outcome { ending, output, .. } = program.run(&own, 0, Schedule::USUAL).ok()?;
-        let is_name = |line: &&str| {
-            KINDS.iter().any(|kind| line.starts_with(kind)) && line.chars().all(|c| c.is_alphanumeric() || c == '_')
-        };
-        let names = Vec::from_iter(String::from_utf8_lossy(&output).lines().filter(is_name).map(str::to_owned));
+        let names =
+            Vec::from_iter(String::from_utf8_lossy(&output).lines().filter(|line| is_name(line)).map(str::to_owned));
         (ending == Ending::Exit(0)).then_some(names)
     };
     let all = alternatives(settings.args.iter().rev().find_map(|arg| arg.strip_prefix(RUN)).unwrap_or_default());
@@ -87,9 +94,55 @@ pub fn list(program: &Program, settings: &Settings) -> Option<Vec<Test>> {
     Some(Vec::from_iter(names(&joined(None))?.into_iter().map(test))).filter(|tests| !tests.is_empty())
 }
 
+/// Whether a test of a program can skip itself. Otherwise the linker has removed this function.
+#[must_use]
+pub fn can_skip(module: &[u8]) -> bool {
+    memchr::memmem::find(module, b"testing.(*common).SkipNow").is_some()
+}
+
+/// Counts the tests in the output of an instance with `-v` that has exited with code 0. `wanted` names the tests that it was to run.
+#[must_use]
+pub fn census(output: &str, wanted: &str) -> Census {
+    let (mut census, mut running) = (Census::default(), Vec::new());
+    for line in output.lines() {
+        // A test need not end its own output with a line break.
+        let after = |mark: &str| line.split_once(mark)?.1.split(' ').next();
+        let (skipped, judged) = (after("--- SKIP: "), after("--- PASS: ").or(after("--- FAIL: ")));
+        running.extend(after("=== RUN   ").filter(|name| is_name(name)));
+        running.retain(|name| Some(*name) != skipped.or(judged));
+        census.left_out.extend(skipped.map(|name| (Reason::Skipped, name.to_owned())));
+        let is_benchmark = line.starts_with("Benchmark") && line.contains('\t') || line.contains(" ns/op");
+        census.ran += u64::from(judged.is_some_and(is_name) || is_benchmark);
+    }
+    if output.contains(NO_TESTS) {
+        // A test passes if the pattern matches none of its subtests.
+        census.ran = 0;
+    } else if census == Census::default() && running.is_empty() && output.lines().all(|line| line != "PASS") {
+        running.push(wanted);
+    }
+    census.left_out.extend(running.into_iter().map(|name| (Reason::EarlyExit, name.to_owned())));
+    census
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn only_a_test_with_a_result_has_run() {
+        let without = |ran, reason, name: &str| Census { ran, left_out: vec![(reason, name.into())] };
+        let after_start = |rest: &str| census(&format!("=== RUN   TestA\n{rest}"), "all");
+        assert_eq!(after_start("text--- PASS: TestA (0s)\n    --- PASS: TestA/b (0s)\nPASS\n"), Census::of(1));
+        assert_eq!(after_start("--- SKIP: TestA (0s)\nPASS\n"), without(0, Reason::Skipped, "TestA"));
+        assert_eq!(
+            after_start("--- PASS: TestA (0s)\n    --- SKIP: TestA/b (0s)\n"),
+            without(1, Reason::Skipped, "TestA/b")
+        );
+        assert_eq!(after_start(&format!("--- PASS: TestA (0s)\n{NO_TESTS}PASS\n")), Census::of(0));
+        assert_eq!(after_start(""), without(0, Reason::EarlyExit, "TestA"));
+        assert_eq!(census("no database\n", "all"), without(0, Reason::EarlyExit, "all"));
+        assert_eq!(census("BenchmarkA\nBenchmarkA \t1\t5 ns/op\nPASS\n", "all"), Census::of(1));
+    }
 
     #[test]
     fn a_pattern_is_split_as_go_splits_it() {

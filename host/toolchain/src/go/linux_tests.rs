@@ -1,11 +1,13 @@
 //! Tests for Linux. Go leaves out files for `linux` or `unix` when it builds for WASI. Here they are compiled with the others,
-//! if they can be.
+//! if they can be. Plain Go decides whether an error of the compiler is a mistake or a limit of raftbox.
 
 use super::flags::Flags;
 use super::linux_files::for_all_systems;
-use super::{Package, Toolchain, overlay};
+use super::{NATIVE, Package, Toolchain, code, harness, overlay, printed};
+use crate::census::{LeftOut, Reason};
 use raftbox_programs::Failure;
 use std::fs;
+use std::sync::PoisonError;
 
 /// The tests of a package.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -13,33 +15,86 @@ pub struct Tests {
     /// The module. There is none if all tests are left out.
     pub module: Option<Vec<u8>>,
     /// The tests that only Linux has, if they do not compile here.
-    pub left_out: Option<LeftOut>,
+    pub uncompiled: Option<Uncompiled>,
+    /// All tests and files that the module lacks.
+    pub left_out: LeftOut,
 }
 
 /// Files with tests that do not compile for WASI.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct LeftOut {
+pub struct Uncompiled {
     /// Their names.
     pub files: Vec<String>,
     /// The first error of the compiler.
     pub reason: String,
 }
 
+const LIMIT: &str = "note: this is a limit of raftbox, because plain `go test` compiles this package. raftbox compiles the files \
+    for linux/arm64 to WebAssembly, without cgo and assembler";
+
+/// Returns the tests in a file of a package, or else the file itself.
+fn tests_in(package: &Package, file: &str, reason: Reason) -> LeftOut {
+    let masked = code::masked(&fs::read_to_string(package.folder.join(file)).unwrap_or_default());
+    let functions = masked.lines().filter_map(|line| code::identifier(line.strip_prefix("func ")?));
+    let tests = functions.filter(|name| file.ends_with("_test.go") && harness::is_name(name));
+    let tests = Vec::from_iter(tests.map(|name| (reason, name.to_owned())));
+    if tests.is_empty() { vec![(Reason::NativeSource, file.to_owned())] } else { tests }
+}
+
 impl Toolchain {
+    /// Has plain Go compile a package with its tests. Returns `None` if the user's machine has no such package.
+    fn compile_natively(&self, package: &Package, flags: &Flags, more: &[&str]) -> Option<Result<String, Failure>> {
+        let own = ["test", "-c", "-o", if cfg!(windows) { "NUL" } else { "/dev/null" }];
+        let mut args = Vec::from_iter(own.iter().chain(more).map(|word| (*word).to_owned()));
+        args.extend(flags.overlay.iter().map(|file| format!("-overlay={}", file.display())));
+        args.extend(flags.build.iter().cloned().chain([package.pattern()]));
+        (!package.native.is_empty()).then(|| printed(&args, self.place(flags), NATIVE))
+    }
+
     /// Builds the tests that `go test` would run on Linux. If they do not compile, it builds those that Go has for WASI.
     ///
     /// # Errors
     /// If the package does not compile. The failure has the messages of the compiler.
     pub fn build_tests(&self, package: &Package, flags: &Flags) -> Result<Tests, Failure> {
-        let only = |these: &[String], others: &[String]| -> Vec<String> {
-            these.iter().filter(|file| !others.contains(file)).cloned().collect()
+        let explained = |Failure(errors)| match self.compile_natively(package, flags, &[]) {
+            Some(Ok(_)) => Failure(format!("{errors}\n{LIMIT}")),
+            _ => Failure(errors),
         };
-        let files = only(&package.linux_files, &package.files);
+        let (module, uncompiled) = self.build_for_linux(package, flags).map_err(explained)?;
+        let Package { wasi, linux, native, has_tests, .. } = package;
+        let tests = if uncompiled.is_some() || linux.tests.is_subset(&wasi.tests) { &wasi.tests } else { &linux.tests };
+        let mut left_out = Vec::new();
+        for file in (&native.tests | &linux.tests)
+            .difference(tests)
+            .chain(native.sources.difference(&linux.sources).filter(|_| *has_tests))
+        {
+            left_out.extend(tests_in(
+                package,
+                file,
+                if linux.tests.contains(file) { Reason::Uncompiled } else { Reason::NativeTest },
+            ));
+        }
+        // The files that raftbox has not compiled can have mistakes too. A warning may name more of them.
+        let has_warned = !self.warnings.lock().unwrap_or_else(PoisonError::into_inner).is_empty();
+        if module.is_none() || !left_out.is_empty() || has_warned {
+            self.compile_natively(package, flags, &["-vet=off"]).transpose()?;
+        }
+        Ok(Tests { module, uncompiled, left_out })
+    }
+
+    fn build_for_linux(
+        &self,
+        package: &Package,
+        flags: &Flags,
+    ) -> Result<(Option<Vec<u8>>, Option<Uncompiled>), Failure> {
+        let (wasi, linux) = (&package.wasi.tests, &package.linux.tests);
+        let for_wasi = || (!wasi.is_empty()).then(|| self.build(package, flags)).transpose();
+        let files = Vec::from_iter(linux - wasi);
         if files.is_empty() {
-            return Ok(Tests { module: Some(self.build(package, flags)?), left_out: None });
+            return Ok((for_wasi()?, None));
         }
         let mut changes: Vec<(String, String)> = Vec::new();
-        for file in only(&package.files, &package.linux_files) {
+        for file in wasi - linux {
             changes.push((package.folder.join(file).to_string_lossy().into(), String::new()));
         }
         for file in &files {
@@ -50,12 +105,11 @@ impl Toolchain {
             changes.push((name, format!("//line {}:1\n{}", path.display(), for_all_systems(&text))));
         }
         let overlay = overlay::extend(&self.overlay, &[], &changes)?;
-        let failure = match self.compile(&["test", "-c"], package, flags, &overlay) {
-            Ok(module) => return Ok(Tests { module: Some(module), left_out: None }),
-            Err(Failure(failure)) => failure,
-        };
-        let module = if package.files.is_empty() { None } else { Some(self.build(package, flags)?) };
-
-        Ok(Tests { module, left_out: Some(LeftOut { files, reason: super::build::first_error(&failure).to_owned() }) })
+        Ok(match self.compile(&["test", "-c"], package, flags, &overlay) {
+            Ok(module) => (Some(module), None),
+            Err(Failure(errors)) => {
+                (for_wasi()?, Some(Uncompiled { files, reason: super::build::first_error(&errors).to_owned() }))
+            }
+        })
     }
 }

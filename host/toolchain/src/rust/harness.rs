@@ -1,5 +1,7 @@
 //! Runs the tests of a Rust test program: each in an instance of its own, or all in one, as `cargo test` does.
 
+use super::symptoms;
+use crate::census::{Census, Reason};
 use crate::surroundings::ASSERTIONS;
 use raftbox_check::assertions;
 use raftbox_check::reasons::rust_panic;
@@ -16,17 +18,11 @@ const ARGUMENTS: [&str; 4] = ["--exact", "--include-ignored", "-Zunstable-option
 const EVENT: &str = "{ \"type\": \"";
 /// Rust prints this after a panic, but has no backtraces on WASI.
 const BACKTRACE_HINT: &str = "note: run with `RUST_BACKTRACE=1` environment variable to display a backtrace";
-/// Texts of failures that come from a limit of raftbox, each with its explanation.
-const LIMITS: [(&[&str], &str); 2] = [
-    (
-        &["operation not supported on this platform", "kind: Unsupported", "(os error 58)", "(os error 52)"],
-        "raftbox lacks a call that the test uses, such as one for child processes or Unix sockets",
-    ),
-    (
-        &["TryFromIntError", "capacity overflow", "memory allocation of"],
-        "in raftbox, `usize` has 32 bits, and memory ends at 4 GiB",
-    ),
-];
+/// The flags of the harness whose value can be the next word, beside `--skip`.
+const VALUES: [&str; 6] = ["--test-threads", "--color", "--format", "--logfile", "--shuffle-seed", "-Z"];
+
+/// The failed tests of a run, each with its message.
+type Failed = Vec<(String, String)>;
 
 /// The tests of a program that its arguments select.
 #[derive(Debug)]
@@ -86,16 +82,74 @@ fn share_output(tests: &mut Vec<Tested>, rest: &[u8]) {
     }
 }
 
-/// Returns the reason why a test has failed.
-fn reason(output: &str, ending: &Ending) -> String {
-    let told = message(output).unwrap_or_else(|| match ending {
-        Ending::Exit(code) => format!("the test exits with code {code}"),
-        _ => "the test ends".into(),
-    });
-    match LIMITS.iter().find(|(texts, _)| texts.iter().any(|text| output.contains(text))) {
-        Some((_, limit)) => format!("{told} (perhaps no bug: {limit})"),
-        None => told,
+/// Runs a group of tests in one instance. Returns it with the tests that have begun.
+fn run_group(
+    names: &[&str],
+    run: &dyn Fn(&[&str]) -> Result<Outcome, Failure>,
+) -> Result<(Outcome, Vec<Tested>), Failure> {
+    let mut one = run(names)?;
+    let mut tests = take_tests(&mut one.output);
+    // A thread that outlives its test can end the instance while no test runs.
+    let has_crashed = matches!(one.ending, Ending::Exit(1..) | Ending::Trap(_));
+    if tests.is_empty() || has_crashed && tests.iter().all(|test| test.has_passed == Some(true)) {
+        let name = tests.pop().map_or_else(|| names[0].to_owned(), |last| last.name);
+        tests.push(Tested { name, has_passed: None, output: Vec::new() });
     }
+    share_output(&mut tests, &one.output);
+    Ok((one, tests))
+}
+
+/// Returns the reason why a test has failed, and adds to its output the parts that are missing there.
+fn reason(output: &mut String, ending: &Ending, Settings { mounts, disk, .. }: &Settings) -> String {
+    let read = |file: &str| {
+        mounts
+            .first()
+            .map_or(String::new(), |(_, workspace)| String::from_utf8_lossy(&disk.read(&workspace.join(file))).into())
+    };
+    let limit = symptoms::of_failure(output, &read);
+    let reason = message(output).unwrap_or_else(|| {
+        let reason = if let Ending::Exit(code) = ending {
+            format!("the test exits with code {code}")
+        } else {
+            "the test ends".into()
+        };
+        *output += &format!("\n{reason}");
+        reason
+    });
+    let Some(limit) = limit else { return reason };
+    *output += &format!("\nnote: perhaps no bug: {limit}");
+    format!("{reason} (perhaps no bug: {limit})")
+}
+
+/// Returns the last line of the output, for a seed that was to run `wanted` tests.
+fn result_line(wanted: usize, passed: usize, failed: usize, ignored: usize) -> String {
+    let word = match (passed, failed) {
+        (0, 0) => "none",
+        (_, 0) => "ok",
+        _ => "FAILED",
+    };
+    let unfinished = match wanted.saturating_sub(passed + failed) {
+        0 => String::new(),
+        count => format!("; {count} not finished"),
+    };
+    format!("test result: {word}. {passed} passed; {failed} failed; {ignored} ignored{unfinished}")
+}
+
+/// Whether the arguments of a program would select a test that it lacks.
+#[must_use]
+pub fn selects(args: &[String], name: &str) -> bool {
+    let (mut wanted, mut skipped, mut words) = (Vec::new(), Vec::new(), args.iter().skip(1).map(String::as_str));
+    while let Some(word) = words.next() {
+        match word {
+            "--skip" => skipped.extend(words.next()),
+            flag if VALUES.contains(&flag) => _ = words.next(),
+            flag if flag.starts_with('-') => skipped.extend(flag.strip_prefix("--skip=")),
+            filter => wanted.push(filter),
+        }
+    }
+    let has = |flag: &str| args.iter().any(|arg| arg == flag);
+    let matches = |filter: &&str| if has("--exact") { name == *filter } else { name.contains(filter) };
+    (wanted.is_empty() || wanted.iter().any(matches)) && !skipped.iter().any(matches) && !has("--ignored")
 }
 
 /// Returns the first message of a failure in the output of a Rust program.
@@ -147,29 +201,26 @@ impl Tests {
         self.all.is_empty()
     }
 
-    /// Runs the tests, each by a call of `run`. Returns their sum, with an output like that of `cargo test`, and the failed tests
-    /// with their messages. The interruptions are those of the first failed test.
+    /// Whether a function is selected. A macro can turn it into a module of tests.
+    #[must_use]
+    pub fn has(&self, function: &str) -> bool {
+        self.all
+            .iter()
+            .filter_map(|(name, _)| name.strip_prefix(function))
+            .any(|rest| rest.is_empty() || rest.starts_with("::"))
+    }
+
+    /// Runs the tests, each by a call of `run`. Every fifth seed runs all by one call, so they share their statics, ports and files.
+    /// Returns their sum, with an output like that of `cargo test`. The interruptions are those of the first failed test.
     ///
     /// # Errors
     /// If `run` fails.
     pub fn run(
         &self,
-        settings: &Settings,
-        run: impl Fn(&Settings) -> Result<Outcome, Failure>,
-    ) -> Result<(Outcome, Vec<(String, String)>), Failure> {
-        self.run_seed(0, settings, run)
-    }
-
-    /// Does the same as [`run`](Self::run), but every fifth seed runs all tests by one call. They then share their statics, ports and files.
-    ///
-    /// # Errors
-    /// If `run` fails.
-    pub fn run_seed(
-        &self,
         seed: u64,
         settings: &Settings,
         run: impl Fn(&Settings) -> Result<Outcome, Failure>,
-    ) -> Result<(Outcome, Vec<(String, String)>), Failure> {
+    ) -> Result<(Outcome, Failed, Census), Failure> {
         let mut sum = Outcome::new(Ending::Exit(0), Vec::new(), 0, 0);
         let (mut results, mut outputs, mut failures, mut passed) = (String::new(), String::new(), Vec::new(), 0);
         let mut tell = |text: String| {
@@ -180,27 +231,38 @@ impl Tests {
         ignored.iter().for_each(|(name, _)| tell(format!("test {name} ... ignored\n")));
         // The reports of Antithesis' SDK do not say whose they are.
         let has_reports = settings.environment.iter().any(|(name, _)| name == ASSERTIONS);
-        for group in names.chunks(if seed % 5 == 2 && !has_reports { usize::MAX } else { 1 }) {
-            let mut one = run(&self.selecting(settings, group.iter().map(|(name, _)| name.clone()).collect()))?;
-            let (mut tests, failed_before) = (take_tests(&mut one.output), failures.len());
-            if tests.is_empty() {
-                tests.push(Tested { name: group[0].0.clone(), has_passed: None, output: Vec::new() });
+        let names = Vec::from_iter(names.iter().map(|(name, _)| name.as_str()));
+        let mut left_out = Vec::from_iter(ignored.iter().map(|(name, _)| (Reason::Ignored, name.clone())));
+        let mut groups = Vec::from_iter(names.chunks(if seed % 5 == 2 && !has_reports { usize::MAX } else { 1 }).rev());
+        while let Some(group) = groups.pop() {
+            let (mut one, tests) = run_group(group, &|names| run(&self.selecting(settings, names)))?;
+            let (failed_before, ended) =
+                (failures.len(), tests.iter().filter(|test| test.has_passed.is_some()).count());
+            let exits_early = one.ending == Ending::Exit(0) && ended < group.len();
+            if exits_early && group.len() > 1 {
+                groups.extend(group.chunks(1).rev());
+                continue;
             }
-            share_output(&mut tests, &one.output);
             for Tested { name, has_passed, mut output } in tests {
                 let violation = assertions::take(&mut output, &mut sum.assertions);
-                let (output, has_passed) =
-                    (String::from_utf8_lossy(&output), has_passed == Some(true) && violation.is_none());
-                tell(format!("test {name} ... {}\n", if has_passed { "ok" } else { "FAILED" }));
-                if !has_passed || self.shows_output && !output.is_empty() {
-                    outputs += &format!("\n---- {name} stdout ----\n{}\n", output.replace(BACKTRACE_HINT, "").trim());
+                let mut output = String::from_utf8_lossy(&output).replace(BACKTRACE_HINT, "").trim_end().to_owned();
+                if exits_early && violation.is_none() && rust_panic(&output).is_none() {
+                    tell(format!("test {name} ... exits with code 0\n"));
+                    left_out.push((Reason::EarlyExit, name));
+                    continue;
                 }
+                let has_passed = has_passed == Some(true) && violation.is_none();
+                tell(format!("test {name} ... {}\n", if has_passed { "ok" } else { "FAILED" }));
                 passed += usize::from(has_passed);
                 if !has_passed {
                     let moved = |file: WrittenFile| WrittenFile { path: name.replace("::", ".") + &file.path, ..file };
                     sum.files.extend(one.files.drain(..).map(moved));
                     let shared = if group.len() > 1 { " (with the other tests in one process)" } else { "" };
-                    failures.push((name, violation.unwrap_or_else(|| reason(&output, &one.ending)) + shared));
+                    let what = violation.unwrap_or_else(|| reason(&mut output, &one.ending, settings));
+                    failures.push((name.clone(), what + shared));
+                }
+                if !has_passed || self.shows_output && !output.is_empty() {
+                    outputs += &format!("\n---- {name} stdout ----\n{}\n", output.trim());
                 }
             }
             if failed_before == 0 && !failures.is_empty() {
@@ -213,19 +275,14 @@ impl Tests {
                 break;
             }
         }
-        let (failed, word) = (failures.len(), if failures.is_empty() { "ok" } else { "FAILED" });
-        let unfinished = Some(names.len().saturating_sub(passed + failed)).filter(|count| *count > 0);
-        let unfinished = unfinished.map(|count| format!("; {count} not finished")).unwrap_or_default();
-        tell(format!(
-            "{outputs}\ntest result: {word}. {passed} passed; {failed} failed; {} ignored{unfinished}\n",
-            ignored.len()
-        ));
+        let failed = failures.len();
+        tell(format!("{outputs}\n{}\n", result_line(names.len(), passed, failed, ignored.len())));
         sum.output = results.into();
-        Ok((sum, failures))
+        Ok((sum, failures, Census { left_out, ..Census::of(passed + failed) }))
     }
 
     /// Returns the settings of an instance for these tests. They do not depend on the arguments that have selected them.
-    fn selecting(&self, settings: &Settings, names: Vec<String>) -> Settings {
+    fn selecting(&self, settings: &Settings, names: &[&str]) -> Settings {
         let mut settings = Settings { listener: None, ..settings.clone() };
         settings.args.truncate(1);
         settings.args.extend(ARGUMENTS.map(Into::into));
@@ -234,7 +291,49 @@ impl Tests {
             1 => settings.args.extend(["--nocapture", "--test-threads=1"].map(Into::into)),
             _ => settings.args.extend(["--show-output".into()].into_iter().chain(self.threads.clone())),
         }
-        settings.args.extend(names);
+        settings.args.extend(names.iter().map(|name| (*name).to_owned()));
         settings
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    /// Runs tests that do what their names say.
+    fn run(seed: u64, names: &[&str]) -> (usize, Census) {
+        let all = names.iter().map(|name| ((*name).to_owned(), *name == "ignored")).collect();
+        let instance = |settings: &Settings| {
+            let (mut output, mut code) = (String::new(), 0);
+            for name in settings.args[1..].iter().filter(|arg| !arg.starts_with('-')) {
+                let event = |event| format!("{EVENT}test\", \"event\": \"{event}\", \"name\": \"{name}\" }}\n");
+                output += &event("started");
+                if name == "exits" {
+                    break;
+                }
+                output += &event("ok");
+                code += u32::from(name == "crashes_later");
+            }
+            Ok(Outcome::new(Ending::Exit(code), output.into(), 0, 0))
+        };
+        let tests = Tests { all, shows_output: false, threads: None };
+        let (_, failed, census) = tests.run(seed, &Settings::new("a".into()), instance).unwrap();
+        (failed.len(), census)
+    }
+
+    #[test]
+    fn an_early_exit_is_neither_a_pass_nor_a_failure_and_a_late_crash_fails() {
+        for seed in [0, 2] {
+            let left_out = vec![(Reason::Ignored, "ignored".into()), (Reason::EarlyExit, "exits".into())];
+            assert_eq!(run(seed, &["exits", "ignored", "passes"]), (0, Census { ran: 1, left_out }));
+            assert_eq!(run(seed, &["passes", "crashes_later"]), (1, Census::of(2)));
+        }
+    }
+
+    #[test]
+    fn filters_apply_to_missing_tests() {
+        let with = |args: &str| selects(&Vec::from_iter(args.split(' ').map(Into::into)), "log::wide");
+        assert_eq!(["a", "a x wide", "a --test-threads 2", "a --exact log::wide"].map(with), [true; 4]);
+        assert_eq!(["a x", "a --skip log", "a --skip=log", "a --exact wide"].map(with), [false; 4]);
     }
 }

@@ -16,7 +16,7 @@ const C: [&str; 7] = [
     "tikv-jemalloc-sys",
 ];
 /// Texts in sources whose code differs from that on Linux.
-const FOR_WASM: [&str; 2] = ["target_arch = \"wasm32\"", "target_family = \"wasm\""];
+const FOR_WASM: [&str; 3] = ["target_arch", "target_pointer_width", "target_family = \"wasm\""];
 
 /// The parts of a package that cannot work. Each begins with its file and line.
 #[derive(Debug, Default, PartialEq, Eq)]
@@ -111,7 +111,7 @@ impl Limits {
         for text in FOR_WASM {
             let has_text = |line: &str| line.split("//").next().is_some_and(|code| code.contains(text));
             if let Some(line) = source.lines().position(has_text) {
-                let what = "differs from that on Linux, because the target is WebAssembly";
+                let what = "differs from that on Linux, because the target is 32-bit WebAssembly";
                 self.warnings.push(format!("{}:{}: the code with `{text}` {what}", file.display(), line + 1));
             }
         }

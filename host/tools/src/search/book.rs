@@ -86,16 +86,15 @@ pub(super) struct Book {
     pub(super) skipped: Tally,
 }
 
-/// Returns the summary of a search whose programs do not build, and adds it to a ledger. A merge then reports no earlier results.
+/// Returns the summary of a search that has no program to run, and adds it to a ledger. A merge then reports no earlier results.
 ///
 /// # Errors
 /// If the ledger cannot be written.
-pub fn failed_build(about: About, messages: String, ledger: Option<PathBuf>) -> Result<Summary, Error> {
-    let (run, wanted) = (ledger::name_of(about.name.as_bytes(), "failed build"), about.seeds.end - about.seeds.start);
-    let (summary, (mut book, _)) = (
-        Summary::new(About { build: Some(messages), ..about }, wanted),
-        Book::append_to(ledger, run, &|text| Before::named(text, ""))?,
-    );
+pub fn without_program(about: About, ledger: Option<PathBuf>) -> Result<Summary, Error> {
+    let state = if about.build.is_some() { "failed build" } else { "no tests" };
+    let (run, wanted) = (ledger::name_of(about.name.as_bytes(), state), about.seeds.end - about.seeds.start);
+    let (summary, (mut book, _)) =
+        (Summary::new(about, wanted), Book::append_to(ledger, run, &|text| Before::named(text, ""))?);
     book.finish(&summary);
     book.problem.map_or(Ok(summary), Err)
 }

@@ -20,3 +20,7 @@ func BenchmarkNothing(b *testing.B) {
 }
 
 var runs int
+
+func TestSkips(t *testing.T) {
+	t.Skip("it needs a database")
+}

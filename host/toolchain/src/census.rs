@@ -1,0 +1,78 @@
+//! Counts the tests that ran, and names those that did not.
+
+use serde::{Deserialize, Serialize};
+
+/// The reason why a test does not run. Packs store these names.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub enum Reason {
+    /// It is an example in Rust's documentation.
+    Doc,
+    /// Its `cfg` holds on the user's machine, but not in raftbox.
+    Cfg,
+    /// Cargo builds it for the user's machine.
+    ProcMacro,
+    /// It has the attribute `ignore`.
+    Ignored,
+    /// Go selects its file on the user's machine, but not in raftbox.
+    NativeTest,
+    /// The same for a file without tests.
+    NativeSource,
+    /// Its file for Linux does not compile in raftbox.
+    Uncompiled,
+    /// It calls `t.Skip`.
+    Skipped,
+    /// Its program exits with code 0 before the test has a result.
+    EarlyExit,
+}
+
+impl Reason {
+    /// Returns the name of such tests, and the remedy.
+    #[must_use]
+    pub fn describe(self) -> (&'static str, &'static str) {
+        match self {
+            Self::Doc => ("doc tests", "run them with `cargo test --doc`"),
+            Self::Cfg => {
+                ("tests for this machine", "their `cfg` is false in 32-bit WebAssembly, so run them with `cargo test`")
+            }
+            Self::ProcMacro => ("tests of procedural macros", "run them with `cargo test`"),
+            Self::Ignored => ("ignored tests", "`-- --include-ignored` runs them"),
+            Self::NativeTest => (
+                "tests for this machine",
+                "raftbox takes the files for linux/arm64 without cgo, so run them with `go test`",
+            ),
+            Self::NativeSource => {
+                ("source files for this machine", "raftbox takes the files for linux/arm64 without cgo")
+            }
+            Self::Uncompiled => ("tests that do not compile for WASI", "run them with `go test` on Linux"),
+            Self::Skipped => ("skipped tests", "-v prints their reasons"),
+            Self::EarlyExit => ("tests without a result", "the program exits with code 0 before it reports one"),
+        }
+    }
+}
+
+/// The names of tests that do not run, each with its reason.
+pub type LeftOut = Vec<(Reason, String)>;
+
+/// The tests of one seed.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct Census {
+    /// The number of tests that passed or failed.
+    pub ran: u64,
+    /// The others.
+    pub left_out: LeftOut,
+}
+
+impl Census {
+    /// Creates a census in which all tests ran.
+    #[must_use]
+    pub fn of(ran: usize) -> Self {
+        Self { ran: ran as u64, left_out: Vec::new() }
+    }
+
+    /// Adds other tests.
+    pub fn add(&mut self, other: Self) {
+        self.ran += other.ran;
+        self.left_out.extend(other.left_out);
+    }
+}
