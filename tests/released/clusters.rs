@@ -56,8 +56,7 @@ fn each_run_repeats_or_names_its_correction() {
 fn a_difference_that_no_correction_causes_is_reported_as_such() {
     let folder = tempfile::tempdir().unwrap();
     let changed = folder.path().join("changed.run");
-    for (release, text) in [(&KEPT[2], "no known correction explains the difference"), (&KEPT[3], "✗ not as recorded")]
-    {
+    for release in &KEPT[2..] {
         // With one more argument, the server ends after its first line.
         let file = RunFile::read(&fs::read(release.file("client-cluster.run")).unwrap()).unwrap();
         let is_ready = |event: &Event<'_>| matches!(event, Event::Effect(Effect::Printed { line: b"ready", .. }));
@@ -68,7 +67,7 @@ fn a_difference_that_no_correction_causes_is_reported_as_such() {
         fs::write(&changed, file.with_guests(parts).write()).unwrap();
         assert_eq!(comparison(&replay(&changed)), json!([false, after_ready, []]), "{}", release.version);
         let (out, err, code) = raftbox(&["replay", changed.to_str().unwrap(), "--quiet"]);
-        assert!(code == 1 && out.contains(text), "{out}{err}");
+        assert!(code == 1 && out.contains("no known correction explains the difference"), "{out}{err}");
     }
 }
 
