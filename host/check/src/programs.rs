@@ -213,6 +213,7 @@ impl Programs {
                 ClientLine::Check { property, holds, text } => {
                     self.client_checks.reported(self.last, property, holds, &text);
                 }
+                ClientLine::Undecided { property, why } => self.client_checks.undecided(property, &why),
                 // The replicas have read it as a line of that server.
                 ClientLine::State { .. } => {}
             }

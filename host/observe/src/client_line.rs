@@ -8,8 +8,11 @@ use raftbox_event::{Endpoint, NodeId};
 use std::fmt;
 use std::str::FromStr;
 
+/// The property that the client understands the replies. It is only reported if it is undecided.
+pub const REPLIES: &str = "client-replies";
 /// The properties that the client checks by itself, each with its claim.
-pub const CHECKS: &[(&str, &str)] = &etcd::CLAIMS;
+pub const CHECKS: &[(&str, &str)] =
+    &[etcd::CLAIMS[0], etcd::CLAIMS[1], etcd::CLAIMS[2], (REPLIES, "The built-in client understands each reply")];
 
 const MISTAKE: &str = "mistake in [client]: ";
 const REQUEST: &str = "request ";
@@ -18,6 +21,7 @@ const FAILS: &str = " fails at ";
 const STATE: &str = "state of ";
 const HOLDS: &str = " holds: ";
 const IS_VIOLATED: &str = " is violated: ";
+const IS_UNDECIDED: &str = " is undecided: ";
 
 /// A report of the built-in client.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -31,6 +35,8 @@ pub enum ClientLine {
     State { server: NodeId, state: String },
     /// The result for one of the [`CHECKS`].
     Check { property: &'static str, holds: bool, text: String },
+    /// The client cannot decide one of the [`CHECKS`]. Its history is still true.
+    Undecided { property: &'static str, why: String },
 }
 
 /// The error for a line that is no [`ClientLine`].
@@ -44,6 +50,7 @@ impl fmt::Display for ClientLine {
             Self::Request { name, succeeds, server, reply } => {
                 write!(f, "{REQUEST}{name}{}S{server}: {reply}", if *succeeds { SUCCEEDS } else { FAILS })
             }
+            Self::Undecided { property, why } => write!(f, "{property}{IS_UNDECIDED}{why}"),
             Self::State { server, state } => write!(f, "{STATE}S{server}: {state}"),
             Self::Check { property, holds, text } => {
                 write!(f, "{property}{}{text}", if *holds { HOLDS } else { IS_VIOLATED })
@@ -77,6 +84,9 @@ fn state(line: &str) -> Option<ClientLine> {
 fn check(line: &str) -> Option<ClientLine> {
     CHECKS.iter().find_map(|&(property, _)| {
         let rest = line.strip_prefix(property)?;
+        if let Some(why) = rest.strip_prefix(IS_UNDECIDED) {
+            return Some(ClientLine::Undecided { property, why: why.into() });
+        }
         let text = rest.strip_prefix(HOLDS).or_else(|| rest.strip_prefix(IS_VIOLATED))?;
         Some(ClientLine::Check { property, holds: rest.starts_with(HOLDS), text: text.into() })
     })
@@ -105,6 +115,7 @@ mod tests {
             (request(true, ""), "request POST /a succeeds at S2: "),
             (request(false, "it succeeds at S1: go"), "request POST /a fails at S2: it succeeds at S1: go"),
             (ClientLine::State { server: 3, state: "index: 7".into() }, "state of S3: index: 7"),
+            (ClientLine::Undecided { property: REPLIES, why: "a".into() }, "client-replies is undecided: a"),
             (check(true), "etcd-watch holds: a: b"),
             (check(false), "etcd-watch is violated: a: b"),
         ] {

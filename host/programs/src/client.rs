@@ -6,19 +6,26 @@
 //! | file | contents |
 //! |---|---|
 //! | `workload`, `registers`, `collections` | the choice of operations, and the meaning of their replies |
+//! | `elements`, `lock` | the elements in a reply, and the owners of a lock |
+//! | `wording` | replies whose text contradicts their status |
 //! | `protocol`, `http` | requests and replies as bytes |
 //! | `errands`, `rpc` | administration, and the state of each server |
 //! | `etcd` | revisions, watches and transactions |
 //! | `v0_1_2` | the workload of runs that release 0.1.2 saved |
 
 mod collections;
+mod elements;
 mod errands;
 mod etcd;
 mod http;
+mod lock;
 mod protocol;
 mod registers;
 mod rpc;
+#[cfg(test)]
+mod tests;
 mod v0_1_2;
+mod wording;
 mod workload;
 
 use crate::chance::Chance;
@@ -30,13 +37,14 @@ use crate::net::Host;
 use crate::net::tcp::{Address, SocketId};
 use crate::process::{Ended, Execution, Process};
 pub use protocol::{Dialect, Protocol};
-use protocol::{Operation, Reply};
-use raftbox_observe::client_line::ClientLine;
+use protocol::{Envelope, Operation, Reply};
+use raftbox_observe::client_line::{ClientLine, REPLIES};
 use raftbox_scenario::Workload;
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
 use std::collections::BTreeMap;
 use v0_1_2::PlainRegisters;
+use wording::Successes;
 use workload::Generator;
 use {collections::Collections, errands::Errands, etcd::Etcd, registers::Registers};
 
@@ -103,6 +111,8 @@ impl Config {
 pub struct Plan {
     /// The number of the client, from 1.
     pub client: u32,
+    /// The number of clients.
+    pub(crate) clients: u64,
     pub(crate) servers: Vec<Host>,
     /// The time at which the faults end.
     pub healed: u64,
@@ -163,6 +173,11 @@ struct Client<'a> {
     workload: Box<dyn Generator>,
     errands: Errands,
     etcd: Option<Etcd>,
+    /// The id of the last request.
+    id: u64,
+    successes: Successes,
+    /// A reply that it has not understood, with the remedy.
+    unclear: Option<String>,
     /// The reason of the last failure.
     error: String,
     /// That of each server, since the faults have ended.
@@ -176,17 +191,20 @@ pub(crate) fn start(mut config: Config, mut plan: Plan, mut process: Process) ->
         let mut seed = [0; 8];
         process.choices.fill(&mut seed);
         let seed = u64::from_le_bytes(seed);
-        config.dialect.is_verbatim = !process.kernel.version.has(Addition::RequestSyntax);
+        config.dialect.version = process.kernel.version;
         let is_plain = !process.kernel.version.has(Addition::HarderClient);
         let mut client = Client {
             workload: match config.kind {
                 _ if is_plain => Box::new(PlainRegisters::new(&config, seed, plan.first_number())),
                 Workload::Register | Workload::None => Box::new(Registers::new(&config, seed, plan.first_number())),
-                kind => Box::new(Collections::new(kind, seed, plan.first_number())),
+                _ => Box::new(Collections::new(&config, &plan, seed)),
             },
             errands: Errands::new(&config, &plan, seed, process.kernel.clock.now),
             etcd: (matches!(config.protocol, Protocol::Etcd) && config.kind != Workload::None && !is_plain)
-                .then(|| Etcd::new(&plan, seed)),
+                .then(|| Etcd::new(&config, &plan, seed)),
+            id: plan.first_number(),
+            successes: Successes::default(),
+            unclear: None,
             error: "no server answered".into(),
             errors: BTreeMap::new(),
             process: &mut process,
@@ -201,6 +219,10 @@ pub(crate) fn start(mut config: Config, mut plan: Plan, mut process: Process) ->
         };
         Ok(Ended::new(ending, process.kernel))
     })
+}
+
+fn report(process: &mut Process, line: &ClientLine) -> Answer {
+    process.print(format!("{line}\n").as_bytes())
 }
 
 fn describe(errno: Errno) -> &'static str {
@@ -271,12 +293,20 @@ impl Client<'_> {
         if let Some(counts) = self.workload.counts().filter(|_| has_operations) {
             self.process.print(format!("{counts}\n").as_bytes())?;
         }
-        let mistake = self.workload.mistake(&self.error).filter(|_| has_operations);
-        if let Some(mistake) = mistake.or_else(|| self.errands.mistake(&self.config)) {
-            return self.process.print(format!("{}\n", ClientLine::Mistake(mistake)).as_bytes());
+        let mistake =
+            self.successes.mistake().or_else(|| self.workload.mistake(&self.error).filter(|_| has_operations));
+        let mut of_errands = self.errands.mistake(&self.config);
+        if let Some(mistake) = mistake.or_else(|| of_errands.take_if(|_| !self.config.dialect.is_careful())) {
+            return report(self.process, &ClientLine::Mistake(mistake));
         }
-        self.etcd.iter_mut().try_for_each(|etcd| etcd.finish(self.process, has_waited))?;
-        if self.workload.is_done() || !has_operations {
+        // A reply that the client has not understood can be the reason why it is not done.
+        let doubt = self.unclear.take().or_else(|| self.workload.doubt());
+        let has_failed = has_operations && !self.workload.is_done() && doubt.is_none();
+        if let Some(why) = doubt.or(of_errands) {
+            report(self.process, &ClientLine::Undecided { property: REPLIES, why })?;
+        }
+        self.etcd.iter_mut().try_for_each(|etcd| etcd.finish(self.process, &self.config, has_waited, has_failed))?;
+        if !has_failed {
             return Ok(());
         }
         let what = self.workload.awaited();
@@ -298,6 +328,11 @@ impl Client<'_> {
     fn advance(&mut self, worker: &mut Worker) -> Answer<bool> {
         let now = self.process.kernel.clock.now;
         let (reply, text) = match self.poll(worker) {
+            Ok((Reply::Unclear, text)) => {
+                let fix = "add its text to `missing`, `mismatch`, `rejected` or `unknown`";
+                self.unclear.get_or_insert_with(|| format!("cannot tell whether the reply {text} is a success; {fix}"));
+                (Reply::Unknown, text)
+            }
             Ok(reply) => reply,
             Err(Stop::Failed(Errno::Again)) if now < worker.until => return Ok(false),
             Err(Stop::Failed(errno)) => (Reply::Unknown, describe(errno).into()),
@@ -309,7 +344,13 @@ impl Client<'_> {
             Stage::Asking(socket, Request { operation, last, floor, received, .. }) => {
                 worker.idle = Some(socket);
                 let server = self.plan.servers[worker.server].node;
-                self.etcd.iter_mut().for_each(|etcd| etcd.reply(server, operation, floor, &received));
+                if let Some(etcd) = &mut self.etcd {
+                    etcd.reply(server, operation, &|value| self.workload.text(value), floor, &received);
+                } else if self.config.dialect.is_careful()
+                    && let Some((_, body)) = self.config.protocol.decode(&received, true)
+                {
+                    self.successes.take(self.workload.entry(operation).0, operation.action, &reply, &body);
+                }
                 let outcome = self.workload.complete(operation, last, &reply, &text);
                 self.print(worker, outcome.kind, operation, &outcome.value, outcome.has_error.then_some(&text))?;
                 // The write can still happen, so the worker continues as another process.
@@ -356,7 +397,9 @@ impl Client<'_> {
                     self.print(worker, "invoke", operation, &self.workload.entry(operation).1, None)?;
                     let (Config { protocol, port, dialect, .. }, text) =
                         (&self.config, &|value| self.workload.text(value));
-                    let unsent = protocol.request(operation, text, &format!("s{number}:{port}"), dialect);
+                    self.id += 1;
+                    let (host, ids) = (&format!("s{number}:{port}"), Some([worker.process + 1, self.id]));
+                    let unsent = protocol.request(operation, text, Envelope { host, ids, dialect });
                     let floor = self.etcd.as_ref().map_or(0, Etcd::revision);
                     worker.stage =
                         Stage::Asking(socket, Request { operation, last, floor, unsent, received: Vec::new() });
@@ -377,6 +420,10 @@ impl Client<'_> {
                         Some(reply) => return Ok(reply),
                         None if bytes.is_empty() => return Err(Errno::Reset.into()),
                         None if request.received.len() > REPLY_BYTES_MAX => {
+                            if self.config.dialect.is_careful() {
+                                self.unclear =
+                                    Some("cannot read a reply of more than 1 MiB; set a shorter `for`".into());
+                            }
                             return Ok((Reply::Unknown, "the reply has more than 1 MiB".into()));
                         }
                         None => {}

@@ -52,6 +52,10 @@ pub(crate) enum Addition {
     HarderClient,
     /// The built-in client recognises forms in HTTP, and quoted words in commands of Redis.
     RequestSyntax,
+    /// The built-in client reports unclear replies, demands a free lock, and checks each event of a watch.
+    CarefulClient,
+    /// `{node0}`, `{client}` and `{id}` have values, and a backslash keeps other braces.
+    MorePlaceholders,
 }
 
 impl Addition {
@@ -65,7 +69,7 @@ impl Addition {
             | Self::FreeDate
             | Self::HarderClient
             | Self::RequestSyntax => Version::V0_1_3,
-            Self::UnfinishedLines => Version::V0_1_4,
+            Self::UnfinishedLines | Self::CarefulClient | Self::MorePlaceholders => Version::V0_1_4,
         }
     }
 }

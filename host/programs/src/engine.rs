@@ -8,6 +8,7 @@ mod storage;
 
 use crate::client;
 use crate::clock::Clock;
+use crate::corrections::Addition;
 use crate::ending::Ending;
 use crate::net::Host;
 use crate::process::{self, Execution, Process, run_turn};
@@ -18,6 +19,7 @@ use raftbox_abi::Boot;
 use raftbox_abi::boundary::status;
 use raftbox_event::{Endpoint, NodeId, SERVERS_MAX};
 use raftbox_scenario::ProgramBoot;
+use raftbox_scenario::placeholder::fill_node;
 use raftbox_sim::engine::{Abort, Call, Ended, Engine, Host as _, Node, Stop};
 use raftbox_sim::simulation::Simulation;
 use raftbox_sim::world::injector::Injector;
@@ -99,9 +101,9 @@ impl ProgramNode {
         let name = |node: NodeId| Endpoint::of_node(node).to_string().to_lowercase();
         let (Endpoint::Node(number) | Endpoint::Client(number)) = Endpoint::of_node(node);
         let filled = |text: &String| {
-            boot.placeholders
-                .iter()
-                .fold(text.replace("{node}", &number.to_string()), |text, (name, value)| text.replace(name, value))
+            let text = text.replace("{node}", &number.to_string());
+            let text = boot.placeholders.iter().fold(text, |text, (name, value)| text.replace(name, value));
+            if settings.version.has(Addition::MorePlaceholders) { fill_node(&text, number) } else { text }
         };
         let mut settings = settings.clone();
         settings.args = settings.args.iter().map(filled).collect();
@@ -115,6 +117,7 @@ impl ProgramNode {
             voters.iter().map(|node| Host { node: *node, ip: u32::from_be_bytes(address(*node)) }).collect();
         let plan = client::Plan {
             client: number,
+            clients: machines.iter().filter(|host| host.node > SERVERS_MAX).count() as u64,
             servers: machines.iter().copied().filter(|host| host.node <= SERVERS_MAX).collect(),
             healed: boot.healed.saturating_mul(1_000),
             settle: boot.settle.saturating_mul(1_000),

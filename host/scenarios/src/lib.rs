@@ -61,9 +61,9 @@ pub use library::Library;
 pub use library::{LIBRARY, PROFILES, profile_text, text_of};
 pub use mistake::{Mistake, WrongKey};
 pub use network::{LinkLatency, Network};
-#[cfg(not(target_family = "wasm"))]
-pub use program::Pace;
 pub use program::{Admin, Program, ProgramKey, Protocol, Restart, Source, Workload};
+#[cfg(not(target_family = "wasm"))]
+pub use program::{Pace, placeholder};
 pub(crate) use scenario::lay;
 pub use scenario::{CLIENTS_MAX, NODES_MAX, SHRUNK_MARK, Scenario};
 pub use setting::Setting;

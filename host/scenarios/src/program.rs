@@ -5,6 +5,8 @@ mod client;
 mod judging;
 #[cfg(not(target_family = "wasm"))]
 mod pace;
+#[cfg(not(target_family = "wasm"))]
+pub mod placeholder;
 mod start;
 
 pub use client::{Admin, Protocol, Workload};

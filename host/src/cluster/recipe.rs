@@ -13,6 +13,7 @@ use raftbox_event::units::{Size, Span};
 use raftbox_scenario::Program;
 use raftbox_scenario::lesson::LessonFile;
 use raftbox_scenario::mistake::{Mistake, find};
+use raftbox_scenario::placeholder::fill_node;
 use raftbox_scenario::{OwnFile, PROFILES, Scenario, Setting, Source, WrongKey, node_settings, profile_text};
 use raftbox_tools::error::wrong;
 use raftbox_tools::scope::{Demand, Item, Scope, Topic};
@@ -325,7 +326,7 @@ fn locate_programs(scenario: &mut Scenario, name: &str, text: &str) -> Result<()
             machines.iter().filter(|(node, _)| scenario.programs_of(*node).iter().any(|(_, runs)| *runs == place));
         let mut files = own.flat_map(|(_, number)| {
             let files = program.files.values().flat_map(|file| scenario.fillings(file));
-            files.map(move |file| file.replace("{node}", &number.to_string()))
+            files.map(move |file| fill_node(&file, *number))
         });
         if let Some(file) = files.find(|file| !Path::new(file).exists()) {
             return Err(mistake(

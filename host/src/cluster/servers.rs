@@ -7,6 +7,7 @@ use raftbox_event::{names, printable};
 use raftbox_programs::corrections::Version;
 use raftbox_programs::engine::{Kind, Programs};
 use raftbox_programs::{Disk, Recording, Settings};
+use raftbox_scenario::placeholder::fill_node;
 use raftbox_scenario::plan::sha256;
 use raftbox_scenario::{CLIENTS_MAX, Scenario};
 use raftbox_toolchain::go::WORK_MAX;
@@ -162,7 +163,7 @@ impl Servers {
     pub(crate) fn sources<'a>(&'a self, scenario: &'a Scenario) -> impl Iterator<Item = PathBuf> {
         let mounts = self.kinds.iter().flat_map(|kind| &kind.settings.mounts);
         let sources = mounts.flat_map(|(_, source)| scenario.fillings(&source.to_string_lossy()));
-        sources.flat_map(|source| (1..=CLIENTS_MAX).map(move |node| source.replace("{node}", &node.to_string()).into()))
+        sources.flat_map(|source| (1..=CLIENTS_MAX).map(move |node| fill_node(&source, node).into()))
     }
 
     /// Returns the settings of the programs, and what they have read from a recorder.

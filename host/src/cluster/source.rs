@@ -86,7 +86,8 @@ fn client(source: &scenario::Program, scenario: &Scenario) -> (Vec<u8>, Settings
         mismatch: texts(&keys.mismatch),
         rejected: texts(&keys.rejected),
         unknown: texts(&keys.unknown),
-        is_verbatim: false,
+        missing: texts(&keys.missing),
+        ..Dialect::default()
     };
     let config = Config {
         padding: keys.padding.map_or_else(|| protocol.padding(), |padding| padding.0),

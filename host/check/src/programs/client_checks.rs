@@ -1,23 +1,29 @@
 //! Collects the results of the checks that the built-in client makes by itself.
 
-use crate::{Breach, Ruling};
+use crate::{Breach, Ruling, Status};
 use raftbox_event::printable;
 use raftbox_observe::EventRef;
 use std::collections::BTreeMap;
 
-/// The properties that the client has reported, each with its first violation.
+/// The properties that the client has reported, each with the first of its worst results.
 #[derive(Clone, Debug, Default)]
-pub(super) struct ClientChecks(BTreeMap<&'static str, Option<Breach>>);
+pub(super) struct ClientChecks(BTreeMap<&'static str, Status>);
 
 impl ClientChecks {
     pub(super) fn reported(&mut self, now: EventRef, property: &'static str, holds: bool, text: &str) {
-        let first = self.0.entry(property).or_default();
-        if !holds {
-            first.get_or_insert_with(|| Breach::new(property, now, printable(text).into_owned()).quoting(text));
+        let status = self.0.entry(property).or_insert(Status::Held);
+        if !holds && !matches!(status, Status::Violated(_)) {
+            *status = Breach::new(property, now, printable(text).into_owned()).quoting(text).into();
+        }
+    }
+
+    pub(super) fn undecided(&mut self, property: &'static str, why: &str) {
+        if let status @ Status::Held = self.0.entry(property).or_insert(Status::Held) {
+            *status = Status::Unknown(printable(why).into_owned());
         }
     }
 
     pub(super) fn rulings(&self) -> impl Iterator<Item = Ruling> {
-        self.0.iter().map(|(property, first)| Ruling::new(property, first.clone().into()))
+        self.0.iter().map(|(property, status)| Ruling::new(property, status.clone()))
     }
 }

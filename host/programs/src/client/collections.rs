@@ -1,17 +1,16 @@
 //! Chooses the operations on a set, a log, a queue or a lock, and decides what their replies show.
 //!
-//! Each element and each owner is a number of at least six digits that occurs only once. So the client finds the elements in a reply of any
-//! form, among other numbers.
+//! Each element and each owner is a number that occurs only once.
 
+use super::elements::{Elements, FIRST, candidates};
+use super::lock::Lock;
 use super::protocol::{Action, Operation, Reply};
 use super::workload::{Generator, Outcome, PAUSE};
-use super::{RANGE, SERVED_MAX};
+use super::{Config, Plan, RANGE};
 use crate::chance::{Chance, Purpose};
 use raftbox_scenario::Workload;
 use serde_json::{Value, json};
 
-/// The first element of a client, after its first number.
-const FIRST: u64 = 100_000;
 /// A read returns all elements. So reads become rarer once there are this many.
 const ELEMENTS: u64 = 200;
 
@@ -29,33 +28,38 @@ pub(super) struct Collections {
     /// The first and the last number that was used.
     first: u64,
     newest: u64,
-    /// The owners that may hold the lock, each with whether it has certainly acquired it.
-    owners: Vec<(u64, bool)>,
+    clients: u64,
+    is_careful: bool,
+    lock: Lock,
+    elements: Elements,
+    /// The first reply whose elements it could not tell.
+    unclear: Option<String>,
     /// One for each of its two operations.
     tallies: [Tally; 2],
     /// Whether a read has shown an element.
     has_seen: bool,
+    /// Whether a read has shown none.
+    has_seen_none: bool,
     /// The number of final steps that have succeeded: one of each kind.
     finished: u32,
 }
 
-fn elements(reply: &str) -> Vec<u64> {
-    let numbers = reply.split(|letter: char| !letter.is_ascii_digit()).filter_map(|digits| digits.parse::<u64>().ok());
-    numbers.filter(|number| number / RANGE < SERVED_MAX && number % RANGE > FIRST).collect()
-}
-
 impl Collections {
-    /// Creates a workload whose values follow `value`.
-    pub(super) fn new(kind: Workload, seed: u64, value: u64) -> Self {
-        let (chance, first) = (Chance::new(seed, Purpose::Program), value + FIRST);
+    pub(super) fn new(config: &Config, plan: &Plan, seed: u64) -> Self {
+        let (chance, first) = (Chance::new(seed, Purpose::Program), plan.first_number() + FIRST);
         Self {
-            kind,
+            kind: config.kind,
             chance,
             first,
             newest: first,
-            owners: Vec::new(),
+            clients: plan.clients,
+            is_careful: config.dialect.is_careful(),
+            lock: Lock::default(),
+            elements: Elements::default(),
+            unclear: None,
             tallies: Default::default(),
             has_seen: false,
+            has_seen_none: false,
             finished: 0,
         }
     }
@@ -70,14 +74,20 @@ impl Collections {
         }
     }
 
-    /// Follows the owners of the lock. An acquisition without a result can happen at any later time.
-    fn follow(&mut self, action: Action, reply: &Reply) {
-        match (action, reply) {
-            (Action::Acquire(owner), Reply::Done | Reply::Unknown) => self.owners.push((owner, *reply == Reply::Done)),
-            (Action::Cas(owner, _), Reply::Done) => self.owners.retain(|(other, _)| *other != owner),
-            (Action::Cas(owner, _), Reply::Mismatch) => self.owners.retain(|other| *other != (owner, true)),
-            _ => {}
+    /// Returns the elements in the reply to a read, unless it would have to guess.
+    fn read(&mut self, reply: &str, text: &str) -> Option<Vec<u64>> {
+        if !self.is_careful {
+            return Some(candidates(reply));
         }
+        let is_sent = |number: u64| match number / RANGE {
+            client if client == self.first / RANGE => number <= self.newest,
+            client => client < self.clients && number % RANGE < 2 * FIRST,
+        };
+        let all = self.elements.read(reply, is_sent).filter(|all| self.kind != Workload::Queue || all.len() < 2);
+        if all.is_none() {
+            self.unclear.get_or_insert_with(|| text.to_owned());
+        }
+        all
     }
 }
 
@@ -94,25 +104,19 @@ impl Generator for Collections {
         value.to_string()
     }
 
-    fn pause(&mut self, _: bool) -> (u64, bool) {
-        (self.chance.within(PAUSE), false)
+    fn pause(&mut self, is_healed: bool) -> (u64, bool) {
+        let haste = if is_healed && self.is_careful { self.lock.haste() } else { 1 };
+        (self.chance.within(PAUSE) / haste, false)
     }
 
     fn next(&mut self, is_healed: bool) -> (Operation, Option<u32>) {
         self.newest += 1;
         let (count, new) = (self.newest - self.first, self.newest);
-        let action = match (self.kind, self.owners.len() as u64) {
-            (Workload::Lock, owners @ 1..) if self.chance.below(2) == 0 => {
-                let place = if self.chance.below(2) == 0 { owners - 1 } else { self.chance.below(owners) };
-                let (owner, _) = self.owners[usize::try_from(place).expect("it is a place")];
-                Action::Cas(owner, owner)
-            }
-            (Workload::Lock, _) => Action::Acquire(new),
+        let action = match self.kind {
+            Workload::Lock => self.lock.next(&mut self.chance, new, is_healed && self.is_careful),
             _ if is_healed && self.finished > 0 => Action::Read,
-            (Workload::Queue, _) if !is_healed && self.chance.below(2) == 0 => Action::Read,
-            (Workload::Set | Workload::Log, _)
-                if !is_healed && self.chance.below(count.max(ELEMENTS)) < ELEMENTS / 4 =>
-            {
+            Workload::Queue if !is_healed && self.chance.below(2) == 0 => Action::Read,
+            Workload::Set | Workload::Log if !is_healed && self.chance.below(count.max(ELEMENTS)) < ELEMENTS / 4 => {
                 Action::Read
             }
             _ => Action::Write(new),
@@ -130,18 +134,21 @@ impl Generator for Collections {
 
     fn complete(&mut self, operation: Operation, last: Option<u32>, reply: &Reply, text: &str) -> Outcome {
         let (action, (_, argument)) = (operation.action, self.entry(operation));
-        self.follow(action, reply);
+        self.lock.follow(action, reply, last.is_some() && self.is_careful);
         let all =
-            if let Reply::Value(text) = reply { Some(elements(text.as_deref().unwrap_or_default())) } else { None };
+            if let Reply::Value(value) = reply { self.read(value.as_deref().unwrap_or_default(), text) } else { None };
         let (kind, value) = match (reply, &all) {
             (_, Some(all)) if self.kind == Workload::Queue => ("ok", json!(all.first())),
             (_, Some(all)) => ("ok", json!(all)),
             (Reply::Done, _) => ("ok", argument),
-            (Reply::Unknown, _) if action != Action::Read || self.kind == Workload::Queue => ("info", argument),
+            (Reply::Unknown | Reply::Value(_), _) if action != Action::Read || self.kind == Workload::Queue => {
+                ("info", argument)
+            }
             _ => ("fail", argument),
         };
         let Tally { results, count, last_reply } = &mut self.tallies[place(action)];
         (*results, *count, *last_reply) = (*results + u64::from(kind == "ok"), *count + 1, text.to_owned());
+        self.has_seen_none |= all.as_ref().is_some_and(Vec::is_empty);
         let has_any = all.is_some_and(|all| !all.is_empty());
         self.has_seen |= has_any;
         let is_step = match self.kind {
@@ -155,11 +162,11 @@ impl Generator for Collections {
     }
 
     fn is_done(&self) -> bool {
-        self.finished >= 2
+        if self.kind == Workload::Lock && self.is_careful { self.lock.is_done() } else { self.finished >= 2 }
     }
 
     fn awaited(&self) -> &'static str {
-        self.names()[usize::from(self.finished > 0 && self.kind != Workload::Lock)]
+        self.names()[usize::from(if self.kind == Workload::Lock { self.lock.was_free() } else { self.finished > 0 })]
     }
 
     fn mistake(&self, error: &str) -> Option<String> {
@@ -168,10 +175,23 @@ impl Generator for Collections {
             Tally { last_reply, .. } => format!("last reply: {last_reply}"),
         });
         match self.tallies.iter().position(|tally| tally.results == 0) {
+            _ if self.unclear.is_some() && !self.has_seen => self.doubt(),
             Some(place) => Some(format!("no {} succeeded; {}", names[place], last(place))),
             None => (!self.has_seen && self.kind != Workload::Lock)
                 .then(|| format!("no {} found an element; {}", names[1], last(1))),
         }
+    }
+
+    fn doubt(&self) -> Option<String> {
+        if let Some(reply) = &self.unclear {
+            return Some(format!(
+                "cannot tell the elements in the reply {reply}; `answer` says where they are in JSON"
+            ));
+        }
+        (self.is_careful && self.kind == Workload::Queue && self.finished == 1 && !self.has_seen_none).then(|| {
+            let last = &self.tallies[1].last_reply;
+            format!("no dequeue found the queue empty; last reply: {last}; if that means empty, add it to `missing`")
+        })
     }
 
     fn counts(&self) -> Option<String> {
@@ -181,14 +201,5 @@ impl Generator for Collections {
             .zip(&self.tallies)
             .map(|(name, Tally { results, count, .. })| format!("{name}: {results} ok of {count}"));
         Some(Vec::from_iter(each).join("; "))
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    #[test]
-    fn elements_stand_out_from_other_numbers() {
-        let reply = r#"{"count": 2, "time": 1767225600123456, "items": ["100002", 1100001]}"#;
-        assert_eq!(super::elements(reply), [100_002, 1_100_001]);
     }
 }

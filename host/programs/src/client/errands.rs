@@ -5,10 +5,12 @@ use super::rpc::Rpc;
 use super::{Config, Plan};
 use crate::chance::{Chance, Purpose};
 use crate::clock::START;
+use crate::corrections::Addition;
 use crate::errno::Answer;
 use crate::process::Process;
 use raftbox_observe::client_line::ClientLine;
 use raftbox_observe::logs::progress::{APPLIED, Goal, Progress};
+use raftbox_scenario::placeholder::fill_node;
 use std::collections::BTreeSet;
 
 /// The time between two questions for the state of a server, in nanoseconds.
@@ -137,7 +139,11 @@ impl Errands {
             Job::Admin(place, refusals) => {
                 let mut any = || plan.any_place(&mut self.chance);
                 errand.server = if refusals == 0 { any() } else { (errand.server + 1) % plan.servers.len() };
-                let request = config.admin[place].0.replace("{node}", &plan.servers[any()].node.to_string());
+                let (request, node) = (&config.admin[place].0, plan.servers[any()].node);
+                let request = match config.dialect.version.has(Addition::MorePlaceholders) {
+                    true => fill_node(request, node),
+                    false => request.replace("{node}", &node.to_string()),
+                };
                 request.replace(
                     "{revision}",
                     &revision.saturating_sub(self.chance.below(REVISIONS_BACK)).max(1).to_string(),

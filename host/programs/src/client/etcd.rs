@@ -11,12 +11,12 @@ mod transactions;
 mod watch;
 
 use super::protocol::{Action, Operation};
-use super::{Config, Plan, http};
+use super::{Config, Plan, http, report};
 use crate::chance::{Chance, Purpose};
 use crate::errno::Answer;
 use crate::process::Process;
 use raftbox_observe::client_line::ClientLine;
-use raftbox_observe::client_line::etcd::{REVISIONS, TRANSACTIONS, WATCH};
+use raftbox_observe::client_line::etcd::{REVISIONS, TRANSACTIONS, WATCH, WATCH_REQUEST};
 use record::{Change, Record};
 use serde_json::Value;
 use transactions::Transactions;
@@ -33,9 +33,9 @@ pub(super) struct Etcd {
 }
 
 impl Etcd {
-    pub(super) fn new(plan: &Plan, seed: u64) -> Self {
+    pub(super) fn new(config: &Config, plan: &Plan, seed: u64) -> Self {
         Self {
-            record: Record::default(),
+            record: Record::new(config.dialect.version),
             watches: [false, true].map(Watch::new),
             transactions: Transactions::new(plan.client),
             chance: Chance::new(seed, Purpose::Etcd),
@@ -59,7 +59,14 @@ impl Etcd {
     }
 
     /// Takes the bytes that answer an operation, which began when `floor` was the highest revision.
-    pub(super) fn reply(&mut self, server: u32, operation: Operation, floor: u64, bytes: &[u8]) {
+    pub(super) fn reply(
+        &mut self,
+        server: u32,
+        operation: Operation,
+        text: &dyn Fn(u64) -> String,
+        floor: u64,
+        bytes: &[u8],
+    ) {
         let Ok(Some((200, body))) = http::response(bytes, true) else { return };
         let body: Value = serde_json::from_str(&body).unwrap_or_default();
         let written = match operation.action {
@@ -67,7 +74,7 @@ impl Etcd {
             Action::Cas(_, new) if body["succeeded"] == true => Some(new),
             _ => None,
         };
-        let written = written.map(|new| Change { key: operation.key(), value: new.to_string() });
+        let written = written.map(|new| Change::new(operation.key(), &text(new)));
         self.record.reply(server, operation.name(), floor, &body, &body["kvs"][0], written);
     }
 
@@ -87,18 +94,73 @@ impl Etcd {
             return Ok(());
         }
         self.printed.push(property);
-        process.print(format!("{}\n", ClientLine::Check { property, holds, text: text.into() }).as_bytes())
+        report(process, &ClientLine::Check { property, holds, text: text.into() })
     }
 
     /// Whether the first watch has delivered all known changes. A server without watches need not.
     pub(super) fn is_done(&self) -> bool {
         let [watch, _] = &self.watches;
-        !watch.has_worked || !self.printed.is_empty() || self.record.last_change() < watch.next
+        let is_absent = !watch.has_worked && (watch.unsupported.is_some() || !self.record.is_careful());
+        is_absent || !self.printed.is_empty() || self.record.last_change() < watch.next
+    }
+
+    /// Returns the reason why the watches have shown too little.
+    fn doubt_of_watches(&self, config: &Config, has_waited: bool) -> Option<String> {
+        let [watch, other] = &self.watches;
+        let compacts = config.admin.iter().any(|(request, _)| request.contains("compact"));
+        Some(match (watch.unreadable.as_ref().or(other.unreadable.as_ref()), watch.compacted) {
+            (Some(event), _) => format!("cannot read the event {event}; expected `kv` with `key` and `mod_revision`"),
+            _ if !watch.has_worked && watch.unsupported.is_some() => return None,
+            _ if !watch.has_worked => {
+                "no server has created a watch; one without watches must answer 404 or 501".into()
+            }
+            // This is a violation.
+            _ if !self.is_done() && has_waited => return None,
+            _ if !self.is_done() => "the run ended before the watch had all changes; set a longer `settle`".into(),
+            (_, Some(revision)) if !compacts => format!(
+                "the watch lost changes to a compaction at revision {revision}, which the client did not request; \
+                 if the servers compact by themselves, also add a compaction to `admin`"
+            ),
+            _ if watch.events + other.events == 0 => "no watch has delivered an event; compact less often".into(),
+            _ if !watch.is_live && !other.is_live && watch.stalls + other.stalls > 1 => {
+                "the watches delivered only changes from before their requests; try it without faults".into()
+            }
+            _ => return None,
+        })
+    }
+
+    /// Prints the checks that it could not make.
+    fn report_doubts(&mut self, process: &mut Process, config: &Config, has_waited: bool) -> Answer {
+        if let [Watch { has_worked: false, unsupported: Some(server), .. }, _] = self.watches {
+            let (name, reply) = (WATCH_REQUEST.into(), "the server has no watches".into());
+            report(process, &ClientLine::Request { name, succeeds: false, server, reply })?;
+        }
+        let doubts = [
+            (REVISIONS, (self.record.revision == 0).then(|| "no reply has `header.revision`".into())),
+            (WATCH, self.doubt_of_watches(config, has_waited)),
+            (TRANSACTIONS, (self.transactions.answered == 0).then(|| "no transaction got a `response_range`".into())),
+        ];
+        for (property, why) in doubts {
+            let Some(why) = why else { continue };
+            self.printed.push(property);
+            report(process, &ClientLine::Undecided { property, why })?;
+        }
+        Ok(())
     }
 
     /// Prints the results. `has_waited` says whether the watch has had time for the last change.
-    pub(super) fn finish(&mut self, process: &mut Process, has_waited: bool) -> Answer {
-        let (holds, [watch, _]) = (self.is_done() || !has_waited, &self.watches);
+    pub(super) fn finish(
+        &mut self,
+        process: &mut Process,
+        config: &Config,
+        has_waited: bool,
+        has_failed: bool,
+    ) -> Answer {
+        let holds = self.is_done() || !has_waited;
+        if self.record.is_careful() && !has_failed && self.printed.is_empty() {
+            self.report_doubts(process, config, has_waited)?;
+        }
+        let [watch, _] = &self.watches;
         let watch = watch.has_worked.then(|| match holds {
             true => format!("{} events", watch.events),
             false => format!("no watch delivers the changes from revision {} on, without any fault", watch.next),
@@ -113,5 +175,31 @@ impl Etcd {
             text.map_or(Ok(()), |text| self.print(process, property, holds, &text))?;
         }
         Ok(())
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn watches_that_have_shown_too_little_are_no_pass() {
+        let doubt = |admin: &str, change: fn(&mut Watch)| {
+            let config = Config { admin: vec![(admin.into(), 1)], ..crate::client::tests::config("register") };
+            let mut etcd = Etcd::new(&config, &Plan::default(), 0);
+            etcd.record.write(&[2]);
+            let [watch, _] = &mut etcd.watches;
+            (watch.has_worked, watch.events, watch.next) = (true, 1, 3);
+            change(watch);
+            etcd.doubt_of_watches(&config, false).unwrap_or_default()
+        };
+        assert_eq!(doubt("", |_| {}), "");
+        assert_eq!(doubt("", |watch| (watch.has_worked, watch.unsupported) = (false, Some(1))), "");
+        assert_eq!(doubt("POST /v3/kv/compaction", |watch| watch.compacted = Some(2)), "");
+        assert!(doubt("", |watch| watch.compacted = Some(2)).contains("did not request"));
+        assert!(doubt("", |watch| watch.has_worked = false).contains("no server has created"));
+        assert!(doubt("", |watch| watch.next = 2).contains("`settle`"));
+        assert!(doubt("", |watch| watch.events = 0).contains("no watch has delivered"));
+        assert!(doubt("", |watch| watch.stalls = 2).contains("before their requests"));
     }
 }

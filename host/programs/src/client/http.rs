@@ -1,14 +1,16 @@
 //! Requests and responses of HTTP/1.1, as bytes.
 
-use super::Dialect;
+use super::protocol::Envelope;
+use crate::corrections::Addition;
 use httparse::Status;
 
 /// The most headers of a response.
 const HEADERS_MAX: usize = 100;
 
 /// Returns a request. The headers of the dialect replace the usual ones.
-pub(super) fn request(method: &str, path: &str, body: &str, host: &str, dialect: &Dialect) -> Vec<u8> {
-    let Dialect { headers: own, is_verbatim, .. } = dialect;
+pub(super) fn request(method: &str, path: &str, body: &str, envelope: Envelope<'_>) -> Vec<u8> {
+    let (host, own) = (envelope.host, envelope.headers());
+    let is_verbatim = !envelope.dialect.version.has(Addition::RequestSyntax);
     let kind = match body {
         _ if body.starts_with(['{', '[', '"']) => "application/json",
         _ if body.contains('=') && !body.contains(' ') && !is_verbatim => "application/x-www-form-urlencoded",

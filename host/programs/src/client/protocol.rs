@@ -1,13 +1,15 @@
 //! The requests of the built-in client in each protocol, and the meaning of replies.
 
-use super::http;
+use super::{http, wording};
+use crate::corrections::{Addition, Version};
 use base64::Engine as _;
 use base64::prelude::BASE64_STANDARD;
+use raftbox_scenario::placeholder::{self, IDS};
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
 use std::collections::BTreeMap;
 
-/// The errors by which Redis servers reject a command before they run it.
+/// The errors by which Redis servers reject a command. [`Dialect::reconsider`] has the exceptions.
 const REJECTIONS: [&str; 7] = ["MOVED", "ASK", "READONLY", "LOADING", "CLUSTERDOWN", "NOAUTH", "ERR unknown command"];
 
 /// The most bytes that follow the number in a value. Such a value covers several sectors and packets.
@@ -31,31 +33,83 @@ pub struct Dialect {
     pub headers: BTreeMap<String, String>,
     /// The path of the value in the JSON that answers a read, with dots between its parts.
     pub answer: Option<String>,
+    /// Statuses and texts that mean that a key has no value.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub missing: Vec<String>,
     /// Statuses and texts that mean that a compare-and-set found another value.
     pub mismatch: Vec<String>,
     /// Statuses and texts that mean that an operation had no effect.
     pub rejected: Vec<String>,
     /// Statuses and texts that mean that an operation may have an effect.
     pub unknown: Vec<String>,
-    /// Whether quotation marks in a command and `=` in a body mean nothing, as in runs that release 0.1.2 saved.
+    /// The version of the machine. The client of a saved run behaves as it did then.
     #[serde(skip)]
-    pub is_verbatim: bool,
+    pub version: Version,
+}
+
+/// The parts of a request that are not in its text.
+#[derive(Clone, Copy)]
+pub(super) struct Envelope<'a> {
+    pub(super) host: &'a str,
+    /// The values of [`IDS`]. Only the operations of the history have them.
+    pub(super) ids: Option<[u64; 2]>,
+    pub(super) dialect: &'a Dialect,
+}
+
+impl Envelope<'_> {
+    fn has_placeholders(self) -> bool {
+        self.dialect.version.has(Addition::MorePlaceholders)
+    }
+
+    fn fill(self, text: &str) -> String {
+        match self.ids {
+            _ if !self.has_placeholders() => text.to_owned(),
+            Some(ids) => placeholder::fill(text, IDS, ids),
+            None => placeholder::unescape(text),
+        }
+    }
+
+    /// Returns the user's headers, except those that need an id which this request lacks.
+    pub(super) fn headers(self) -> BTreeMap<String, String> {
+        let all = self.dialect.headers.iter().map(|(name, value)| (name.clone(), self.fill(value)));
+        all.filter(|(_, value)| !self.has_placeholders() || !IDS.iter().any(|id| value.contains(id))).collect()
+    }
 }
 
 impl Dialect {
+    pub(super) fn is_careful(&self) -> bool {
+        self.version.has(Addition::CarefulClient)
+    }
+
     /// Returns the meaning that the user has given to a reply. In HTTP, a number is a status.
     fn meaning(&self, action: Action, status: Option<u16>, text: &str) -> Option<Reply> {
-        let has = |signs: &[String]| {
-            signs.iter().any(|sign| match (sign.parse::<u16>(), status) {
-                (Ok(sign @ 100..600), Some(status)) => sign == status,
-                _ => text.contains(sign),
-            })
-        };
-        match action {
-            _ if has(&self.unknown) => Some(Reply::Unknown),
-            _ if has(&self.rejected) => Some(Reply::Rejected),
-            _ if action.is_conditional() && has(&self.mismatch) => Some(Reply::Mismatch),
-            _ => None,
+        let as_status =
+            |sign: &str| sign.parse::<u16>().ok().filter(|sign| status.is_some() && (100..600).contains(sign));
+        let fits = |sign: &&String| as_status(sign).map_or_else(|| text.contains(*sign), |sign| Some(sign) == status);
+        let meanings = [
+            (&self.unknown, Some(Reply::Unknown)),
+            (&self.rejected, Some(Reply::Rejected)),
+            (&self.mismatch, action.is_conditional().then_some(Reply::Mismatch)),
+            (&self.missing, (action == Action::Read).then_some(Reply::Value(None))),
+        ];
+        // A server can have one status for a missing key and for its errors.
+        if action == Action::Read && self.missing.iter().filter(fits).any(|sign| as_status(sign).is_none()) {
+            return Some(Reply::Value(None));
+        }
+        meanings.into_iter().find_map(|(signs, reply)| reply.filter(|_| signs.iter().any(|sign| fits(&sign))))
+    }
+
+    /// Returns the meaning of a reply with this text, if the protocol alone gives it the `usual` one.
+    fn reconsider(&self, action: Action, status: Option<u16>, text: &str, usual: Reply) -> Reply {
+        match usual {
+            _ if let Some(reply) = self.meaning(action, status, text) => reply,
+            _ if !self.is_careful() => usual,
+            // Servers with Raft also send CLUSTERDOWN if they lose the leadership after they have appended the command.
+            Reply::Rejected if text.starts_with("CLUSTERDOWN") || wording::is_interrupted(text) => Reply::Unknown,
+            Reply::Done | Reply::Value(_) if status != Some(404) && wording::reports_failure(action, text) => {
+                Reply::Unclear
+            }
+            _ => usual,
         }
     }
 
@@ -63,7 +117,9 @@ impl Dialect {
     fn value(&self, key: &str, body: &str) -> Option<String> {
         let text = match (&self.answer, serde_json::from_str::<Value>(body)) {
             (Some(path), Ok(json)) => {
-                match json.pointer(&format!("/{}", path.replace('.', "/").replace("{key}", key)))? {
+                match json
+                    .pointer(&format!("/{}", placeholder::unescape(path).replace('.', "/").replace("{key}", key)))?
+                {
                     Value::String(text) => text.clone(),
                     other => other.to_string(),
                 }
@@ -86,7 +142,7 @@ pub(super) enum Action {
 
 impl Action {
     /// Whether a server can answer it with no.
-    fn is_conditional(self) -> bool {
+    pub(super) fn is_conditional(self) -> bool {
         matches!(self, Self::Cas(..) | Self::Acquire(_))
     }
 }
@@ -133,6 +189,8 @@ pub(super) enum Reply {
     Rejected,
     /// The operation may have an effect, or none.
     Unknown,
+    /// The status reports a success, and the text a failure. A workload gets `Unknown` instead.
+    Unclear,
 }
 
 impl Protocol {
@@ -163,12 +221,11 @@ impl Protocol {
         &self,
         operation: Operation,
         text: &dyn Fn(u64) -> String,
-        host: &str,
-        dialect: &Dialect,
+        envelope: Envelope<'_>,
     ) -> Vec<u8> {
         let (Self::Redis(read, write, cas) | Self::Http(read, write, cas)) = self else {
             let (path, body) = etcd_request(operation, text);
-            return http::request("POST", path, &body.to_string(), host, dialect);
+            return http::request("POST", path, &body.to_string(), envelope);
         };
         let (request, old, new) = match operation.action {
             Action::Read => (read.as_str(), 0, 0),
@@ -177,19 +234,20 @@ impl Protocol {
         };
         let request =
             request.replace("{key}", &operation.key()).replace("{old}", &text(old)).replace("{value}", &text(new));
-        self.encode(&request, host, dialect)
+        self.encode(&request, envelope)
     }
 
     /// Returns a request as the cluster file has it, without placeholders.
-    pub(super) fn encode(&self, request: &str, host: &str, dialect: &Dialect) -> Vec<u8> {
+    pub(super) fn encode(&self, request: &str, envelope: Envelope<'_>) -> Vec<u8> {
+        let request = &envelope.fill(request);
         if let Self::Redis(..) = self {
             let words: Vec<String> =
-                words(request, dialect).map(|word| format!("${}\r\n{word}\r\n", word.len())).collect();
+                words(request, envelope.dialect).map(|word| format!("${}\r\n{word}\r\n", word.len())).collect();
             return format!("*{}\r\n{}", words.len(), words.concat()).into_bytes();
         }
         let (method, rest) = first_word(request);
         let (path, body) = first_word(rest);
-        http::request(method, path, body, host, dialect)
+        http::request(method, path, body, envelope)
     }
 
     /// Returns whether the reply to such a request reports success, and its whole text. Returns `None` if it is incomplete.
@@ -215,7 +273,7 @@ impl Protocol {
         let action = operation.action;
         if let Self::Redis(..) = self {
             let (reply, text) = redis_reply(action, bytes)?;
-            return Some((dialect.meaning(action, None, &text).unwrap_or(reply), excerpt(&text)));
+            return Some((dialect.reconsider(action, None, &text, reply), excerpt(&text)));
         }
         let Ok(response) = http::response(bytes, is_closed) else {
             return Some((Reply::Unknown, format!("this is no HTTP: {}", excerpt(&String::from_utf8_lossy(bytes)))));
@@ -224,7 +282,6 @@ impl Protocol {
         let reply = match (self, status, action) {
             (Self::Etcd, 200, _) => etcd_reply(action, &body).unwrap_or(Reply::Unknown),
             (Self::Etcd, ..) => Reply::Unknown,
-            _ if let Some(reply) = dialect.meaning(action, Some(status), &body) => reply,
             // These say that the server is not done yet, or has stopped waiting.
             (_, 202 | 408 | 499, _) => Reply::Unknown,
             (_, 200..300, Action::Read) => Reply::Value(dialect.value(&operation.key(), &body)),
@@ -235,6 +292,7 @@ impl Protocol {
             (_, 307 | 308 | 400..500, _) => Reply::Rejected,
             _ => Reply::Unknown,
         };
+        let reply = if let Self::Etcd = self { reply } else { dialect.reconsider(action, Some(status), &body, reply) };
         Some((reply, format!("status {status} {}", excerpt(&body)).trim().to_owned()))
     }
 }
@@ -246,7 +304,8 @@ fn words<'a>(mut command: &'a str, dialect: &Dialect) -> impl Iterator<Item = &'
         let quote = command.chars().next()?;
         let quoted = command.strip_prefix(['"', '\'']).and_then(|rest| rest.split_once(quote));
         let word;
-        (word, command) = quoted.filter(|_| !dialect.is_verbatim).unwrap_or_else(|| first_word(command));
+        (word, command) =
+            quoted.filter(|_| dialect.version.has(Addition::RequestSyntax)).unwrap_or_else(|| first_word(command));
         Some(word)
     })
 }
@@ -349,8 +408,7 @@ mod tests {
         String::from_utf8(protocol.request(
             Operation { key: 0, action: CAS },
             &|value| value.to_string(),
-            "s1",
-            dialect,
+            Envelope { host: "s1", ids: Some([3, 4]), dialect },
         ))
         .unwrap()
     }
@@ -404,6 +462,40 @@ mod tests {
         assert_eq!(reply(Action::Read, 200, r#"{"all": []}"#), Reply::Value(None));
         let replies = [reply(CAS, 200, "NO"), reply(CAS, 503, ""), reply(CAS, 421, "it moved")];
         assert_eq!(replies, [Reply::Mismatch, Reply::Rejected, Reply::Unknown]);
+    }
+
+    #[test]
+    fn only_an_operation_has_ids() {
+        let dialect = &Dialect { headers: [("Once".into(), "{id}".into())].into(), ..Dialect::default() };
+        let sent = request(&http("PUT /{client}/{id}/\\{tag}"), dialect);
+        assert!(sent.starts_with("PUT /3/4/{tag} ") && sent.contains("Once: 4\r\n"), "{sent}");
+        assert!(Envelope { host: "s1", ids: None, dialect }.headers().is_empty());
+    }
+
+    #[test]
+    fn a_text_tells_a_missing_key_from_an_error_with_its_status() {
+        let dialect = Dialect { missing: vec!["no key".into()], rejected: vec!["500".into()], ..Dialect::default() };
+        let replies = [(Action::Read, "no key"), (Action::Read, "no disk"), (CAS, "no key")]
+            .map(|(action, body)| answered(&http(""), &dialect, action, 500, body));
+        assert_eq!(replies, [Reply::Value(None), Reply::Rejected, Reply::Rejected]);
+    }
+
+    #[test]
+    fn the_text_of_a_reply_can_make_its_result_uncertain_except_in_an_older_run() {
+        let redis = Protocol::Redis(String::new(), String::new(), None);
+        for (protocol, bytes, expected) in [
+            (&redis, "-CLUSTERDOWN\r\n", [Reply::Rejected, Reply::Unknown]),
+            (&redis, "-LOADING\r\n", [Reply::Rejected, Reply::Rejected]),
+            (&http(""), "HTTP/1.0 400 X\r\n\r\nleadership lost", [Reply::Rejected, Reply::Unknown]),
+            (&http(""), "HTTP/1.0 200 X\r\n\r\nnot leader", [Reply::Done, Reply::Unclear]),
+        ] {
+            let dialects = [Version::V0_1_3, Version::CURRENT].map(|version| Dialect { version, ..Dialect::default() });
+            let operation = Operation { key: 0, action: CAS };
+            assert_eq!(
+                dialects.map(|one| protocol.reply(operation, bytes.as_bytes(), true, &one).unwrap().0),
+                expected
+            );
+        }
     }
 
     #[test]

@@ -3,9 +3,9 @@
 //! A value is a number that no other write has, and often some padding. A reply that the client cannot understand must not become a
 //! violation, and an operation that never works must not pass. So both are mistakes in the cluster file.
 
-use super::Config;
 use super::protocol::{Action, Operation, Reply, excerpt};
 use super::workload::{Generator, Outcome, PAUSE};
+use super::{Config, wording};
 use crate::chance::{Chance, Purpose};
 use serde_json::{Value, json};
 use std::collections::BTreeSet;
@@ -39,6 +39,9 @@ pub(super) struct Registers {
     keys: u32,
     workers: u32,
     has_cas: bool,
+    is_careful: bool,
+    /// Whether it has read the key after the last one, which it never writes.
+    has_probed: bool,
     padding: u64,
     /// The last number that was used.
     value: u64,
@@ -67,9 +70,11 @@ impl Registers {
             keys: config.keys,
             workers: config.workers,
             has_cas: config.protocol.has_cas(),
+            is_careful: config.dialect.is_careful(),
+            has_probed: false,
             padding: config.padding,
             value,
-            seen: vec![[None; 2]; config.keys as usize],
+            seen: vec![[None; 2]; config.keys as usize + 1],
             burst_key: 0,
             burst_left: 0,
             finished: 0,
@@ -92,6 +97,28 @@ impl Registers {
             Ok(number) => format!("{number} with {} bytes instead of {}", text.len(), self.text(number).len()),
             Err(_) => excerpt(text) + "…",
         }
+    }
+
+    /// Whether a text can be a message of the server, such as "not found" or "-1", and no damaged value.
+    fn is_message(&self, text: &str) -> bool {
+        let is_readable = !text.contains(|one: char| one.is_control() && !one.is_whitespace());
+        let has_words = wording::words(text).any(|word| word.len() > 2) && !text.ends_with("xx");
+        self.is_careful && (is_readable && has_words || ["-1", "-", "{}", "[]"].contains(&text))
+    }
+
+    fn has_used_each_kind(&self) -> bool {
+        let can_cas = self.has_cas && self.seen[0][0].is_some();
+        self.finished >= self.keys + 2 + u32::from(can_cas)
+    }
+
+    /// Whether the failed reads may have found no value. The client would then overlook lost keys.
+    fn may_misread_missing_keys(&self) -> bool {
+        self.is_careful && self.tallies[0].empty == 0 && self.tallies[0].failed > 0
+    }
+
+    /// Whether only a read of an unused key remains, which decides that. The requests for a single key need not name it.
+    fn is_probing(&self) -> bool {
+        self.has_used_each_kind() && self.may_misread_missing_keys() && self.keys > 1 && !self.has_probed
     }
 
     fn key(&mut self) -> u32 {
@@ -124,6 +151,9 @@ impl Generator for Registers {
     }
 
     fn next(&mut self, is_healed: bool) -> (Operation, Option<u32>) {
+        if self.is_probing() {
+            return (Operation { key: self.keys, action: Action::Read }, None);
+        }
         self.value += 1;
         if is_healed {
             // An even number has no padding.
@@ -174,7 +204,7 @@ impl Generator for Registers {
                 }
                 Some(number) => (number.into(), Some(number)),
                 // The client has understood these servers before, so the value is damaged.
-                None if self.tallies[0].ok > 0 => (json!(self.damaged(value)), None),
+                None if self.tallies[0].ok > 0 && !self.is_message(value) => (json!(self.damaged(value)), None),
                 None => {
                     self.unreadable = Some(excerpt(&value.replace("xx", "")));
                     self.tallies[kind].failed += 1;
@@ -207,14 +237,14 @@ impl Generator for Registers {
         if values[0] != seen {
             *values = [seen.filter(|number| *number > 0), values[0]];
         }
+        self.has_probed |= operation.key == self.keys;
         let is_step = self.finished != self.keys + 2 || matches!(operation.action, Action::Cas(..));
         self.finished += u32::from(last == Some(self.finished) && is_step);
         Outcome { kind: "ok", value, has_error: false }
     }
 
     fn is_done(&self) -> bool {
-        let can_cas = self.has_cas && self.seen[0][0].is_some();
-        self.mistake.is_some() || self.finished >= self.keys + 2 + u32::from(can_cas)
+        self.mistake.is_some() || self.has_used_each_kind() && !self.is_probing()
     }
 
     fn awaited(&self) -> &'static str {
@@ -241,12 +271,30 @@ impl Generator for Registers {
             None if write.ok == 0 && write.last.is_some() || read.last.is_none() => {
                 format!("no write succeeded; {}", last(write))
             }
+            None if read.ok == 0 && read.empty == 0 && self.doubt().is_some() => return None,
             None if read.ok == 0 => format!("no read found a value; {}", last(read)),
-            None if cas.ok == 0 && cas.last.is_some() => format!("no cas succeeded; {}", last(cas)),
+            None if cas.ok == 0 && cas.last.is_some() && (cas.empty > 0 || !self.is_careful) => {
+                format!("no cas succeeded; {}", last(cas))
+            }
             None => {
                 let reply = says_no?.trim_start_matches("status").trim();
                 format!("a cas with a wrong old value gets the reply {reply:?}; if that means no, add it to `mismatch`")
             }
+        })
+    }
+
+    fn doubt(&self) -> Option<String> {
+        let [read, _, cas] = &self.tallies;
+        let awaits_unused_key = self.finished < self.keys && self.seen[self.finished as usize][0].is_none();
+        let fix = "if that means that the key has no value, add it to `missing`";
+        Some(match (&self.unreadable, &read.last, &cas.last) {
+            _ if !self.is_careful => return None,
+            (Some(text), ..) => format!("cannot read the value in the reply {text}; {fix}, or else to `rejected`"),
+            (_, Some(last), _) if self.is_probing() || awaits_unused_key && self.may_misread_missing_keys() => {
+                format!("no read of an unused key succeeded; last reply: {last}; {fix}")
+            }
+            (.., Some(last)) if cas.ok == 0 => format!("no cas succeeded; last reply: {last}"),
+            _ => return None,
         })
     }
 

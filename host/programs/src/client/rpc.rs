@@ -1,5 +1,6 @@
 //! A request on a connection of its own, beside the operations of the history.
 
+use super::protocol::Envelope;
 use super::{Config, REPLY_BYTES_MAX, describe};
 use crate::errno::{Answer, Errno, Stop};
 use crate::net::Host;
@@ -27,7 +28,8 @@ impl Rpc {
     ) -> Answer<Self> {
         let (network, clock) = process.kernel.network();
         let socket = network.dial(Address::default(), Address { ip, port: config.port }, clock.now)?;
-        let unsent = config.protocol.encode(request, &format!("s{server}:{}", config.port), &config.dialect);
+        let host = &format!("s{server}:{}", config.port);
+        let unsent = config.protocol.encode(request, Envelope { host, ids: None, dialect: &config.dialect });
         Ok(Self { server, until: clock.now.saturating_add(config.timeout), received: Vec::new(), socket, unsent })
     }
 

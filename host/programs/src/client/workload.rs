@@ -45,6 +45,11 @@ pub(super) trait Generator: Send {
     /// Returns the mistake in the cluster file that the replies show. `error` is the last error of a connection.
     fn mistake(&self, error: &str) -> Option<String>;
 
+    /// Describes replies that it has not understood, and the remedy. Unlike a mistake, they leave the history true.
+    fn doubt(&self) -> Option<String> {
+        None
+    }
+
     /// Returns the numbers of operations by kind and result, if it counts them.
     fn counts(&self) -> Option<String>;
 }

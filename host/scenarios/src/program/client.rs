@@ -54,7 +54,42 @@ fn has_path(request: &str) -> bool {
     request.split_whitespace().nth(1).is_some_and(|path| path.starts_with('/'))
 }
 
+#[cfg(not(target_family = "wasm"))]
+impl Scenario {
+    /// Checks the placeholders of all programs, and the texts that give replies a meaning.
+    pub(crate) fn check_texts(&self) -> Checked {
+        self.programs().try_for_each(|(key, program)| {
+            program.check_placeholders(self).and_then(|()| program.check_signs()).map_err(|wrong| wrong.within(key))
+        })
+    }
+}
+
 impl Program {
+    /// Refuses statuses and texts that would match no reply, or all.
+    #[cfg(not(target_family = "wasm"))]
+    fn check_signs(&self) -> Checked {
+        let general = [("unknown", &self.unknown), ("rejected", &self.rejected)];
+        for (key, signs) in general.into_iter().chain([("mismatch", &self.mismatch), ("missing", &self.missing)]) {
+            for (place, sign) in signs.iter().enumerate() {
+                let text = sign.to_string();
+                let is_pattern = text.trim_start_matches(['<', '>', '=', ' ']).starts_with(['1', '2', '3', '4', '5'])
+                    && text.chars().all(|one| one.is_ascii_digit() || "xX*?.-+,|<>=[]\\d ".contains(one))
+                    && text.parse::<u64>().is_err();
+                let what = match general.iter().find(|(_, signs)| signs.contains(sign)) {
+                    _ if text.trim().is_empty() => "would match every reply; expected a status or a text".into(),
+                    _ if is_pattern => format!("is no status; list each one, for example {key} = [500, 503]"),
+                    _ if ["{key}", "{value}", "{old}", "{node}", ".*"].iter().any(|part| text.contains(part)) => {
+                        "must be a literal part of the reply; there are no placeholders or patterns here".into()
+                    }
+                    Some((other, _)) if *other != key => format!("is also in `{other}`; a reply has one meaning"),
+                    _ => continue,
+                };
+                return wrong(format!("{key}.{place}"), format!("{text:?} {what}"));
+            }
+        }
+        Ok(())
+    }
+
     /// Checks the keys of the built-in client.
     pub(super) fn check_client(&self, table: ProgramKey, scenario: &Scenario) -> Checked {
         let protocol = self.protocol;

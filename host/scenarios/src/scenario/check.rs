@@ -13,6 +13,8 @@ impl Scenario {
     pub fn check_new(&self) -> Checked {
         self.check()?;
         self.check_other_clients()?;
+        #[cfg(not(target_family = "wasm"))]
+        self.check_texts()?;
         self.check_schedule()
     }
 

@@ -34,7 +34,7 @@ const CLUSTER: &str = r#"
     unknown = [500, "lost"]
     padding = "1KiB"
     workload = "lock"
-    release = "DELETE /lock"
+    release = "DELETE /lock {value}"
     state = "GET /state"
     admin = [{ request = "POST /compact", every = "1s" }]
 "#;

@@ -3,6 +3,7 @@
 use super::{Demand, Item, Scope, Topic};
 use raftbox_check::programs::{LOG_RULES, Programs};
 use raftbox_check::{Checkers, LINEARIZABILITY, Ruling};
+use raftbox_observe::client_line::etcd::WATCH_REQUEST;
 use raftbox_observe::logs::progress::APPLIED;
 use raftbox_scenario::Scenario;
 use raftbox_scenario::expectation::Expectations;
@@ -10,7 +11,7 @@ use raftbox_scenario::judgement::EXPECTATION;
 use raftbox_scenario::plan::Plan;
 
 /// The actions of programs that no key asks for.
-const UNASKED: [&str; 2] = ["changes of leader", "snapshots installed"];
+const UNASKED: [&str; 3] = ["changes of leader", "snapshots installed", WATCH_REQUEST];
 
 /// Returns whether a scenario asks for a property. Programs have only the properties that their file or their output turns on.
 fn demand(scenario: &Scenario, property: &str) -> Demand {

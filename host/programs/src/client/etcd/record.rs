@@ -1,10 +1,11 @@
 //! The change that each revision of etcd has made. All replies and all watches must agree on it.
 
+use crate::corrections::{Addition, Version};
 use base64::Engine as _;
 use base64::prelude::BASE64_STANDARD;
 use raftbox_observe::client_line::etcd::{REVISIONS, WATCH};
 use serde_json::Value;
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
 
 /// The most revisions that are kept of one gap in a watch. A wrong revision can be huge.
@@ -15,16 +16,31 @@ const GAP_MAX: usize = 1_000;
 pub(super) struct Change {
     pub(super) key: String,
     pub(super) value: String,
+    /// The size of the value with its padding.
+    pub(super) bytes: usize,
+}
+
+impl Change {
+    pub(super) fn new(key: String, value: &str) -> Self {
+        Self { key, value: value.trim_end_matches('x').to_owned(), bytes: value.len() }
+    }
 }
 
 #[derive(Debug, Default)]
 pub(super) struct Record {
+    version: Version,
     /// The highest revision in a reply.
     pub(super) revision: u64,
     /// The first change of each revision, with whether only a watch has shown it.
     changes: BTreeMap<u64, (Change, bool)>,
     /// The revisions that a watch has passed without an event, each with its violation if there was a change.
     gaps: BTreeMap<u64, String>,
+    /// The revisions of the client's own writes.
+    written: BTreeSet<u64>,
+    /// The revisions with more events than a write of the client has, each with its violation if it is such a write.
+    crowded: BTreeMap<u64, String>,
+    /// The compactions that no reply has reached: the highest revision at that time, the compacted one, and the watch.
+    compactions: Vec<(u64, u64, String)>,
     /// The violations that are not printed yet.
     pub(super) found: Vec<(&'static str, String)>,
 }
@@ -38,17 +54,22 @@ pub(super) fn number(value: &Value) -> Option<u64> {
 pub(super) fn change(pair: &Value) -> Option<(u64, Change)> {
     let text =
         |name: &str| String::from_utf8(BASE64_STANDARD.decode(pair[name].as_str().unwrap_or_default()).ok()?).ok();
-    Some((
-        number(&pair["mod_revision"])?,
-        Change { key: text("key")?, value: text("value")?.trim_end_matches('x').to_owned() },
-    ))
+    Some((number(&pair["mod_revision"])?, Change::new(text("key")?, &text("value")?)))
 }
 
-pub(super) fn words(Change { key, value }: &Change) -> String {
+pub(super) fn words(Change { key, value, .. }: &Change) -> String {
     if value.is_empty() { format!("the deletion of {key}") } else { format!("{key} = {value}") }
 }
 
 impl Record {
+    pub(super) fn new(version: Version) -> Self {
+        Self { version, ..Self::default() }
+    }
+
+    pub(super) fn is_careful(&self) -> bool {
+        self.version.has(Addition::CarefulClient)
+    }
+
     /// Returns the number of known changes.
     pub(super) fn changes(&self) -> usize {
         self.changes.len()
@@ -76,6 +97,18 @@ impl Record {
             self.found.push((REVISIONS, what));
         }
         self.revision = self.revision.max(revision);
+        // A request with a higher floor began after the report of the compaction.
+        for (_, compacted, who) in self.compactions.extract_if(.., |(known, ..)| floor > *known) {
+            if revision < compacted {
+                let what =
+                    format!("{who} reports a compaction at revision {compacted}, but a later reply has {revision}");
+                self.found.push((WATCH, what));
+            }
+        }
+        if written.is_some() {
+            self.written.insert(revision);
+            self.found.extend(self.crowded.remove(&revision).map(|what| (WATCH, what)));
+        }
         for (revision, change) in change(read).into_iter().chain(written.map(|change| (revision, change))) {
             self.learn(&format!("S{server}"), false, revision, &change);
         }
@@ -84,8 +117,13 @@ impl Record {
     /// A server or a watch shows the change of a revision.
     pub(super) fn learn(&mut self, who: &str, is_watch: bool, revision: u64, change: &Change) {
         self.found.extend(self.gaps.remove(&revision).map(|what| (WATCH, format!("{what}, {}", words(change)))));
+        let is_careful = self.is_careful();
         let (known, is_of_watch) = self.changes.entry(revision).or_insert_with(|| (change.clone(), is_watch));
-        if known != change {
+        let has_same_number = (&known.key, &known.value) == (&change.key, &change.value);
+        if !has_same_number || is_careful && known.bytes != change.bytes {
+            let words = |one: &Change| {
+                if has_same_number { format!("{} with {} bytes", words(one), one.bytes) } else { words(one) }
+            };
             let (source, property) = match (*is_of_watch, is_watch) {
                 (true, _) => ("a watch", WATCH),
                 (false, true) => ("a reply", WATCH),
@@ -94,6 +132,23 @@ impl Record {
             let what =
                 format!("{who} has {} for revision {revision}, but {source} has {}", words(change), words(known));
             self.found.push((property, what));
+        }
+    }
+
+    /// A watch has a further change in a revision. Only a transaction of another program can have it.
+    pub(super) fn learn_further(&mut self, who: &str, revision: u64, change: &Change) {
+        let what = format!("{who} delivers {} in revision {revision}, whose write did not do that", words(change));
+        if self.written.contains(&revision) {
+            self.found.push((WATCH, what));
+        } else {
+            self.crowded.insert(revision, what);
+        }
+    }
+
+    /// A watch reports a compaction. Only a revision that exists can be compacted.
+    pub(super) fn learn_compaction(&mut self, who: &str, revision: u64) {
+        if self.is_careful() && revision > self.revision {
+            self.compactions.push((self.revision, revision, who.to_owned()));
         }
     }
 
@@ -127,7 +182,7 @@ impl Record {
                 self.revision,
                 &body,
                 &Value::Null,
-                Some(Change { key: "k0".into(), value: format!("{value}") }),
+                Some(Change::new("k0".into(), &format!("{value}"))),
             );
         }
     }

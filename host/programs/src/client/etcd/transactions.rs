@@ -117,7 +117,7 @@ impl Transactions {
         }
         let read = Vec::from_iter(range["kvs"].as_array().into_iter().flatten().filter_map(change));
         let seen = read.first().map(|(_, change)| change.value.clone()).unwrap_or_default();
-        let state = |value: &str| words(&Change { key: self.keys[0].clone(), value: value.to_owned() });
+        let state = |value: &str| words(&Change::new(self.keys[0].clone(), value));
         let mistake = match self.unknown.iter().position(|value| *value == seen) {
             _ if !read.is_empty() && !is_whole(&read) => {
                 let all = read.iter().map(|(revision, change)| format!("{} of revision {revision}", words(change)));
@@ -131,8 +131,7 @@ impl Transactions {
             None => Some(format!("{}, but the last one left {}", state(&seen), state(&self.value))),
         };
         record.found.extend(mistake.map(|what| (TRANSACTIONS, format!("a transaction at S{server} sees {what}"))));
-        let written =
-            new.clone().filter(|new| *new != seen).map(|new| Change { key: self.keys[0].clone(), value: new });
+        let written = new.clone().filter(|new| *new != seen).map(|new| Change::new(self.keys[0].clone(), &new));
         record.reply(server, "transaction", floor, body, &range["kvs"][0], written);
         (self.value, self.answered) = (new.unwrap_or(seen), self.answered + 1);
     }

@@ -1,15 +1,19 @@
 //! Watches the keys of the client, at one member of etcd after the other.
 
-use super::record::{Record, change, number, words};
+#[cfg(test)]
+mod model;
+
+use super::record::{Change, Record, change, number, words};
 use super::transactions;
 use crate::chance::Chance;
+use crate::client::protocol::excerpt;
 use crate::client::rpc::Rpc;
 use crate::client::{Config, Plan, http};
 use crate::errno::Answer;
 use crate::process::Process;
 use base64::Engine as _;
 use base64::prelude::BASE64_STANDARD;
-use raftbox_observe::client_line::etcd::{TRANSACTIONS, WATCH};
+use raftbox_observe::client_line::etcd::{TRANSACTIONS, WATCH, WATCH_REQUEST};
 use serde_json::{Value, json};
 
 /// The time for which a watch stays at one member, and the pause after it, in nanoseconds.
@@ -21,19 +25,30 @@ const KEYS: [&str; 2] = ["k", "l"];
 const NEAR: u64 = 12;
 /// One of this many such watches asks for its progress at once.
 const ASKS_EVERY: u64 = 8;
+/// The time after its request from which the events of a watch count as new changes, in nanoseconds.
+const LIVE: u64 = 200_000_000;
 
 #[derive(Default)]
 pub(super) struct Watch {
     begins_anew: bool,
     /// The request, with the text of its unfinished message once its head has come.
     call: Option<(Rpc, Option<Vec<u8>>)>,
-    /// The time of the next request.
+    /// The time of the current request, or of the next one.
     due: u64,
     /// The first revision of the request, and the first one that the watch has not passed.
     start: u64,
     pub(super) next: u64,
     pub(super) events: usize,
     pub(super) has_worked: bool,
+    /// A server that has answered that it has no watches.
+    pub(super) unsupported: Option<u32>,
+    /// Whether it has delivered a new change, and the number of its requests that had events and still timed out behind.
+    pub(super) is_live: bool,
+    pub(super) stalls: usize,
+    /// The last compaction that has taken revisions from it.
+    pub(super) compacted: Option<u64>,
+    /// The first event that it could not read.
+    pub(super) unreadable: Option<String>,
 }
 
 impl Watch {
@@ -60,12 +75,18 @@ impl Watch {
             let request = self.request(record.revision, chance);
             let mut call = Rpc::start(process, config, plan.any_server(chance), &request)?;
             call.until = now + chance.within(STAY);
-            self.call = Some((call, None));
+            (self.call, self.due) = (Some((call, None)), now);
         }
         let Some((mut call, mut text)) = self.call.take() else { return Ok(()) };
         let has_ended = call.advance(process)?.is_some();
+        if text.is_none() && matches!(call.received.get(9..12), Some(b"404" | b"405" | b"501")) {
+            self.unsupported = Some(call.server);
+        }
+        let events = self.events;
         let goes_on = messages(&mut call.received, &mut text)
             .is_some_and(|all| all.iter().all(|message| self.take(call.server, &message["result"], record)));
+        self.is_live |= self.events > events && now > self.due + LIVE;
+        self.stalls += usize::from(now >= call.until && self.start < self.next && self.next <= record.last_change());
         if goes_on && !has_ended {
             self.call = Some((call, text));
         } else {
@@ -84,19 +105,38 @@ impl Watch {
         let create = json!({ "key": key, "range_end": end, "start_revision": self.start, "progress_notify": true });
         let asks = self.begins_anew && chance.below(ASKS_EVERY) == 0;
         let question = if asks { r#"{"progress_request":{}}"# } else { "" };
-        format!("POST /v3/watch {}{question}", json!({ "create_request": create }))
+        format!("{WATCH_REQUEST} {}{question}", json!({ "create_request": create }))
     }
 
     /// Takes a message. Returns whether the watch goes on.
     fn take(&mut self, server: u32, message: &Value, record: &mut Record) -> bool {
         self.has_worked |= message["created"] == true;
-        self.next = self.next.max(number(&message["compact_revision"]).unwrap_or_default());
+        let who = format!("the watch at S{server}");
+        if let Some(revision) = number(&message["compact_revision"]).filter(|revision| *revision > self.next) {
+            record.learn_compaction(&who, revision);
+            (self.next, self.compacted) = (revision, Some(revision));
+        }
         if message["canceled"] == true || !message.is_object() {
             return false;
         }
-        let who = format!("the watch at S{server}");
-        let events = message["events"].as_array().into_iter().flatten();
-        let events = Vec::from_iter(events.filter_map(|event| change(&event["kv"])));
+        let mut events = Vec::new();
+        for event in message["events"].as_array().into_iter().flatten() {
+            match change(&event["kv"]) {
+                read if !record.is_careful() => events.extend(read),
+                Some((revision, change)) => {
+                    let how = wrong_type(&event["type"], &change);
+                    record
+                        .found
+                        .extend(how.map(|kind| (WATCH, format!("{who} delivers {} as a {kind}", words(&change)))));
+                    events.push((revision, change));
+                    self.has_worked = true;
+                }
+                None => {
+                    self.unreadable.get_or_insert_with(|| excerpt(&event.to_string()));
+                    return false;
+                }
+            }
+        }
         // A message without events says that the watch has sent all up to its revision.
         let progress =
             number(&message["header"]["revision"]).filter(|_| events.is_empty() && message["created"] != true);
@@ -109,6 +149,9 @@ impl Watch {
             };
             record.found.extend(mistake.map(|how| (WATCH, format!("{who} delivers revision {revision} {how}"))));
             record.skip(&who, self.next..revision, "passes");
+            if record.is_careful() {
+                check_further_events(&who, group, record);
+            }
             if transactions::is_own(&first.key) && !transactions::is_whole(group) {
                 let what = format!("{who} delivers only a part of a transaction, {}", words(first));
                 record.found.push((TRANSACTIONS, what));
@@ -122,6 +165,29 @@ impl Watch {
             self.next = self.next.max(end);
         }
         true
+    }
+}
+
+/// Returns the type of an event if it does not fit its change. Another program can put an empty value, but not into a pair.
+fn wrong_type(kind: &Value, change: &Change) -> Option<String> {
+    if kind.is_null() || *kind == "PUT" || *kind == 0 {
+        return (change.bytes == 0 && transactions::is_own(&change.key)).then(|| "PUT".into());
+    }
+    let is_deletion = (*kind == "DELETE" || *kind == 1) && change.bytes == 0;
+    (!is_deletion).then(|| excerpt(kind.to_string().trim_matches('"')))
+}
+
+/// Checks the events of a revision after its first one.
+fn check_further_events(who: &str, group: &[(u64, Change)], record: &mut Record) {
+    let (_, first) = &group[0];
+    let pair = first.key.strip_suffix('a').filter(|_| transactions::is_own(&first.key));
+    let partner = pair.map(|pair| Change { key: format!("{pair}b"), ..first.clone() });
+    for (place, (revision, change)) in group.iter().enumerate().skip(1) {
+        if group[..place].iter().any(|(_, earlier)| earlier == change) {
+            record.found.push((WATCH, format!("{who} delivers {} twice in revision {revision}", words(change))));
+        } else if partner.as_ref() != Some(change) {
+            record.learn_further(who, *revision, change);
+        }
     }
 }
 
@@ -153,7 +219,7 @@ mod tests {
         let (progress, compacted) =
             (json!({ "header": { "revision": "3" } }), json!({ "compact_revision": "3", "canceled": true }));
         for (start, messages, holds) in [
-            (1, vec![event(2, "1xx"), event(3, "2"), progress.clone()], true),
+            (1, vec![event(2, "1"), event(3, "2"), progress.clone()], true),
             (1, vec![compacted, event(3, "2")], true),
             (3, vec![event(3, "2")], true),
             (9, vec![progress.clone()], true),
@@ -175,7 +241,7 @@ mod tests {
 
     #[test]
     fn a_transaction_arrives_in_one_message() {
-        let events = ["kt1a", "kt1b"].map(|key| json!({ "kv": pair(key, "", 1) }));
+        let events = ["kt1a", "kt1b"].map(|key| json!({ "type": "DELETE", "kv": pair(key, "", 1) }));
         for (count, violated) in [(2, &[][..]), (1, &[TRANSACTIONS])] {
             let mut record = Record::default();
             Watch::new(false).take(1, &json!({ "events": events[..count] }), &mut record);
