@@ -4,6 +4,7 @@
 
 mod captions;
 mod data;
+mod endings;
 mod go;
 mod guests;
 mod lessons;
