@@ -1,7 +1,7 @@
 // The views that explain a run: the account of its failure, the likelihood of that, an operation, and the files of a machine.
 // `web/gate/src/inquiry.rs` finds what they show, and `findings.json` has what the command has found by more runs.
 
-import { describe, failure, logged, place, shownRun } from "./raftbox.js";
+import { describe, failure, logged, misses, place, shownRun } from "./raftbox.js";
 import { item, list, make, markTime, seconds } from "./inspector-lines.js";
 import { output } from "./inspector-output.js";
 import { shape } from "./studio-svg.js";
@@ -16,7 +16,8 @@ import { shape } from "./studio-svg.js";
  * @typedef {{ path: string, before: number | null, after: number | null, loss: string | null }} File
  * @typedef {{ account(): string, operation(event: bigint): string, output(): string, restarts(node: number): string,
  *   files(event: bigint): string, perfetto(describer: { describe: typeof describe }): string, free(): void }} Inquiry
- * @typedef {{ Inquiry: new (file: Uint8Array, failure: string[], logged: string[]) => Inquiry }} Gate
+ * @typedef {{ Inquiry: new (file: Uint8Array, failure: string[], logged: string[]) => Inquiry,
+ *   scope(file: Uint8Array, misses: string): string[] }} Gate
  * @typedef {{ run: number, subject: number, events: number, gate(): Promise<Gate>, findings(): Promise<Uint8Array | undefined> }} State
  * @typedef {(events: number) => void} Follow
  * @typedef {(element: HTMLElement, state: State) => Promise<Follow | void>} View
@@ -143,11 +144,18 @@ async function files(element, state) {
   };
 }
 
+/** @type {View} */
+async function scope(element, state) {
+  const lines = (await state.gate()).scope(shownRun(), misses());
+  element.replaceChildren(...(lines.length ? [make("h3", {}, "Scope of this run")] : []), ...lines.map((line) => make("p", {}, line)));
+}
+
 /** @type {Record<string, View>} */
 const VIEWS = {
   account,
   likelihood,
   operation,
+  scope,
   "machine-files": files,
   output: async (element, state) => output(element, JSON.parse((await evidence(state)).output())),
 };

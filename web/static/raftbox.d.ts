@@ -14,6 +14,7 @@ export function reached(scenario: string, violates?: string, fact?: string): boo
 // What it has for the inspector, in `web/src/page/inspector.rs`. Times are microseconds.
 
 export function shownRun(): Uint8Array;
+export function misses(): string;
 export function failure(): string[];
 export function logged(): string[];
 export function describe(message: Uint8Array): string | undefined;

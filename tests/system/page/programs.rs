@@ -103,6 +103,8 @@ fn a_document_shows_a_recorded_run_without_a_server() {
         let told = page.js(script, &json!(null));
         assert!(told[0].as_str().unwrap().contains("Two servers start."), "{told}");
         assert_eq!((&told[1], &told[2]), (&json!(false), &json!(false)), "nothing can be done to it");
+        page.click("#sum");
+        page.wait_for("#scope", "judged: programs-end-well");
         page.open("");
     });
 }

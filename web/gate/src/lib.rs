@@ -14,6 +14,7 @@ pub mod inquiry;
 pub mod link;
 #[cfg(target_arch = "wasm32")]
 pub mod programs;
+pub mod scope;
 
 use raftbox_sim::gate;
 use raftbox_sim::gate::portable::Admitted;

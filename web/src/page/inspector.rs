@@ -52,6 +52,13 @@ pub fn failure() -> Vec<String> {
     first.flatten().unwrap_or_default()
 }
 
+/// Its steps without an effect as JSON, or `null` for a recorded run.
+#[wasm_bindgen]
+pub fn misses() -> String {
+    let json = session::with(|session| serde_json::to_string(&session.simulation().map(|live| live.misses())));
+    json.and_then(Result::ok).unwrap_or_default()
+}
+
 /// The event, the node and the text of each line that its guests have logged.
 #[wasm_bindgen]
 pub fn logged() -> Vec<String> {

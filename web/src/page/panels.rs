@@ -65,12 +65,14 @@ fn Sum(panel: RwSignal<Panel>) -> impl IntoView {
     let broken = Memo::new(move |_| {
         let _ = (page.run.get(), page.over.get());
         let rulings = session::with(|session| session.rulings()).unwrap_or_default();
-        (rulings.iter().filter(|ruling| ruling.is_violated()).count(), rulings.len())
+        let open = rulings.iter().filter(|ruling| ruling.inconclusive().is_some()).count();
+        (rulings.iter().filter(|ruling| ruling.is_violated()).count(), open, rulings.len())
     });
     let words = move || match broken.get() {
-        (0, all) if page.over.get() => format!("✓ All {all} checks hold"),
-        (0, _) => "✓ No check has failed so far".into(),
-        (broken, all) => format!("✗ {broken} of {all} checks fail"),
+        (0, ..) if !page.over.get() => "✓ No check has failed so far".into(),
+        (0, 0, all) => format!("✓ All {all} checks hold"),
+        (0, open, all) => format!("{} checks hold, {open} not judged", all - open),
+        (broken, _, all) => format!("✗ {broken} of {all} checks fail"),
     };
     let fails = move || broken.get().0 > 0;
     view! { <button type="button" class="sum" id="sum" class:bad=fails on:click=move |_| panel.set(Panel::Checks)>{words}</button> }

@@ -1,5 +1,6 @@
 //! What the checkers say of the run: each property, and the first event that broke it.
 
+use crate::page::inspector::inspected;
 use crate::page::state::{page, session};
 use leptos::prelude::*;
 use raftbox_check::{Ruling, Status, claim};
@@ -49,6 +50,7 @@ pub(super) fn Checks() -> impl IntoView {
             <h3>"Expected results"</h3>
             <ul class="checks" id="expected">{expectations.get().into_iter().map(expected).collect_view()}</ul>
         })}
+        {inspected("scope", Memo::new(move |_| page.over.get().then_some(0)))}
         <h3>{move || if page.over.get() { "Checked at every event of this run" } else { "Checked so far" }}</h3>
         <ul class="checks" id="properties">{move || rulings.get().into_iter().map(row).collect_view()}</ul>
     }

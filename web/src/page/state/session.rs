@@ -336,7 +336,7 @@ impl Session {
     }
 
     /// The simulation, if the browser makes the run.
-    fn simulation(&self) -> Option<&Simulation<Browser>> {
+    pub(crate) fn simulation(&self) -> Option<&Simulation<Browser>> {
         if let Source::Engine(simulation, _) = &self.source { Some(simulation) } else { None }
     }
 
