@@ -170,7 +170,7 @@ impl Cases {
             (0, ..) => op.result = results[self.below(results.len())],
             (1, "read" | "drain" | "dequeue" | "put", size @ 1..) => drop(op.answer.remove(self.below(size))),
             (2, "read" | "drain", size) | (2, "dequeue", size @ 0) => {
-                op.answer.insert(self.below(size + 1), other.argument)
+                op.answer.insert(self.below(size + 1), other.argument);
             }
             (2, "get", 2) | (3, "read" | "dequeue", 1..) => op.answer[0] = other.argument,
             (4, "read", 2..) if model == List => op.answer.swap(0, 1),
