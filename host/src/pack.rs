@@ -81,6 +81,7 @@ fn everything(disk: &Disk, paths: impl IntoIterator<Item = PathBuf>) -> Result<D
         let what = format!("the programs see more than {} MiB of files, such as {}", FILES_MAX >> 20, file.display());
         wrong(format!("--pack: {what}; move large files out of their folder"))
     })?;
+    disk.check().map_err(|what| wrong(format!("--pack: {what}")))?;
     Ok(disk)
 }
 

@@ -191,6 +191,8 @@ impl Node<Turn> for ProgramNode {
         *self.exchange.lock() = Exchange { turn: Some(turn), input };
         let booted = if let Call::Boot(argument) = call { self.boot(argument) } else { Ok(()) };
         let ended = booted.and_then(|()| self.go_on());
+        let files = self.kinds.get(self.kind).map_or(Ok(()), |kind| kind.settings.disk.check());
+        let ended = files.map_err(Abort).and(ended);
         let turn = self.exchange.lock().turn.take();
         assert!(turn.is_some() || ended.is_err(), "a program returns its turn");
         // The turn is never used after the engine has failed.

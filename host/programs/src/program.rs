@@ -191,6 +191,7 @@ impl Program {
         };
         let Ended { ending, kernel, memory, memory_bytes } =
             rounds::run(process, schedule.order, settings.work, start)?;
+        settings.disk.check().map_err(Failure)?;
         let mut kernel = kernel.into_inner();
         *monitor = kernel.monitor;
         if let Some(reason) = ending.describe() {

@@ -2,9 +2,9 @@
 
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
-use std::fs;
 use std::path::{Path, PathBuf};
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::{Arc, Mutex, OnceLock, PoisonError};
+use std::{fs, io};
 
 /// A folder, a file or a symbolic link of the machine.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -37,9 +37,19 @@ pub struct Disk {
     source: Option<Arc<Recording>>,
     /// The answers so far, if the disk records them.
     answers: Option<Arc<Mutex<Recording>>>,
+    /// The first error of the machine.
+    error: Arc<OnceLock<String>>,
 }
 
 impl Disk {
+    /// Checks that each answer was true. A file or folder that cannot be read looks empty, so a run that has met one has no result.
+    ///
+    /// # Errors
+    /// The first such path, with the reason.
+    pub fn check(&self) -> Result<(), String> {
+        self.error.get().cloned().map_or(Ok(()), Err)
+    }
+
     /// Returns the paths of the files that a recorder has read.
     #[must_use]
     pub fn files_read(&self) -> Vec<PathBuf> {
@@ -52,13 +62,13 @@ impl Disk {
     /// Returns a disk with the same files, which records its answers.
     #[must_use]
     pub fn recorder(&self) -> Self {
-        Self { source: self.source.clone(), answers: Some(Arc::default()) }
+        Self { source: self.source.clone(), answers: Some(Arc::default()), error: Arc::default() }
     }
 
     /// Creates a disk from a recording.
     #[must_use]
     pub fn replay(recording: Recording) -> Self {
-        Self { source: Some(Arc::new(recording)), answers: None }
+        Self { source: Some(Arc::new(recording)), ..Self::default() }
     }
 
     /// Takes the recorded answers out of the disk.
@@ -96,11 +106,14 @@ impl Disk {
         path: &Path,
         known: fn(&Recording) -> &BTreeMap<PathBuf, T>,
         part: fn(&mut Recording) -> &mut BTreeMap<PathBuf, T>,
-        ask: fn(&Path) -> T,
+        ask: fn(&Path) -> io::Result<T>,
     ) -> T {
         let asked = || match &self.source {
             Some(source) => known(source).get(path).cloned().unwrap_or_default(),
-            None => ask(path),
+            None => ask(path).unwrap_or_else(|error| {
+                self.error.get_or_init(|| format!("cannot read {} for the program: {error}", path.display()));
+                T::default()
+            }),
         };
         let Some(answers) = &self.answers else { return asked() };
         let mut answers = answers.lock().unwrap_or_else(PoisonError::into_inner);
@@ -109,17 +122,17 @@ impl Disk {
 
     /// Returns what is at a path. Devices and sockets are left out.
     pub(super) fn entry(&self, path: &Path) -> Option<Entry> {
-        self.answer(path, |all| &all.entries, |all| &mut all.entries, entry)
+        self.answer(path, |all| &all.entries, |all| &mut all.entries, |path| Ok(entry(path)))
     }
 
-    /// Returns the names in a folder, in order. A folder that cannot be read is empty.
+    /// Returns the names in a folder, in order.
     pub(super) fn names(&self, folder: &Path) -> Vec<String> {
         self.answer(folder, |all| &all.folders, |all| &mut all.folders, names)
     }
 
-    /// Returns the bytes of a file. A file that cannot be read is empty.
+    /// Returns the bytes of a file.
     pub fn read(&self, file: &Path) -> Vec<u8> {
-        self.answer(file, |all| &all.files, |all| &mut all.files, |file| fs::read(file).unwrap_or_default())
+        self.answer(file, |all| &all.files, |all| &mut all.files, |file| fs::read(file))
     }
 }
 
@@ -135,9 +148,23 @@ fn entry(path: &Path) -> Option<Entry> {
     is_known.then(|| Entry { link: None, is_folder: about.is_dir(), size: about.len() })
 }
 
-fn names(folder: &Path) -> Vec<String> {
-    let entries = fs::read_dir(folder).into_iter().flatten().flatten();
+fn names(folder: &Path) -> io::Result<Vec<String>> {
+    let entries = fs::read_dir(folder)?.collect::<io::Result<Vec<_>>>()?.into_iter();
     let mut names: Vec<String> = entries.filter_map(|entry| entry.file_name().into_string().ok()).collect();
     names.sort();
-    names
+    Ok(names)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_path_that_cannot_be_read_is_an_error() {
+        let (disk, folder) = (Disk::default(), Path::new(env!("CARGO_MANIFEST_DIR")));
+        assert!(!disk.names(folder).is_empty() && disk.entry(&folder.join("missing")).is_none());
+        assert_eq!(disk.check(), Ok(()));
+        disk.read(folder);
+        assert!(disk.check().unwrap_err().starts_with("cannot read "));
+    }
 }
