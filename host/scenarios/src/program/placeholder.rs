@@ -50,6 +50,17 @@ fn first_unknown<'a>(text: &'a str, known: &[&str]) -> Option<&'a str> {
     own.map(|(_, pair)| pair).find(|pair| is_name(pair) || known.contains(&pair.replace(' ', "").as_str()))
 }
 
+/// Removes the placeholders of requests. A server can get them in its arguments, as the patterns of its routes.
+fn without_routes(text: &str) -> String {
+    text.replace("{key}", "").replace("{value}", "")
+}
+
+/// Removes the keys from a command of Redis. Braces in them, as in `{user}:{key}`, choose a slot of its cluster.
+fn without_hash_tags(command: &str) -> String {
+    let words = command.split_whitespace().enumerate();
+    Vec::from_iter(words.filter(|(place, word)| *place != 1 && !word.contains("{key}")).map(|(_, word)| word)).join(" ")
+}
+
 fn check(key: &str, text: &str, known: &[&str], hint: &str) -> Checked {
     let Some(name) = first_unknown(text, known) else { return Ok(()) };
     let known = if known.is_empty() { "none".into() } else { known.join(", ") };
@@ -67,7 +78,7 @@ impl Program {
         let env = self.env.values().map(|text| ("env".to_owned(), text));
         for (key, text) in args.chain(env).chain(self.files.values().map(|text| ("files".to_owned(), text))) {
             for text in scenario.fillings(text) {
-                check(&key, &text, &of_machine, ", and each name in [draw]")?;
+                check(&key, &without_routes(&text), &of_machine, ", and each name in [draw]")?;
             }
         }
         let fixed = self.flags.iter().map(|text| ("flags", text)).chain(self.files.keys().map(|text| ("files", text)));
@@ -79,6 +90,7 @@ impl Program {
                 );
             }
         }
+        let uses = |protocol| scenario.programs().any(|(_, program)| program.protocol == Some(protocol));
         let all = [IDS[0], IDS[1], "{key}", "{value}", "{old}"];
         for (key, text, known) in [
             ("read", &self.read, &all[..3]),
@@ -88,14 +100,16 @@ impl Program {
             ("answer", &self.answer, &["{key}"]),
             ("state", &self.state, &[]),
         ] {
+            let text = text
+                .as_deref()
+                .map(|text| if uses(Protocol::Redis) { without_hash_tags(text) } else { text.to_owned() });
             text.iter().try_for_each(|text| check(key, text, known, ""))?;
         }
         if self.release.as_ref().is_some_and(|text| !text.contains("{value}") && !text.contains("{old}")) {
             return wrong("release", "release lacks {value}, the owner; it would release the lock of another owner");
         }
         self.headers.values().try_for_each(|text| check("headers", text, &IDS, ""))?;
-        let is_etcd = scenario.programs().any(|(_, program)| program.protocol == Some(Protocol::Etcd));
-        let of_admin = Vec::from_iter(NODES.into_iter().chain(is_etcd.then_some("{revision}")));
+        let of_admin = Vec::from_iter(NODES.into_iter().chain(uses(Protocol::Etcd).then_some("{revision}")));
         let mut admin = self.admin.iter().enumerate();
         admin.try_for_each(|(place, admin)| check(&format!("admin.{place}"), &admin.request, &of_admin, ""))
     }
@@ -133,6 +147,19 @@ mod tests {
             let mistake = read(program, client).unwrap_err();
             assert!(mistake.starts_with(&format!("a:{place}: ")) && mistake.contains(why), "{mistake}");
         }
+    }
+
+    #[test]
+    fn routes_and_hash_tags_are_no_mistakes() {
+        read("args = ['/kv/{key}']", "").unwrap();
+        let redis = |write| {
+            Scenario::read(
+                "a",
+                &format!("program.go = '.'\nclient = {{ protocol = 'redis', write = '{write}' }}"),
+                None,
+            )
+        };
+        assert!(redis("SET {user}:{key} {value}").is_ok() && redis("SET {key} {value} {ttl}").is_err());
     }
 
     #[test]
