@@ -111,7 +111,9 @@ impl Disk {
         let asked = || match &self.source {
             Some(source) => known(source).get(path).cloned().unwrap_or_default(),
             None => ask(path).unwrap_or_else(|error| {
-                self.error.get_or_init(|| format!("cannot read {} for the program: {error}", path.display()));
+                if error.kind() != io::ErrorKind::NotFound {
+                    self.error.get_or_init(|| format!("cannot read {} for the program: {error}", path.display()));
+                }
                 T::default()
             }),
         };
@@ -162,7 +164,7 @@ mod tests {
     #[test]
     fn a_path_that_cannot_be_read_is_an_error() {
         let (disk, folder) = (Disk::default(), Path::new(env!("CARGO_MANIFEST_DIR")));
-        assert!(!disk.names(folder).is_empty() && disk.entry(&folder.join("missing")).is_none());
+        assert!(!disk.names(folder).is_empty() && disk.read(&folder.join("missing")).is_empty());
         assert_eq!(disk.check(), Ok(()));
         disk.read(folder);
         assert!(disk.check().unwrap_err().starts_with("cannot read "));
