@@ -125,7 +125,6 @@ fn a_file_that_probably_means_something_else_gets_a_warning() {
     for (keys, flags, text) in [
         ("clock.date = '2026-12-26'", "", "s1.crt becomes valid during 2026-12-26"),
         ("clock.date = '2036-12-24'", "", "s1.crt expired on 2036-12-23"),
-        ("program.args = ['/{key}', '-id={Node}']", "", "program passes {Node} on unchanged"),
         ("program.log.vote = 'for {node}'", "--seeds 0..2", "warning: `log.vote` matches no line"),
         ("step = [{ at = '1s', do = 'resume', node = 'leader' }]", "--format json", "\"ignored_steps\":[\"step 1 "),
         ("", "--seeds 100", "only seed 100 ran"),

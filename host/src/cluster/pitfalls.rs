@@ -9,8 +9,6 @@ use std::collections::{BTreeSet, VecDeque};
 use std::fs;
 use std::path::{Path, PathBuf};
 
-/// The words that users try for `{node}`, in lower case.
-const PLACEHOLDERS: [&str; 9] = ["i", "id", "index", "n", "node", "node_id", "nodeid", "number", "server"];
 /// The most files and folders in which raftbox looks for certificates.
 const ENTRIES_MAX: usize = 5_000;
 /// The most bytes of a file with certificates.
@@ -19,21 +17,6 @@ const PEM_BYTES_MAX: u64 = 1 << 20;
 /// Returns a warning for each pitfall. `sources` are the files and folders that the programs see.
 pub(super) fn find(scenario: &Scenario, sources: impl Iterator<Item = PathBuf>) -> Vec<String> {
     let mut warnings = Vec::new();
-    for (key, program) in scenario.programs() {
-        let texts = program.args.iter().chain(program.env.values());
-        let words = texts.flat_map(|text| text.split('{').skip(1)).filter_map(|rest| Some(rest.split_once('}')?.0));
-        let mut wrong = words.filter(|word| {
-            *word != "node"
-                && !scenario.draw.contains_key(*word)
-                && !scenario.node.contains_key(*word)
-                && PLACEHOLDERS.contains(&&*word.to_ascii_lowercase())
-        });
-        warnings.extend(
-            wrong
-                .next()
-                .map(|word| format!("{key} passes {{{word}}} on unchanged; the number of the machine is {{node}}")),
-        );
-    }
     let mut spans = Vec::new();
     for file in certificates(sources) {
         let name = printable(&file.to_string_lossy()).into_owned();
