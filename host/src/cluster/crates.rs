@@ -21,9 +21,13 @@ pub(crate) fn read_guest(path: &Path) -> Result<Vec<u8>, Error> {
     files::read(&module, "guest")
 }
 
-/// Whether cargo starts.
+/// Whether cargo starts. It does not in a current folder that is gone.
 pub(crate) fn has_cargo() -> bool {
-    Command::new("cargo").arg("--version").output().is_ok_and(|answer| answer.status.success())
+    Command::new("cargo")
+        .arg("--version")
+        .current_dir(std::env::temp_dir())
+        .output()
+        .is_ok_and(|answer| answer.status.success())
 }
 
 /// Builds the crate in a folder, and returns the path of its module.
