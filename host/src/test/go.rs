@@ -175,7 +175,13 @@ pub(super) fn name_limits(failed: &mut Failed) -> String {
 /// Returns the failed tests of one instance. `exiting` returns the test that has ended the program, if that is known.
 pub(super) fn failed_in(run: &Run, settings: &Settings, exiting: &dyn Fn() -> Option<String>) -> Failed {
     let output = String::from_utf8_lossy(&run.output);
-    let Some(ended) = ended(run) else { return Vec::new() };
+    let has = |result: &str| output.lines().any(|line| line == result);
+    // `TestMain` can drop the result of `m.Run`.
+    let dropped = || {
+        (has("FAIL") && !has("PASS") && output.contains("--- FAIL: "))
+            .then(|| "a test fails, but TestMain exits with code 0".into())
+    };
+    let Some(ended) = ended(run).or_else(dropped) else { return Vec::new() };
     let mut failed = reasons::failed_tests(&output, &|file, line| is_log(settings, file, line));
     // `log.Fatal` and `os.Exit` end the program in the middle of a test.
     if failed.is_empty() || !output.ends_with("FAIL\n") && reasons::crash(&output).is_none() {
@@ -215,4 +221,19 @@ pub(super) fn exiting(run: &Run, settings: &Settings, start: Start<'_>) -> Optio
     };
     let cause = |run: &Run| ended(run).map(|ended| CauseKey::of_message("", &ended));
     running(run).or_else(only).or_else(|| running(&with("-test.v=true").filter(|again| cause(again) == cause(run))?))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_failed_test_counts_although_its_program_exits_with_code_0() {
+        let failed = |result: &str| {
+            let output = format!("--- FAIL: TestSum (0.00s)\n    a_test.go:9: wrong\n{result}\n");
+            failed_in(&Run::new(Ending::Exit(0), output.into_bytes(), 0, 0), &Settings::new("a".to_owned()), &|| None)
+        };
+        assert_eq!(failed("FAIL")[0].0, "TestSum");
+        assert_eq!(failed("PASS"), [], "a test may print such lines");
+    }
 }

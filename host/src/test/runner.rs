@@ -293,16 +293,18 @@ impl Runner {
 
     /// Returns the failed tests of a program that runs them all in one instance, each with its reason.
     fn failed(&self, run: &Run, settings: &Settings, start: Start<'_>) -> Failed {
+        if self.binary.language == Language::Go && self.scheduling.steps.is_none() {
+            return go::failed_in(run, settings, &|| go::exiting(run, settings, start));
+        }
         let Some(ended) = ended(run) else { return Vec::new() };
         let output = String::from_utf8_lossy(&run.output);
         let what = match self.binary.language {
             Language::Rust => harness::message(&output),
             Language::Wasi => reasons::crash(&output).filter(|reason| !reason.starts_with("raftbox: ")),
-            Language::Go if self.scheduling.steps.is_some() => {
+            Language::Go => {
                 let what = reasons::crash(&output).or_else(|| reasons::last_line(&output));
                 return vec![(lab::FAULTS.into(), what.unwrap_or(ended))];
             }
-            Language::Go => return go::failed_in(run, settings, &|| go::exiting(run, settings, start)),
         };
         vec![(PROGRAM.into(), what.unwrap_or(ended))]
     }
