@@ -24,6 +24,9 @@ fn a_missing_fault_or_check_is_a_warning_or_no_pass() {
     let after = |line| format!("CRASH\nfaults.after = {{ every = '1s', lasts = '1ms', lines = ['{line}'] }}");
     let rare = "CRASH\nfaults.pause = { every = '9999ms', lasts = '1ms' }";
     let crash = |at, node| format!("[[step]]\nat = '{at}'\ndo = 'crash'\nnode = '{node}'\n");
+    let other = |keys: &str| format!("program.other = [{{ wasm = 'server.wasm', nodes = ['S3'], {keys} }}]\n");
+    let upgrade = |faults| other("boot = 2") + faults;
+    let rules = |line| other(&format!("log.leader = '{line}'")) + "program.log.leader = 'ready'";
     for (keys, seeds, code, text) in [
         ("CRASH", 20, 0, "faults: crash "),
         ("CRASH\nfaults.from = '6s'", 1, 3, "faults begin at 6s and end at 5s"),
@@ -41,6 +44,10 @@ fn a_missing_fault_or_check_is_a_warning_or_no_pass() {
         (&(crash("1s", "S1") + &crash("9s", "S2")), 2, 3, "not tested: step 2"),
         ("step = [{ at = '1s', do = 'wipe', node = 'S1' }]", 1, 3, "S1 is up"),
         ("program.log.applied = 'applied {index}'", 1, 3, "`log.applied` matches no line"),
+        (&upgrade(""), 1, 3, "the upgrade at boot 2 of S3 never ran"),
+        (&upgrade("CRASH"), 3, 0, "ok "),
+        (&rules("tick"), 20, 0, "ok "),
+        (&rules("tock"), 20, 3, "compare \"tock\""),
         ("profile = 'chaos'", 8, 0, " crash "),
         ("profile = 'chaos'\nprogram.log.leader = 'ready'", 8, 3, "no log showed a new one"),
         ("profile = 'chaos'\nprogram.log.leader = 'ready'\nfaults.leader = false", 8, 0, "ok "),

@@ -342,6 +342,12 @@ impl Programs {
         self.leaders.logs.unmatched().chain(self.replicas.progress.unmatched())
     }
 
+    /// Each rule for logs with its key, and whether a line has matched it. Of equal rules, only the first one matches.
+    #[doc(hidden)]
+    pub fn rule_matches(&self) -> impl Iterator<Item = (&'static str, &str, bool)> {
+        self.leaders.logs.matches().chain(self.replicas.progress.matches())
+    }
+
     /// Whether a line has matched the rule for logs with this key.
     #[must_use]
     pub fn has_matched(&self, key: &str) -> bool {

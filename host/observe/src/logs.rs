@@ -112,6 +112,13 @@ impl Logs {
         KEYS.into_iter().filter(move |(_, meaning)| matches(*meaning).max() == Some(false)).map(|(key, _)| key)
     }
 
+    /// Returns each rule of the cluster file with its key, and whether a line has matched it.
+    #[doc(hidden)]
+    pub fn matches(&self) -> impl Iterator<Item = (&'static str, &str, bool)> {
+        let key = |meaning| KEYS.into_iter().find(|(_, known)| *known == meaning).map(|(key, _)| key);
+        self.own_rules.iter().filter_map(move |(rule, meaning, has)| Some((key(*meaning)?, rule.as_str(), *has)))
+    }
+
     /// Returns the Raft group of the last line of a server that matched a rule. It is "" if the line names none.
     #[must_use]
     pub fn group(&self, node: NodeId) -> &str {

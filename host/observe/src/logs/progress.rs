@@ -110,6 +110,12 @@ impl Progress {
         KEYS.into_iter().filter(move |key| matches(*key).max() == Some(false))
     }
 
+    /// Returns each rule of the cluster file with its key, and whether a line has matched it.
+    #[doc(hidden)]
+    pub fn matches(&self) -> impl Iterator<Item = (&'static str, &str, bool)> {
+        self.rules.iter().map(|(key, rule, has)| (*key, rule.as_str(), *has))
+    }
+
     /// Returns the servers that must report their progress.
     #[must_use]
     pub fn members(&self) -> &[NodeId] {

@@ -239,9 +239,9 @@ impl Tally {
                     Cause::Lose { message, keep: false } => self.bucket(message).retain(|lost| *lost != message),
                     _ => {}
                 }
+                self.hits.observe(cause);
                 if let Some(name) = Self::name(cause) {
                     self.faults.count(name);
-                    self.hits.observe(cause);
                 }
             }
             Event::Effect(Effect::Note { node, .. }) => {

@@ -3,6 +3,7 @@
 use super::{Demand, Item, Scope, Topic};
 use raftbox_check::programs::{LOG_RULES, Programs};
 use raftbox_check::{Checkers, LINEARIZABILITY, Ruling};
+use raftbox_observe::client_line::REPLIES;
 use raftbox_observe::client_line::etcd::WATCH_REQUEST;
 use raftbox_observe::logs::progress::APPLIED;
 use raftbox_scenario::Scenario;
@@ -31,7 +32,9 @@ impl Scope {
         let (mut scope, mut rulings) = (Self { runs: 1, ..Self::default() }, Vec::from_iter(rulings));
         // Each failure of a program has a ruling of its own.
         rulings.dedup_by_key(|ruling| ruling.property);
-        for ruling @ Ruling { property, .. } in rulings.into_iter().filter(|ruling| ruling.property != LOG_RULES) {
+        // These two only report what raftbox cannot read.
+        rulings.retain(|ruling| ![LOG_RULES, REPLIES].contains(&ruling.property));
+        for ruling @ Ruling { property, .. } in rulings {
             let remedy = "check the client and the rules for logs, or use a longer `for`";
             let item = ruling.inconclusive().map_or(Item::counted(1), |why| {
                 let why = format_args!("{property} was never judged: {why}; {remedy}");
@@ -60,11 +63,13 @@ impl Scope {
 
     /// Adds the rules for logs, and the operations and requests of clients.
     fn add_programs(&mut self, scenario: &Scenario, programs: &Programs) {
-        for key in scenario.logs().unmatched().chain(scenario.progress().unmatched()) {
-            // The properties of these three rules are off without a line.
-            let demand = if matches!(key, "leader" | "term" | APPLIED) { Demand::Always } else { Demand::InMany };
-            let why = format_args!("`log.{key}` matches no line; compare it with the lines that --events prints");
-            self.add(Topic::LogRule, key, Item::counted(programs.has_matched(key).into()).or_else(demand, why));
+        for (key, rule, has_matched) in programs.rule_matches() {
+            // The properties of these three keys are off without a line. With two programs, one of them may never lead.
+            let is_needed = matches!(key, "term" | APPLIED) || key == "leader" && !programs.has_matched(key);
+            let why = format_args!("`log.{key}` matches no line; compare {rule:?} with the lines that --events prints");
+            let item =
+                Item::counted(has_matched.into()).or_else(if is_needed { Demand::Always } else { Demand::InMany }, why);
+            self.add(Topic::LogRule, &format!("{key}: {rule}"), item);
         }
         let has_built_in_client = scenario.programs().any(|(_, program)| program.protocol.is_some());
         for (name, count) in programs.reached() {

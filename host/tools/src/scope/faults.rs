@@ -3,9 +3,9 @@
 use super::{Demand, Item, Scope, Topic};
 use raftbox_abi::boundary::status::FULL;
 use raftbox_event::units::Span;
-use raftbox_event::{Cause, Decision};
+use raftbox_event::{Cause, Decision, NodeId};
 use raftbox_scenario::plan::Plan;
-use raftbox_scenario::step::{Act, Damage, Syncs};
+use raftbox_scenario::step::{Act, Damage, Name, Syncs};
 use raftbox_scenario::swarm::FAULTS_OF_GUESTS;
 use raftbox_scenario::{Faults, Scenario};
 use raftbox_sim::scheduler::fault_schedule;
@@ -19,7 +19,7 @@ const BEYOND_CHAOS: [&str; 7] = ["crash", "after", "terminate", "misdirect", "li
 /// The kinds that need a second node, and whose steps do not notice its absence.
 const DELAYS: [&str; 4] = ["jam", "clog", "swizzle", "slow"];
 
-/// Counts the faults that wait for a call of a node. Only an event shows that such a fault had an effect.
+/// Counts boots, and the faults that wait for a call of a node. Only an event shows that such a fault had an effect.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Hits {
     sync_fails: u64,
@@ -27,12 +27,15 @@ pub struct Hits {
     full: u64,
     misdirect: u64,
     sites: u64,
+    boots: BTreeMap<NodeId, u32>,
 }
 
 impl Hits {
     /// Processes the next cause.
+    #[inline]
     pub fn observe(&mut self, cause: &Cause) {
         match cause {
+            Cause::Boot { node, .. } => *self.boots.entry(*node).or_default() += 1,
             Cause::Synced { status, .. } if *status != 0 => self.sync_fails += 1,
             Cause::Decide { decision: Decision::Failed { status: FULL }, .. } => self.full += 1,
             Cause::Decide { decision: Decision::Failed { .. }, .. } => self.write_fails += 1,
@@ -112,6 +115,25 @@ impl Scope {
     pub fn add_script(&mut self, plan: &Plan, misses: &[Miss], hits: &Hits) {
         self.add_faults(plan, misses, hits);
         self.add_steps(&plan.scenario, misses);
+        self.add_upgrades(&plan.scenario, hits);
+    }
+
+    /// Adds the programs and versions that nodes run only from a later boot on.
+    fn add_upgrades(&mut self, scenario: &Scenario, hits: &Hits) {
+        let of_programs = scenario.programs().filter_map(|(_, program)| Some((program.boot?, &program.nodes)));
+        let of_guests = scenario.version.iter().map(|version| (version.boot, &version.nodes));
+        let demand = if self.total(Topic::Fault).is_some() { Demand::InFew } else { Demand::Always };
+        for (boot, nodes) in of_programs.chain(of_guests).filter(|(boot, _)| *boot > 1) {
+            let has_run = |Name(node): &&Name| hits.boots.get(&node.program()) >= Some(&boot);
+            let name =
+                format!("boot {boot} of {}", raftbox_event::names(nodes.iter().map(|Name(node)| node.to_string())));
+            let why = format_args!("the upgrade at {name} never ran; add a crash and a restart");
+            self.add(
+                Topic::Reached,
+                &name,
+                Item::counted(nodes.iter().filter(has_run).count() as u64).or_else(demand, why),
+            );
+        }
     }
 
     /// Adds each kind of random fault that a plan asks for.
