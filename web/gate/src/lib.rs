@@ -14,6 +14,7 @@ pub mod inquiry;
 pub mod link;
 #[cfg(target_arch = "wasm32")]
 pub mod programs;
+#[cfg(target_arch = "wasm32")]
 pub mod scope;
 
 use raftbox_sim::gate;
