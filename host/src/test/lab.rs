@@ -142,7 +142,7 @@ impl Judge for Lab {
         Ok((run, report))
     }
 
-    /// The tests of a lab are independent, and too long to try that.
+    /// Whether the lab has sent an RPC.
     fn has_worked(report: &Report) -> bool {
         let [rpcs, ..] = report.counts;
         rpcs > 0

@@ -58,7 +58,7 @@ impl Entry<'_> {
 
     /// Whether the value of this answer says no more than that its request succeeded.
     fn is_plain(&self, request: &Self) -> bool {
-        let is_word = || matches!(text(&self.value).trim_start_matches(':'), "" | "ok" | "OK" | "true");
+        let is_word = || matches!(text(&self.value).to_ascii_lowercase().trim_start_matches(':'), "" | "ok" | "true");
         self.value == Form::Nil || is_same(&self.value, &request.value) || is_word()
     }
 
@@ -411,7 +411,7 @@ fn damaged(line: &str) -> Option<String> {
     let is_damaged = |three: &&[&str]| {
         let (has_process, has_type) = (three[0].parse::<u64>().is_ok(), EntryType::of(three[1]).is_some());
         match three[2].strip_prefix(':') {
-            Some(f) => is_operation(f) && (has_type || has_process && three[1] != ":f"),
+            Some(f) => is_operation(f) && (has_type || has_process && three[1].starts_with(':') && three[1] != ":f"),
             None => is_operation(three[2]) && has_type && has_process,
         }
     };

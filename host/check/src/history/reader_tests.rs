@@ -69,7 +69,7 @@ fn input_without_a_known_meaning_is_refused() {
 #[test]
 fn answers_in_other_forms_are_judged() {
     for (start, right, wrong) in [
-        ("write 1 = \"OK\"", "cas [2 3] = false", "cas [1 3] = false"),
+        ("write 1 = \"Ok\"", "cas [2 3] = false", "cas [1 3] = false"),
         (r#"write "\udc80" = nil"#, r#"read = "\udc80""#, r#"read = "\udc81""#),
         ("write 1 = nil", "add 2 = \"3\"", "add 2 = \"4\""),
         ("txn [[:w 1 5]] = [[:w 1 5]]", "txn [[:r 1 nil]] = [[:r 1 5]]", "txn [[:r 1 nil]] = [[:r 1 4]]"),

@@ -196,6 +196,7 @@ fn an_unreadable_entry_or_value_leaves_no_result() {
             (r#"12:00 {"process": 0, "type": "ok", "f": "read"}"#, "unknown"),
             (r#"{"Process": 0, "Type": "invoke", "F": "read"}"#, "unknown"),
             (r#"{"process": 0, "ty"#, "unknown"),
+            (r#"{"process": "compactor", "type": "ok"}"#, "unobserved"),
             (r#"{"process": 7, "type": "info", "msg": "ready"}"#, "unobserved"),
         ],
     );

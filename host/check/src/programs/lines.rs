@@ -46,9 +46,9 @@ pub(super) fn resembles_entry(line: &str) -> bool {
     }
     let line = line.trim().to_ascii_lowercase().replace("\\\"", "\"");
     match word(&line, "type") {
-        Some("invoke" | "ok" | "fail") => line.contains("\"process\"") || line.contains("\"f\""),
-        // Structured logs have this type too.
-        Some("info") => line.contains("\"process\"") && line.contains("\"f\""),
+        Some("invoke") => line.contains("\"process\"") || line.contains("\"f\""),
+        // Structured logs have these types too.
+        Some("ok" | "fail" | "info") => line.contains("\"process\"") && line.contains("\"f\""),
         _ => line.starts_with("{\"process\"") && !line.ends_with('}') || line.contains(":type :invoke"),
     }
 }

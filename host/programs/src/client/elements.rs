@@ -32,10 +32,14 @@ fn by_place(reply: &str) -> BTreeMap<String, Vec<u64>> {
     for part in reply.split_inclusive(is_mark) {
         let word = part.trim_end_matches(is_mark);
         let numbers = candidates(word);
+        let is_in_uuid = word.len() >= 4
+            && word.chars().all(|one| one.is_ascii_hexdigit())
+            && (part.ends_with('-') || reply[..offset].ends_with('-'));
         if !numbers.is_empty() && !begins_fraction(&reply[..offset]) {
             let letters = word.replace(|one: char| one.is_ascii_digit(), "");
             places.entry(format!("{}{name} {letters}", outer.concat())).or_default().extend(numbers);
-        } else if word.chars().all(char::is_alphabetic) && !["", "true", "false", "null"].contains(&word) {
+        } else if !is_in_uuid && word.chars().all(char::is_alphabetic) && !["", "true", "false", "null"].contains(&word)
+        {
             name = word;
         }
         match &part[word.len()..] {

@@ -74,7 +74,8 @@ impl Program {
                 let text = sign.to_string();
                 let is_pattern = text.trim_start_matches(['<', '>', '=', ' ']).starts_with(['1', '2', '3', '4', '5'])
                     && text.chars().all(|one| one.is_ascii_digit() || "xX*?.-+,|<>=[]\\d ".contains(one))
-                    && text.parse::<u64>().is_err();
+                    && text.parse::<u64>().is_err()
+                    && text.parse::<std::net::Ipv4Addr>().is_err();
                 let what = match general.iter().find(|(_, signs)| signs.contains(sign)) {
                     _ if text.trim().is_empty() => "would match every reply; expected a status or a text".into(),
                     _ if is_pattern => format!("is no status; list each one, for example {key} = [500, 503]"),
