@@ -107,7 +107,7 @@ fn checkout(folder: &Path) -> Option<PathBuf> {
 /// Returns the environment of this process.
 pub(crate) fn variables() -> Vec<(String, String)> {
     std::env::vars_os()
-        .filter_map(|(name, value)| Some((name.into_string().ok()?, value.into_string().ok()?)))
+        .filter_map(|(name, value)| Some((name.into_string().ok()?, value.to_string_lossy().into_owned())))
         .collect()
 }
 

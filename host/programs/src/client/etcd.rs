@@ -136,7 +136,11 @@ impl Etcd {
             report(process, &ClientLine::Request { name, succeeds: false, server, reply })?;
         }
         let doubts = [
-            (REVISIONS, (self.record.revision == 0).then(|| "no reply has `header.revision`".into())),
+            (
+                REVISIONS,
+                (self.record.revision == 0 || self.record.lacks_revision)
+                    .then(|| "replies lack `header.revision` or `mod_revision`".into()),
+            ),
             (WATCH, self.doubt_of_watches(config, has_waited)),
             (TRANSACTIONS, (self.transactions.answered == 0).then(|| "no transaction got a `response_range`".into())),
         ];

@@ -339,7 +339,8 @@ fn etcd_reply(action: Action, body: &str) -> Option<Reply> {
     let body: Value = serde_json::from_str(body).ok().filter(|body: &Value| body["header"].is_object())?;
     Some(match (action, body["kvs"][0]["value"].as_str()) {
         (Action::Read, Some(value)) => {
-            Reply::Value(Some(String::from_utf8_lossy(&BASE64_STANDARD.decode(value).ok()?).into()))
+            let bytes = BASE64_STANDARD.decode(value).unwrap_or_else(|_| format!("no base64: {value}").into_bytes());
+            Reply::Value(Some(String::from_utf8_lossy(&bytes).into()))
         }
         (Action::Read, None) => Reply::Value(None),
         (Action::Cas(..), _) if body["succeeded"] != true => Reply::Mismatch,

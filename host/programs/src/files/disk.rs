@@ -110,7 +110,7 @@ impl Disk {
     ) -> T {
         let asked = || match &self.source {
             Some(source) => known(source).get(path).cloned().unwrap_or_default(),
-            None => ask(path).unwrap_or_else(|error| {
+            None => ask(&real(path)).unwrap_or_else(|error| {
                 if error.kind() != io::ErrorKind::NotFound {
                     self.error.get_or_init(|| format!("cannot read {} for the program: {error}", path.display()));
                 }
@@ -138,10 +138,19 @@ impl Disk {
     }
 }
 
+/// Returns the path on the machine. Programs see U+FFFD in place of the bytes of a name that are no UTF-8.
+fn real(path: &Path) -> PathBuf {
+    let original = || {
+        let (folder, name) = (real(path.parent()?), path.file_name()?.to_str()?);
+        Some(fs::read_dir(folder).ok()?.flatten().find(|entry| entry.file_name().to_string_lossy() == name)?.path())
+    };
+    path.to_string_lossy().contains('\u{fffd}').then(original).flatten().unwrap_or_else(|| path.to_owned())
+}
+
 fn entry(path: &Path) -> Option<Entry> {
     let about = fs::symlink_metadata(path).ok()?;
     if about.is_symlink() {
-        let link = fs::read_link(path).ok()?.into_os_string().into_string().ok()?;
+        let link = fs::read_link(path).ok()?.to_string_lossy().into_owned();
         let target = fs::metadata(path).ok();
         let (is_folder, size) = target.map(|target| (target.is_dir(), target.len())).unwrap_or_default();
         return Some(Entry { link: Some(link), is_folder, size });
@@ -152,7 +161,7 @@ fn entry(path: &Path) -> Option<Entry> {
 
 fn names(folder: &Path) -> io::Result<Vec<String>> {
     let entries = fs::read_dir(folder)?.collect::<io::Result<Vec<_>>>()?.into_iter();
-    let mut names: Vec<String> = entries.filter_map(|entry| entry.file_name().into_string().ok()).collect();
+    let mut names: Vec<String> = entries.map(|entry| entry.file_name().to_string_lossy().into_owned()).collect();
     names.sort();
     Ok(names)
 }

@@ -31,6 +31,8 @@ pub(super) struct Record {
     version: Version,
     /// The highest revision in a reply.
     pub(super) revision: u64,
+    /// Whether a reply has lacked a revision.
+    pub(super) lacks_revision: bool,
     /// The first change of each revision, with whether only a watch has shown it.
     changes: BTreeMap<u64, (Change, bool)>,
     /// The revisions that a watch has passed without an event, each with its violation if there was a change.
@@ -91,7 +93,10 @@ impl Record {
         read: &Value,
         written: Option<Change>,
     ) {
-        let Some(revision) = number(&body["header"]["revision"]) else { return };
+        let Some(revision) = number(&body["header"]["revision"]) else {
+            self.lacks_revision |= body["header"].is_object();
+            return;
+        };
         if revision < floor + u64::from(written.is_some()) {
             let what = format!("S{server} answers a {request} with revision {revision}, after a reply with {floor}");
             self.found.push((REVISIONS, what));

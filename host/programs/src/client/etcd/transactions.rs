@@ -116,6 +116,7 @@ impl Transactions {
             return self.unknown.extend(new);
         }
         let read = Vec::from_iter(range["kvs"].as_array().into_iter().flatten().filter_map(change));
+        record.lacks_revision |= range["kvs"].as_array().is_some_and(|pairs| pairs.len() > read.len());
         let seen = read.first().map(|(_, change)| change.value.clone()).unwrap_or_default();
         let state = |value: &str| words(&Change::new(self.keys[0].clone(), value));
         let mistake = match self.unknown.iter().position(|value| *value == seen) {
