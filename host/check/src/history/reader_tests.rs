@@ -109,7 +109,9 @@ fn a_damaged_line_of_a_log_leaves_no_verdict() {
     {
         assert_eq!(log(line), Err(Doubt::IgnoredLines), "{line}");
     }
-    for line in ["worker 1 will read", ":nemesis :info :start nil", "{:type :ok :process 1 :f :read}"] {
+    for line in
+        ["worker 1 will read", "node 1 retrying :read", ":nemesis :info :start nil", "{:type :ok :process 1 :f :read}"]
+    {
         assert_eq!(log(line), Ok(true), "{line}");
     }
 }

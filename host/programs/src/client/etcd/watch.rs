@@ -83,8 +83,12 @@ impl Watch {
             self.unsupported = Some(call.server);
         }
         let events = self.events;
-        let goes_on = messages(&mut call.received, &mut text)
-            .is_some_and(|all| all.iter().all(|message| self.take(call.server, &message["result"], record)));
+        let all = messages(&mut call.received, &mut text);
+        if all.iter().flatten().any(Value::is_null) {
+            self.unreadable.get_or_insert_with(|| "a line that is no JSON".into());
+        }
+        let goes_on =
+            all.is_some_and(|all| all.iter().all(|message| self.take(call.server, &message["result"], record)));
         self.is_live |= self.events > events && now > self.due + LIVE;
         self.stalls += usize::from(now >= call.until && self.start < self.next && self.next <= record.last_change());
         if goes_on && !has_ended {
