@@ -125,7 +125,7 @@ Examples:
   raftbox replay 7.run                     run it again, and compare every event
   raftbox run tour --events | less         print every event, one per line
   raftbox run figure-8:by-count            run a situation with a broken node
-  raftbox run cluster.toml --for 5s        run your own servers
+  raftbox run cluster.toml                 run your own servers
   raftbox run calm --guest my-raft         run your own node instead of the built-in one
   raftbox run rolling-upgrade --guest new.wasm --old old.wasm
                                            restart each node with a new build, and then go back";

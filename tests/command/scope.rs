@@ -22,7 +22,8 @@ fn cluster(keys: &str) -> Folder {
 #[test]
 fn a_missing_fault_or_check_is_a_warning_or_no_pass() {
     let after = |line| format!("CRASH\nfaults.after = {{ every = '1s', lasts = '1ms', lines = ['{line}'] }}");
-    let rare = "CRASH\nfaults.pause = { every = '9999ms', lasts = '1ms' }";
+    let alone = "faults.pause = { every = '9999ms', lasts = '1ms' }";
+    let rare: &str = &format!("CRASH\n{alone}");
     let crash = |at, node| format!("[[step]]\nat = '{at}'\ndo = 'crash'\nnode = '{node}'\n");
     let other = |keys: &str| format!("program.other = [{{ wasm = 'server.wasm', nodes = ['S3'], {keys} }}]\n");
     let upgrade = |faults| other("boot = 2") + faults;
@@ -32,6 +33,9 @@ fn a_missing_fault_or_check_is_a_warning_or_no_pass() {
         ("CRASH\nfaults.from = '6s'", 1, 3, "faults begin at 6s and end at 5s"),
         ("CRASH\nprogram.without = ['crash']", 1, 3, "each program has it in `without`"),
         ("CRASH\nfaults.pause = { every = '20s', lasts = '1ms' }", 1, 3, "use a shorter `every`"),
+        (alone, 2, 0, "warning: the fault `pause` never happened"),
+        (alone, 3, 3, "not tested: the fault `pause` never happened"),
+        ("profile = 'chaos'\nfaults.mute.every = '1000s'\nfaults.burst = false", 8, 3, "`mute` never happened"),
         (rare, 19, 0, "warning: the fault `pause` never happened"),
         (rare, 20, 3, "not tested: the fault `pause` never happened"),
         ("CRASH\nfaults.sync_fails = { every = '1s', lasts = '1ms' }", 3, 3, "no node synced"),

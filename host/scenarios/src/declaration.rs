@@ -70,7 +70,9 @@ pub struct OwnFile<'a> {
 
 impl OwnFile<'_> {
     /// Whether the file or its variant has a key, for example `faults.replace`.
-    pub(crate) fn has(&self, key: &str) -> bool {
+    #[doc(hidden)]
+    #[must_use]
+    pub fn has(&self, key: &str) -> bool {
         let in_variant = |variant| find(self.text, &format!("variant.{variant}.{key}")).is_some();
         !self.text.is_empty() && (find(self.text, key).is_some() || self.variant.is_some_and(in_variant))
     }

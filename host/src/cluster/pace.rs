@@ -79,7 +79,8 @@ pub(super) fn fit(
     notes: &mut dyn Write,
 ) -> Result<(), Error> {
     let (assumed, mut all) = (paced(ASSUMED)?, Vec::new());
-    let needs_successor = assumed.nodes >= 3 && !assumed.faults.without.iter().any(|kind| kind == "leader");
+    let members = assumed.groups().iter().filter(|group| group.is_empty()).count();
+    let needs_successor = members >= 3 && !assumed.faults.without.iter().any(|kind| kind == "leader");
     for seed in 0..RUNS {
         let found = match elections(built, REIGN, seed)? {
             Succession::Missing if needs_successor => elections(built, LONG_REIGN, seed)?,

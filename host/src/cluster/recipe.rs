@@ -16,7 +16,7 @@ use raftbox_scenario::mistake::{Mistake, find};
 use raftbox_scenario::placeholder::fill_node;
 use raftbox_scenario::{OwnFile, PROFILES, Scenario, Setting, Source, WrongKey, node_settings, profile_text};
 use raftbox_tools::error::wrong;
-use raftbox_tools::scope::{Demand, Item, Scope, Topic};
+use raftbox_tools::scope::{Item, Scope, Topic};
 use raftbox_tools::search::About;
 use raftbox_tools::{conformance, files};
 use std::io::Write;
@@ -242,6 +242,7 @@ impl Recipe {
         let nodes = match origin {
             Origin::Pack(packed) => {
                 scope.merge(&packed.scope);
+                scenario.faults.without.iter().for_each(|kind| scope.remove(Topic::Fault, kind));
                 packed.compile(&scenario, environment)?
             }
             _ if scenario.has_programs() => Nodes::Programs(Servers::build(&scenario, environment, warnings)?),
@@ -258,17 +259,9 @@ impl Recipe {
                 .iter()
                 .try_for_each(|text| writeln!(warnings, "warning: {text}"))?;
         }
-        if let Nodes::Programs(servers) = &nodes
-            && scenario.faults.sites.is_some()
-            && !scenario.faults.without.iter().any(|kind| kind == "sites")
-            && !scenario.wants_pace()
-            && !servers.has_failpoints()
-        {
-            let why = "the fault `sites` never happened: the programs have no failpoints of gofail; remove it";
-            scope.add(Topic::Fault, "sites", Item::counted(0).or_else(Demand::Always, why));
-        }
         let mut built = Built { name, changes, scenario, seed, nodes, scope };
-        if let Some((path, text, variant)) = file.filter(|_| built.scenario.wants_pace()) {
+        let Some((path, text, variant)) = file else { return Ok(built) };
+        if built.scenario.wants_pace() {
             let (name, changes) = (built.name.clone(), built.changes.clone());
             let paced = |pace| {
                 let read = Scenario::read_paced(&path, &text, variant.as_deref(), pace);
@@ -287,6 +280,8 @@ impl Recipe {
             };
             pace::fit(&mut built, &paced, warnings)?;
         }
+        let lacks_sites = matches!(&built.nodes, Nodes::Programs(servers) if !servers.has_failpoints());
+        built.scope.demand_faults(&built.scenario, OwnFile { text: &text, variant: variant.as_deref() }, lacks_sites);
         Ok(built)
     }
 }

@@ -165,9 +165,9 @@ impl fmt::Display for Gap {
 pub struct Scope {
     /// The number of runs of a cluster.
     runs: u64,
-    /// Why a run had no random fault at all.
-    #[serde(skip_serializing_if = "String::is_empty")]
-    no_faults: String,
+    /// The consequence and the reason, if a run had no random fault at all.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    no_faults: Option<(Demand, String)>,
     items: BTreeMap<Topic, BTreeMap<String, Item>>,
 }
 
@@ -179,6 +179,12 @@ impl Scope {
             Some(known) => known.merge(&item, topic),
             None => drop(items.insert(name.to_owned(), item)),
         }
+    }
+
+    /// Removes an item that the user no longer asks for.
+    pub fn remove(&mut self, topic: Topic, name: &str) {
+        self.items.entry(topic).or_default().remove(name);
+        self.items.retain(|_, items| !items.is_empty());
     }
 
     /// Adds the scope of other runs.
@@ -214,30 +220,27 @@ impl Scope {
     /// Returns the gaps that users must know.
     #[must_use]
     pub fn gaps(&self) -> Vec<Gap> {
-        let has_no_fault = self.total(Topic::Fault) == Some(0) && !self.no_faults.is_empty();
-        let mut gaps = Vec::from_iter(has_no_fault.then(|| Gap {
-            topic: Topic::Fault,
-            name: "faults".into(),
-            demand: Demand::Always,
-            prevents_pass: true,
-            message: self.no_faults.clone(),
-        }));
-        for (topic, name, item) in self.all().filter(|(_, _, item)| item.count == 0) {
-            let prevents_pass = match item.demand {
-                _ if has_no_fault && topic == Topic::Fault => continue,
-                Demand::Optional => continue,
+        let gap = |topic, name: &str, demand, why: &String| {
+            let prevents_pass = match demand {
+                Demand::Optional => return None,
                 Demand::Warning => false,
                 Demand::InMany => self.runs >= MANY,
                 Demand::InFew => self.runs >= FEW,
                 Demand::Always => true,
             };
-            gaps.push(Gap {
-                topic,
-                name: name.to_owned(),
-                demand: item.demand,
-                prevents_pass,
-                message: item.why.clone(),
-            });
+            Some(Gap { topic, name: name.to_owned(), demand, prevents_pass, message: why.clone() })
+        };
+        let no_faults = self.no_faults.as_ref().filter(|_| self.total(Topic::Fault) == Some(0));
+        let no_faults = no_faults.and_then(|(demand, why)| gap(Topic::Fault, "faults", *demand, why));
+        // An empty shard has no run, and the seeds in an old ledger have no scope.
+        let missing =
+            self.all().filter(|(topic, _, item)| item.count == 0 && (*topic != Topic::Fault || self.runs > 0));
+        let mut gaps =
+            Vec::from_iter(missing.filter_map(|(topic, name, item)| gap(topic, name, item.demand, &item.why)));
+        if let Some(all) = no_faults {
+            // This gap stands for those of the single kinds, unless one of them is worse.
+            gaps.retain(|gap| gap.topic != Topic::Fault || gap.prevents_pass && !all.prevents_pass);
+            gaps.insert(0, all);
         }
         gaps
     }

@@ -33,7 +33,8 @@ impl Scenario {
     }
 
     /// Returns the Raft group of each server. That of `[program]` is "".
-    fn groups(&self) -> Vec<String> {
+    #[must_use]
+    pub fn groups(&self) -> Vec<String> {
         let group = |node| self.run_by(node).find_map(|program| program.group.clone()).unwrap_or_default();
         (1..=self.nodes).map(group).collect()
     }

@@ -7,14 +7,13 @@ use raftbox_event::{Cause, Decision, NodeId};
 use raftbox_scenario::plan::Plan;
 use raftbox_scenario::step::{Act, Damage, Name, Syncs};
 use raftbox_scenario::swarm::FAULTS_OF_GUESTS;
-use raftbox_scenario::{Faults, Scenario};
+use raftbox_scenario::{Faults, OwnFile, Scenario};
 use raftbox_sim::scheduler::fault_schedule;
 use raftbox_sim::scheduler::script::{Miss, Origin};
 use std::collections::BTreeMap;
 use std::mem::discriminant;
 
-/// The kinds that must happen with the profile `chaos`: crashes, and those that only a file adds. The other kinds of the profile
-/// need not fit each cluster.
+/// The kinds that must happen with the profile `chaos`: crashes, and those that only a file adds.
 const BEYOND_CHAOS: [&str; 7] = ["crash", "after", "terminate", "misdirect", "lie", "wipe", "swap"];
 /// The kinds that need a second node, and whose steps do not notice its absence.
 const DELAYS: [&str; 4] = ["jam", "clog", "swizzle", "slow"];
@@ -57,6 +56,16 @@ impl Hits {
             _ => return None,
         })
     }
+}
+
+/// Returns the kinds of random faults that are on, each with its mean interval.
+fn kinds(scenario: &Scenario) -> Vec<(&'static str, Span)> {
+    let mut faults = scenario.faults.clone();
+    faults.leave_out_switched_off();
+    // A burst only adds faults of other kinds.
+    faults.leave_out("burst");
+    let sites = faults.sites.is_some().then_some(("sites", Span(0)));
+    faults.every().into_iter().map(|(kind, every)| (kind, *every)).chain(sites).collect()
 }
 
 /// Describes the time of the random faults, if it is too short for a kind with this mean interval.
@@ -111,6 +120,26 @@ fn by_place(misses: &[Miss], origin: Origin) -> BTreeMap<usize, &Miss> {
 }
 
 impl Scope {
+    /// Demands the kinds of faults that a file names, also if its profile has them. `lacks_sites` says that no node has a fault point.
+    pub fn demand_faults(&mut self, scenario: &Scenario, file: OwnFile<'_>, lacks_sites: bool) {
+        for (kind, every) in kinds(scenario).into_iter().filter(|(kind, _)| file.has(&format!("faults.{kind}"))) {
+            let (demand, why) = match obstacle(scenario, kind, every) {
+                _ if kind == "sites" && lacks_sites => {
+                    (Demand::Always, "the programs have no failpoints of gofail; remove it".into())
+                }
+                Some(why) => (Demand::Always, why),
+                None => {
+                    (Demand::InMany, "it is too rare, or found no target; use a shorter `every`, or remove it".into())
+                }
+            };
+            self.add(
+                Topic::Fault,
+                kind,
+                Item::counted(0).or_else(demand, format_args!("the fault `{kind}` never happened: {why}")),
+            );
+        }
+    }
+
     /// Adds the random faults and the steps of a live run.
     pub fn add_script(&mut self, plan: &Plan, misses: &[Miss], hits: &Hits) {
         self.add_faults(plan, misses, hits);
@@ -140,13 +169,9 @@ impl Scope {
     fn add_faults(&mut self, plan: &Plan, misses: &[Miss], hits: &Hits) {
         let (scenario, onsets, misses) =
             (&plan.scenario, fault_schedule::onsets(plan), by_place(misses, Origin::Chance));
-        let mut faults = scenario.faults.clone();
-        faults.leave_out_switched_off();
-        // A burst only adds faults of other kinds.
-        faults.leave_out("burst");
-        let sites = faults.sites.is_some().then_some(("sites", Span(0)));
-        let mut first_reason = None;
-        for (kind, every) in faults.every().into_iter().map(|(kind, every)| (kind, *every)).chain(sites) {
+        let (mut first_reason, mut is_bad_luck) = (None, false);
+        for (kind, every) in kinds(scenario) {
+            // The other kinds of `chaos` need not fit each cluster.
             let is_named = scenario.profile != "chaos" || BEYOND_CHAOS.contains(&kind);
             if !is_named && scenario.has_programs() && FAULTS_OF_GUESTS.contains(&kind) {
                 continue;
@@ -180,11 +205,13 @@ impl Scope {
                 kind,
                 Item::counted(count).or_else(if is_named { demand } else { Demand::Optional }, &why),
             );
+            is_bad_luck |= demand == Demand::InMany && kind != "sites";
             first_reason.get_or_insert(why);
         }
         if let (Some(0), Some(why)) = (self.total(Topic::Fault), first_reason) {
             let has_others = self.of(Topic::Fault).count() > 1;
-            self.no_faults = why + if has_others { ". No other random fault happened either" } else { "" };
+            let why = why + if has_others { ". No other random fault happened either" } else { "" };
+            self.no_faults = Some((if is_bad_luck { Demand::InFew } else { Demand::Always }, why));
         }
     }
 
@@ -198,10 +225,11 @@ impl Scope {
             let item = misses.get(&place).map_or(Item::counted(1), |Miss { was_tried, why, .. }| {
                 // An example is the crash of a node that is down already.
                 let is_repeat = *was_tried && performed().any(|other| is_same_verb(other, &step.act));
-                let demand = if is_fault(&step.act) && !is_repeat && expect.is_none() {
-                    Demand::Always
-                } else {
-                    Demand::Warning
+                let demand = match step.act {
+                    _ if !is_fault(&step.act) || is_repeat || expect.is_some() => Demand::Warning,
+                    // Whether a turn reaches this point depends on the seed.
+                    Act::Crash(_, Some(_)) if *was_tried => Demand::InMany,
+                    _ => Demand::Always,
                 };
                 Item::counted(0).or_else(
                     demand,
