@@ -63,6 +63,8 @@ mod cluster;
 #[cfg(feature = "run")]
 mod environment;
 #[cfg(feature = "run")]
+mod inputs;
+#[cfg(feature = "run")]
 mod pack;
 #[cfg(feature = "run")]
 mod site;

@@ -38,6 +38,7 @@ fn search(ledger: &Path) -> Result<Summary, Error> {
         Ok(Some(Outcome { seed, digest: run.digest(), events: 0, failures: Vec::new(), tally: Default::default() }))
     };
     let subject = Subject {
+        inputs: None,
         about: Default::default(),
         run: "planted".into(),
         before: Box::new(|_| Ok(Default::default())),

@@ -2,7 +2,7 @@
 
 use crate::folder::Folder;
 use raftbox::Cluster;
-use raftbox_test_support::wasi::HEAD;
+use raftbox_test_support::wasi::{HEAD, with_file};
 
 const CRASH: &str = "faults.crash = { every = '1s', lasts = '10ms' }";
 
@@ -84,4 +84,20 @@ fn a_flag_that_drops_the_expectations_says_so() {
     let folder = cluster("expect.facts = ['S1 has printed tock']");
     assert_eq!(folder.command("run @c.toml").1, 1);
     assert!(folder.command("run @c.toml --nodes 2").0.contains("left out: expectations (1)"));
+}
+
+#[test]
+fn a_ledger_skips_no_seed_whose_files_have_changed() {
+    let folder = Folder::new();
+    // The program ends with an error unless it finds the file.
+    folder.write("a.wasm", wat::parse_str(format!("(module {HEAD} {})", with_file("data/case", 0, ""))).unwrap());
+    std::fs::create_dir(folder.path("data")).unwrap();
+    folder.write("data/case", "");
+    let search = || {
+        let summary = folder.json("test @a.wasm --dir @ --seeds 0..3 --ledger @a.jsonl --junit @a.xml");
+        ["seeds", "failed"].map(|key| summary[key].as_u64().unwrap())
+    };
+    assert_eq!([search(), search()], [[3, 0], [0, 0]]);
+    std::fs::remove_file(folder.path("data/case")).unwrap();
+    assert_eq!(search(), [3, 3]);
 }

@@ -5,6 +5,7 @@ use super::guests::Guests;
 use super::servers::Servers;
 use crate::Error;
 use crate::environment::{ENDS_SEEDS, Environment};
+use crate::inputs::Disks;
 use raftbox_event::printable;
 use raftbox_event::trace::{self, Keep};
 use raftbox_programs::Disk;
@@ -226,7 +227,14 @@ impl Built {
                 let engine = || Ok(Rc::new(Wasmtime::new(compiled)?));
                 let worker = Box::new(move |twice| Subject::judge(engine, header, twice, &ENDS_SEEDS));
                 let run = ledger::name(&first);
-                Subject { about, run, before: Box::new(move |text| Before::of_run(text, &first)), worker, story }
+                Subject {
+                    about,
+                    run,
+                    inputs: None,
+                    before: Box::new(move |text| Before::of_run(text, &first)),
+                    worker,
+                    story,
+                }
             }
             Nodes::Programs(servers) => {
                 let engine = || Ok(servers.engine(&servers.disk));
@@ -239,6 +247,7 @@ impl Built {
                 Subject {
                     about,
                     run,
+                    inputs: Some(Box::new(Disks(vec![&servers.disk]))),
                     before: Box::new(move |text| Before::of_programs(text, &name, &earlier)),
                     worker,
                     story,

@@ -7,6 +7,7 @@ use super::judge::{ByOutput, Failed, Judge, PROGRAM, ended};
 use super::lab::{self, Lab, Steps};
 use crate::Error;
 use crate::environment::{ENDS_SEEDS, Environment, Optimized, quoted};
+use crate::inputs::Disks;
 use raftbox_check::reasons;
 use raftbox_check::{OWN_PROPERTIES, assertions};
 use raftbox_course::{Names, Report};
@@ -424,6 +425,7 @@ impl Runner {
         Subject {
             about: About { tested: Tested::Test, tool: tool.to_owned(), name, scenario, command, ..About::default() },
             run: run.clone(),
+            inputs: Some(Box::new(Disks(all.iter().map(|one| &one.binary.settings.disk).collect()))),
             before: Box::new(move |text| Before::of_programs(text, &run, &earlier)),
             worker: Box::new(worker),
             story: Box::new(|seed| Self::output(all, seed)),

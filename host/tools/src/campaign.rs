@@ -263,6 +263,7 @@ impl<E: Engine<Turn>> Campaign<E> {
             panic!("every node halted at boot: {reason}; check the settings from `set`");
         }
         let subject = Subject {
+            inputs: None,
             about: self.about(),
             run: String::new(),
             before: Box::new(|_| Ok(Before::default())),

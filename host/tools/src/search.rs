@@ -16,7 +16,7 @@ mod subject;
 mod summary;
 
 pub use book::without_program;
-pub use subject::{About, Subject, Worker};
+pub use subject::{About, Inputs, Subject, Worker};
 pub use summary::{Conclusion, Stop, Summary};
 
 use crate::error::{Error, wrong};
@@ -196,8 +196,18 @@ impl<'a> Search<'a> {
         let order = again.iter().copied().chain(all.each().filter(|seed| !known.contains(seed))).peekable();
         let (mut summary, waiting) = (Summary::new(subject.about.clone(), wanted), BTreeMap::new());
         summary.skipped = std::mem::take(&mut book.skipped);
-        let mut results =
-            Results { summary, order, waiting, again, book, observer, stop: &stop, budget, started: now() };
+        let mut results = Results {
+            summary,
+            order,
+            waiting,
+            again,
+            book,
+            inputs: subject.inputs.as_deref(),
+            observer,
+            stop: &stop,
+            budget,
+            started: now(),
+        };
         let worker = || bug::catch_in(None, || (subject.worker)(twice));
         let one = |worker: &mut Worker<'_>, seed: u64| {
             // After an error the worker is unusable, so it must not start another seed.
@@ -241,6 +251,7 @@ struct Results<'a, I: Iterator<Item = u64>> {
     /// The seeds that failed before.
     again: &'a [u64],
     book: Book,
+    inputs: Option<&'a dyn Inputs>,
     observer: &'a mut dyn Observer,
     /// Whether no more seeds start.
     stop: &'a AtomicBool,
@@ -280,7 +291,7 @@ impl<I: Iterator<Item = u64>> Results<'_, I> {
     }
 
     fn take(&mut self, outcome: Outcome) {
-        self.book.write(&outcome, &self.summary);
+        self.book.write(&outcome, &self.summary, self.inputs);
         if outcome.is_well() && self.again.binary_search(&outcome.seed).is_ok() {
             self.summary.mended.insert(outcome.seed);
         }

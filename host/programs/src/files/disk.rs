@@ -1,7 +1,7 @@
 //! The folders and files of the machine. A recording of them answers like the machine, so a saved run does not need it.
 
 use serde::{Deserialize, Serialize};
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
 use std::sync::{Arc, Mutex, OnceLock, PoisonError};
 use std::{fs, io};
@@ -37,6 +37,8 @@ pub struct Disk {
     source: Option<Arc<Recording>>,
     /// The answers so far, if the disk records them.
     answers: Option<Arc<Mutex<Recording>>>,
+    /// The files that were read, and the folders that were listed.
+    used: Arc<Mutex<BTreeSet<PathBuf>>>,
     /// The first error of the machine.
     error: Arc<OnceLock<String>>,
 }
@@ -62,7 +64,7 @@ impl Disk {
     /// Returns a disk with the same files, which records its answers.
     #[must_use]
     pub fn recorder(&self) -> Self {
-        Self { source: self.source.clone(), answers: Some(Arc::default()), error: Arc::default() }
+        Self { source: self.source.clone(), answers: Some(Arc::default()), ..Self::default() }
     }
 
     /// Creates a disk from a recording.
@@ -101,6 +103,23 @@ impl Disk {
         Ok(())
     }
 
+    fn note(&self, path: &Path) {
+        self.used.lock().unwrap_or_else(PoisonError::into_inner).insert(path.to_owned());
+    }
+
+    /// Returns the files and folders that programs have read since the last call.
+    #[must_use]
+    pub fn take_used(&self) -> BTreeSet<PathBuf> {
+        std::mem::take(&mut self.used.lock().unwrap_or_else(PoisonError::into_inner))
+    }
+
+    /// Returns the bytes of a file, or the names in a folder. This is no use by a program.
+    #[must_use]
+    pub fn content(&self, path: &Path) -> Vec<u8> {
+        let disk = Self { source: self.source.clone(), ..Self::default() };
+        [disk.read(path), disk.names(path).join("/").into_bytes()].concat()
+    }
+
     fn answer<T: Clone + Default>(
         &self,
         path: &Path,
@@ -129,11 +148,13 @@ impl Disk {
 
     /// Returns the names in a folder, in order.
     pub(super) fn names(&self, folder: &Path) -> Vec<String> {
+        self.note(folder);
         self.answer(folder, |all| &all.folders, |all| &mut all.folders, names)
     }
 
     /// Returns the bytes of a file.
     pub fn read(&self, file: &Path) -> Vec<u8> {
+        self.note(file);
         self.answer(file, |all| &all.files, |all| &mut all.files, |file| fs::read(file))
     }
 }

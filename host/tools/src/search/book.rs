@@ -1,6 +1,6 @@
 //! Writes the ledger of a search.
 
-use super::{About, Subject, Summary};
+use super::{About, Inputs, Subject, Summary};
 use crate::error::{Error, wrong};
 use crate::files;
 use crate::hunt::Outcome;
@@ -10,12 +10,14 @@ use crate::hunt::tally::{Saved, Tally};
 use crate::released::failures::{load, store};
 use raftbox_event::trace::Digest;
 use raftbox_scenario::judgement::{CauseKey, Exit, Failure};
+use raftbox_scenario::plan::sha256;
 use raftbox_scenario::released::failures::Broken;
 use serde::{Deserialize, Serialize};
 use std::borrow::Cow;
+use std::collections::{BTreeMap, BTreeSet};
 use std::fs::{self, OpenOptions};
 use std::io::Write as _;
-use std::path::PathBuf;
+use std::path::{Path, PathBuf, absolute};
 
 /// A line of a ledger: an entry, and what a merge needs for its report.
 #[derive(Serialize, Deserialize)]
@@ -32,6 +34,9 @@ pub(super) struct Line {
     /// For a test: what this seed covers, unless a lower seed of its search is known to cover it too.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(super) covered: Option<Vec<Covered>>,
+    /// The hashes of the files that its search has read since its last line.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    files: BTreeMap<String, String>,
     /// Only the first line that a search writes describes it.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(super) search: Option<About>,
@@ -84,6 +89,8 @@ pub(super) struct Book {
     pub(super) problem: Option<Error>,
     /// The counts of the seeds that the search skips.
     pub(super) skipped: Tally,
+    /// The files whose hashes this search has written.
+    hashed: BTreeSet<PathBuf>,
 }
 
 /// Returns the summary of a search that has no program to run, and adds it to a ledger. A merge then reports no earlier results.
@@ -102,13 +109,19 @@ pub fn without_program(about: About, ledger: Option<PathBuf>) -> Result<Summary,
 impl Book {
     /// Opens the ledger, if there is one, and reads the earlier results of a subject.
     pub(super) fn open(file: Option<PathBuf>, subject: &Subject<'_>) -> Result<(Self, Before), Error> {
-        let (mut book, Earlier { text, before }) = Self::append_to(file, subject.run.clone(), &subject.before)?;
-        let mut skipped = before.held.clone();
-        for (_, line) in ledger::lines::<Line>(&text).flatten() {
-            let Entry { run, seed, .. } = &line.entry;
-            if *run == book.run && line.counts.is_some() && subject.about.has(*seed) && skipped.remove(seed) {
-                book.skipped.merge(&line.outcome().tally);
-            }
+        let (mut book, Earlier { text, mut before }) = Self::append_to(file, subject.run.clone(), &subject.before)?;
+        let has_changed = |(path, then): (&String, &String)| {
+            subject.inputs.as_deref().is_some_and(|inputs| hash(inputs, Path::new(path)) != *then)
+        };
+        // The last line of each seed, unless its files have changed.
+        let (mut last, mut is_outdated) = (BTreeMap::new(), false);
+        for (text, line) in ledger::lines::<Line>(&text).flatten().filter(|(_, line)| line.entry.run == book.run) {
+            is_outdated = is_outdated && line.search.is_none() || line.files.iter().any(has_changed);
+            last.insert(line.entry.seed, (!is_outdated).then_some(text));
+        }
+        before.held.retain(|seed| last.get(seed) != Some(&None));
+        for text in before.held.iter().filter(|seed| subject.about.has(**seed)).filter_map(|seed| *last.get(seed)?) {
+            book.skipped.merge(&serde_json::from_str::<Line>(text).expect("it was read before").outcome().tally);
         }
         Ok((book, before))
     }
@@ -118,7 +131,7 @@ impl Book {
         run: String,
         read: &dyn Fn(&str) -> Result<Before, usize>,
     ) -> Result<(Self, Earlier), Error> {
-        let book = Self { run, file: None, problem: None, skipped: Tally::default() };
+        let book = Self { run, file: None, problem: None, skipped: Tally::default(), hashed: BTreeSet::new() };
         let Some(path) = file else { return Ok((book, Earlier::default())) };
         let (file, name) = (path.as_path(), path.display());
         files::check_new("--ledger", file, ledger::MARK, "ledger")?;
@@ -139,11 +152,22 @@ impl Book {
     }
 
     /// Adds the result of a seed, which `summary` does not have yet.
-    pub(super) fn write(&mut self, outcome: &Outcome, summary: &Summary) {
-        if self.file.is_none() {
-            return;
+    pub(super) fn write(&mut self, outcome: &Outcome, summary: &Summary, inputs: Option<&dyn Inputs>) {
+        let Some((ledger, _)) = &self.file else { return };
+        // The reports of a search change the folders that contain them.
+        let has_reports = |path: &Path| {
+            let [folder, ledger, here] =
+                [path, ledger, Path::new("")].map(|path| absolute(Path::new(".").join(path)).ok());
+            folder.is_some_and(|folder| ledger.iter().chain(&here).any(|inner| inner.starts_with(&folder)))
+        };
+        let mut files = BTreeMap::new();
+        if let Some(inputs) = inputs {
+            let new =
+                inputs.take_used().into_iter().filter(|path| self.hashed.insert(path.clone()) && !has_reports(path));
+            files.extend(new.map(|path| (path.to_string_lossy().into_owned(), hash(inputs, &path))));
         }
         let line = Line {
+            files,
             entry: Entry {
                 run: self.run.clone(),
                 seed: outcome.seed,
@@ -171,6 +195,7 @@ impl Book {
                 events: 0,
                 counts: None,
                 covered: None,
+                files: BTreeMap::new(),
                 search: Some(about.clone()),
             });
         }
@@ -181,6 +206,10 @@ impl Book {
         let line = serde_json::to_string(line).expect("every field has a JSON form") + "\n";
         self.problem = file.write_all(line.as_bytes()).err().map(|error| files::unwritten("--ledger", path, &error));
     }
+}
+
+fn hash(inputs: &dyn Inputs, path: &Path) -> String {
+    sha256(&inputs.content(path))[..16].to_owned()
 }
 
 /// Returns the complete lines of a ledger. An ended process or a full disk can leave half of the last line.

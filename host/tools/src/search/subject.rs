@@ -9,6 +9,7 @@ use raftbox_sim::engine::{Abort, Engine};
 use raftbox_sim::world::turn::Turn;
 use serde::{Deserialize, Serialize};
 use std::ops::Range;
+use std::path::{Path, PathBuf};
 use std::rc::Rc;
 use std::sync::atomic::AtomicBool;
 
@@ -16,6 +17,14 @@ use std::sync::atomic::AtomicBool;
 pub type Worker<'a> = Box<dyn FnMut(u64) -> Result<Option<Outcome>, Abort> + 'a>;
 type Start<'a> = Box<dyn Fn(bool) -> Result<Worker<'a>, Abort> + Sync + 'a>;
 type Read<'a> = Box<dyn Fn(&str) -> Result<Before, usize> + 'a>;
+
+/// The files that programs read while they run. A seed that has passed runs again if one of them changes.
+pub trait Inputs {
+    /// Returns the files and folders that they have read since the last call.
+    fn take_used(&self) -> Vec<PathBuf>;
+    /// Returns the content of one.
+    fn content(&self, path: &Path) -> Vec<u8>;
+}
 
 /// A cluster or a test that is ready to run.
 pub struct Subject<'a> {
@@ -25,6 +34,8 @@ pub struct Subject<'a> {
     pub run: String,
     /// Reads its earlier results from a ledger, or returns the number of a wrong line.
     pub before: Read<'a>,
+    /// Its files. Guests read none.
+    pub inputs: Option<Box<dyn Inputs + 'a>>,
     /// Creates the worker of a thread, which runs each seed twice or not.
     pub worker: Start<'a>,
     /// Describes the run of a seed.

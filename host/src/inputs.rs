@@ -1,0 +1,18 @@
+//! Shows a ledger the files that programs read.
+
+use raftbox_programs::Disk;
+use raftbox_tools::search::Inputs;
+use std::path::{Path, PathBuf};
+
+/// The disks of the programs of one search. They have the same files.
+pub(crate) struct Disks<'a>(pub(crate) Vec<&'a Disk>);
+
+impl Inputs for Disks<'_> {
+    fn take_used(&self) -> Vec<PathBuf> {
+        self.0.iter().flat_map(|disk| disk.take_used()).collect()
+    }
+
+    fn content(&self, path: &Path) -> Vec<u8> {
+        self.0[0].content(path)
+    }
+}
