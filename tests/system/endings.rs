@@ -55,6 +55,7 @@ fn write_inputs(folder: &Path) {
         "good/a_test.go",
         b"package a\nimport \"testing\"\nfunc TestGood(*testing.T) {}\nfunc TestBad(t *testing.T) { t.Fail() }",
     );
+    write("plain/a.go", b"package a");
     write("broken.toml", b"program.go = 'broken'");
     write("broken/Cargo.toml", b"[package]");
     write("broken/main.go", b"package main\nfunc main() { missing() }");
@@ -120,4 +121,16 @@ fn all_outputs_agree_on_each_ending() {
         }
     }
     assert!(wrong.is_empty(), "{}", wrong.join("\n"));
+
+    // A machine that stops between two packages has not run the second one.
+    fs::remove_file(folder.join("a.jsonl")).unwrap();
+    let run = |line: &str| output(raftbox(&Vec::from_iter(line.split(' '))).current_dir(folder));
+    assert_eq!(
+        ["go test ./good ./plain -run TestGood --ledger a.jsonl", "merge a.jsonl"].map(|line| run(line).1),
+        [0, 0]
+    );
+    let ledger = fs::read_to_string(folder.join("a.jsonl")).unwrap();
+    fs::write(folder.join("a.jsonl"), ledger.lines().next().unwrap()).unwrap();
+    let (said, code) = run("merge a.jsonl");
+    assert!(code == 3 && said.contains("endings/plain"), "{said}");
 }

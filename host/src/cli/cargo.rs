@@ -69,10 +69,6 @@ pub(super) fn run(
         }
         built => built?,
     };
-    for binary in binaries {
-        if session.signal().is_none() {
-            session.run(binary, &command, out, err)?;
-        }
-    }
+    session.run_all(binaries, &command, out, err)?;
     session.finish(out)
 }

@@ -76,7 +76,9 @@ pub(super) fn run(
         writeln!(notes(is_text, out), "{BENCHMARKS}")?;
     }
     let go = toolchain(&flags, environment, &mut notes(is_text, out))?;
-    for package in go.packages(&flags).map_err(|failure| wrong(failure.0))? {
+    let mut packages = go.packages(&flags).map_err(|failure| wrong(failure.0))?.into_iter().peekable();
+    while let Some(package) = packages.next() {
+        session.next = packages.peek().map(|next| next.path.clone());
         let name = &package.path;
         if session.signal().is_some() {
             break;

@@ -145,6 +145,8 @@ pub(super) struct Session<'a> {
     /// The errors of files that could not be written.
     written: Vec<Result<(), Error>>,
     pub(super) course: Course,
+    /// The name of the program after the current one.
+    pub(super) next: Option<String>,
 }
 
 impl<'a> Session<'a> {
@@ -159,7 +161,7 @@ impl<'a> Session<'a> {
         let options = Options { execution: options.execution.prepare(&options.range(), err)?, ..options.clone() };
         shrink.check()?;
         let (summaries, packed, written, course) = Default::default();
-        Ok(Self { tool, options, shrink, environment, summaries, packed, written, course })
+        Ok(Self { tool, options, shrink, environment, summaries, packed, written, course, next: None })
     }
 
     fn scheduling(&self) -> Scheduling {
@@ -169,7 +171,15 @@ impl<'a> Session<'a> {
     /// Describes a search without a program. A ledger knows it by the command that the program would have.
     fn about(&self, name: &str, command: &[String; 2]) -> About {
         let (tool, command) = (self.tool.to_owned(), Some(self.scheduling().command(command)));
-        About { tested: Tested::Test, tool, name: name.into(), scenario: (name.into(), 0), command, ..About::default() }
+        About {
+            tested: Tested::Test,
+            tool,
+            name: name.into(),
+            scenario: (name.into(), 0),
+            command,
+            next: self.next.clone(),
+            ..About::default()
+        }
     }
 
     fn report(&mut self, summary: Summary, remark: &str, out: &mut dyn Write) -> Result<(), Error> {
@@ -225,6 +235,7 @@ impl<'a> Session<'a> {
             *last = Some(run);
         };
         let mut subject = Runner::subject(std::slice::from_ref(&runner), self.tool, &keep);
+        subject.about.next.clone_from(&self.next);
         let is_live = is_text && runner.binary.is_verbose && !options.twice && execution.is_plain();
         let watched = options.single().filter(|_| is_text && !options.twice && execution.is_plain());
         if let Some(outcome) = watched.map(|seed| watch(&runner, seed, is_live, &keep, out)).transpose()? {
@@ -254,6 +265,22 @@ impl<'a> Session<'a> {
         let explained = self.explain(&runner, summary.first(), out);
         self.written.extend([ended, kept, told, explained]);
         self.summaries.push(summary);
+        Ok(())
+    }
+
+    /// Does that for several programs of one command, until a signal comes.
+    pub(super) fn run_all(
+        &mut self,
+        binaries: Vec<Binary>,
+        command: &[String; 2],
+        out: &mut DeferredErrors<'_>,
+        err: &mut dyn Write,
+    ) -> Result<(), Error> {
+        let mut binaries = binaries.into_iter().peekable();
+        while let Some(binary) = binaries.next().filter(|_| self.signal().is_none()) {
+            self.next = binaries.peek().map(|next| next.name.clone());
+            self.run(binary, command, out, err)?;
+        }
         Ok(())
     }
 
@@ -377,10 +404,6 @@ pub(super) fn test(
     words.extend(args.env.iter().flat_map(|(name, value)| ["--env".into(), format!("{name}={value}")]));
     words.extend(args.args.first().map(|_| "--".into()).into_iter().chain(args.args.iter().cloned()));
     let command = [format!("test {}", quoted(&args.program.to_string_lossy())), spaced(&words)];
-    for binary in binaries {
-        if session.signal().is_none() {
-            session.run(binary, &command, out, err)?;
-        }
-    }
+    session.run_all(binaries, &command, out, err)?;
     session.finish(out)
 }

@@ -72,6 +72,11 @@ pub fn read<'a>(ledgers: &'a [(String, String)]) -> Result<Vec<Merged<'a>>, Erro
         }
     }
     let mut found: Vec<Merged<'a>> = current.into_values().filter_map(|(run, _)| runs.remove(&run)).collect();
+    let is_lost = |name: &&String| found.iter().all(|other| other.about.name != **name);
+    let lost = Vec::from_iter(
+        found.iter().filter_map(|merged| Some(merged.unstarted(merged.about.next.as_ref().filter(is_lost)?))),
+    );
+    found.extend(lost);
     found.sort_by(|one, other| one.about.name.cmp(&other.about.name));
     match (found.is_empty(), runs.is_empty()) {
         (false, _) => Ok(found),
@@ -84,6 +89,18 @@ pub fn read<'a>(ledgers: &'a [(String, String)]) -> Result<Vec<Merged<'a>>, Erro
 }
 
 impl Merged<'_> {
+    /// Returns a program of the same command that is in no ledger.
+    fn unstarted(&self, name: &str) -> Self {
+        let About { tested, tool, seeds, .. } = self.about.clone();
+        // A package without tests has no seeds of its own.
+        let searches = self.searches.iter().map(|&(start, end, shards)| (start, end.max(start + 1), shards)).collect();
+        Self {
+            about: About { tested, tool, seeds, name: name.into(), ..About::default() },
+            searches,
+            ..Self::default()
+        }
+    }
+
     /// Returns the flags of each shard that must run again.
     #[must_use]
     pub fn unfinished(&self) -> Vec<String> {

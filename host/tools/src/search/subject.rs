@@ -100,6 +100,9 @@ pub struct About {
     /// The part of its scope that is known before the first seed.
     #[serde(skip_serializing_if = "Scope::is_empty")]
     pub scope: Scope,
+    /// The name of the test program that its command runs next.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub next: Option<String>,
     /// The messages of the compiler, if its programs do not build.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub build: Option<String>,
