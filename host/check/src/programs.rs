@@ -223,7 +223,7 @@ impl Programs {
             self.history
                 .give_up(&format!("{program} prints an unreadable entry of the history; {advice}: {}", quote(line)));
         }
-        self.exits.printed(self.last.at, node, line);
+        self.exits.printed(self.last, node, line);
     }
 
     /// Ends the run. All clients must have ended by now.

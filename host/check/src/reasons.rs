@@ -67,6 +67,12 @@ pub(crate) fn names_defect(line: &str) -> bool {
     DEFECTS.iter().any(|start| message.starts_with(start))
 }
 
+/// Returns the message of a panic that Go's HTTP server has recovered and logged, if it names a defect.
+pub(crate) fn recovered_defect(line: &str) -> Option<String> {
+    let (_, message) = line.split_once(": panic serving ")?.1.split_once(": ")?;
+    names_defect(message).then(|| short(message))
+}
+
 fn short(text: &str) -> String {
     let (text, end) = (text.trim(), text.trim().floor_char_boundary(BYTES_MAX));
     if end < text.len() { format!("{}…", &text[..end]) } else { text.to_owned() }

@@ -210,3 +210,9 @@ fn an_unreadable_entry_or_value_leaves_no_result() {
         ],
     );
 }
+
+#[test]
+fn a_defect_counts_although_the_http_server_recovers() {
+    let logged = |message| format!("12:00:01 http: panic serving 10.0.1.1:4: {message}");
+    check(PROGRAMS, &[(&logged("assignment to entry in nil map"), "violated"), (&logged("not the leader"), "held")]);
+}

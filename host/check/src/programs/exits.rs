@@ -134,7 +134,10 @@ impl Exits {
     }
 
     /// Keeps a line that can explain the end of its program.
-    pub(super) fn printed(&mut self, at: Micros, node: NodeId, line: &str) {
+    pub(super) fn printed(&mut self, now: EventRef, node: NodeId, line: &str) {
+        if let Some(message) = reasons::recovered_defect(line) {
+            self.failures.push(failure(now, node, None, &format!("panics in a handler: {message}"), false));
+        }
         let running = self.running(node);
         if line.is_empty() && !running.is_crashing {
             return;
@@ -149,7 +152,7 @@ impl Exits {
         }
         running.is_crashing |= begins_crash;
         running.output.extend([line, "\n"]);
-        running.printed = at;
+        running.printed = now.at;
     }
 
     fn ends(&mut self, now: EventRef, node: NodeId, ending: Ending, disks: &Disks, excuses: &mut Excuses) {
