@@ -336,7 +336,12 @@ impl<'a> Printer<'a> {
         let Summary { tally, seeds, failures, .. } = summary;
         // A lack of tests counts only for the whole command, so `conclude` prints it.
         let has_gaps = !is_idle(summary) && (failures.is_empty() || (failures.len() as u64) < *seeds);
-        scope::tell(scope, &|_| has_gaps, self.environment, out)?;
+        scope::tell(
+            scope,
+            &|gap| has_gaps || gap.topic == Topic::Assertion && !is_idle(summary),
+            self.environment,
+            out,
+        )?;
         let lacks_notes = self.about.tested == Tested::Guests && tally.notes == 0 && *seeds > 0;
         let hint = next_note(&NEEDS, None).filter(|_| lacks_notes);
         hint.map_or(Ok(()), |text| writeln!(out, "{DOUBT}·{DOUBT:#} {}", self.wrapped(&text, 2)))

@@ -48,6 +48,7 @@ impl Scenario {
             ("queue", !network.queue.is_zero() && network.bandwidth.is_zero(), "bandwidth", "1MiB"),
             ("spike", !network.spike.is_never() && network.spike_delay.is_zero(), "spike_delay", "200ms"),
             ("spike_delay", !network.spike_delay.is_zero() && network.spike.is_never(), "spike", "1/50"),
+            ("late", !network.late.is_never() && network.loss.is_never(), "loss", "1/50"),
             ("late_delay", network.late_delay != usual.late_delay && network.late.is_never(), "late", "1/50"),
             ("reorder_delay", network.reorder_delay != usual.reorder_delay && is_in_order, "reorder", "1/50"),
         ] {
@@ -148,6 +149,7 @@ mod tests {
         let of_guests = [
             ("network.queue = '1KiB'", "network = { queue = '1KiB', bandwidth = '1MiB' }"),
             ("network.spike_delay = '1s'", "network = { spike_delay = '1s', spike = 0 }"),
+            ("network.late = '1/2'", "network = { late = '1/2', loss = '1/9' }"),
             ("node.profile = 'chaos'", "node.profile = 'fast'"),
             ("draw.no_op = [true]\nprofile = 'scripted'", "draw.no_op = [true]\nnode.no_op = false"),
             ("version = [{ nodes = [] }]", "version = [{ nodes = ['S1'] }]"),

@@ -4,6 +4,8 @@ mod aimed;
 mod bursts;
 mod requests;
 
+pub use aimed::after_line;
+
 use super::healed_majority::damaged;
 use super::swarm::mix;
 use bursts::Burst;

@@ -6,7 +6,7 @@ use raftbox_event::units::Span;
 use raftbox_event::{Cause, Decision, NodeId};
 use raftbox_scenario::plan::Plan;
 use raftbox_scenario::step::{Act, Damage, Name, Syncs};
-use raftbox_scenario::swarm::FAULTS_OF_GUESTS;
+use raftbox_scenario::swarm::{FAULTS_OF_GUESTS, mix};
 use raftbox_scenario::{Faults, OwnFile, Scenario};
 use raftbox_sim::scheduler::fault_schedule;
 use raftbox_sim::scheduler::script::{Miss, Origin};
@@ -151,17 +151,26 @@ impl Scope {
     fn add_upgrades(&mut self, scenario: &Scenario, hits: &Hits) {
         let of_programs = scenario.programs().filter_map(|(_, program)| Some((program.boot?, &program.nodes)));
         let of_guests = scenario.version.iter().map(|version| (version.boot, &version.nodes));
-        let demand = if self.total(Topic::Fault).is_some() { Demand::InFew } else { Demand::Always };
+        let demand = if self.total(Topic::Fault).is_some() { Demand::InMany } else { Demand::Always };
         for (boot, nodes) in of_programs.chain(of_guests).filter(|(boot, _)| *boot > 1) {
-            let has_run = |Name(node): &&Name| hits.boots.get(&node.program()) >= Some(&boot);
-            let name =
-                format!("boot {boot} of {}", raftbox_event::names(nodes.iter().map(|Name(node)| node.to_string())));
-            let why = format_args!("the upgrade at {name} never ran; add a crash and a restart");
-            self.add(
-                Topic::Reached,
-                &name,
-                Item::counted(nodes.iter().filter(has_run).count() as u64).or_else(demand, why),
-            );
+            for Name(node) in nodes {
+                let (name, has_run) =
+                    (format!("boot {boot} of {node}"), hits.boots.get(&node.program()) >= Some(&boot));
+                let why = format_args!("the upgrade at {name} never ran; add a crash and a restart");
+                self.add(Topic::Reached, &name, Item::counted(has_run.into()).or_else(demand, why));
+            }
+        }
+    }
+
+    /// Adds each line of the fault `after`. `struck` has the places of its steps that had an effect.
+    fn add_lines(&mut self, Plan { scenario, seed, .. }: &Plan, struck: &[usize]) {
+        let Some(after) = scenario.faults.after.as_ref().filter(|after| after.lines.len() > 1) else { return };
+        let steps = fault_schedule::draw(&mix(scenario, *seed), *seed);
+        for line in &after.lines {
+            let waits = Vec::from_iter((1..=scenario.nodes).filter_map(|node| fault_schedule::after_line(node, line)));
+            let count = struck.iter().filter(|place| waits.contains(&steps[**place].when)).count() as u64;
+            let why = format_args!("the fault `after` never followed the line {line:?}; check its text");
+            self.add(Topic::Reached, &format!("after {line}"), Item::counted(count).or_else(Demand::Warning, why));
         }
     }
 
@@ -177,16 +186,20 @@ impl Scope {
                 continue;
             }
             let drawn = onsets.get(kind).map_or(&[][..], Vec::as_slice);
+            let struck = Vec::from_iter(drawn.iter().copied().filter(|place| !misses.contains_key(place)));
+            if kind == "after" {
+                self.add_lines(plan, &struck);
+            }
             let count = match hits.of(kind) {
                 _ if scenario.nodes == 1 && DELAYS.contains(&kind) => 0,
                 Some((count, _)) => count,
-                None => drawn.iter().filter(|place| !misses.contains_key(place)).count() as u64,
+                None => struck.len() as u64,
             };
             let miss = drawn.iter().find_map(|place| misses.get(place)).map(|miss| miss.why.as_str());
             let (demand, why) = match (obstacle(scenario, kind, every), hits.of(kind).map(|(_, why)| why).or(miss)) {
                 (Some(why), _) => (Demand::Always, why),
                 _ if kind == "after" && !drawn.is_empty() => {
-                    (Demand::InFew, "no server printed one of its `lines` while it waited; check their text".into())
+                    (Demand::InFew, "no server printed any of its `lines` while it waited; check their text".into())
                 }
                 (None, Some(why)) if !drawn.is_empty() => {
                     (Demand::InFew, format!("{why}; change that, or remove the fault"))

@@ -9,6 +9,12 @@ use raftbox_scenario::{AfterLines, Faults, Recurring};
 
 const HALF: Ratio = Ratio { times: 1, of: 2 };
 
+/// Returns the moment at which a server prints a line.
+#[must_use]
+pub fn after_line(node: NodeId, line: &str) -> Option<When> {
+    format!("S{node} prints {line}").parse().ok().map(When::Once)
+}
+
 impl Schedule<'_> {
     pub(super) fn aimed(&mut self) {
         let Faults { blackout, bridge, leader, after, .. } = self.scenario.faults.clone();
@@ -77,7 +83,7 @@ impl Schedule<'_> {
     fn after(&mut self, at: Micros, AfterLines { lasts, lines, .. }: &AfterLines, draw: &mut Draw) {
         let (number, lasts) = (self.number(draw), Span(draw.within(lasts.range())));
         let line = &lines[usize::try_from(draw.below(lines.len() as u64)).expect("there are few lines")];
-        let Ok(fact) = format!("S{number} prints {line}").parse() else { return };
+        let Some(when) = after_line(number, line) else { return };
         let (node, can) = (Target::Node(number), |kind| !self.scenario.spares(number, kind));
         let effect = CrashPoint::Nth(u32::try_from(draw.below(EFFECTS_MAX)).expect("it is below the bound"));
         let (fault, end) = match draw.below(3) {
@@ -87,6 +93,6 @@ impl Schedule<'_> {
         };
         // A step waits for a fact only after the step before it.
         self.step(at, Act::Resume(node));
-        self.steps.extend([Step { when: When::Once(fact), act: fault }, Step { when: When::Then(lasts), act: end }]);
+        self.steps.extend([Step { when, act: fault }, Step { when: When::Then(lasts), act: end }]);
     }
 }
