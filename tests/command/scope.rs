@@ -35,7 +35,12 @@ fn a_missing_fault_or_check_is_a_warning_or_no_pass() {
         ("CRASH\nfaults.pause = { every = '20s', lasts = '1ms' }", 1, 3, "use a shorter `every`"),
         (alone, 2, 0, "warning: the fault `pause` never happened"),
         (alone, 3, 3, "not tested: the fault `pause` never happened"),
-        ("profile = 'chaos'\nfaults.mute.every = '1000s'\nfaults.burst = false", 8, 3, "`mute` never happened"),
+        (
+            "profile = 'chaos'\nfaults.mute = { every = '1000s', lasts = '1s' }\nfaults.burst = false",
+            8,
+            3,
+            "`mute` never happened",
+        ),
         (rare, 19, 0, "warning: the fault `pause` never happened"),
         (rare, 20, 3, "not tested: the fault `pause` never happened"),
         ("CRASH\nfaults.sync_fails = { every = '1s', lasts = '1ms' }", 3, 3, "no node synced"),

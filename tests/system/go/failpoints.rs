@@ -35,6 +35,6 @@ fn failpoints_keep_to_the_fault_window_and_spare_programs() {
     );
     for faults in ["from = '30s'", "from = '1ms'\nuntil = '2ms'"] {
         let (said, code) = run(("trusts", ""), faults, "0..4");
-        assert!(code == 0 && !said.contains("failpoints fired"), "{faults}: {said}");
+        assert!(code == 3 && said.contains("`sites` never happened"), "{faults}: {said}");
     }
 }

@@ -46,7 +46,7 @@ fn a_request_that_never_succeeds_is_reported() {
     let admin = "admin = [{ request = 'POST /ping/{node}', every = '1s' }, { request = 'POST /typo', every = '1s' }]";
     let (said, code) = run("none", "", &format!("workload = 'none'\n{admin}"));
     assert!(
-        code == 0 && said.contains("untested: POST /typo") && said.contains("reached: POST /ping/{node} "),
+        code == 0 && said.contains("POST /typo never succeeded") && said.contains("reached: POST /ping/{node} "),
         "{said}"
     );
     let (said, code) = run("none", "", &format!("{SET}state = 'GET /typo'"));
