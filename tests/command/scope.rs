@@ -41,6 +41,8 @@ fn a_missing_fault_or_check_is_a_warning_or_no_pass() {
             3,
             "`mute` never happened",
         ),
+        ("faults.partition = { every = '1s', lasts = '0s' }", 1, 3, "always 0"),
+        ("faults.crash = { every = '1s', lasts = '0s' }", 1, 0, "ok "),
         (rare, 19, 0, "warning: the fault `pause` never happened"),
         (rare, 20, 3, "not tested: the fault `pause` never happened"),
         ("CRASH\nfaults.sync_fails = { every = '1s', lasts = '1ms' }", 3, 3, "no node synced"),

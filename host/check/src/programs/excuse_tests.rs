@@ -153,6 +153,7 @@ fn replicas_are_compared_within_their_group() {
         &[
             ("applied 1 a; applied 1 a; S2 applied 2 b", "unobserved"),
             ("applied 1 a; S2 applied 1 a", "held"),
+            ("applied 1 sum a; applied 2 sum b; S2 applied 1 sum c", "unobserved"),
             ("applied 1 a; boot; applied 1 a", "held"),
             (&long, "violated"),
         ],

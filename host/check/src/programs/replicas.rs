@@ -42,6 +42,13 @@ pub(super) fn of_group(group: &str) -> String {
     if group.is_empty() { String::new() } else { format!(" of {group}") }
 }
 
+/// Whether a reply says only that a server runs. Such replies are equal, whatever the replicas contain.
+fn is_health(state: &str) -> bool {
+    const WORDS: [&str; 9] = ["alive", "health", "healthy", "ok", "pong", "ready", "status", "true", "up"];
+    let mut words = state.split(|letter: char| !letter.is_alphanumeric()).filter(|word| !word.is_empty()).peekable();
+    words.peek().is_some() && words.all(|word| WORDS.iter().any(|known| known.eq_ignore_ascii_case(word)))
+}
+
 /// A property without a violation has held only if the run has tested it. Otherwise the run lacks the `missing` thing.
 fn status(breach: Option<Breach>, is_tested: bool, missing: &str) -> Status {
     if breach.is_some() || is_tested { breach.into() } else { Status::Unobserved(Missing::any(missing)) }
@@ -116,7 +123,12 @@ impl Replicas {
     /// Returns the rulings on hashes and on terms, if the logs have any.
     pub(super) fn rulings(&self, disks: &Disks) -> impl Iterator<Item = Ruling> {
         let divergence = self.divergence.clone().map(|breach| disks.name_loss(breach));
-        let hashes = status(divergence, self.has_compared_hashes, "index with hashes of two servers");
+        // A rule can take a fixed word of the line for the hash.
+        let all = Vec::from_iter(self.hashes.values().map(|(.., hash)| hash));
+        let hashes = match all.len() > 1 && all.iter().all(|hash| *hash == all[0]) {
+            true => status(divergence, false, &format!("other hash than {:?}", all[0])),
+            false => status(divergence, self.has_compared_hashes, "index with hashes of two servers"),
+        };
         let terms = status(self.fallen_term.clone(), self.has_compared_terms, "second term of a running server");
         let hashes = (!self.hashes.is_empty()).then(|| Ruling::new(STATE_MACHINE_SAFETY, hashes));
         hashes.into_iter().chain(self.has_terms.then(|| Ruling::new(TERM_MONOTONIC, terms)))
@@ -145,6 +157,9 @@ impl Replicas {
         if let Some(node) = judged.iter().find(|node| is_over && self.progress.is_silent(**node)) {
             let advice = "give its table that rule if it is a replica, or else a `group` of its own";
             return Some(Status::Unknown(format!("no line of S{node} matches `log.applied`; {advice}")));
+        }
+        if !has_rule && self.progress.states().values().all(|state| is_health(state)) {
+            return Some(status(None, false, "reply to `state` with data of the store"));
         }
         let has_reported = |node: &NodeId| match has_rule {
             true => self.goal.as_ref().is_some_and(|goal| !goal.is_empty()) && self.advanced(*node).is_some(),
@@ -224,6 +239,11 @@ mod tests {
             let found = violated(true, &[(1, 1, "applied 1 a"), (2, 1, ""), (3, last.0, last.1)]);
             assert_eq!(found == [STATE_MACHINE_SAFETY], is_violated, "{last:?}");
         }
+    }
+
+    #[test]
+    fn a_reply_about_health_is_no_state() {
+        assert_eq!(["OK", r#"{"status": "up"}"#, "ok 7f", "[]"].map(is_health), [true, true, false, false]);
     }
 
     #[test]

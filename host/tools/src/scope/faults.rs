@@ -7,7 +7,7 @@ use raftbox_event::{Cause, Decision, NodeId};
 use raftbox_scenario::plan::Plan;
 use raftbox_scenario::step::{Act, Damage, Name, Syncs};
 use raftbox_scenario::swarm::{FAULTS_OF_GUESTS, mix};
-use raftbox_scenario::{Faults, OwnFile, Scenario};
+use raftbox_scenario::{Faults, OwnFile, Recurring, Scenario, Slows};
 use raftbox_sim::scheduler::fault_schedule;
 use raftbox_sim::scheduler::script::{Miss, Origin};
 use std::collections::BTreeMap;
@@ -81,14 +81,37 @@ fn short_window(
     })
 }
 
+/// Returns why the steps of a kind run, and still change nothing.
+fn harmless(Scenario { faults, nodes, .. }: &Scenario, kind: &str) -> Option<&'static str> {
+    let lasts = |fault: &Option<Recurring>| fault.as_ref().map(|fault| fault.lasts.high);
+    let slows = |fault: &Option<Slows>| fault.as_ref().map(|fault| fault.lasts.high.min(fault.by.high));
+    let longest = match kind {
+        _ if *nodes == 1 && DELAYS.contains(&kind) => return Some("it needs two nodes; remove it"),
+        "partition" => faults.partition.as_ref().map(|fault| fault.lasts.high),
+        "clock" => faults.clock.as_ref().filter(|fault| fault.drift == 0).map(|fault| fault.jump.high),
+        "pause" => lasts(&faults.pause),
+        "one_way" => lasts(&faults.one_way),
+        "deaf" => lasts(&faults.deaf),
+        "mute" => lasts(&faults.mute),
+        "bridge" => lasts(&faults.bridge),
+        "jam" => lasts(&faults.jam),
+        "stall" => lasts(&faults.stall),
+        "clog" => slows(&faults.clog),
+        "swizzle" => slows(&faults.swizzle),
+        "slow" => slows(&faults.slow),
+        _ => None,
+    };
+    (longest == Some(Span(0))).then_some("one of its times is always 0; use a longer one")
+}
+
 /// Returns why no seed can have a kind, and what to change.
 fn obstacle(scenario: &Scenario, kind: &str, every: Span) -> Option<String> {
     let why = if scenario.has_programs() && FAULTS_OF_GUESTS.contains(&kind) {
         "only Raft guests have it; remove it"
     } else if (1..=scenario.nodes).all(|node| scenario.spares(node, kind)) {
         "each program has it in `without`; remove it there, or switch it off in [faults]"
-    } else if scenario.nodes == 1 && DELAYS.contains(&kind) {
-        "it needs two nodes; remove it"
+    } else if let Some(why) = harmless(scenario, kind) {
+        why
     } else {
         return short_window(scenario, every);
     };
@@ -191,7 +214,7 @@ impl Scope {
                 self.add_lines(plan, &struck);
             }
             let count = match hits.of(kind) {
-                _ if scenario.nodes == 1 && DELAYS.contains(&kind) => 0,
+                _ if harmless(scenario, kind).is_some() => 0,
                 Some((count, _)) => count,
                 None => struck.len() as u64,
             };
