@@ -70,7 +70,8 @@ pub(crate) fn names_defect(line: &str) -> bool {
 /// Returns the message of a panic that Go's HTTP server has recovered and logged, if it names a defect.
 pub(crate) fn recovered_defect(line: &str) -> Option<String> {
     let (_, message) = line.split_once(": panic serving ")?.1.split_once(": ")?;
-    names_defect(message).then(|| short(message))
+    // A logger of JSON has the stack in the same line.
+    names_defect(message).then(|| short(message.split_once("\\n").map_or(message, |(first, _)| first)))
 }
 
 fn short(text: &str) -> String {

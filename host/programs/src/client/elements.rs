@@ -64,6 +64,10 @@ pub(super) struct Elements {
 impl Elements {
     /// Returns the elements, or `None` if several places can have them. `is_sent` says whether a client may have sent a number.
     pub(super) fn read(&mut self, reply: &str, is_sent: impl Fn(u64) -> bool) -> Option<Vec<u64>> {
+        // A plain list has nothing but elements.
+        if let Ok(all) = serde_json::from_str(reply) {
+            return Some(all);
+        }
         let is_known = |place: &String| self.place.as_ref() == Some(place);
         let mut places = by_place(reply);
         places.retain(|place, numbers| is_known(place) || numbers.iter().any(|number| is_sent(*number)));
@@ -109,6 +113,7 @@ mod tests {
         for (reply, expected) in [
             (r#"{"all": [], "took": 345678}"#, Some(vec![])),
             (r#"{"all": [100001, 100001, 999999]}"#, Some(vec![100_001, 100_001, 999_999])),
+            ("[0, 100001]", Some(vec![0, 100_001])),
             (r#"{"all": [999999]}"#, Some(vec![999_999])),
             (r#"{"all": [100001], "pending": [100002]}"#, None),
             (r#"{"all": [], "took": 100002}"#, None),

@@ -19,6 +19,9 @@ const BURST: u32 = 4;
 /// The number of replies with each kind of value that must differ before the difference counts.
 const SAMPLES: usize = 3;
 
+/// The number of failed writes in a row after which a key may be stuck.
+const STUCK: u32 = 5;
+
 /// The names of the kinds of operations.
 const KINDS: [&str; 3] = ["read", "write", "cas"];
 
@@ -47,6 +50,8 @@ pub(super) struct Registers {
     value: u64,
     /// The last two values of each key, the newest first.
     seen: Vec<[Option<u64>; 2]>,
+    /// The number of writes of each key since its last successful one.
+    unwritten: Vec<u32>,
     /// The key of the current burst, and the number of its remaining operations.
     burst_key: u32,
     burst_left: u32,
@@ -75,6 +80,7 @@ impl Registers {
             padding: config.padding,
             value,
             seen: vec![[None; 2]; config.keys as usize + 1],
+            unwritten: vec![0; config.keys as usize],
             burst_key: 0,
             burst_left: 0,
             finished: 0,
@@ -104,6 +110,12 @@ impl Registers {
         let is_readable = !text.contains(|one: char| one.is_control() && !one.is_whitespace());
         let has_words = wording::words(text).any(|word| word.len() > 2) && !text.ends_with("xx");
         self.is_careful && (is_readable && has_words || ["-1", "-", "{}", "[]"].contains(&text))
+    }
+
+    /// Returns a key that takes no writes, although the first key does. It must take one at the end.
+    fn stuck_key(&self) -> Option<u32> {
+        let is_stuck = |key: &u32| self.unwritten[*key as usize] >= STUCK;
+        (1..self.keys).find(is_stuck).filter(|_| self.is_careful && !is_stuck(&0))
     }
 
     fn has_used_each_kind(&self) -> bool {
@@ -163,7 +175,11 @@ impl Generator for Registers {
                 (Some(2), Some(old)) if self.chance.below(2) == 0 => Action::Cas(old, self.value),
                 _ => Action::Read,
             };
-            let key = if self.finished < self.keys { self.finished } else { 0 };
+            let key = match action {
+                Action::Write(_) => self.stuck_key().unwrap_or(0),
+                _ if self.finished < self.keys => self.finished,
+                _ => 0,
+            };
             return (Operation { key, action }, Some(self.finished));
         }
         let is_burst = self.burst_left > 0;
@@ -193,6 +209,10 @@ impl Generator for Registers {
     fn complete(&mut self, operation: Operation, last: Option<u32>, reply: &Reply, text: &str) -> Outcome {
         let kind = KINDS.iter().position(|name| *name == operation.name()).expect("each action has a name");
         self.tallies[kind].last = Some(text.to_owned());
+        if let Action::Write(_) = operation.action {
+            let count = &mut self.unwritten[operation.key as usize];
+            *count = if *reply == Reply::Done { 0 } else { *count + 1 };
+        }
         let ended = |kind, has_error| Outcome { kind, value: operation.value(), has_error };
         let (value, seen) = match (reply, operation.action) {
             (Reply::Value(None), _) => (Value::Null, None),
@@ -238,7 +258,11 @@ impl Generator for Registers {
             *values = [seen.filter(|number| *number > 0), values[0]];
         }
         self.has_probed |= operation.key == self.keys;
-        let is_step = self.finished != self.keys + 2 || matches!(operation.action, Action::Cas(..));
+        let is_step = match self.finished.checked_sub(self.keys) {
+            Some(0) => operation.key == 0 && self.stuck_key().is_none(),
+            Some(2) => matches!(operation.action, Action::Cas(..)),
+            _ => true,
+        };
         self.finished += u32::from(last == Some(self.finished) && is_step);
         Outcome { kind: "ok", value, has_error: false }
     }
