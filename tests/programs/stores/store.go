@@ -38,7 +38,7 @@ func (s *store) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		time.Sleep(time.Millisecond)
 		s.Lock()
 	}
-	if !s.save(key, value) {
+	if has("leaks-the-lock-of-a-key") && key == "k1" && s.values[key] != "" || !s.save(key, value) {
 		w.WriteHeader(http.StatusServiceUnavailable)
 	}
 }

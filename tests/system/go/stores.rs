@@ -16,7 +16,7 @@ fn run(changes: &[(&str, &str)], flags: &[&str]) -> (String, i32) {
 }
 
 /// The fact in the account of a bug that leads to its cause.
-const FACTS: [(&str, &str); 7] = [
+const FACTS: [(&str, &str); 8] = [
     ("no-sync", "and begun no sync of that"),
     ("answers-before-sync", "no sync of that had succeeded yet"),
     ("no-sync-of-the-folder", "restarts; /tmp/journal is "),
@@ -24,6 +24,7 @@ const FACTS: [(&str, &str); 7] = [
     ("retries-writes", "for the 2nd time"),
     ("reads-from-a-cache", "\"server\":\"S1\""),
     ("cuts-long-values", "bytes instead of"),
+    ("leaks-the-lock-of-a-key", "no write succeeds at the end"),
 ];
 
 /// With `--nocapture`, this prints the first failing seed of each bug.
