@@ -2,6 +2,8 @@
 
 use raftbox_event::Event;
 use raftbox_explain::recorded;
+use raftbox_observe::Observed;
+use raftbox_scenario::plan::Plan;
 use raftbox_sim::scheduler::script::Miss;
 use raftbox_sim::simulation::Record;
 use raftbox_tools::run_file::RunFile;
@@ -21,17 +23,29 @@ pub fn scope(file: &[u8], misses: &str) -> Result<Vec<String>, JsError> {
     if recorded::is_one(&header) {
         return Ok(Vec::new());
     }
+    if header.plan.scenario.has_programs() {
+        return Ok(of_programs(&header.plan, &file));
+    }
     let record = Record::of_events(&header, file.identity(), file.events(), &mut |seen| {
         if let Event::Cause(cause) = seen.event {
             hits.observe(cause);
         }
     });
-    let mut scope = Scope::of_run(&header.plan, &record.checkers, &record.rulings());
-    let Some(misses) = serde_json::from_str::<Option<Vec<Miss>>>(misses)? else {
-        return Ok(
-            [scope.lines(), vec!["faults: a recording does not count them; the story lists them".into()]].concat()
-        );
-    };
-    scope.add_script(&header.plan, &misses, &hits);
+    let mut scope = Scope::of_run(&header.plan, &record.rulings(), &record.checkers.excuses());
+    if let Some(misses) = serde_json::from_str::<Option<Vec<Miss>>>(misses)? {
+        scope.add_script(&header.plan, &misses, &hits);
+    }
     Ok(scope.lines())
+}
+
+/// In a browser, the checkers of a record leave programs out.
+fn of_programs(plan: &Plan, file: &RunFile) -> Vec<String> {
+    let mut programs = plan.program_checks();
+    for (index, (at, event)) in (0..).zip(file.events()) {
+        programs.observe(&Observed { index, at, event: &event, note: None });
+    }
+    programs.finish();
+    let mut scope = Scope::of_run(plan, &programs.rulings(programs.judge_history().as_ref()), &programs.excuses());
+    scope.add_programs(&plan.scenario, &programs);
+    [scope.lines(), vec!["faults: only the command counts them; the story lists them".into()]].concat()
 }

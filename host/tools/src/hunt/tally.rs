@@ -337,8 +337,9 @@ impl Tally {
     /// Completes the counts and the scope of a run.
     #[doc(hidden)]
     pub fn conclude(&mut self, plan: &Plan, checkers: &Checkers, rulings: &[Ruling], script: Option<&ScriptResults>) {
-        self.recorded = Scope::of_run(plan, checkers, rulings);
+        self.recorded = Scope::of_run(plan, rulings, &checkers.excuses());
         if let Some(programs) = checkers.programs() {
+            self.recorded.add_programs(&plan.scenario, programs);
             self.count_programs(&plan.scenario, programs);
         }
         let Some(script) = script else { return self.count_run(&[]) };

@@ -2,7 +2,7 @@
 
 use super::{Demand, Item, Scope, Topic};
 use raftbox_check::programs::{LOG_RULES, Programs};
-use raftbox_check::{Checkers, LINEARIZABILITY, Ruling};
+use raftbox_check::{Excuse, LINEARIZABILITY, Ruling};
 use raftbox_observe::client_line::REPLIES;
 use raftbox_observe::client_line::etcd::WATCH_REQUEST;
 use raftbox_observe::logs::progress::APPLIED;
@@ -28,7 +28,7 @@ fn demand(scenario: &Scenario, property: &str) -> Demand {
 impl Scope {
     /// Returns the scope of one run with these results.
     #[must_use]
-    pub fn of_run(Plan { scenario, seed, .. }: &Plan, checkers: &Checkers, rulings: &[Ruling]) -> Self {
+    pub fn of_run(Plan { scenario, seed, .. }: &Plan, rulings: &[Ruling], excuses: &[Excuse]) -> Self {
         let (mut scope, mut rulings) = (Self { runs: 1, ..Self::default() }, Vec::from_iter(rulings));
         // Each failure of a program has a ruling of its own.
         rulings.dedup_by_key(|ruling| ruling.property);
@@ -42,11 +42,8 @@ impl Scope {
             });
             scope.add(Topic::Property, property, item);
         }
-        for excuse in checkers.excuses() {
+        for excuse in excuses {
             scope.add(Topic::Excused, &excuse.ground.to_string(), Item { seed: Some(*seed), ..Item::counted(1) });
-        }
-        if let Some(programs) = checkers.programs() {
-            scope.add_programs(scenario, programs);
         }
         scope
     }
@@ -62,7 +59,7 @@ impl Scope {
     }
 
     /// Adds the rules for logs, and the operations and requests of clients.
-    fn add_programs(&mut self, scenario: &Scenario, programs: &Programs) {
+    pub fn add_programs(&mut self, scenario: &Scenario, programs: &Programs) {
         for (key, rule, has_matched) in programs.rule_matches() {
             // The properties of these three keys are off without a line. With two programs, one of them may never lead.
             let is_needed = matches!(key, "term" | APPLIED) || key == "leader" && !programs.has_matched(key);
