@@ -55,8 +55,8 @@ pub fn failure() -> Vec<String> {
 /// Its steps without an effect as JSON, or `null` for a recorded run.
 #[wasm_bindgen]
 pub fn misses() -> String {
-    let json = session::with(|session| serde_json::to_string(&session.simulation().map(|live| live.misses())));
-    json.and_then(Result::ok).unwrap_or_default()
+    let json = session::with(|session| serde_json::to_string(session.simulation()?.misses()).ok());
+    json.flatten().unwrap_or_else(|| "null".into())
 }
 
 /// The event, the node and the text of each line that its guests have logged.
