@@ -56,6 +56,8 @@ pub(crate) enum Addition {
     CarefulClient,
     /// `{node0}`, `{client}` and `{id}` have values, and a backslash keeps other braces.
     MorePlaceholders,
+    /// A sync of a new file can leave its name unsynced, whatever its rights are.
+    UnsyncedRights,
 }
 
 impl Addition {
@@ -69,7 +71,9 @@ impl Addition {
             | Self::FreeDate
             | Self::HarderClient
             | Self::RequestSyntax => Version::V0_1_3,
-            Self::UnfinishedLines | Self::CarefulClient | Self::MorePlaceholders => Version::V0_1_4,
+            Self::UnfinishedLines | Self::CarefulClient | Self::MorePlaceholders | Self::UnsyncedRights => {
+                Version::V0_1_4
+            }
         }
     }
 }

@@ -19,7 +19,7 @@ use raftbox_abi::Boot;
 use raftbox_abi::boundary::status;
 use raftbox_event::{Endpoint, NodeId, SERVERS_MAX};
 use raftbox_scenario::ProgramBoot;
-use raftbox_scenario::placeholder::fill_node;
+use raftbox_scenario::placeholder::{fill_node, replace};
 use raftbox_sim::engine::{Abort, Call, Ended, Engine, Host as _, Node, Stop};
 use raftbox_sim::simulation::Simulation;
 use raftbox_sim::world::injector::Injector;
@@ -101,9 +101,13 @@ impl ProgramNode {
         let name = |node: NodeId| Endpoint::of_node(node).to_string().to_lowercase();
         let (Endpoint::Node(number) | Endpoint::Client(number)) = Endpoint::of_node(node);
         let filled = |text: &String| {
+            let settings_and_values = boot.placeholders.iter();
+            if settings.version.has(Addition::MorePlaceholders) {
+                let text = settings_and_values.fold(text.clone(), |text, (name, value)| replace(&text, name, value));
+                return fill_node(&text, number);
+            }
             let text = text.replace("{node}", &number.to_string());
-            let text = boot.placeholders.iter().fold(text, |text, (name, value)| text.replace(name, value));
-            if settings.version.has(Addition::MorePlaceholders) { fill_node(&text, number) } else { text }
+            settings_and_values.fold(text, |text, (name, value)| text.replace(name, value))
         };
         let mut settings = settings.clone();
         settings.args = settings.args.iter().map(filled).collect();

@@ -327,7 +327,7 @@ impl Scenario {
         set.chain(self.draw.clone()).fold(vec![text.to_owned()], |texts, (name, values)| {
             let name = format!("{{{name}}}");
             let fill = |text: &String| match text.contains(&name) {
-                true => values.iter().map(|value| text.replace(&name, &value.to_string())).collect(),
+                true => values.iter().map(|value| placeholder::replace(text, &name, &value.to_string())).collect(),
                 false => vec![text.clone()],
             };
             texts.iter().flat_map(fill).collect()

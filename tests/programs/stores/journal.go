@@ -47,6 +47,11 @@ func openJournal() *journal {
 		must(err)
 		return j
 	}
+	if len(old) == 0 && has("trusts-the-name-of-a-private-file") {
+		j.file, err = os.OpenFile(path, os.O_WRONLY|os.O_CREATE, 0o600)
+		must(err)
+		return j
+	}
 	j.replace()
 	return j
 }

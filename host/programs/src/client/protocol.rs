@@ -232,8 +232,12 @@ impl Protocol {
             Action::Write(new) | Action::Acquire(new) => (write.as_str(), 0, new),
             Action::Cas(old, new) => (cas.as_deref().unwrap_or_default(), old, new),
         };
+        let values = [("{key}", operation.key()), ("{old}", text(old)), ("{value}", text(new))];
         let request =
-            request.replace("{key}", &operation.key()).replace("{old}", &text(old)).replace("{value}", &text(new));
+            values.iter().fold(request.to_owned(), |request, (name, value)| match envelope.has_placeholders() {
+                true => placeholder::replace(&request, name, value),
+                false => request.replace(name, value),
+            });
         self.encode(&request, envelope)
     }
 

@@ -5,7 +5,7 @@
 //! | sync of | as ext4 | as POSIX promises |
 //! |---|---|---|
 //! | a folder | covers it | covers it if a name in this folder is not durable |
-//! | a file | covers it if the file has changed, or was created or renamed | covers it only for new rights |
+//! | a file | covers it if the file has changed, or was created or renamed | covers it only for new rights, if its creation is durable |
 
 use crate::clock::START;
 use crate::corrections::{Addition, Version};
@@ -26,6 +26,8 @@ pub(crate) struct Storage {
     changes: u64,
     /// The last change that a sync of each file or folder must cover.
     changed: BTreeMap<InodeId, u64>,
+    /// The files and folders whose creation is not durable, each with that change.
+    created: BTreeMap<InodeId, u64>,
     /// The last change that every sync must cover, because its place is unknown.
     anywhere: u64,
     /// The last change that is durable.
@@ -72,6 +74,7 @@ impl Storage {
             journal,
             changes,
             changed,
+            created: BTreeMap::new(),
             anywhere: changes,
             durable: 0,
             covering,
@@ -85,6 +88,19 @@ impl Storage {
     fn change(&mut self, inode: InodeId) {
         self.changes += 1;
         self.changed.insert(inode, self.changes);
+    }
+
+    /// Notes a change of the names or the rights of a file or folder, if a sync of it must cover that.
+    fn change_named(&mut self, inode: InodeId, change: &NameChange) {
+        if matches!(change, NameChange::File(..) | NameChange::Folder(_)) && self.version.has(Addition::UnsyncedRights)
+        {
+            self.created.insert(inode, self.changes);
+        }
+        // A crash can take a new file away together with its rights.
+        let has_new_rights = matches!(change, NameChange::Mode(..)) && !self.created.contains_key(&inode);
+        if has_new_rights || self.rules.names == NameRule::Ext4 {
+            self.change(inode);
+        }
     }
 
     /// Returns the number of a file on the disk. A file that the machine had from the start gets one when it first changes.
@@ -200,16 +216,11 @@ impl Storage {
             let inode = files.find(ROOT, path, false)?.inode()?;
             files.set_disk_file(inode, *file);
         }
-        let is_mode = matches!(change, NameChange::Mode(..));
         for path in change.paths() {
             match files.find(ROOT, path, false) {
                 Ok(place) => {
                     self.change(place.folder);
-                    place
-                        .inode
-                        .filter(|_| is_mode || self.rules.names == NameRule::Ext4)
-                        .into_iter()
-                        .for_each(|inode| self.change(inode));
+                    place.inode.into_iter().for_each(|inode| self.change_named(inode, &change));
                 }
                 // The program has no right to search the path.
                 Err(_) => (self.changes, self.anywhere) = (self.changes + 1, self.changes + 1),
@@ -245,6 +256,7 @@ impl Storage {
         self.durable = last;
         assert!(self.covering.range(..number).next().is_none(), "a disk answers each sync");
         self.changed.retain(|_, change| *change > last);
+        self.created.retain(|_, change| *change > last);
         let gone: BTreeSet<u32> =
             self.removed.extract_if(.., |_, change| *change <= last).map(|(file, _)| file).collect();
         if !gone.is_empty() {

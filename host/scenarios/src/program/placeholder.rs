@@ -28,7 +28,14 @@ fn is_name(pair: &str) -> bool {
 #[must_use]
 pub fn fill(text: &str, names: [&str; 2], numbers: [u64; 2]) -> String {
     let values = names.into_iter().zip(numbers);
-    unescape(&values.fold(text.to_owned(), |text, (name, number)| text.replace(name, &number.to_string())))
+    unescape(&values.fold(text.to_owned(), |text, (name, number)| replace(&text, name, &number.to_string())))
+}
+
+/// Replaces a placeholder wherever no backslash precedes it.
+#[must_use]
+pub fn replace(text: &str, name: &str, value: &str) -> String {
+    let escaped = format!("\\{name}");
+    Vec::from_iter(text.split(&escaped).map(|part| part.replace(name, value))).join(&escaped)
 }
 
 /// Does that for the number of a machine.
@@ -77,6 +84,12 @@ impl Program {
         let args = self.args.iter().enumerate().map(|(place, text)| (format!("args.{place}"), text));
         let env = self.env.values().map(|text| ("env".to_owned(), text));
         for (key, text) in args.chain(env).chain(self.files.values().map(|text| ("files".to_owned(), text))) {
+            if let Some(name) = of_machine.iter().find(|name| text.contains(&format!("${name}"))) {
+                return wrong(
+                    key,
+                    format!("${name} would keep its $; write {name} for the value, or '$\\{name}' for the text"),
+                );
+            }
             for text in scenario.fillings(text) {
                 check(&key, &without_routes(&text), &of_machine, ", and each name in [draw]")?;
             }
@@ -129,6 +142,7 @@ mod tests {
         for (program, client, place, why) in [
             ("args = ['a', '{node-1}']", "", "3:14", "available: {node}, {node0}"),
             ("args = ['{ node }']", "", "3:9", "no placeholder { node }"),
+            ("env.A = '${node}'", "", "3:1", "write {node} for the value"),
             ("env.A = '{size}'", "", "3:1", "[draw]"),
             ("args = ['{a}']", "[draw]\na = ['{nod}']", "3:9", "no placeholder {nod}"),
             ("flags = ['-tags={node}']", "", "3:1", "only in `args`"),
@@ -164,8 +178,8 @@ mod tests {
 
     #[test]
     fn other_braces_stay() {
-        let text = r#"{"a":{},"b":{"c":{node0}}} {a: 1} ${HOME} {{end}} x{2} \{tag} {node}"#;
+        let text = r#"{"a":{},"b":{"c":{node0}}} {a: 1} ${HOME} {{end}} x{2} \{tag} \{node} {node}"#;
         read(&format!("args = ['{text}']"), "headers.a = '{client}-{id}'\nrejected = [503, '503 busy']").unwrap();
-        assert_eq!(fill_node(text, 1), r#"{"a":{},"b":{"c":0}} {a: 1} ${HOME} {{end}} x{2} {tag} 1"#);
+        assert_eq!(fill_node(text, 1), r#"{"a":{},"b":{"c":0}} {a: 1} ${HOME} {{end}} x{2} {tag} {node} 1"#);
     }
 }
