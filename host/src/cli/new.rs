@@ -150,7 +150,7 @@ pub(super) fn run(args: &Args, out: &mut dyn Write) -> Result<u8, Error> {
     writeln!(out, "  cd {shown}")?;
     writeln!(out, "{}", explained("cargo test", "run the node under many seeds"))?;
     writeln!(out, "{}", explained("raftbox run chaos --seed 7 --guest .", "build the node, and watch one run"))?;
-    if !has_cargo() {
+    if !has_cargo(folder) {
         writeln!(out, "\nwarning: there is no `cargo` here. Install Rust first: https://rustup.rs")?;
     }
     Ok(code::WELL)

@@ -21,18 +21,14 @@ pub(crate) fn read_guest(path: &Path) -> Result<Vec<u8>, Error> {
     files::read(&module, "guest")
 }
 
-/// Whether cargo starts. It does not in a current folder that is gone.
-pub(crate) fn has_cargo() -> bool {
-    Command::new("cargo")
-        .arg("--version")
-        .current_dir(std::env::temp_dir())
-        .output()
-        .is_ok_and(|answer| answer.status.success())
+/// Whether cargo starts in a folder, which can select its own toolchain.
+pub(crate) fn has_cargo(folder: &Path) -> bool {
+    Command::new("cargo").arg("--version").current_dir(folder).output().is_ok_and(|answer| answer.status.success())
 }
 
 /// Builds the crate in a folder, and returns the path of its module.
 fn build(folder: &Path) -> Result<PathBuf, String> {
-    if !has_cargo() {
+    if !has_cargo(folder) {
         return Err(
             "this is a crate, and there is no `cargo` to build it; install Rust first: https://rustup.rs".into()
         );

@@ -65,15 +65,6 @@ impl Scenario {
         Ok(())
     }
 
-    /// The warning that a run is too short for its random faults, if it is.
-    pub fn faults_begin_too_late(&self) -> Option<String> {
-        let (from, duration) = (self.faults.from, self.duration);
-        let has_faults = !self.faults.clone().every().is_empty();
-        (has_faults && from >= duration).then(|| {
-            format!("no random faults happen: they begin at {from}, and clients write for {duration} only; use a longer --for")
-        })
-    }
-
     /// Checks whether the nodes and clients of steps under `key` exist.
     ///
     /// # Errors
