@@ -119,6 +119,10 @@ fn shows_elements(entry: &Entry<'_>) -> bool {
     entry.kind == EntryType::Ok && entry.is_read() && matches!(entry.value, Form::List(_) | Form::Set(_))
 }
 
+fn writes_list(entry: &Entry<'_>) -> bool {
+    entry.operation() == "write" && matches!(entry.value, Form::List(_) | Form::Set(_))
+}
+
 /// Returns the names of the operations of a collection. The first one adds an element.
 fn operations(model: Model) -> &'static [&'static str] {
     match model {
@@ -132,6 +136,8 @@ fn operations(model: Model) -> &'static [&'static str] {
 
 /// Rewrites the entries of collections. `has_lists`: whether transactions append.
 pub(super) fn rewrite(entries: &mut [Entry<'_>], pairs: &[Pair], has_lists: bool) -> Result<Collections, Mistake> {
+    // If registers hold lists, the answer to a read does not show that its key is a set.
+    let holds_lists = entries.iter().any(writes_list);
     let (mut found, has_elements) = (Collections::default(), has_lists || entries.iter().any(shows_elements));
     let has = |model| entries.iter().any(|entry| operations(model).contains(&&*entry.f));
     if !has_elements && !has(Model::Queue) && !has(Model::Lock) {
@@ -143,7 +149,7 @@ pub(super) fn rewrite(entries: &mut [Entry<'_>], pairs: &[Pair], has_lists: bool
     for group in keys.chunk_by(|one, next| one.0 == next.0) {
         let ((key, first), pairs) = (&group[0], &Vec::from_iter(group.iter().map(|(_, pair)| *pair)));
         let mut collection = Collection { key: entries[first.asked].key.as_ref().map(text), entries, pairs };
-        let Some(model) = collection.model(has_elements)? else { continue };
+        let Some(model) = collection.model(has_elements, holds_lists)? else { continue };
         pairs.iter().for_each(|pair| found.models[pair.asked] = model);
         let is_observed = if model == Model::Lock {
             collection.lock()?;
@@ -187,7 +193,7 @@ struct Collection<'a, 'b> {
 
 impl<'a> Collection<'a, '_> {
     /// Returns the model; `None` for a register. `has_elements`: whether the history has sets or lists.
-    fn model(&self, has_elements: bool) -> Result<Option<Model>, Mistake> {
+    fn model(&self, has_elements: bool, holds_lists: bool) -> Result<Option<Model>, Mistake> {
         let requests = || self.pairs.iter().map(|pair| &self.entries[pair.asked]);
         let answers = || self.pairs.iter().filter_map(|pair| Some((pair, self.answer(*pair)?)));
         let has = |names: &[&str]| requests().any(|request| names.contains(&&*request.f));
@@ -200,6 +206,7 @@ impl<'a> Collection<'a, '_> {
             () if has(operations(Model::Lock)) => Model::Lock,
             () if has(operations(Model::Queue)) => Model::Queue,
             () if has(&["write", "put", "cas"]) => return Ok(None),
+            () if holds_lists && !has(&["add", "append"]) => return Ok(None),
             () if answers().any(|(_, answer)| shows_elements(answer)) => growing,
             () if has_elements && foreign(growing).is_none() && answers().all(is_silent) => growing,
             () => return Ok(None),

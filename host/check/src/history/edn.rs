@@ -130,11 +130,11 @@ pub fn is_written_by_raftbox(text: &str) -> bool {
 /// Reads a single value, such as the first one of each key. `nil` means no value, and a text needs no quotes.
 ///
 /// # Errors
-/// If the value is a collection.
+/// None: each text is a value.
 pub fn value(text: &str) -> Result<Option<Vec<u8>>, String> {
     let mut reader = form::Reader::new(text, form::Syntax::Edn);
     match reader.read() {
-        Ok(Some(form)) if reader.peek().is_none() => pairing::held(&form),
+        Ok(Some(form)) if reader.peek().is_none() => Ok(pairing::held(&form)),
         _ => Ok(Some(text.as_bytes().to_vec())),
     }
 }

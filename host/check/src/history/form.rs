@@ -5,6 +5,7 @@
 //! nested too deeply.
 
 use super::edn::Mistake;
+use raftbox_event::sorted::SharedSort as _;
 use std::borrow::Cow;
 use std::fmt;
 
@@ -390,6 +391,29 @@ const SHOWN: usize = 60;
 impl Form<'_> {
     pub(super) fn text(text: impl Into<String>) -> Self {
         Self::Text(Cow::Owned(text.into()))
+    }
+
+    pub(super) fn is_collection(&self) -> bool {
+        matches!(self, Self::List(_) | Self::Set(_) | Self::Map(_))
+    }
+
+    /// Returns the value with its fields and the elements of its sets in order. Texts that are numbers become numbers.
+    pub(super) fn normal(&self) -> Self {
+        let sorted = |mut forms: Vec<Self>| {
+            forms.shared_sort();
+            forms
+        };
+        match self {
+            Self::Text(text) if number(text).as_deref() == Some(text) => Self::Number(text.clone()),
+            Self::List(forms) => Self::List(forms.iter().map(Self::normal).collect()),
+            Self::Set(forms) => Self::Set(sorted(forms.iter().map(Self::normal).collect())),
+            Self::Map(pairs) => {
+                let mut pairs = Vec::from_iter(pairs.iter().map(|(name, value)| (name.normal(), value.normal())));
+                pairs.shared_sort();
+                Self::Map(pairs)
+            }
+            _ => self.clone(),
+        }
     }
 
     /// The name in a keyword or a text.

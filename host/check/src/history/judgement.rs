@@ -203,8 +203,22 @@ fn own_value(history: &History, failed: &[Operation], first: &[(&[u8], &[u8])]) 
             written.insert(place);
         }
     }
-    let (key, value) = first[*written.first()?];
+    let (key, value) = written.first().map(|place| first[*place]).or_else(|| of_another_key(history, failed, first))?;
     Some(Doubt::OwnValue { key: key.to_vec(), value: value.to_vec() })
+}
+
+/// Returns the first key that needs a first value which the history writes to another key. That means nothing if clients repeat values.
+fn of_another_key<'a>(
+    history: &History,
+    failed: &[Operation],
+    first: &[(&'a [u8], &'a [u8])],
+) -> Option<(&'a [u8], &'a [u8])> {
+    let mut written = BTreeSet::new();
+    let is_unique = history.operations.iter().chain(failed).all(|operation| match &operation.call {
+        Call::Put(new) | Call::CompareAndSet(_, new) => written.insert(new.as_slice()),
+        _ => true,
+    });
+    first.iter().copied().find(|(_, value)| is_unique && written.contains(value))
 }
 
 /// Returns why no answer of a history could be wrong; `None` if one could. `keys`: the keys, if their first values are
@@ -321,7 +335,9 @@ mod tests {
         let own = |value: &str| Some(Doubt::OwnValue { key: b"x".into(), value: value.into() });
         let reads = [get("x", "3"), get("x", "3")];
         assert_eq!(judged(&reads, &[write("4")], &Initial::Unknown), None);
-        assert_eq!(judged(&reads, &[("y", Call::Put(b"3".into()))], &Initial::Unknown), None);
+        let elsewhere = [("y", Call::Put(b"3".into())), ("z", Call::Put(b"3".into()))];
+        assert_eq!(judged(&reads, &elsewhere[..1], &Initial::Unknown), own("3"));
+        assert_eq!(judged(&reads, &elsewhere, &Initial::Unknown), None, "the clients repeat their values");
         assert_eq!(judged(&reads, &[write("3")], &Initial::Unknown), own("3"));
         assert_eq!(judged(&reads, &[write("3")], &Initial::Value(b"3".into())), None);
         // A value is read before it is written.

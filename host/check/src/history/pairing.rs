@@ -9,6 +9,8 @@ use std::collections::BTreeMap;
 
 pub(super) const KNOWN: &str = "read, get, write, put, cas, append, delete, increment, add, decrement, enqueue, dequeue, drain, acquire, release, txn";
 
+const PAIR_AS_VALUE: &str = "if such a pair is a value, give each entry the field key";
+
 /// An operation, by the places of its entries from 0.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) struct Pair {
@@ -32,7 +34,9 @@ pub(super) fn pairs(entries: &mut [Entry<'_>], left_out: &mut LeftOut) -> Result
         let (Entry { process, f, .. }, wrong) = (entry, |what| Err(entry.mistake(what)));
         if entry.kind == EntryType::Invoke {
             if has_pairs && entry.key.is_none() {
-                return wrong(format!("this :{f} has no key, but other entries have one: [key value]"));
+                return wrong(format!(
+                    "this :{f} has no key, but other entries have one: [key value]; {PAIR_AS_VALUE}"
+                ));
             } else if waiting.insert(process, pairs.len()).is_some() {
                 return wrong(format!("{process} starts an operation before its last one is answered"));
             }
@@ -130,23 +134,18 @@ pub(super) fn drop_echoes(operations: &mut [Operation], left_out: &mut LeftOut) 
     }
 }
 
-/// The text that a store has for a value: numbers and texts that look alike are equal.
+/// The text that a store has for a value: numbers and texts that look alike are equal, and so are objects with their fields in any order.
 pub(super) fn text(form: &Form<'_>) -> String {
     match form {
         Form::Text(text) | Form::Number(text) => String::from(&**text),
+        Form::List(_) | Form::Set(_) | Form::Map(_) => form.normal().to_string(),
         _ => form.to_string(),
     }
 }
 
 /// A value, or nothing.
-pub(super) fn held(form: &Form<'_>) -> Result<Option<Vec<u8>>, String> {
-    match form {
-        Form::Nil => Ok(None),
-        Form::List(_) | Form::Set(_) | Form::Map(_) => {
-            Err(format!("expected a number, a text or a word, but found a collection: {}", form.shown()))
-        }
-        _ => Ok(Some(text(form).into_bytes())),
-    }
+pub(super) fn held(form: &Form<'_>) -> Option<Vec<u8>> {
+    (*form != Form::Nil).then(|| text(form).into_bytes())
 }
 
 fn number(form: &Form<'_>) -> Option<i64> {
@@ -158,7 +157,7 @@ fn number(form: &Form<'_>) -> Option<i64> {
 }
 
 fn call(f: &str, value: &Form<'_>) -> Result<Call, String> {
-    let some = |value: &Form<'_>| held(value)?.ok_or_else(|| format!("this :{f} has no value"));
+    let some = |value: &Form<'_>| held(value).ok_or_else(|| format!("this :{f} has no value"));
     let amount = |value: &Form<'_>| {
         number(value)
             .ok_or_else(|| format!("expected a whole number as the value of :{f}, but found {}", value.shown()))
@@ -166,10 +165,13 @@ fn call(f: &str, value: &Form<'_>) -> Result<Call, String> {
     Ok(match f {
         "read" | "get" => Call::Get,
         "write" | "put" => Call::Put(some(value)?),
+        "append" if value.is_collection() => {
+            return Err(format!("expected a text as the value of :append, but found {}", value.shown()));
+        }
         "append" => Call::Append(some(value)?),
         "delete" => Call::Delete,
         "cas" => match value {
-            Form::List(pair) if pair.len() == 2 => Call::CompareAndSet(held(&pair[0])?, some(&pair[1])?),
+            Form::List(pair) if pair.len() == 2 => Call::CompareAndSet(held(&pair[0]), some(&pair[1])?),
             _ => {
                 return Err(format!(
                     "expected a pair as the value of :cas, for example [1 2], but found {}",
@@ -185,7 +187,7 @@ fn call(f: &str, value: &Form<'_>) -> Result<Call, String> {
 
 fn answer(call: &Call, request: &Entry<'_>, end: &Entry<'_>) -> Result<Answer, Mistake> {
     Ok(match (call, &end.value, number(&end.value)) {
-        (Call::Get, value, _) => Answer::Value(held(value).map_err(|what| end.mistake(what))?),
+        (Call::Get, value, _) => Answer::Value(held(value)),
         (Call::CompareAndSet(..), Form::Word("false"), _) => Answer::Swapped(false),
         (Call::CompareAndSet(_, new), value, _) if text(value).as_bytes() == new => Answer::Swapped(true),
         (Call::CompareAndSet(..), ..) => end.confirms(request).map(|()| Answer::Swapped(true))?,

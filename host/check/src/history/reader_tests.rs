@@ -71,6 +71,9 @@ fn answers_in_other_forms_are_judged() {
     for (start, right, wrong) in [
         ("write 1 = \"Ok\"", "cas [2 3] = false", "cas [1 3] = false"),
         (r#"write "\udc80" = nil"#, r#"read = "\udc80""#, r#"read = "\udc81""#),
+        (r#"write {:a 1 :b [2 3]} = nil"#, r#"read = {:b ["2" 3] :a 1}"#, "read = {:a 1 :b [3 2]}"),
+        ("write [1 2 3] = nil; cas [[1 2 3] #{4 5}] = nil", "read = #{5 4}", "read = [1 2 3]"),
+        ("read nil, :key b = [7]; write [1 2], :key a = nil", "read nil, :key a = [1 2]", "read nil, :key a = [1]"),
         ("write 1 = nil", "add 2 = \"3\"", "add 2 = \"4\""),
         ("txn [[:w 1 5]] = [[:w 1 5]]", "txn [[:r 1 nil]] = [[:r 1 5]]", "txn [[:r 1 nil]] = [[:r 1 4]]"),
     ] {
