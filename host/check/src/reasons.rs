@@ -133,6 +133,11 @@ pub fn last_line(output: &str) -> Option<String> {
 /// Says whether a line of a source file only logs. Returns `None` if the file is not known.
 pub type IsLog<'a> = &'a dyn Fn(&str, usize) -> Option<bool>;
 
+/// Whether the output of a Go program reports a failed test.
+pub(crate) fn has_failed_test(output: &str) -> bool {
+    output.lines().any(|line| line.starts_with("--- FAIL: "))
+}
+
 /// Returns the failed tests in the output of a Go test, in order, each with its error. Subtests belong to their test.
 #[must_use]
 pub fn failed_tests(output: &str, is_log: IsLog<'_>) -> Vec<(String, String)> {
@@ -151,6 +156,7 @@ pub fn failed_tests(output: &str, is_log: IsLog<'_>) -> Vec<(String, String)> {
         let own = &lines[start.unwrap_or(from)..end];
         let has_panicked = lines.get(end).is_some_and(|line| begins_crash(line));
         let message = crash.clone().filter(|_| has_panicked).or_else(|| error(own, is_log)).or_else(|| crash.clone());
+        let message = wrong_output(&lines[end..]).or(message);
         failed.push((test.to_owned(), message.unwrap_or_else(|| "it failed".into())));
         from = end;
     }
@@ -164,6 +170,15 @@ pub fn failed_tests(output: &str, is_log: IsLog<'_>) -> Vec<(String, String)> {
     let crash = crash.filter(is_new);
     failed.extend(crash.map(|crash| (test.to_owned(), crash)));
     failed
+}
+
+/// Describes the output of an example, which Go prints after its result.
+fn wrong_output(lines: &[&str]) -> Option<String> {
+    let rest = lines.strip_prefix(&["got:"])?;
+    let (got, rest) = rest.split_at(rest.iter().position(|line| ["want:", "want (unordered):"].contains(line))?);
+    let is_wanted = |line: &&&str| !["FAIL", "--- ", "=== "].iter().any(|start| line.starts_with(start));
+    let want = Vec::from_iter(rest[1..].iter().take_while(is_wanted).copied());
+    Some(short(&format!("it printed {:?}, and expects {:?}", got.join("\n").trim(), want.join("\n").trim())))
 }
 
 /// Returns the error among the lines of a test. Go prints errors and log lines alike, so without the sources it is the last message.
@@ -222,6 +237,8 @@ mod tests {
         let output =
             "one\nFatal: two leaders\n--- FAIL: TestA (0.00s)\n    a_test.go:3: log\n--- FAIL: TestB (0.00s)\nFAIL\n";
         assert_eq!(failed(output), ["TestA: Fatal: two leaders", "TestB: it failed"]);
+        let example = "--- FAIL: Example (0.00s)\ngot:\n1\n2\nwant:\n1\nFAIL\n";
+        assert_eq!(failed(example), [r#"Example: it printed "1\n2", and expects "1""#]);
         assert_eq!(last_line("a\n2000/01/01 00:00:00.5 no 1/2\n\n").unwrap(), "no 1/2");
     }
 

@@ -32,9 +32,13 @@ fn events(node: NodeId, step: &str) -> Vec<Event<'_>> {
     vec![Event::Cause(cause)]
 }
 
-/// Runs two servers and a client. A step belongs to S1 unless it begins with `S2 `, and `wait` takes two seconds.
+/// Runs two servers and a client. A step belongs to S1 unless it begins with `S2 ` or `C1 `, and `wait` takes two seconds.
 fn run(mut programs: Programs, script: &str) -> Programs {
-    let steps = script.split("; ").map(|step| step.strip_prefix("S2 ").map_or((1, step), |step| (2, step)));
+    let steps = script.split("; ").map(|step| match step.split_once(' ') {
+        Some(("S2", step)) => (2, step),
+        Some(("C1", step)) => (SERVERS_MAX + 1, step),
+        _ => (1, step),
+    });
     let all =
         [1, 2, SERVERS_MAX + 1].map(|node| (node, "boot")).into_iter().chain(steps).chain([(SERVERS_MAX + 1, "done")]);
     let mut at = 0;
@@ -155,6 +159,8 @@ fn replicas_are_compared_within_their_group() {
             ("applied 1 a; S2 applied 1 a", "held"),
             ("applied 1 sum a; applied 2 sum b; S2 applied 1 sum c", "unobserved"),
             ("applied 1 a; boot; applied 1 a", "held"),
+            ("applied 1 n=1,crc=a; S2 applied 1 n=1,crc=b", "unknown"),
+            ("applied 1 n=1,crc=a, S1; S2 applied 1 n=1,crc=a; S2 applied 1 n=1,crc=a)", "held"),
             (&long, "violated"),
         ],
     );
@@ -163,6 +169,25 @@ fn replicas_are_compared_within_their_group() {
     assert_eq!([result(&apart, safety), result(&apart, MEMBER_CATCHES_UP)], ["unobserved", "held"]);
     let silent = |group| result(&run(cluster(&[1], ["", group]), "applied 1 a"), MEMBER_CATCHES_UP);
     assert_eq!([silent(""), silent("proxy")], ["unknown", "held"]);
+}
+
+#[test]
+fn the_state_of_one_replica_is_no_comparison() {
+    let judged = |members: &[NodeId]| {
+        let progress = Progress::new(Vec::new(), true, members.into()).with_groups(vec![String::new(); 2]);
+        let replies = members.iter().map(|&server| format!("C1 {}", ClientLine::State { server, state: "7f".into() }));
+        let programs = cluster(members, ["", ""]).with_replicas(progress, None);
+        result(&run(programs, &Vec::from_iter(replies).join("; ")), MEMBER_CATCHES_UP)
+    };
+    assert_eq!([judged(&[1]), judged(&[1, 2])], ["unobserved", "held"]);
+}
+
+#[test]
+fn a_failed_test_of_a_client_counts_whatever_its_exit_code() {
+    check(
+        PROGRAMS,
+        &[("C1 --- FAIL: TestA (0.00s)", "violated"), ("C1 --- PASS: TestA (0.00s); C1 panic: no", "held")],
+    );
 }
 
 #[test]

@@ -172,6 +172,8 @@ impl Exits {
     fn is_expected(&self, node: NodeId, ending: Ending) -> bool {
         let is_needed = node <= SERVERS_MAX && (self.starts.restarts(node) || self.running_clients().next().is_some());
         match self.running[&node].signalled {
+            // `TestMain` can drop the result of the tests.
+            _ if node > SERVERS_MAX && reasons::has_failed_test(&self.running[&node].output) => false,
             Some(code) => [Ending::Code(0), Ending::Code(code)].contains(&ending),
             None => ending == Ending::Code(0) && !is_needed,
         }

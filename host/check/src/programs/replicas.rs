@@ -15,11 +15,22 @@ use std::ops::Range;
 /// The most characters of a server's state in a violation.
 const STATE_MAX: usize = 60;
 
+/// The first report of an index.
+#[derive(Clone, Debug)]
+struct FirstHash {
+    node: NodeId,
+    event: u64,
+    hash: String,
+    after_hash: String,
+}
+
 #[derive(Clone, Debug, Default)]
 pub(super) struct Replicas {
     pub(super) progress: Progress,
-    /// The first hash of each group and index, with its server and its event.
-    hashes: BTreeMap<(String, u64), (NodeId, u64, String)>,
+    /// The first hash of each group and index.
+    hashes: BTreeMap<(String, u64), FirstHash>,
+    /// Describes the first equal hashes that may be only the starts of different ones.
+    cut_hash: Option<String>,
     /// The event of the last start of each server.
     boots: BTreeMap<NodeId, u64>,
     /// The highest applied index of each server and group, with its time.
@@ -70,13 +81,13 @@ impl Replicas {
         }
         let (node, report) = self.progress.observe(observed.event)?;
         match &report {
-            Report::Applied { group, index, hash } => {
+            Report::Applied { group, index, hash, after_hash } => {
                 let highest = self.advances.entry((node, group.clone())).or_default();
                 if *index > highest.0 {
                     *highest = (*index, observed.at);
                 }
                 if let Some(hash) = hash {
-                    self.applied(observed.moment(), node, group, *index, hash);
+                    self.applied(observed.moment(), node, group, *index, hash, after_hash);
                 }
             }
             Report::Term { group, term } => self.entered(observed.moment(), node, group, *term),
@@ -95,9 +106,15 @@ impl Replicas {
         self.advances.iter().filter(|((server, _), _)| *server == node).map(|(_, (_, at))| *at).min()
     }
 
-    fn applied(&mut self, now: EventRef, node: NodeId, group: &str, index: u64, hash: &str) {
-        let (first, event, known) =
-            self.hashes.entry((group.to_owned(), index)).or_insert_with(|| (node, now.event, hash.to_owned()));
+    fn applied(&mut self, now: EventRef, node: NodeId, group: &str, index: u64, hash: &str, rest: &str) {
+        let new = || FirstHash { node, event: now.event, hash: hash.into(), after_hash: rest.into() };
+        let FirstHash { node: first, event, hash: known, after_hash } =
+            self.hashes.entry((group.to_owned(), index)).or_insert_with(new);
+        if known == hash && after_hash != rest && self.cut_hash.is_none() {
+            let both = format!("S{first} prints {known}{after_hash} and S{node} prints {hash}{rest} for index {index}");
+            let advice = "print the hash as one word, or add the character after it to `log.applied`";
+            self.cut_hash = Some(printable(&format!("{both}, but the hash ends after {hash}; {advice}")).into());
+        }
         self.has_compared_hashes |= *first != node || self.boots.get(&node).is_some_and(|boot| *boot > *event);
         if known != hash && self.divergence.is_none() {
             let other = if *first == node { "earlier it".into() } else { format!("S{first}") };
@@ -124,8 +141,9 @@ impl Replicas {
     pub(super) fn rulings(&self, disks: &Disks) -> impl Iterator<Item = Ruling> {
         let divergence = self.divergence.clone().map(|breach| disks.name_loss(breach));
         // A rule can take a fixed word of the line for the hash.
-        let all = Vec::from_iter(self.hashes.values().map(|(.., hash)| hash));
+        let all = Vec::from_iter(self.hashes.values().map(|first| &first.hash));
         let hashes = match all.len() > 1 && all.iter().all(|hash| *hash == all[0]) {
+            _ if let (None, Some(why)) = (&divergence, &self.cut_hash) => Status::Unknown(why.clone()),
             true => status(divergence, false, &format!("other hash than {:?}", all[0])),
             false => status(divergence, self.has_compared_hashes, "index with hashes of two servers"),
         };
@@ -165,7 +183,17 @@ impl Replicas {
             true => self.goal.as_ref().is_some_and(|goal| !goal.is_empty()) && self.advanced(*node).is_some(),
             false => self.progress.states().contains_key(node),
         };
-        Some(status(None, judged.iter().any(has_reported), "running replica after the faults"))
+        // The report of one replica agrees with itself.
+        let is_compared = |node: &NodeId| {
+            let mut peers = self.progress.peers(*node).peekable();
+            has_reported(node) && (peers.peek().is_none() || peers.any(|peer| has_reported(&peer)))
+        };
+        let missing = if judged.iter().any(has_reported) {
+            "report of a second replica"
+        } else {
+            "running replica after the faults"
+        };
+        Some(status(None, judged.iter().any(is_compared), missing))
     }
 
     /// Finds a running server that has not applied all entries of the goal.

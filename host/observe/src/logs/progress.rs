@@ -26,7 +26,7 @@ pub type Goal = BTreeMap<String, u64>;
 #[allow(missing_docs, reason = "the fields are the placeholders of the rule")]
 pub enum Report {
     /// The server has applied the entries up to an index.
-    Applied { group: String, index: u64, hash: Option<String> },
+    Applied { group: String, index: u64, hash: Option<String>, after_hash: String },
     /// The server has this term now.
     Term { group: String, term: u64 },
     /// The server has installed a snapshot of another one.
@@ -76,6 +76,12 @@ impl Progress {
 
     fn group_of(&self, node: NodeId) -> &str {
         self.groups.get(place_of(node)).map_or("", String::as_str)
+    }
+
+    /// Returns the other servers in the Raft group of a server.
+    pub fn peers(&self, node: NodeId) -> impl Iterator<Item = NodeId> {
+        let all = (1..).zip(&self.groups).map(|(other, _)| other);
+        all.filter(move |other| *other != node && self.are_peers(node, *other))
     }
 
     /// Whether the cluster file has two servers in one Raft group.
@@ -166,7 +172,12 @@ impl Progress {
             APPLIED => {
                 let (index, known) = (values.index?, self.applied.entry((group.clone(), node)).or_default());
                 *known = index.max(*known);
-                Report::Applied { group, index, hash: values.hash.map(str::to_owned) }
+                Report::Applied {
+                    group,
+                    index,
+                    hash: values.hash.map(str::to_owned),
+                    after_hash: values.after_hash.into(),
+                }
             }
             _ => Report::Snapshot,
         })
@@ -205,8 +216,17 @@ mod tests {
 
     #[test]
     fn a_line_and_a_reply_have_an_index_and_a_hash() {
-        let applied =
-            |node| Some((node, Report::Applied { group: String::new(), index: 7, hash: Some("a+b=".into()) }));
+        let applied = |node| {
+            Some((
+                node,
+                Report::Applied {
+                    group: String::new(),
+                    index: 7,
+                    hash: Some("a+b=".into()),
+                    after_hash: String::new(),
+                },
+            ))
+        };
         assert_eq!(read("applied {index} {hash}", 1, "12:00 applied 7 a+b=."), applied(1));
         assert_eq!(read("applied {index} {hash}", 1, "applied 7 "), None);
         let reply = ClientLine::State { server: 2, state: r#"{"revision":"7","hash":"a+b="}"#.into() }.to_string();

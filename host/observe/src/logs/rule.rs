@@ -13,6 +13,8 @@ pub(super) struct Values<'a> {
     pub(super) node: Option<&'a str>,
     pub(super) group: Option<&'a str>,
     pub(super) hash: Option<&'a str>,
+    /// The text up to the next space, if the rule ends with a hash and the line does not. It may belong to the hash.
+    pub(super) after_hash: &'a str,
     /// Whether a number is too large, or a hash is no word.
     is_unreadable: bool,
 }
@@ -52,6 +54,10 @@ fn starts<'a>(mut rule: &str, mut text: &'a str, values: &mut Values<'a>) -> Opt
             _ => values.node = Some(word),
         }
         text = &text[word.len()..];
+        if field == "{hash}" && rule.is_empty() {
+            let rest = text.split(|letter: char| letter.is_whitespace() || "\"\\".contains(letter)).next();
+            values.after_hash = rest.unwrap_or_default().trim_end_matches(|letter: char| !letter.is_alphanumeric());
+        }
     }
     Some(text)
 }
