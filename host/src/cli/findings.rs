@@ -283,6 +283,11 @@ impl<'a> Printer<'a> {
         }
         let (failed, ran, name) = (summary.failures.len(), counted(summary.seeds), &self.about.name);
         let rest = reason(summary).map_or_else(|| remark.to_owned(), |reason| format!("; {reason}"));
+        let rest = match summary.skipped_seeds() {
+            // A hunt has them in its title.
+            skipped @ 1.. if !self.is_hunt() => format!("{rest}; {} passed before", counted(skipped)),
+            _ => rest,
+        };
         let (conclusion, scope) = (summary.conclusion(), summary.scope());
         let Sign { mark, style, word } = Sign::of(conclusion);
         let result = match failed {

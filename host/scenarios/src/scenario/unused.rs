@@ -4,7 +4,7 @@ use crate::fact::{Fact, OfNode, Quantity};
 use crate::mistake::WrongKey;
 use crate::step::{Act, Damage};
 use crate::swarm::FAULTS_OF_GUESTS;
-use crate::{OwnFile, PROFILES, ProgramKey, Scenario, Setting};
+use crate::{OwnFile, PROFILES, ProgramKey, Scenario, Setting, Version};
 
 /// The start of a file that `shrink` wrote. Such a file can keep a key whose fault was not needed.
 pub const SHRUNK_MARK: &str = "# It violates ";
@@ -74,6 +74,19 @@ impl Scenario {
         for (place, version) in self.version.iter().enumerate() {
             let why = "a version needs nodes, for example [\"S1\"]";
             unused.add(version.nodes.is_empty(), &format!("version.{place}.nodes"), why);
+            let later = || self.version[place + 1..].iter().filter(|later| later.boot <= version.boot);
+            let is_replaced = |has: &dyn Fn(&Version) -> bool| {
+                version.nodes.iter().all(|node| later().any(|later| later.nodes.contains(node) && has(later)))
+            };
+            let why = "a later [[version]] replaces it on all its nodes; put this table last";
+            for key in version.set.keys() {
+                unused.add(
+                    is_replaced(&|later| later.set.contains_key(key)),
+                    &format!("version.{place}.set.{key}"),
+                    why,
+                );
+            }
+            unused.add(is_replaced(&|later| later.guest.is_some()), &format!("version.{place}.guest"), why);
         }
         let ([_, _, gets, ..], [_, modes @ ..]) = (self.clients.mix, self.clients.reads);
         let why = "clients never read, because the 3rd weight of `mix` is 0";
@@ -146,6 +159,8 @@ mod tests {
             ("expect.no_op = true", "[expect]"),
             (&other("S1"), &other("S2")),
         ];
+        let version = |boot| format!("{{ nodes = ['S1'], boot = {boot}, set.no_op = true }}");
+        let versions = |first, second| format!("version = [{}, {}]", version(first), version(second));
         let of_guests = [
             ("network.queue = '1KiB'", "network = { queue = '1KiB', bandwidth = '1MiB' }"),
             ("network.spike_delay = '1s'", "network = { spike_delay = '1s', spike = 0 }"),
@@ -153,6 +168,7 @@ mod tests {
             ("node.profile = 'chaos'", "node.profile = 'fast'"),
             ("draw.no_op = [true]\nprofile = 'scripted'", "draw.no_op = [true]\nnode.no_op = false"),
             ("version = [{ nodes = [] }]", "version = [{ nodes = ['S1'] }]"),
+            (&versions(2, 1), &versions(1, 2)),
             ("clients.reads = [0, 1, 0, 0]\nclients.mix = [1, 0, 0, 0, 0, 0]", "clients.reads = [0, 1, 0, 0]"),
         ];
         for (head, pairs) in [("program.go = '.'", &of_programs[..]), ("", &of_guests)] {

@@ -137,6 +137,13 @@ impl Summary {
         self.failed.is_empty() && self.conclusion() == Conclusion::Pass
     }
 
+    /// Returns the number of seeds that a ledger has as passed, and that did not run again.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn skipped_seeds(&self) -> u64 {
+        self.skipped.runs
+    }
+
     /// Returns the scope of all seeds, also of those that were skipped.
     #[doc(hidden)]
     #[must_use]
