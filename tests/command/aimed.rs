@@ -16,7 +16,8 @@ fn stories(keys: &str) -> Vec<String> {
     folder.write("c.toml", format!("nodes = 3\nfor = '5s'\nprogram.wasm = 'server.wasm'\n{keys}"));
     let story = |seed| {
         let (said, code) = folder.command(&format!("cluster @c.toml --seeds {seed}"));
-        assert_eq!(code, if first_fault(&said).is_some() { 0 } else { 3 }, "{said}");
+        // The servers send no messages, so a bridge tests nothing.
+        assert_eq!(code, if first_fault(&said).is_some() && !keys.contains("bridge") { 0 } else { 3 }, "{said}");
         said
     };
     (0..6).map(story).collect()

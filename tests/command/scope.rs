@@ -25,6 +25,11 @@ fn a_missing_fault_or_check_is_a_warning_or_no_pass() {
     let alone = "faults.pause = { every = '9999ms', lasts = '1ms' }";
     let rare: &str = &format!("CRASH\n{alone}");
     let crash = |at, node| format!("[[step]]\nat = '{at}'\ndo = 'crash'\nnode = '{node}'\n");
+    let pause = |lasts| {
+        format!(
+            "step = [{{ at = '1s', do = 'pause', node = 'S1' }}, {{ then = '{lasts}', do = 'resume', node = 'S1' }}]"
+        )
+    };
     let other = |keys: &str| format!("program.other = [{{ wasm = 'server.wasm', nodes = ['S3'], {keys} }}]\n");
     let upgrade = |faults| other("boot = 2") + faults;
     let rules = |line| other(&format!("log.leader = '{line}'")) + "program.log.leader = 'ready'";
@@ -55,6 +60,26 @@ fn a_missing_fault_or_check_is_a_warning_or_no_pass() {
         (&(crash("1s", "S1") + &crash("2s", "S1")), 2, 0, "warning: step 2"),
         (&(crash("1s", "S1") + &crash("9s", "S2")), 2, 3, "not tested: step 2"),
         ("step = [{ at = '1s', do = 'wipe', node = 'S1' }]", 1, 3, "S1 is up"),
+        ("step = [{ at = '1s', do = 'isolate', node = 'S1' }, { at = '1s', do = 'heal' }]", 1, 3, "at which it began"),
+        (&pause("0s"), 1, 3, "at which it began"),
+        (&pause("1s"), 3, 0, "ok "),
+        ("step = [{ at = '1s', do = 'isolate', node = 'S1' }]", 1, 0, "warning: step 1"),
+        ("step = [{ at = '1s', do = 'isolate', node = 'S1' }]", 3, 3, "no message used a link"),
+        ("step = [{ at = '1s', do = 'stall', node = 'S1' }]", 3, 3, "no node ever synced"),
+        ("step = [{ at = '1s', do = 'fill', node = 'S1' }]", 3, 3, "no node wrote"),
+        ("faults.partition = { every = '1s', lasts = '1s' }", 3, 3, "no message used a link"),
+        ("faults.jam = { every = '1s', lasts = '1s' }", 3, 3, "no server sent a message"),
+        ("network.loss = '1/2'", 20, 3, "`network.loss` never hit a message"),
+        ("faults.crash = { every = '1s', lasts = '300s', again = '1/2' }", 1, 3, "`lasts` is too long"),
+        ("faults.crash = { every = '1s', lasts = '3ms', again = '1/2' }", 20, 0, "ok "),
+        ("faults.crash = { every = '1s', lasts = '3ms', within_turn = '1/2' }", 20, 3, "never hit a turn"),
+        ("expect.facts = ['commit of S1 = commit of S2']", 1, 3, "needs commits"),
+        ("expect.facts = ['commit of S1 = 5']", 1, 3, "`log.commit`"),
+        ("expect.facts = ['elections <= 1']", 1, 3, "needs roles"),
+        ("expect.facts = ['elections <= 3', 'role of S1 != down']\nprogram.log.leader = 'ready'", 1, 0, "ok "),
+        ("expect.facts = ['term of S1 <= 1']\nprogram.log.leader = 'ready'", 1, 3, "needs terms"),
+        ("expect.facts = ['role of S1 != down']", 1, 0, "ok "),
+        ("step = [{ at = '1s', do = 'isolate', node = 'S1', with = 2 }]", 1, 3, "no node is left"),
         ("program.log.applied = 'applied {index}'", 1, 3, "`log.applied` matches no line"),
         (&upgrade(""), 1, 3, "the upgrade at boot 2 of S3 never ran"),
         (&upgrade("CRASH"), 3, 0, "ok "),
@@ -70,6 +95,21 @@ fn a_missing_fault_or_check_is_a_warning_or_no_pass() {
             "{keys}: expected {code} and {text:?}, but got {actual} and\n{said}"
         );
     }
+}
+
+#[test]
+fn faults_that_meet_messages_and_syncs_leave_no_gap() {
+    let folder = Folder::new();
+    let rates = ["loss", "duplicate", "reorder", "late", "corrupt", "spike"];
+    let steps = ["isolate", "stall", "fill"].map(|verb| format!("{{ at = '500ms', do = '{verb}', node = 'leader' }}"));
+    let head = format!("nodes = 3\nfor = '1s'\nstep = [{}]\n[network]\nspike_delay = '5ms'\n", steps.join(", "));
+    folder.write("a.toml", rates.iter().fold(head, |text, key| format!("{text}{key} = '1/9'\n")));
+    let scope = &folder.json("hunt @a.toml --seeds 0..3")["scope"];
+    assert!(scope["gaps"].as_array().unwrap().is_empty(), "{scope}");
+    assert!(rates.iter().all(|key| scope["rates"][format!("network.{key}")].as_u64() > Some(0)), "{scope}");
+    folder.write("b.toml", "for = '3s'\nfaults.crash = { every = '300ms', lasts = '9ms', within_turn = '1/2' }");
+    let scope = &folder.json("hunt @b.toml --seeds 0..3")["scope"];
+    assert!(scope["rates"]["faults.crash.within_turn"].as_u64() > Some(0), "{scope}");
 }
 
 #[test]

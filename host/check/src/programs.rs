@@ -37,7 +37,7 @@ pub use starts::{STABLE, Starts};
 use crate::assertions::{self, Counts};
 use crate::excuse::{Excuses, Ground};
 use crate::member_catches_up::NAME as MEMBER_CATCHES_UP;
-use crate::{Excuse, Missing, Ruling, Status, election_safety, liveness};
+use crate::{Breach, Excuse, Missing, Ruling, Status, election_safety, liveness};
 use client_checks::ClientChecks;
 use disks::Disks;
 use exits::Exits;
@@ -313,6 +313,20 @@ impl Programs {
             _ => self.leaders.recovery(self.last, self.calm.as_ref()?, self.exits.all_servers_run())?,
         };
         Some(Ruling::new(LIVENESS, status))
+    }
+
+    /// The standstill that would violate liveness if the logs showed that the servers are Raft.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn unjudged_standstill(&self) -> Option<&Breach> {
+        self.majority.as_ref()?.breach().filter(|_| !self.leaders.has_roles)
+    }
+
+    /// Whether any log has named a role, and whether one has named its term.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn knows_roles_and_terms(&self) -> [bool; 2] {
+        [self.leaders.has_roles, self.leaders.has_terms]
     }
 
     fn log_rules_ruling(&self) -> Option<Ruling> {

@@ -113,8 +113,11 @@ impl Expect {
 
     /// Says why the facts do not apply to these nodes, if they do not.
     fn why_not_applicable(&self, facts: &Facts, waited: &[Quantity]) -> Option<String> {
-        let mut asked = waited.iter().copied().chain(self.facts.iter().flat_map(Fact::quantities));
-        let note = asked.find_map(|quantity| facts.lacks(quantity));
+        let asked = || waited.iter().copied().chain(self.facts.iter().flat_map(Fact::quantities));
+        if asked().any(|quantity| facts.lacks_rule(quantity)) {
+            return Some("this needs the rule `log.commit`".into());
+        }
+        let note = asked().find_map(|quantity| facts.lacks(quantity));
         Some(match (note, self.no_op) {
             (_, Some(false)) if facts.has_own_entries() => {
                 "this scenario needs leaders that append no entry of their own (setting `no_op = false`)".to_owned()

@@ -99,6 +99,13 @@ impl Fact {
         [Some(self.subject), other].into_iter().flatten().map(Subject::of_any)
     }
 
+    /// Whether it asks only if a node is down or paused, which needs no report of that node.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn is_about_running(&self) -> bool {
+        matches!(&self.value, Operand::Value(Value::Text(role)) if ["down", "paused", "unknown"].contains(&role.as_str()))
+    }
+
     /// The current value of the quantity, and whether the fact is true.
     #[must_use]
     pub fn ask(&self, facts: &Facts) -> (Value, bool) {

@@ -312,6 +312,10 @@ impl Scheduler {
         &self.script.misses
     }
 
+    pub(crate) fn rates(&self) -> [u64; network::RATES.len()] {
+        self.network.hit
+    }
+
     /// Removes the earliest item from the queue or the alarms.
     #[inline]
     fn earliest(&mut self) -> Option<Due> {

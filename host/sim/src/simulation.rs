@@ -332,6 +332,13 @@ impl<E: Engine<Turn>> Simulation<E> {
         self.scheduler.misses()
     }
 
+    /// The number of messages that each rate of the network has hit.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn rates(&self) -> [u64; crate::scheduler::network::RATES.len()] {
+        self.scheduler.rates()
+    }
+
     /// The time at which the fact `once` of the random faults became true, if it has.
     #[must_use]
     pub fn faults_began(&self) -> Option<Micros> {

@@ -288,7 +288,8 @@ impl Report<'_> {
         let lacks = |gap: &Gap| {
             tells_gaps
                 && (gap.prevents_pass
-                    || matches!(gap.topic, Topic::Fault | Topic::Reached) && gap.demand > Demand::Warning)
+                    || matches!(gap.topic, Topic::Fault | Topic::Rate | Topic::Reached) && gap.demand > Demand::Warning
+                    || gap.topic == Topic::Step && gap.demand == Demand::InFew)
         };
         scope::tell(&self.scope, &lacks, environment, out)?;
         for error in &self.errors {

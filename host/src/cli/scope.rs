@@ -47,7 +47,7 @@ pub(super) fn json(scope: &Scope) -> Value {
     let left_out =
         scope.of(Topic::LeftOut).map(|(name, item)| json!({ "name": name, "count": item.count, "reason": item.why }));
     json!({
-        "faults": counts(Topic::Fault), "steps": counts(Topic::Step), "judged": counts(Topic::Property),
+        "faults": counts(Topic::Fault), "rates": counts(Topic::Rate), "steps": counts(Topic::Step), "judged": counts(Topic::Property),
         "log_rules": counts(Topic::LogRule), "assertions": counts(Topic::Assertion), "reached": counts(Topic::Reached),
         "tests": scope.total(Topic::Test), "excused": Vec::from_iter(excused), "left_out": Vec::from_iter(left_out), "gaps": scope.gaps(),
     })

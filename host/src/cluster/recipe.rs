@@ -281,7 +281,9 @@ impl Recipe {
             pace::fit(&mut built, &paced, warnings)?;
         }
         let lacks_sites = matches!(&built.nodes, Nodes::Programs(servers) if !servers.has_failpoints());
-        built.scope.demand_faults(&built.scenario, OwnFile { text: &text, variant: variant.as_deref() }, lacks_sites);
+        let file = OwnFile { text: &text, variant: variant.as_deref() };
+        built.scope.demand_faults(&built.scenario, file, lacks_sites);
+        built.scope.demand_rates(&built.scenario, file);
         Ok(built)
     }
 }

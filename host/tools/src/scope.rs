@@ -6,14 +6,17 @@
 //! | file | adds |
 //! |---|---|
 //! | `checks` | properties, rules for logs, operations and excuses |
-//! | `faults` | random faults and steps |
+//! | `faults`, `hits` | random faults and steps |
+//! | `rates` | the shares of messages and crashes that a file sets |
 //! | `words` | the text for people |
 
 mod checks;
 mod faults;
+mod hits;
+mod rates;
 mod words;
 
-pub use faults::Hits;
+pub use hits::Hits;
 
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
@@ -25,6 +28,8 @@ use std::fmt;
 pub enum Topic {
     /// A kind of random fault. It counts the faults that had an effect.
     Fault,
+    /// A rate, such as `network.loss`. It counts the messages or crashes that it has hit.
+    Rate,
     /// A step of the scenario. It counts the runs in which it had an effect.
     Step,
     /// A property or the expectations. It counts the runs that judged it.
@@ -233,8 +238,9 @@ impl Scope {
         let no_faults = self.no_faults.as_ref().filter(|_| self.total(Topic::Fault) == Some(0));
         let no_faults = no_faults.and_then(|(demand, why)| gap(Topic::Fault, "faults", *demand, why));
         // An empty shard has no run, and the seeds in an old ledger have no scope.
-        let missing =
-            self.all().filter(|(topic, _, item)| item.count == 0 && (*topic != Topic::Fault || self.runs > 0));
+        let missing = self.all().filter(|(topic, _, item)| {
+            item.count == 0 && (!matches!(topic, Topic::Fault | Topic::Rate) || self.runs > 0)
+        });
         let mut gaps =
             Vec::from_iter(missing.filter_map(|(topic, name, item)| gap(topic, name, item.demand, &item.why)));
         if let Some(all) = no_faults {

@@ -28,6 +28,8 @@ pub(super) struct Leaders {
     second_leader: Option<Breach>,
     /// Whether a log has named a role.
     pub(super) has_roles: bool,
+    /// Whether a line about a role has named a term.
+    pub(super) has_terms: bool,
     /// For each of these groups with roles, whether a server has led it after the faults.
     recovered: BTreeMap<Option<usize>, bool>,
 }
@@ -42,6 +44,7 @@ impl Leaders {
         let reported = self.logs.observe(observed.event);
         if let Some(Reported { node, server, is_only, .. }) = reported {
             self.has_roles |= server.role.is_some();
+            self.has_terms |= server.term > 0;
             if server.role.is_some() {
                 self.recovered.entry(self.group_of.get(place_of(node)).copied()).or_default();
             }

@@ -162,6 +162,14 @@ impl Facts {
         self.notes.lacks(kind).then_some(note)
     }
 
+    /// Whether the nodes are programs, and nothing tells raftbox this quantity. A browser runs no programs.
+    pub(crate) fn lacks_rule(&self, quantity: Quantity) -> bool {
+        let Some(logs) = self.logs.as_ref().filter(|_| !cfg!(target_family = "wasm")) else { return false };
+        matches!(quantity, Quantity::Node(OfNode::Commit, _))
+            && !self.notes.has(kind::COMMIT)
+            && logs.matches().all(|(key, ..)| key != "commit")
+    }
+
     /// An index of a node's log, as facts have it.
     fn count(&self, node: &Node, index: u64) -> u64 {
         if self.only_requested { node.log.requested(index) } else { index }

@@ -87,6 +87,9 @@ impl Scheduler {
         let mut draw = self.draws_damage(node);
         let replicas = self.replicas.as_ref().filter(|_| !cfg!(target_family = "wasm"));
         let named = replicas.and_then(|replicas| replicas.rotting(node, &mut draw));
+        if named.as_ref().is_some_and(Vec::is_empty) {
+            return Err(format!("no file of S{node} with durable bytes matches `disk.rot`"));
+        }
         let mut places = named.unwrap_or_else(|| self.node(node).disk.provable());
         // File systems check their own data.
         places.retain(|(file, _)| self.programs.is_none() || *file != NAMES_FILE);

@@ -23,6 +23,10 @@ struct Link {
     calm: bool,
 }
 
+/// The keys of `[network]` that hit a share of the messages.
+pub const RATES: [&str; 6] =
+    ["network.loss", "network.duplicate", "network.reorder", "network.late", "network.corrupt", "network.spike"];
+
 /// The network's policy and state.
 #[derive(Clone, Debug)]
 pub struct Network {
@@ -31,6 +35,8 @@ pub struct Network {
     nodes: u32,
     clients: u32,
     links: Vec<Link>,
+    /// The number of messages that each of the [`RATES`] has hit.
+    pub(super) hit: [u64; RATES.len()],
 }
 
 impl Network {
@@ -39,7 +45,8 @@ impl Network {
     pub fn new(seed: u64, policy: &raftbox_scenario::Network, nodes: NodeId, clients: ClientId) -> Self {
         let link = Link { up: true, latency: policy.latency.range(), last: 0, sent: 0, busy: 0, calm: false };
         let ends = (nodes + clients) as usize;
-        let mut network = Self { seed, policy: policy.clone(), nodes, clients, links: vec![link; ends * ends] };
+        let (links, hit) = (vec![link; ends * ends], [0; RATES.len()]);
+        let mut network = Self { seed, policy: policy.clone(), nodes, clients, links, hit };
         for special in &policy.link {
             if let Some(link) = network.link(special.from.0, special.to.0) {
                 link.latency = special.latency.range();
@@ -130,12 +137,14 @@ impl Network {
         link.sent = message.n + 1;
         let random = !link.calm;
         let mut arrives = at + draw.within(link.latency);
-        let mut lost = draw.happens(policy.loss) && random || !link.up;
+        let dropped = draw.happens(policy.loss) && random;
+        let mut lost = dropped || !link.up;
         let overtaken = draw.happens(policy.reorder) && random;
         let doubled = draw.happens(policy.duplicate) && random;
         // Later versions draw more. These draws have a generator of their own, so that the older ones stay the same.
         let mut more = Draw::new(self.seed, Concern::Message, [key[0], key[1], !message.n]);
-        if more.happens(policy.spike) && random {
+        let spiked = more.happens(policy.spike) && random;
+        if spiked {
             arrives += more.within(policy.spike_delay.range());
         }
         if policy.bandwidth.0 > 0 {
@@ -162,8 +171,13 @@ impl Network {
             arrives = arrives.max(link.last + 1);
             link.last = arrives;
         }
+        let late = lost && draw.happens(policy.late);
+        // Only the command reports these counts.
+        if !cfg!(target_family = "wasm") {
+            let hit = [dropped, doubled && !lost, overtaken, late, altered.is_some(), spiked];
+            self.hit.iter_mut().zip(hit).for_each(|(count, is_hit)| *count += u64::from(is_hit));
+        }
         if lost {
-            let late = draw.happens(policy.late);
             queue.push(arrives, Item::Lose(message, late));
             if late {
                 queue.push(arrives + draw.within(policy.late_delay.range()), Item::Deliver(message, 0, false));

@@ -215,6 +215,7 @@ impl Scheduler {
 
     fn isolate(&mut self, first: NodeId, with: u32) -> Done {
         let groups = isolated(first, with, self.count());
+        changes(!groups[1].is_empty(), "no node is left on the other side")?;
         changes(self.separate(&groups), "these nodes are already separated")
     }
 

@@ -14,6 +14,7 @@ use raftbox_scenario::plan::Plan;
 use raftbox_scenario::swarm::FAULTS_OF_GUESTS;
 use raftbox_sim::engine::Engine;
 use raftbox_sim::scheduler::fault_schedule;
+use raftbox_sim::scheduler::network::RATES;
 use raftbox_sim::scheduler::script::{IGNORED, Miss, Origin, Remark};
 use raftbox_sim::simulation::Simulation;
 use raftbox_sim::world::turn::Turn;
@@ -63,12 +64,18 @@ pub struct ScriptResults {
     pub misses: Vec<Miss>,
     /// The expectations of the scenario and its steps.
     pub expectations: Expectations,
+    /// The number of messages that each rate of the network has hit.
+    pub rates: [u64; RATES.len()],
 }
 
 impl ScriptResults {
     /// Reads a run that has ended.
     pub fn of<E: Engine<Turn>>(simulation: &Simulation<E>) -> Self {
-        Self { misses: simulation.misses().to_vec(), expectations: simulation.judge_expectations() }
+        Self {
+            misses: simulation.misses().to_vec(),
+            expectations: simulation.judge_expectations(),
+            rates: simulation.rates(),
+        }
     }
 }
 
@@ -223,6 +230,7 @@ impl Tally {
     #[inline]
     #[doc(hidden)]
     pub fn count(&mut self, observed: &Observed<'_>) {
+        self.hits.observe(observed);
         match observed.event {
             Event::Cause(cause) => {
                 match *cause {
@@ -239,7 +247,6 @@ impl Tally {
                     Cause::Lose { message, keep: false } => self.bucket(message).retain(|lost| *lost != message),
                     _ => {}
                 }
-                self.hits.observe(cause);
                 if let Some(name) = Self::name(cause) {
                     self.faults.count(name);
                 }
@@ -353,6 +360,7 @@ impl Tally {
             script.misses.iter().filter(|miss| miss.origin == Origin::Scenario).map(remark),
         ));
         self.recorded.add_script(plan, &script.misses, &self.hits);
+        self.recorded.add_rates(script.rates, &self.hits);
         self.recorded.add_expectations(&script.expectations);
     }
 

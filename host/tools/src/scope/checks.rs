@@ -8,8 +8,10 @@ use raftbox_observe::client_line::etcd::WATCH_REQUEST;
 use raftbox_observe::logs::progress::APPLIED;
 use raftbox_scenario::Scenario;
 use raftbox_scenario::expectation::Expectations;
+use raftbox_scenario::fact::{OfNode, Quantity};
 use raftbox_scenario::judgement::EXPECTATION;
 use raftbox_scenario::plan::Plan;
+use raftbox_scenario::step::Step;
 
 /// The actions of programs that no key asks for.
 const UNASKED: [&str; 3] = ["changes of leader", "snapshots installed", WATCH_REQUEST];
@@ -68,6 +70,11 @@ impl Scope {
                 Item::counted(has_matched.into()).or_else(if is_needed { Demand::Always } else { Demand::InMany }, why);
             self.add(Topic::LogRule, &format!("{key}: {rule}"), item);
         }
+        self.add_facts(scenario, programs);
+        if let Some(breach) = programs.unjudged_standstill() {
+            let why = format_args!("{}; if the servers are Raft, add `log.leader`, and this fails", breach.sentence);
+            self.add(Topic::LeftOut, "liveness during a fault", Item::counted(1).because(why));
+        }
         let has_built_in_client = scenario.programs().any(|(_, program)| program.protocol.is_some());
         for (name, count) in programs.reached() {
             let item = if has_built_in_client && !UNASKED.contains(&name.as_str()) {
@@ -79,6 +86,28 @@ impl Scope {
                 Item::counted(count).or_else(Demand::Warning, format_args!("no seed has reached {name}"))
             };
             self.add(Topic::Reached, &name, item);
+        }
+    }
+
+    /// Adds the lines that the facts of a file need. Without them a fact compares zeros.
+    fn add_facts(&mut self, scenario: &Scenario, programs: &Programs) {
+        let [has_roles, has_terms] = programs.knows_roles_and_terms();
+        let has_commits = programs.rule_matches().any(|(key, _, has_matched)| key == "commit" && has_matched);
+        let expected = scenario.expect.iter().flat_map(|expect| &expect.facts);
+        for fact in expected.chain(scenario.step.iter().flat_map(Step::facts)).chain(&scenario.faults.once) {
+            for quantity in fact.quantities() {
+                let (name, is_known, rule) = match quantity {
+                    Quantity::Node(OfNode::Commit, _) => ("commits", has_commits, "`log.commit`"),
+                    Quantity::Node(OfNode::Term, _) | Quantity::Winner(_) => {
+                        ("terms", has_terms, "`log.leader` with {term}")
+                    }
+                    Quantity::Lines(_) => continue,
+                    _ if fact.is_about_running() => continue,
+                    _ => ("roles", has_roles, "`log.leader`"),
+                };
+                let why = format_args!("the fact \"{fact}\" needs {name}, and no line shows any; add or check {rule}");
+                self.add(Topic::LogRule, name, Item::counted(is_known.into()).or_else(Demand::Always, why));
+            }
         }
     }
 }

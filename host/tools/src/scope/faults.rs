@@ -1,9 +1,8 @@
 //! The part of a scope that only a live run has: the random faults and the steps that had an effect.
 
+use super::hits::{Hits, Idle};
 use super::{Demand, Item, Scope, Topic};
-use raftbox_abi::boundary::status::FULL;
 use raftbox_event::units::Span;
-use raftbox_event::{Cause, Decision, NodeId};
 use raftbox_scenario::plan::Plan;
 use raftbox_scenario::step::{Act, Damage, Name, Syncs};
 use raftbox_scenario::swarm::{FAULTS_OF_GUESTS, mix};
@@ -17,46 +16,6 @@ use std::mem::discriminant;
 const BEYOND_CHAOS: [&str; 7] = ["crash", "after", "terminate", "misdirect", "lie", "wipe", "swap"];
 /// The kinds that need a second node, and whose steps do not notice its absence.
 const DELAYS: [&str; 4] = ["jam", "clog", "swizzle", "slow"];
-
-/// Counts boots, and the faults that wait for a call of a node. Only an event shows that such a fault had an effect.
-#[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub struct Hits {
-    sync_fails: u64,
-    write_fails: u64,
-    full: u64,
-    misdirect: u64,
-    sites: u64,
-    boots: BTreeMap<NodeId, u32>,
-}
-
-impl Hits {
-    /// Processes the next cause.
-    #[inline]
-    pub fn observe(&mut self, cause: &Cause) {
-        match cause {
-            Cause::Boot { node, .. } => *self.boots.entry(*node).or_default() += 1,
-            Cause::Synced { status, .. } if *status != 0 => self.sync_fails += 1,
-            Cause::Decide { decision: Decision::Failed { status: FULL }, .. } => self.full += 1,
-            Cause::Decide { decision: Decision::Failed { .. }, .. } => self.write_fails += 1,
-            Cause::Decide { decision: Decision::Misdirected { .. }, .. } => self.misdirect += 1,
-            Cause::Decide { decision: Decision::Chance { .. }, .. } => self.sites += 1,
-            _ => {}
-        }
-    }
-
-    /// Returns the count of such a kind, and the reason for a count of 0.
-    fn of(&self, kind: &str) -> Option<(u64, &'static str)> {
-        const NO_WRITE: &str = "no node wrote to its disk at such a time";
-        Some(match kind {
-            "sync_fails" => (self.sync_fails, "no node synced its disk at such a time"),
-            "write_fails" => (self.write_fails, NO_WRITE),
-            "full" => (self.full, NO_WRITE),
-            "misdirect" => (self.misdirect, NO_WRITE),
-            "sites" => (self.sites, "no node reached an active fault point"),
-            _ => return None,
-        })
-    }
-}
 
 /// Returns the kinds of random faults that are on, each with its mean interval.
 fn kinds(scenario: &Scenario) -> Vec<(&'static str, Span)> {
@@ -166,8 +125,16 @@ impl Scope {
     /// Adds the random faults and the steps of a live run.
     pub fn add_script(&mut self, plan: &Plan, misses: &[Miss], hits: &Hits) {
         self.add_faults(plan, misses, hits);
-        self.add_steps(&plan.scenario, misses);
+        self.add_steps(&plan.scenario, misses, hits);
         self.add_upgrades(&plan.scenario, hits);
+        if plan.scenario.client.as_ref().is_some_and(|client| client.go_test.is_some()) {
+            let why = "the tests of the client never sent a message; check that they run, and do not skip themselves";
+            self.add(
+                Topic::Reached,
+                "messages of tests",
+                Item::counted(hits.has_requests.into()).or_else(Demand::Always, why),
+            );
+        }
     }
 
     /// Adds the programs and versions that nodes run only from a later boot on.
@@ -213,13 +180,13 @@ impl Scope {
             if kind == "after" {
                 self.add_lines(plan, &struck);
             }
-            let count = match hits.of(kind) {
-                _ if harmless(scenario, kind).is_some() => 0,
-                Some((count, _)) => count,
-                None => struck.len() as u64,
+            let idle = hits.idle_kind(kind).map(|idle| idle.why);
+            let count = match idle.or(harmless(scenario, kind)) {
+                Some(_) => 0,
+                None => hits.count(kind).unwrap_or(struck.len() as u64),
             };
             let miss = drawn.iter().find_map(|place| misses.get(place)).map(|miss| miss.why.as_str());
-            let (demand, why) = match (obstacle(scenario, kind, every), hits.of(kind).map(|(_, why)| why).or(miss)) {
+            let (demand, why) = match (obstacle(scenario, kind, every), idle.or(miss)) {
                 (Some(why), _) => (Demand::Always, why),
                 _ if kind == "after" && !drawn.is_empty() => {
                     (Demand::InFew, "no server printed any of its `lines` while it waited; check their text".into())
@@ -241,7 +208,9 @@ impl Scope {
                 kind,
                 Item::counted(count).or_else(if is_named { demand } else { Demand::Optional }, &why),
             );
-            is_bad_luck |= demand == Demand::InMany && kind != "sites";
+            // A short cut can miss the messages of one seed.
+            is_bad_luck |=
+                demand == Demand::InMany && kind != "sites" || demand == Demand::InFew && hits.missed_traffic(kind);
             first_reason.get_or_insert(why);
         }
         if let (Some(0), Some(why)) = (self.total(Topic::Fault), first_reason) {
@@ -252,27 +221,32 @@ impl Scope {
     }
 
     /// Adds the steps of a scenario. Its faults must happen, unless it has expectations, which check its course.
-    fn add_steps(&mut self, Scenario { step: steps, expect, .. }: &Scenario, misses: &[Miss]) {
+    fn add_steps(&mut self, Scenario { step: steps, expect, .. }: &Scenario, misses: &[Miss], hits: &Hits) {
         let misses = by_place(misses, Origin::Scenario);
         let performed =
             || steps.iter().enumerate().filter(|(place, _)| !misses.contains_key(place)).map(|(_, step)| &step.act);
         for (place, step) in steps.iter().enumerate() {
             let name = format!("step {}", place + 1);
-            let item = misses.get(&place).map_or(Item::counted(1), |Miss { was_tried, why, .. }| {
-                // An example is the crash of a node that is down already.
-                let is_repeat = *was_tried && performed().any(|other| is_same_verb(other, &step.act));
-                let demand = match step.act {
-                    _ if !is_fault(&step.act) || is_repeat || expect.is_some() => Demand::Warning,
-                    // Whether a turn reaches this point depends on the seed.
-                    Act::Crash(_, Some(_)) if *was_tried => Demand::InMany,
-                    _ => Demand::Always,
-                };
-                Item::counted(0).or_else(
-                    demand,
-                    format_args!("{name} ({step}) never had an effect: {why}; change it, or remove it"),
-                )
-            });
-            self.add(Topic::Step, &name, item);
+            let (demand, why) = match (misses.get(&place), hits.idle_act(&step.act).filter(|_| expect.is_none())) {
+                (Some(Miss { was_tried, why, .. }), _) => {
+                    // An example is the crash of a node that is down already.
+                    let is_repeat = *was_tried && performed().any(|other| is_same_verb(other, &step.act));
+                    let demand = match step.act {
+                        _ if !is_fault(&step.act) || is_repeat || expect.is_some() => Demand::Warning,
+                        // Whether a turn reaches this point depends on the seed.
+                        Act::Crash(_, Some(_)) if *was_tried => Demand::InMany,
+                        _ => Demand::Always,
+                    };
+                    (demand, why.as_str())
+                }
+                (None, Some(Idle { why, is_luck })) => (if is_luck { Demand::InFew } else { Demand::Always }, why),
+                (None, None) => {
+                    self.add(Topic::Step, &name, Item::counted(1));
+                    continue;
+                }
+            };
+            let why = format_args!("{name} ({step}) never had an effect: {why}; change it, or remove it");
+            self.add(Topic::Step, &name, Item::counted(0).or_else(demand, why));
         }
     }
 }

@@ -1,0 +1,134 @@
+//! Finds out from the events of a run whether its faults have met anything: a message, a write or a sync.
+
+use raftbox_abi::boundary::status::FULL;
+use raftbox_event::units::Span;
+use raftbox_event::{Cause, Decision, Effect, Endpoint, Event, Micros, NodeId};
+use raftbox_observe::Observed;
+use raftbox_scenario::step::{Act, Damage, Syncs};
+use std::collections::BTreeMap;
+
+/// The kinds of faults that cut links.
+const CUTS: [&str; 6] = ["partition", "one_way", "deaf", "mute", "flap", "bridge"];
+const NO_WRITE: &str = "no node wrote to its disk at such a time";
+const NO_SYNC: &str = "no node ever synced its disk";
+const UNDONE: &str = "it ended at the time at which it began";
+
+/// The events of a run that faults have caused, or that they need.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct Hits {
+    sync_fails: u64,
+    write_fails: u64,
+    full: u64,
+    misdirect: u64,
+    sites: u64,
+    pub(super) crashes_within_turns: u64,
+    has_synced: bool,
+    /// Whether a client has sent a message.
+    pub(super) has_requests: bool,
+    /// Whether a server has sent a message to a server.
+    has_traffic: bool,
+    /// The links that are cut or were cut for some time, each with the time of its first cut.
+    cuts: BTreeMap<(Endpoint, Endpoint), Micros>,
+    has_blocked: bool,
+    /// The nodes that are paused or were paused for some time, each with the time of its first pause.
+    pauses: BTreeMap<NodeId, Micros>,
+    pub(super) boots: BTreeMap<NodeId, u32>,
+}
+
+/// The reason why faults that began have changed nothing.
+#[derive(Clone, Copy)]
+pub(super) struct Idle {
+    pub(super) why: &'static str,
+    /// Whether another seed could have more luck.
+    pub(super) is_luck: bool,
+}
+
+fn unless(has_met: bool, why: &'static str) -> Option<Idle> {
+    (!has_met).then_some(Idle { why, is_luck: why != UNDONE })
+}
+
+/// Follows the start and the end of a fault. One that ends at once leaves no trace.
+fn follow<K: Ord>(since: &mut BTreeMap<K, Micros>, key: K, begins: bool, at: Micros) {
+    if begins {
+        since.entry(key).or_insert(at);
+    } else if since.get(&key) == Some(&at) {
+        since.remove(&key);
+    }
+}
+
+impl Hits {
+    /// Processes the next event.
+    #[inline]
+    pub fn observe(&mut self, &Observed { at, event, .. }: &Observed<'_>) {
+        match event {
+            Event::Effect(Effect::Sent { message, .. }) => {
+                self.has_traffic |= matches!((message.from, message.to), (Endpoint::Node(_), Endpoint::Node(_)));
+                self.has_requests |= matches!(message.from, Endpoint::Client(_));
+            }
+            Event::Effect(Effect::Sync { .. }) => self.has_synced = true,
+            Event::Effect(_) => {}
+            Event::Cause(cause) => match *cause {
+                Cause::Boot { node, .. } => *self.boots.entry(node).or_default() += 1,
+                Cause::Link { from, to, up } => follow(&mut self.cuts, (from, to), !up, at),
+                Cause::Lose { message, .. } if !self.has_blocked => {
+                    self.has_blocked = self.cuts.contains_key(&(message.from, message.to));
+                }
+                Cause::Pause { node } => follow(&mut self.pauses, node, true, at),
+                Cause::Resume { node } => follow(&mut self.pauses, node, false, at),
+                Cause::Synced { status, .. } if status != 0 => self.sync_fails += 1,
+                Cause::Decide { decision: Decision::Failed { status: FULL }, .. } => self.full += 1,
+                Cause::Decide { decision: Decision::Failed { .. }, .. } => self.write_fails += 1,
+                Cause::Decide { decision: Decision::Misdirected { .. }, .. } => self.misdirect += 1,
+                Cause::Decide { decision: Decision::Crash, .. } => self.crashes_within_turns += 1,
+                Cause::Decide { decision: Decision::Chance { .. }, .. } => self.sites += 1,
+                _ => {}
+            },
+        }
+    }
+
+    /// Returns the count of a kind that waits for a call of a node.
+    pub(super) fn count(&self, kind: &str) -> Option<u64> {
+        Some(match kind {
+            "sync_fails" => self.sync_fails,
+            "write_fails" => self.write_fails,
+            "full" => self.full,
+            "misdirect" => self.misdirect,
+            "sites" => self.sites,
+            _ => return None,
+        })
+    }
+
+    /// Returns the reason why no fault of a kind can have had an effect.
+    pub(super) fn idle_kind(&self, kind: &str) -> Option<Idle> {
+        match kind {
+            _ if CUTS.contains(&kind) => unless(self.has_blocked, "no message used a link while it was cut"),
+            "jam" | "clog" | "swizzle" | "slow" => unless(self.has_traffic, "no server sent a message to another one"),
+            "stall" | "lie" => unless(self.has_synced, NO_SYNC),
+            "sync_fails" => unless(self.sync_fails > 0, "no node synced its disk at such a time"),
+            "sites" => unless(self.sites > 0, "no node reached an active fault point"),
+            _ => unless(self.count(kind) != Some(0), NO_WRITE),
+        }
+    }
+
+    /// Whether a kind cuts links, and the servers had messages that it could have hit.
+    pub(super) fn missed_traffic(&self, kind: &str) -> bool {
+        self.has_traffic && CUTS.contains(&kind)
+    }
+
+    /// Returns the reason why no step with the verb of this one can have had an effect.
+    pub(super) fn idle_act(&self, act: &Act) -> Option<Idle> {
+        match act {
+            Act::Cut(..) | Act::Partition(_) | Act::Isolate(..) => {
+                unless(self.has_blocked || !self.cuts.is_empty(), UNDONE).or(self.idle_kind("partition"))
+            }
+            Act::Pause(_) => unless(!self.pauses.is_empty(), UNDONE),
+            Act::Stall(Syncs::Of(_)) | Act::Disk(_, Damage::Lie(true) | Damage::Slow(Span(1..))) => {
+                self.idle_kind("stall")
+            }
+            Act::Disk(_, Damage::Fill(true)) => self.idle_kind("full"),
+            Act::Disk(_, Damage::FailWrite) => self.idle_kind("write_fails"),
+            Act::Disk(_, Damage::Misdirect) => self.idle_kind("misdirect"),
+            _ => None,
+        }
+    }
+}

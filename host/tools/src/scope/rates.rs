@@ -1,0 +1,40 @@
+//! The rates in a file, which hit a share of the messages or of the crashes.
+
+use super::{Demand, Hits, Item, Scope, Topic};
+use raftbox_event::units::Ratio;
+use raftbox_scenario::{Network, OwnFile, Scenario};
+use raftbox_sim::scheduler::network::RATES;
+
+const WITHIN_TURN: &str = "faults.crash.within_turn";
+const AGAIN: &str = "faults.crash.again";
+
+impl Scope {
+    /// Demands the rates that a file sets.
+    pub fn demand_rates(&mut self, Scenario { network, faults, duration, .. }: &Scenario, file: OwnFile<'_>) {
+        let mut demand = |key: &str, rate: &Ratio, demand, why: &str| {
+            if !rate.is_never() && file.has(key) {
+                self.add(Topic::Rate, key, Item::counted(0).or_else(demand, format_args!("`{key}` never {why}")));
+            }
+        };
+        let Network { loss, duplicate, reorder, late, corrupt, spike, .. } = network;
+        for (key, rate) in RATES.into_iter().zip([loss, duplicate, reorder, late, corrupt, spike]) {
+            demand(key, rate, Demand::InMany, "hit a message; use a higher rate, or remove it");
+        }
+        let Some(crash) = faults.crash.as_ref().filter(|_| faults.without.iter().all(|kind| kind != "crash")) else {
+            return;
+        };
+        demand(WITHIN_TURN, &crash.within_turn, Demand::InMany, "hit a turn; use a higher rate, or remove it");
+        if faults.from.0 + crash.lasts.low.0 >= duration.0 {
+            let why = format!("happens: no node restarts within {duration}, because `lasts` is too long; shorten that");
+            demand(AGAIN, &crash.again, Demand::Always, &why);
+        }
+    }
+
+    /// Adds the hits of each rate in a live run. `messages` has those of the network.
+    pub fn add_rates(&mut self, messages: [u64; RATES.len()], hits: &Hits) {
+        let all = RATES.into_iter().zip(messages).chain([(WITHIN_TURN, hits.crashes_within_turns)]);
+        for (key, count) in all.filter(|(_, count)| *count > 0) {
+            self.add(Topic::Rate, key, Item::counted(count));
+        }
+    }
+}
