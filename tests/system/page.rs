@@ -389,6 +389,23 @@ fn a_link_whose_digest_is_another_says_so() {
 }
 
 #[test]
+fn a_step_without_an_effect_is_counted_beside_the_verdict() {
+    with_page(|page| {
+        let open = |step: &str| {
+            let mut plan = short().plan;
+            plan.scenario.step = vec![toml::from_str(step).unwrap()];
+            page.open(&ShareLink::new(plan, &short().guests[0]).encode());
+            page.click("#sum");
+            page.wait_for("#scope", "judged: ");
+            page.text("#gaps")
+        };
+        open("at = '1ms'\ndo = 'crash'\nnode = 'leader'");
+        page.wait_for("#gaps", "1 fault or check of this scenario never happened");
+        assert_eq!(open("at = '1s'\ndo = 'crash'\nnode = 'S1'"), "");
+    });
+}
+
+#[test]
 fn the_keyboard_reaches_everything_and_everything_has_a_name() {
     with_page(|page| {
         page.text("#digest");

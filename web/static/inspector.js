@@ -17,7 +17,7 @@ import { shape } from "./studio-svg.js";
  * @typedef {{ account(): string, operation(event: bigint): string, output(): string, restarts(node: number): string,
  *   files(event: bigint): string, perfetto(describer: { describe: typeof describe }): string, free(): void }} Inquiry
  * @typedef {{ Inquiry: new (file: Uint8Array, failure: string[], logged: string[]) => Inquiry,
- *   scope(file: Uint8Array, misses: string): string[] }} Gate
+ *   scope(file: Uint8Array, misses: string): { lines: string[], untested: number, free(): void } }} Gate
  * @typedef {{ run: number, subject: number, events: number, gate(): Promise<Gate>, findings(): Promise<Uint8Array | undefined> }} State
  * @typedef {(events: number) => void} Follow
  * @typedef {(element: HTMLElement, state: State) => Promise<Follow | void>} View
@@ -144,15 +144,31 @@ async function files(element, state) {
   };
 }
 
+/** @param {State} state */
+async function readScope(state) {
+  const text = (await state.gate()).scope(shownRun(), misses());
+  const { lines, untested } = text;
+  text.free();
+  return { lines, untested };
+}
+
+/** @type {View} */
+async function gaps(element, state) {
+  const { untested } = await readScope(state);
+  const things = untested === 1 ? "1 fault or check" : `${untested} faults or checks`;
+  element.replaceChildren(...(untested ? [make("p", {}, `${things} of this scenario never happened. See Checks.`)] : []));
+}
+
 /** @type {View} */
 async function scope(element, state) {
-  const lines = (await state.gate()).scope(shownRun(), misses());
+  const { lines } = await readScope(state);
   element.replaceChildren(...(lines.length ? [make("h3", {}, "Scope of this run")] : []), ...lines.map((line) => make("p", {}, line)));
 }
 
 /** @type {Record<string, View>} */
 const VIEWS = {
   account,
+  gaps,
   likelihood,
   operation,
   scope,

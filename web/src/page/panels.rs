@@ -20,6 +20,7 @@ mod story;
 use super::inspector::{failed, inspected};
 use super::state::{Selected, page, session};
 use leptos::prelude::*;
+use raftbox_scenario::Scenario;
 
 /// The panels.
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -75,7 +76,19 @@ fn Sum(panel: RwSignal<Panel>) -> impl IntoView {
         (broken, _, all) => format!("✗ {broken} of {all} checks fail"),
     };
     let fails = move || broken.get().0 > 0;
-    view! { <button type="button" class="sum" id="sum" class:bad=fails on:click=move |_| panel.set(Panel::Checks)>{words}</button> }
+    // The scope needs the second module, and all events once more. So it is only asked for programs, and for steps that no expectation checks.
+    let has_steps = || {
+        let is_unchecked = |scenario: &Scenario| !scenario.step.is_empty() && scenario.expect.is_none();
+        session::with(|session| is_unchecked(&session.header().plan.scenario)).unwrap_or_default()
+    };
+    let may_have_gaps = Memo::new(move |_| {
+        page.run.track();
+        (page.over.get() && !fails() && (page.has_programs.get() || has_steps())).then_some(0)
+    });
+    view! {
+        {inspected("gaps", may_have_gaps)}
+        <button type="button" class="sum" id="sum" class:bad=fails on:click=move |_| panel.set(Panel::Checks)>{words}</button>
+    }
 }
 
 #[component]
