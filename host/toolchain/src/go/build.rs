@@ -134,13 +134,12 @@ impl Toolchain {
                 changed.into_iter().filter(|path| blames(&errors.0, path) && !failed.contains_key(path)),
             );
             if again.is_empty() {
-                let lacks = |need: &&Need| {
-                    errors.0.contains(&format!("undefined: {}.", need.path.rsplit('/').next().unwrap_or_default()))
-                };
-                let Failure(text) = failed
-                    .into_iter()
-                    .find(|(path, _)| errors.0.contains(path))
-                    .map_or(errors.clone(), |(_, first)| first);
+                let undefined_in = |path: &str| format!("undefined: {}.", path.rsplit('/').next().unwrap_or(path));
+                let lacks = |need: &&Need| errors.0.contains(&undefined_in(&need.path));
+                // The files for WASI of a package can lack a name that another package uses.
+                let is_cause = |path: &String| errors.0.contains(path) || errors.0.contains(&undefined_in(path));
+                let Failure(text) =
+                    failed.into_iter().find(|(path, _)| is_cause(path)).map_or(errors.clone(), |(_, first)| first);
                 return Err(Failure(
                     needs.iter().filter(lacks).fold(text, |text, need| format!("{text}\n{}", need.text)),
                 ));
