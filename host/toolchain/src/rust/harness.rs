@@ -99,6 +99,25 @@ fn run_group(
     Ok((one, tests))
 }
 
+/// Splits a group that an early exit has ended. Each test that exits runs alone, and the others stay together.
+fn apart_from_exits<'a>(
+    group: &[&'a str],
+    run: &dyn Fn(&[&str]) -> Result<Outcome, Failure>,
+) -> Result<Vec<Vec<&'a str>>, Failure> {
+    let (mut groups, mut others) = (Vec::new(), Vec::new());
+    for name in group {
+        let (one, tests) = run_group(&[name], run)?;
+        if one.ending == Ending::Exit(0) && tests.iter().all(|test| test.has_passed.is_none()) {
+            groups.push(vec![*name]);
+        } else {
+            others.push(*name);
+        }
+    }
+    // The exit can need several tests.
+    groups.extend(others.chunks(if groups.is_empty() { 1 } else { usize::MAX }).map(<[_]>::to_vec));
+    Ok(groups)
+}
+
 /// Returns the reason why a test has failed, and adds to its output the parts that are missing there.
 fn reason(output: &mut String, ending: &Ending, Settings { mounts, disk, .. }: &Settings) -> String {
     let read = |file: &str| {
@@ -233,14 +252,16 @@ impl Tests {
         let has_reports = settings.environment.iter().any(|(name, _)| name == ASSERTIONS);
         let names = Vec::from_iter(names.iter().map(|(name, _)| name.as_str()));
         let mut left_out = Vec::from_iter(ignored.iter().map(|(name, _)| (Reason::Ignored, name.clone())));
-        let mut groups = Vec::from_iter(names.chunks(if seed % 5 == 2 && !has_reports { usize::MAX } else { 1 }).rev());
+        let size = if seed % 5 == 2 && !has_reports { usize::MAX } else { 1 };
+        let mut groups = Vec::from_iter(names.chunks(size).rev().map(<[_]>::to_vec));
+        let run = |names: &[&str]| run(&self.selecting(settings, names));
         while let Some(group) = groups.pop() {
-            let (mut one, tests) = run_group(group, &|names| run(&self.selecting(settings, names)))?;
+            let (mut one, tests) = run_group(&group, &run)?;
             let (failed_before, ended) =
                 (failures.len(), tests.iter().filter(|test| test.has_passed.is_some()).count());
             let exits_early = one.ending == Ending::Exit(0) && ended < group.len();
             if exits_early && group.len() > 1 {
-                groups.extend(group.chunks(1).rev());
+                groups.extend(apart_from_exits(&group, &run)?.into_iter().rev());
                 continue;
             }
             for Tested { name, has_passed, mut output } in tests {
@@ -311,7 +332,8 @@ mod tests {
                 if name == "exits" {
                     break;
                 }
-                output += &event("ok");
+                let fails = name == "needs_a_fresh_process" && output.contains("passes");
+                output += &event(if fails { "failed" } else { "ok" });
                 code += u32::from(name == "crashes_later");
             }
             Ok(Outcome::new(Ending::Exit(code), output.into(), 0, 0))
@@ -327,6 +349,7 @@ mod tests {
             let left_out = vec![(Reason::Ignored, "ignored".into()), (Reason::EarlyExit, "exits".into())];
             assert_eq!(run(seed, &["exits", "ignored", "passes"]), (0, Census { ran: 1, left_out }));
             assert_eq!(run(seed, &["passes", "crashes_later"]), (1, Census::of(2)));
+            assert_eq!(run(seed, &["exits", "passes", "needs_a_fresh_process"]).0, usize::from(seed == 2));
         }
     }
 
