@@ -72,6 +72,7 @@ fn a_missing_fault_or_check_is_a_warning_or_no_pass() {
         ("network.loss = '1/2'", 20, 3, "`network.loss` never hit a message"),
         ("faults.crash = { every = '1s', lasts = '300s', again = '1/2' }", 1, 3, "`lasts` is too long"),
         ("faults.crash = { every = '1s', lasts = '3ms', again = '1/2' }", 20, 0, "ok "),
+        ("faults.crash = { every = '1s', lasts = '3ms', again = '1/99999' }", 20, 3, "never hit a restart"),
         ("faults.crash = { every = '1s', lasts = '3ms', within_turn = '1/2' }", 20, 3, "never hit a turn"),
         ("expect.facts = ['commit of S1 = commit of S2']", 1, 3, "needs commits"),
         ("expect.facts = ['commit of S1 = 5']", 1, 3, "`log.commit`"),
@@ -132,6 +133,22 @@ fn a_flag_that_drops_the_expectations_says_so() {
     let folder = cluster("expect.facts = ['S1 has printed tock']");
     assert_eq!(folder.command("run @c.toml").1, 1);
     assert!(folder.command("run @c.toml --nodes 2").0.contains("left out: expectations (1)"));
+}
+
+#[test]
+fn a_ledger_skips_no_seed_whose_checks_have_changed() {
+    let folder = Folder::new();
+    let hunt = |elections: u32, flags: &str| {
+        folder.write("a.toml", format!("nodes = 3\nfor = '1s'\nexpect.facts = ['elections >= {elections}']"));
+        let (said, code) = folder.command(&format!("hunt @a.toml --seeds 0..2 {flags}"));
+        (said.contains("2 seeds passed before"), code)
+    };
+    let [plain, twice] = ["--ledger @a.jsonl", "--ledger @a.jsonl --twice"];
+    let results = [hunt(1, plain), hunt(1, plain), hunt(1, twice), hunt(1, plain), hunt(9, plain)];
+    assert_eq!(results, [(false, 0), (true, 0), (false, 0), (true, 0), (false, 1)]);
+    hunt(0, "--ledger @b.jsonl --shard 1/2");
+    hunt(1, "--ledger @c.jsonl --shard 2/2");
+    assert!(folder.command("merge @b.jsonl @c.jsonl").0.contains("different versions"));
 }
 
 #[test]

@@ -439,6 +439,17 @@ mod tests {
     }
 
     #[test]
+    fn a_look_at_the_size_of_a_file_is_a_use() {
+        let (disk, source) = (Disk::default(), PathBuf::from(concat!(env!("CARGO_MANIFEST_DIR"), "/Cargo.toml")));
+        let mut files = Files::new(disk.clone(), 0);
+        files.mount("/file", &source, 0).unwrap();
+        let file = place(&mut files, "/file").inode().unwrap();
+        assert!(disk.take_used().is_empty());
+        files.note_use(file);
+        assert!(disk.take_used().contains(&source));
+    }
+
+    #[test]
     fn a_file_lives_as_long_as_a_name_or_a_descriptor() {
         let mut files = Files::new(Disk::default(), 0);
         let at = place(&mut files, "/file");

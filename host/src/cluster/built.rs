@@ -214,6 +214,7 @@ impl Built {
             tested: if self.scenario.has_programs() { Tested::Programs } else { Tested::Guests },
             scenario: (self.scenario.name.clone(), self.scenario.nodes),
             scope: self.scope.clone(),
+            expectations: Some(ledger::expectations(&self.scenario)),
             ..self.changes.about(tool, &self.name)
         }
     }

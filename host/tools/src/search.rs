@@ -185,7 +185,7 @@ impl<'a> Search<'a> {
         let seeds = seeds.start..seeds.end.max(seeds.start);
         let about = &mut subject.about;
         (about.seeds, about.shard) = (seeds.clone(), (index, shards));
-        (about.has_budget, about.fails_fast) = (budget.is_some(), fail_fast);
+        (about.has_budget, about.fails_fast, about.twice) = (budget.is_some(), fail_fast, Some(twice));
         let (mut book, before) = Book::open(ledger.map(|file| shard::fill(&file, (index, shards))), &subject)?;
         let (again, stop, jobs) = (&before.broke, AtomicBool::new(false), jobs.unwrap_or_else(cores));
         let known: BTreeSet<u64> = before.held.iter().chain(again).copied().collect();

@@ -57,6 +57,7 @@ pub(super) fn put_status(process: &Process, memory: &mut Memory<'_>, inode: Resu
     match inode {
         Ok(id) => {
             let inode = process.kernel.files.inode(id);
+            process.kernel.files.note_use(id);
             put(8, id as u64 + 1);
             put(16, u64::from(type_of(process, id)));
             put(24, inode.names);

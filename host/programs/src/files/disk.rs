@@ -103,7 +103,7 @@ impl Disk {
         Ok(())
     }
 
-    fn note(&self, path: &Path) {
+    pub(super) fn note(&self, path: &Path) {
         self.used.lock().unwrap_or_else(PoisonError::into_inner).insert(path.to_owned());
     }
 
@@ -113,11 +113,15 @@ impl Disk {
         std::mem::take(&mut self.used.lock().unwrap_or_else(PoisonError::into_inner))
     }
 
-    /// Returns the bytes of a file, or the names in a folder. This is no use by a program.
+    /// Returns the bytes of a file, or the names and links in a folder. This is no use by a program.
     #[must_use]
     pub fn content(&self, path: &Path) -> Vec<u8> {
         let disk = Self { source: self.source.clone(), ..Self::default() };
-        [disk.read(path), disk.names(path).join("/").into_bytes()].concat()
+        let with_link = |name: String| match disk.entry(&path.join(&name)).and_then(|entry| entry.link) {
+            Some(target) => format!("{name}\0{target}"),
+            None => name,
+        };
+        [disk.read(path), Vec::from_iter(disk.names(path).into_iter().map(with_link)).join("/").into_bytes()].concat()
     }
 
     fn answer<T: Clone + Default>(

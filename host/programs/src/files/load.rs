@@ -89,6 +89,13 @@ impl Files {
         }
     }
 
+    /// Notes that the program has seen the size of a file, so that its run depends on that file.
+    pub(crate) fn note_use(&self, inode: InodeId) {
+        if let Content::File { source: Some((path, _)), .. } = &self.inodes[inode].content {
+            self.disk.note(path);
+        }
+    }
+
     /// Reads the file of the machine behind a file, if that was not done yet.
     pub(super) fn read(&mut self, inode: InodeId) {
         let Content::File { bytes, source } = &mut self.inodes[inode].content else { return };

@@ -17,10 +17,10 @@
 //! | 3 | the same for guests, programs and tests. A line also has counts, for `raftbox merge` | 0.1.3 |
 //! | 4 | the same. A line also has the key of the cause of each failure, and the scope. A search without a seed has a line too | since 0.1.4 |
 
-use raftbox_scenario::Library;
 use raftbox_scenario::plan::{Header, Plan, sha256};
 use raftbox_scenario::release::RELEASES;
 use raftbox_scenario::released::failures::Broken;
+use raftbox_scenario::{Library, Scenario};
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 use std::collections::{BTreeMap, BTreeSet};
@@ -53,6 +53,15 @@ pub fn name(header: &Header) -> String {
 #[must_use]
 pub fn name_of(plan: &[u8], modules: &str) -> String {
     format!("{}-{}", &sha256(plan)[..16], &sha256(modules.as_bytes())[..16])
+}
+
+/// Returns a hash of all that a scenario expects. Its steps can expect facts and answers.
+#[doc(hidden)]
+#[must_use]
+pub fn expectations(scenario: &Scenario) -> String {
+    let stored = scenario.store();
+    let bytes = serde_json::to_vec(&(&scenario.expect, &stored.step)).expect("every field has a JSON form");
+    sha256(&bytes)[..16].to_owned()
 }
 
 /// Returns the name of the run of a header in format 1.
@@ -189,7 +198,7 @@ impl Before {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use raftbox_scenario::{Scenario, Setting};
+    use raftbox_scenario::Setting;
 
     #[test]
     fn what_broke_with_another_guest_comes_first_and_what_held_is_run_again() {

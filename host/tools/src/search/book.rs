@@ -113,10 +113,11 @@ impl Book {
         let has_changed = |(path, then): (&String, &String)| {
             subject.inputs.as_deref().is_some_and(|inputs| hash(inputs, Path::new(path)) != *then)
         };
-        // The last line of each seed, unless its files have changed.
+        // The last line of each seed, unless its files or its checks have changed.
         let (mut last, mut is_outdated) = (BTreeMap::new(), false);
         for (text, line) in ledger::lines::<Line>(&text).flatten().filter(|(_, line)| line.entry.run == book.run) {
-            is_outdated = is_outdated && line.search.is_none() || line.files.iter().any(has_changed);
+            is_outdated = line.search.as_ref().map_or(is_outdated, |then| !subject.about.accepts(then))
+                || line.files.iter().any(has_changed);
             last.insert(line.entry.seed, (!is_outdated).then_some(text));
         }
         before.held.retain(|seed| last.get(seed) != Some(&None));

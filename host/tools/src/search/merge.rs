@@ -31,6 +31,8 @@ pub fn read<'a>(ledgers: &'a [(String, String)]) -> Result<Vec<Merged<'a>>, Erro
     let mut current: BTreeMap<(String, String), (String, &str)> = BTreeMap::new();
     for (file, text) in ledgers {
         let mut last: BTreeMap<(String, String), (String, About)> = BTreeMap::new();
+        // The seeds of each run in this ledger, with the search that wrote them last.
+        let mut own: BTreeMap<String, (About, BTreeMap<u64, &str>)> = BTreeMap::new();
         for line in lines::<Line>(text) {
             let (text, Line { entry, search, covered, .. }) =
                 line.map_err(|line| match lines::<Line>(text).any(|line| line.is_ok()) {
@@ -38,8 +40,13 @@ pub fn read<'a>(ledgers: &'a [(String, String)]) -> Result<Vec<Merged<'a>>, Erro
                     false => wrong(format!("{file}: this is not a ledger; expected a file that --ledger wrote")),
                 })?;
             let merged = runs.entry(entry.run.clone()).or_default();
+            let (earlier, seeds) = own.entry(entry.run.clone()).or_default();
+            if let Some(about) = &search {
+                seeds.retain(|_, _| about.expects_as(earlier));
+                earlier.clone_from(about);
+            }
             if entry.digest != NO_RUN {
-                merged.lines.insert(entry.seed, text);
+                seeds.insert(entry.seed, text);
             }
             covered.into_iter().for_each(|covered| merged.coverage.merge(&Coverage::of(entry.seed, covered)));
             let Some(about) = search else { continue };
@@ -51,10 +58,13 @@ pub fn read<'a>(ledgers: &'a [(String, String)]) -> Result<Vec<Merged<'a>>, Erro
             let program = if about.tested == Tested::Test { about.name.clone() } else { String::new() };
             last.insert((command, program), (entry.run, about));
         }
+        own.into_iter().for_each(|(run, (_, seeds))| runs.entry(run).or_default().lines.extend(seeds));
         for (command, (run, about)) in last {
+            let has_changed = runs.get(&run).is_some_and(|merged| !merged.about.expects_as(&about));
             for key in [command, (about.scenario.0.clone(), plan_of(&run).to_owned())] {
-                if let Some((_, other)) =
-                    current.insert(key, (run.clone(), file)).filter(|(other, at)| *other != run && at != file)
+                if let Some((_, other)) = current
+                    .insert(key, (run.clone(), file))
+                    .filter(|(other, at)| (*other != run || has_changed) && at != file)
                 {
                     let remedy = "run the shards of the older one again, and build only once, with --pack";
                     return Err(wrong(format!(

@@ -97,6 +97,12 @@ pub struct About {
     pub has_budget: bool,
     /// Whether it stops after a failure.
     pub fails_fast: bool,
+    /// Whether each seed runs twice. Format 3 and older lack this field and the next.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub twice: Option<bool>,
+    /// A hash of the expectations of a scenario, which are no part of the name of its run.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub expectations: Option<String>,
     /// The part of its scope that is known before the first seed.
     #[serde(skip_serializing_if = "Scope::is_empty")]
     pub scope: Scope,
@@ -109,6 +115,15 @@ pub struct About {
 }
 
 impl About {
+    /// Whether the passes of an earlier search with the same run count for this one.
+    pub(super) fn accepts(&self, earlier: &Self) -> bool {
+        (earlier.twice, self.twice) != (Some(false), Some(true)) && self.expects_as(earlier)
+    }
+
+    pub(super) fn expects_as(&self, other: &Self) -> bool {
+        self.expectations.as_ref().zip(other.expectations.as_ref()).is_none_or(|(one, other)| one == other)
+    }
+
     /// Whether a seed belongs to this shard.
     #[must_use]
     pub fn has(&self, seed: u64) -> bool {
