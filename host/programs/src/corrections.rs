@@ -46,13 +46,14 @@ pub(crate) enum Addition {
     OptionalKeepalive,
     /// A Rust program reads the date without moving its clock.
     FreeDate,
-    /// An assertion or an entry of the history needs no newline.
+    /// An assertion or an entry of the history needs no newline, and a panic begins a line.
     UnfinishedLines,
     /// The built-in client sends bursts and wrong old values, watches etcd, and prints errors and counts.
     HarderClient,
     /// The built-in client recognises forms in HTTP, and quoted words in commands of Redis.
     RequestSyntax,
-    /// The built-in client reports unclear replies, demands a free lock, and checks each event of a watch.
+    /// The built-in client reports unclear replies, demands a free lock, checks each event of a watch, tells similar `admin`
+    /// requests apart, and notices a replica that has fallen back.
     CarefulClient,
     /// `{node0}`, `{client}` and `{id}` have values, and a backslash keeps other braces.
     MorePlaceholders,

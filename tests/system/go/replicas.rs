@@ -43,8 +43,10 @@ fn each_bug_is_found_and_the_correct_servers_pass() {
 
 #[test]
 fn a_request_that_never_succeeds_is_reported() {
-    let admin = "admin = [{ request = 'POST /ping/{node}', every = '1s' }, { request = 'POST /typo', every = '1s' }]";
+    let admin = "admin = [{ request = 'POST /ping/{node}', every = '1s' }, { request = 'POST /typo', every = '1s' }, \
+                 { request = 'POST /typo body', every = '999s' }]";
     let (said, code) = run("none", "", &format!("workload = 'none'\n{admin}"));
+    assert!(said.contains("`admin` never sent POST /typo body"), "{said}");
     assert!(
         code == 0 && said.contains("POST /typo never succeeded") && said.contains("reached: POST /ping/{node} "),
         "{said}"

@@ -289,6 +289,16 @@ mod tests {
     }
 
     #[test]
+    fn a_server_that_reports_less_after_a_restart_must_catch_up_again() {
+        let after = |line| {
+            let restart = [(1, 1, "applied 2 b"), (2, 2, "applied 2 b"), (3, 2, ""), (4, 2, line), (20, 1, "hello")];
+            violated(true, &restart)
+        };
+        assert_eq!(after("applied 1 a"), [MEMBER_CATCHES_UP]);
+        assert!(after("applied 2 b").is_empty() && after("silent").is_empty());
+    }
+
+    #[test]
     fn replies_without_a_rule_must_become_equal() {
         let (client, [a1, a2, b2]) = (
             SERVERS_MAX + 1,

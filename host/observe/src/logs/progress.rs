@@ -4,7 +4,7 @@
 
 use super::rule::{fields, find, without_colours};
 use crate::client_line::ClientLine;
-use raftbox_event::{Effect, Event, NodeId, SERVERS_MAX, place_of};
+use raftbox_event::{Cause, Effect, Event, NodeId, SERVERS_MAX, place_of};
 use std::collections::BTreeMap;
 
 /// The keys of these rules in a cluster file.
@@ -46,6 +46,15 @@ pub struct Lag {
     pub wanted: u64,
 }
 
+/// The applied entries of a server in one group.
+#[derive(Clone, Copy, Debug, Default)]
+struct Applied {
+    highest: u64,
+    /// The highest index of its last life with a report. A server with a durable state can be silent after a restart.
+    current: u64,
+    has_restarted: bool,
+}
+
 /// Follows the progress of all servers.
 #[derive(Clone, Debug, Default)]
 pub struct Progress {
@@ -56,7 +65,7 @@ pub struct Progress {
     members: Vec<NodeId>,
     /// The key `group` of each server, or "".
     groups: Vec<String>,
-    applied: BTreeMap<(String, NodeId), u64>,
+    applied: BTreeMap<(String, NodeId), Applied>,
     states: BTreeMap<NodeId, String>,
 }
 
@@ -136,6 +145,9 @@ impl Progress {
 
     /// Processes the next event. Returns the server and the meaning if it is a line that matches a rule.
     pub fn observe(&mut self, event: &Event<'_>) -> Option<(NodeId, Report)> {
+        if let Event::Cause(Cause::Boot { node, .. }) = *event {
+            self.restart(node);
+        }
         let Event::Effect(Effect::Printed { node, line }) = *event else { return None };
         let line = String::from_utf8_lossy(line);
         if node <= SERVERS_MAX {
@@ -145,6 +157,13 @@ impl Progress {
         let Ok(ClientLine::State { server, state }) = line.parse() else { return None };
         let server = self.members.contains(&server).then_some(server)?;
         Some((server, self.read_state(server, &state)?))
+    }
+
+    /// Lets the next report of a server count also if its index is lower.
+    #[doc(hidden)]
+    pub fn restart(&mut self, node: NodeId) {
+        let own = self.applied.iter_mut().filter(|((_, server), _)| *server == node);
+        own.for_each(|(_, applied)| applied.has_restarted = true);
     }
 
     /// Processes the reply of a server to the request for its state.
@@ -171,7 +190,8 @@ impl Progress {
             TERM => Report::Term { group, term: values.term? },
             APPLIED => {
                 let (index, known) = (values.index?, self.applied.entry((group.clone(), node)).or_default());
-                *known = index.max(*known);
+                let current = if known.has_restarted { index } else { index.max(known.current) };
+                *known = Applied { highest: index.max(known.highest), current, has_restarted: false };
                 Report::Applied {
                     group,
                     index,
@@ -187,7 +207,7 @@ impl Progress {
     #[must_use]
     pub fn goal(&self) -> Goal {
         let mut goal = Goal::new();
-        for ((group, _), index) in &self.applied {
+        for ((group, _), Applied { highest: index, .. }) in &self.applied {
             goal.entry(group.clone()).and_modify(|most| *most = (*most).max(*index)).or_insert(*index);
         }
         goal
@@ -197,7 +217,7 @@ impl Progress {
     pub fn lags<'a>(&'a self, goal: &'a Goal) -> impl Iterator<Item = Lag> + 'a {
         goal.iter().flat_map(move |(group, wanted)| {
             (1..=SERVERS_MAX).filter_map(move |node| {
-                let has = self.applied.get(&(group.clone(), node)).copied();
+                let has = self.applied.get(&(group.clone(), node)).map(|applied| applied.current);
                 let is_member = has.is_some() || group == self.group_of(node) && self.members.contains(&node);
                 (is_member && has < Some(*wanted)).then(|| Lag { node, group: group.clone(), has, wanted: *wanted })
             })

@@ -10,6 +10,7 @@ use crate::errno::Answer;
 use crate::process::Process;
 use raftbox_observe::client_line::ClientLine;
 use raftbox_observe::logs::progress::{APPLIED, Goal, Progress};
+use raftbox_scenario::Admin;
 use raftbox_scenario::placeholder::fill_node;
 use std::collections::BTreeSet;
 
@@ -178,7 +179,8 @@ impl Errands {
             Job::Admin(place, refusals) => {
                 let (request, every) = &config.admin[*place];
                 (*refusals, errand.next) = (0, now.saturating_add(pause(&mut self.chance, *every)));
-                let name = Vec::from_iter(request.split_whitespace().take(2)).join(" ");
+                let others = config.admin.iter().filter(|_| config.dialect.version.has(Addition::CarefulClient));
+                let name = Admin::name(request, others.map(|(other, _)| other.as_str()));
                 ClientLine::Request { name, succeeds: is_ok, server, reply: excerpt(text) }
             }
             Job::State if !is_ok => {
@@ -187,6 +189,10 @@ impl Errands {
             }
             Job::State if self.progress.states().get(&server) == Some(&state(text)) => return Ok(()),
             Job::State => {
+                // The client sees no restarts, but the last reply is the true one.
+                if config.dialect.version.has(Addition::CarefulClient) {
+                    self.progress.restart(server);
+                }
                 self.progress.read_state(server, &state(text));
                 ClientLine::State { server, state: state(text) }
             }

@@ -7,7 +7,7 @@ use serde::de::IgnoredAny;
 /// The incomplete last line of the output.
 pub(super) struct Lines {
     line: Vec<u8>,
-    /// Whether a whole assertion or entry ends its line. A crash or the end of the run would lose it otherwise.
+    /// Whether a whole assertion or entry ends its line, and a crash begins one. The checkers would miss them otherwise.
     ends_reports: bool,
     /// Whether such a report has ended the last line, whose newline can still follow.
     owes_newline: bool,
@@ -20,7 +20,9 @@ impl Lines {
 
     /// Adds the bytes of one write. Returns the lines, and the pieces of long lines, that they complete.
     pub(super) fn add(&mut self, bytes: &[u8]) -> Vec<Vec<u8>> {
-        let mut lines = Vec::new();
+        // Go's runtime writes the first words of a crash on their own, also into an unfinished line.
+        let begins_crash = self.ends_reports && [&b"panic: "[..], b"fatal error: "].contains(&bytes);
+        let mut lines = Vec::from_iter(begins_crash.then(|| self.rest()).flatten());
         for byte in bytes {
             let is_owed = std::mem::take(&mut self.owes_newline);
             if *byte != b'\n' {
@@ -51,6 +53,16 @@ fn is_report(line: &str) -> bool {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn a_panic_begins_a_line_and_a_mention_of_one_does_not() {
+        let mut lines = Lines::new(true);
+        let writes = ["stops... ", "panic: ", "full\n", "no ", "panic: ok\n"];
+        assert_eq!(
+            writes.map(|text| lines.add(text.as_bytes())).concat(),
+            [&b"stops... "[..], b"panic: full", b"no panic: ok"]
+        );
+    }
 
     #[test]
     fn a_whole_entry_needs_no_newline_except_on_an_older_machine() {

@@ -49,6 +49,16 @@ pub struct Admin {
     pub every: Span,
 }
 
+impl Admin {
+    /// Returns the name of a request in reports: its first two words, or all if another request begins with those.
+    #[doc(hidden)]
+    pub fn name<'a>(request: &str, mut all: impl Iterator<Item = &'a str>) -> String {
+        let words = |request: &str, count| Vec::from_iter(request.split_whitespace().take(count)).join(" ");
+        let is_ambiguous = all.any(|other| other != request && words(other, 2) == words(request, 2));
+        words(request, if is_ambiguous { usize::MAX } else { 2 })
+    }
+}
+
 /// Whether a request has a method and a path.
 fn has_path(request: &str) -> bool {
     request.split_whitespace().nth(1).is_some_and(|path| path.starts_with('/'))

@@ -132,11 +132,20 @@ pub fn count(plan: &Plan) -> BTreeMap<&'static str, u64> {
     counts
 }
 
+/// The key in [`onsets`] of the crashes that follow a restart at once.
+pub const AGAIN: &str = "faults.crash.again";
+
 /// For each kind in a plan, the steps that do its harm, by their places among the random steps.
 #[must_use]
 pub fn onsets(plan: &Plan) -> BTreeMap<&'static str, Vec<usize>> {
     let mut onsets: BTreeMap<_, Vec<_>> = BTreeMap::new();
-    for (kind, mut steps) in schedule(&mix(&plan.scenario, plan.seed), plan.seed, plan.seed).faults {
+    let mixed = mix(&plan.scenario, plan.seed);
+    let Schedule { faults, steps: all, .. } = schedule(&mixed, plan.seed, plan.seed);
+    for (kind, mut steps) in faults {
+        if matches!(kind, FaultKind::Crash) {
+            let again = steps.clone().skip(1).filter(|place| matches!(all[*place].act, Act::Crash(..)));
+            onsets.entry(AGAIN).or_default().extend(again);
+        }
         // The earlier steps only prepare these faults.
         let onset = match kind {
             FaultKind::After | FaultKind::Replace => steps.nth(1),

@@ -6,12 +6,12 @@ use raftbox_check::{Excuse, LINEARIZABILITY, Ruling};
 use raftbox_observe::client_line::REPLIES;
 use raftbox_observe::client_line::etcd::WATCH_REQUEST;
 use raftbox_observe::logs::progress::APPLIED;
-use raftbox_scenario::Scenario;
 use raftbox_scenario::expectation::Expectations;
 use raftbox_scenario::fact::{OfNode, Quantity};
 use raftbox_scenario::judgement::EXPECTATION;
 use raftbox_scenario::plan::Plan;
 use raftbox_scenario::step::Step;
+use raftbox_scenario::{Admin, Program, Scenario};
 
 /// The actions of programs that no key asks for.
 const UNASKED: [&str; 3] = ["changes of leader", "snapshots installed", WATCH_REQUEST];
@@ -76,6 +76,15 @@ impl Scope {
             self.add(Topic::LeftOut, "liveness during a fault", Item::counted(1).because(why));
         }
         let has_built_in_client = scenario.programs().any(|(_, program)| program.protocol.is_some());
+        for (_, Program { admin, .. }) in scenario.programs() {
+            for Admin { request, .. } in admin {
+                let name = Admin::name(request, admin.iter().map(|other| other.request.as_str()));
+                let why = format_args!("`admin` never sent {name}; use a shorter `every`, or a longer `for`");
+                if !programs.reached().contains_key(&name) {
+                    self.add(Topic::Reached, &name, Item::counted(0).or_else(Demand::InFew, why));
+                }
+            }
+        }
         for (name, count) in programs.reached() {
             let item = if has_built_in_client && !UNASKED.contains(&name.as_str()) {
                 let why = format_args!(

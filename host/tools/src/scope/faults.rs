@@ -7,7 +7,7 @@ use raftbox_scenario::plan::Plan;
 use raftbox_scenario::step::{Act, Damage, Name, Syncs};
 use raftbox_scenario::swarm::{FAULTS_OF_GUESTS, mix};
 use raftbox_scenario::{Faults, OwnFile, Recurring, Scenario, Slows};
-use raftbox_sim::scheduler::fault_schedule;
+use raftbox_sim::scheduler::fault_schedule::{self, AGAIN};
 use raftbox_sim::scheduler::script::{Miss, Origin};
 use std::collections::BTreeMap;
 use std::mem::discriminant;
@@ -168,6 +168,10 @@ impl Scope {
     fn add_faults(&mut self, plan: &Plan, misses: &[Miss], hits: &Hits) {
         let (scenario, onsets, misses) =
             (&plan.scenario, fault_schedule::onsets(plan), by_place(misses, Origin::Chance));
+        let again = onsets.get(AGAIN).into_iter().flatten().filter(|place| !misses.contains_key(place)).count();
+        if again > 0 {
+            self.add(Topic::Rate, AGAIN, Item::counted(again as u64));
+        }
         let (mut first_reason, mut is_bad_luck) = (None, false);
         for (kind, every) in kinds(scenario) {
             // The other kinds of `chaos` need not fit each cluster.

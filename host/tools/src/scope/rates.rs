@@ -3,10 +3,10 @@
 use super::{Demand, Hits, Item, Scope, Topic};
 use raftbox_event::units::Ratio;
 use raftbox_scenario::{Network, OwnFile, Scenario};
+use raftbox_sim::scheduler::fault_schedule::AGAIN;
 use raftbox_sim::scheduler::network::RATES;
 
 const WITHIN_TURN: &str = "faults.crash.within_turn";
-const AGAIN: &str = "faults.crash.again";
 
 impl Scope {
     /// Demands the rates that a file sets.
@@ -24,6 +24,7 @@ impl Scope {
             return;
         };
         demand(WITHIN_TURN, &crash.within_turn, Demand::InMany, "hit a turn; use a higher rate, or remove it");
+        demand(AGAIN, &crash.again, Demand::InMany, "hit a restart; use a higher rate, or remove it");
         if faults.from.0 + crash.lasts.low.0 >= duration.0 {
             let why = format!("happens: no node restarts within {duration}, because `lasts` is too long; shorten that");
             demand(AGAIN, &crash.again, Demand::Always, &why);
