@@ -1,4 +1,4 @@
-//! Runs your servers with partitions and crashes. `tests/programs/register` has such a cluster file.
+//! Runs your servers with faults. `tests/programs/register` has such a cluster file.
 
 fn main() -> Result<(), raftbox::Error> {
     let cluster = raftbox::Cluster::open("cluster.toml")?;
