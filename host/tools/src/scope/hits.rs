@@ -9,6 +9,8 @@ use std::collections::BTreeMap;
 
 /// The kinds of faults that cut links.
 const CUTS: [&str; 6] = ["partition", "one_way", "deaf", "mute", "flap", "bridge"];
+const NOT_BLOCKED: &str = "no message used a link while it was cut";
+const NO_TRAFFIC: &str = "no message used a link while it was cut, and the servers never talk to each other";
 const NO_WRITE: &str = "no node wrote to its disk at such a time";
 const NO_SYNC: &str = "no node ever synced its disk";
 const UNDONE: &str = "it ended at the time at which it began";
@@ -65,7 +67,7 @@ impl Hits {
                 self.has_traffic |= matches!((message.from, message.to), (Endpoint::Node(_), Endpoint::Node(_)));
                 self.has_requests |= matches!(message.from, Endpoint::Client(_));
             }
-            Event::Effect(Effect::Sync { .. }) => self.has_synced = true,
+            Event::Effect(Effect::Sync { .. } | Effect::SyncFile { .. }) => self.has_synced = true,
             Event::Effect(_) => {}
             Event::Cause(cause) => match *cause {
                 Cause::Boot { node, .. } => *self.boots.entry(node).or_default() += 1,
@@ -101,7 +103,8 @@ impl Hits {
     /// Returns the reason why no fault of a kind can have had an effect.
     pub(super) fn idle_kind(&self, kind: &str) -> Option<Idle> {
         match kind {
-            _ if CUTS.contains(&kind) => unless(self.has_blocked, "no message used a link while it was cut"),
+            _ if CUTS.contains(&kind) && self.has_traffic => unless(self.has_blocked, NOT_BLOCKED),
+            _ if CUTS.contains(&kind) => unless(self.has_blocked, NO_TRAFFIC),
             "jam" | "clog" | "swizzle" | "slow" => unless(self.has_traffic, "no server sent a message to another one"),
             "stall" | "lie" => unless(self.has_synced, NO_SYNC),
             "sync_fails" => unless(self.sync_fails > 0, "no node synced its disk at such a time"),
