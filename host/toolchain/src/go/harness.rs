@@ -62,20 +62,41 @@ pub fn selecting(settings: &Settings, pattern: &str) -> Settings {
     own
 }
 
+/// Returns the names in the output of `-test.list`, each once. The program can print too, also without a line break before the first name.
+/// `without_tests` returns its output for a pattern that matches no test.
+fn names_in(listing: &str, without_tests: &dyn Fn() -> Option<String>) -> Option<Vec<String>> {
+    let (mut own, mut names) = (None, Vec::<String>::new());
+    for line in listing.lines() {
+        let start = line.char_indices().map(|(start, _)| start).find(|start| is_name(&line[*start..]));
+        let name = match start {
+            None => continue,
+            Some(0) => line,
+            Some(_) if line.starts_with("Benchmark") => continue,
+            Some(_) if own.get_or_insert_with(without_tests).as_ref()?.lines().any(|printed| printed == line) => {
+                continue;
+            }
+            Some(start) => &line[start..],
+        };
+        if names.iter().all(|known| known != name) {
+            names.push(name.into());
+        }
+    }
+    Some(names)
+}
+
 /// Lists the selected tests, in order. Returns `None` if they must run together, or if the program lists none.
 #[must_use]
 pub fn list(program: &Program, settings: &Settings) -> Option<Vec<Test>> {
     if settings.args.iter().any(|arg| TOGETHER.contains(&arg.split('=').next().unwrap_or(arg))) {
         return None;
     }
-    let names = |pattern: &str| {
+    let listing = |pattern: &str| {
         let mut own = settings.clone();
         own.args.insert(1, format!("-test.list={}", if pattern.is_empty() { "." } else { pattern }));
         let Outcome { ending, output, .. } = program.run(&own, 0, Schedule::USUAL).ok()?;
-        let names =
-            Vec::from_iter(String::from_utf8_lossy(&output).lines().filter(|line| is_name(line)).map(str::to_owned));
-        (ending == Ending::Exit(0)).then_some(names)
+        (ending == Ending::Exit(0)).then(|| String::from_utf8_lossy(&output).into_owned())
     };
+    let names = |pattern: &str| names_in(&listing(pattern)?, &|| listing("^$"));
     let all = alternatives(settings.args.iter().rev().find_map(|arg| arg.strip_prefix(RUN)).unwrap_or_default());
     let joined = |wanted: Option<&str>| {
         let parts = all.iter().filter(|(_, rest)| wanted.is_none_or(|wanted| wanted == *rest));
@@ -142,6 +163,13 @@ mod tests {
         assert_eq!(after_start(""), without(0, Reason::EarlyExit, "TestA"));
         assert_eq!(census("no database\n", "all"), without(0, Reason::EarlyExit, "all"));
         assert_eq!(census("BenchmarkA\nBenchmarkA \t1\t5 ns/op\nPASS\n", "all"), Census::of(1));
+    }
+
+    #[test]
+    fn the_output_of_a_program_hides_no_test_and_adds_none() {
+        let listing = "in TestMain\nloading... TestA\nTestB\nBenchmarkTestC\nTestB\n";
+        let names = names_in(listing, &|| Some("in TestMain\nloading... ".into()));
+        assert_eq!(names.unwrap(), ["TestA", "TestB"]);
     }
 
     #[test]
