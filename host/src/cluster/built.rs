@@ -214,7 +214,7 @@ impl Built {
             tested: if self.scenario.has_programs() { Tested::Programs } else { Tested::Guests },
             scenario: (self.scenario.name.clone(), self.scenario.nodes),
             scope: self.scope.clone(),
-            expectations: Some(ledger::expectations(&self.scenario)),
+            variant: Some(ledger::variant(&self.scenario, &self.scope)),
             ..self.changes.about(tool, &self.name)
         }
     }

@@ -17,6 +17,7 @@
 //! | 3 | the same for guests, programs and tests. A line also has counts, for `raftbox merge` | 0.1.3 |
 //! | 4 | the same. A line also has the key of the cause of each failure, and the scope. A search without a seed has a line too | since 0.1.4 |
 
+use crate::scope::Scope;
 use raftbox_scenario::plan::{Header, Plan, sha256};
 use raftbox_scenario::release::RELEASES;
 use raftbox_scenario::released::failures::Broken;
@@ -55,12 +56,13 @@ pub fn name_of(plan: &[u8], modules: &str) -> String {
     format!("{}-{}", &sha256(plan)[..16], &sha256(modules.as_bytes())[..16])
 }
 
-/// Returns a hash of all that a scenario expects. Its steps can expect facts and answers.
+/// Returns a hash of all that a scenario expects and demands, and of the sources of its `files`. Its steps can expect facts and answers.
 #[doc(hidden)]
 #[must_use]
-pub fn expectations(scenario: &Scenario) -> String {
-    let stored = scenario.store();
-    let bytes = serde_json::to_vec(&(&scenario.expect, &stored.step)).expect("every field has a JSON form");
+pub fn variant(scenario: &Scenario, demanded: &Scope) -> String {
+    let files = Vec::from_iter(scenario.programs().map(|(_, program)| &program.files));
+    let parts = (&scenario.expect, scenario.store().step, demanded, files);
+    let bytes = serde_json::to_vec(&parts).expect("every field has a JSON form");
     sha256(&bytes)[..16].to_owned()
 }
 

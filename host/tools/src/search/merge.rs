@@ -8,6 +8,9 @@ use crate::hunt::coverage::Coverage;
 use crate::hunt::ledger::{NO_RUN, lines, plan_of};
 use std::collections::{BTreeMap, BTreeSet};
 
+/// The name of a run, and the variant of its scenario.
+type Run = (String, Option<String>);
+
 /// The lines of one cluster or test in all ledgers.
 #[derive(Default)]
 pub struct Merged<'a> {
@@ -21,50 +24,67 @@ pub struct Merged<'a> {
     coverage: Coverage,
 }
 
+/// The last search of each command and test program in a ledger.
+type Searches = BTreeMap<(String, String), (Run, About)>;
+
+/// Adds the lines of a ledger to their runs. `assumed` has a variant for the searches without one.
+fn add_ledger<'a>(
+    file: &str,
+    text: &'a str,
+    assumed: &BTreeMap<String, String>,
+    runs: &mut BTreeMap<Run, Merged<'a>>,
+) -> Result<Searches, Error> {
+    let mut last = Searches::new();
+    // The variant of the last search of each run, and the last line of each seed with whether it has failed.
+    let (mut variants, mut own) = (BTreeMap::new(), BTreeMap::new());
+    for line in lines::<Line>(text) {
+        let (text, Line { entry, search, covered, .. }) =
+            line.map_err(|line| match lines::<Line>(text).any(|line| line.is_ok()) {
+                true => wrong(format!("{file}:{line}: this line is not a ledger entry; remove it")),
+                false => wrong(format!("{file}: this is not a ledger; expected a file that --ledger wrote")),
+            })?;
+        if let Some(about) = &search {
+            variants.insert(entry.run.clone(), about.variant.clone());
+        }
+        let variant = variants.get(&entry.run).and_then(Option::as_ref).or(assumed.get(&entry.run));
+        let run = (entry.run.clone(), variant.cloned());
+        let merged = runs.entry(run.clone()).or_default();
+        if entry.digest != NO_RUN {
+            own.insert((run.clone(), entry.seed), (text, !entry.broken.is_empty()));
+        }
+        covered.into_iter().for_each(|covered| merged.coverage.merge(&Coverage::of(entry.seed, covered)));
+        let Some(about) = search else { continue };
+        let command = about.command.as_ref().map_or_else(|| about.name.clone(), |words| words.concat());
+        // One command can run several test programs. A failed build stands for all of them.
+        last.retain(|(other, _), (_, earlier)| *other != command || earlier.build.is_none() && about.build.is_none());
+        let program = if about.tested == Tested::Test { about.name.clone() } else { String::new() };
+        last.insert((command, program), (run, about));
+    }
+    for ((run, seed), (text, has_failed)) in own {
+        // Two machines can have different files, so the pass of one does not undo the failure of the other.
+        let known = runs.entry(run).or_default().lines.entry(seed).or_insert(text);
+        *known = if has_failed { text } else { known };
+    }
+    Ok(last)
+}
+
 /// Reads ledgers, each with its name. Of each command, only the search that a ledger has last counts.
 ///
 /// # Errors
 /// If a line is no entry, or the ledgers have different builds of a plan, or no search at all.
 pub fn read<'a>(ledgers: &'a [(String, String)]) -> Result<Vec<Merged<'a>>, Error> {
-    let mut runs: BTreeMap<String, Merged<'a>> = BTreeMap::new();
+    let mut runs: BTreeMap<Run, Merged<'a>> = BTreeMap::new();
     // The run of each command, and of each plan and name, with a ledger that has it.
-    let mut current: BTreeMap<(String, String), (String, &str)> = BTreeMap::new();
+    let mut current: BTreeMap<(String, String), (Run, &str)> = BTreeMap::new();
+    // Format 3 has no variants. A later search has skipped its seeds, so they belong to that one.
+    let all = ledgers.iter().flat_map(|(_, text)| lines::<Line>(text).flatten());
+    let assumed = BTreeMap::from_iter(all.filter_map(|(_, line)| Some((line.entry.run, line.search?.variant?))));
     for (file, text) in ledgers {
-        let mut last: BTreeMap<(String, String), (String, About)> = BTreeMap::new();
-        // The seeds of each run in this ledger, with the search that wrote them last.
-        let mut own: BTreeMap<String, (About, BTreeMap<u64, &str>)> = BTreeMap::new();
-        for line in lines::<Line>(text) {
-            let (text, Line { entry, search, covered, .. }) =
-                line.map_err(|line| match lines::<Line>(text).any(|line| line.is_ok()) {
-                    true => wrong(format!("{file}:{line}: this line is not a ledger entry; remove it")),
-                    false => wrong(format!("{file}: this is not a ledger; expected a file that --ledger wrote")),
-                })?;
-            let merged = runs.entry(entry.run.clone()).or_default();
-            let (earlier, seeds) = own.entry(entry.run.clone()).or_default();
-            if let Some(about) = &search {
-                seeds.retain(|_, _| about.expects_as(earlier));
-                earlier.clone_from(about);
-            }
-            if entry.digest != NO_RUN {
-                seeds.insert(entry.seed, text);
-            }
-            covered.into_iter().for_each(|covered| merged.coverage.merge(&Coverage::of(entry.seed, covered)));
-            let Some(about) = search else { continue };
-            let command = about.command.as_ref().map_or_else(|| about.name.clone(), |words| words.concat());
-            // One command can run several test programs. A failed build stands for all of them.
-            last.retain(|(other, _), (_, earlier)| {
-                *other != command || earlier.build.is_none() && about.build.is_none()
-            });
-            let program = if about.tested == Tested::Test { about.name.clone() } else { String::new() };
-            last.insert((command, program), (entry.run, about));
-        }
-        own.into_iter().for_each(|(run, (_, seeds))| runs.entry(run).or_default().lines.extend(seeds));
-        for (command, (run, about)) in last {
-            let has_changed = runs.get(&run).is_some_and(|merged| !merged.about.expects_as(&about));
-            for key in [command, (about.scenario.0.clone(), plan_of(&run).to_owned())] {
-                if let Some((_, other)) = current
-                    .insert(key, (run.clone(), file))
-                    .filter(|(other, at)| (*other != run || has_changed) && at != file)
+        for (command, (run, about)) in add_ledger(file, text, &assumed, &mut runs)? {
+            let plan = format!("{}{}", plan_of(&run.0), run.1.as_deref().unwrap_or_default());
+            for key in [command, (about.scenario.0.clone(), plan)] {
+                if let Some((_, other)) =
+                    current.insert(key, (run.clone(), file)).filter(|(other, at)| *other != run && at != file)
                 {
                     let remedy = "run the shards of the older one again, and build only once, with --pack";
                     return Err(wrong(format!(

@@ -100,9 +100,9 @@ pub struct About {
     /// Whether each seed runs twice. Format 3 and older lack this field and the next.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub twice: Option<bool>,
-    /// A hash of the expectations of a scenario, which are no part of the name of its run.
+    /// A hash of the keys of a scenario that decide its result, and are no part of the name of its run.
     #[serde(skip_serializing_if = "Option::is_none")]
-    pub expectations: Option<String>,
+    pub variant: Option<String>,
     /// The part of its scope that is known before the first seed.
     #[serde(skip_serializing_if = "Scope::is_empty")]
     pub scope: Scope,
@@ -117,11 +117,13 @@ pub struct About {
 impl About {
     /// Whether the passes of an earlier search with the same run count for this one.
     pub(super) fn accepts(&self, earlier: &Self) -> bool {
-        (earlier.twice, self.twice) != (Some(false), Some(true)) && self.expects_as(earlier)
+        (earlier.twice, self.twice) != (Some(false), Some(true))
+            && (earlier.variant.is_none() || earlier.variant == self.variant && earlier.folder() == self.folder())
     }
 
-    pub(super) fn expects_as(&self, other: &Self) -> bool {
-        self.expectations.as_ref().zip(other.expectations.as_ref()).is_none_or(|(one, other)| one == other)
+    /// Returns the folder of a file whose programs see its neighbours.
+    fn folder(&self) -> Option<&Path> {
+        Path::new(self.name.trim_start_matches("./")).parent().filter(|_| self.tested == Tested::Programs)
     }
 
     /// Whether a seed belongs to this shard.
