@@ -111,6 +111,10 @@ fn faults_that_meet_messages_and_syncs_leave_no_gap() {
     folder.write("b.toml", "for = '3s'\nfaults.crash = { every = '300ms', lasts = '9ms', within_turn = '1/2' }");
     let scope = &folder.json("hunt @b.toml --seeds 0..3")["scope"];
     assert!(scope["rates"]["faults.crash.within_turn"].as_u64() > Some(0), "{scope}");
+    for (voters, code) in [(1, 3), (3, 0)] {
+        folder.write("c.toml", format!("nodes = 3\nvoters = {voters}\nfor = '2s'\nfaults.transfer.every = '300ms'"));
+        assert_eq!(folder.command("hunt @c.toml --seeds 0..3").1, code, "only a voter can take over");
+    }
 }
 
 #[test]
@@ -149,6 +153,17 @@ fn a_ledger_skips_no_seed_whose_checks_have_changed() {
     hunt(0, "--ledger @b.jsonl --shard 1/2");
     hunt(1, "--ledger @c.jsonl --shard 2/2");
     assert!(folder.command("merge @b.jsonl @c.jsonl").0.contains("different versions"));
+    folder.write("other.toml", "nodes = 3\nfor = '1s'");
+    folder.command("hunt @other.toml --seeds 0..2 --ledger @d.jsonl");
+    assert_eq!(["merge @a.jsonl @d.jsonl", "merge @d.jsonl @a.jsonl"].map(|line| folder.command(line).1), [1, 1]);
+
+    let skips = |source: &str| {
+        let cluster = format!("nodes = 1\nfor = '1s'\nprogram = {{ wasm = 'idle.wasm', files.'/conf' = '{source}' }}");
+        folder.write("e.toml", cluster);
+        folder.command("hunt @e.toml --seeds 0..2 --ledger @e.jsonl").0.contains("2 seeds passed before")
+    };
+    folder.write("idle.wasm", wat::parse_str(format!("(module {HEAD} (func (export \"_start\")))")).unwrap());
+    assert_eq!(["a.toml", "a.toml", "other.toml"].map(skips), [false, true, false]);
 }
 
 #[test]

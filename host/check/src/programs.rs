@@ -322,6 +322,13 @@ impl Programs {
         self.majority.as_ref()?.breach().filter(|_| !self.leaders.has_roles)
     }
 
+    /// The servers that have applied nothing in a Raft group of their peers, each with that group.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn absent_replicas(&self) -> Vec<(NodeId, &str)> {
+        self.replicas.progress.absent().into_iter().collect()
+    }
+
     /// Whether any log has named a role, and whether one has named its term.
     #[doc(hidden)]
     #[must_use]

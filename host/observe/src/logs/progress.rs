@@ -5,7 +5,7 @@
 use super::rule::{fields, find, without_colours};
 use crate::client_line::ClientLine;
 use raftbox_event::{Cause, Effect, Event, NodeId, SERVERS_MAX, place_of};
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 /// The keys of these rules in a cluster file.
 pub const KEYS: [&str; 3] = [APPLIED, SNAPSHOT, TERM];
@@ -213,6 +213,15 @@ impl Progress {
         goal
     }
 
+    /// Returns the servers that have no line for a group in the logs of their peers, each with that group. They may be no members of it.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn absent(&self) -> BTreeSet<(NodeId, &str)> {
+        let named = self.applied.keys().filter(|(group, node)| group != self.group_of(*node));
+        let expected = named.flat_map(|(group, node)| self.peers(*node).map(move |peer| (peer, group.as_str())));
+        expected.filter(|(peer, group)| !self.applied.contains_key(&((*group).to_owned(), *peer))).collect()
+    }
+
     /// Returns the servers that have not reached a goal.
     pub fn lags<'a>(&'a self, goal: &'a Goal) -> impl Iterator<Item = Lag> + 'a {
         goal.iter().flat_map(move |(group, wanted)| {
@@ -257,11 +266,13 @@ mod tests {
 
     #[test]
     fn a_server_lags_only_in_its_own_groups() {
-        let mut progress = Progress::new(vec![(APPLIED, "<{group}> {index}".into())], false, vec![1, 2, 3]);
+        let rules = vec![(APPLIED, "<{group}> {index}".into())];
+        let mut progress = Progress::new(rules, false, vec![1, 2, 3]).with_groups(vec![String::new(); 3]);
         for (node, line) in [(1, "<a> 5"), (2, "<a> 4"), (2, "<a> 1"), (1, "<> 2"), (2, "<> 2")] {
             progress.read(node, line, &KEYS);
         }
         let goal = progress.goal();
         assert_eq!(Vec::from_iter(progress.lags(&goal).map(|lag| (lag.node, lag.has))), [(3, None), (2, Some(4))]);
+        assert_eq!(progress.absent(), [(3, "a")].into());
     }
 }

@@ -3,6 +3,7 @@
 use super::{Demand, Item, Scope, Topic};
 use raftbox_check::programs::{LOG_RULES, Programs};
 use raftbox_check::{Excuse, LINEARIZABILITY, Ruling};
+use raftbox_event::printable;
 use raftbox_observe::client_line::REPLIES;
 use raftbox_observe::client_line::etcd::WATCH_REQUEST;
 use raftbox_observe::logs::progress::APPLIED;
@@ -74,6 +75,10 @@ impl Scope {
         if let Some(breach) = programs.unjudged_standstill() {
             let why = format_args!("{}; if the servers are Raft, add `log.leader`, and this fails", breach.sentence);
             self.add(Topic::LeftOut, "liveness during a fault", Item::counted(1).because(why));
+        }
+        if let all @ [(node, group), ..] = &programs.absent_replicas()[..] {
+            let why = format!("S{node} applied nothing in the group {}, so it counts as no member", printable(group));
+            self.add(Topic::LeftOut, "replicas without a line", Item::counted(all.len() as u64).because(why));
         }
         let has_built_in_client = scenario.programs().any(|(_, program)| program.protocol.is_some());
         for (_, Program { admin, .. }) in scenario.programs() {

@@ -1,11 +1,12 @@
-//! Finds out from the events of a run whether its faults have met anything: a message, a write or a sync.
+//! Finds out from the events of a run whether its faults have met anything: a message, a write, a sync, or a node that accepts a request.
 
 use raftbox_abi::boundary::status::FULL;
+use raftbox_abi::client::{Operation, Reply, Request};
 use raftbox_event::units::Span;
-use raftbox_event::{Cause, Decision, Effect, Endpoint, Event, Micros, NodeId};
+use raftbox_event::{Cause, ClientId, Decision, Effect, Endpoint, Event, Input, Micros, NodeId};
 use raftbox_observe::Observed;
 use raftbox_scenario::step::{Act, Damage, Syncs};
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 /// The kinds of faults that cut links.
 const CUTS: [&str; 6] = ["partition", "one_way", "deaf", "mute", "flap", "bridge"];
@@ -34,6 +35,10 @@ pub struct Hits {
     has_blocked: bool,
     /// The nodes that are paused or were paused for some time, each with the time of its first pause.
     pauses: BTreeMap<NodeId, Micros>,
+    /// The clients whose last request is a fault, each with its kind.
+    asking: BTreeMap<ClientId, &'static str>,
+    /// The kinds of such requests that a node has accepted.
+    accepted: BTreeSet<&'static str>,
     pub(super) boots: BTreeMap<NodeId, u32>,
 }
 
@@ -58,6 +63,16 @@ fn follow<K: Ord>(since: &mut BTreeMap<K, Micros>, key: K, begins: bool, at: Mic
     }
 }
 
+/// Returns the kind of fault that a request to a node is. A transfer to that node itself changes nothing.
+fn kind_of_request(body: &[u8], to: NodeId) -> Option<&'static str> {
+    match Request::decode(body)?.operation {
+        Operation::Transfer(next) if next != to => Some("transfer"),
+        Operation::Members { .. } => Some("members"),
+        Operation::Compact => Some("compact"),
+        _ => None,
+    }
+}
+
 impl Hits {
     /// Processes the next event.
     #[inline]
@@ -68,7 +83,17 @@ impl Hits {
                 self.has_requests |= matches!(message.from, Endpoint::Client(_));
             }
             Event::Effect(Effect::Sync { .. } | Effect::SyncFile { .. }) => self.has_synced = true,
+            Event::Effect(Effect::Received { client, body, .. }) if !self.asking.is_empty() => {
+                let is_accepted = |_: &&&str| matches!(Reply::decode(body), Some(Reply::Ok(_)));
+                self.accepted.extend(self.asking.get(client).filter(is_accepted));
+            }
             Event::Effect(_) => {}
+            Event::Cause(cause) if let Input::Request { client, to, body, .. } = cause.input() => {
+                match kind_of_request(body, to) {
+                    Some(kind) => self.asking.insert(client, kind),
+                    None => self.asking.remove(&client),
+                };
+            }
             Event::Cause(cause) => match *cause {
                 Cause::Boot { node, .. } => *self.boots.entry(node).or_default() += 1,
                 Cause::Link { from, to, up } => follow(&mut self.cuts, (from, to), !up, at),
@@ -106,6 +131,9 @@ impl Hits {
             _ if CUTS.contains(&kind) && self.has_traffic => unless(self.has_blocked, NOT_BLOCKED),
             _ if CUTS.contains(&kind) => unless(self.has_blocked, NO_TRAFFIC),
             "jam" | "clog" | "swizzle" | "slow" => unless(self.has_traffic, "no server sent a message to another one"),
+            "transfer" | "members" | "compact" => {
+                unless(self.accepted.contains(kind), "no node accepted such a request")
+            }
             "stall" | "lie" => unless(self.has_synced, NO_SYNC),
             "sync_fails" => unless(self.sync_fails > 0, "no node synced its disk at such a time"),
             "sites" => unless(self.sites > 0, "no node reached an active fault point"),
