@@ -69,6 +69,8 @@ fn a_missing_fault_or_check_is_a_warning_or_no_pass() {
         ("step = [{ at = '1s', do = 'fill', node = 'S1' }]", 3, 3, "no node wrote"),
         ("faults.partition = { every = '1s', lasts = '1s' }", 3, 3, "no message used a link"),
         ("faults.jam = { every = '1s', lasts = '1s' }", 3, 3, "no server sent a message"),
+        ("CRASH\nfaults.burst = { every = '1s', within = '9ms' }", 1, 3, "two other kinds"),
+        (&format!("{rare}\nfaults.burst = {{ every = '1s', within = '9ms' }}"), 3, 0, "ok "),
         ("network.loss = '1/2'", 20, 3, "`network.loss` never hit a message"),
         ("faults.crash = { every = '1s', lasts = '300s', again = '1/2' }", 1, 3, "`lasts` is too long"),
         ("faults.crash = { every = '1s', lasts = '3ms', again = '1/2' }", 20, 0, "ok "),
@@ -123,6 +125,7 @@ fn a_gap_survives_ledgers_shards_and_packs_and_reaches_the_library() {
     let code = |line: &str| folder.command(line).1;
     let shards = [1, 2].map(|shard| code(&format!("hunt @c.toml --seeds 0..4 --shard {shard}/2 --ledger @a.jsonl")));
     assert_eq!((shards, code("merge @a.jsonl")), ([0, 0], 3), "only both shards have enough seeds");
+    assert_eq!([2, 3].map(|shard| code(&format!("hunt calm --for 1s --seeds 0..2 --shard {shard}/3"))), [0, 3]);
     assert_eq!(code("hunt @c.toml --seeds 0..4 --ledger @a.jsonl"), 3, "skipped seeds keep their scope");
     let summary = Cluster::open(folder.path("c.toml")).unwrap().search(0..4).run().unwrap();
     assert!(!summary.is_well() && summary.to_string().contains("the fault `full` never happened"), "{summary}");

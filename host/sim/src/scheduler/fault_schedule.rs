@@ -132,19 +132,27 @@ pub fn count(plan: &Plan) -> BTreeMap<&'static str, u64> {
     counts
 }
 
-/// The key in [`onsets`] of the crashes that follow a restart at once.
-pub const AGAIN: &str = "faults.crash.again";
+/// The steps that do the harm of random faults, by their places among the random steps.
+#[derive(Debug, Default)]
+pub struct Onsets {
+    /// Those of each kind.
+    pub kinds: BTreeMap<&'static str, Vec<usize>>,
+    /// The crashes that follow a restart at once.
+    pub again: Vec<usize>,
+    /// The number of bursts with more than one kind.
+    pub bursts: usize,
+}
 
-/// For each kind in a plan, the steps that do its harm, by their places among the random steps.
+/// Returns the onsets in a plan.
 #[must_use]
-pub fn onsets(plan: &Plan) -> BTreeMap<&'static str, Vec<usize>> {
-    let mut onsets: BTreeMap<_, Vec<_>> = BTreeMap::new();
+pub fn onsets(plan: &Plan) -> Onsets {
     let mixed = mix(&plan.scenario, plan.seed);
-    let Schedule { faults, steps: all, .. } = schedule(&mixed, plan.seed, plan.seed);
+    let Schedule { faults, steps: all, bursts, .. } = schedule(&mixed, plan.seed, plan.seed);
+    let mut onsets = Onsets { bursts: bursts.into_iter().filter(Burst::has_two_kinds).count(), ..Onsets::default() };
     for (kind, mut steps) in faults {
         if matches!(kind, FaultKind::Crash) {
             let again = steps.clone().skip(1).filter(|place| matches!(all[*place].act, Act::Crash(..)));
-            onsets.entry(AGAIN).or_default().extend(again);
+            onsets.again.extend(again);
         }
         // The earlier steps only prepare these faults.
         let onset = match kind {
@@ -152,7 +160,7 @@ pub fn onsets(plan: &Plan) -> BTreeMap<&'static str, Vec<usize>> {
             FaultKind::Wipe | FaultKind::Swap => steps.last(),
             _ => steps.next(),
         };
-        onsets.entry(kind.word()).or_default().extend(onset);
+        onsets.kinds.entry(kind.word()).or_default().extend(onset);
     }
     onsets
 }

@@ -7,7 +7,7 @@ use raftbox_scenario::plan::Plan;
 use raftbox_scenario::step::{Act, Damage, Name, Syncs};
 use raftbox_scenario::swarm::{FAULTS_OF_GUESTS, mix};
 use raftbox_scenario::{Faults, OwnFile, Recurring, Scenario, Slows};
-use raftbox_sim::scheduler::fault_schedule::{self, AGAIN};
+use raftbox_sim::scheduler::fault_schedule;
 use raftbox_sim::scheduler::script::{Miss, Origin};
 use std::collections::BTreeMap;
 use std::mem::discriminant;
@@ -18,7 +18,7 @@ const BEYOND_CHAOS: [&str; 7] = ["crash", "after", "terminate", "misdirect", "li
 const DELAYS: [&str; 4] = ["jam", "clog", "swizzle", "slow"];
 
 /// Returns the kinds of random faults that are on, each with its mean interval.
-fn kinds(scenario: &Scenario) -> Vec<(&'static str, Span)> {
+pub(super) fn kinds(scenario: &Scenario) -> Vec<(&'static str, Span)> {
     let mut faults = scenario.faults.clone();
     faults.leave_out_switched_off();
     // A burst only adds faults of other kinds.
@@ -168,10 +168,7 @@ impl Scope {
     fn add_faults(&mut self, plan: &Plan, misses: &[Miss], hits: &Hits) {
         let (scenario, onsets, misses) =
             (&plan.scenario, fault_schedule::onsets(plan), by_place(misses, Origin::Chance));
-        let again = onsets.get(AGAIN).into_iter().flatten().filter(|place| !misses.contains_key(place)).count();
-        if again > 0 {
-            self.add(Topic::Rate, AGAIN, Item::counted(again as u64));
-        }
+        self.add_repeats(onsets.again.iter().filter(|place| !misses.contains_key(place)).count(), onsets.bursts);
         let (mut first_reason, mut is_bad_luck) = (None, false);
         for (kind, every) in kinds(scenario) {
             // The other kinds of `chaos` need not fit each cluster.
@@ -179,7 +176,7 @@ impl Scope {
             if !is_named && scenario.has_programs() && FAULTS_OF_GUESTS.contains(&kind) {
                 continue;
             }
-            let drawn = onsets.get(kind).map_or(&[][..], Vec::as_slice);
+            let drawn = onsets.kinds.get(kind).map_or(&[][..], Vec::as_slice);
             let struck = Vec::from_iter(drawn.iter().copied().filter(|place| !misses.contains_key(place)));
             if kind == "after" {
                 self.add_lines(plan, &struck);

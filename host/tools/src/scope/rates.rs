@@ -1,16 +1,27 @@
-//! The rates in a file, which hit a share of the messages or of the crashes.
+//! The rates in a file, which hit a share of the messages or of the crashes, and the bursts.
 
+use super::faults::kinds;
 use super::{Demand, Hits, Item, Scope, Topic};
 use raftbox_event::units::Ratio;
 use raftbox_scenario::{Network, OwnFile, Scenario};
-use raftbox_sim::scheduler::fault_schedule::AGAIN;
 use raftbox_sim::scheduler::network::RATES;
 
 const WITHIN_TURN: &str = "faults.crash.within_turn";
+const AGAIN: &str = "faults.crash.again";
+const BURST: &str = "faults.burst";
 
 impl Scope {
     /// Demands the rates that a file sets.
-    pub fn demand_rates(&mut self, Scenario { network, faults, duration, .. }: &Scenario, file: OwnFile<'_>) {
+    pub fn demand_rates(&mut self, scenario: &Scenario, file: OwnFile<'_>) {
+        let Scenario { network, faults, duration, .. } = scenario;
+        if faults.burst.is_some() && file.has(BURST) && faults.without.iter().all(|kind| kind != "burst") {
+            let (demand, why) = match kinds(scenario).len() {
+                ..2 => (Demand::Always, "it needs two other kinds of faults; add one"),
+                _ => (Demand::InMany, "no seed drew one with two kinds; use a shorter `every`"),
+            };
+            let why = format_args!("the fault `burst` never happened: {why}, or remove it");
+            self.add(Topic::Rate, BURST, Item::counted(0).or_else(demand, why));
+        }
         let mut demand = |key: &str, rate: &Ratio, demand, why: &str| {
             if !rate.is_never() && file.has(key) {
                 self.add(Topic::Rate, key, Item::counted(0).or_else(demand, format_args!("`{key}` never {why}")));
@@ -28,6 +39,13 @@ impl Scope {
         if faults.from.0 + crash.lasts.low.0 >= duration.0 {
             let why = format!("happens: no node restarts within {duration}, because `lasts` is too long; shorten that");
             demand(AGAIN, &crash.again, Demand::Always, &why);
+        }
+    }
+
+    /// Adds the crashes that have followed a restart, and the bursts.
+    pub(super) fn add_repeats(&mut self, again: usize, bursts: usize) {
+        for (key, count) in [(AGAIN, again), (BURST, bursts)].into_iter().filter(|(_, count)| *count > 0) {
+            self.add(Topic::Rate, key, Item::counted(count as u64));
         }
     }
 

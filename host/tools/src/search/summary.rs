@@ -5,7 +5,7 @@ use crate::hunt::Outcome;
 use crate::hunt::causes::{Cause, Causes};
 use crate::hunt::tally::Tally;
 use crate::released::failures::store;
-use crate::scope::Scope;
+use crate::scope::{Demand, Item, Scope, Topic};
 use raftbox_scenario::judgement::Failure;
 use raftbox_scenario::released::failures::Broken;
 use serde::Serialize;
@@ -152,7 +152,18 @@ impl Summary {
         tally.merge(&self.tally);
         let mut scope = tally.scope();
         scope.merge(&self.about.scope);
+        let why = match self.stopped {
+            _ if self.is_empty_shard() => "this shard has no seed; use more seeds, or fewer shards",
+            Some(Stop::Budget) if self.seeds + self.skipped.runs == 0 => "no seed ended in time; use a larger --budget",
+            _ => return scope,
+        };
+        scope.add(Topic::Reached, "seeds", Item::counted(0).or_else(Demand::Always, why));
         scope
+    }
+
+    fn is_empty_shard(&self) -> bool {
+        let About { seeds, shard: (index, _), .. } = &self.about;
+        self.seeds == 0 && !seeds.is_empty() && *index > seeds.end - seeds.start
     }
 
     /// Returns how the search has ended.
@@ -183,7 +194,8 @@ impl Summary {
         let mut lines = Vec::from_iter(self.by_cause().first().map(|Cause { seed, .. }| {
             format!("{self}\nto reproduce it: {SEED}={seed} and the same test, with --nocapture")
         }));
-        lines.extend((lines.is_empty() && !self.is_well()).then(|| self.to_string()));
+        // All searches of a suite have the same shards, also the small ones.
+        lines.extend((lines.is_empty() && !self.is_well() && !self.is_empty_shard()).then(|| self.to_string()));
         // One seed or one shard need not reach everything.
         let is_whole = matches!(variable(SEED), Ok(None)) && self.about.shard.1 < 2;
         for (kind, name) in self.tally.never().into_iter().filter(|_| is_whole) {

@@ -25,6 +25,12 @@ pub(super) struct Burst {
     kinds: [Option<&'static str>; 3],
 }
 
+impl Burst {
+    pub(super) fn has_two_kinds(&self) -> bool {
+        self.kinds[1].is_some()
+    }
+}
+
 /// The share of bursts that have a third fault.
 const HALF: Ratio = Ratio { times: 1, of: 2 };
 
