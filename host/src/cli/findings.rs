@@ -76,24 +76,31 @@ pub(super) fn is_idle(summary: &Summary) -> bool {
         && summary.scope().total(Topic::Test) == Some(0)
 }
 
-/// Whether searches of tests have run none. Each one may lack tests, if another has some.
+/// Whether the command of one of some searches has run no test. A search may lack tests, if another one of its command has some.
+pub(super) fn command_lacks_tests(summary: &Summary, all: &[Summary]) -> bool {
+    all.iter().filter(|other| other.about.invocation == summary.about.invocation).all(is_idle)
+}
+
+/// Whether that is true of any command.
 pub(super) fn lack_tests(summaries: &[Summary]) -> bool {
-    !summaries.is_empty() && summaries.iter().all(is_idle)
+    summaries.iter().any(|summary| command_lacks_tests(summary, summaries))
 }
 
 /// Prints the last lines of a command with test programs: the sum of all that they left out, and whether any test ran.
 pub(super) fn conclude(summaries: &[Summary], out: &mut dyn Write) -> io::Result<()> {
     let tests = Vec::from_iter(summaries.iter().filter(|summary| summary.about.tested == Tested::Test));
     let (mut all, mut left_out) = (Scope::default(), Counts::new());
-    for scope in tests.iter().map(|summary| summary.scope()) {
+    for (summary, scope) in tests.iter().map(|summary| (summary, summary.scope())) {
         scope.of(Topic::LeftOut).for_each(|(name, item)| *left_out.entry(name.to_owned()).or_default() += item.count);
-        all.merge(&scope);
+        if command_lacks_tests(summary, summaries) {
+            all.merge(&scope);
+        }
     }
     if tests.len() > 1 && !left_out.is_empty() {
         let each = Vec::from_iter(left_out.iter().map(|(name, count)| format!("{name} ({count})")));
         writeln!(out, "{DOUBT}·{DOUBT:#} left out in total: {}", each.join(", "))?;
     }
-    if let Some(gap) = all.gaps().iter().find(|gap| gap.topic == Topic::Test && lack_tests(summaries)) {
+    if let Some(gap) = all.gaps().iter().find(|gap| gap.topic == Topic::Test) {
         writeln!(out, "{DOUBT}?{DOUBT:#} {gap}")?;
     }
     if tests.first().is_some_and(|first| first.about.tool == "go test") && code_of(summaries) == super::code::VIOLATED {
@@ -405,5 +412,21 @@ impl<'a> Printer<'a> {
             writeln!(out, "{FAINT}{kind:<12}{FAINT:#}{}: true {held} of {reported} times", printable(name))?;
         }
         Ok(())
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::test::count;
+    use raftbox_toolchain::census::Census;
+
+    #[test]
+    fn only_tests_of_the_same_command_make_up_for_a_program_without_any() {
+        let search = |invocation: &str, ran| {
+            let (invocation, scope) = (Some(invocation.into()), count::scope(&Census::of(ran)));
+            Summary::of(About { tested: Tested::Test, invocation, scope, ..About::default() }, 1, [])
+        };
+        assert_eq!(["a", "b"].map(|other| code_of(&[search("a", 1), search(other, 0)])), [0, 3]);
     }
 }

@@ -1,6 +1,6 @@
 //! The JUnit report of searches.
 
-use super::findings::{is_idle, lack_tests, reason};
+use super::findings::{command_lacks_tests, is_idle, reason};
 use crate::Summary;
 use quick_junit::{NonSuccessKind, Report, TestCase, TestCaseStatus, TestSuite};
 use raftbox_scenario::judgement::Failure;
@@ -13,8 +13,7 @@ use std::ops::Range;
 /// Returns the report of a command.
 pub(super) fn report(tool: &str, summaries: &[Summary]) -> String {
     let mut report = Report::new(format!("raftbox {tool}"));
-    let lack_tests = lack_tests(summaries);
-    report.add_test_suites(summaries.iter().map(|summary| suite(summary, lack_tests)));
+    report.add_test_suites(summaries.iter().map(|summary| suite(summary, command_lacks_tests(summary, summaries))));
     // XML has no form for these two characters.
     report.to_string().expect("a report of texts can be written").replace(['\u{fffe}', '\u{ffff}'], "\u{fffd}")
 }

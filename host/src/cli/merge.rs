@@ -4,6 +4,7 @@ use super::deferred::DeferredErrors;
 use super::findings::{Printer, code_of, conclude};
 use super::seeds::Reports;
 use super::{EXIT_CODES, Environment, Error, files, notes};
+use crate::Summary;
 use clap::ValueHint;
 use raftbox_event::names;
 use raftbox_scenario::judgement::Failure;
@@ -64,6 +65,12 @@ pub(super) fn run(
         if summary.stopped == Some(Stop::Incomplete) {
             let (name, shards) = (&about.name, names(merged.unfinished()));
             writeln!(err, "warning: the ledgers of {name} lack seeds; run the same command again for {shards}")?;
+            let is_namesake = |other: &&Summary| other.about.name == *name && other.stopped == summary.stopped;
+            if let Some((one, other)) =
+                summaries.iter().find(is_namesake).and_then(|other| other.about.command(0)).zip(about.command(0))
+            {
+                writeln!(err, "note: all shards need the same flags, but these differ:\n  {one}\n  {other}")?;
+            }
         }
         summaries.push(summary);
     }

@@ -170,8 +170,11 @@ impl<'a> Session<'a> {
 
     /// Describes a search without a program. A ledger knows it by the command that the program would have.
     fn about(&self, name: &str, command: &[String; 2]) -> About {
+        let first = self.summaries.first().and_then(|first| first.about.invocation.clone());
+        let invocation = first.or_else(|| Some(format!("{name}{}", command[1])));
         let (tool, command) = (self.tool.to_owned(), Some(self.scheduling().command(command)));
         About {
+            invocation,
             tested: Tested::Test,
             tool,
             name: name.into(),
@@ -235,7 +238,8 @@ impl<'a> Session<'a> {
             *last = Some(run);
         };
         let mut subject = Runner::subject(std::slice::from_ref(&runner), self.tool, &keep);
-        subject.about.next.clone_from(&self.next);
+        let About { next, invocation, .. } = self.about(&name, command);
+        (subject.about.next, subject.about.invocation) = (next, invocation);
         let is_live = is_text && runner.binary.is_verbose && !options.twice && execution.is_plain();
         let watched = options.single().filter(|_| is_text && !options.twice && execution.is_plain());
         if let Some(outcome) = watched.map(|seed| watch(&runner, seed, is_live, &keep, out)).transpose()? {

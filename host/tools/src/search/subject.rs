@@ -106,6 +106,9 @@ pub struct About {
     /// The part of its scope that is known before the first seed.
     #[serde(skip_serializing_if = "Scope::is_empty")]
     pub scope: Scope,
+    /// The first test program of its command, with the flags. A program may lack tests only if another one of that command has some.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub invocation: Option<String>,
     /// The name of the test program that its command runs next.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub next: Option<String>,
