@@ -104,7 +104,8 @@ fn a_missing_fault_or_check_is_a_warning_or_no_pass() {
 fn faults_that_meet_messages_and_syncs_leave_no_gap() {
     let folder = Folder::new();
     let rates = ["loss", "duplicate", "reorder", "late", "corrupt", "spike"];
-    let steps = ["isolate", "stall", "fill"].map(|verb| format!("{{ at = '500ms', do = '{verb}', node = 'leader' }}"));
+    let steps = [("isolate", 500), ("stall", 500), ("fill", 550)]
+        .map(|(verb, at)| format!("{{ at = '{at}ms', do = '{verb}', node = 'leader' }}"));
     let head = format!("nodes = 3\nfor = '1s'\nstep = [{}]\n[network]\nspike_delay = '5ms'\n", steps.join(", "));
     folder.write("a.toml", rates.iter().fold(head, |text, key| format!("{text}{key} = '1/9'\n")));
     let scope = &folder.json("hunt @a.toml --seeds 0..3")["scope"];
@@ -113,6 +114,13 @@ fn faults_that_meet_messages_and_syncs_leave_no_gap() {
     folder.write("b.toml", "for = '3s'\nfaults.crash = { every = '300ms', lasts = '9ms', within_turn = '1/2' }");
     let scope = &folder.json("hunt @b.toml --seeds 0..3")["scope"];
     assert!(scope["rates"]["faults.crash.within_turn"].as_u64() > Some(0), "{scope}");
+    // With an idle client, a leader sends a heartbeat now and then, and nobody syncs.
+    for kind in ["stall", "lie", "jam"] {
+        let fault = format!("faults = {{ from = '1s', {kind} = {{ every = '300ms', lasts = '1us' }} }}");
+        folder.write("d.toml", format!("nodes = 3\nfor = '2s'\nclients = {{ count = 1, think = '9s' }}\n{fault}"));
+        let (said, code) = folder.command("hunt @d.toml --seeds 0..3");
+        assert!(code == 3 && said.contains(&format!("`{kind}` never happened: no ")), "{said}");
+    }
     for (voters, code) in [(1, 3), (3, 0)] {
         folder.write("c.toml", format!("nodes = 3\nvoters = {voters}\nfor = '2s'\nfaults.transfer.every = '300ms'"));
         assert_eq!(folder.command("hunt @c.toml --seeds 0..3").1, code, "only a voter can take over");

@@ -129,6 +129,19 @@ impl NodeTracker {
     }
 }
 
+/// The messages and syncs that faults have met. No event shows them.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub struct Met {
+    /// The number of messages that each of the [`network::RATES`] has hit.
+    pub rates: [u64; network::RATES.len()],
+    /// Whether a held link has kept a message.
+    pub has_held: bool,
+    /// Whether a slow link has delayed one.
+    pub has_slowed: bool,
+    /// Whether a sync has stalled.
+    pub has_stalled: bool,
+}
+
 /// Picks the next event of a live run.
 #[derive(Clone, Debug)]
 pub struct Scheduler {
@@ -312,8 +325,9 @@ impl Scheduler {
         &self.script.misses
     }
 
-    pub(crate) fn rates(&self) -> [u64; network::RATES.len()] {
-        self.network.hit
+    pub(crate) fn met(&self) -> Met {
+        let MessageOverrides { has_held, has_slowed, .. } = self.message_overrides;
+        Met { rates: self.network.hit, has_held, has_slowed, has_stalled: self.sync_overrides.has_stalled }
     }
 
     /// Removes the earliest item from the queue or the alarms.

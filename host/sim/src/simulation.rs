@@ -332,11 +332,11 @@ impl<E: Engine<Turn>> Simulation<E> {
         self.scheduler.misses()
     }
 
-    /// The number of messages that each rate of the network has hit.
+    /// The messages and syncs that faults have met.
     #[doc(hidden)]
     #[must_use]
-    pub fn rates(&self) -> [u64; crate::scheduler::network::RATES.len()] {
-        self.scheduler.rates()
+    pub fn met(&self) -> crate::scheduler::Met {
+        self.scheduler.met()
     }
 
     /// The time at which the fact `once` of the random faults became true, if it has.

@@ -98,6 +98,9 @@ pub(super) struct MessageOverrides {
     held: Map<Link, (Number, Vec<MessageName>)>,
     /// Links that are slower: until when, and by how much.
     slow: Map<Link, (Micros, Micros)>,
+    /// Whether a held link has ever kept a message, and whether a slow one has delayed one.
+    pub(super) has_held: bool,
+    pub(super) has_slowed: bool,
 }
 
 impl MessageOverrides {
@@ -190,6 +193,7 @@ impl MessageOverrides {
         let Some((step, waiting)) = self.held.get_mut(&(name.from, name.to)) else { return };
         let step = *step;
         waiting.push(name);
+        self.has_held = true;
         match self.messages.get_mut(&name) {
             Some(message) => message.queued -= 1,
             None => drop(self.messages.insert(name, Overridden::of(others).unwrap_or_default())),
@@ -240,6 +244,7 @@ impl MessageOverrides {
             self.slow.remove(&link);
             return None;
         }
+        self.has_slowed = true;
         Some(by)
     }
 

@@ -33,6 +33,8 @@ pub(super) struct SyncOverrides {
     early: Set<Sync>,
     /// Steps that complete a sync as soon as it starts.
     ahead: Map<Sync, Number>,
+    /// Whether a sync was ever parked.
+    pub(super) has_stalled: bool,
 }
 
 impl SyncOverrides {
@@ -123,6 +125,7 @@ impl SyncOverrides {
         let behind = self.parked.contains_key(&sync.node);
         let stalls = behind || self.nodes.contains_key(&sync.node) || self.stalled.contains_key(&sync);
         if stalls {
+            self.has_stalled = true;
             self.parked.or_default(sync.node).push_back(sync);
         }
         stalls

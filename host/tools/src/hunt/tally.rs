@@ -13,8 +13,8 @@ use raftbox_scenario::expectation::Expectations;
 use raftbox_scenario::plan::Plan;
 use raftbox_scenario::swarm::FAULTS_OF_GUESTS;
 use raftbox_sim::engine::Engine;
+use raftbox_sim::scheduler::Met;
 use raftbox_sim::scheduler::fault_schedule;
-use raftbox_sim::scheduler::network::RATES;
 use raftbox_sim::scheduler::script::{IGNORED, Miss, Origin, Remark};
 use raftbox_sim::simulation::Simulation;
 use raftbox_sim::world::turn::Turn;
@@ -64,8 +64,8 @@ pub struct ScriptResults {
     pub misses: Vec<Miss>,
     /// The expectations of the scenario and its steps.
     pub expectations: Expectations,
-    /// The number of messages that each rate of the network has hit.
-    pub rates: [u64; RATES.len()],
+    /// The messages and syncs that faults have met.
+    pub met: Met,
 }
 
 impl ScriptResults {
@@ -74,7 +74,7 @@ impl ScriptResults {
         Self {
             misses: simulation.misses().to_vec(),
             expectations: simulation.judge_expectations(),
-            rates: simulation.rates(),
+            met: simulation.met(),
         }
     }
 }
@@ -359,8 +359,9 @@ impl Tally {
         self.count_run(&Vec::from_iter(
             script.misses.iter().filter(|miss| miss.origin == Origin::Scenario).map(remark),
         ));
+        self.hits.met = Some(script.met);
         self.recorded.add_script(plan, &script.misses, &self.hits);
-        self.recorded.add_rates(script.rates, &self.hits);
+        self.recorded.add_rates(script.met.rates, &self.hits);
         self.recorded.add_expectations(&script.expectations);
     }
 

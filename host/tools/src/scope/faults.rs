@@ -15,7 +15,7 @@ use std::mem::discriminant;
 /// The kinds that must happen with the profile `chaos`: crashes, and those that only a file adds.
 const BEYOND_CHAOS: [&str; 7] = ["crash", "after", "terminate", "misdirect", "lie", "wipe", "swap"];
 /// The kinds that need a second node, and whose steps do not notice its absence.
-const DELAYS: [&str; 4] = ["jam", "clog", "swizzle", "slow"];
+pub(super) const DELAYS: [&str; 4] = ["jam", "clog", "swizzle", "slow"];
 
 /// Returns the kinds of random faults that are on, each with its mean interval.
 pub(super) fn kinds(scenario: &Scenario) -> Vec<(&'static str, Span)> {

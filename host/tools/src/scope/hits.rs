@@ -1,11 +1,13 @@
 //! Finds out from the events of a run whether its faults have met anything: a message, a write, a sync, or a node that accepts a request.
 
+use super::faults::DELAYS;
 use raftbox_abi::boundary::status::FULL;
 use raftbox_abi::client::{Operation, Reply, Request};
 use raftbox_event::units::Span;
-use raftbox_event::{Cause, ClientId, Decision, Effect, Endpoint, Event, Input, Micros, NodeId};
+use raftbox_event::{Cause, ClientId, Decision, DiskFault, Effect, Endpoint, Event, Input, Micros, NodeId};
 use raftbox_observe::Observed;
 use raftbox_scenario::step::{Act, Damage, Syncs};
+use raftbox_sim::scheduler::Met;
 use std::collections::{BTreeMap, BTreeSet};
 
 /// The kinds of faults that cut links.
@@ -14,6 +16,8 @@ const NOT_BLOCKED: &str = "no message used a link while it was cut";
 const NO_TRAFFIC: &str = "no message used a link while it was cut, and the servers never talk to each other";
 const NO_WRITE: &str = "no node wrote to its disk at such a time";
 const NO_SYNC: &str = "no node ever synced its disk";
+const NO_SYNC_THEN: &str = "no node synced its disk at such a time";
+const NO_MESSAGE: &str = "no message used such a link at that time";
 const UNDONE: &str = "it ended at the time at which it began";
 
 /// The events of a run that faults have caused, or that they need.
@@ -25,7 +29,12 @@ pub struct Hits {
     misdirect: u64,
     sites: u64,
     pub(super) crashes_within_turns: u64,
+    /// The report of the scheduler, which the page lacks.
+    pub(crate) met: Option<Met>,
     has_synced: bool,
+    /// The nodes whose disks lie, and whether one has answered a sync.
+    lying: BTreeSet<NodeId>,
+    has_lied: bool,
     /// Whether a client has sent a message.
     pub(super) has_requests: bool,
     /// Whether a server has sent a message to a server.
@@ -103,6 +112,10 @@ impl Hits {
                 Cause::Pause { node } => follow(&mut self.pauses, node, true, at),
                 Cause::Resume { node } => follow(&mut self.pauses, node, false, at),
                 Cause::Synced { status, .. } if status != 0 => self.sync_fails += 1,
+                Cause::Synced { node, .. } => self.has_lied |= self.lying.contains(&node),
+                Cause::Disk { node, fault: DiskFault::Lies { lies } } => {
+                    _ = if lies { self.lying.insert(node) } else { self.lying.remove(&node) };
+                }
                 Cause::Decide { decision: Decision::Failed { status: FULL }, .. } => self.full += 1,
                 Cause::Decide { decision: Decision::Failed { .. }, .. } => self.write_fails += 1,
                 Cause::Decide { decision: Decision::Misdirected { .. }, .. } => self.misdirect += 1,
@@ -130,20 +143,29 @@ impl Hits {
         match kind {
             _ if CUTS.contains(&kind) && self.has_traffic => unless(self.has_blocked, NOT_BLOCKED),
             _ if CUTS.contains(&kind) => unless(self.has_blocked, NO_TRAFFIC),
-            "jam" | "clog" | "swizzle" | "slow" => unless(self.has_traffic, "no server sent a message to another one"),
+            "jam" | "clog" | "swizzle" | "slow" if !self.has_traffic => {
+                unless(false, "no server sent a message to another one")
+            }
+            "jam" => unless(self.met.is_none_or(|met| met.has_held), NO_MESSAGE),
+            "clog" | "swizzle" | "slow" => unless(self.met.is_none_or(|met| met.has_slowed), NO_MESSAGE),
             "transfer" | "members" | "compact" => {
                 unless(self.accepted.contains(kind), "no node accepted such a request")
             }
-            "stall" | "lie" => unless(self.has_synced, NO_SYNC),
-            "sync_fails" => unless(self.sync_fails > 0, "no node synced its disk at such a time"),
+            "stall" | "lie" if !self.has_synced => unless(false, NO_SYNC),
+            "stall" => unless(self.met.is_none_or(|met| met.has_stalled), NO_SYNC_THEN),
+            "lie" => unless(self.has_lied, NO_SYNC_THEN),
+            "sync_fails" => unless(self.sync_fails > 0, NO_SYNC_THEN),
             "sites" => unless(self.sites > 0, "no node reached an active fault point"),
             _ => unless(self.count(kind) != Some(0), NO_WRITE),
         }
     }
 
-    /// Whether a kind cuts links, and the servers had messages that it could have hit.
+    /// Whether a kind needs a message or a sync, and the servers had some that it could have hit.
     pub(super) fn missed_traffic(&self, kind: &str) -> bool {
-        self.has_traffic && CUTS.contains(&kind)
+        match kind {
+            "stall" | "lie" => self.has_synced,
+            _ => self.has_traffic && (CUTS.contains(&kind) || DELAYS.contains(&kind)),
+        }
     }
 
     /// Returns the reason why no step with the verb of this one can have had an effect.
@@ -153,9 +175,9 @@ impl Hits {
                 unless(self.has_blocked || !self.cuts.is_empty(), UNDONE).or(self.idle_kind("partition"))
             }
             Act::Pause(_) => unless(!self.pauses.is_empty(), UNDONE),
-            Act::Stall(Syncs::Of(_)) | Act::Disk(_, Damage::Lie(true) | Damage::Slow(Span(1..))) => {
-                self.idle_kind("stall")
-            }
+            Act::Stall(Syncs::Of(_)) => self.idle_kind("stall"),
+            Act::Disk(_, Damage::Lie(true)) => self.idle_kind("lie"),
+            Act::Disk(_, Damage::Slow(Span(1..))) => unless(self.has_synced, NO_SYNC),
             Act::Disk(_, Damage::Fill(true)) => self.idle_kind("full"),
             Act::Disk(_, Damage::FailWrite) => self.idle_kind("write_fails"),
             Act::Disk(_, Damage::Misdirect) => self.idle_kind("misdirect"),
