@@ -138,7 +138,7 @@ fn copy(from: &Path, to: &Path) -> Result<()> {
             copy(&entry.path(), &target)?;
         } else if target.exists() {
             bail!("{} would take the place of a file that is built", entry.path().display());
-        } else if target.extension().is_some_and(|extension| extension == "js") {
+        } else if target.extension().is_some_and(|extension| extension == "js" || extension == "css") {
             fs::write(target, without_comments(&fs::read_to_string(entry.path())?))?;
         } else {
             fs::copy(entry.path(), target)?;
@@ -160,15 +160,16 @@ fn strip_scripts(folder: &Path) -> Result<()> {
     Ok(())
 }
 
-/// A script without the lines that are comments alone: nobody should wait for them.
+/// A script or a style sheet without the lines that are comments alone, and without indentation outside of templates.
 fn without_comments(script: &str) -> String {
     let mut bare = String::new();
-    let mut is_comment = false;
+    let (mut is_comment, mut is_template) = (false, false);
     for line in script.lines() {
         let text = line.trim();
-        is_comment |= text.starts_with("/**");
+        is_comment |= text.starts_with("/*");
         if !is_comment && !text.starts_with("//") {
-            bare.extend([line, "\n"]);
+            bare.extend([if is_template { line } else { line.trim_start() }, "\n"]);
+            is_template ^= line.matches('`').count() % 2 == 1;
         }
         is_comment &= !text.ends_with("*/");
     }
@@ -182,10 +183,10 @@ mod tests {
     #[test]
     fn scripts_are_sent_without_comments() {
         let script = "// What it does.\n\n/**\n * A number.\n * @type {number}\n */\nconst a = 1; // one\n  /** Two. */\n  \
-                      const b = (/** @type {number} */ c) => `//${c}`;\n";
+                      const b = (/** @type {number} */ c) => `//${c}\n d`;\n";
         assert_eq!(
             without_comments(script),
-            "\nconst a = 1; // one\n  const b = (/** @type {number} */ c) => `//${c}`;\n"
+            "\nconst a = 1; // one\nconst b = (/** @type {number} */ c) => `//${c}\n d`;\n"
         );
     }
 }
