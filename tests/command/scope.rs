@@ -6,10 +6,10 @@ use raftbox_test_support::wasi::{HEAD, with_file};
 
 const CRASH: &str = "faults.crash = { every = '1s', lasts = '10ms' }";
 
-/// Returns a folder with the cluster `c.toml`. Its servers print "ready", and then "tick" each second. They never use their disks.
+/// Returns a folder with the cluster `c.toml`. Its servers print "ready in term 7", and then "tick" each second. They never use their disks.
 fn cluster(keys: &str) -> Folder {
-    let start = r#"(data (i32.const 300) "ready\ntick\n") (func (export "_start") (call $print (i32.const 300) (i32.const 6))
-        (loop (call $sleep (i64.const 1000000000)) (call $print (i32.const 306) (i32.const 5)) (br 0)))"#;
+    let start = r#"(data (i32.const 300) "ready in term 7\ntick\n") (func (export "_start") (call $print (i32.const 300) (i32.const 16))
+        (loop (call $sleep (i64.const 1000000000)) (call $print (i32.const 316) (i32.const 5)) (br 0)))"#;
     let folder = Folder::new();
     folder.write("server.wasm", wat::parse_str(format!("(module {HEAD} {start})")).unwrap());
     folder.write(
@@ -81,6 +81,7 @@ fn a_missing_fault_or_check_is_a_warning_or_no_pass() {
         ("expect.facts = ['elections <= 1']", 1, 3, "needs roles"),
         ("expect.facts = ['elections <= 3', 'role of S1 != down']\nprogram.log.leader = 'ready'", 1, 0, "ok "),
         ("expect.facts = ['term of S1 <= 1']\nprogram.log.leader = 'ready'", 1, 3, "needs terms"),
+        ("expect.facts = ['term of S1 = 7']\nprogram.log.term = 'ready in term {term}'", 1, 0, "ok "),
         ("expect.facts = ['role of S1 != down']", 1, 0, "ok "),
         ("step = [{ at = '1s', do = 'isolate', node = 'S1', with = 2 }]", 1, 3, "no node is left"),
         ("program.log.applied = 'applied {index}'", 1, 3, "`log.applied` matches no line"),

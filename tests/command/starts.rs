@@ -135,7 +135,8 @@ fn a_file_that_probably_means_something_else_gets_a_warning() {
     let (said, _) = run(&format!("{plain}program.args = ['{{node}}']\nprogram.log.leader = 'ready'"), "--seeds 0..2");
     let warnings = Vec::from_iter(said.lines().filter_map(|line| line.strip_prefix("· warning: no seed has reached ")));
     assert!(said.starts_with("ok") && said.matches("warning").count() == 2, "{said}");
-    assert_eq!(warnings, ["changes of leader", "snapshots installed"]);
+    let snapshots = "snapshots installed; for a server of your own, name that line with `log.snapshot`";
+    assert_eq!(warnings, ["changes of leader", snapshots]);
 }
 
 #[test]

@@ -27,6 +27,8 @@ const DEFECTS: [&str; 22] = [
     "RefCell already",
     "internal error: entered unreachable",
 ];
+/// The number of those at the start that are panics of Go, from which a program can recover.
+const OF_RECOVERED: usize = 8;
 /// The most bytes of a reason.
 const BYTES_MAX: usize = 500;
 /// Go's own packages, by their first name. A failure is not in their frames.
@@ -65,6 +67,12 @@ pub fn begins_crash(line: &str) -> bool {
 pub(crate) fn names_defect(line: &str) -> bool {
     let message = CRASHES.iter().find_map(|start| line.strip_prefix(start)).unwrap_or(line);
     DEFECTS.iter().any(|start| message.starts_with(start))
+}
+
+/// Whether a line has the message of a defect of Go anywhere, because the program has recovered from it.
+pub(crate) fn mentions_defect(line: &str) -> bool {
+    // The other messages also occur in ordinary sentences.
+    DEFECTS[..OF_RECOVERED].iter().any(|message| line.contains(message))
 }
 
 /// Returns the message of a panic that Go's HTTP server has recovered and logged, if it names a defect.

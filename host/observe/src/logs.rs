@@ -89,6 +89,8 @@ pub struct Logs {
     /// The rules of the cluster file, each with whether a line has matched it.
     own_rules: Vec<(String, Meaning, bool)>,
     has_only_own_rules: bool,
+    /// Its rules for lines that have only a term.
+    term_rules: Vec<String>,
     servers: Vec<Log>,
 }
 
@@ -97,13 +99,31 @@ impl Logs {
     #[must_use]
     pub fn new(nodes: NodeId, own_rules: Vec<(String, Meaning)>) -> Self {
         let own_rules = own_rules.into_iter().map(|(rule, meaning)| (rule, meaning, false)).collect();
-        Self { own_rules, has_only_own_rules: false, servers: vec![Log::default(); nodes as usize] }
+        Self { own_rules, servers: vec![Log::default(); nodes as usize], ..Self::default() }
     }
 
     /// Switches the built-in rules on or off.
     #[must_use]
     pub fn with_built_in_rules(self, are_on: bool) -> Self {
         Self { has_only_own_rules: !are_on, ..self }
+    }
+
+    /// Adds the rules with the key `term`.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn with_term_rules(self, term_rules: Vec<String>) -> Self {
+        Self { term_rules, ..self }
+    }
+
+    /// Returns the term in a line that matches such a rule.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn term_in(&self, line: &[u8]) -> Option<u64> {
+        self.term_rules.first()?;
+        let line = String::from_utf8_lossy(line);
+        let line = without_colours(&line);
+        let fields = fields(&line);
+        self.term_rules.iter().find_map(|rule| find(rule, &line).or_else(|| find(rule, fields.as_deref()?))?.term)
     }
 
     /// Returns the keys of the cluster file's rules that no line has matched.

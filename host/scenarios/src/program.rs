@@ -321,6 +321,7 @@ impl Scenario {
     }
 
     /// Returns each text that a seed can make of one with placeholders for settings.
+    #[cfg(not(target_family = "wasm"))]
     #[must_use]
     pub fn fillings(&self, text: &str) -> Vec<String> {
         let set = self.node.clone().into_iter().map(|(name, value)| (name, vec![value]));

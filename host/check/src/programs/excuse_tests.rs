@@ -127,6 +127,7 @@ fn other_exits_of_servers_are_counted() {
             ("done", "early exit of a server without an error"),
             ("sigterm; exit", "exit with an error after SIGTERM"),
             ("sigterm; done", "held"),
+            ("sigterm; cannot stop: runtime error: index out of range [1]; exit", "violated"),
         ],
     );
     let restarting = Programs::default().with_starts(Starts::new(BTreeMap::new(), vec![1], None));

@@ -182,14 +182,16 @@ impl Exits {
     /// Returns the excuse for an unexpected end.
     fn ground(&self, at: Micros, node: NodeId, ending: Ending, disks: &Disks) -> Option<Ground> {
         let program = &self.running[&node];
+        let last_words = program.last_words(at).unwrap_or_default();
+        let has_defect = program.has_defect || reasons::mentions_defect(&last_words);
         // A panic can end in a trap. Any other trap is an endless loop or a forbidden instruction.
-        if node > SERVERS_MAX || program.has_defect || ending == Ending::Trap && !program.is_crashing {
+        if node > SERVERS_MAX || has_defect || ending == Ending::Trap && !program.is_crashing {
             return None;
         }
         let is_orderly = ending == Ending::Code(0) || !program.is_crashing;
         // An orderly shutdown can take any time.
         let shutdown = disks.unresolved(node).filter(|_| is_orderly);
-        match disks.explaining(node, at, &program.last_words(at).unwrap_or_default()).or(shutdown) {
+        match disks.explaining(node, at, &last_words).or(shutdown) {
             Some(trouble) => Some(Ground::Exit(trouble)),
             None if !is_orderly => None,
             None if program.signalled.is_some() => Some(Ground::Signal),

@@ -12,7 +12,8 @@ pub const KEYS: [&str; 3] = [APPLIED, SNAPSHOT, TERM];
 /// The key of the rule for applied entries.
 pub const APPLIED: &str = "applied";
 const SNAPSHOT: &str = "snapshot";
-const TERM: &str = "term";
+/// The key of the rule for terms.
+pub const TERM: &str = "term";
 
 /// The lines with which etcd, raft-rs and hashicorp/raft report a snapshot from the leader.
 const INSTALLS: [&str; 2] = ["restored snapshot", "Installed remote snapshot"];

@@ -60,6 +60,8 @@ pub struct Facts {
     printed: Vec<(String, Vec<Endpoint>, Option<Endpoint>)>,
     /// The logs of programs, which take the place of notes.
     logs: Option<Logs>,
+    /// The terms that `log.term` has reported beyond those of the roles.
+    terms: Map<NodeId, u64>,
     /// The node that last became the leader.
     elected: Option<NodeId>,
 }
@@ -84,6 +86,7 @@ impl Facts {
             lines: Map::default(),
             printed: Vec::new(),
             logs: None,
+            terms: Map::default(),
             elected: None,
         }
     }
@@ -117,7 +120,13 @@ impl Facts {
     /// Processes an event of a program as the one that a guest would have.
     fn translate(&mut self, observed: &Observed<'_>) {
         let Some(logs) = &mut self.logs else { return };
+        if let Event::Effect(Effect::Printed { node, line }) = *observed.event
+            && let Some(term) = logs.term_in(line)
+        {
+            self.terms.insert(node, term);
+        }
         if let Some(Reported { node, meaning, server, .. }) = logs.observe(observed.event) {
+            self.terms.retain(|other, term| *other != node || *term > server.term);
             let (kind, body) = match server.role.filter(|_| meaning != Meaning::Commit) {
                 Some(role) => (kind::ROLE, Body::Role { role, term: server.term, leader: server.leader.unwrap_or(0) }),
                 None => (kind::COMMIT, Body::Commit { index: server.commit }),
@@ -180,7 +189,8 @@ impl Facts {
     #[inline]
     pub fn observe(&mut self, observed: &Observed<'_>) {
         self.at = observed.at;
-        if self.logs.is_some() {
+        // A browser runs no programs.
+        if !cfg!(target_family = "wasm") && self.logs.is_some() {
             if matches!(observed.event, Event::Cause(cause) if !matches!(cause, Cause::Decide { .. })) {
                 self.end_turn();
             }
@@ -379,7 +389,7 @@ impl Facts {
             }
             OfNode::Membership => return Value::Text(self.membership.of(id).into()),
             OfNode::Leader => return Value::Node(Some(node.leader).filter(|leader| *leader != 0)),
-            OfNode::Term => node.term,
+            OfNode::Term => self.terms.get(&id).copied().unwrap_or(node.term),
             OfNode::Log => self.count(node, node.log.last()),
             OfNode::Commit => self.count(node, node.commit),
             OfNode::Applied => self.count(node, node.applied),

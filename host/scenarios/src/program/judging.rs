@@ -48,7 +48,8 @@ impl Scenario {
                 logs::KEYS.iter().filter_map(|(key, meaning)| Some((program.log.get(*key)?.clone(), *meaning))),
             );
         }
-        Logs::new(self.nodes, rules).with_built_in_rules(self.has_built_in_rules())
+        let terms = self.programs().filter_map(|(_, program)| program.log.get(progress::TERM).cloned()).collect();
+        Logs::new(self.nodes, rules).with_built_in_rules(self.has_built_in_rules()).with_term_rules(terms)
     }
 
     fn has_built_in_rules(&self) -> bool {

@@ -140,7 +140,11 @@ impl Script {
         let facts = || {
             let facts = Facts::new(mixed.nodes).counting_only_requested(mixed.has_no_own_entries());
             let asked = steps.iter().flat_map(Step::facts).chain(expect.clone().flat_map(|expect| &expect.facts));
-            Box::new(facts.reading(asked.chain(&once)).with_logs(mixed.has_programs().then(|| mixed.logs())))
+            Box::new(
+                facts
+                    .reading(asked.chain(&once))
+                    .with_logs((!cfg!(target_family = "wasm") && mixed.has_programs()).then(|| mixed.logs())),
+            )
         };
         let is_asked = plan.scenario.expect.is_some() || once.is_some() || mixed.has_programs();
         let facts = (is_asked || steps.iter().any(asks)).then(facts);

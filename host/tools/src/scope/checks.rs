@@ -14,8 +14,9 @@ use raftbox_scenario::plan::Plan;
 use raftbox_scenario::step::Step;
 use raftbox_scenario::{Admin, Program, Scenario};
 
+const SNAPSHOTS: &str = "snapshots installed";
 /// The actions of programs that no key asks for.
-const UNASKED: [&str; 3] = ["changes of leader", "snapshots installed", WATCH_REQUEST];
+const UNASKED: [&str; 3] = ["changes of leader", SNAPSHOTS, WATCH_REQUEST];
 
 /// Returns whether a scenario asks for a property. Programs have only the properties that their file or their output turns on.
 fn demand(scenario: &Scenario, property: &str) -> Demand {
@@ -97,7 +98,10 @@ impl Scope {
                 );
                 Item::counted(count).or_else(Demand::InFew, why)
             } else {
-                Item::counted(count).or_else(Demand::Warning, format_args!("no seed has reached {name}"))
+                let needs_rule = name == SNAPSHOTS && programs.rule_matches().all(|(key, ..)| key != "snapshot");
+                let hint =
+                    if needs_rule { "; for a server of your own, name that line with `log.snapshot`" } else { "" };
+                Item::counted(count).or_else(Demand::Warning, format_args!("no seed has reached {name}{hint}"))
             };
             self.add(Topic::Reached, &name, item);
         }
@@ -106,12 +110,13 @@ impl Scope {
     /// Adds the lines that the facts of a file need. Without them a fact compares zeros.
     fn add_facts(&mut self, scenario: &Scenario, programs: &Programs) {
         let [has_roles, has_terms] = programs.knows_roles_and_terms();
-        let has_commits = programs.rule_matches().any(|(key, _, has_matched)| key == "commit" && has_matched);
+        let has = |wanted| programs.rule_matches().any(|(key, _, has_matched)| key == wanted && has_matched);
         let expected = scenario.expect.iter().flat_map(|expect| &expect.facts);
         for fact in expected.chain(scenario.step.iter().flat_map(Step::facts)).chain(&scenario.faults.once) {
             for quantity in fact.quantities() {
                 let (name, is_known, rule) = match quantity {
-                    Quantity::Node(OfNode::Commit, _) => ("commits", has_commits, "`log.commit`"),
+                    Quantity::Node(OfNode::Commit, _) => ("commits", has("commit"), "`log.commit`"),
+                    Quantity::Node(OfNode::Term, _) if has("term") => continue,
                     Quantity::Node(OfNode::Term, _) | Quantity::Winner(_) => {
                         ("terms", has_terms, "`log.leader` with {term}")
                     }

@@ -60,7 +60,7 @@ fn harmless(Scenario { faults, nodes, .. }: &Scenario, kind: &str) -> Option<&'s
         "slow" => slows(&faults.slow),
         _ => None,
     };
-    (longest == Some(Span(0))).then_some("one of its times is always 0; use a longer one")
+    (longest == Some(Span(0))).then_some("its `lasts`, `by` or `jump` is always 0; use a longer time")
 }
 
 /// Returns why no seed can have a kind, and what to change.
