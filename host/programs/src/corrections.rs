@@ -59,6 +59,9 @@ pub(crate) enum Addition {
     MorePlaceholders,
     /// A sync of a new file can leave its name unsynced, whatever its rights are.
     UnsyncedRights,
+    /// Files keep their times across a restart, holes take no room, each descriptor learns of a failed sync, a mapped page is saved after
+    /// one, `pwrite` obeys `O_APPEND`, and `flock` gives up its old lock. Saved runs keep the wrong results, so that they repeat.
+    LinuxFiles,
 }
 
 impl Addition {
@@ -72,9 +75,11 @@ impl Addition {
             | Self::FreeDate
             | Self::HarderClient
             | Self::RequestSyntax => Version::V0_1_3,
-            Self::UnfinishedLines | Self::CarefulClient | Self::MorePlaceholders | Self::UnsyncedRights => {
-                Version::V0_1_4
-            }
+            Self::UnfinishedLines
+            | Self::CarefulClient
+            | Self::MorePlaceholders
+            | Self::UnsyncedRights
+            | Self::LinuxFiles => Version::V0_1_4,
         }
     }
 }

@@ -5,6 +5,7 @@
 mod lines;
 mod simulated;
 mod storage;
+mod sync_errors;
 
 use crate::client;
 use crate::clock::Clock;

@@ -17,7 +17,7 @@ mod system;
 mod undo;
 mod watches;
 
-pub(crate) use descriptors::{Descriptor, Descriptors, Interest, Open};
+pub(crate) use descriptors::{Descriptor, Descriptors, Interest, Open, Syncer};
 pub use disk::{Disk, Recording};
 pub(crate) use kept::Kept;
 pub use kept::WrittenFile;
@@ -120,6 +120,8 @@ pub(crate) struct Files {
     can_crash: bool,
     /// The freed files that the disk of the machine still has.
     freed: Vec<Freed>,
+    /// The number of the last [opening](Open::opening).
+    pub(crate) openings: u64,
     pub(crate) locks: locks::Locks,
     pub(crate) mappings: Mappings,
     pub(crate) watches: watches::Watches,
@@ -132,7 +134,7 @@ impl Files {
         let root =
             Inode { content, mode: 0o755, modified: now, names: 1, open: 1, unsynced: Vec::new(), disk_file: None };
         let (locks, mappings, watches) = Default::default();
-        Self { inodes: vec![root], disk, can_crash: false, freed: Vec::new(), locks, mappings, watches }
+        Self { inodes: vec![root], disk, can_crash: false, freed: Vec::new(), openings: 0, locks, mappings, watches }
     }
 
     /// Returns an inode.
@@ -392,6 +394,22 @@ impl Files {
         bytes[start..end].copy_from_slice(new);
         self.mappings.changed(inode, at..end as u64);
         self.touch(inode, now);
+        Ok(())
+    }
+
+    /// Writes back bytes of a mapping. Another mapping keeps its own changes between those that differ.
+    pub(crate) fn write_page(&mut self, inode: InodeId, at: u64, new: &[u8], now: u64) -> Answer {
+        if self.mappings.of(inode).count() < 2 {
+            return self.write(inode, at, new, now);
+        }
+        let old = &self.bytes(inode)?[mappings::small(at)..];
+        let (differs, mut start) = (Vec::from_iter(old.iter().zip(new).map(|(old, new)| old != new)), 0);
+        for run in differs.chunk_by(PartialEq::eq) {
+            if run[0] {
+                self.write(inode, at + start as u64, &new[start..][..run.len()], now)?;
+            }
+            start += run.len();
+        }
         Ok(())
     }
 

@@ -20,7 +20,7 @@ pub use failpoints::has_failpoints;
 pub use monitor::Monitor;
 
 use crate::clock::{Clock, NEVER, START, Skew, WALL};
-use crate::corrections::Version;
+use crate::corrections::{Addition, Version};
 use crate::ending::Ending;
 use crate::errno::{Answer, Stop};
 use crate::files::{Descriptor, Descriptors, Files, Interest, Kept, event};
@@ -89,6 +89,11 @@ impl Kernel {
     pub(crate) fn take_machine<M: Machine>(&mut self) -> Box<M> {
         let machine: Box<dyn Any> = self.machine.take().expect("a program in a cluster keeps its machine");
         machine.downcast().expect("a cluster gets its own machine back")
+    }
+
+    /// Whether the version of the machine has a behaviour.
+    pub(crate) fn has(&self, addition: Addition) -> bool {
+        self.version.has(addition) && !self.is_released_0_1_1
     }
 
     /// Returns the microseconds since the start of a test.

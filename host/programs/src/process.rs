@@ -125,14 +125,19 @@ impl Process {
         signal.map_or(Ok(()), |signal| self.signals.deliver(signals::number(signal), &mut self.descriptors))
     }
 
-    /// Lets the other processes of its test run for a round. The machine sleeps until a time at most.
+    /// Lets the other processes of its test run for a round, and for as long as it is stopped. The machine sleeps until a time at most.
     pub(crate) async fn yield_to_family(&mut self, until: u64) -> Answer {
         self.kernel.family.note_wait(until);
-        self.kernel.release();
-        EndOfTurn::default().await;
-        self.kernel.acquire();
-        let signals = self.kernel.family.take_signals(self.pid);
-        signals.into_iter().try_for_each(|signal| self.signals.deliver(signal, &mut self.descriptors))
+        loop {
+            self.kernel.release();
+            EndOfTurn::default().await;
+            self.kernel.acquire();
+            let signals = self.kernel.family.take_signals(self.pid);
+            signals.into_iter().try_for_each(|signal| self.signals.deliver(signal, &mut self.descriptors))?;
+            if !self.signals.is_stopped() {
+                return Ok(());
+            }
+        }
     }
 
     /// Wakes the threads whose descriptor or sync is ready, or whose time is over.

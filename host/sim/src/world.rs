@@ -15,6 +15,8 @@
 pub mod disk;
 pub mod in_flight;
 pub mod injector;
+#[cfg(any(test, feature = "wasmtime"))]
+pub mod metadata;
 #[cfg(feature = "wasmtime")]
 #[doc(hidden)]
 pub mod program;

@@ -19,10 +19,8 @@ func raftboxWatch(fd int32, inode uint64, mask uint32) int32
 //go:wasmimport raftbox remove_watch
 func raftboxUnwatch(fd, watch int32) Errno
 
-// raftboxIsReady tells whether a read or a write returns at once.
-//
-//go:wasmimport raftbox is_ready
-func raftboxIsReady(fd int32, writes bool) bool
+//go:wasmimport raftbox poll_events
+func raftboxEvents(fd int32) uint32
 
 // raftboxInterest is a descriptor that an epoll waits for.
 type raftboxInterest struct {
@@ -49,13 +47,9 @@ func raftboxForget(fd int) {
 }
 
 // raftboxReady returns those of the wanted events that a descriptor has. Their numbers are the same for poll and epoll.
-func raftboxReady(fd int, wanted uint32) (ready uint32) {
-	for _, event := range [...]uint32{EPOLLIN, EPOLLOUT} {
-		if wanted&event != 0 && raftboxIsReady(int32(fd), event == EPOLLOUT) {
-			ready |= event
-		}
-	}
-	return ready
+func raftboxReady(fd int, wanted uint32) uint32 {
+	const invalid = 32
+	return raftboxEvents(int32(fd)) & (wanted | EPOLLERR | EPOLLHUP | invalid)
 }
 
 // raftboxCount waits until something is ready, and returns how many are.

@@ -156,7 +156,7 @@ func raftboxFileCall(trap uintptr, a *raftboxArgs) (int, error) {
 		return 0, ENOTTY
 	case SYS_PIPE2:
 		ends := make([]int, 2)
-		err := Pipe(ends)
+		err := RaftboxPipe(ends)
 		for place, end := range ends {
 			raftboxAt[[2]int32](a[0])[place] = int32(end)
 			raftboxSetBlocks(end, a[1]&O_NONBLOCK == 0)

@@ -96,17 +96,37 @@ func raftboxSize(length uintptr) uintptr {
 	return (length + raftboxPage - 1) &^ (raftboxPage - 1)
 }
 
-// Go's own functions need a table that each program would have to create.
+// raftboxMapped has the results of Mmap. Go's own functions need a table that each program would have to create.
+var raftboxMapped []raftboxRange
+
 func Mmap(fd int, offset int64, length int, prot int, flags int) ([]byte, error) {
 	address, err := mmap(0, uintptr(max(length, 0)), prot, flags, fd, offset)
 	if err != nil {
 		return nil, err
 	}
+	raftboxMapped = append(raftboxMapped, raftboxRange{address, address + uintptr(length)})
 	return unsafe.Slice(raftboxAt[byte](address), length), nil
 }
 
 func Munmap(b []byte) error {
-	return munmap(uintptr(unsafe.Pointer(unsafe.SliceData(b))), uintptr(len(b)))
+	address := uintptr(unsafe.Pointer(unsafe.SliceData(b)))
+	for place, mapped := range raftboxMapped {
+		if mapped == (raftboxRange{address, address + uintptr(len(b))}) {
+			raftboxMapped = append(raftboxMapped[:place], raftboxMapped[place+1:]...)
+			return munmap(address, uintptr(len(b)))
+		}
+	}
+	return EINVAL
+}
+
+// raftboxIsUnmapped tells whether a part of some memory is unused.
+func raftboxIsUnmapped(address, size uintptr) bool {
+	for _, free := range raftboxFree {
+		if max(free.start, address) < min(free.end, address+size) {
+			return true
+		}
+	}
+	return false
 }
 
 var mapper *mmapper
@@ -126,6 +146,10 @@ func raftboxMemoryCall(trap uintptr, a *raftboxArgs) (int, error) {
 	switch {
 	case trap == SYS_MMAP:
 		return raftboxMmap(a, size)
+	case trap == SYS_MREMAP && raftboxIsUnmapped(address, size):
+		return 0, EFAULT
+	case trap != SYS_MUNMAP && raftboxIsUnmapped(address, size):
+		return 0, ENOMEM
 	case trap == SYS_MREMAP:
 		return raftboxMremap(address, size, a[2], a[3])
 	case trap == SYS_MUNMAP:

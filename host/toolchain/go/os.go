@@ -12,7 +12,7 @@ import (
 // Pipe returns a connected pair of files. Reads from r return bytes written to w.
 func Pipe() (r *File, w *File, err error) {
 	var ends [2]int
-	if err := syscall.Pipe(ends[:]); err != nil {
+	if err := syscall.RaftboxPipe(ends[:]); err != nil {
 		return nil, nil, NewSyscallError("pipe", err)
 	}
 	return newFile(ends[0], "|0", kindPipe, false), newFile(ends[1], "|1", kindPipe, false), nil

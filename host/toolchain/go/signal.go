@@ -48,6 +48,9 @@ func raftboxOnSigterm(how uint32)
 //go:wasmimport raftbox on_signals
 func raftboxOnOthers(fd uint32)
 
+//go:wasmimport raftbox ignore_signal
+func raftboxIgnore(sig uint32, ignores bool)
+
 // raftboxPipe returns the pipe for signals from outside.
 var raftboxPipe = sync.OnceValues(func() (*os.File, *os.File) {
 	reader, writer, _ := os.Pipe()
@@ -71,6 +74,7 @@ func raftboxSet(sig int, wanted, ignored bool) {
 	raftboxWanted[sig], raftboxIgnored[sig] = wanted, ignored
 	switch {
 	case sig != int(syscall.SIGTERM):
+		raftboxIgnore(uint32(sig), ignored)
 		if wanted {
 			_, writer := raftboxPipe()
 			raftboxOnOthers(uint32(writer.Fd()))

@@ -190,7 +190,10 @@ func Fchown(fd int, uid, gid int) error {
 	return raftboxChown(Fstat(fd, &st), uid, gid)
 }
 
-func Pipe(fd []int) error {
+func Pipe(fd []int) error { return Pipe2(fd, 0) }
+
+// RaftboxPipe returns a pipe whose ends never wait.
+func RaftboxPipe(fd []int) error {
 	if len(fd) != 2 {
 		return EINVAL
 	}
@@ -217,8 +220,17 @@ func Kill(pid int, signum Signal) error {
 		return nil
 	}
 	switch signum {
-	case SIGNONE, SIGCHLD, SIGCONT, SIGURG, SIGWINCH:
-		return nil
+	case SIGHUP, SIGINT, SIGKILL, SIGTERM:
+		return wasiKill(pid, signum)
+	case SIGQUIT, SIGILL, SIGTRAP, SIGABRT, SIGBUS, SIGFPE, SIGSEGV, SIGSTKFLT, SIGSYS:
+		Write(2, []byte("fatal error: signal: "+signum.String()+"\n"))
+		Exit(2)
+	case SIGSTOP, SIGTSTP, SIGTTIN, SIGTTOU:
+		raftboxUnknown("kill to stop itself", SYS_KILL)
+		return ENOSYS
 	}
-	return wasiKill(pid, signum)
+	if signum > 64 {
+		return EINVAL
+	}
+	return nil
 }

@@ -27,6 +27,10 @@ func TestMain(m *testing.M) {
 		io.Copy(os.Stdout, os.Stdin)
 		fmt.Fprint(os.Stderr, os.Args[1:], changed)
 		os.Exit(7)
+	case "calm":
+		signal.Ignore(syscall.SIGHUP)
+		fmt.Println("ready")
+		io.Copy(os.Stdout, os.Stdin)
 	case "write":
 		os.WriteFile("written", fmt.Append(nil, os.Getpid()), 0o600)
 	case "serve":
@@ -93,4 +97,30 @@ func TestSignalsEndAServer(t *testing.T) {
 		command.Wait()
 		same(t, command.ProcessState, end.status)
 	}
+}
+
+func TestAChildStopsAndContinues(t *testing.T) {
+	command := child("calm")
+	input, _ := command.StdinPipe()
+	output, _ := command.StdoutPipe()
+	same(t, command.Start(), nil)
+	lines := make(chan string, 2)
+	go func() {
+		for scanner := bufio.NewScanner(output); scanner.Scan(); {
+			lines <- scanner.Text()
+		}
+		close(lines)
+	}()
+	same(t, <-lines, "ready")
+	for _, one := range []os.Signal{syscall.SIGUSR1, syscall.SIGHUP, syscall.SIGSTOP} {
+		same(t, command.Process.Signal(one), nil)
+	}
+	time.Sleep(200 * time.Millisecond)
+	fmt.Fprintln(input, "awake")
+	time.Sleep(50 * time.Millisecond)
+	same(t, len(lines), 0)
+	same(t, command.Process.Signal(syscall.SIGCONT), nil)
+	same(t, <-lines, "awake")
+	input.Close()
+	same(t, command.Wait(), nil)
 }

@@ -128,6 +128,9 @@ func locks() {
 	}
 	time.AfterFunc(time.Millisecond, func() { check(syscall.Flock(one, syscall.LOCK_UN)) })
 	show("wait for flock", syscall.Flock(two, syscall.LOCK_EX))
+	check(syscall.Flock(two, syscall.LOCK_SH))
+	check(syscall.Flock(one, syscall.LOCK_SH))
+	show("a failed upgrade gives up its lock", syscall.Flock(one, syscall.LOCK_EX|syscall.LOCK_NB), syscall.Flock(two, syscall.LOCK_EX|syscall.LOCK_NB))
 	lock := func(what string, fd, command int, kind int16, start, length int64) {
 		lock := syscall.Flock_t{Type: kind, Start: start, Len: length}
 		err := syscall.FcntlFlock(uintptr(fd), command, &lock)
@@ -191,10 +194,42 @@ func mappings() {
 		show("memory", memory[0])
 		check(syscall.Munmap(memory))
 	}
+	fd = create("two", "......")
+	one, other := must(syscall.Mmap(fd, 0, 6, readWrite, syscall.MAP_SHARED)), must(syscall.Mmap(fd, 0, 6, readWrite, syscall.MAP_SHARED))
+	one[0], other[2], one[4] = 'a', 'b', 'c'
+	show("two mappings", syscall.Munmap(one[:3]), syscall.Munmap(one), syscall.Munmap(other), syscall.Munmap(other), content("two"))
 	reader, folder := must(syscall.Open("file", 0, 0)), must(syscall.Open(".", 0, 0))
 	for _, one := range [][3]int{{reader, 0, readWrite}, {reader, 1, syscall.PROT_READ}, {folder, 0, syscall.PROT_READ}, {999, 0, syscall.PROT_READ}} {
 		_, err := syscall.Mmap(one[0], int64(one[1]), 4096, one[2], syscall.MAP_SHARED)
 		show("refused", err)
+	}
+}
+
+// offsets shows the calls whose offset is not the one that they get.
+func offsets() {
+	const data, hole = 3, 4
+	fd, appends := create("file", "012"), must(syscall.Open("file", syscall.O_WRONLY|syscall.O_APPEND, 0))
+	show("pwrite appends", both(syscall.Pwrite(appends, []byte("3"), 0)), content("file"))
+	for _, one := range [][2]int{{1, data}, {1, hole}, {4, data}, {4, hole}, {0, 9}} {
+		at, err := syscall.Seek(fd, int64(one[0]), one[1])
+		show("lseek", one, err == nil && at == int64(one[0]), err == nil && at == 4, err)
+	}
+}
+
+// rawPipes shows that the pipes of system calls wait, and what poll says of them.
+func rawPipes() {
+	poll := func(fd int) int16 {
+		polled := &[4]int16{int16(fd), 0, syscall.EPOLLIN | syscall.EPOLLOUT}
+		call(syscall.SYS_PPOLL, uintptr(unsafe.Pointer(polled)), 1, uintptr(unsafe.Pointer(&syscall.Timespec{})), 0)
+		return polled[3]
+	}
+	for closed := range 2 {
+		ends := make([]int, 2)
+		check(syscall.Pipe(ends))
+		time.AfterFunc(time.Millisecond, func() { must(syscall.Write(ends[1], []byte("x"))) })
+		show("read", both(syscall.Read(ends[0], make([]byte, 1))), poll(ends[0]), poll(ends[1]))
+		check(syscall.Close(ends[closed]))
+		show("one end is closed", poll(ends[0]), poll(ends[1]))
 	}
 }
 
@@ -270,7 +305,37 @@ func system() {
 	show("/sys", content("/sys/devices/system/cpu/possible")[:1])
 }
 
-func init() { roles["dirty"] = dirty }
+func init() { roles["dirty"], roles["durable"] = dirty, durable }
+
+// durable meets two failed syncs, at 1 s and at 2 s. After a restart it prints what its disk has kept.
+func durable() {
+	if info, err := os.Stat("/tmp/file"); err == nil {
+		age := func(path string) time.Duration {
+			return must(os.Stat(path)).ModTime().Sub(info.ModTime()).Round(time.Second)
+		}
+		var disk syscall.Statfs_t
+		check(syscall.Statfs("/tmp", &disk))
+		fmt.Println("kept", content("/tmp/mapped"), age("/tmp/mapped"), age("/tmp/old") < -time.Hour, age("/tmp"), disk.Blocks-disk.Bfree)
+		return
+	}
+	one, other, mapped := create("/tmp/file", "."), create("/tmp/file", "."), create("/tmp/mapped", ".")
+	large := create("/tmp/old", "")
+	fmt.Println("room", syscall.Ftruncate(large, 2<<20), syscall.Fallocate(large, 0, 0, 2<<20), syscall.Fallocate(large, 0, 4096, 8192))
+	check(os.Chtimes("/tmp/old", time.Time{}, time.Unix(1, 0)))
+	for _, fd := range []int{one, mapped, large, must(syscall.Open("/tmp", 0, 0))} {
+		check(syscall.Fsync(fd))
+	}
+	time.Sleep(time.Second)
+	must(syscall.Pwrite(other, []byte("x"), 0))
+	fmt.Println("syncs", syscall.Fsync(one), syscall.Fsync(must(syscall.Open("/tmp/file", 0, 0))), syscall.Fsync(other), syscall.Fsync(other))
+	time.Sleep(time.Second)
+	page := must(syscall.Mmap(mapped, 0, 1, syscall.PROT_READ|syscall.PROT_WRITE, syscall.MAP_SHARED))
+	for range 2 {
+		copy(page, "x")
+		fmt.Println("msync", both(call(syscall.SYS_MSYNC, uintptr(unsafe.Pointer(&page[0])), 1, syscall.MS_SYNC, 0)))
+	}
+	time.Sleep(time.Hour)
+}
 
 // dirty prints two pages of a mapped file, then changes both, and syncs only the first.
 func dirty() {

@@ -172,6 +172,7 @@ func signals() {
 	<-ctx.Done()
 	show("context", ctx.Err(), context.Cause(ctx))
 	stop()
+	show("without a handler", self.Signal(syscall.SIGUSR1), self.Signal(syscall.SIGALRM), wait())
 	show("other", syscall.Kill(1<<22+1, syscall.SIGTERM))
 }
 

@@ -40,6 +40,8 @@ var topics = []struct {
 	{"space", space},
 	{"locks", locks},
 	{"mappings", mappings},
+	{"offsets", offsets},
+	{"raw pipes", rawPipes},
 	{"events", events},
 	{"sockets", rawSockets},
 	{"system", system},

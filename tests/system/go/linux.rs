@@ -111,6 +111,7 @@ fn a_program_sees_linux() {
     }
     in_a_cluster(&both);
     dirty_pages();
+    failed_syncs_times_and_holes();
     #[allow(clippy::disallowed_methods, reason = "the caller chooses the number of sequences")]
     let count = std::env::var("RAFTBOX_SEEDS").map_or(2_000, |count| count.parse().unwrap());
     ["files", "sockets"].into_iter().for_each(|kind| same_calls(&both, kind, count));
@@ -180,6 +181,25 @@ fn dirty_pages() {
     let mut later = BTreeSet::new();
     assert!((0..20).any(|seed| later.insert(found("crash", "2s", "1/2", seed)) && later.len() == 2), "{later:?}");
     assert!(later.iter().eq(["[1 0]", "[1 1]"]), "{later:?}");
+}
+
+/// The expected lines follow fsync(2), msync(2) and fallocate(2). The disk has 1 MiB.
+fn failed_syncs_times_and_holes() {
+    let (source, folder) = (in_checkout("tests/programs/linux"), tempfile::tempdir().unwrap());
+    let steps = [("500ms", "fail"), ("1500ms", "fail"), ("3s", "crash"), ("3100ms", "restart")];
+    let steps = steps.map(|(at, verb)| format!("{{ at = '{at}', do = '{verb}', node = 'S1' }}")).join(", ");
+    let (file, program) =
+        (folder.path().join("cluster.toml"), format!("[program]\ngo = {source:?}\nargs = ['durable']"));
+    fs::write(&file, format!("nodes = 1\nfor = '4s'\ndisk.size = '1MiB'\nstep = [{steps}]\n{program}")).unwrap();
+    let (said, code) = command(&["cluster", file.to_str().unwrap()]);
+    let lines = [
+        "room <nil> no space left on device <nil>",
+        "syncs input/output error <nil> input/output error <nil>",
+        "msync [-1 input/output error]",
+        "msync [0 <nil>]",
+        "kept x 1s true -1s 3",
+    ];
+    assert!(code == 0 && lines.iter().all(|line| said.contains(&format!("S1: {line}\n"))), "{said}");
 }
 
 #[test]

@@ -1,9 +1,10 @@
 //! Descriptors: reading, writing, and listing folders.
 
 use super::sockets;
+use crate::corrections::Addition;
 use crate::errno::{Answer, Errno};
 use crate::files::mappings::Part;
-use crate::files::{Content, Descriptor, Device, InodeId};
+use crate::files::{Content, Descriptor, Device, InodeId, Open, Syncer};
 use crate::memory::{Buffer, Memory};
 use crate::process::Process;
 
@@ -25,6 +26,9 @@ const PREOPENED: u32 = 3;
 const FOLDER_BYTES: u64 = 4096;
 /// The size of an entry of `fd_readdir` without its name.
 const ENTRY_BYTES: usize = 24;
+/// The kinds of `lseek` that only Linux has.
+const SEEK_DATA: u32 = 3;
+const SEEK_HOLE: u32 = 4;
 
 fn type_of(process: &Process, inode: InodeId) -> u8 {
     match process.kernel.files.inode(inode).content {
@@ -85,8 +89,7 @@ pub(super) fn fd_advise(process: &mut Process, _: &mut Memory<'_>, fd: u32, _: u
 
 pub(super) fn fd_allocate(process: &mut Process, _: &mut Memory<'_>, fd: u32, at: u64, len: u64) -> Answer {
     let inode = writable(process, fd, Errno::BadDescriptor)?;
-    let size = at.checked_add(len).ok_or(Errno::Invalid)?;
-    if size > process.kernel.files.size(inode) { process.kernel.resize(inode, size) } else { Ok(()) }
+    process.kernel.reserve(inode, at..at.checked_add(len).ok_or(Errno::Invalid)?)
 }
 
 pub(super) fn fd_close(process: &mut Process, _: &mut Memory<'_>, fd: u32) -> Answer {
@@ -107,9 +110,9 @@ pub(super) fn fd_renumber(process: &mut Process, _: &mut Memory<'_>, from: u32, 
 
 /// Begins to make a file durable. Returns the number of the answer, or `None` if it is done.
 pub(super) fn sync(process: &mut Process, memory: &mut Memory<'_>, fd: u32) -> Answer<Option<u64>> {
-    let inode = process.descriptors.open(fd)?.inode;
+    let Open { inode, opening, .. } = *process.descriptors.open(fd)?;
     process.write_back(memory, Part::File(inode, 0, u64::MAX))?;
-    process.kernel.sync(inode)
+    process.kernel.sync(Syncer { inode, opening })
 }
 
 /// Does the same after a write to a file that was opened with `O_SYNC`.
@@ -181,8 +184,8 @@ pub(super) fn set_times(process: &mut Process, inode: InodeId, modified: u64, fl
     let now = process.kernel.date();
     match flags & 0b1100 {
         0 => {}
-        0b0100 => process.kernel.files.touch(inode, modified),
-        0b1000 => process.kernel.files.touch(inode, now),
+        0b0100 => process.kernel.touch(inode, modified),
+        0b1000 => process.kernel.touch(inode, now),
         _ => return Err(Errno::Invalid.into()),
     }
     Ok(())
@@ -288,7 +291,7 @@ pub(super) fn fd_pread(
 }
 
 /// Returns the bytes of several buffers.
-fn gather(memory: &Memory<'_>, buffers: u32, count: u32) -> Answer<Vec<u8>> {
+pub(super) fn gather(memory: &Memory<'_>, buffers: u32, count: u32) -> Answer<Vec<u8>> {
     let mut bytes = Vec::new();
     for Buffer { at, len } in memory.buffers(buffers, count)? {
         bytes.extend_from_slice(memory.read(at, len)?);
@@ -355,7 +358,9 @@ pub(super) fn fd_pwrite(
     }
     let open = process.descriptors.open(fd)?;
     open.check_direct(at, &memory.buffers(buffers, count)?)?;
-    let inode = open.inode;
+    // Linux ignores the offset then, although POSIX does not.
+    let (inode, appends) = (open.inode, open.appends() && process.kernel.has(Addition::LinuxFiles));
+    let at = if appends { process.kernel.files.size(inode) } else { at };
     let count = match process.kernel.files.inode(inode).content {
         Content::Device(device) => write_device(process, device, &bytes).map(|()| bytes.len())?,
         _ => process.kernel.write(inode, at, &bytes)?,
@@ -378,13 +383,19 @@ pub(super) fn fd_seek(
         _ => return Err(Errno::IllegalSeek.into()),
     }
     let open = process.descriptors.open(fd)?;
-    let from = match whence {
-        0 => 0,
-        1 => open.at,
-        2 => process.kernel.files.size(open.inode),
-        _ => return Err(Errno::Invalid.into()),
+    let size = process.kernel.files.size(open.inode);
+    let target = match whence {
+        0 => 0_u64.checked_add_signed(by),
+        1 => open.at.checked_add_signed(by),
+        2 => size.checked_add_signed(by),
+        // As on some file systems of Linux, the only hole that these find is the end.
+        SEEK_DATA | SEEK_HOLE => match u64::try_from(by).ok().filter(|at| *at < size).ok_or(Errno::NoAddress)? {
+            at if whence == SEEK_DATA => Some(at),
+            _ => Some(size),
+        },
+        _ => None,
     };
-    open.at = from.checked_add_signed(by).ok_or(Errno::Invalid)?;
+    open.at = target.filter(|at| i64::try_from(*at).is_ok()).ok_or(Errno::Invalid)?;
     memory.put_u64(out, open.at)
 }
 

@@ -1,6 +1,7 @@
 //! Calls that Linux has and WASI lacks, for Go and Rust: rights of files, pipes, signals, locks, mappings and watches.
 
 use super::abi::{Caller, RAFTBOX, finish, finish_opening, finish_sync, parts, running_test};
+use crate::corrections::Addition;
 use crate::errno::{Answer, Errno};
 use crate::files::pipes::PipeEnd;
 use crate::files::{Descriptor, InodeId, Interest, Lock, Owner, event};
@@ -47,6 +48,7 @@ fn lock(process: &mut Process, memory: &mut Memory<'_>, fd: u32, owner: u32, onl
     const READ: u8 = 0;
     const WRITE: u8 = 1;
     const NONE: u8 = 2;
+    let gives_up = process.kernel.has(Addition::LinuxFiles);
     let (open, fields) = (process.descriptors.open(fd)?, memory.room(at, 28)?);
     let number = |at: usize| u64::try_from(i64::from_le_bytes(fields[at..at + 8].try_into().unwrap_or_default()));
     let (Ok(start), Ok(len), kind @ READ..=NONE) = (number(8), number(16), fields[0]) else {
@@ -69,10 +71,29 @@ fn lock(process: &mut Process, memory: &mut Memory<'_>, fd: u32, owner: u32, onl
         }
         (_, NONE) => locks.clear(&wanted),
         _ if owner != Owner::Whole(fd) && !is_allowed => return Err(Errno::BadDescriptor.into()),
-        (Some(_), _) => return Err(Errno::Again.into()),
+        (Some(_), _) => {
+            // `flock` removes the old lock first. Otherwise two readers that upgrade would wait for each other.
+            if gives_up && owner == Owner::Whole(fd) {
+                locks.clear(&wanted);
+            }
+            return Err(Errno::Again.into());
+        }
         (None, _) => locks.set(wanted),
     }
     Ok(())
+}
+
+/// Returns the events of a descriptor, as `poll` has them.
+fn poll_events(Process { kernel, descriptors, .. }: &mut Process, fd: u32) -> u32 {
+    let [readable, writable, error, hung_up, invalid] = [1, 4, 8, 16, 32];
+    let each = match descriptors.get(fd) {
+        Err(_) => return invalid,
+        Ok(Descriptor::Pipe(end)) if end.is_writer => [(writable, end.has_room()), (error, end.is_alone())],
+        Ok(Descriptor::Pipe(end)) => [(readable, end.has_bytes()), (hung_up, end.is_alone())],
+        Ok(_) => [(readable, false), (writable, true)]
+            .map(|(event, writes)| (event, kernel.is_ready(descriptors, Interest { fd, writes }))),
+    };
+    each.into_iter().filter(|(_, is_set)| *is_set).map(|(event, _)| event).sum()
 }
 
 fn watcher(process: &mut Process, fd: u32) -> Answer<Arc<PipeEnd>> {
@@ -126,6 +147,8 @@ fn define_for_table(linker: &mut Linker<Process>) -> wasmtime::Result<()> {
         let room = caller.data().kernel.machine.as_ref().and_then(|machine| machine.room());
         room.map_or(DISK, |room| room[usize::from(is_free != 0)])
     })?;
+    linker.func_wrap(RAFTBOX, "poll_events", |mut caller: Caller<'_>, fd: u32| poll_events(caller.data_mut(), fd))?;
+    // Programs that 0.1.3 has built call this one.
     linker.func_wrap(RAFTBOX, "is_ready", |mut caller: Caller<'_>, fd: u32, writes: u32| {
         let Process { kernel, descriptors, .. } = caller.data_mut();
         u32::from(kernel.is_ready(descriptors, Interest { fd, writes: writes != 0 }))
@@ -162,9 +185,12 @@ pub(super) fn define(linker: &mut Linker<Process>) -> wasmtime::Result<()> {
     linker.func_wrap(RAFTBOX, "on_signals", |mut caller: Caller<'_>, fd: u32| {
         caller.data_mut().signals.on_others = Disposition::Write(fd);
     })?;
+    linker.func_wrap(RAFTBOX, "ignore_signal", |mut caller: Caller<'_>, signal: u32, ignores: u32| {
+        caller.data_mut().signals.ignore(signal.to_le_bytes()[0], ignores != 0);
+    })?;
     linker.func_wrap(RAFTBOX, "on_sigterm", |mut caller: Caller<'_>, how: u32| {
         caller.data_mut().signals.on_sigterm = match how {
-            0 => Disposition::Exit,
+            0 => Disposition::Default,
             1 => Disposition::Ignore,
             fd => Disposition::Write(fd),
         };

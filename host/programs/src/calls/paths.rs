@@ -185,9 +185,10 @@ pub(super) fn path_open(
     let inode = inode_to_open(process, &place, how, can_read, can_write)?;
     process.kernel.files.opened(inode);
     let flags = u16::try_from(flags).map_err(|_| Errno::Invalid)?;
-    let fd =
-        process.descriptors.add(Descriptor::Open(Open { inode, at: 0, can_read, can_write, flags, names: Vec::new() }));
-    memory.put_u32(out, fd)
+    process.kernel.files.openings += 1;
+    let opening = process.kernel.files.openings;
+    let open = Open { inode, opening, at: 0, can_read, can_write, flags, names: Vec::new() };
+    memory.put_u32(out, process.descriptors.add(Descriptor::Open(open)))
 }
 
 #[allow(clippy::too_many_arguments, reason = "WASI defines the arguments")]

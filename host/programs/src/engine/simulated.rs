@@ -9,7 +9,7 @@ use crate::clock::{Clock, START, Skew};
 use crate::corrections::Addition;
 use crate::ending::Ending;
 use crate::errno::{Answer, Errno, Stop};
-use crate::files::{Files, InodeId, NameChange};
+use crate::files::{Files, InodeId, NameChange, Syncer};
 use crate::kernel::Kernel;
 use crate::kernel::machine::Machine;
 use crate::net::tcp;
@@ -19,6 +19,7 @@ use raftbox_scenario::DiskRules;
 use raftbox_sim::engine::{self, Host as _};
 use raftbox_sim::world::turn::Turn;
 use std::collections::BTreeMap;
+use std::ops::Range;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 /// A microsecond in nanoseconds.
@@ -218,7 +219,7 @@ impl Simulated {
             }
             Some(Input::Synced(number, is_done)) => {
                 let (storage, turn) = self.storage();
-                storage.synced(turn, number, is_done);
+                let is_done = storage.synced(turn, number, is_done);
                 let earlier = self.answers.insert(number, is_done);
                 assert_eq!(earlier, None, "a disk answers a sync once");
             }
@@ -286,14 +287,24 @@ impl Machine for Simulated {
         storage.resize(turn, files, inode, len)
     }
 
+    fn reserve(&mut self, files: &mut Files, inode: InodeId, bytes: Range<u64>) -> Answer {
+        let (storage, turn) = self.storage();
+        storage.reserve(turn, files, inode, &bytes)
+    }
+
+    fn touched(&mut self, files: &Files, inode: InodeId) {
+        let (storage, turn) = self.storage();
+        storage.keep_time(turn, files, inode);
+    }
+
     fn renamed(&mut self, files: &mut Files, change: NameChange) -> Answer {
         let (storage, turn) = self.storage();
         storage.renamed(turn, files, change)
     }
 
-    fn sync(&mut self, files: &mut Files, inode: InodeId, _: &mut Clock) -> Answer<Option<u64>> {
+    fn sync(&mut self, files: &mut Files, syncer: Syncer, _: &mut Clock) -> Answer<Option<u64>> {
         let (storage, turn) = self.storage();
-        storage.sync(turn, files, inode).map(Some)
+        storage.sync(turn, files, syncer).map(Some)
     }
 
     fn synced(&mut self, number: u64) -> Option<Answer> {

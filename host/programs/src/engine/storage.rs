@@ -7,15 +7,19 @@
 //! | a folder | covers it | covers it if a name in this folder is not durable |
 //! | a file | covers it if the file has changed, or was created or renamed | covers it only for new rights, if its creation is durable |
 
+use super::sync_errors::SyncErrors;
 use crate::clock::START;
 use crate::corrections::{Addition, Version};
 use crate::errno::{Answer, Errno};
-use crate::files::{Content, Files, Freed, InodeId, Journal, NameChange, ROOT};
+use crate::files::mappings::small;
+use crate::files::{Content, Files, Freed, InodeId, Journal, NameChange, ROOT, Syncer};
 use raftbox_event::{FileName, NAMES_FILE, SyncScope};
 use raftbox_scenario::{DiskRules, NameRule};
+use raftbox_sim::world::metadata::Holes;
 use raftbox_sim::world::program::Written;
 use raftbox_sim::world::turn::Turn;
 use std::collections::{BTreeMap, BTreeSet};
+use std::ops::Range;
 
 /// The disk of a machine. Changes have numbers, from 1.
 pub(crate) struct Storage {
@@ -36,7 +40,8 @@ pub(crate) struct Storage {
     covering: BTreeMap<u64, u64>,
     /// The removed files that a crash can still bring back, each with a change after its removal.
     removed: BTreeMap<u32, u64>,
-    /// The bytes of all files.
+    errors: SyncErrors,
+    /// The bytes of all files, without their holes.
     used: u64,
     /// Whether the last write found the disk full.
     is_full: bool,
@@ -49,7 +54,7 @@ impl Storage {
             rules.size = u64::MAX;
         }
         if !rules.stale_cache {
-            turn.retry_failed_writes();
+            turn.retry_failed_writes(&|_, _| true);
         }
         let journal = Journal::read(turn.boot(), &turn.read_file(NAMES_FILE), files, START);
         // An earlier program on this machine can have left changes that are not durable.
@@ -60,7 +65,15 @@ impl Storage {
         let mut used = 0;
         for (inode, file) in files.on_disk() {
             files.load(inode, turn.read_file(file));
-            used += files.size(inode);
+            let (size, about) = (files.size(inode), turn.metadata().files.entry(file).or_default());
+            // A crash can leave the file shorter than it was.
+            about.holes.remove(&(size..u64::MAX));
+            used += size - about.holes.within(&(0..size));
+            about.modified.into_iter().for_each(|time| files.touch(inode, time));
+        }
+        for (path, time) in &turn.metadata().folders {
+            let folder = files.find(ROOT, path, false).ok().and_then(|place| place.inode);
+            folder.into_iter().for_each(|folder| files.touch(folder, *time));
         }
         for (path, inode) in files.paths_below(ROOT, "") {
             if let Some(file) = files.disk_file(inode).filter(|_| version.has(Addition::PathNotes)) {
@@ -79,6 +92,7 @@ impl Storage {
             durable: 0,
             covering,
             removed,
+            errors: SyncErrors::default(),
             used,
             is_full: false,
         }
@@ -135,12 +149,13 @@ impl Storage {
                 turn.drop_unsynced(file);
             }
             self.removed.insert(file, self.changes);
-            self.used = self.used.checked_sub(size).expect("each byte of a file was counted");
+            let taken = size - holes(turn, file).within(&(0..size));
+            self.used = self.used.checked_sub(taken).expect("each byte of a file was counted");
         }
     }
 
-    /// Prepares a change of a file. Returns its number, and the largest size that it can have.
-    fn prepare(&mut self, turn: &mut Turn, files: &mut Files, inode: InodeId, end: u64) -> Answer<(u32, u64)> {
+    /// Prepares a change of a file. Returns its number.
+    fn prepare(&mut self, turn: &mut Turn, files: &mut Files, inode: InodeId, end: u64) -> Answer<u32> {
         files.check_size(inode, end)?;
         self.free(turn, files);
         let file = self.disk_file(turn, files, inode)?;
@@ -148,7 +163,33 @@ impl Storage {
         if self.rules.names == NameRule::Ext4 {
             self.change(inode);
         }
-        Ok((file, files.size(inode).saturating_add(self.rules.size.saturating_sub(self.used))))
+        Ok(file)
+    }
+
+    /// Returns the room that some bytes need in a file of a size.
+    fn cost(&self, holes: &Holes, size: u64, bytes: &Range<u64>) -> u64 {
+        let start = if self.version.has(Addition::LinuxFiles) { bytes.start.max(size) } else { size };
+        holes.within(bytes) + bytes.end.saturating_sub(start)
+    }
+
+    /// Takes that room. A gap before the bytes becomes a hole.
+    fn take_room(&mut self, holes: &mut Holes, size: u64, bytes: &Range<u64>) {
+        self.used += self.cost(holes, size, bytes);
+        holes.remove(bytes);
+        if self.version.has(Addition::LinuxFiles) && bytes.start > size {
+            holes.push(size..bytes.start);
+        }
+    }
+
+    /// Keeps the time of a file or a folder for later boots.
+    pub(crate) fn keep_time(&self, turn: &mut Turn, files: &Files, inode: InodeId) {
+        let time = files.inode(inode).modified;
+        match files.disk_file(inode) {
+            _ if !self.version.has(Addition::LinuxFiles) => {}
+            Some(file) => turn.metadata().files.entry(file).or_default().modified = Some(time),
+            None if files.is_folder(inode) => _ = turn.metadata().folders.insert(files.path_of_folder(inode), time),
+            None => {}
+        }
     }
 
     /// Writes to a file. Returns the number of bytes that had room.
@@ -160,10 +201,11 @@ impl Storage {
         at: u64,
         bytes: &[u8],
     ) -> Answer<usize> {
-        let (file, most) = self.prepare(turn, files, inode, at.saturating_add(bytes.len() as u64))?;
-        let bytes = match usize::try_from(most.saturating_sub(at)).unwrap_or(usize::MAX) {
-            0 if !bytes.is_empty() => return Err(Errno::NoSpace.into()),
-            room => &bytes[..room.min(bytes.len())],
+        let file = self.prepare(turn, files, inode, at.saturating_add(bytes.len() as u64))?;
+        let (size, [_, free], own) = (files.size(inode), self.room(), holes(turn, file));
+        let bytes = match (1..=bytes.len()).rfind(|len| self.cost(own, size, &(at..at + *len as u64)) <= free) {
+            None if !bytes.is_empty() => return Err(Errno::NoSpace.into()),
+            len => &bytes[..len.unwrap_or(0)],
         };
         let written = turn.write_file(file, at, bytes)?;
         let was_full = std::mem::replace(&mut self.is_full, written == Written::Full);
@@ -175,8 +217,9 @@ impl Storage {
             }
             _ => answer(written).map(|()| bytes.len())?,
         };
-        assert!(count == 0 || at + count as u64 <= most, "a write takes only free space");
-        self.used += (at + count as u64).saturating_sub(files.size(inode));
+        let before = self.used;
+        self.take_room(holes(turn, file), size, &(at..at + count as u64));
+        assert!(count == 0 || self.used - before <= free, "a write takes only free space");
         Ok(count)
     }
 
@@ -189,7 +232,8 @@ impl Storage {
         at: u64,
         bytes: &[u8],
     ) -> Answer {
-        let (file, _) = self.prepare(turn, files, inode, 0)?;
+        let file = self.prepare(turn, files, inode, 0)?;
+        self.take_room(holes(turn, file), files.size(inode), &(at..at + bytes.len() as u64));
         Ok(turn.write_part(file, at, bytes)?)
     }
 
@@ -198,14 +242,35 @@ impl Storage {
         [self.rules.size, self.rules.size.saturating_sub(self.used)]
     }
 
-    /// Sets the length of a file.
+    /// Sets the length of a file. New bytes are a hole.
     pub(crate) fn resize(&mut self, turn: &mut Turn, files: &mut Files, inode: InodeId, len: u64) -> Answer {
-        let (file, most) = self.prepare(turn, files, inode, len)?;
-        if len > most {
+        let size = files.size(inode);
+        if len > size && !self.version.has(Addition::LinuxFiles) {
+            return self.reserve(turn, files, inode, &(size..len));
+        }
+        let file = self.prepare(turn, files, inode, len)?;
+        answer(turn.truncate_file(file, len, false)?)?;
+        let holes = holes(turn, file);
+        self.used -= size.saturating_sub(len) - holes.within(&(len..size));
+        holes.remove(&(len..size));
+        holes.push(size.min(len)..len);
+        Ok(())
+    }
+
+    /// Takes room for some bytes of a file, which grows up to their end.
+    pub(crate) fn reserve(&mut self, turn: &mut Turn, files: &mut Files, inode: InodeId, bytes: &Range<u64>) -> Answer {
+        let size = files.size(inode);
+        if bytes.end <= size && files.disk_file(inode).is_none_or(|file| holes(turn, file).within(bytes) == 0) {
+            return Ok(());
+        }
+        let file = self.prepare(turn, files, inode, bytes.end)?;
+        if self.cost(holes(turn, file), size, bytes) > self.room()[1] {
             return Err(Errno::NoSpace.into());
         }
-        answer(turn.truncate_file(file, len, len > files.size(inode))?)?;
-        self.used = self.used + len - files.size(inode);
+        if bytes.end > size {
+            answer(turn.truncate_file(file, bytes.end, true)?)?;
+        }
+        self.take_room(holes(turn, file), size, bytes);
         Ok(())
     }
 
@@ -216,10 +281,14 @@ impl Storage {
             let inode = files.find(ROOT, path, false)?.inode()?;
             files.set_disk_file(inode, *file);
         }
+        if let NameChange::Remove(path, true) = &change {
+            turn.metadata().folders.remove(path);
+        }
         for path in change.paths() {
             match files.find(ROOT, path, false) {
                 Ok(place) => {
                     self.change(place.folder);
+                    place.inode.into_iter().chain([place.folder]).for_each(|inode| self.keep_time(turn, files, inode));
                     place.inode.into_iter().for_each(|inode| self.change_named(inode, &change));
                 }
                 // The program has no right to search the path.
@@ -234,7 +303,19 @@ impl Storage {
     }
 
     /// Begins to make a file or a folder durable. Returns the number of the answer.
-    pub(crate) fn sync(&mut self, turn: &mut Turn, files: &mut Files, inode: InodeId) -> Answer<u64> {
+    pub(crate) fn sync(&mut self, turn: &mut Turn, files: &mut Files, syncer: Syncer) -> Answer<u64> {
+        let number = self.sync_inode(turn, files, syncer.inode)?;
+        if let Some(file) = files.disk_file(syncer.inode).filter(|_| self.version.has(Addition::LinuxFiles)) {
+            self.errors.begin(number, syncer, files.openings);
+            // A store of the same value makes a page dirty again, and nothing shows it. So each such page may be dirty.
+            for mapping in files.mappings.of(syncer.inode).filter(|mapping| mapping.writes && mapping.is_shared) {
+                turn.retry_failed_writes(&|other, at| other == file && mapping.bytes().contains(&small(at)));
+            }
+        }
+        Ok(number)
+    }
+
+    fn sync_inode(&mut self, turn: &mut Turn, files: &mut Files, inode: InodeId) -> Answer<u64> {
         self.free(turn, files);
         let (file, is_posix) = (files.disk_file(inode).unwrap_or(NAMES_FILE), self.rules.names == NameRule::Posix);
         let is_folder = matches!(files.inode(inode).content, Content::Folder { .. });
@@ -249,8 +330,13 @@ impl Storage {
         Ok(number)
     }
 
-    /// Takes the answer to a sync.
-    pub(crate) fn synced(&mut self, turn: &mut Turn, number: u64, succeeds: bool) {
+    /// Takes the answer of the disk to a sync. Returns whether the call of the program succeeds.
+    pub(crate) fn synced(&mut self, turn: &mut Turn, number: u64, succeeds: bool) -> bool {
+        self.settle_names(turn, number, succeeds);
+        self.errors.end(number, succeeds)
+    }
+
+    fn settle_names(&mut self, turn: &mut Turn, number: u64, succeeds: bool) {
         let Some(last) = self.covering.remove(&number).filter(|_| succeeds) else { return };
         assert!(last >= self.durable, "a disk answers its syncs in order");
         self.durable = last;
@@ -263,6 +349,10 @@ impl Storage {
             turn.free_files(&|file| gone.contains(&file));
         }
     }
+}
+
+fn holes(turn: &mut Turn, file: u32) -> &mut Holes {
+    &mut turn.metadata().files.entry(file).or_default().holes
 }
 
 /// Records the paths that files have after a change, so that people can read the events of the disk.

@@ -12,6 +12,8 @@ use std::sync::Arc;
 #[derive(Debug)]
 pub(crate) struct Open {
     pub(crate) inode: InodeId,
+    /// The number of the call that has opened it. No later descriptor has that number.
+    pub(crate) opening: u64,
     /// The place of the next byte.
     pub(crate) at: u64,
     pub(crate) can_read: bool,
@@ -20,6 +22,13 @@ pub(crate) struct Open {
     pub(crate) flags: u16,
     /// The names of a folder, as they were when the program began to read them.
     pub(crate) names: Vec<(String, InodeId)>,
+}
+
+/// The file and the [opening](Open::opening) through which a program asks for a sync.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct Syncer {
+    pub(crate) inode: InodeId,
+    pub(crate) opening: u64,
 }
 
 impl Open {
@@ -74,7 +83,15 @@ pub(crate) struct Descriptors(BTreeMap<u32, Descriptor>);
 impl Descriptors {
     /// Creates the descriptors that a program starts with. The last one is the root folder.
     pub(crate) fn new() -> Self {
-        let root = Open { inode: super::ROOT, at: 0, can_read: true, can_write: true, flags: 0, names: Vec::new() };
+        let root = Open {
+            inode: super::ROOT,
+            opening: 0,
+            at: 0,
+            can_read: true,
+            can_write: true,
+            flags: 0,
+            names: Vec::new(),
+        };
         let first = [Descriptor::Input, Descriptor::Output, Descriptor::Output, Descriptor::Open(root)];
         Self((0..).zip(first).collect())
     }

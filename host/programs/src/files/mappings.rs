@@ -12,6 +12,8 @@ const INTERVAL: u64 = 200_000_000;
 pub(crate) struct Mapping {
     pub(crate) pid: u32,
     pub(crate) inode: InodeId,
+    /// The opening of its descriptor.
+    pub(crate) opening: u64,
     /// Its place in the memory.
     pub(crate) addresses: Range<usize>,
     /// The place of its first byte in the file.
@@ -86,6 +88,11 @@ impl Mappings {
         for mapping in self.all.iter_mut().filter(concerned).filter(|_| !bytes.is_empty()) {
             mapping.stale.push(small(bytes.start)..small(bytes.end));
         }
+    }
+
+    /// Returns the mappings of a file.
+    pub(crate) fn of(&self, inode: InodeId) -> impl Iterator<Item = &Mapping> {
+        self.all.iter().filter(move |mapping| mapping.inode == inode)
     }
 
     /// Returns the selected parts of the mappings of a process.

@@ -120,6 +120,13 @@ impl Files {
         self.path(place.folder, &place.name)
     }
 
+    /// Returns the absolute path of a folder.
+    pub(crate) fn path_of_folder(&self, folder: InodeId) -> String {
+        let mut path = self.path(folder, "");
+        path.truncate((path.len() - 1).max(1));
+        path
+    }
+
     /// Returns any path of a file, if it still has one.
     pub(crate) fn path_to(&self, inode: InodeId) -> Option<String> {
         (0..self.inodes.len()).find_map(|folder| match &self.inodes[folder].content {

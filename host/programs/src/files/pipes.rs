@@ -13,7 +13,7 @@ const PIECE_BYTES: usize = 1 << 12;
 #[derive(Debug)]
 pub(crate) struct PipeEnd {
     bytes: Arc<Mutex<VecDeque<u8>>>,
-    is_writer: bool,
+    pub(crate) is_writer: bool,
 }
 
 impl PipeEnd {
@@ -28,14 +28,21 @@ impl PipeEnd {
     }
 
     /// Whether the other end is closed.
-    fn is_alone(&self) -> bool {
+    pub(crate) fn is_alone(&self) -> bool {
         Arc::strong_count(&self.bytes) == 1
+    }
+
+    pub(crate) fn has_bytes(&self) -> bool {
+        !self.lock().is_empty()
+    }
+
+    pub(crate) fn has_room(&self) -> bool {
+        BYTES_MAX - self.lock().len() >= PIECE_BYTES
     }
 
     /// Whether a read or a write returns at once.
     pub(crate) fn is_ready(&self, writes: bool) -> bool {
-        let len = self.lock().len();
-        self.is_alone() || if writes { BYTES_MAX - len >= PIECE_BYTES } else { len > 0 }
+        self.is_alone() || if writes { self.has_room() } else { self.has_bytes() }
     }
 
     /// Takes up to `most` bytes out of the pipe. There are none after the last one if the other end is closed.

@@ -2,7 +2,8 @@
 
 use super::Kernel;
 use crate::errno::Answer;
-use crate::files::{InodeId, NameChange, Place, event};
+use crate::files::{InodeId, NameChange, Place, Syncer, event};
+use std::ops::Range;
 
 impl Kernel {
     /// Writes to a file, and to the disk of the machine.
@@ -14,7 +15,9 @@ impl Kernel {
         self.kept.iter_mut().for_each(|kept| kept.written(inode));
         assert!(count <= bytes.len() && (count > 0 || bytes.is_empty()), "a write makes progress, or fails");
         self.files.report(inode, event::MODIFY);
-        self.files.write(inode, at, &bytes[..count], self.date()).map(|()| count)
+        self.files.write(inode, at, &bytes[..count], self.date())?;
+        self.touch(inode, self.date());
+        Ok(count)
     }
 
     /// Writes back a part of a dirty page. It is in the cache already, so only a sync can fail.
@@ -24,7 +27,9 @@ impl Kernel {
             machine.write_page(&mut self.files, inode, at, bytes)?;
         }
         self.kept.iter_mut().for_each(|kept| kept.written(inode));
-        self.files.write(inode, at, bytes, self.date())
+        self.files.write_page(inode, at, bytes, self.date())?;
+        self.touch(inode, self.date());
+        Ok(())
     }
 
     /// Sets the length of a file, also on the disk of the machine.
@@ -32,8 +37,28 @@ impl Kernel {
         if let Some(machine) = &mut self.machine {
             machine.resize(&mut self.files, inode, len)?;
         }
+        self.resized(inode, len)
+    }
+
+    /// Takes room for some bytes of a file, which grows up to their end.
+    pub(crate) fn reserve(&mut self, inode: InodeId, bytes: Range<u64>) -> Answer {
+        if let Some(machine) = &mut self.machine {
+            machine.reserve(&mut self.files, inode, bytes.clone())?;
+        }
+        if bytes.end > self.files.size(inode) { self.resized(inode, bytes.end) } else { Ok(()) }
+    }
+
+    fn resized(&mut self, inode: InodeId, len: u64) -> Answer {
         self.kept.iter_mut().for_each(|kept| kept.written(inode));
-        self.files.resize(inode, len, self.date())
+        self.files.resize(inode, len, self.date())?;
+        self.touch(inode, self.date());
+        Ok(())
+    }
+
+    /// Sets the time of the last change, also on the disk of the machine.
+    pub(crate) fn touch(&mut self, inode: InodeId, time: u64) {
+        self.files.touch(inode, time);
+        self.machine.iter_mut().for_each(|machine| machine.touched(&self.files, inode));
     }
 
     /// The program asks to replace or to remove a name.
@@ -108,9 +133,9 @@ impl Kernel {
     }
 
     /// Begins to make a file durable. Returns the number of the answer, or `None` if it is done.
-    pub(crate) fn sync(&mut self, inode: InodeId) -> Answer<Option<u64>> {
+    pub(crate) fn sync(&mut self, syncer: Syncer) -> Answer<Option<u64>> {
         match &mut self.machine {
-            Some(machine) => machine.sync(&mut self.files, inode, &mut self.clock),
+            Some(machine) => machine.sync(&mut self.files, syncer, &mut self.clock),
             None => Ok(None),
         }
     }

@@ -7,10 +7,11 @@
 
 use crate::clock::Clock;
 use crate::errno::Answer;
-use crate::files::{Files, InodeId, NameChange};
+use crate::files::{Files, InodeId, NameChange, Syncer};
 use crate::net::Network;
 use raftbox_event::Signal;
 use std::any::Any;
+use std::ops::Range;
 
 /// The machine of a program.
 pub(crate) trait Machine: Any + Send {
@@ -41,6 +42,12 @@ pub(crate) trait Machine: Any + Send {
     fn resize(&mut self, _files: &mut Files, _node: InodeId, _len: u64) -> Answer {
         Ok(())
     }
+    /// Takes room for some bytes of a file, before it grows in memory.
+    fn reserve(&mut self, _files: &mut Files, _node: InodeId, _bytes: Range<u64>) -> Answer {
+        Ok(())
+    }
+    /// The time of a file or folder has changed.
+    fn touched(&mut self, _files: &Files, _node: InodeId) {}
     /// A name is about to change.
     fn begin_rename(&mut self, _clock: &mut Clock) -> Answer {
         Ok(())
@@ -50,7 +57,7 @@ pub(crate) trait Machine: Any + Send {
         Ok(())
     }
     /// Begins to make a file durable. Returns the number of the answer, or `None` if it is done.
-    fn sync(&mut self, files: &mut Files, inode: InodeId, clock: &mut Clock) -> Answer<Option<u64>>;
+    fn sync(&mut self, files: &mut Files, syncer: Syncer, clock: &mut Clock) -> Answer<Option<u64>>;
     /// Takes the answer with this number, if it is there.
     fn synced(&mut self, _number: u64) -> Option<Answer> {
         None

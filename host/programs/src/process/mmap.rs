@@ -10,8 +10,8 @@ mod touched;
 use super::Process;
 use crate::ending::Ending;
 use crate::errno::{Answer, Errno, Stop};
-use crate::files::Content;
 use crate::files::mappings::{Mapping, Part, small};
+use crate::files::{Content, Syncer};
 use crate::memory::{Buffer, Memory};
 use touched::{PAGE, pages};
 
@@ -108,7 +108,7 @@ impl Process {
         let MapOptions { offset, is_cut, writes, is_shared } = options;
         memory.read(buffer.at, buffer.len)?;
         let open = self.descriptors.open(fd)?;
-        let inode = open.inode;
+        let (inode, opening) = (open.inode, open.opening);
         if !open.can_read || writes && is_shared && !open.can_write {
             return Err(Errno::Access.into());
         } else if !matches!(self.kernel.files.inode(inode).content, Content::File { .. }) {
@@ -119,7 +119,7 @@ impl Process {
         self.write_back(memory, Part::File(inode, offset as u64, offset as u64 + u64::from(buffer.len)))?;
         self.add_mapping(
             memory,
-            Mapping { pid: self.pid, inode, addresses, offset, is_cut, writes, is_shared, stale: Vec::new() },
+            Mapping { pid: self.pid, inode, opening, addresses, offset, is_cut, writes, is_shared, stale: Vec::new() },
         )
     }
 
@@ -177,6 +177,6 @@ impl Process {
     pub(crate) fn sync_mapped(&mut self, memory: &mut Memory<'_>, buffer: Buffer) -> Answer<Option<u64>> {
         self.write_back(memory, buffer.into())?;
         let shared = self.mapped(buffer.into()).into_iter().find(|mapping| mapping.is_shared);
-        shared.map_or(Ok(None), |mapping| self.kernel.sync(mapping.inode))
+        shared.map_or(Ok(None), |Mapping { inode, opening, .. }| self.kernel.sync(Syncer { inode, opening }))
     }
 }

@@ -6,7 +6,7 @@ use crate::chance::{Chance, Purpose};
 use crate::clock::Clock;
 use crate::ending::Ending;
 use crate::errno::{Answer, Errno, Stop};
-use crate::files::{Files, InodeId};
+use crate::files::{Files, InodeId, Syncer};
 use crate::kernel::machine::Machine;
 use crate::net::Network;
 use crate::net::tcp::{Address, SocketId};
@@ -193,7 +193,7 @@ impl Machine for Released {
         self.before(Effect::Other, clock)
     }
 
-    fn sync(&mut self, files: &mut Files, inode: InodeId, clock: &mut Clock) -> Answer<Option<u64>> {
+    fn sync(&mut self, files: &mut Files, Syncer { inode, .. }: Syncer, clock: &mut Clock) -> Answer<Option<u64>> {
         self.before(Effect::Sync, clock)?;
         files.sync(inode);
         Ok(None)

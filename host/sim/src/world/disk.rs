@@ -195,6 +195,8 @@ pub struct Disk {
     /// The given-up extents that the next sync of their file saves nevertheless, with the content that they have then.
     retried: Vec<Extent>,
     fate: Fate,
+    #[cfg(any(test, feature = "wasmtime"))]
+    pub(super) metadata: super::metadata::Metadata,
 }
 
 impl Disk {
@@ -237,7 +239,12 @@ impl Disk {
     /// A copy of the durable data.
     #[must_use]
     pub fn copy(&self) -> Self {
-        Self { durable: self.durable.clone(), ..Self::default() }
+        Self {
+            durable: self.durable.clone(),
+            #[cfg(any(test, feature = "wasmtime"))]
+            metadata: self.metadata.clone(),
+            ..Self::default()
+        }
     }
 
     /// Replaces the whole content with a copy.
@@ -419,8 +426,9 @@ impl Disk {
             !earlier.any(|left| scope.settles(left.file, left.truncates, ok)),
             "a sync leaves nothing of its file in doubt"
         );
-        let retried: Vec<_> = self.retried.extract_if(.., |extent| scope.settles(extent.file, false, true)).collect();
-        for Extent { file, at, mut bytes } in retried.into_iter().filter(|_| ok) {
+        let retried: Vec<_> =
+            self.retried.extract_if(.., |extent| ok && scope.settles(extent.file, false, true)).collect();
+        for Extent { file, at, mut bytes } in retried {
             let count = self.read(file, at, &mut bytes) as usize;
             if count > 0 {
                 self.durable.get_mut(file).write(at, &bytes[..count]);
@@ -428,11 +436,11 @@ impl Disk {
         }
     }
 
-    /// Lets the next sync of each file save the bytes that failed syncs have given up. Each start of a program calls this, unless
-    /// the scenario has `disk.stale_cache`.
+    /// Lets the next successful sync of their file save some of the bytes that failed syncs have given up. `is_wanted` gets a file and an
+    /// offset.
     #[cfg(any(test, feature = "wasmtime"))]
-    pub(super) fn retry_failed_writes(&mut self) {
-        self.retried.append(&mut self.given_up);
+    pub(super) fn retry_failed_writes(&mut self, is_wanted: impl Fn(u32, u64) -> bool) {
+        self.retried.extend(self.given_up.extract_if(.., |extent| is_wanted(extent.file, extent.at)));
     }
 
     /// Keeps the bytes of a write whose sync failed, or saves such bytes in the pages of a write that becomes durable.
@@ -489,6 +497,7 @@ impl Disk {
     /// Frees the durable data of files that have no name, also after a crash.
     #[cfg(any(test, feature = "wasmtime"))]
     pub(super) fn free(&mut self, is_gone: impl Fn(u32) -> bool) {
+        self.metadata.files.retain(|file, _| !is_gone(*file));
         for files in self.current.iter_mut().chain([&mut self.durable]) {
             (0..).zip(&mut files.0).filter(|(file, _)| is_gone(*file)).for_each(|(_, file)| *file = File::default());
         }
@@ -567,8 +576,10 @@ mod tests {
             let failed = disk.sync_file(1);
             disk.synced(failed, false);
             if retries {
-                disk.retry_failed_writes();
+                disk.retry_failed_writes(|_, _| true);
             }
+            let fails_again = disk.sync_file(1);
+            disk.synced(fails_again, false);
             let sync = disk.sync_file(if syncs { 1 } else { 2 });
             disk.synced(sync, true);
             disk.recover(&[]);

@@ -109,9 +109,14 @@ impl Turn {
         self.context().disk.unsynced().0 > 0
     }
 
-    /// Lets the next sync of each file save the data that failed syncs have given up.
-    pub fn retry_failed_writes(&mut self) {
-        self.context().disk.retry_failed_writes();
+    /// Lets the next sync save data that failed syncs have given up. `is_wanted` gets its file and its offset.
+    pub fn retry_failed_writes(&mut self, is_wanted: &dyn Fn(u32, u64) -> bool) {
+        self.context().disk.retry_failed_writes(is_wanted);
+    }
+
+    /// Returns the times and the holes on the disk.
+    pub fn metadata(&mut self) -> &mut super::metadata::Metadata {
+        &mut self.context().disk.metadata
     }
 
     /// Frees the unsynced data of a removed file.

@@ -1,0 +1,82 @@
+//! The times and the holes of a program's files. They are durable at once, as a journal can make them, so they need no events.
+
+use std::collections::BTreeMap;
+use std::ops::Range;
+
+/// The parts of a file that take no room. Each has its start and its end, and no two overlap.
+#[derive(Clone, Debug, Default)]
+pub struct Holes(BTreeMap<u64, u64>);
+
+impl Holes {
+    /// Returns the holes that reach into some bytes.
+    fn touching(&self, bytes: &Range<u64>) -> impl Iterator<Item = Range<u64>> {
+        let before_end = self.0.range(..bytes.end).rev().map(|(start, end)| *start..*end);
+        before_end.take_while(|hole| hole.end > bytes.start && !bytes.is_empty())
+    }
+
+    /// Returns how many of some bytes lie in holes.
+    #[must_use]
+    pub fn within(&self, bytes: &Range<u64>) -> u64 {
+        self.touching(bytes).map(|hole| hole.end.min(bytes.end) - hole.start.max(bytes.start)).sum()
+    }
+
+    /// Adds a hole behind all others.
+    pub fn push(&mut self, bytes: Range<u64>) {
+        assert_eq!(self.within(&(bytes.start..u64::MAX)), 0, "a file grows at its end");
+        self.0.extend((!bytes.is_empty()).then_some((bytes.start, bytes.end)));
+    }
+
+    /// Takes some bytes out of the holes.
+    pub fn remove(&mut self, bytes: &Range<u64>) {
+        for hole in Vec::from_iter(self.touching(bytes)) {
+            self.0.remove(&hole.start);
+            let around = [(hole.start, bytes.start), (bytes.end, hole.end)];
+            self.0.extend(around.into_iter().filter(|(start, end)| start < end));
+        }
+    }
+}
+
+/// The metadata of a file.
+#[derive(Clone, Debug, Default)]
+pub struct About {
+    /// The time of its last change, in nanoseconds.
+    pub modified: Option<u64>,
+    /// Its holes.
+    pub holes: Holes,
+}
+
+/// The metadata on a disk.
+#[derive(Clone, Debug, Default)]
+pub struct Metadata {
+    /// That of each file, by its number.
+    pub files: BTreeMap<u32, About>,
+    /// The time of the last change of each folder, by its path.
+    pub folders: BTreeMap<String, u64>,
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use raftbox_event::draw::{Concern, Draw};
+
+    #[test]
+    fn holes_agree_with_a_flag_for_each_byte() {
+        for seed in 0..200 {
+            let (mut holes, mut plain) = (Holes::default(), Vec::new());
+            for step in 0..40 {
+                let mut draw = Draw::new(seed, Concern::Tie, [step, 0, 0]);
+                let (size, start, len) = (plain.len() as u64, draw.below(60), draw.below(12));
+                let is_in = |place: u64| (start..start + len).contains(&place);
+                let count = (0..).zip(&plain).filter(|(place, is_hole)| **is_hole && is_in(*place)).count();
+                assert_eq!(holes.within(&(start..start + len)), count as u64, "seed {seed}");
+                if draw.below(3) == 0 {
+                    holes.push(size..size + len);
+                    plain.extend((0..len).map(|_| true));
+                } else {
+                    holes.remove(&(start..start + len));
+                    (0..).zip(&mut plain).for_each(|(place, is_hole)| *is_hole &= !is_in(place));
+                }
+            }
+        }
+    }
+}
