@@ -13,7 +13,7 @@ type RaftboxWatcher struct {
 	Locked func(lock, site uintptr)
 	// Sends runs before a send statement, and once more with the site 0 after it.
 	Sends func(channel unsafe.Pointer, site uintptr)
-	// Passed runs when a value passes through a channel without a buffer. It must not wait.
+	// Passed runs when a value reaches its receiver, or the buffer of its channel. It must not wait.
 	Passed func(channel, value unsafe.Pointer)
 }
 

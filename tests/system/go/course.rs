@@ -20,7 +20,7 @@ pub(crate) fn run(bug: &str, words: &str) -> (String, i32) {
 
 #[test]
 fn the_correct_raft_is_watched_and_passes() {
-    for words in ["--seeds 0..4 --twice", "--faults --seeds 0..40"] {
+    for words in ["--seeds 0..4 --twice", "--faults --seeds 0..40", "-buffer=2"] {
         let (said, code) = run("", words);
         assert!(
             code == 0 && said.contains("watched: RPCs") && !said.contains("entries 0") && !said.contains("warning"),
@@ -59,11 +59,12 @@ fn each_rule_fires_and_names_its_place() {
         ("log-matching", "stamps-entries", "", "sendEntries"),
         ("leader-completeness", "leader-log-not-saved", "", "sendEntries"),
         ("commit-is-durable", "commit-by-minority", "", "deliver"),
-        ("commit-rule", "commit-old-term", "", "deliver"),
+        ("commit-rule", "commit-old-term", "-buffer=100", "deliver"),
         ("state-machine-safety", "apply-skips-entries", "--faults", "deliver"),
     ];
     for (rule, bug, flag, function) in rules {
-        let (said, code) = run(bug, &format!("{flag} --seeds 0..{} --verbose", if flag.is_empty() { 4 } else { 40 }));
+        let (said, code) =
+            run(bug, &format!("{flag} --seeds 0..{} --verbose", if flag == "--faults" { 40 } else { 4 }));
         let fires = |line: &str| line.contains(&format!(": {rule}: S")) && line.ends_with(&format!(" in {function})"));
         assert!(code == 1 && said.lines().any(fires), "{bug}: {said}");
         assert_ne!(raftbox::check::claim(rule), rule, "the page needs its sentence");

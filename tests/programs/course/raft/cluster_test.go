@@ -4,6 +4,7 @@ package raft
 
 import (
 	"encoding/json"
+	"flag"
 	"fmt"
 	"log"
 	"slices"
@@ -13,6 +14,8 @@ import (
 
 	"example.com/course/labrpc"
 )
+
+var buffer = flag.Int("buffer", 0, "the number of messages that applyCh can hold")
 
 const (
 	patience  = 10 * time.Second // The limit for one election or one agreement.
@@ -78,7 +81,7 @@ func (c *cluster) start(id int) {
 			c.net.Connect(name, peer)
 		}
 		s.service = &service{applied: decodeSnapshot(s.persister.ReadSnapshot())}
-		applyCh := make(chan ApplyMsg)
+		applyCh := make(chan ApplyMsg, *buffer)
 		s.raft = Make(peers, id, s.persister, applyCh)
 		go c.serve(id, s.raft, s.service, applyCh)
 		c.net.AddServer(id, labrpc.MakeService(s.raft))
