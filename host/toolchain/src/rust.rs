@@ -10,6 +10,7 @@
 //! | `symptoms` | recognises a limit in a failed test or build |
 //! | `sources`, `tokens` | find the tests that a program lacks |
 //! | `sysroot` | builds the standard library |
+//! | `variables` | reads the variables that cargo gives each test |
 //! | [`harness`] | runs the tests of a program, apart or together |
 
 pub mod harness;
@@ -18,6 +19,7 @@ mod sources;
 mod symptoms;
 mod sysroot;
 mod tokens;
+mod variables;
 
 pub use limits::Limits;
 
@@ -28,12 +30,13 @@ use crate::systems::{LEFT_OUT, LIBC_FILE};
 use crate::wrapper::{self, FLAGS_FILE, LINK_FILE, TARGET};
 use raftbox_programs::{Failure, Settings, Workspace};
 use raftbox_sim::cache;
-use serde_json::Value;
-use std::collections::BTreeSet;
+use serde_json::{Value, json};
+use std::collections::{BTreeMap, BTreeSet};
 use std::fs::{self, File};
 use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
 use sysroot::Rust;
+use variables::Variables;
 
 /// The target whose C library programs use.
 const C_TARGET: &str = "wasm32-wasip1-threads";
@@ -119,6 +122,8 @@ pub struct Artifact {
     pub module: Vec<u8>,
     /// The tests that it lacks. It may still have those with [`Reason::Cfg`].
     pub left_out: LeftOut,
+    /// The variables that cargo gives it, if it is a test.
+    variables: Variables,
 }
 
 /// The cargo that the user has, for one workspace.
@@ -215,6 +220,11 @@ impl Cargo {
         )
     }
 
+    /// Returns the target of the user's machine.
+    fn host(&self) -> &str {
+        self.rust.version.lines().find_map(|line| line.strip_prefix("host: ")).unwrap_or_default()
+    }
+
     fn cache(&self) -> &Path {
         self.build.parent().unwrap_or(&self.build)
     }
@@ -252,10 +262,14 @@ impl Cargo {
             .chain(wrapped)
             .chain(exported)
             .chain(["-zstack-size=8388608", "--shared-memory", "--max-memory=4294967296"].map(Into::into));
-        let host = self.rust.version.lines().find_map(|line| line.strip_prefix("host: ")).unwrap_or_default();
         let mut lines = format!(
             "-Clinker={}\n-Clinker-flavor=wasm-ld\n-Clink-self-contained=no\n-Cstrip=none\n-Lnative={}\n",
-            self.rust.parts.join(host).join("bin/rust-lld").with_extension(std::env::consts::EXE_EXTENSION).display(),
+            self.rust
+                .parts
+                .join(self.host())
+                .join("bin/rust-lld")
+                .with_extension(std::env::consts::EXE_EXTENSION)
+                .display(),
             library.display()
         );
         lines.extend(linker.map(|arg| format!("-Clink-arg={arg}\n")));
@@ -336,6 +350,16 @@ impl Cargo {
         self.artifacts(&messages, tests)
     }
 
+    /// Has cargo start the wrapper in place of each test that it has built, and returns their variables.
+    fn variables(&self) -> Result<BTreeMap<String, Variables>, Failure> {
+        let (mut cargo, runner) = (self.command("test"), json!([self.wrapper().to_string_lossy(), wrapper::VARIABLES]));
+        cargo.args(self.flags.iter().filter(|flag| *flag != "--no-run")).env("CARGO_TERM_QUIET", "true");
+        cargo.args(selected(&self.flags, &TARGETS).is_empty().then_some("--tests"));
+        // The tests of procedural macros are for the user's machine.
+        cargo.args([TARGET, self.host()].map(|target| format!("--config=target.'{target}'.runner={runner}")));
+        Ok(variables::read(&run(&mut cargo)?, &cargo))
+    }
+
     /// Returns the programs or the tests in the messages of a build.
     fn artifacts(&self, messages: &[Value], tests: bool) -> Result<Vec<Artifact>, Failure> {
         let packages = messages.iter().filter_map(|message| own_package(message["package_id"].as_str()?)).collect();
@@ -346,6 +370,7 @@ impl Cargo {
         let programs = Vec::from_iter(
             messages.iter().filter(|one| one["executable"].is_string() && one["profile"]["test"] == tests),
         );
+        let mut variables = if tests && !programs.is_empty() { self.variables()? } else { BTreeMap::new() };
         // A library with `test = false` has no program, but can have doc tests.
         let has_only_docs = |one: &&Value| {
             let is_selected = programs.iter().any(|program| program["package_id"] == one["package_id"]);
@@ -372,6 +397,7 @@ impl Cargo {
                 package: Path::new(text("/manifest_path")).parent().unwrap_or(&self.workspace).into(),
                 module: if is_module { lowered(Path::new(file), &workspace)? } else { Vec::new() },
                 left_out,
+                variables: variables.remove(file).unwrap_or_default(),
             });
         }
         artifacts.sort_by(|one, other| one.source.cmp(&other.source));
@@ -385,8 +411,18 @@ impl Cargo {
         settings.mounts = vec![(self.workspace.to_string_lossy().into(), self.workspace.clone())];
         surroundings::ask_for_assertions(&mut settings, &artifact.module);
         surroundings::pass_on(&mut settings, environment, &artifact.module);
-        // Every program reads this variable, and WASI has no backtraces.
-        settings.environment.retain(|(name, _)| name != "RUST_BACKTRACE" && !name.starts_with("CARGO"));
+        settings.environment.retain(|(name, _)| !name.starts_with("CARGO"));
+        surroundings::pass_on(&mut settings, &artifact.variables, &artifact.module);
+        // Every program reads the first one, and WASI has no backtraces.
+        settings.environment.retain(|(name, _)| name != "RUST_BACKTRACE" && name != "CARGO_MANIFEST_DIR");
+        // The test can have the paths of `OUT_DIR` and `CARGO_TARGET_TMPDIR` from its build, or from its variables.
+        let built = artifact.variables.iter().filter(|(name, _)| name == "OUT_DIR").map(|(_, folder)| folder.into());
+        for folder in built.chain([self.build.join("target").join(TARGET).join("tmp")]) {
+            let path = folder.to_string_lossy().into_owned();
+            let is_named = memchr::memmem::find(&artifact.module, path.as_bytes()).is_some()
+                || settings.environment.iter().any(|(_, value)| *value == path);
+            settings.mounts.extend((is_named && folder.exists()).then_some((path, folder)));
+        }
         let package = artifact.package.to_string_lossy();
         settings.environment.extend(["PWD", "CARGO_MANIFEST_DIR"].map(|name| (name.into(), package.to_string())));
         settings

@@ -13,6 +13,8 @@ use std::process::{Command, ExitCode, Stdio};
 pub(crate) const TARGET: &str = "wasm32-wasip2";
 /// The variable with the folder of the build.
 pub(crate) const FOLDER: &str = "RAFTBOX_RUSTC_FOLDER";
+/// The first argument with which it is the runner of a test.
+pub(crate) const VARIABLES: &str = "--variables";
 /// The file with the arguments of rustc that link a program.
 pub(crate) const LINK_FILE: &str = "link";
 /// The file with the arguments of rustc for all code in a program.
@@ -101,9 +103,17 @@ impl Patch {
     }
 }
 
-/// Runs the compiler in the arguments of this process.
+/// Runs the compiler in the arguments of this process. As the runner of a test, it prints the path and the variables of that test.
 #[must_use]
 pub fn main() -> ExitCode {
+    if let [_, flag, test, ..] = &Vec::from_iter(std::env::args_os())[..]
+        && flag == VARIABLES
+    {
+        print!("{}\0", test.display());
+        std::env::vars_os().for_each(|(name, value)| print!("{}={}\0", name.display(), value.display()));
+        print!("\0");
+        return std::io::stdout().flush().map_or(ExitCode::FAILURE, |()| ExitCode::SUCCESS);
+    }
     let variable = |name: &str| std::env::var_os(name).unwrap_or_default().to_string_lossy().into_owned();
     let code = compile(std::env::args().skip(1).collect(), &variable).unwrap_or_else(|failure| {
         eprintln!("error: {failure}");

@@ -89,7 +89,8 @@ impl Limits {
                     let line = lock.windows(2).position(|pair| pair == entry).unwrap_or(0) + 1;
                     format!("Cargo.lock:{line}: {name} {version}, which {user} uses, {what}")
                 };
-                let oldest = PATCHES.iter().find(|patch| patch.package == name).map(|patch| patch.versions[0]);
+                let tested = PATCHES.iter().find(|patch| patch.package == name).map(|patch| patch.versions);
+                let (oldest, newest) = tested.map(|[oldest, newest]| (oldest, newest)).unzip();
                 if TLS.contains(&name) || ZSTD.contains(&name) || C.contains(&name) {
                     self.errors.push(about("needs C code, which raftbox cannot build; switch its feature off"));
                     continue;
@@ -98,6 +99,9 @@ impl Limits {
                         "is too old; raftbox needs {oldest} or later: {}",
                         upgrade(name, version, oldest)
                     )));
+                } else if let Some(newest) = newest.filter(|newest| release(version) > release(newest)) {
+                    let risk = "so a failure can come from raftbox's changes to it";
+                    self.warnings.push(about(&format!("is newer than {newest}, the last tested version, {risk}")));
                 } else if name == "async-io" {
                     self.errors.push(about("needs epoll; raftbox supports the runtime of tokio"));
                 }
@@ -130,7 +134,9 @@ mod tests {
         keep(&root.join("Cargo.lock"), "[[package]]\r\nname = \"rustls\"\r\nversion = \"0.23.1\"\r\n").unwrap();
         keep(&root.join("src/main.rs"), "// #[cfg(target_family = \"wasm\")]\n").unwrap();
         let tree = format!("0app v0.1.0 ({})\n1reqwest v0.13.5\n2rustls v0.23.1\n3ring v0.17.0\n", root.display());
-        assert_eq!(Limits::find(&format!("{tree}1tokio v1.100.0"), root), Limits::default());
+        assert_eq!(Limits::find(&format!("{tree}1tokio v1.52.0"), root), Limits::default());
+        let newer = Limits::find(&format!("{tree}1tokio v1.100.0"), root).warnings;
+        assert!(newer[0].contains("tokio 1.100.0, which app uses, is newer than 1."), "{newer:?}");
         keep(&root.join("src/main.rs"), "\n#[cfg(target_family = \"wasm\")]\n").unwrap();
         let Limits { errors, warnings } =
             Limits::find(&format!("{tree}1db v1.0.0\n2rustls v0.23.1 (*)\n2tokio v1.9.0"), root);

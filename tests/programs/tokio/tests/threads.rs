@@ -121,3 +121,10 @@ fn a_loop_that_polls_a_socket_or_a_file_lets_others_run() {
     });
     std::fs::remove_file(file).unwrap();
 }
+
+#[test]
+fn cargo_gives_its_variables_and_folders() {
+    let variables = ["CARGO_PKG_NAME", "FROM_CONFIG"].map(|name| std::env::var(name).unwrap());
+    assert_eq!(variables, ["store", "given"]);
+    std::fs::write(concat!(env!("CARGO_TARGET_TMPDIR"), "/file"), "").unwrap();
+}
