@@ -58,6 +58,23 @@ fn seeds_find_a_bug_and_the_printed_command_repeats_it() {
 }
 
 #[test]
+fn seeds_find_races_at_files_and_sockets() {
+    let (said, _) =
+        raftbox(&["cargo", "test", "--test=bugs", "--seeds=0..100", "--", "folder", "flush", "message", "twin"]);
+    let bugs =
+        ["two_threads_create_one_folder", "a_file_is_read_before_its_flush", "a_long_message_is_taken_for_whole"];
+    assert!(
+        bugs.iter().all(|bug| said.contains(&format!("{bug}: tests/bugs.rs:"))) && !said.contains("twin_"),
+        "{said}"
+    );
+    let (said, _) = raftbox(&["cargo", "test", "--test=bugs", "folder", "--seeds=0..100", "--shrink"]);
+    assert!(
+        said.lines().any(|line| line.contains("‖") && line.contains("mkdir") && line.contains("bugs.rs:")),
+        "{said}"
+    );
+}
+
+#[test]
 fn a_merge_has_each_program_and_the_last_build() {
     let folder = tempfile::tempdir().unwrap();
     let ledger = folder.path().join("ledger").display().to_string();
@@ -74,9 +91,10 @@ fn a_merge_has_each_program_and_the_last_build() {
 
 #[test]
 fn threads_behave_as_on_linux() {
-    let (plain, code) = run(Command::new(env!("CARGO")).args(["test", "--locked", "--test", "threads"]));
+    const CONFIG: &str = "--config=env.FROM_CONFIG='given'";
+    let (plain, code) = run(Command::new(env!("CARGO")).args(["test", "--locked", "--test", "threads", CONFIG]));
     assert_eq!(code, 0, "{plain}");
-    let (said, code) = raftbox(&["cargo", "test", "--test=threads", "--seeds=0..50", "--twice"]);
+    let (said, code) = raftbox(&["cargo", "test", "--test=threads", CONFIG, "--seeds=0..50", "--twice"]);
     assert_eq!(code, 0, "{said}");
 }
 

@@ -7,7 +7,7 @@
 //! | `system` | arguments, environment, time, random numbers |
 //! | `linux` | what Linux has and WASI lacks |
 //! | `points` | interruptions of goroutines, and of tasks in saved runs without threads |
-//! | `threads` | the threads of Rust |
+//! | `threads`, `io_points` | the threads of Rust, and their interruptions at files and sockets |
 //! | `steady` | a clock and random numbers that a logger does not disturb |
 //! | `waiting` | waiting for clocks, files and connections |
 //! | `poller` | the same for Go, with many connections |
@@ -21,6 +21,7 @@
 mod abi;
 mod children;
 mod files;
+mod io_points;
 mod linux;
 pub(crate) mod monitor;
 mod paths;
@@ -203,8 +204,12 @@ fn define_waiting(linker: &mut Linker<Process>, in_cluster: bool) -> wasmtime::R
     linker.func_wrap_async(WASI, "fd_write", |mut caller: Caller<'_>, args: (u32, u32, u32, u32)| {
         Box::new(async move {
             let (fd, at, count, out) = args;
+            let sent = io_points::write(&mut caller, fd, at, count).await?;
             let (mut memory, process) = parts(&mut caller);
-            let written = files::fd_write(process, &mut memory, fd, at, count, out);
+            let written = match sent {
+                Some(sent) => sent.and_then(|sent| memory.put_u32(out, sent.try_into().map_err(|_| Errno::Invalid)?)),
+                None => files::fd_write(process, &mut memory, fd, at, count, out),
+            };
             process.refresh(&mut memory);
             let number = written.and_then(|()| files::sync_write(process, &mut memory, fd));
             let answer = answered(&mut caller, number).await?;
@@ -214,6 +219,7 @@ fn define_waiting(linker: &mut Linker<Process>, in_cluster: bool) -> wasmtime::R
     linker.func_wrap_async(WASI, "fd_pwrite", |mut caller: Caller<'_>, args: (u32, u32, u32, u64, u32)| {
         Box::new(async move {
             let (fd, buffers, count, at, out) = args;
+            io_points::pass(&mut caller, "write").await?;
             let (mut memory, process) = parts(&mut caller);
             let written = files::fd_pwrite(process, &mut memory, fd, buffers, count, at, out);
             process.refresh(&mut memory);

@@ -83,6 +83,14 @@ async fn pause(caller: &mut Caller<'_>, time: u64) -> Result<u32> {
     finish(answer, caller.data_mut())
 }
 
+/// Interrupts the running thread, as its last point has decided.
+pub(super) async fn interrupt(caller: &mut Caller<'_>) -> Result<()> {
+    let (task, delay) = (caller.data().threads.running(), caller.data().kernel.interrupter.delay);
+    pause(caller, delay).await?;
+    caller.data_mut().kernel.interrupter.resumed(task.into());
+    Ok(())
+}
+
 /// Returns whether the running thread is interrupted at a call site. `object` is the first atomic value that the call uses.
 fn point(caller: &mut Caller<'_>, object: u32, site: u32) -> Option<bool> {
     let process = caller.data_mut();
@@ -121,12 +129,7 @@ fn define_waiting(linker: &mut Linker<Process>) -> Result<()> {
         })
     })?;
     linker.func_wrap_async(RAFTBOX, "interrupted", |mut caller: Caller<'_>, (): ()| {
-        Box::new(async move {
-            let (task, delay) = (caller.data().threads.running(), caller.data().kernel.interrupter.delay);
-            pause(&mut caller, delay).await?;
-            caller.data_mut().kernel.interrupter.resumed(task.into());
-            Ok(())
-        })
+        Box::new(async move { interrupt(&mut caller).await })
     })?;
     linker.func_wrap_async(RAFTBOX, "slice", |mut caller: Caller<'_>, (): ()| {
         Box::new(async move {
@@ -156,6 +159,7 @@ fn define_waiting(linker: &mut Linker<Process>) -> Result<()> {
 pub(crate) fn define(linker: &mut Linker<Process>) -> Result<()> {
     linker.allow_shadowing(true);
     define_waiting(linker)?;
+    super::io_points::define(linker)?;
     linker.func_wrap("wasi", "thread-spawn", |mut caller: Caller<'_>, argument: u32| {
         let Process { threads, choices, .. } = caller.data_mut();
         threads.spawn(argument, choices)

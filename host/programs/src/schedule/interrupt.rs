@@ -42,6 +42,8 @@ pub struct Plan {
     pub lists: bool,
     /// Whether the report has a story.
     pub tells: bool,
+    /// Whether the calls of Rust on files and sockets are points.
+    pub at_calls: bool,
 }
 
 /// The interruptions of a run.
@@ -53,6 +55,8 @@ pub struct Report {
     pub points: Vec<PointId>,
     /// The story.
     pub story: Vec<Step>,
+    /// Whether a thread has made a call on a file or a socket while another one could run.
+    pub has_contended_calls: bool,
 }
 
 /// A point that a goroutine has reached.
@@ -121,6 +125,7 @@ pub(crate) struct Interrupter {
     chance: Chance,
     wanted: BTreeSet<PointId>,
     lists: bool,
+    at_calls: bool,
     /// The number of points so far.
     points: u64,
     tasks: BTreeMap<u64, Task>,
@@ -156,6 +161,7 @@ impl Interrupter {
             chance: Chance::new(seed, Purpose::Interrupt),
             wanted,
             lists: plan.lists,
+            at_calls: plan.at_calls,
             points: 0,
             tasks: BTreeMap::new(),
             held: BTreeSet::new(),
@@ -175,6 +181,12 @@ impl Interrupter {
     /// Whether the program must report its points.
     pub(crate) fn is_active(&self) -> bool {
         self.strategy != Strategy::None || !self.wanted.is_empty()
+    }
+
+    /// A thread makes a call on a file or a socket. Returns whether that is a point.
+    pub(crate) fn reach_call(&mut self, is_contended: bool) -> bool {
+        self.report.has_contended_calls |= is_contended && self.is_active();
+        self.at_calls && self.is_active()
     }
 
     /// Whether steps need their places.
@@ -308,7 +320,7 @@ mod tests {
 
     /// The interruptions of one goroutine that passes 40 call sites, each with the object that `object` gives it.
     fn interrupted(choice: &str, seed: u64, is_contended: bool, object: fn(u64) -> u64) -> Vec<u64> {
-        let plan = Plan { choice: choice.parse().ok(), lists: true, tells: false };
+        let plan = Plan { choice: choice.parse().ok(), lists: true, ..Plan::default() };
         let mut interrupter = Interrupter::new(&plan, Strategy::of(seed), 0, seed);
         for site in 1..=40 {
             let point = Point {

@@ -5,7 +5,7 @@ use crate::census::{Census, Reason};
 use crate::surroundings::ASSERTIONS;
 use raftbox_check::assertions;
 use raftbox_check::reasons::rust_panic;
-use raftbox_programs::interrupt::Report;
+use raftbox_programs::interrupt::{Plan, Report};
 use raftbox_programs::{Ending, Failure, Outcome, Program, Schedule, Settings, WrittenFile};
 use serde_json::Value;
 use std::collections::BTreeSet;
@@ -97,6 +97,28 @@ fn run_group(
     }
     share_output(&mut tests, &one.output);
     Ok((one, tests))
+}
+
+/// Runs an instance. In half of the seeds, one that passes runs again with points at its calls on files and sockets, if threads have
+/// competed there. These points are not in the first run, so that the failing seeds of 0.1.3 keep their runs.
+///
+/// # Errors
+/// If `run` fails.
+pub fn with_calls(
+    seed: u64,
+    settings: &Settings,
+    run: &dyn Fn(&Settings) -> Result<Outcome, Failure>,
+) -> Result<Outcome, Failure> {
+    let first = run(settings)?;
+    if first.ending != Ending::Exit(0)
+        || !first.interruptions.has_contended_calls
+        || seed.count_ones().is_multiple_of(2)
+    {
+        return Ok(first);
+    }
+    let interrupt = Plan { at_calls: true, ..settings.interrupt.clone() };
+    let second = run(&Settings { interrupt, ..settings.clone() })?;
+    Ok(if second.ending == Ending::Exit(0) { first } else { second })
 }
 
 /// Splits a group that an early exit has ended. Each test that exits runs alone, and the others stay together.
@@ -299,7 +321,9 @@ impl Tests {
         let failed = failures.len();
         tell(format!("{outputs}\n{}\n", result_line(names.len(), passed, failed, ignored.len())));
         sum.output = results.into();
-        Ok((sum, failures, Census { left_out, ..Census::of(passed + failed) }))
+        // As for cargo, a test that exits with code 0 has run.
+        let exited = left_out.iter().filter(|(reason, _)| *reason == Reason::EarlyExit).count();
+        Ok((sum, failures, Census { left_out, ..Census::of(passed + failed + exited) }))
     }
 
     /// Returns the settings of an instance for these tests. They do not depend on the arguments that have selected them.
@@ -347,7 +371,7 @@ mod tests {
     fn an_early_exit_is_neither_a_pass_nor_a_failure_and_a_late_crash_fails() {
         for seed in [0, 2] {
             let left_out = vec![(Reason::Ignored, "ignored".into()), (Reason::EarlyExit, "exits".into())];
-            assert_eq!(run(seed, &["exits", "ignored", "passes"]), (0, Census { ran: 1, left_out }));
+            assert_eq!(run(seed, &["exits", "ignored", "passes"]), (0, Census { ran: 2, left_out }));
             assert_eq!(run(seed, &["passes", "crashes_later"]), (1, Census::of(2)));
             assert_eq!(run(seed, &["exits", "passes", "needs_a_fresh_process"]).0, usize::from(seed == 2));
         }

@@ -24,3 +24,55 @@ async fn an_update_is_lost() {
     }
     assert_eq!(*balance.lock().await, 2);
 }
+
+#[test]
+fn two_threads_create_one_folder() {
+    let path = std::env::temp_dir().join("missing");
+    let create = || path.exists() || std::fs::create_dir(&path).is_ok();
+    std::thread::scope(|scope| {
+        assert!([(); 2].map(|()| scope.spawn(create)).map(|one| one.join().unwrap()) == [true; 2])
+    });
+}
+
+async fn write_and_read(flushes: bool) {
+    use tokio::io::AsyncWriteExt;
+    let path = std::env::temp_dir().join(format!("note-{flushes}"));
+    let mut file = tokio::fs::File::create(&path).await.unwrap();
+    file.write_all(b"text").await.unwrap();
+    if flushes {
+        file.flush().await.unwrap();
+    }
+    assert_eq!(tokio::fs::read(&path).await.unwrap(), b"text");
+}
+
+#[tokio::test]
+async fn a_file_is_read_before_its_flush() {
+    write_and_read(false).await;
+}
+
+#[tokio::test]
+async fn twin_flushes_its_file() {
+    write_and_read(true).await;
+}
+
+/// Returns the length of the first read of a message.
+fn first_read(size: usize) -> usize {
+    use std::io::{Read, Write};
+    let listener = std::net::TcpListener::bind("127.0.0.1:0").unwrap();
+    let mut sender = std::net::TcpStream::connect(listener.local_addr().unwrap()).unwrap();
+    let mut receiver = listener.accept().unwrap().0;
+    let sending = std::thread::spawn(move || sender.write_all(&vec![7; size]).unwrap());
+    let length = receiver.read(&mut vec![0; size]).unwrap();
+    sending.join().unwrap();
+    length
+}
+
+#[test]
+fn a_long_message_is_taken_for_whole() {
+    assert_eq!(first_read(4_000), 4_000);
+}
+
+#[test]
+fn twin_sends_one_segment() {
+    assert_eq!(first_read(1_000), 1_000);
+}

@@ -1,0 +1,103 @@
+//! The calls on files and sockets at which a thread of Rust can be interrupted. They have no atomic instruction, so the rewrite of a
+//! program does not make them points.
+
+use super::abi::{Caller, WASI, finish, parts};
+use super::{files, paths, sockets, threads};
+use crate::errno::Answer;
+use crate::files::Descriptor;
+use crate::net::udp::Udp;
+use crate::process::Process;
+use crate::schedule::interrupt::{Decision, Point};
+use wasmtime::{Linker, Result, WasmBacktrace};
+use xxhash_rust::xxh3::xxh3_64;
+
+/// The bytes of a segment of TCP. A longer write can arrive in parts.
+const SEGMENT: usize = 1_460;
+/// The object of all these points. No atomic value has this address.
+const FILES: u64 = 1;
+
+/// Returns whether the running thread is interrupted at a call.
+fn interrupts(caller: &mut Caller<'_>, action: &'static str) -> bool {
+    let process = caller.data_mut();
+    let Some(places) = process.threads.places.clone() else { return false };
+    if !process.kernel.interrupter.reach_call(process.threads.is_contended()) {
+        return false;
+    }
+    process.wake_threads();
+    let task = process.threads.running().into();
+    let point = Point {
+        task,
+        site: xxh3_64(action.as_bytes()) >> 32,
+        object: FILES,
+        action: action.as_bytes(),
+        others_are_ready: process.threads.has_ready(),
+        is_contended: process.threads.is_contended(),
+        now: process.threads.reach_point().then_some(process.kernel.clock.now),
+    };
+    let mut place = None;
+    if process.kernel.interrupter.tells() {
+        let name = process.threads.own().name.clone();
+        process.kernel.interrupter.name(task, name);
+        place = places.own_call(&WasmBacktrace::force_capture(&*caller)).map(|site| places.line(site));
+    }
+    caller.data_mut().kernel.interrupter.decide(point, place.unwrap_or_default()) == Decision::Interrupt
+}
+
+/// Passes the point of a call.
+pub(super) async fn pass(caller: &mut Caller<'_>, action: &'static str) -> Result<()> {
+    if interrupts(caller, action) { threads::interrupt(caller).await } else { Ok(()) }
+}
+
+/// Passes the point of a write. Returns the number of bytes if it has written them: an interrupted thread has sent one segment of them.
+pub(super) async fn write(caller: &mut Caller<'_>, fd: u32, at: u32, count: u32) -> Result<Option<Answer<usize>>> {
+    let Process { descriptors, threads, .. } = caller.data_mut();
+    let socket = match descriptors.get(fd) {
+        _ if !threads.are_used() => return Ok(None),
+        // Printing changes no run.
+        Err(_) | Ok(Descriptor::Output) => return Ok(None),
+        Ok(Descriptor::Socket(socket)) => Some(*socket),
+        Ok(_) => None,
+    };
+    if !interrupts(caller, "write") {
+        return Ok(None);
+    }
+    let (memory, process) = parts(caller);
+    let bytes = files::gather(&memory, at, count).ok().filter(|bytes| bytes.len() > SEGMENT);
+    let Some((socket, bytes)) = socket.zip(bytes).filter(|(socket, _)| !Udp::owns(*socket)) else {
+        return threads::interrupt(caller).await.map(|()| None);
+    };
+    let first = sockets::write(process, socket, &bytes[..SEGMENT]);
+    process.threads.is_stale = true;
+    threads::interrupt(caller).await?;
+    // As on Linux, an error after some bytes is left to the next call.
+    Ok(Some(first.map(|sent| sent + sockets::write(caller.data_mut(), socket, &bytes[sent..]).unwrap_or(0))))
+}
+
+/// Defines functions of WASI, each with a point before it.
+macro_rules! define {
+    ($linker:expr, $($action:literal $file:ident::$name:ident($($arg:ident: $kind:ty),*);)*) => {$(
+        $linker.func_wrap_async(WASI, stringify!($name), |mut caller: Caller<'_>, ($($arg,)*): ($($kind,)*)| {
+            Box::new(async move {
+                pass(&mut caller, $action).await?;
+                let (mut memory, process) = parts(&mut caller);
+                finish($file::$name(process, &mut memory, $($arg),*), process)
+            })
+        })?;
+    )*};
+}
+
+/// Defines the functions. They take the place of those for a program without threads.
+pub(super) fn define(linker: &mut Linker<Process>) -> Result<()> {
+    define!(linker,
+        "read" files::fd_read(fd: u32, buffers: u32, count: u32, out: u32);
+        "read" files::fd_pread(fd: u32, buffers: u32, count: u32, at: u64, out: u32);
+        "truncate" files::fd_filestat_set_size(fd: u32, size: u64);
+        "open" paths::path_open(fd: u32, lookup: u32, at: u32, len: u32, how: u32, rights: u64, more: u64, flags: u32, out: u32);
+        "stat" paths::path_filestat_get(fd: u32, lookup: u32, at: u32, len: u32, out: u32);
+        "mkdir" paths::path_create_directory(fd: u32, at: u32, len: u32);
+        "rmdir" paths::path_remove_directory(fd: u32, at: u32, len: u32);
+        "rename" paths::path_rename(fd: u32, at: u32, len: u32, new_fd: u32, new_at: u32, new_len: u32);
+        "unlink" paths::path_unlink_file(fd: u32, at: u32, len: u32);
+    );
+    Ok(())
+}
