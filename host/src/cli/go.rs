@@ -5,7 +5,7 @@ use super::deferred::DeferredErrors;
 use super::programs::{Options, Session};
 use super::schedules::Shrink;
 use super::{EXIT_CODES, Environment, Error, code, notes, tool_flags, wrong};
-use crate::environment::{quoted, spaced};
+use crate::environment::spaced;
 use crate::test::build::{go_package, toolchain};
 use raftbox_toolchain::go::flags::Flags;
 use raftbox_toolchain::go::{SCHEDULE, Uncompiled, default_flags};
@@ -40,7 +40,7 @@ struct Test {
     packages: Vec<String>,
     #[command(flatten)]
     options: Options,
-    /// Version of the schedule: 2 is that of raftbox 0.1.2, and 1 that of 0.1.1
+    /// Version of the schedule: 3 is that of raftbox 0.1.3, 2 that of 0.1.2, and 1 that of 0.1.1
     #[arg(long, value_name = "VERSION", default_value_t = SCHEDULE, help_heading = "Schedule")]
     #[arg(value_parser = clap::value_parser!(u8).range(1..=i64::from(SCHEDULE)))]
     schedule: u8,
@@ -84,7 +84,7 @@ pub(super) fn run(
             break;
         }
         let own = format!(" --schedule {schedule}{}", if flags.is_unwatched { " --no-watch" } else { "" });
-        let command = [format!("go test {}", quoted(&package.pattern())), own + &spaced(&flags.words)];
+        let command = [format!("go test{}", spaced(&package.patterns())), own + &spaced(&flags.words)];
         let built = go_package(&go, &flags, &package, environment, &mut notes(is_text, out));
         match built {
             Ok((binary, uncompiled)) => {

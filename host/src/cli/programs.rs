@@ -22,6 +22,7 @@ use raftbox_toolchain::census::{Census, LeftOut};
 use raftbox_tools::hunt::Outcome;
 use raftbox_tools::hunt::causes::Tested;
 use raftbox_tools::search::{About, Conclusion};
+use std::collections::BTreeSet;
 use std::io::Write;
 use std::ops::Range;
 use std::path::PathBuf;
@@ -263,6 +264,9 @@ impl<'a> Session<'a> {
             }
             _ => printer.summary(&summary, "", out)?,
         }
+        if is_text && self.signal().is_none() {
+            tell_lateness(&runner, &summary, out)?;
+        }
         let files = |seed| Ok(runner.files(seed)?);
         let kept = kept::save(options.keep.as_deref(), summary.first(), &files, is_text, out);
         let told = if runner.is_watched() { course::tell(&watched, is_text, out) } else { Ok(()) };
@@ -342,6 +346,21 @@ fn watch(runner: &Runner, seed: u64, is_live: bool, see: See<'_>, out: &mut dyn 
     // The output keeps its first error itself.
     let print = &mut |bytes: &[u8]| drop(is_live.then(|| out.write_all(bytes).and_then(|()| out.flush())));
     Ok(runner.watch(seed, print, see)?)
+}
+
+/// Names the first causes whose seed fails only with a late goroutine or thread. A test that relies on a short sleep does.
+fn tell_lateness(runner: &Runner, summary: &Summary, out: &mut dyn Write) -> Result<(), Error> {
+    const CAUSES_MAX: usize = 5;
+    let task = if runner.binary.language == Language::Go { "goroutine" } else { "thread" };
+    for seed in BTreeSet::from_iter(summary.by_cause().iter().take(CAUSES_MAX).map(|cause| cause.seed)) {
+        if runner.needs_lateness(seed)? {
+            writeln!(
+                out,
+                "note: a {task} was late in seed {seed}, as on a busy machine; with --late 0s this seed passes"
+            )?;
+        }
+    }
+    Ok(())
 }
 
 /// Prints the output of a single run if it is wanted, and its exit code, as `go test` does.

@@ -5,7 +5,7 @@ use crate::{Error, pack};
 use raftbox_programs::Settings;
 use raftbox_toolchain::census::LeftOut;
 use raftbox_toolchain::go::flags::Flags;
-use raftbox_toolchain::go::{Package, Tests, Toolchain, Uncompiled};
+use raftbox_toolchain::go::{Package, Tests, Toolchain, Uncompiled, harness};
 use raftbox_toolchain::rust::{Artifact, Cargo, Limits};
 use raftbox_tools::error::wrong;
 use raftbox_tools::files;
@@ -68,6 +68,9 @@ pub(crate) struct Binary {
     /// Whether each Go test runs in an instance of its own.
     #[serde(default)]
     pub(crate) runs_apart: bool,
+    /// Whether some seeds also run them in one instance.
+    #[serde(default)]
+    pub(crate) also_together: bool,
     /// The tests that the build has left out.
     #[serde(default)]
     pub(crate) left_out: LeftOut,
@@ -104,6 +107,7 @@ pub(crate) fn command(
             settings,
             is_verbose: true,
             runs_apart: false,
+            also_together: false,
             left_out: Vec::new(),
         }]
     };
@@ -154,9 +158,13 @@ pub(crate) fn go_package(
         )?;
     }
     let module = module.unwrap_or_default();
-    let (name, settings) = (package.path.clone(), go.settings(package, &module, flags, &variables()));
-    let (is_verbose, runs_apart) = (flags.is_verbose, flags.is_steady());
-    Ok((Binary { name, language: Language::Go, module, settings, is_verbose, runs_apart, left_out }, uncompiled))
+    let (name, mut settings) = (package.path.clone(), go.settings(package, &module, flags, &variables()));
+    let (is_verbose, runs_apart, also_together) = (flags.is_verbose, flags.is_steady(), flags.has_overlap());
+    if flags.has_overlap() {
+        harness::allow_overlap(&mut settings, &module);
+    }
+    let language = Language::Go;
+    Ok((Binary { name, language, module, settings, is_verbose, runs_apart, also_together, left_out }, uncompiled))
 }
 
 /// Builds the tests of all Go packages in some flags.
@@ -227,6 +235,7 @@ pub(crate) fn cargo_tests(
             settings,
             is_verbose: true,
             runs_apart: false,
+            also_together: false,
             left_out: artifact.left_out,
         }
     };

@@ -42,6 +42,29 @@ pub(super) struct Tests {
     can_skip: bool,
 }
 
+/// Returns the nanoseconds of a duration of Go, such as `1m30s` or `0.5s`.
+fn duration(mut text: &str) -> Option<u64> {
+    const UNITS: [(&str, u128); 7] = [
+        ("ns", 1),
+        ("us", 1_000),
+        ("µs", 1_000),
+        ("ms", 1_000_000),
+        ("s", SECOND),
+        ("m", 60 * SECOND),
+        ("h", 3_600 * SECOND),
+    ];
+    const SECOND: u128 = 1_000_000_000;
+    let mut sum = 0_u128;
+    while let Some(end) = text.find(char::is_alphabetic) {
+        let (name, unit) = UNITS.into_iter().find(|(name, _)| text[end..].starts_with(name))?;
+        let (whole, fraction) = text[..end].split_once('.').unwrap_or((&text[..end], ""));
+        let digits = u128::from(format!("{whole}{fraction}").parse::<u64>().ok()?);
+        sum += digits * unit / 10_u128.checked_pow(fraction.len().try_into().ok()?)?;
+        text = &text[end + name.len()..];
+    }
+    sum.try_into().ok()
+}
+
 /// Removes the last line of a test program, which the sum of all tests has only once.
 pub(super) fn without_result(output: &[u8]) -> &[u8] {
     let is_line = |rest: &&[u8]| rest.is_empty() || rest.ends_with(b"\n");
@@ -69,6 +92,13 @@ impl Tests {
         let place = self.all.iter().position(|(test, _)| test.name == name).filter(|_| self.all.len() > 1)?;
         let (test, is_dependent) = &self.all[place];
         Some(test.pattern.clone()).filter(|_| is_dependent.get() != Some(&true))
+    }
+
+    /// Whether a seed whose tests have passed alone, in this time, also runs them in one instance. Only there do parallel tests
+    /// overlap, can a test disturb a later one, and does `-timeout` apply to all.
+    pub(super) fn also_run_together(&self, seed: u64, time: u64, settings: &Settings) -> bool {
+        let timeout = settings.args.iter().rev().find_map(|arg| duration(arg.strip_prefix("-test.timeout=")?));
+        self.all.len() > 1 && (seed % 5 == 2 || timeout.is_some_and(|timeout| timeout > 0 && time > timeout))
     }
 
     /// Returns the pattern of a test and all before it.
@@ -226,6 +256,14 @@ pub(super) fn exiting(run: &Run, settings: &Settings, start: Start<'_>) -> Optio
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn a_timeout_has_the_form_of_go() {
+        assert_eq!(
+            ["10m0s", "1.5ms", "0", "3x"].map(duration),
+            [Some(600_000_000_000), Some(1_500_000), Some(0), None]
+        );
+    }
 
     #[test]
     fn a_failed_test_counts_although_its_program_exits_with_code_0() {

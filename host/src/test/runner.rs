@@ -79,6 +79,8 @@ enum Tests {
 pub(super) struct Judged {
     run: Run,
     census: Census,
+    /// Whether its Go tests fail only in one instance.
+    is_shared: bool,
     pub(super) failures: Vec<Failure>,
     /// The report of the watcher, if the program is a lab.
     pub(super) watched: Report,
@@ -239,22 +241,29 @@ impl Runner {
 
     /// Does the same with this judge.
     pub(super) fn run_with<J: Judge>(&self, judge: &mut J, seed: u64, settings: &Settings) -> Result<Judged, Abort> {
+        self.run_on(Schedule::of(seed).with(&self.scheduling.fixed), judge, seed, settings)
+    }
+
+    fn run_on<J: Judge>(
+        &self,
+        schedule: Schedule,
+        judge: &mut J,
+        seed: u64,
+        settings: &Settings,
+    ) -> Result<Judged, Abort> {
         let stepped = self.scheduling.steps.as_ref().map(|steps| steps.settings(settings, seed));
         let settings = stepped.as_ref().unwrap_or(settings);
         let start = |judge: &J, settings: &Settings| {
-            let run = judge.run(
-                self.optimized.get().unwrap_or(&self.program),
-                settings,
-                seed,
-                Schedule::of(seed).with(&self.scheduling.fixed),
-            );
+            let run = judge.run(self.optimized.get().unwrap_or(&self.program), settings, seed, schedule);
             // An empty piece tells the listener that an instance has ended.
             settings.listener.iter().for_each(|listener| drop(listener.send(Vec::new())));
             run
         };
         let without_notes = |settings: &Settings| start(judge, settings).map(|(run, _)| run);
         let (mut run, mut failed, census) = match &self.tests {
-            Tests::Rust(tests) => tests.run(seed, settings, without_notes)?,
+            Tests::Rust(tests) => {
+                tests.run(seed, settings, |settings| harness::with_calls(seed, settings, &without_notes))?
+            }
             Tests::Go(tests) => tests.run(judge, &self.program, settings, start)?,
             Tests::Together => {
                 let (mut run, notes) = start(judge, settings)?;
@@ -282,6 +291,14 @@ impl Runner {
                 (run, failed, census)
             }
         };
+        let shares = matches!(&self.tests, Tests::Go(tests) if tests.also_run_together(seed, run.time, settings));
+        let is_wanted = shares && failed.is_empty() && self.binary.also_together && self.lab.is_none();
+        let together = |settings: &Settings| start(judge, settings).map(|(run, _)| run);
+        let shared = is_wanted.then(|| self.run_together(settings, &together)).transpose()?.flatten();
+        let is_shared = shared.is_some();
+        if let Some(shared) = shared {
+            (run, failed) = shared;
+        }
         if let Some(what) = assertions::take(&mut run.output, &mut run.assertions) {
             failed.push((OWN_PROPERTIES.into(), what));
             if run.output.ends_with(b"\nPASS\n") {
@@ -289,7 +306,30 @@ impl Runner {
             }
         }
         let failures = failed.into_iter().map(|(property, what)| Failure::new(&property, Some(run.clock_reads), what));
-        Ok(Judged { failures: failures.collect(), run, census, watched: Report::default() })
+        Ok(Judged { failures: failures.collect(), run, census, is_shared, watched: Report::default() })
+    }
+
+    /// Runs Go tests in one instance, after each has passed alone. Returns that run if it fails.
+    fn run_together(&self, settings: &Settings, start: Start<'_>) -> Result<Option<(Run, Failed)>, Abort> {
+        const NOTE: &str = "note: each test passes alone, but not with the others in one process, as in `go test`\n";
+        let mut run = start(&Settings { listener: None, ..settings.clone() })?;
+        let mut failed = self.failed(&run, settings, start);
+        if failed.is_empty() {
+            return Ok(None);
+        }
+        failed.iter_mut().for_each(|(_, what)| *what += " (with the other tests in one process)");
+        run.output.splice(..0, NOTE.bytes());
+        settings.listener.iter().for_each(|listener| drop(listener.send(go::without_result(&run.output).into())));
+        Ok(Some((run, failed)))
+    }
+
+    /// Whether a failing seed passes if no goroutine or thread is late.
+    pub(crate) fn needs_lateness(&self, seed: u64) -> Result<bool, Abort> {
+        if Schedule::of(seed).with(&self.scheduling.fixed).late == 0 {
+            return Ok(false);
+        }
+        let schedule = Schedule { late: 0, ..Schedule::of(seed).with(&self.scheduling.fixed) };
+        Ok(self.lab.is_none() && self.run_on(schedule, &mut ByOutput, seed, &self.settings(false))?.failures.is_empty())
     }
 
     /// Returns the failed tests of a program that runs them all in one instance, each with its reason.
@@ -349,7 +389,7 @@ impl Runner {
         let mut outcome = Outcome { seed, digest: Digest(0), events: 0, failures: Vec::new(), tally: Tally::default() };
         let mut tests = Census::default();
         for one in all {
-            let (runner, Judged { run, census, failures, watched }) = one?;
+            let (runner, Judged { run, census, failures, watched, .. }) = one?;
             Self::add(&mut outcome, &run, failures);
             tests.add(census);
             tests.left_out.extend_from_slice(&runner.binary.left_out);
@@ -434,11 +474,17 @@ impl Runner {
 
     /// Reduces the first failure of a seed to the fewest interruptions. `ends` stops the search with its best result.
     pub(crate) fn shrink(&self, seed: u64, threads: usize, ends: &AtomicBool) -> Result<Option<Reduced>, Abort> {
-        let with = |choice, tells| Settings { interrupt: Plan { choice, lists: true, tells }, ..self.settings(false) };
-        let Judged { run: first, failures, .. } =
+        let with = |choice, tells| Settings {
+            interrupt: Plan { choice, lists: true, tells, at_calls: false },
+            ..self.settings(false)
+        };
+        let Judged { run: first, failures, is_shared, .. } =
             self.run(seed, &with(self.scheduling.fixed.interrupt.clone(), false))?;
         let Some(failure) = failures.into_iter().next() else { return Ok(None) };
-        let pattern = if let Tests::Go(tests) = &self.tests { tests.pattern(&failure.property) } else { None };
+        let pattern = match &self.tests {
+            Tests::Go(tests) if !is_shared => tests.pattern(&failure.property),
+            _ => None,
+        };
         let alone = pattern.as_ref().map(|pattern| self.selecting(pattern));
         let run = |choice, tells| {
             let runner = alone.as_ref().unwrap_or(self);

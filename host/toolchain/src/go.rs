@@ -85,7 +85,7 @@ pub struct Toolchain {
 }
 
 /// The newest version of the schedule.
-pub const SCHEDULE: u8 = 3;
+pub const SCHEDULE: u8 = 4;
 
 /// The systems for which Go can list files: that of the tests, and the one that they see.
 const WASI: [&str; 2] = ["wasip1", "wasm"];
@@ -268,17 +268,18 @@ impl Toolchain {
             .collect()
     }
 
-    /// Has Go build the sources that a pattern names, and returns the module.
+    /// Has Go build the sources that some patterns name, and returns the module.
     fn link(
         &self,
         verb: &[&str],
-        pattern: &str,
+        patterns: &[String],
         source: &Path,
         flags: &Flags,
         overlay: &Path,
     ) -> Result<Vec<u8>, Failure> {
         // Go does not link a program again if the file is up to date, so each build has a file of its own.
-        let key = format!("{}\0{}\0{}\0{}", source.display(), flags.build.join("\0"), overlay.display(), verb[0]);
+        let words = [&flags.build[..], patterns].concat().join("\0");
+        let key = format!("{}\0{words}\0{}\0{}", source.display(), overlay.display(), verb[0]);
         let name = source.file_stem().unwrap_or_default().to_string_lossy();
         let file = self.binaries.join(format!("{name}-{:016x}.wasm", xxhash_rust::xxh3::xxh3_64(key.as_bytes())));
         std::fs::create_dir_all(&self.binaries)
@@ -286,7 +287,7 @@ impl Toolchain {
         let own = ["-overlay", &overlay.to_string_lossy(), "-o", &file.to_string_lossy()].map(str::to_owned);
         let build = flags.build.iter().filter(|flag| verb[0] == "test" || !flag.starts_with("-vet=")).cloned();
         let args =
-            Vec::from_iter(verb.iter().map(|word| (*word).to_owned()).chain(own).chain(build).chain([pattern.into()]));
+            Vec::from_iter(verb.iter().map(|word| (*word).to_owned()).chain(own).chain(build).chain(patterns.to_vec()));
         printed(&args, self.place(flags), WASI)?;
         cache::mark_used(&file);
         std::fs::read(&file).map_err(|error| Failure(format!("{}: cannot read this program: {error}", file.display())))

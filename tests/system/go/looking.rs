@@ -54,10 +54,31 @@ fn a_failure_stays_with_more_output_and_in_a_test_alone() {
 #[test]
 fn a_timer_overtakes_a_late_goroutine() {
     let (said, code) = test(&["-run=TestLate", "--seeds=0..600", "--shrink"]);
-    assert!(code == 1 && said.contains(" ms late for send"), "{said}");
+    assert!(
+        code == 1 && said.contains(" ms late for send") && said.contains("with --late 0s this seed passes"),
+        "{said}"
+    );
     let command = said.lines().rfind(|line| line.contains("--interrupt")).unwrap();
     assert_eq!(test(&Vec::from_iter(command.split_whitespace().skip(3))).1, 1, "{command}");
     assert_eq!(test(&["-run=TestLate", "--seeds=0..600", "--late=0s"]).1, 0);
+}
+
+#[test]
+fn tests_overlap_and_share_a_process_as_in_go_test() {
+    for (words, expected, text) in [
+        ("-run=OfSubtests", 1, "two at once"),
+        ("-run=OfSubtests -parallel=1", 0, "ok "),
+        ("-run=TestPair --seeds=0..3", 1, "two at once (with the other tests in one process)"),
+        ("-run=TestPair --seeds=0..3 -parallel=1", 0, "ok "),
+        ("-run=TestLeak --seeds=2", 1, "after TestLeakFirst has completed"),
+        ("-run=TestSlow -timeout=3s", 1, "test timed out after 3s"),
+        ("-run=TestSlow -timeout=5s --seeds=0..3", 0, "ok "),
+        ("-run=OfSubtests|TestPair|TestLeak|TestSlow -timeout=3s --seeds=0..3 --schedule=3", 0, "ok "),
+        ("overlap_test.go -run Word|TestLate -word given -v", 0, "PASS: TestWord"),
+    ] {
+        let (said, code) = test(&Vec::from_iter(words.split(' ')));
+        assert!(code == expected && said.contains(text) && !said.contains("was late"), "{words}: {said}");
+    }
 }
 
 #[test]

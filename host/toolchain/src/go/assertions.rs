@@ -63,9 +63,11 @@ pub(super) fn declaring(sibling: &str, lines: &str) -> Option<String> {
     let masked = code::masked(sibling);
     let (_, name) = code::package(&masked).filter(|_| !lines.is_empty())?;
     let lines = json!(lines);
-    Some(format!(
-        "package {name}\n\nimport raftboxOS \"os\"\n\nfunc init() {{ raftboxOS.Stdout.WriteString({lines}) }}\n"
-    ))
+    // The output of a child can be a pipe to its parent, but this file is always the output of the run.
+    let write = format!(
+        "fd, _ := raftboxOS.Open(\"/dev/stdout\", 1, 0); raftboxOS.Write(fd, []byte({lines})); raftboxOS.Close(fd)"
+    );
+    Some(format!("package {name}\n\nimport raftboxOS \"syscall\"\n\nfunc init() {{ {write} }}\n"))
 }
 
 impl Toolchain {

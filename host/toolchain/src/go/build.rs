@@ -94,7 +94,7 @@ impl Toolchain {
     ) -> Result<Vec<u8>, Failure> {
         let (flags, is_test) = (&self.with_assertions(package, flags), verb[0] == "test");
         let (mut listings, mut failed) = (Default::default(), BTreeMap::<String, Failure>::new());
-        self.list_both(&[package.pattern()], is_test, flags, &mut listings)?;
+        self.list_both(&package.patterns(), is_test, flags, &mut listings)?;
         let own = is_test.then(|| modules::own_sources(&linux_files::choose(&listings, &BTreeSet::new()), package));
         let programs = children::programs(&package.module, &own.unwrap_or_default()).into_iter();
         let programs = Vec::from_iter(programs.map(|(name, source)| (name, super::relative(flags, &source))));
@@ -110,7 +110,7 @@ impl Toolchain {
             self.check(&needs, flags, &overlay)?;
             // The testers of earlier years do not pass today's `go vet`.
             let verb = [verb, if is_course { &["-vet=off"] } else { &[] }].concat();
-            let errors = match self.link(&verb, &package.pattern(), &package.folder, flags, &overlay) {
+            let errors = match self.link(&verb, &package.patterns(), &package.folder, flags, &overlay) {
                 Err(errors) => errors,
                 Ok(mut module) => {
                     for (path, Failure(errors)) in &failed {
@@ -120,7 +120,7 @@ impl Toolchain {
                         ));
                     }
                     for (name, pattern) in programs {
-                        let built = self.link(&["build"], &pattern, &package.module.join(&name), flags, &overlay);
+                        let built = self.link(&["build"], &[pattern], &package.module.join(&name), flags, &overlay);
                         raftbox_programs::add_program(
                             &mut module,
                             &name,

@@ -100,6 +100,12 @@ fn name_of(flag: &str) -> (&str, Option<&str>) {
     (name.strip_prefix("test.").unwrap_or(name), value)
 }
 
+/// Whether Go does not know the flag with this name.
+fn is_own(name: &str) -> bool {
+    let known = [&VALUES[..], &BUILD_VALUES, &BUILD_SWITCHES, &TEST_VALUES, &TEST_SWITCHES].concat();
+    !known.contains(&name) && REFUSED.iter().all(|(refused, _)| *refused != name)
+}
+
 /// Whether a flag is for the build alone.
 pub(super) fn is_for_build(flag: &str) -> bool {
     let (name, _) = name_of(flag);
@@ -115,6 +121,12 @@ impl Flags {
     #[must_use]
     pub fn is_steady(&self) -> bool {
         self.schedule.is_none_or(|version| version > 2)
+    }
+
+    /// Whether the tests overlap and share a process as in `go test`, which begins with schedule 4.
+    #[must_use]
+    pub fn has_overlap(&self) -> bool {
+        self.schedule.is_none_or(|version| version > 3)
     }
 
     /// Splits the arguments of `go test`.
@@ -137,6 +149,13 @@ impl Flags {
             }
             let has_value = VALUES.iter().chain(&BUILD_VALUES).chain(&TEST_VALUES).any(|one| *one == name);
             let (value, after) = match (given, after) {
+                // As in Go, the word after a flag of the test's own is no package.
+                (None, [value, after @ ..]) if is_own(name) && !value.starts_with('-') => {
+                    flags.test.extend([arg, value].map(Clone::clone));
+                    flags.words.extend([arg, value].map(Clone::clone));
+                    rest = after;
+                    continue;
+                }
                 (None, [value, after @ ..]) if has_value => (Some(value.as_str()), after),
                 (None, _) if has_value => return Err(format!("-{name} needs a value")),
                 _ => (given, after),
@@ -183,7 +202,7 @@ impl Flags {
                 self.is_verbose |= name == "v" && value != "false";
                 self.test.push(format!("-test.{name}={value}"));
             }
-            // A flag of the test's own, which must have the form -name=value, as in `go test`.
+            // A flag of the test's own.
             _ => self.test.push(arg.to_owned()),
         }
         Ok(())
@@ -213,6 +232,13 @@ mod tests {
         assert_eq!(flags.test, test);
         assert_eq!((flags.is_verbose, flags.count), (true, Some(3)));
         assert_eq!(flags.words.join(" "), "-tags synctest -run=TestX -v -mine=1 -args -v x");
+    }
+
+    #[test]
+    fn a_flag_of_the_test_keeps_its_value() {
+        let flags = split(". -addr here -debug -v ./b").unwrap();
+        assert_eq!([flags.packages.join(" "), flags.words.join(" ")], [". ./b", "-addr here -debug -v"]);
+        assert_eq!(flags.test[1..4], ["-addr", "here", "-debug"]);
     }
 
     #[test]

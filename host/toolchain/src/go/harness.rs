@@ -115,6 +115,14 @@ pub fn list(program: &Program, settings: &Settings) -> Option<Vec<Test>> {
     Some(Vec::from_iter(names(&joined(None))?.into_iter().map(test))).filter(|tests| !tests.is_empty())
 }
 
+/// Lets parallel tests overlap as on four cores. Go would run one at a time, because it sees one processor.
+pub fn allow_overlap(settings: &mut Settings, module: &[u8]) {
+    // The linker removes this function unless a test calls it. A flag of the user comes later, and wins.
+    if memchr::memmem::find(module, b"testing.(*T).Parallel").is_some() {
+        settings.args.insert(1, "-test.parallel=4".into());
+    }
+}
+
 /// Whether a test of a program can skip itself. Otherwise the linker has removed this function.
 #[must_use]
 pub fn can_skip(module: &[u8]) -> bool {

@@ -47,7 +47,7 @@ impl Toolchain {
         let own = ["test", "-c", "-o", if cfg!(windows) { "NUL" } else { "/dev/null" }];
         let mut args = Vec::from_iter(own.iter().chain(more).map(|word| (*word).to_owned()));
         args.extend(flags.overlay.iter().map(|file| format!("-overlay={}", file.display())));
-        args.extend(flags.build.iter().cloned().chain([package.pattern()]));
+        args.extend(flags.build.iter().cloned().chain(package.patterns()));
         (!package.native.is_empty()).then(|| printed(&args, self.place(flags), NATIVE))
     }
 

@@ -5,7 +5,7 @@ use super::{LINUX, NATIVE, Toolchain, WASI, printed, relative};
 use raftbox_programs::Failure;
 use serde::Deserialize;
 use std::collections::{BTreeMap, BTreeSet};
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 
 /// The Go files of a package on one system.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -34,18 +34,20 @@ pub struct Package {
     pub(super) wasi: Files,
     pub(super) linux: Files,
     pub(super) native: Files,
-    /// The way from the current folder to a package without an import path.
-    relative: Option<String>,
+    /// The words that name it if its import path does not: its files, or the way to its folder.
+    words: Vec<String>,
 }
 
 impl Package {
-    /// Returns the word that names it in a command of Go. Without a module, that can be a relative path.
+    /// Returns the words that name it in a command of Go.
     #[must_use]
-    pub fn pattern(&self) -> String {
-        self.relative.clone().unwrap_or_else(|| self.path.clone())
+    pub fn patterns(&self) -> Vec<String> {
+        if self.words.is_empty() { vec![self.path.clone()] } else { self.words.clone() }
     }
 }
 
+/// The import path of a package whose files the user lists.
+const LISTED: &str = "command-line-arguments";
 const FIELDS: &str = "-json=ImportPath,Dir,Module,Error,GoFiles,CgoFiles,InvalidGoFiles,TestGoFiles,XTestGoFiles";
 
 /// A package as `go list` prints it.
@@ -99,18 +101,13 @@ impl Toolchain {
                 return Err(Failure(error.into()));
             }
             let (has_tests, [wasi, linux, native]) = (files.iter().any(|files| !files.tests.is_empty()), files);
-            let module = entry.module["Dir"].as_str().map_or_else(|| entry.dir.clone(), PathBuf::from);
-            let relative = path.starts_with("_/").then(|| relative(flags, &entry.dir));
-            Ok(Package {
-                path: path.clone(),
-                folder: entry.dir.clone(),
-                module,
-                has_tests,
-                wasi,
-                linux,
-                native,
-                relative,
-            })
+            let around = || entry.dir.ancestors().find(|folder| path == LISTED && folder.join("go.mod").exists());
+            let module = entry.module["Dir"].as_str().map(Path::new).or_else(around).unwrap_or(&entry.dir).to_owned();
+            let words = match path.as_str() {
+                LISTED => flags.packages.clone(),
+                _ => Vec::from_iter(path.starts_with("_/").then(|| relative(flags, &entry.dir))),
+            };
+            Ok(Package { path: path.clone(), folder: entry.dir.clone(), module, has_tests, wasi, linux, native, words })
         };
         BTreeMap::from_iter(lists.iter().flatten()).into_iter().map(package).collect()
     }
