@@ -61,10 +61,10 @@ fn first_read(size: usize) -> usize {
     let listener = std::net::TcpListener::bind("127.0.0.1:0").unwrap();
     let mut sender = std::net::TcpStream::connect(listener.local_addr().unwrap()).unwrap();
     let mut receiver = listener.accept().unwrap().0;
-    let sending = std::thread::spawn(move || sender.write_all(&vec![7; size]).unwrap());
-    let length = receiver.read(&mut vec![0; size]).unwrap();
-    sending.join().unwrap();
-    length
+    std::thread::scope(|scope| {
+        scope.spawn(|| sender.write_all(&vec![7; size]).unwrap());
+        receiver.read(&mut vec![0; size]).unwrap()
+    })
 }
 
 #[test]
