@@ -19,8 +19,8 @@ use raftbox_programs::interrupt::Choice;
 use raftbox_programs::{Ending, Order, Outcome as Run};
 use raftbox_scenario::schedule::Overrides;
 use raftbox_toolchain::census::{Census, LeftOut};
-use raftbox_tools::hunt::Outcome;
 use raftbox_tools::hunt::causes::Tested;
+use raftbox_tools::hunt::{DETERMINISM, Outcome};
 use raftbox_tools::search::{About, Conclusion};
 use std::collections::BTreeSet;
 use std::io::Write;
@@ -352,7 +352,8 @@ fn watch(runner: &Runner, seed: u64, is_live: bool, see: See<'_>, out: &mut dyn 
 fn tell_lateness(runner: &Runner, summary: &Summary, out: &mut dyn Write) -> Result<(), Error> {
     const CAUSES_MAX: usize = 5;
     let task = if runner.binary.language == Language::Go { "goroutine" } else { "thread" };
-    for seed in BTreeSet::from_iter(summary.by_cause().iter().take(CAUSES_MAX).map(|cause| cause.seed)) {
+    let causes = summary.by_cause().into_iter().filter(|cause| cause.first.property != DETERMINISM);
+    for seed in BTreeSet::from_iter(causes.take(CAUSES_MAX).map(|cause| cause.seed)) {
         if runner.needs_lateness(seed)? {
             writeln!(
                 out,
