@@ -352,11 +352,19 @@ impl Cargo {
 
     /// Has cargo start the wrapper in place of each test that it has built, and returns their variables.
     fn variables(&self) -> Result<BTreeMap<String, Variables>, Failure> {
-        let (mut cargo, runner) = (self.command("test"), json!([self.wrapper().to_string_lossy(), wrapper::VARIABLES]));
+        let (mut cargo, own) = (self.command("test"), self.wrapper().to_string_lossy().into_owned());
         cargo.args(self.flags.iter().filter(|flag| *flag != "--no-run")).env("CARGO_TERM_QUIET", "true");
         cargo.args(selected(&self.flags, &TARGETS).is_empty().then_some("--tests"));
         // The tests of procedural macros are for the user's machine.
-        cargo.args([TARGET, self.host()].map(|target| format!("--config=target.'{target}'.runner={runner}")));
+        for target in [TARGET, self.host()] {
+            // Cargo splits the variable at spaces. The flag has no such limit, but conflicts with a runner that the user has set as a string.
+            if own.contains(char::is_whitespace) {
+                cargo.arg(format!("--config=target.'{target}'.runner={}", json!([own, wrapper::VARIABLES])));
+            } else {
+                let name = target.to_uppercase().replace(['-', '.'], "_");
+                cargo.env(format!("CARGO_TARGET_{name}_RUNNER"), format!("{own} {}", wrapper::VARIABLES));
+            }
+        }
         Ok(variables::read(&run(&mut cargo)?, &cargo))
     }
 
@@ -397,7 +405,12 @@ impl Cargo {
                 package: Path::new(text("/manifest_path")).parent().unwrap_or(&self.workspace).into(),
                 module: if is_module { lowered(Path::new(file), &workspace)? } else { Vec::new() },
                 left_out,
-                variables: variables.remove(file).unwrap_or_default(),
+                variables: match variables.remove(file) {
+                    None if tests && is_module => {
+                        return Err(Failure(format!("cargo does not start {file} with raftbox's runner")));
+                    }
+                    own => own.unwrap_or_default(),
+                },
             });
         }
         artifacts.sort_by(|one, other| one.source.cmp(&other.source));
