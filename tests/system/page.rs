@@ -399,7 +399,7 @@ fn a_step_without_an_effect_is_counted_beside_the_verdict() {
             page.wait_for("#scope", "judged: ");
             page.text("#gaps")
         };
-        open("at = '1ms'\ndo = 'crash'\nnode = 'leader'");
+        open("at = '1s'\ndo = 'wipe'\nnode = 'S1'");
         page.wait_for("#gaps", "1 fault or check of this scenario never happened");
         assert_eq!(open("at = '1s'\ndo = 'crash'\nnode = 'S1'"), "");
     });
