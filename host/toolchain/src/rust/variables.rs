@@ -33,7 +33,7 @@ mod tests {
     fn a_test_gets_only_the_additions_of_cargo() {
         let mut cargo = Command::new("cargo");
         cargo.env("OURS", "1");
-        let path = std::env::var("PATH").unwrap();
+        let path = std::env::var_os("PATH").unwrap().into_string().unwrap();
         let all = read(&format!("/a\0OURS=1\0PATH={path}\0LD_LIBRARY_PATH=/\0X=a=b\n\0\0/b\0Y=\0\0"), &cargo);
         assert_eq!(all["/a"], [("X".into(), "a=b\n".into())]);
         assert_eq!(all["/b"], [("Y".into(), String::new())]);
