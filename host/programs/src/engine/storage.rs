@@ -203,9 +203,9 @@ impl Storage {
     ) -> Answer<usize> {
         let file = self.prepare(turn, files, inode, at.saturating_add(bytes.len() as u64))?;
         let (size, [_, free], own) = (files.size(inode), self.room(), holes(turn, file));
-        let bytes = match (1..=bytes.len()).rfind(|len| self.cost(own, size, &(at..at + *len as u64)) <= free) {
-            None if !bytes.is_empty() => return Err(Errno::NoSpace.into()),
-            len => &bytes[..len.unwrap_or(0)],
+        let bytes = match longest(bytes.len(), |len| self.cost(own, size, &(at..at + len as u64)) <= free) {
+            0 if !bytes.is_empty() => return Err(Errno::NoSpace.into()),
+            len => &bytes[..len],
         };
         let written = turn.write_file(file, at, bytes)?;
         let was_full = std::mem::replace(&mut self.is_full, written == Written::Full);
@@ -351,6 +351,16 @@ impl Storage {
     }
 }
 
+/// Returns the longest length up to `most` that fits, or 0. If one fits, each shorter one must fit too.
+fn longest(most: usize, fits: impl Fn(usize) -> bool) -> usize {
+    let (mut low, mut high) = (if fits(most) { most } else { 0 }, most);
+    while high - low > 1 {
+        let middle = low.midpoint(high);
+        if fits(middle) { low = middle } else { high = middle }
+    }
+    low
+}
+
 fn holes(turn: &mut Turn, file: u32) -> &mut Holes {
     &mut turn.metadata().files.entry(file).or_default().holes
 }
@@ -374,5 +384,16 @@ fn answer(written: Written) -> Answer {
         Written::Done => Ok(()),
         Written::Failed => Err(Errno::Io.into()),
         Written::Full => Err(Errno::NoSpace.into()),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    #[test]
+    fn the_longest_write_fills_the_room() {
+        for (most, room) in (0..20).flat_map(|most| (0..20).map(move |room| (most, room))) {
+            assert_eq!(super::longest(most, |len| len <= room), most.min(room));
+        }
+        assert_eq!(super::longest(9, |_| false), 0);
     }
 }
