@@ -18,7 +18,7 @@ const NO_WRITE: &str = "no node wrote to its disk at such a time";
 const NO_SYNC: &str = "no node ever synced its disk";
 const NO_SYNC_THEN: &str = "no node synced its disk at such a time";
 const NO_MESSAGE: &str = "no message used such a link at that time";
-const UNDONE: &str = "it ended at the time at which it began";
+const UNDONE: Idle = Idle { why: "it ended at the time at which it began", is_luck: false };
 
 /// The events of a run that faults have caused, or that they need.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -60,7 +60,7 @@ pub(super) struct Idle {
 }
 
 fn unless(has_met: bool, why: &'static str) -> Option<Idle> {
-    (!has_met).then_some(Idle { why, is_luck: why != UNDONE })
+    (!has_met).then_some(Idle { why, is_luck: true })
 }
 
 /// Follows the start and the end of a fault. One that ends at once leaves no trace.
@@ -143,7 +143,7 @@ impl Hits {
         match kind {
             _ if CUTS.contains(&kind) && self.has_traffic => unless(self.has_blocked, NOT_BLOCKED),
             _ if CUTS.contains(&kind) => unless(self.has_blocked, NO_TRAFFIC),
-            "jam" | "clog" | "swizzle" | "slow" if !self.has_traffic => {
+            _ if DELAYS.contains(&kind) && !self.has_traffic => {
                 unless(false, "no server sent a message to another one")
             }
             "jam" => unless(self.met.is_none_or(|met| met.has_held), NO_MESSAGE),
@@ -172,9 +172,9 @@ impl Hits {
     pub(super) fn idle_act(&self, act: &Act) -> Option<Idle> {
         match act {
             Act::Cut(..) | Act::Partition(_) | Act::Isolate(..) => {
-                unless(self.has_blocked || !self.cuts.is_empty(), UNDONE).or(self.idle_kind("partition"))
+                (!self.has_blocked && self.cuts.is_empty()).then_some(UNDONE).or(self.idle_kind("partition"))
             }
-            Act::Pause(_) => unless(!self.pauses.is_empty(), UNDONE),
+            Act::Pause(_) => self.pauses.is_empty().then_some(UNDONE),
             Act::Stall(Syncs::Of(_)) => self.idle_kind("stall"),
             Act::Disk(_, Damage::Lie(true)) => self.idle_kind("lie"),
             Act::Disk(_, Damage::Slow(Span(1..))) => unless(self.has_synced, NO_SYNC),
