@@ -325,11 +325,14 @@ impl Runner {
 
     /// Whether a failing seed passes if no goroutine or thread is late.
     pub(crate) fn needs_lateness(&self, seed: u64) -> Result<bool, Abort> {
-        if Schedule::of(seed).with(&self.scheduling.fixed).late == 0 {
+        let schedule = Schedule::of(seed).with(&self.scheduling.fixed);
+        if schedule.late == 0 || self.lab.is_some() {
             return Ok(false);
         }
-        let schedule = Schedule { late: 0, ..Schedule::of(seed).with(&self.scheduling.fixed) };
-        Ok(self.lab.is_none() && self.run_on(schedule, &mut ByOutput, seed, &self.settings(false))?.failures.is_empty())
+        Ok(self
+            .run_on(Schedule { late: 0, ..schedule }, &mut ByOutput, seed, &self.settings(false))?
+            .failures
+            .is_empty())
     }
 
     /// Returns the failed tests of a program that runs them all in one instance, each with its reason.
