@@ -68,6 +68,8 @@ pub struct Toolchain {
     workspace: Vec<PathBuf>,
     /// The value of `GOPATH` for sources without a module.
     gopath: Option<PathBuf>,
+    /// The user's `go.mod`.
+    main: PathBuf,
     /// The file of the workspace.
     work: Option<PathBuf>,
     /// The folder in which Go keeps modules.
@@ -228,6 +230,7 @@ impl Toolchain {
             root,
             link,
             workspace,
+            main: module.into(),
             work,
             gopath,
             modules: modules.into(),
@@ -244,7 +247,7 @@ impl Toolchain {
     /// # Errors
     /// If the package does not compile. The failure has the messages of the compiler.
     pub fn build(&self, package: &Package, flags: &Flags) -> Result<Vec<u8>, Failure> {
-        self.compile(&["test", "-c"], package, flags, &self.overlay)
+        self.compile(&["test", "-c"], package, flags, &modules::Changes::new())
     }
 
     /// Builds the program of a package, and returns the module.
@@ -252,7 +255,7 @@ impl Toolchain {
     /// # Errors
     /// If the package does not compile. The failure has the messages of the compiler.
     pub fn build_program(&self, package: &Package, flags: &Flags) -> Result<Vec<u8>, Failure> {
-        self.compile(&["build"], package, flags, &self.overlay)
+        self.compile(&["build"], package, flags, &modules::Changes::new())
     }
 
     fn warn(&self, text: String) {

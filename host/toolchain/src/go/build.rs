@@ -4,7 +4,7 @@ use super::edits::SYSTEM;
 use super::flags::Flags;
 use super::linux_files::{self, Chosen};
 use super::listing::Listing;
-use super::modules::{self, Completed};
+use super::modules::{self, Changes, Completed};
 use super::native::{self, Certainty, Need};
 use super::{LINUX, Package, Toolchain, WASI, children, printed};
 use raftbox_programs::Failure;
@@ -84,13 +84,13 @@ impl Toolchain {
             .map_or(Ok(()), Err)
     }
 
-    /// Builds a program, or the tests of a package with the programs that they start.
+    /// Builds a program, or the tests of a package with the programs that they start. `tests` changes its files with tests.
     pub(super) fn compile(
         &self,
         verb: &[&str],
         package: &Package,
         flags: &Flags,
-        base: &Path,
+        tests: &Changes,
     ) -> Result<Vec<u8>, Failure> {
         let (flags, is_test) = (&self.with_assertions(package, flags), verb[0] == "test");
         let (mut listings, mut failed) = (Default::default(), BTreeMap::<String, Failure>::new());
@@ -105,7 +105,7 @@ impl Toolchain {
         }
         loop {
             let all = self.choose(&mut listings, &failed.keys().cloned().collect(), flags)?;
-            let Completed { overlay, changed, is_course } = self.complete(package, is_test, &all, flags, base)?;
+            let Completed { overlay, changed, is_course } = self.complete(package, is_test, &all, flags, tests)?;
             let needs = Vec::from_iter(native::needs(&all).into_iter().filter(|need| of_test.contains(&need.path)));
             self.check(&needs, flags, &overlay)?;
             // The testers of earlier years do not pass today's `go vet`.

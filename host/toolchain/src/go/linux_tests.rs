@@ -3,9 +3,11 @@
 
 use super::flags::Flags;
 use super::linux_files::for_all_systems;
-use super::{NATIVE, Package, Toolchain, code, harness, overlay, printed};
+use super::modules::Changes;
+use super::{NATIVE, Package, Toolchain, code, harness, printed};
 use crate::census::{LeftOut, Reason};
 use raftbox_programs::Failure;
+use std::collections::BTreeSet;
 use std::fs;
 use std::sync::PoisonError;
 
@@ -41,6 +43,22 @@ fn tests_in(package: &Package, file: &str, reason: Reason) -> LeftOut {
     if tests.is_empty() { vec![(Reason::NativeSource, file.to_owned())] } else { tests }
 }
 
+/// A module, the files that do not compile, and the files with the tests of the module.
+type Built = (Option<Vec<u8>>, Option<Uncompiled>, BTreeSet<String>);
+
+/// Returns the changes by which a package gets some of its tests for Linux, and loses those that only WASI has.
+fn with_linux_tests(package: &Package, files: &BTreeSet<String>) -> Result<Changes, Failure> {
+    let mut changes =
+        Changes::from_iter((&package.wasi.tests - &package.linux.tests).into_iter().map(|file| (file, String::new())));
+    for file in files {
+        let path = package.folder.join(file);
+        let text = fs::read_to_string(&path).map_err(|error| Failure(format!("{}: {error}", path.display())))?;
+        let text = format!("//line {}:1\n{}", path.display(), for_all_systems(text.trim_start_matches('\u{feff}')));
+        changes.insert(file.replace("_test.go", "_raftbox_test.go"), text);
+    }
+    Ok(changes)
+}
+
 impl Toolchain {
     /// Has plain Go compile a package with its tests. Returns `None` if the user's machine has no such package.
     fn compile_natively(&self, package: &Package, flags: &Flags, more: &[&str]) -> Option<Result<String, Failure>> {
@@ -51,7 +69,7 @@ impl Toolchain {
         (!package.native.is_empty()).then(|| printed(&args, self.place(flags), NATIVE))
     }
 
-    /// Builds the tests that `go test` would run on Linux. If they do not compile, it builds those that Go has for WASI.
+    /// Builds the tests that `go test` would run on Linux. It leaves out the files that only Linux has, and that do not compile.
     ///
     /// # Errors
     /// If the package does not compile. The failure has the messages of the compiler.
@@ -60,12 +78,11 @@ impl Toolchain {
             Some(Ok(_)) => Failure(format!("{errors}\n{LIMIT}")),
             _ => Failure(errors),
         };
-        let (module, uncompiled) = self.build_for_linux(package, flags).map_err(explained)?;
-        let Package { wasi, linux, native, has_tests, .. } = package;
-        let tests = if uncompiled.is_some() || linux.tests.is_subset(&wasi.tests) { &wasi.tests } else { &linux.tests };
+        let (module, uncompiled, tests) = self.build_for_linux(package, flags).map_err(explained)?;
+        let Package { linux, native, has_tests, .. } = package;
         let mut left_out = Vec::new();
         for file in (&native.tests | &linux.tests)
-            .difference(tests)
+            .difference(&tests)
             .chain(native.sources.difference(&linux.sources).filter(|_| *has_tests))
         {
             left_out.extend(tests_in(
@@ -82,34 +99,22 @@ impl Toolchain {
         Ok(Tests { module, uncompiled, left_out })
     }
 
-    fn build_for_linux(
-        &self,
-        package: &Package,
-        flags: &Flags,
-    ) -> Result<(Option<Vec<u8>>, Option<Uncompiled>), Failure> {
+    fn build_for_linux(&self, package: &Package, flags: &Flags) -> Result<Built, Failure> {
         let (wasi, linux) = (&package.wasi.tests, &package.linux.tests);
-        let for_wasi = || (!wasi.is_empty()).then(|| self.build(package, flags)).transpose();
-        let files = Vec::from_iter(linux - wasi);
-        if files.is_empty() {
-            return Ok((for_wasi()?, None));
+        let (mut files, mut uncompiled) = (linux - wasi, None::<Uncompiled>);
+        while !files.is_empty() {
+            let errors = match self.compile(&["test", "-c"], package, flags, &with_linux_tests(package, &files)?) {
+                Ok(module) => return Ok((Some(module), uncompiled, &(wasi & linux) | &files)),
+                Err(Failure(errors)) => errors,
+            };
+            // The other files may compile without those that have errors.
+            let is_blamed = |file: &String| errors.contains(&format!("/{file}:"));
+            let has_blamed = files.iter().any(is_blamed);
+            let reason = super::build::first_error(&errors).to_owned();
+            let left_out = &mut uncompiled.get_or_insert(Uncompiled { files: Vec::new(), reason }).files;
+            left_out.extend(files.extract_if(.., |file| !has_blamed || is_blamed(file)));
+            left_out.sort();
         }
-        let mut changes: Vec<(String, String)> = Vec::new();
-        for file in wasi - linux {
-            changes.push((package.folder.join(file).to_string_lossy().into(), String::new()));
-        }
-        for file in &files {
-            let path = package.folder.join(file);
-            let text = fs::read_to_string(&path).map_err(|error| Failure(format!("{}: {error}", path.display())))?;
-            let name = file.replace("_test.go", "_raftbox_test.go");
-            let name = package.folder.join(name).to_string_lossy().into();
-            changes.push((name, format!("//line {}:1\n{}", path.display(), for_all_systems(&text))));
-        }
-        let overlay = overlay::extend(&self.overlay, &[], &changes)?;
-        Ok(match self.compile(&["test", "-c"], package, flags, &overlay) {
-            Ok(module) => (Some(module), None),
-            Err(Failure(errors)) => {
-                (for_wasi()?, Some(Uncompiled { files, reason: super::build::first_error(&errors).to_owned() }))
-            }
-        })
+        Ok(((!wasi.is_empty()).then(|| self.build(package, flags)).transpose()?, uncompiled, wasi.clone()))
     }
 }

@@ -15,6 +15,9 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::fs;
 use std::path::{Path, PathBuf};
 
+/// The new texts of some files of a package, by their names. A file without a text is hidden.
+pub(super) type Changes = BTreeMap<String, String>;
+
 /// Returns the paths and texts of the files of some packages.
 fn sources<'a>(all: impl Iterator<Item = &'a Chosen<'a>>) -> Vec<(PathBuf, String)> {
     let files = all.flat_map(|Chosen { package, .. }| package.files.iter().map(|file| package.folder.join(file)));
@@ -43,7 +46,7 @@ fn declaring(all: &BTreeMap<&str, Chosen<'_>>, package: &Package, is_test: bool)
 }
 
 /// Returns the edited files of a package, and those with failpoints, by their names.
-fn edited_files(Chosen { package, .. }: &Chosen<'_>, has_failpoints: bool) -> BTreeMap<String, String> {
+fn edited_files(Chosen { package, .. }: &Chosen<'_>, has_failpoints: bool) -> Changes {
     let Module { path, folder, .. } = &package.module;
     let edits = MODULES.iter().find(|(module, _)| module == path);
     let edited = edits.and_then(|(_, edits)| edits::apply(&Sources::new(folder), edits)).map(|edited| edited.texts);
@@ -111,8 +114,9 @@ impl Toolchain {
         is_test: bool,
         all: &BTreeMap<&str, Chosen<'_>>,
         flags: &Flags,
-        overlay: &Path,
+        tests: &Changes,
     ) -> Result<Completed, Failure> {
+        let (overlay, tested) = (self.overlay.as_path(), &package.folder);
         let has_failpoints = !is_test && flags.is_steady() && !self.missing.contains(&STEADY.1);
         let is_trimmed = !is_test && flags.build.iter().any(|flag| flag == "-trimpath");
         let mut modules: BTreeMap<&Module, Vec<&Chosen<'_>>> = BTreeMap::new();
@@ -130,6 +134,7 @@ impl Toolchain {
                 let named = if is_trimmed { Path::new("/").join(&package.path) } else { package.folder.clone() };
                 chosen.select(&mut changes, &named);
                 changed.extend((changes != edited).then(|| package.path.clone()));
+                changes.extend(tests.clone().into_iter().filter(|_| package.folder == *tested));
                 texts.extend(
                     changes.into_iter().map(|(file, text)| (folder.join(file).to_string_lossy().into_owned(), text)),
                 );
@@ -153,17 +158,17 @@ impl Toolchain {
         texts.extend(assertions::are_on(flags).then(|| declaring(all, package, is_test)).flatten());
         texts.extend(watched.into_iter().flatten().map(|(file, text)| (file.to_string_lossy().into_owned(), text)));
         if !edits.is_empty() {
-            texts.push(self.edited(package, flags, edits)?);
+            texts.push(self.edited(flags, edits)?);
         }
         let overlay = if texts.is_empty() { overlay.to_owned() } else { overlay::extend(overlay, &files, &texts)? };
         Ok(Completed { overlay, changed, is_course })
     }
 
     /// Returns the path of the user's `go.mod` or `go.work`, and its text with these changes.
-    fn edited(&self, package: &Package, flags: &Flags, edits: Vec<String>) -> Result<(String, String), Failure> {
+    fn edited(&self, flags: &Flags, edits: Vec<String>) -> Result<(String, String), Failure> {
         let (verb, file) = match &self.work {
             Some(work) => ("work", work.clone()),
-            None => ("mod", package.module.join("go.mod")),
+            None => ("mod", self.main.clone()),
         };
         let file = file.to_string_lossy().into_owned();
         let args = [vec![verb.to_owned(), "edit".into(), "-print".into()], edits, vec![file.clone()]].concat();
