@@ -6,6 +6,7 @@
 //! | `paths` | names: opening, creating, renaming |
 //! | `system` | arguments, environment, time, random numbers |
 //! | `linux` | what Linux has and WASI lacks |
+//! | `streams` | the same for descriptors: copies, pipes, blocking |
 //! | `points` | interruptions of goroutines, and of tasks in saved runs without threads |
 //! | `threads`, `io_points` | the threads of Rust, and their interruptions at files and sockets |
 //! | `steady` | a clock and random numbers that a logger does not disturb |
@@ -30,6 +31,7 @@ mod poller;
 pub(crate) mod rust;
 mod sockets;
 pub(crate) mod steady;
+mod streams;
 mod system;
 pub(crate) mod threads;
 mod waiting;
@@ -137,6 +139,7 @@ pub(crate) fn define(linker: &mut Linker<Process>, in_cluster: bool) -> wasmtime
     define_special(linker)?;
     define_waiting(linker, in_cluster)?;
     linux::define(linker)?;
+    streams::define(linker)?;
     points::define(linker)?;
     steady::define(linker)?;
     poller::define(linker)?;

@@ -17,7 +17,7 @@ mod system;
 mod undo;
 mod watches;
 
-pub(crate) use descriptors::{Descriptor, Descriptors, Interest, Open, Syncer};
+pub(crate) use descriptors::{CURRENT, Descriptor, Descriptors, Interest, Open, Syncer};
 pub use disk::{Disk, Recording};
 pub(crate) use kept::Kept;
 pub use kept::WrittenFile;
@@ -67,6 +67,8 @@ pub(crate) enum Device {
     Random,
     /// The output of the program.
     Output,
+    /// A pipe with a name, which can be in any folder.
+    Pipe,
 }
 
 /// A file, a folder or a symbolic link.
@@ -77,6 +79,10 @@ pub(crate) struct Inode {
     pub(crate) mode: u16,
     /// The time of the last change, in nanoseconds.
     pub(crate) modified: u64,
+    /// The time of the last access, as with `relatime`.
+    pub(crate) accessed: u64,
+    /// The time at which its times or rights were set, unless it has changed since.
+    pub(crate) attributes_set: Option<u64>,
     /// The number of names.
     pub(crate) names: u64,
     /// The number of open descriptors.
@@ -125,16 +131,17 @@ pub(crate) struct Files {
     pub(crate) locks: locks::Locks,
     pub(crate) mappings: Mappings,
     pub(crate) watches: watches::Watches,
+    pub(crate) pipes: pipes::NamedPipes,
 }
 
 impl Files {
     /// Creates an empty root folder. Folders and files of the machine come from `disk`.
     pub(crate) fn new(disk: Disk, now: u64) -> Self {
-        let content = Content::Folder { entries: BTreeMap::new(), parent: ROOT, source: None };
-        let root =
-            Inode { content, mode: 0o755, modified: now, names: 1, open: 1, unsynced: Vec::new(), disk_file: None };
-        let (locks, mappings, watches) = Default::default();
-        Self { inodes: vec![root], disk, can_crash: false, freed: Vec::new(), openings: 0, locks, mappings, watches }
+        let (inodes, freed, locks, mappings, watches, pipes) = Default::default();
+        let mut files = Self { inodes, disk, can_crash: false, freed, openings: 0, locks, mappings, watches, pipes };
+        files.add(Content::Folder { entries: BTreeMap::new(), parent: ROOT, source: None }, now);
+        (files.inodes[ROOT].names, files.inodes[ROOT].open) = (1, 1);
+        files
     }
 
     /// Returns an inode.
@@ -153,6 +160,8 @@ impl Files {
             content,
             mode,
             modified: now,
+            accessed: now,
+            attributes_set: None,
             names: 0,
             open: 0,
             unsynced: Vec::new(),
@@ -225,6 +234,11 @@ impl Files {
     /// Creates a symbolic link.
     pub(crate) fn create_link(&mut self, place: &Place, target: &str, now: u64) -> Answer<InodeId> {
         self.create(place, Content::Link(target.to_owned()), now)
+    }
+
+    /// Creates a pipe with a name.
+    pub(crate) fn create_pipe(&mut self, place: &Place, now: u64) -> Answer<InodeId> {
+        self.create(place, Content::Device(Device::Pipe), now)
     }
 
     /// Gives a file a second name.
@@ -301,6 +315,13 @@ impl Files {
         self.link(new, inode, now)?;
         self.report_move(old, new, inode);
         Ok(())
+    }
+
+    /// Opens a file or a folder. `rights` says whether the descriptor can read, and whether it can write.
+    pub(crate) fn open(&mut self, inode: InodeId, rights: [bool; 2], flags: u16) -> Open {
+        self.opened(inode);
+        self.openings += 1;
+        Open::new(inode, self.openings, rights, flags)
     }
 
     /// Notes that a descriptor was opened.
@@ -415,7 +436,21 @@ impl Files {
 
     /// Sets the time of the last change.
     pub(crate) fn touch(&mut self, inode: InodeId, now: u64) {
-        self.inodes[inode].modified = now;
+        (self.inodes[inode].modified, self.inodes[inode].attributes_set) = (now, None);
+    }
+
+    /// Notes that the times or the rights of an inode were set, and sets the time of its last access.
+    pub(crate) fn set_attributes(&mut self, inode: InodeId, accessed: Option<u64>, now: u64) {
+        let inode = &mut self.inodes[inode];
+        (inode.accessed, inode.attributes_set) = (accessed.unwrap_or(inode.accessed), Some(now));
+    }
+
+    /// Notes a read. Only the first one after a change counts.
+    pub(crate) fn note_access(&mut self, inode: InodeId, now: u64) {
+        let inode = &mut self.inodes[inode];
+        if inode.accessed <= inode.attributes_set.unwrap_or(0).max(inode.modified) {
+            inode.accessed = now;
+        }
     }
 }
 

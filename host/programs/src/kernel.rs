@@ -3,18 +3,22 @@
 //! | file | contents |
 //! |---|---|
 //! | `filesystem` | changes of files |
+//! | `sharing` | copies of descriptors |
 //! | `console` | the output |
 //! | `family` | the table of processes |
+//! | `executables` | the programs that a test can start |
 //! | `failpoints` | the failpoints of gofail |
 //! | `machine` | the interface to a cluster |
 //! | `monitor` | the interface to a caller that follows a test |
 
 mod console;
+pub(crate) mod executables;
 mod failpoints;
 pub(crate) mod family;
 mod filesystem;
 pub(crate) mod machine;
 mod monitor;
+mod sharing;
 
 pub use failpoints::has_failpoints;
 pub use monitor::Monitor;
@@ -23,7 +27,7 @@ use crate::clock::{Clock, NEVER, START, Skew, WALL};
 use crate::corrections::{Addition, Version};
 use crate::ending::Ending;
 use crate::errno::{Answer, Stop};
-use crate::files::{Descriptor, Descriptors, Files, Interest, Kept, event};
+use crate::files::{Descriptor, Descriptors, Files, Interest, Kept};
 use crate::net::tcp::LOCALHOST;
 use crate::net::{Network, Stack};
 use crate::schedule::Schedule;
@@ -50,10 +54,12 @@ pub(crate) struct Kernel {
     pub(crate) kept: Option<Kept>,
     pub(crate) console: Console,
     pub(crate) family: Family,
+    pub(crate) executables: executables::Executables,
     /// The disk and the network, in a cluster.
     pub(crate) machine: Option<Box<dyn Machine>>,
     /// The sockets, without a cluster.
     loopback: Stack,
+    shared_sockets: sharing::Sockets,
     pub(crate) monitor: Option<Box<dyn Monitor>>,
     /// The virtual time at which a test is ended.
     deadline: u64,
@@ -74,9 +80,11 @@ impl Kernel {
             files: settings.files()?,
             kept: settings.keeps_files.map(Kept::new),
             console: Console::new(settings.listener.clone()),
-            family: Family::default(),
+            family: Family::new(),
+            executables: executables::Executables::default(),
             machine: None,
             loopback: Stack::new(LOCALHOST, 1),
+            shared_sockets: sharing::Sockets::default(),
             monitor: None,
             deadline: START.saturating_add(settings.timeout),
             ends: settings.ends,
@@ -173,21 +181,6 @@ impl Kernel {
             Ok(Descriptor::Socket(socket)) => self.network().0.is_ready(*socket, writes),
             Ok(Descriptor::Sync(number)) => self.is_synced(*number),
             _ => true,
-        }
-    }
-
-    /// Closes the file or the socket of a descriptor.
-    pub(crate) fn close(&mut self, descriptor: &Descriptor) {
-        match descriptor {
-            Descriptor::Open(open) => {
-                self.files.report(open.inode, if open.can_write { event::CLOSE_WRITE } else { event::CLOSE_NOWRITE });
-                self.files.closed(open.inode);
-            }
-            Descriptor::Socket(socket) => {
-                let (network, clock) = self.network();
-                network.close(*socket, clock.now);
-            }
-            Descriptor::Input | Descriptor::Output | Descriptor::Sync(_) | Descriptor::Pipe(_) => {}
         }
     }
 

@@ -84,6 +84,10 @@ impl Settings {
     /// The home folder of a program.
     pub const HOME: &str = "/home/user";
 
+    /// The folder of a test's own program, and of those that it can start. It is in `PATH`.
+    #[doc(hidden)]
+    pub const PROGRAMS: &str = "/usr/local/bin/";
+
     /// Creates the settings of a program without arguments and mounts.
     #[must_use]
     pub fn new(name: String) -> Self {

@@ -161,6 +161,7 @@ pub(crate) fn go_package(
     let (name, mut settings) = (package.path.clone(), go.settings(package, &module, flags, &variables()));
     let (is_verbose, runs_apart, also_together) = (flags.is_verbose, flags.is_steady(), flags.has_overlap());
     if flags.has_overlap() {
+        harness::install(&mut settings);
         harness::allow_overlap(&mut settings, &module);
     }
     let language = Language::Go;

@@ -63,7 +63,7 @@ func raftboxResult(answer int32) (int, error) {
 
 func raftboxCall(trap uintptr, a raftboxArgs) (uintptr, uintptr, Errno) {
 	for _, part := range [...]func(uintptr, *raftboxArgs) (int, error){
-		raftboxFileCall, raftboxPathCall, raftboxMemoryCall, raftboxEventCall, raftboxSocketCall, raftboxProcessCall,
+		raftboxFileCall, raftboxPathCall, raftboxMemoryCall, raftboxEventCall, raftboxSocketCall, raftboxFamilyCall, raftboxProcessCall,
 	} {
 		if result, err := part(trap, &a); err == nil {
 			return uintptr(result), 0, 0
@@ -128,6 +128,7 @@ func rawSyscallNoError(trap, a1, a2, a3 uintptr) (r1, r2 uintptr) {
 var (
 	ForkLock         sync.RWMutex
 	origRlimitNofile atomic.Pointer[Rlimit]
+	forceClone3      bool
 )
 
 func Exec(string, []string, []string) error {

@@ -1,4 +1,4 @@
-// The system calls that wait for events: inotify, epoll and poll. An overlay adds this file to Go's package syscall.
+// The system calls that wait for events: inotify, epoll, poll and select. An overlay adds this file to Go's package syscall.
 
 //go:build wasip1
 
@@ -67,7 +67,7 @@ func raftboxEventCall(trap uintptr, a *raftboxArgs) (int, error) {
 	switch trap {
 	case SYS_INOTIFY_INIT1:
 		fd := int(raftboxWatcher())
-		raftboxSetBlocks(fd, a[0]&IN_NONBLOCK == 0)
+		raftboxSetBlocking(int32(fd), a[0]&IN_NONBLOCK == 0)
 		return fd, nil
 	case SYS_INOTIFY_ADD_WATCH:
 		flags := uintptr(0)
@@ -111,8 +111,39 @@ func raftboxEventCall(trap uintptr, a *raftboxArgs) (int, error) {
 			}
 			return count
 		})
+	case SYS_PSELECT6:
+		return raftboxSelect(a)
 	}
 	return 0, raftboxLacks
+}
+
+func raftboxSelect(a *raftboxArgs) (int, error) {
+	const invalid = 32
+	var found [3]FdSet
+	timeout, isBad := int64(-1), false
+	if a[4] != 0 {
+		timeout = raftboxAt[Timespec](a[4]).Nano()
+	}
+	ready, _ := raftboxCount(timeout, func() (count int) {
+		for kind, wanted := range [...]uint32{EPOLLIN | EPOLLHUP | EPOLLERR, EPOLLOUT | EPOLLERR, EPOLLPRI} {
+			for fd := 0; fd < min(a.int(0), 1024) && a[1+kind] != 0; fd++ {
+				if events := raftboxEvents(int32(fd)); raftboxAt[FdSet](a[1+kind]).Bits[fd/64]>>(fd%64)&1 != 0 && events&(wanted|invalid) != 0 {
+					found[kind].Bits[fd/64] |= 1 << (fd % 64)
+					count, isBad = count+1, isBad || events == invalid
+				}
+			}
+		}
+		return count
+	})
+	if isBad {
+		return 0, EBADF
+	}
+	for kind, set := range found {
+		if a[1+kind] != 0 {
+			*raftboxAt[FdSet](a[1+kind]) = set
+		}
+	}
+	return ready, nil
 }
 
 func raftboxEpollControl(epoll, action, fd int, event *EpollEvent) error {

@@ -43,39 +43,9 @@ const (
 	raftboxPreadv2, raftboxPwritev2                          = 286, 287
 )
 
-// raftboxBlocks has the pipes of system calls whose reads and writes wait. Those of the host never do.
-var raftboxBlocks map[int]bool
-
-func raftboxSetBlocks(fd int, blocks bool) {
-	if raftboxBlocks == nil {
-		raftboxBlocks = map[int]bool{}
-	}
-	raftboxBlocks[fd] = blocks
-}
-
-func raftboxTransfer(call func(int, []byte) (int, error), fd int, b []byte) (int, error) {
-	count, err := call(fd, b)
-	if err == EAGAIN && raftboxBlocks[fd] {
-		return raftboxRetry(-1, func() (int, error) { return call(fd, b) })
-	} else if err != nil {
-		return -1, err
-	}
-	return count, nil
-}
-
-func Read(fd int, b []byte) (int, error)  { return raftboxTransfer(wasiRead, fd, b) }
-func Write(fd int, b []byte) (int, error) { return raftboxTransfer(wasiWrite, fd, b) }
-
-func SetNonblock(fd int, is bool) error {
-	if _, ok := raftboxBlocks[fd]; ok {
-		raftboxBlocks[fd] = !is
-	}
-	return wasiSetNonblock(fd, is)
-}
-
 func Close(fd int) error {
-	delete(raftboxBlocks, fd)
 	delete(raftboxOptions, fd)
+	delete(raftboxKeptOnExec, fd)
 	raftboxForget(fd)
 	return wasiClose(fd)
 }
@@ -149,27 +119,16 @@ func raftboxFileCall(trap uintptr, a *raftboxArgs) (int, error) {
 		return 0, raftboxFlock(fd, a.int(1))
 	case SYS_FCNTL:
 		return raftboxControl(fd, a.int(1), a[2])
-	case SYS_IOCTL:
-		if err := Fstat(fd, &Stat_t{}); err != nil {
-			return 0, err
-		}
-		return 0, ENOTTY
-	case SYS_PIPE2:
-		ends := make([]int, 2)
-		err := RaftboxPipe(ends)
-		for place, end := range ends {
-			raftboxAt[[2]int32](a[0])[place] = int32(end)
-			raftboxSetBlocks(end, a[1]&O_NONBLOCK == 0)
-		}
-		return 0, err
+	case SYS_FCHDIR:
+		return 0, Fchdir(fd)
 	}
-	return 0, raftboxLacks
+	return raftboxStreamCall(trap, a)
 }
 
 // raftboxVector reads or writes several buffers in one piece. A negative offset is that of the descriptor.
 func raftboxVector(a *raftboxArgs, writes bool, offset int64) (count int, err error) {
-	var all []byte
-	parts := unsafe.Slice(raftboxAt[Iovec](a[1]), a[2])
+	var small [256]byte
+	all, parts := small[:0], unsafe.Slice(raftboxAt[Iovec](a[1]), a[2])
 	for _, part := range parts {
 		all = append(all, unsafe.Slice(part.Base, part.Len)...)
 	}
@@ -294,16 +253,28 @@ func raftboxControl(fd, command int, argument uintptr) (int, error) {
 	}
 	pairs := [...][2]int{{O_APPEND, FDFLAG_APPEND}, {O_NONBLOCK, FDFLAG_NONBLOCK}, {O_DIRECT, raftboxDirect}, {O_DSYNC, FDFLAG_DSYNC}, {O_SYNC, FDFLAG_SYNC}}
 	switch command {
+	case F_DUPFD, F_DUPFD_CLOEXEC:
+		return raftboxDup(fd, int(argument), command == F_DUPFD)
+	case F_GETPIPE_SZ, F_SETPIPE_SZ:
+		if raftboxPeek(int32(fd), nil, 0) < 0 {
+			return 0, EBADF
+		} else if command == F_SETPIPE_SZ && argument > raftboxPipeBytes {
+			// As for a user who has reached the limit for all pipes.
+			return 0, EPERM
+		}
+		return raftboxPipeBytes, nil
 	case F_GETFD:
+		if raftboxKeptOnExec[fd] {
+			return 0, nil
+		}
 		return FD_CLOEXEC, nil
 	case F_SETFD:
+		raftboxKeepOnExec(fd, argument&FD_CLOEXEC == 0)
 		return 0, nil
 	case F_GETFL:
 		mode, err := raftboxResult(raftboxAccess(int32(fd)))
-		if blocks := raftboxBlocks[fd]; err != nil && blocks {
-			return O_RDWR, nil
-		} else if err != nil {
-			return O_RDWR | O_NONBLOCK, nil
+		if err != nil {
+			return raftboxResult(raftboxStreamFlags(int32(fd)))
 		}
 		for _, pair := range pairs {
 			if int(flags)&pair[1] != 0 {

@@ -171,6 +171,9 @@ func raftboxMemoryCall(trap uintptr, a *raftboxArgs) (int, error) {
 }
 
 func raftboxMmap(a *raftboxArgs, size uintptr) (int, error) {
+	if limit := raftboxLimits[RLIMIT_AS]; limit != nil && uint64(a[1]) > limit.Cur {
+		return 0, ENOMEM
+	}
 	address, length, writes, flags, offset := a[0], a[1], a[2]&PROT_WRITE != 0, a[3], a[5]
 	if offset%raftboxPage != 0 || flags&(MAP_SHARED|MAP_PRIVATE) == 0 {
 		return 0, EINVAL

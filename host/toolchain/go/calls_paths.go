@@ -6,7 +6,14 @@ package syscall
 
 import "unsafe"
 
-const raftboxRenameat2, raftboxFaccessat2 = 276, 439
+const raftboxRenameat2, raftboxStatx, raftboxFaccessat2, raftboxFchmodat2 = 276, 291, 439, 452
+
+//go:wasmimport raftbox create_pipe
+//go:noescape
+func raftboxCreatePipe(folder int32, path *byte, length size) Errno
+
+//go:wasmimport wasi_snapshot_preview1 fd_filestat_set_times
+func raftboxSetTimes(fd int32, accessed, changed timestamp, how fstflags) Errno
 
 // Stat_t begins with the fields of Linux. The host fills those of WASI, which Go's own packages read.
 type Stat_t struct {
@@ -30,6 +37,30 @@ func (st *Stat_t) copyTo(address uintptr, err error) error {
 	return err
 }
 
+// copyExtendedTo does the same for a struct statx. It has no time of birth.
+func (st *Stat_t) copyExtendedTo(address uintptr, err error) error {
+	type extended struct {
+		mask, block           uint32
+		_                     uint64
+		names, user, group    uint32
+		mode, _               uint16
+		inode, size, blocks   int64
+		_                     uint64
+		read, _, set, written Timespec
+		_                     [3]uint32
+		minor                 uint32
+		_                     [14]uint64
+	}
+	const basic = 0x7ff
+	if err == nil {
+		*raftboxAt[extended](address) = extended{
+			mask: basic, block: uint32(st.Blksize), names: st.Nlink, user: st.Uid, group: st.Gid, mode: uint16(st.Mode), inode: int64(st.Ino),
+			size: st.Size, blocks: st.Blocks, read: st.Atim, set: st.Ctim, written: st.Mtim, minor: uint32(st.Dev),
+		}
+	}
+	return err
+}
+
 // raftboxPath is a path below an open folder, as the host takes it.
 type raftboxPath struct {
 	folder int32
@@ -42,7 +73,7 @@ func raftboxBelow(folder int, path string) raftboxPath {
 		root, text, length := preparePath(path)
 		return raftboxPath{root, text, length}
 	}
-	if folder == _AT_FDCWD {
+	if folder == _AT_FDCWD && !raftboxHasFolder {
 		folder = int(preopens[0].fd)
 	}
 	return raftboxPath{int32(folder), unsafe.StringData(path), size(len(path))}
@@ -80,18 +111,31 @@ func raftboxPathCall(trap uintptr, a *raftboxArgs) (int, error) {
 	case SYS_FSTATAT:
 		st, err := a.path(0).stat(a[3])
 		return 0, st.copyTo(a[2], err)
+	case raftboxStatx:
+		st, err := a.path(0).stat(a[2])
+		return 0, st.copyExtendedTo(a[4], err)
 	case SYS_STATFS:
 		return 0, raftboxStatfs(a[1], a.text(0), Stat(a.text(0), &Stat_t{}))
 	case SYS_FACCESSAT, raftboxFaccessat2:
+		if trap == SYS_FACCESSAT {
+			a[3] = 0
+		} else if a[3]&^(_AT_EACCESS|_AT_SYMLINK_NOFOLLOW|_AT_EMPTY_PATH) != 0 {
+			return 0, EINVAL
+		}
 		st, err := a.path(0).stat(a[3])
 		if wanted := uint32(a[2]); err == nil && st.Mode>>6&wanted != wanted {
 			err = EACCES
 		}
 		return 0, err
-	case SYS_FCHMODAT:
-		st, err := a.path(0).stat(0)
+	case SYS_FCHMODAT, raftboxFchmodat2:
+		if trap == SYS_FCHMODAT {
+			a[3] = 0
+		}
+		st, err := a.path(0).stat(a[3])
 		if err != nil {
 			return 0, err
+		} else if st.Mode&S_IFMT == S_IFLNK {
+			return 0, EOPNOTSUPP
 		}
 		return 0, raftboxChangeMode(st, uint32(a[2]))
 	case SYS_FCHOWNAT:
@@ -102,11 +146,16 @@ func raftboxPathCall(trap uintptr, a *raftboxArgs) (int, error) {
 	case SYS_CHDIR:
 		return 0, Chdir(a.text(0))
 	case SYS_GETCWD:
-		if len(cwd) >= int(a[1]) {
+		path, err := Getwd()
+		if err != nil {
+			return 0, err
+		} else if len(path) >= int(a[1]) {
 			return 0, ERANGE
 		}
-		return copy(a.bytes(0, 1), cwd+"\x00"), nil
+		return copy(a.bytes(0, 1), path+"\x00"), nil
 	case SYS_GETXATTR, SYS_LGETXATTR, SYS_FGETXATTR, SYS_SETXATTR, SYS_LSETXATTR, SYS_FSETXATTR, SYS_LISTXATTR, SYS_LLISTXATTR, SYS_FLISTXATTR:
+		// That is the answer of a file system without them.
+		raftboxUnknown("a function for extended attributes", uint32(trap))
 		return 0, EOPNOTSUPP
 	}
 	return raftboxNameCall(trap, a)
@@ -120,6 +169,15 @@ func raftboxNameCall(trap uintptr, a *raftboxArgs) (int, error) {
 		p := a.path(0)
 		raftboxCreates(uint32(a[2]))
 		errno = path_create_directory(p.folder, p.text, p.length)
+	case SYS_MKNODAT:
+		if kind := a[2] & S_IFMT; kind == S_IFCHR || kind == S_IFBLK {
+			return 0, EPERM
+		} else if kind != S_IFIFO {
+			return 0, raftboxLacks
+		}
+		p := a.path(0)
+		raftboxCreates(uint32(a[2]))
+		errno = raftboxCreatePipe(p.folder, p.text, p.length)
 	case SYS_UNLINKAT:
 		if p := a.path(0); a[2]&_AT_REMOVEDIR != 0 {
 			errno = path_remove_directory(p.folder, p.text, p.length)
@@ -148,22 +206,27 @@ func raftboxNameCall(trap uintptr, a *raftboxArgs) (int, error) {
 		errno = path_readlink(p.folder, p.text, p.length, raftboxAt[byte](a[2]), size(a[3]), &count)
 		return int(count), errnoErr(errno)
 	case SYS_UTIMENSAT:
-		const now, omit = 1<<30 - 1, 1<<30 - 2
-		p, changed, how := a.path(0), Timespec{Nsec: now}, fstflags(FILESTAT_SET_MTIM)
-		if a[1] == 0 {
-			return 0, raftboxLacks
-		} else if a[2] != 0 {
-			changed = raftboxAt[[2]Timespec](a[2])[1]
+		times, how := raftboxTimes(raftboxAt[[2]Timespec](a[2]))
+		if p := a.path(0); a[1] == 0 {
+			errno = raftboxSetTimes(int32(a[0]), times[0], times[1], how)
+		} else {
+			errno = path_filestat_set_times(p.folder, raftboxFollows(a[3]), p.text, p.length, times[0], times[1], how)
 		}
-		switch changed.Nsec {
-		case now:
-			how = FILESTAT_SET_MTIM_NOW
-		case omit:
-			how = 0
-		}
-		errno = path_filestat_set_times(p.folder, raftboxFollows(a[3]), p.text, p.length, 0, changed.timestamp(), how)
 	default:
 		return 0, raftboxLacks
 	}
 	return 0, errnoErr(errno)
+}
+
+// raftboxTimes returns the times of utimensat as WASI has them. Each has a flag for a given time, and one for now.
+func raftboxTimes(wanted *[2]Timespec) (times [2]timestamp, how fstflags) {
+	const now, omit = 1<<30 - 1, 1<<30 - 2
+	for place := range times {
+		if wanted == nil || wanted[place].Nsec == now {
+			how |= 2 << (2 * place)
+		} else if wanted[place].Nsec != omit {
+			times[place], how = wanted[place].timestamp(), how|1<<(2*place)
+		}
+	}
+	return times, how
 }

@@ -4,7 +4,7 @@
 
 package syscall
 
-// raftboxLimits has the limits that a program has set. None has an effect.
+// raftboxLimits has the limits that a program has set. Only RLIMIT_AS has an effect, on mappings.
 var raftboxLimits = [16]*Rlimit{RLIMIT_NOFILE: {1 << 20, 1 << 20}, RLIMIT_STACK: {8 << 20, ^uint64(0)}}
 
 func raftboxLimit(which uintptr, next, last *Rlimit) error {
@@ -41,16 +41,12 @@ func raftboxClock(clock uintptr) (Timespec, error) {
 func raftboxProcessCall(trap uintptr, a *raftboxArgs) (result int, err error) {
 	const getrandom = 278
 	switch trap {
-	case SYS_GETPID, SYS_GETTID, SYS_GETPGID:
-		return Getpid(), nil
-	case SYS_GETPPID:
-		return Getppid(), nil
 	case SYS_GETUID, SYS_GETEUID, SYS_GETGID, SYS_GETEGID:
 		return raftboxUser, nil
 	case SYS_UMASK:
 		return Umask(a.int(0)), nil
-	case SYS_KILL:
-		return 0, Kill(a.int(0), Signal(a[1]))
+	case SYS_SETUID, SYS_SETGID:
+		return 0, raftboxChown(nil, a.int(0), -1)
 	case SYS_EXIT_GROUP:
 		Exit(a.int(0))
 	case SYS_GETRLIMIT:
@@ -58,6 +54,9 @@ func raftboxProcessCall(trap uintptr, a *raftboxArgs) (result int, err error) {
 	case SYS_SETRLIMIT:
 		return 0, raftboxLimit(a[0], raftboxAt[Rlimit](a[1]), nil)
 	case SYS_PRLIMIT64:
+		if a[0] != 0 && a.int(0) != Getpid() {
+			return 0, raftboxLacks
+		}
 		return 0, raftboxLimit(a[1], raftboxAt[Rlimit](a[2]), raftboxAt[Rlimit](a[3]))
 	case SYS_GETRUSAGE:
 		*raftboxAt[Rusage](a[1]) = Rusage{Maxrss: 64 << 10}
@@ -72,6 +71,10 @@ func raftboxProcessCall(trap uintptr, a *raftboxArgs) (result int, err error) {
 	case SYS_SCHED_GETAFFINITY:
 		clear(a.bytes(2, 1))
 		return copy(a.bytes(2, 1), "\x01\x00\x00\x00\x00\x00\x00\x00"), nil
+	case SYS_SCHED_SETAFFINITY:
+		if a[1] == 0 || a.bytes(2, 1)[0]&1 == 0 {
+			return 0, EINVAL
+		}
 	case SYS_GETPRIORITY:
 		return 20, nil
 	case SYS_SETPRIORITY:
@@ -79,6 +82,13 @@ func raftboxProcessCall(trap uintptr, a *raftboxArgs) (result int, err error) {
 		raftboxSleep(1)
 	case SYS_NANOSLEEP:
 		raftboxSleep(raftboxAt[Timespec](a[0]).Nano())
+	case SYS_CLOCK_NANOSLEEP:
+		const threadTime, absolute = 3, 1
+		now, err := raftboxClock(a[0])
+		if err != nil || a[0] == threadTime {
+			return 0, EINVAL
+		}
+		raftboxSleep(raftboxAt[Timespec](a[2]).Nano() - now.Nano()*int64(a[1]&absolute))
 	case SYS_CLOCK_GETTIME:
 		*raftboxAt[Timespec](a[1]), err = raftboxClock(a[0])
 	case SYS_GETTIMEOFDAY:

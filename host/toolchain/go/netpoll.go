@@ -39,8 +39,13 @@ func netpollclose(fd uintptr) int32 {
 }
 
 func netpoll(delay int64) (ready gList, waiters int32) {
-	if delay != 0 && raftboxWait(delay) != 0 {
-		throw("the program cannot wait any more")
+	const interrupted = 4
+	if delay != 0 {
+		if errno := raftboxWait(delay); errno == interrupted {
+			throw("another process has sent SIGQUIT, or a similar signal")
+		} else if errno != 0 {
+			throw("the program cannot wait any more")
+		}
 	}
 	for _, value := range raftboxReady[:raftboxTake(&raftboxReady[0], uint32(len(raftboxReady)))] {
 		waiters += netpollready(&ready, (*pollDesc)(unsafe.Pointer(uintptr(value&^1))), int32("rw"[value&1]))

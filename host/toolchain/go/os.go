@@ -41,8 +41,11 @@ func fillFileStatFromSys(fs *fileStat, name string) {
 	}
 }
 
-// executable returns the path by which the program was started.
+// executable returns the file of the program. In a cluster there is none, so it returns the path by which the program was started.
 func executable() (string, error) {
+	if path, err := Readlink("/proc/" + raftboxDigits(Getpid()) + "/exe"); err == nil {
+		return path, nil
+	}
 	if len(Args) == 0 || Args[0] == "" {
 		return "", ErrNotExist
 	}
@@ -54,3 +57,10 @@ func executable() (string, error) {
 
 // raftboxStart is the folder in which the program was started.
 var raftboxStart, _ = Getwd()
+
+func raftboxDigits(number int) string {
+	if number < 10 {
+		return string(rune('0' + number))
+	}
+	return raftboxDigits(number/10) + raftboxDigits(number%10)
+}

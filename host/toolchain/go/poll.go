@@ -1,4 +1,4 @@
-// A sync that only one goroutine waits for. An overlay adds this file to Go's package internal/poll.
+// Waits of one goroutine: for a sync, or in a call that blocks. An overlay adds this file to Go's package internal/poll.
 
 //go:build wasip1
 
@@ -12,7 +12,18 @@ import "syscall"
 //go:noescape
 func raftboxSynced(answer int32) uint32
 
-func init() { syscall.RaftboxAwait = raftboxAwait }
+func init() { syscall.RaftboxAwait, syscall.RaftboxWait = raftboxAwait, raftboxWait }
+
+func raftboxWait(number int, writes bool) error {
+	own := FD{Sysfd: number}
+	defer own.Close()
+	if err := own.Init("file", true); err != nil {
+		return err
+	} else if writes {
+		return own.pd.waitWrite(false)
+	}
+	return own.pd.waitRead(false)
+}
 
 // raftboxAwait waits for the answer of the disk. Other goroutines run meanwhile.
 func raftboxAwait(number int32) error {

@@ -72,36 +72,74 @@ func raftboxCreates(perm uint32) {
 	raftboxCreateMode(perm &^ raftboxUmask)
 }
 
-// preparePath returns a path from the root folder, which the host has opened for the program. The host follows the parts ..
-// and links, as they come.
+// raftboxFolderPath writes the path of an open folder. It returns its whole length, or a negative error number.
+//
+//go:wasmimport raftbox folder_path
+//go:noescape
+func raftboxFolderPath(fd int32, room *byte, length size) int32
+
+// raftboxHasFolder says whether the host has the current folder, as the descriptor AT_FDCWD. A first process begins without.
+var raftboxHasFolder = raftboxFolderPath(_AT_FDCWD, nil, 0) > 0
+
+// preparePath returns a path from the root folder, which the host has opened for the program, or from the current one. The host follows
+// the parts .. and links, as they come.
 func preparePath(path string) (int32, *byte, size) {
-	if !isAbs(path) {
+	if !isAbs(path) && raftboxHasFolder {
+		return _AT_FDCWD, unsafe.StringData(path), size(len(path))
+	} else if !isAbs(path) {
 		path = cwd + "/" + path
 	}
 	return preopens[0].fd, unsafe.StringData(path), size(len(path))
 }
 
-func Chdir(path string) error {
-	var st Stat_t
-	if Stat(path, &st) == nil && st.Mode&S_IFMT == S_IFDIR && st.Mode&S_IXUSR == 0 {
-		return EACCES
+func Getwd() (string, error) {
+	if !raftboxHasFolder {
+		return cwd, nil
 	}
-	for len(path) > 1 && isDir(path) {
-		path = path[:len(path)-1]
-	}
-	return wasiChdir(path)
+	length, err := raftboxResult(raftboxFolderPath(_AT_FDCWD, nil, 0))
+	path := make([]byte, max(length, 0))
+	raftboxFolderPath(_AT_FDCWD, unsafe.SliceData(path), size(len(path)))
+	return string(path), err
 }
+
+// raftboxEnter opens a folder that the program may search. It need not have the right to list it.
+func raftboxEnter(folder int, path string) (fd int32, err error) {
+	if path != "" {
+		path += "/."
+	}
+	p := raftboxBelow(folder, path)
+	errno := path_open(p.folder, LOOKUP_SYMLINK_FOLLOW, p.text, p.length, OFLAG_DIRECTORY, 0, 0, 0, &fd)
+	return fd, errnoErr(errno)
+}
+
+func raftboxChdir(folder int, path string) error {
+	fd, err := raftboxEnter(folder, path)
+	if err != nil {
+		return err
+	}
+	raftboxHasFolder = true
+	return errnoErr(raftboxRenumber(fd, _AT_FDCWD))
+}
+
+func Chdir(path string) error { return raftboxChdir(_AT_FDCWD, path) }
+func Fchdir(fd int) error     { return raftboxChdir(fd, ".") }
 
 func openat(dirFd int32, pathPtr *byte, pathLen size, openmode int, perm uint32) (int, error) {
 	if openmode&O_CREATE != 0 {
 		raftboxCreates(perm)
 	}
 	fd, err := wasiopenat(dirFd, pathPtr, pathLen, openmode, perm)
+	if err == nil {
+		err = raftboxJoin(fd, openmode)
+	}
 	if err != nil {
 		return -1, err
 	}
-	if openmode&(O_DIRECT|O_DSYNC) != 0 {
+	if openmode&(O_DIRECT|O_DSYNC|O_NONBLOCK) != 0 {
 		flags, _ := fd_fdstat_get_flags(fd)
+		if openmode&O_NONBLOCK != 0 {
+			flags |= FDFLAG_NONBLOCK
+		}
 		if openmode&O_DIRECT != 0 {
 			flags |= raftboxDirect
 		}
@@ -213,15 +251,17 @@ func raftboxOnSignal(deliver func(Signal) bool) {
 }
 
 func Kill(pid int, signum Signal) error {
-	if pid > 0 && pid != Getpid() {
-		return ESRCH
+	if signum < 0 || signum > 64 {
+		return EINVAL
+	} else if isSent, err := raftboxSignalOthers(pid, signum); isSent {
+		return err
 	}
 	if signum != SIGKILL && signum != SIGSTOP && raftboxSignal != nil && raftboxSignal(signum) {
 		return nil
 	}
 	switch signum {
 	case SIGHUP, SIGINT, SIGKILL, SIGTERM:
-		return wasiKill(pid, signum)
+		ProcExit(128 + int32(signum))
 	case SIGQUIT, SIGILL, SIGTRAP, SIGABRT, SIGBUS, SIGFPE, SIGSEGV, SIGSTKFLT, SIGSYS:
 		Write(2, []byte("fatal error: signal: "+signum.String()+"\n"))
 		Exit(2)
@@ -229,8 +269,13 @@ func Kill(pid int, signum Signal) error {
 		raftboxUnknown("kill to stop itself", SYS_KILL)
 		return ENOSYS
 	}
-	if signum > 64 {
-		return EINVAL
-	}
 	return nil
+}
+
+// RaftboxBrokenPipe ends a program whose output has no reader, unless it handles SIGPIPE.
+func RaftboxBrokenPipe() {
+	if raftboxSignal == nil || !raftboxSignal(SIGPIPE) {
+		raftboxSignalOthers(Getpid(), SIGPIPE)
+		ProcExit(128 + int32(SIGPIPE))
+	}
 }

@@ -67,3 +67,17 @@ pub(super) fn running_test(caller: &Caller<'_>) -> Option<String> {
     let mut tests = names.filter_map(|name| name.split('.').find(|part| part.starts_with("Test") && part.len() > 4));
     tests.next().map(str::to_owned)
 }
+
+/// Defines functions that return an error number. `$finish` makes it from the answer.
+macro_rules! with_memory {
+    ($linker:expr, |$process:ident, $memory:ident| $($finish:ident $name:ident($($arg:ident: $kind:ty),*) => $answer:expr;)*) => {$(
+        $linker.func_wrap(RAFTBOX, stringify!($name), |mut caller: Caller<'_>, $($arg: $kind),*| {
+            let (mut own, $process) = parts(&mut caller);
+            let $memory = &mut own;
+            let _ = &$memory;
+            let answer = $answer;
+            $finish(answer, $process)
+        })?;
+    )*};
+}
+pub(super) use with_memory;

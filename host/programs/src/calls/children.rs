@@ -1,19 +1,30 @@
 //! The functions by which a Go test starts programs, and waits for them. `host/toolchain/go/children.go` describes them.
 
-use super::abi::{Caller, RAFTBOX, finish, finish_opening, parts};
+use super::abi::{Caller, RAFTBOX, finish, finish_opening, parts, with_memory};
 use crate::errno::{Answer, Errno};
+use crate::memory::{Buffer, Memory};
 use crate::process::Process;
 use crate::settings::Arguments;
-use std::collections::BTreeSet;
 use wasmtime::Linker;
 
-fn start(process: &mut Process, text: &[u8], arguments: u32, streams: [u32; 3]) -> Answer<u32> {
-    let text = String::from_utf8_lossy(text);
-    let mut words = text.split_terminator('\0');
-    let (path, mut names) = (words.next().ok_or(Errno::Invalid)?, BTreeSet::new());
-    let args = Vec::from_iter(words.by_ref().take(arguments as usize));
-    let variables = words.filter_map(|word| word.split_once('=')).filter(|(name, _)| names.insert(*name));
-    process.start_child(path, Arguments::new(&args, &Vec::from_iter(variables)), streams)
+/// Starts a process. `text` has its path, its arguments and its variables. `streams` has a number of descriptors.
+fn start(
+    process: &mut Process,
+    memory: &Memory<'_>,
+    text: Buffer,
+    count: u32,
+    streams: Buffer,
+    folder: u32,
+) -> Answer<u32> {
+    // A program that 0.1.3 has built passes other arguments, but it runs only in clusters.
+    if process.kernel.machine.is_some() {
+        return Err(Errno::NotSupported.into());
+    }
+    let mut words = memory.read(text.at, text.len)?.split_inclusive(|byte| *byte == 0).map(<[u8]>::to_vec);
+    let path = String::from_utf8_lossy(&words.next().ok_or(Errno::Invalid)?).replace('\0', "");
+    let arguments = Arguments { args: words.by_ref().take(count as usize).collect(), environment: words.collect() };
+    let streams = memory.read(streams.at, streams.len.saturating_mul(4))?.as_chunks().0.iter().copied();
+    process.start_child(folder, &path, arguments, &Vec::from_iter(streams.map(u32::from_le_bytes)))
 }
 
 /// Defines the functions.
@@ -21,26 +32,22 @@ pub(super) fn define(linker: &mut Linker<Process>) -> wasmtime::Result<()> {
     linker.func_wrap(RAFTBOX, "process_id", |caller: Caller<'_>| caller.data().pid)?;
     linker.func_wrap(RAFTBOX, "has_program", |mut caller: Caller<'_>, at: u32, len: u32| {
         let (memory, process) = parts(&mut caller);
-        u32::from(memory.text(at, len).is_ok_and(|path| process.kernel.family.find(path).is_some()))
+        u32::from(memory.text(at, len).is_ok_and(|path| process.kernel.executables.find(path).is_some()))
     })?;
-    linker.func_wrap(
-        RAFTBOX,
-        "start_process",
-        |mut caller: Caller<'_>, at: u32, len: u32, arguments: u32, input: u32, output: u32, errors: u32| {
-            let (memory, process) = parts(&mut caller);
-            let pid = memory.read(at, len).and_then(|text| start(process, text, arguments, [input, output, errors]));
-            finish_opening(pid, process)
-        },
-    )?;
-    linker.func_wrap(RAFTBOX, "process_exit", |mut caller: Caller<'_>, pid: u32| {
-        let process = caller.data_mut();
-        finish_opening(process.kernel.family.exit_pipe(pid).map(|pipe| process.descriptors.add(pipe)), process)
-    })?;
-    linker.func_wrap(RAFTBOX, "process_status", |mut caller: Caller<'_>, pid: u32| {
-        finish_opening(caller.data_mut().kernel.family.status(pid), caller.data_mut())
-    })?;
-    linker.func_wrap(RAFTBOX, "signal_process", |mut caller: Caller<'_>, pid: u32, signal: u32| {
-        finish(caller.data_mut().kernel.family.signal(pid, signal.to_le_bytes()[0]), caller.data_mut())
-    })?;
+    with_memory!(linker, |process, memory|
+        finish_opening start_process(at: u32, len: u32, count: u32, streams: u32, streams_len: u32, folder: u32) =>
+            start(process, memory, Buffer { at, len }, count, Buffer { at: streams, len: streams_len }, folder);
+        finish_opening process_exit(pid: i32) =>
+            process.kernel.family.exit_pipe(process.pid, pid).map(|pipe| process.descriptors.add(pipe));
+        finish_opening process_ended(pid: i32) => process.kernel.family.ended(process.pid, pid);
+        finish_opening process_status(pid: i32) => process.kernel.family.status(process.pid, pid);
+        finish signal_process(pid: i32, signal: u32) =>
+            process.kernel.family.signal(process.pid, pid, signal.to_le_bytes()[0]);
+        finish_opening process_parent(pid: u32) => process.kernel.family.parent_and_group(pid).map(|[parent, _]| parent);
+        finish_opening process_group(pid: u32) => process.kernel.family.parent_and_group(pid).map(|[_, group]| group);
+        finish set_process_group(pid: u32, group: u32) => process.kernel.family.set_group(pid, group);
+        finish set_orphan_signal(pid: u32, signal: u32) =>
+            process.kernel.family.set_orphan_signal(pid, signal.to_le_bytes()[0]);
+    );
     Ok(())
 }

@@ -20,8 +20,6 @@ mod file_type {
 
 /// The rights of every descriptor: all of them.
 const RIGHTS: u64 = 0x1fff_ffff;
-/// The descriptor of the root folder.
-const PREOPENED: u32 = 3;
 /// The size of a folder, as on most file systems.
 const FOLDER_BYTES: u64 = 4096;
 /// The size of an entry of `fd_readdir` without its name.
@@ -35,6 +33,7 @@ fn type_of(process: &Process, inode: InodeId) -> u8 {
         Content::Folder { .. } => file_type::FOLDER,
         Content::File { .. } => file_type::FILE,
         Content::Link(_) => file_type::LINK,
+        Content::Device(Device::Pipe) => file_type::UNKNOWN,
         Content::Device(_) => file_type::DEVICE,
     }
 }
@@ -67,8 +66,9 @@ pub(super) fn put_status(process: &Process, memory: &mut Memory<'_>, inode: Resu
             put(24, inode.names);
             let is_folder = matches!(inode.content, Content::Folder { .. }) && !process.kernel.is_released_0_1_1;
             put(32, if is_folder { FOLDER_BYTES } else { process.kernel.files.size(id) });
-            for at in [40, 48, 56] {
-                put(at, inode.modified);
+            let times = [inode.accessed, inode.modified, inode.attributes_set.unwrap_or(inode.modified)];
+            for (at, time) in [40, 48, 56].into_iter().zip(times) {
+                put(at, if process.kernel.has(Addition::LinuxFiles) { time } else { inode.modified });
             }
         }
         Err(kind) => put(16, u64::from(kind)),
@@ -94,16 +94,14 @@ pub(super) fn fd_allocate(process: &mut Process, _: &mut Memory<'_>, fd: u32, at
 
 pub(super) fn fd_close(process: &mut Process, _: &mut Memory<'_>, fd: u32) -> Answer {
     let closed = process.descriptors.remove(fd)?;
-    if let Descriptor::Open(open) = &closed {
-        process.kernel.files.locks.release(process.pid, Some((open.inode, fd)));
-    }
-    process.kernel.close(&closed);
+    process.kernel.close(process.pid, closed);
     Ok(())
 }
 
 pub(super) fn fd_renumber(process: &mut Process, _: &mut Memory<'_>, from: u32, to: u32) -> Answer {
-    if let Some(replaced) = process.descriptors.renumber(from, to)? {
-        process.kernel.close(&replaced);
+    let moved = process.descriptors.remove(from)?;
+    if let Some(replaced) = process.descriptors.put(to, moved) {
+        process.kernel.close(process.pid, replaced);
     }
     Ok(())
 }
@@ -127,7 +125,7 @@ pub(super) fn sync_write(process: &mut Process, memory: &mut Memory<'_>, fd: u32
 pub(super) fn fd_fdstat_get(process: &mut Process, memory: &mut Memory<'_>, fd: u32, out: u32) -> Answer {
     let (kind, flags) = match process.descriptors.get(fd)? {
         Descriptor::Open(open) => {
-            let (inode, flags) = (open.inode, open.flags);
+            let (inode, flags) = (open.inode, open.flags());
             (type_of(process, inode), flags)
         }
         Descriptor::Socket(_) | Descriptor::Sync(_) => (file_type::STREAM, 0),
@@ -145,7 +143,7 @@ pub(super) fn fd_fdstat_get(process: &mut Process, memory: &mut Memory<'_>, fd: 
 
 pub(super) fn fd_fdstat_set_flags(process: &mut Process, _: &mut Memory<'_>, fd: u32, flags: u32) -> Answer {
     if let Descriptor::Open(open) = process.descriptors.get(fd)? {
-        open.flags = u16::try_from(flags).map_err(|_| Errno::Invalid)?;
+        open.set_flags(u16::try_from(flags).map_err(|_| Errno::Invalid)?);
     }
     Ok(())
 }
@@ -157,6 +155,7 @@ pub(super) fn fd_fdstat_set_rights(process: &mut Process, _: &mut Memory<'_>, fd
 pub(super) fn fd_filestat_get(process: &mut Process, memory: &mut Memory<'_>, fd: u32, out: u32) -> Answer {
     let inode = match process.descriptors.get(fd)? {
         Descriptor::Open(open) => Ok(open.inode),
+        Descriptor::Pipe(end) => end.inode.ok_or(file_type::UNKNOWN),
         _ => Err(type_of_stream(process, fd)?),
     };
     put_status(process, memory, inode, out)
@@ -171,46 +170,61 @@ pub(super) fn fd_filestat_set_times(
     process: &mut Process,
     _: &mut Memory<'_>,
     fd: u32,
-    _accessed: u64,
+    accessed: u64,
     modified: u64,
     flags: u32,
 ) -> Answer {
     let inode = process.descriptors.open(fd)?.inode;
-    set_times(process, inode, modified, flags)
+    set_times(process, inode, [accessed, modified], flags)
 }
 
-/// Sets the time of the last change of an inode. There is no time of the last access.
-pub(super) fn set_times(process: &mut Process, inode: InodeId, modified: u64, flags: u32) -> Answer {
+/// Sets the times of the last access and of the last change. For each, two flags say whether it stays, is given, or is now.
+pub(super) fn set_times(process: &mut Process, inode: InodeId, times: [u64; 2], flags: u32) -> Answer {
     let now = process.kernel.date();
-    match flags & 0b1100 {
-        0 => {}
-        0b0100 => process.kernel.touch(inode, modified),
-        0b1000 => process.kernel.touch(inode, now),
-        _ => return Err(Errno::Invalid.into()),
+    let chosen = |place: usize| match flags >> (2 * place) & 0b11 {
+        0 => Ok(None),
+        1 => Ok(Some(times[place])),
+        2 => Ok(Some(now)),
+        _ => Err(Errno::Invalid),
+    };
+    let (accessed, modified) = (chosen(0)?, chosen(1)?);
+    modified.into_iter().for_each(|time| process.kernel.touch(inode, time));
+    if accessed.or(modified).is_some() {
+        process.kernel.files.set_attributes(inode, accessed, now);
     }
     Ok(())
 }
 
-pub(super) fn fd_prestat_get(_: &mut Process, memory: &mut Memory<'_>, fd: u32, out: u32) -> Answer {
-    if fd != PREOPENED {
-        return Err(Errno::BadDescriptor.into());
+/// Fails unless a descriptor is the root folder. A program looks for that one until a descriptor is bad.
+fn check_root(process: &Process, fd: u32) -> Answer {
+    match process.descriptors.root {
+        root if fd == root => Ok(()),
+        root if (3..root).contains(&fd) => Err(Errno::NotFolder.into()),
+        _ => Err(Errno::BadDescriptor.into()),
     }
+}
+
+pub(super) fn fd_prestat_get(process: &mut Process, memory: &mut Memory<'_>, fd: u32, out: u32) -> Answer {
+    check_root(process, fd)?;
     memory.put_u32(out, 0)?;
     memory.put_u32(out.wrapping_add(4), 1)
 }
 
-pub(super) fn fd_prestat_dir_name(_: &mut Process, memory: &mut Memory<'_>, fd: u32, room: u32, len: u32) -> Answer {
-    match (fd, len) {
-        (PREOPENED, 0) => Err(Errno::NameTooLong.into()),
-        (PREOPENED, _) => memory.write(room, b"/"),
-        _ => Err(Errno::BadDescriptor.into()),
-    }
+pub(super) fn fd_prestat_dir_name(
+    process: &mut Process,
+    memory: &mut Memory<'_>,
+    fd: u32,
+    room: u32,
+    len: u32,
+) -> Answer {
+    check_root(process, fd)?;
+    if len == 0 { Err(Errno::NameTooLong.into()) } else { memory.write(room, b"/") }
 }
 
 /// Reads from a device. Returns the number of bytes.
 fn read_device(process: &mut Process, memory: &mut Memory<'_>, device: Device, buffers: &[Buffer]) -> Answer<u32> {
     let mut bytes = match device {
-        Device::Null | Device::Output => Vec::new(),
+        Device::Null | Device::Output | Device::Pipe => Vec::new(),
         Device::Zero | Device::Full | Device::Random => vec![0; Buffer::total(buffers)],
     };
     if device == Device::Random {
@@ -224,7 +238,7 @@ fn write_device(process: &mut Process, device: Device, bytes: &[u8]) -> Answer {
     match device {
         Device::Full => Err(Errno::NoSpace.into()),
         Device::Output => process.print(bytes),
-        Device::Null | Device::Zero | Device::Random => Ok(()),
+        Device::Null | Device::Zero | Device::Random | Device::Pipe => Ok(()),
     }
 }
 
@@ -235,6 +249,8 @@ fn read(process: &mut Process, memory: &mut Memory<'_>, inode: InodeId, at: u64,
     }
     let len = Buffer::total(buffers) as u64;
     process.write_back(memory, Part::File(inode, at, at.saturating_add(len)))?;
+    let now = process.kernel.date();
+    process.kernel.files.note_access(inode, now);
     let bytes = process.kernel.files.bytes(inode)?;
     let rest = usize::try_from(at).ok().and_then(|at| bytes.get(at..)).unwrap_or_default();
     memory.scatter(buffers, rest)
@@ -253,7 +269,7 @@ pub(super) fn fd_read(
         Descriptor::Input => return memory.put_u32(out, 0),
         Descriptor::Output | Descriptor::Sync(_) => return Err(Errno::BadDescriptor.into()),
         Descriptor::Open(open) if !open.can_read && !is_old => return Err(Errno::BadDescriptor.into()),
-        Descriptor::Open(open) => open.check_direct(open.at, &buffers).map(|()| (open.inode, open.at))?,
+        Descriptor::Open(open) => open.check_direct(open.at(), &buffers).map(|()| (open.inode, open.at()))?,
         Descriptor::Pipe(end) => {
             let bytes = end.read(Buffer::total(&buffers))?;
             let read = memory.scatter(&buffers, &bytes)?;
@@ -266,7 +282,7 @@ pub(super) fn fd_read(
         }
     };
     let read = read(process, memory, inode, at, &buffers)?;
-    process.descriptors.open(fd)?.at = at.saturating_add(read.into());
+    process.descriptors.open(fd)?.seek(at.saturating_add(read.into()));
     memory.put_u32(out, read)
 }
 
@@ -309,9 +325,9 @@ fn write_file(process: &mut Process, fd: u32, bytes: &[u8]) -> Answer<usize> {
         return Ok(0);
     }
     let open = process.descriptors.open(fd)?;
-    let (inode, at) = (open.inode, if open.appends() { process.kernel.files.size(open.inode) } else { open.at });
+    let (inode, at) = (open.inode, if open.appends() { process.kernel.files.size(open.inode) } else { open.at() });
     let count = process.kernel.write(inode, at, bytes)?;
-    process.descriptors.open(fd)?.at = at + count as u64;
+    process.descriptors.open(fd)?.seek(at + count as u64);
     Ok(count)
 }
 
@@ -331,7 +347,7 @@ pub(super) fn fd_write(
             bytes.len()
         }
         Descriptor::Open(open) => {
-            open.check_direct(open.at, &memory.buffers(at, count)?)?;
+            open.check_direct(open.at(), &memory.buffers(at, count)?)?;
             write_file(process, fd, &bytes)?
         }
         Descriptor::Pipe(end) => end.write(&bytes)?,
@@ -386,7 +402,7 @@ pub(super) fn fd_seek(
     let size = process.kernel.files.size(open.inode);
     let target = match whence {
         0 => 0_u64.checked_add_signed(by),
-        1 => open.at.checked_add_signed(by),
+        1 => open.at().checked_add_signed(by),
         2 => size.checked_add_signed(by),
         // As on some file systems of Linux, the only hole that these find is the end.
         SEEK_DATA | SEEK_HOLE => match u64::try_from(by).ok().filter(|at| *at < size).ok_or(Errno::NoAddress)? {
@@ -395,12 +411,12 @@ pub(super) fn fd_seek(
         },
         _ => None,
     };
-    open.at = target.filter(|at| i64::try_from(*at).is_ok()).ok_or(Errno::Invalid)?;
-    memory.put_u64(out, open.at)
+    open.seek(target.filter(|at| i64::try_from(*at).is_ok()).ok_or(Errno::Invalid)?);
+    memory.put_u64(out, open.at())
 }
 
 pub(super) fn fd_tell(process: &mut Process, memory: &mut Memory<'_>, fd: u32, out: u32) -> Answer {
-    let at = process.descriptors.open(fd)?.at;
+    let at = process.descriptors.open(fd)?.at();
     memory.put_u64(out, at)
 }
 

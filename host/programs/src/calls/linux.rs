@@ -1,6 +1,6 @@
-//! Calls that Linux has and WASI lacks, for Go and Rust: rights of files, pipes, signals, locks, mappings and watches.
+//! Calls that Linux has and WASI lacks, for Go and Rust: rights of files, signals, locks, mappings and watches.
 
-use super::abi::{Caller, RAFTBOX, finish, finish_opening, finish_sync, parts, running_test};
+use super::abi::{Caller, RAFTBOX, finish, finish_opening, finish_sync, parts, running_test, with_memory};
 use crate::corrections::Addition;
 use crate::errno::{Answer, Errno};
 use crate::files::pipes::PipeEnd;
@@ -26,13 +26,9 @@ fn bits(mode: u32) -> u16 {
 fn set_mode(process: &mut Process, inode: u64, mode: u32) -> Answer {
     let inode = find_inode(process, inode)?;
     process.kernel.files.report(inode, event::ATTRIB);
+    let now = process.kernel.date();
+    process.kernel.files.set_attributes(inode, None, now);
     process.kernel.set_mode(inode, None, bits(mode))
-}
-
-/// Returns the descriptors of a new pipe: the one to read from, and above 32 bits the one to write to.
-fn pipe(process: &mut Process) -> u64 {
-    let [reader, writer] = PipeEnd::pair().map(|end| u64::from(process.descriptors.add(Descriptor::Pipe(end.into()))));
-    writer << 32 | reader
 }
 
 /// Returns `O_RDONLY`, `O_WRONLY` or `O_RDWR`.
@@ -54,26 +50,26 @@ fn lock(process: &mut Process, memory: &mut Memory<'_>, fd: u32, owner: u32, onl
     let (Ok(start), Ok(len), kind @ READ..=NONE) = (number(8), number(16), fields[0]) else {
         return Err(Errno::Invalid.into());
     };
-    let owner = [Owner::Whole(fd), Owner::Process, Owner::Descriptor(fd)][owner.min(2) as usize];
+    let owner =
+        [Owner::Whole(open.opening), Owner::Process(process.pid), Owner::Opening(open.opening)][owner.min(2) as usize];
+    let is_whole = matches!(owner, Owner::Whole(_));
     let bytes = start..if len == 0 { u64::MAX } else { start + len };
-    let (wanted, locks) = (
-        Lock { inode: open.inode, pid: process.pid, owner, bytes, is_exclusive: kind == WRITE },
-        &mut process.kernel.files.locks,
-    );
+    let (wanted, locks) =
+        (Lock { inode: open.inode, owner, bytes, is_exclusive: kind == WRITE }, &mut process.kernel.files.locks);
     let is_allowed = if kind == WRITE { open.can_write } else { open.can_read };
     match (locks.conflict(&wanted), kind) {
         (None, _) if only_asks => fields[0] = NONE,
-        (Some(Lock { pid, owner, bytes, is_exclusive, .. }), _) if only_asks => {
+        (Some(Lock { owner, bytes, is_exclusive, .. }), _) if only_asks => {
             let len = if bytes.end == u64::MAX { 0 } else { bytes.end - bytes.start };
             fields[0] = u8::from(*is_exclusive);
             fields[8..24].copy_from_slice(&[bytes.start, len].map(u64::to_le_bytes).concat());
-            fields[24..].copy_from_slice(&if *owner == Owner::Process { *pid } else { u32::MAX }.to_le_bytes());
+            fields[24..].copy_from_slice(&if let Owner::Process(pid) = owner { *pid } else { u32::MAX }.to_le_bytes());
         }
         (_, NONE) => locks.clear(&wanted),
-        _ if owner != Owner::Whole(fd) && !is_allowed => return Err(Errno::BadDescriptor.into()),
+        _ if !is_whole && !is_allowed => return Err(Errno::BadDescriptor.into()),
         (Some(_), _) => {
             // `flock` removes the old lock first. Otherwise two readers that upgrade would wait for each other.
-            if gives_up && owner == Owner::Whole(fd) {
+            if gives_up && is_whole {
                 locks.clear(&wanted);
             }
             return Err(Errno::Again.into());
@@ -83,37 +79,11 @@ fn lock(process: &mut Process, memory: &mut Memory<'_>, fd: u32, owner: u32, onl
     Ok(())
 }
 
-/// Returns the events of a descriptor, as `poll` has them.
-fn poll_events(Process { kernel, descriptors, .. }: &mut Process, fd: u32) -> u32 {
-    let [readable, writable, error, hung_up, invalid] = [1, 4, 8, 16, 32];
-    let each = match descriptors.get(fd) {
-        Err(_) => return invalid,
-        Ok(Descriptor::Pipe(end)) if end.is_writer => [(writable, end.has_room()), (error, end.is_alone())],
-        Ok(Descriptor::Pipe(end)) => [(readable, end.has_bytes()), (hung_up, end.is_alone())],
-        Ok(_) => [(readable, false), (writable, true)]
-            .map(|(event, writes)| (event, kernel.is_ready(descriptors, Interest { fd, writes }))),
-    };
-    each.into_iter().filter(|(_, is_set)| *is_set).map(|(event, _)| event).sum()
-}
-
 fn watcher(process: &mut Process, fd: u32) -> Answer<Arc<PipeEnd>> {
     match process.descriptors.get(fd)? {
         Descriptor::Pipe(end) => Ok(Arc::clone(end)),
         _ => Err(Errno::Invalid.into()),
     }
-}
-
-/// Defines functions that return an error number. `$finish` makes it from the answer.
-macro_rules! with_memory {
-    ($linker:expr, |$process:ident, $memory:ident| $($finish:ident $name:ident($($arg:ident: $kind:ty),*) => $answer:expr;)*) => {$(
-        $linker.func_wrap(RAFTBOX, stringify!($name), |mut caller: Caller<'_>, $($arg: $kind),*| {
-            let (mut own, $process) = parts(&mut caller);
-            let $memory = &mut own;
-            let _ = &$memory;
-            let answer = $answer;
-            $finish(answer, $process)
-        })?;
-    )*};
 }
 
 /// Defines the functions below Go's table of system calls.
@@ -123,8 +93,8 @@ fn define_for_table(linker: &mut Linker<Process>) -> wasmtime::Result<()> {
     with_memory!(linker, |process, memory|
         finish as_linux() => {
             process.runtime.has_linux_errors = true;
-            let now = process.kernel.date();
-            process.kernel.files.provide_system(process.pid, &process.arguments.args, now)
+            let (now, has_more) = (process.kernel.date(), process.kernel.has(Addition::LinuxFiles));
+            process.kernel.files.provide_system(process.pid, &process.arguments.args, has_more, now)
         };
         finish_opening access(fd: u32) => access(process, fd);
         finish lock(fd: u32, owner: u32, only_asks: u32, at: u32) => lock(process, memory, fd, owner, only_asks != 0, at);
@@ -147,7 +117,6 @@ fn define_for_table(linker: &mut Linker<Process>) -> wasmtime::Result<()> {
         let room = caller.data().kernel.machine.as_ref().and_then(|machine| machine.room());
         room.map_or(DISK, |room| room[usize::from(is_free != 0)])
     })?;
-    linker.func_wrap(RAFTBOX, "poll_events", |mut caller: Caller<'_>, fd: u32| poll_events(caller.data_mut(), fd))?;
     // Programs that 0.1.3 has built call this one.
     linker.func_wrap(RAFTBOX, "is_ready", |mut caller: Caller<'_>, fd: u32, writes: u32| {
         let Process { kernel, descriptors, .. } = caller.data_mut();
@@ -181,7 +150,6 @@ pub(super) fn define(linker: &mut Linker<Process>) -> wasmtime::Result<()> {
     linker.func_wrap(RAFTBOX, "create_mode", |mut caller: Caller<'_>, mode: u32| {
         caller.data_mut().runtime.create_mode = Some(bits(mode));
     })?;
-    linker.func_wrap(RAFTBOX, "pipe", |mut caller: Caller<'_>| pipe(caller.data_mut()))?;
     linker.func_wrap(RAFTBOX, "on_signals", |mut caller: Caller<'_>, fd: u32| {
         caller.data_mut().signals.on_others = Disposition::Write(fd);
     })?;

@@ -1,8 +1,9 @@
 //! Names: opening, creating, renaming and removing files and folders.
 
 use super::files::{put_status, set_times};
+use crate::corrections::Addition;
 use crate::errno::{Answer, Errno};
-use crate::files::{Content, Descriptor, End, InodeId, Last, Open, Place};
+use crate::files::{Content, Descriptor, Device, End, InodeId, Last, Place};
 use crate::memory::{Buffer, Memory};
 use crate::process::Process;
 
@@ -11,6 +12,8 @@ const FOLLOW: u32 = 1;
 /// The rights to read a file or a folder, and to write to a file.
 const RIGHTS: [u64; 2] = [1 << 1 | 1 << 14, 1 << 6];
 
+/// The bytes of the longest path, with its final 0.
+const PATH_BYTES: usize = 4096;
 /// The right to read a file, or to list a folder.
 const READ: u16 = 4;
 /// The right to write to a file, or to change the names in a folder.
@@ -37,6 +40,9 @@ fn look_up(process: &mut Process, memory: &Memory<'_>, fd: u32, path: Buffer, la
     }
     if path.contains('\0') {
         return Err(Errno::Invalid.into());
+    }
+    if path.len() >= PATH_BYTES && process.kernel.has(Addition::LinuxFiles) {
+        return Err(Errno::NameTooLong.into());
     }
     process.kernel.files.look_up(base, path, last)
 }
@@ -86,6 +92,13 @@ pub(super) fn path_create_directory(
     created(process, &place, folder).map(drop)
 }
 
+/// Creates a pipe with a name.
+pub(super) fn create_pipe(process: &mut Process, memory: &Memory<'_>, fd: u32, path: Buffer) -> Answer {
+    let place = find_free(process, memory, fd, path, false)?;
+    let pipe = process.kernel.create_pipe(&place)?;
+    created(process, &place, pipe).map(drop)
+}
+
 pub(super) fn path_filestat_get(
     process: &mut Process,
     memory: &mut Memory<'_>,
@@ -107,12 +120,12 @@ pub(super) fn path_filestat_set_times(
     lookup: u32,
     at: u32,
     len: u32,
-    _accessed: u64,
+    accessed: u64,
     modified: u64,
     flags: u32,
 ) -> Answer {
     let inode = find(process, memory, fd, Buffer { at, len }, lookup)?.inode()?;
-    set_times(process, inode, modified, flags)
+    set_times(process, inode, [accessed, modified], flags)
 }
 
 #[allow(clippy::too_many_arguments, reason = "WASI defines the arguments")]
@@ -146,7 +159,7 @@ fn inode_to_open(process: &mut Process, place: &Place, how: u32, reads: bool, wr
     match content {
         _ if how & how::CREATE != 0 && how & how::NEW != 0 => Err(Errno::Exists.into()),
         Content::Link(_) => Err(Errno::TooManyLinks.into()),
-        Content::File { .. } if how & how::FOLDER != 0 => Err(Errno::NotFolder.into()),
+        Content::File { .. } | Content::Device(Device::Pipe) if how & how::FOLDER != 0 => Err(Errno::NotFolder.into()),
         Content::Folder { .. } if how & (how::CREATE | how::EMPTY) != 0 && !process.kernel.is_released_0_1_1 => {
             Err(Errno::IsFolder.into())
         }
@@ -183,11 +196,12 @@ pub(super) fn path_open(
     let place = look_up(process, memory, fd, Buffer { at, len }, last)?.place;
     let [can_read, can_write] = RIGHTS.map(|right| rights & right != 0);
     let inode = inode_to_open(process, &place, how, can_read, can_write)?;
-    process.kernel.files.opened(inode);
+    if let Content::Device(Device::Pipe) = process.kernel.files.inode(inode).content {
+        let end = process.kernel.files.pipes.open(inode, can_read, can_write);
+        return memory.put_u32(out, process.descriptors.add(Descriptor::Pipe(end.into())));
+    }
     let flags = u16::try_from(flags).map_err(|_| Errno::Invalid)?;
-    process.kernel.files.openings += 1;
-    let opening = process.kernel.files.openings;
-    let open = Open { inode, opening, at: 0, can_read, can_write, flags, names: Vec::new() };
+    let open = process.kernel.files.open(inode, [can_read, can_write], flags);
     memory.put_u32(out, process.descriptors.add(Descriptor::Open(open)))
 }
 

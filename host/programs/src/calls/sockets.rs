@@ -158,7 +158,7 @@ fn open_unix(process: &mut Process, path: &str, listens: bool) -> Answer<u32> {
 /// Defines the functions for Unix sockets.
 pub(super) fn define_unix(linker: &mut Linker<Process>) -> wasmtime::Result<()> {
     linker.func_wrap(RAFTBOX, "shares_unix", |caller: Caller<'_>| {
-        u32::from(caller.data().kernel.family.has_executables())
+        u32::from(caller.data().kernel.executables.has_others())
     })?;
     linker.func_wrap(RAFTBOX, "open_unix", |mut caller: Caller<'_>, at: u32, len: u32, listens: u32| {
         let (memory, process) = parts(&mut caller);

@@ -1,25 +1,27 @@
 //! The descriptors of a program.
 
-use super::{Files, InodeId};
+use super::InodeId;
 use crate::errno::{Answer, Errno};
 use crate::files::pipes::PipeEnd;
 use crate::memory::Buffer;
 use crate::net::tcp::SocketId;
 use std::collections::BTreeMap;
 use std::sync::Arc;
+use std::sync::atomic::{AtomicU16, AtomicU64, Ordering::Relaxed};
 
-/// An open file or folder.
-#[derive(Debug)]
+/// The number of the descriptor for the current folder, which is `AT_FDCWD`. A process has it once it has changed its folder.
+pub(crate) const CURRENT: u32 = (-100_i32).cast_unsigned();
+
+/// An open file or folder. Its copies share their place and their flags.
+#[derive(Clone, Debug)]
 pub(crate) struct Open {
     pub(crate) inode: InodeId,
-    /// The number of the call that has opened it. No later descriptor has that number.
+    /// The number of the call that has opened it. No later call has that number.
     pub(crate) opening: u64,
-    /// The place of the next byte.
-    pub(crate) at: u64,
     pub(crate) can_read: bool,
     pub(crate) can_write: bool,
-    /// The flags of the descriptor. The first one appends all that is written.
-    pub(crate) flags: u16,
+    /// The place of the next byte, and the flags of WASI.
+    shared: Arc<(AtomicU64, AtomicU16)>,
     /// The names of a folder, as they were when the program began to read them.
     pub(crate) names: Vec<(String, InodeId)>,
 }
@@ -32,9 +34,35 @@ pub(crate) struct Syncer {
 }
 
 impl Open {
+    pub(crate) fn new(inode: InodeId, opening: u64, [can_read, can_write]: [bool; 2], flags: u16) -> Self {
+        Self { inode, opening, can_read, can_write, shared: Arc::new((0.into(), flags.into())), names: Vec::new() }
+    }
+
+    /// Returns the place of the next byte.
+    pub(crate) fn at(&self) -> u64 {
+        self.shared.0.load(Relaxed)
+    }
+
+    pub(crate) fn seek(&self, at: u64) {
+        self.shared.0.store(at, Relaxed);
+    }
+
+    pub(crate) fn flags(&self) -> u16 {
+        self.shared.1.load(Relaxed)
+    }
+
+    pub(crate) fn set_flags(&self, flags: u16) {
+        self.shared.1.store(flags, Relaxed);
+    }
+
+    /// Whether it has no copy.
+    pub(crate) fn is_last(&self) -> bool {
+        Arc::strong_count(&self.shared) == 1
+    }
+
     /// Whether each write waits for the disk: `O_DSYNC` or `O_SYNC`.
     pub(crate) fn is_synchronous(&self) -> bool {
-        self.flags & 0b1_0010 != 0
+        self.flags() & 0b1_0010 != 0
     }
 
     /// Fails if the file was opened with `O_DIRECT`, and a transfer does not consist of whole sectors. WASI has no such flag.
@@ -42,18 +70,18 @@ impl Open {
         const DIRECT: u16 = 0x100;
         const SECTOR: u64 = 512;
         let numbers = || buffers.iter().flat_map(|buffer| [buffer.at, buffer.len].map(u64::from)).chain([at]);
-        let fits = self.flags & DIRECT == 0 || numbers().all(|number| number.is_multiple_of(SECTOR));
+        let fits = self.flags() & DIRECT == 0 || numbers().all(|number| number.is_multiple_of(SECTOR));
         if fits { Ok(()) } else { Err(Errno::Invalid.into()) }
     }
 
     /// Whether all that is written goes to the end.
     pub(crate) fn appends(&self) -> bool {
-        self.flags & 1 != 0
+        self.flags() & 1 != 0
     }
 }
 
-/// The object of a descriptor.
-#[derive(Debug)]
+/// The object of a descriptor. The kernel counts its copies.
+#[derive(Clone, Debug)]
 pub(crate) enum Descriptor {
     /// The input, which is empty.
     Input,
@@ -78,55 +106,36 @@ pub(crate) struct Interest {
 
 /// All descriptors of a program.
 #[derive(Debug)]
-pub(crate) struct Descriptors(BTreeMap<u32, Descriptor>);
+pub(crate) struct Descriptors {
+    all: BTreeMap<u32, Descriptor>,
+    /// The number that the root folder has at the start.
+    pub(crate) root: u32,
+}
 
 impl Descriptors {
-    /// Creates the descriptors that a program starts with. The last one is the root folder.
+    /// Creates the descriptors of a first process.
     pub(crate) fn new() -> Self {
-        let root = Open {
-            inode: super::ROOT,
-            opening: 0,
-            at: 0,
-            can_read: true,
-            can_write: true,
-            flags: 0,
-            names: Vec::new(),
-        };
-        let first = [Descriptor::Input, Descriptor::Output, Descriptor::Output, Descriptor::Open(root)];
-        Self((0..).zip(first).collect())
+        Self::inherited(vec![None, Some(Descriptor::Output), Some(Descriptor::Output)])
     }
 
-    /// Returns the descriptors of a child, with these as its input and outputs. Each process has its own place in a file, so the outputs
-    /// append.
-    pub(crate) fn inherited(&self, streams: [u32; 3], files: &mut Files) -> Answer<Self> {
-        let mut own = Self::new();
-        files.opened(super::ROOT);
-        for (number, stream) in (0..).zip(streams) {
-            let copy = match self.0.get(&stream) {
-                None | Some(Descriptor::Input) => Descriptor::Input,
-                Some(Descriptor::Output) => Descriptor::Output,
-                Some(Descriptor::Pipe(end)) => Descriptor::Pipe(Arc::clone(end)),
-                Some(Descriptor::Open(open)) => {
-                    files.opened(open.inode);
-                    Descriptor::Open(Open { flags: open.flags | u16::from(number > 0), names: Vec::new(), ..*open })
-                }
-                Some(_) => return Err(Errno::NotSupported.into()),
-            };
-            own.0.insert(number, copy);
-        }
-        Ok(own)
+    /// Creates the descriptors that a process starts with. A missing input or output is empty. The root folder follows the others.
+    pub(crate) fn inherited(mut first: Vec<Option<Descriptor>>) -> Self {
+        first.resize(first.len().max(3), None);
+        first[..3].iter_mut().for_each(|stream| _ = stream.get_or_insert(Descriptor::Input));
+        let root = u32::try_from(first.len()).expect("each descriptor takes memory");
+        first.push(Some(Descriptor::Open(Open::new(super::ROOT, 0, [true; 2], 0))));
+        Self { all: (0..).zip(first).filter_map(|(number, one)| Some((number, one?))).collect(), root }
     }
 
     /// Removes all descriptors but the root folder.
     pub(crate) fn take_all(&mut self) -> impl Iterator<Item = Descriptor> + use<> {
-        let is_root =
-            |descriptor: &Descriptor| matches!(descriptor, Descriptor::Open(open) if open.inode == super::ROOT);
-        std::mem::take(&mut self.0).into_values().filter(move |descriptor| !is_root(descriptor))
+        let is_root = |descriptor: &Descriptor| matches!(descriptor, Descriptor::Open(Open { opening: 0, .. }));
+        std::mem::take(&mut self.all).into_values().filter(move |descriptor| !is_root(descriptor))
     }
 
     /// Returns a descriptor.
     pub(crate) fn get(&mut self, number: u32) -> Answer<&mut Descriptor> {
-        Ok(self.0.get_mut(&number).ok_or(Errno::BadDescriptor)?)
+        Ok(self.all.get_mut(&number).ok_or(Errno::BadDescriptor)?)
     }
 
     /// Returns an open file or folder.
@@ -137,23 +146,26 @@ impl Descriptors {
         }
     }
 
+    /// Returns the lowest free number from one on.
+    pub(crate) fn free_from(&self, lowest: u32) -> u32 {
+        let taken = (lowest..).zip(self.all.range(lowest..)).take_while(|(number, (taken, _))| number == *taken);
+        taken.last().map_or(lowest, |(number, _)| number + 1)
+    }
+
     /// Adds a descriptor under the lowest free number.
     pub(crate) fn add(&mut self, descriptor: Descriptor) -> u32 {
-        let free = (0..).zip(self.0.keys()).find(|(number, taken)| number != *taken).map(|(number, _)| number);
-        let number = free.unwrap_or_else(|| u32::try_from(self.0.len()).expect("each descriptor takes memory"));
-        let replaced = self.0.insert(number, descriptor);
-        assert!(replaced.is_none(), "a new descriptor has a free number");
+        let number = self.free_from(0);
+        assert!(self.put(number, descriptor).is_none(), "a new descriptor has a free number");
         number
+    }
+
+    /// Gives a descriptor a number, and returns the one that had this number.
+    pub(crate) fn put(&mut self, number: u32, descriptor: Descriptor) -> Option<Descriptor> {
+        self.all.insert(number, descriptor)
     }
 
     /// Removes a descriptor.
     pub(crate) fn remove(&mut self, number: u32) -> Answer<Descriptor> {
-        Ok(self.0.remove(&number).ok_or(Errno::BadDescriptor)?)
-    }
-
-    /// Gives a descriptor another number, and returns the one that had this number.
-    pub(crate) fn renumber(&mut self, from: u32, to: u32) -> Answer<Option<Descriptor>> {
-        let moved = self.remove(from)?;
-        Ok(self.0.insert(to, moved))
+        Ok(self.all.remove(&number).ok_or(Errno::BadDescriptor)?)
     }
 }

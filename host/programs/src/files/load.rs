@@ -96,6 +96,11 @@ impl Files {
         }
     }
 
+    /// Whether an inode is a file whose bytes are in memory.
+    pub(crate) fn is_loaded(&self, inode: InodeId) -> bool {
+        matches!(self.inodes[inode].content, Content::File { source: None, .. })
+    }
+
     /// Reads the file of the machine behind a file, if that was not done yet.
     pub(super) fn read(&mut self, inode: InodeId) {
         let Content::File { bytes, source } = &mut self.inodes[inode].content else { return };

@@ -3,22 +3,21 @@
 use super::InodeId;
 use std::ops::Range;
 
-/// The holder of a lock within a process.
+/// The holder of a lock.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Owner {
-    /// A descriptor, by `flock`. Such locks do not see the others.
-    Whole(u32),
-    /// The process, by `F_SETLK`.
-    Process,
-    /// A descriptor, by `F_OFD_SETLK`.
-    Descriptor(u32),
+    /// An [opening](super::Open::opening), by `flock`. Such locks do not see the others.
+    Whole(u64),
+    /// A process, by `F_SETLK`.
+    Process(u32),
+    /// An opening, by `F_OFD_SETLK`.
+    Opening(u64),
 }
 
 /// A lock on some bytes of a file.
 #[derive(Clone, Debug)]
 pub(crate) struct Lock {
     pub(crate) inode: InodeId,
-    pub(crate) pid: u32,
     pub(crate) owner: Owner,
     pub(crate) bytes: Range<u64>,
     pub(crate) is_exclusive: bool,
@@ -30,7 +29,7 @@ impl Lock {
     }
 
     fn is_beside(&self, other: &Self) -> bool {
-        (self.inode, self.pid, self.owner) == (other.inode, other.pid, other.owner)
+        (self.inode, self.owner) == (other.inode, other.owner)
     }
 }
 
@@ -76,11 +75,8 @@ impl Locks {
         self.0.push(lock);
     }
 
-    /// Ends the locks of a process, or those that go with a descriptor of a file. The latter include all of the process on that file.
-    pub(crate) fn release(&mut self, pid: u32, closed: Option<(InodeId, u32)>) {
-        let goes = |lock: &Lock, (inode, fd)| {
-            lock.inode == inode && [Owner::Whole(fd), Owner::Process, Owner::Descriptor(fd)].contains(&lock.owner)
-        };
-        self.0.retain(|lock| lock.pid != pid || closed.is_some_and(|closed| !goes(lock, closed)));
+    /// Ends the locks of an owner on a file.
+    pub(crate) fn release(&mut self, owner: Owner, inode: InodeId) {
+        self.0.retain(|lock| (lock.owner, lock.inode) != (owner, inode));
     }
 }

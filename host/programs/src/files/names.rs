@@ -17,6 +17,8 @@ pub(crate) enum NameChange {
     File(String, u32),
     /// A symbolic link, and its target.
     Link(String, String),
+    /// A new pipe.
+    Pipe(String),
     /// A file gets a second name.
     Name(String, String),
     /// A name is removed. The flag says whether it was that of a folder.
@@ -35,6 +37,7 @@ impl NameChange {
             Self::Folder(path)
             | Self::File(path, _)
             | Self::Link(path, _)
+            | Self::Pipe(path)
             | Self::Name(_, path)
             | Self::Remove(path, _)
             | Self::Mode(path, _) => vec![path],
@@ -199,6 +202,10 @@ impl Files {
             NameChange::Link(path, target) => {
                 let place = place(path)?;
                 self.create_link(&place, target, now).map(drop)
+            }
+            NameChange::Pipe(path) => {
+                let place = place(path)?;
+                self.create_pipe(&place, now).map(drop)
             }
             NameChange::Name(old, new) => {
                 let (old, new) = (place(old)?, place(new)?);

@@ -48,8 +48,16 @@ const PROCESS: [(&str, &str); 7] = [
 ];
 
 impl Files {
-    /// Creates the files for a process with these arguments. `/proc/self` leads to the first process of the machine.
-    pub(crate) fn provide_system(&mut self, pid: u32, args: &[Vec<u8>], now: u64) -> Answer {
+    /// Creates the link from a process to the file of its program.
+    pub(crate) fn provide_executable(&mut self, pid: u32, path: &str, now: u64) -> Answer {
+        let folder = self.folders(&format!("/proc/{pid}"), now)?;
+        let link = self.find(folder, "exe", false)?;
+        self.create_link(&link, path, now).map(drop)
+    }
+
+    /// Creates the files for a process with these arguments. `/proc/self` leads to the first process of the machine. Earlier
+    /// releases lack the files of `has_more`.
+    pub(crate) fn provide_system(&mut self, pid: u32, args: &[Vec<u8>], has_more: bool, now: u64) -> Answer {
         let program = String::from_utf8_lossy(args.first().map(Vec::as_slice).unwrap_or_default());
         let name = program.trim_end_matches('\0').rsplit('/').next().unwrap_or_default();
         let stat = format!(
@@ -72,6 +80,10 @@ impl Files {
         }
         MACHINE.iter().try_for_each(|(path, text)| self.provide(path, text.as_bytes(), now))?;
         self.folders(&format!("/proc/{pid}/fd"), now)?;
+        if has_more {
+            self.provide("/proc/sys/fs/pipe-max-size", b"1048576\n", now)?;
+            ["/bin", "/usr/bin", "/var/tmp"].iter().try_for_each(|path| self.folders(path, now).map(drop))?;
+        }
         let link = self.find(ROOT, "/proc/self", false)?;
         link.inode.map_or_else(|| self.create_link(&link, &pid.to_string(), now), Ok).map(drop)
     }

@@ -1,25 +1,21 @@
 //! A test and the programs that it starts. They run in rounds: one after the other, each until it waits.
 
-use super::console::Console;
 use crate::clock::NEVER;
 use crate::errno::{Answer, Errno};
 use crate::files::pipes::PipeEnd;
 use crate::files::{Descriptor, Descriptors};
 use crate::settings::Arguments;
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 use std::sync::Arc;
 
 /// The number of the first process.
 pub(crate) const FIRST: u32 = 3;
+/// The process that takes over the children of one that has ended.
+const INIT: u32 = 1;
 /// The most children that run at once.
-const CHILDREN_MAX: usize = 64;
-
-/// A program that a test can start.
-pub(crate) struct Executable {
-    pub(crate) name: String,
-    /// The errors of the compiler, if it does not build.
-    pub(crate) errors: Option<String>,
-}
+pub(crate) const CHILDREN_MAX: usize = 64;
+/// The signal for a parent whose child has ended.
+pub(crate) const SIGCHLD: u8 = 17;
 
 /// A child that has not run yet.
 pub(crate) struct Spawn {
@@ -30,7 +26,11 @@ pub(crate) struct Spawn {
     pub(crate) descriptors: Descriptors,
 }
 
-struct Child {
+struct Member {
+    parent: u32,
+    group: u32,
+    /// The signal that it gets when its parent ends, or 0.
+    orphan_signal: u8,
     /// A pipe that becomes readable at the exit, because its writer is closed then.
     exit_reader: Arc<PipeEnd>,
     exit_writer: Option<PipeEnd>,
@@ -39,6 +39,21 @@ struct Child {
     last_signal: Option<u8>,
     /// The status of `wait`.
     status: Option<u32>,
+}
+
+impl Member {
+    fn new(parent: u32, group: u32) -> Self {
+        let [reader, writer] = PipeEnd::pair();
+        let (exit_reader, exit_writer, pending) = (reader.into(), Some(writer), Vec::new());
+        Self { parent, group, orphan_signal: 0, exit_reader, exit_writer, pending, last_signal: None, status: None }
+    }
+
+    fn send(&mut self, signal: u8) {
+        if signal != 0 {
+            self.pending.push(signal);
+            self.last_signal = if signal == SIGCHLD { self.last_signal } else { Some(signal) };
+        }
+    }
 }
 
 /// The events of a round.
@@ -59,30 +74,21 @@ impl Round {
 }
 
 /// The processes of a machine.
-#[derive(Default)]
 pub(crate) struct Family {
-    /// The name of the test.
-    name: String,
-    executables: Vec<Executable>,
-    children: BTreeMap<u32, Child>,
+    members: BTreeMap<u32, Member>,
     /// The number of children so far.
     spawned: u32,
     running: usize,
     round: Round,
     /// The port of TCP that stands for each Unix socket.
     pub(crate) unix: BTreeMap<String, u16>,
-    /// The paths that are no program, and were reported.
-    unknown: BTreeSet<String>,
-}
-
-fn base(path: &str) -> &str {
-    path.rsplit('/').next().unwrap_or(path)
 }
 
 impl Family {
-    /// Creates the family of a test.
-    pub(crate) fn new(name: String, executables: Vec<Executable>) -> Self {
-        Self { name, executables, ..Self::default() }
+    /// Creates a family of one process.
+    pub(crate) fn new() -> Self {
+        let members = [(FIRST, Member::new(FIRST - 1, FIRST))].into();
+        Self { members, spawned: 0, running: 0, round: Round::default(), unix: BTreeMap::new() }
     }
 
     /// Returns the number of children that run.
@@ -95,81 +101,104 @@ impl Family {
         self.spawned > 0
     }
 
-    /// Whether the test has other programs than itself.
-    pub(crate) fn has_executables(&self) -> bool {
-        !self.executables.is_empty()
+    fn member(&mut self, pid: u32) -> Answer<&mut Member> {
+        Ok(self.members.get_mut(&pid).ok_or(Errno::NoProcess)?)
     }
 
-    /// Returns the number of the program at a path.
-    pub(crate) fn find(&self, path: &str) -> Option<usize> {
-        let is_test = !self.name.is_empty() && base(path) == base(&self.name);
-        let place = self.executables.iter().position(|executable| executable.name == base(path));
-        place.map(|place| place + 1).or(is_test.then_some(0))
+    /// Returns the parent and the group of a process.
+    pub(crate) fn parent_and_group(&mut self, pid: u32) -> Answer<[u32; 2]> {
+        self.member(pid).map(|member| [member.parent, member.group])
     }
 
-    /// Does the same for a program that can start now. If it never can, this prints the reason once.
-    pub(crate) fn admit(&mut self, path: &str, console: &mut Console) -> Answer<usize> {
-        let program = self.find(path);
-        let errors = program.and_then(|program| self.executables[program.checked_sub(1)?].errors.as_ref());
-        let why = match (program, errors) {
-            (Some(_), None) if self.running >= CHILDREN_MAX => return Err(Errno::Again.into()),
-            (Some(program), None) => return Ok(program),
-            (Some(_), Some(errors)) => format!("it does not build:\n{errors}"),
-            (None, _) => "only the test itself, and programs of its module that its sources name, can start".into(),
-        };
-        if self.has_executables() && self.unknown.insert(path.to_owned()) {
-            console.say(&format!("the test starts {path}, but {why}"));
-        }
-        Err(Errno::NotSupported.into())
+    /// Moves a process to a group that exists, or to a new one with its own number.
+    pub(crate) fn set_group(&mut self, pid: u32, group: u32) -> Answer {
+        let exists = group == pid || self.members.values().any(|member| member.group == group);
+        self.member(pid)?.group = Some(group).filter(|_| exists).ok_or(Errno::NotPermitted)?;
+        Ok(())
+    }
+
+    /// Sets the signal that a process gets when its parent ends.
+    pub(crate) fn set_orphan_signal(&mut self, pid: u32, signal: u8) -> Answer {
+        self.member(pid).map(|member| member.orphan_signal = signal)
     }
 
     /// Adds a child, which runs from the next round on. Returns its number.
-    pub(crate) fn spawn(&mut self, program: usize, arguments: Arguments, descriptors: Descriptors) -> u32 {
+    pub(crate) fn spawn(&mut self, parent: u32, program: usize, arguments: Arguments, descriptors: Descriptors) -> u32 {
         self.spawned += 1;
         self.running += 1;
-        let (pid, [reader, writer]) = (FIRST + self.spawned, PipeEnd::pair());
-        let (exit_reader, exit_writer) = (reader.into(), Some(writer));
-        self.children
-            .insert(pid, Child { exit_reader, exit_writer, pending: Vec::new(), last_signal: None, status: None });
+        let pid = FIRST + self.spawned;
+        self.members.insert(pid, Member::new(parent, self.members[&parent].group));
         self.round.spawns.push(Spawn { pid, program, arguments, descriptors });
         pid
     }
 
     /// A child has ended with an exit code.
     pub(crate) fn exited(&mut self, pid: u32, code: u32) {
-        let child = self.children.get_mut(&pid).expect("a child is known until its parent has its status");
+        let child = self.members.get_mut(&pid).expect("a child is known until its parent has its status");
         assert_eq!(child.status, None, "a child ends once");
-        let fatal = child.last_signal.map(u32::from).filter(|signal| code == 128 + signal);
+        let (fatal, parent) = (child.last_signal.map(u32::from).filter(|signal| code == 128 + signal), child.parent);
         (child.status, child.exit_writer) = (Some(fatal.unwrap_or(code << 8)), None);
+        self.members.get_mut(&parent).into_iter().for_each(|parent| parent.send(SIGCHLD));
+        for orphan in self.members.values_mut().filter(|member| member.parent == pid) {
+            orphan.parent = INIT;
+            orphan.send(orphan.orphan_signal);
+        }
+        self.members.retain(|_, member| member.parent != INIT || member.status.is_none());
         self.running -= 1;
         self.note_progress();
     }
 
+    /// Returns the processes that a number names in a call of `own`: one, a group with a minus, its own group with 0, or all others
+    /// with -1.
+    fn named(&mut self, own: u32, number: i32) -> impl Iterator<Item = (u32, &mut Member)> {
+        let group = if number == 0 { self.members[&own].group } else { number.unsigned_abs() };
+        self.members.iter_mut().map(|(pid, member)| (*pid, member)).filter(move |(pid, member)| match number {
+            1.. => *pid == number.unsigned_abs(),
+            -1 => *pid != own,
+            _ => member.group == group,
+        })
+    }
+
+    fn children(&mut self, own: u32, number: i32) -> impl Iterator<Item = (u32, &mut Member)> {
+        self.named(own, number).filter(move |(_, member)| member.parent == own)
+    }
+
     /// Returns a pipe that is readable when a child has ended.
-    pub(crate) fn exit_pipe(&self, pid: u32) -> Answer<Descriptor> {
-        Ok(Descriptor::Pipe(Arc::clone(&self.children.get(&pid).ok_or(Errno::NoChild)?.exit_reader)))
+    pub(crate) fn exit_pipe(&mut self, own: u32, number: i32) -> Answer<Descriptor> {
+        let (_, child) = self.children(own, number).next().ok_or(Errno::NoChild)?;
+        Ok(Descriptor::Pipe(Arc::clone(&child.exit_reader)))
     }
 
-    /// Returns the status of a child that has ended, and forgets the child.
-    pub(crate) fn status(&mut self, pid: u32) -> Answer<u32> {
-        let status = self.children.get(&pid).ok_or(Errno::NoChild)?.status.ok_or(Errno::Again)?;
-        self.children.remove(&pid);
-        Ok(status)
+    /// Returns one of the named children that has ended.
+    pub(crate) fn ended(&mut self, own: u32, number: i32) -> Answer<u32> {
+        let first = self.children(own, number).min_by_key(|(_, child)| child.status.is_none());
+        let (pid, child) = first.ok_or(Errno::NoChild)?;
+        Ok(child.status.map(|_| pid).ok_or(Errno::Again)?)
     }
 
-    /// Sends a signal to a child. The signal 0 only asks whether it exists.
-    pub(crate) fn signal(&mut self, pid: u32, signal: u8) -> Answer {
-        let child = self.children.get_mut(&pid).ok_or(Errno::NoProcess)?;
-        if signal != 0 {
-            child.pending.push(signal);
-            child.last_signal = Some(signal);
+    /// Returns the status of such a child, and forgets the child.
+    pub(crate) fn status(&mut self, own: u32, number: i32) -> Answer<u32> {
+        let pid = self.ended(own, number)?;
+        Ok(self.members.remove(&pid).and_then(|child| child.status).expect("it has ended"))
+    }
+
+    /// Sends a signal to the named processes. The signal 0 only asks whether one exists. The sender handles its own signal.
+    pub(crate) fn signal(&mut self, own: u32, number: i32, signal: u8) -> Answer {
+        let mut answer = Err(Errno::NoProcess.into());
+        for (pid, member) in self.named(own, number) {
+            if pid == own {
+                member.last_signal = Some(signal)
+            } else {
+                member.send(signal)
+            }
+            answer = Ok(());
         }
-        Ok(())
+        answer
     }
 
     /// Takes the signals that a process has not seen yet.
     pub(crate) fn take_signals(&mut self, pid: u32) -> Vec<u8> {
-        self.children.get_mut(&pid).map_or(Vec::new(), |child| std::mem::take(&mut child.pending))
+        self.members.get_mut(&pid).map_or(Vec::new(), |member| std::mem::take(&mut member.pending))
     }
 
     /// A process has started, or has left its wait.

@@ -109,6 +109,14 @@ impl Kernel {
         self.renamed(|| NameChange::Link(path, target.to_owned()))
     }
 
+    /// Creates a pipe with a name.
+    pub(crate) fn create_pipe(&mut self, place: &Place) -> Answer<InodeId> {
+        let inode = self.files.create_pipe(place, self.date())?;
+        let path = self.files.path_of(place);
+        self.renamed(|| NameChange::Pipe(path))?;
+        Ok(inode)
+    }
+
     /// Gives a file a second name.
     pub(crate) fn create_name(&mut self, old: &Place, new: &Place) -> Answer {
         self.files.create_name(old, new, self.date())?;

@@ -11,8 +11,8 @@ use std::collections::{BTreeMap, BTreeSet};
 pub(crate) struct Poller {
     /// Each interest, with the token that identifies it to the program.
     armed: BTreeMap<Interest, u32>,
-    /// The descriptor of each TCP socket with an interest.
-    sockets: BTreeMap<SocketId, u32>,
+    /// The TCP sockets with an interest, each with its descriptor. A socket can have several.
+    sockets: BTreeSet<(SocketId, u32)>,
     /// The interests that may be ready. Those for pipes, syncs and UDP stay here, because nothing reports their changes.
     candidates: BTreeSet<Interest>,
 }
@@ -43,7 +43,7 @@ impl Poller {
     /// Removes the interests in a descriptor.
     pub(crate) fn forget(&mut self, descriptors: &mut Descriptors, fd: u32) {
         if let Some(socket) = tcp_socket(descriptors, fd) {
-            self.sockets.remove(&socket);
+            self.sockets.remove(&(socket, fd));
         }
         for interest in both_directions(fd) {
             self.armed.remove(&interest);
@@ -58,7 +58,8 @@ impl Poller {
     /// Returns up to `most` interests that are ready.
     pub(crate) fn poll(&mut self, kernel: &mut Kernel, descriptors: &mut Descriptors, most: usize) -> Vec<Interest> {
         for socket in kernel.network().0.take_changed() {
-            self.candidates.extend(self.sockets.get(&socket).copied().into_iter().flat_map(both_directions));
+            let own = self.sockets.range((socket, 0)..=(socket, u32::MAX));
+            self.candidates.extend(own.flat_map(|(_, fd)| both_directions(*fd)));
         }
         let mut ready = Vec::new();
         self.candidates.retain(|interest| {

@@ -1,7 +1,8 @@
 //! The reactions of a process to signals.
 
-use crate::errno::{Answer, Stop};
+use crate::errno::{Answer, Errno, Stop};
 use crate::files::{Descriptor, Descriptors};
+use crate::kernel::family::SIGCHLD;
 use raftbox_event::Signal;
 use std::collections::BTreeSet;
 
@@ -37,12 +38,15 @@ pub(crate) struct Signals {
     pub(crate) on_sigterm: Disposition,
     pub(crate) on_others: Disposition,
     ignored: BTreeSet<u8>,
+    /// Whether the program has ever asked for SIGCHLD. Otherwise the end of a child does not wake it.
+    has_child_handler: bool,
     /// The signals that wait for SIGCONT, while the process is stopped.
     held: Option<Vec<u8>>,
 }
 
 impl Signals {
     pub(crate) fn ignore(&mut self, signal: u8, ignores: bool) {
+        self.has_child_handler |= signal == SIGCHLD;
         _ = if ignores { self.ignored.insert(signal) } else { self.ignored.remove(&signal) };
     }
 
@@ -61,12 +65,14 @@ impl Signals {
                 return Ok(());
             }
             (SIGTERM, _) => self.on_sigterm,
+            (SIGCHLD, _) if !self.has_child_handler => Disposition::Ignore,
             _ if self.ignored.contains(&signal) => Disposition::Ignore,
             _ => self.on_others,
         };
         match disposition {
             Disposition::Default if ENDING.contains(&signal) => return Err(Stop::Exit(128 + u32::from(signal))),
-            Disposition::Default if CRASHING.contains(&signal) => return Err(Stop::Exit(2)),
+            // The wait fails, so Go prints its goroutines and exits.
+            Disposition::Default if CRASHING.contains(&signal) => return Err(Errno::Interrupted.into()),
             Disposition::Default if STOPPING.contains(&signal) => self.held = Some(Vec::new()),
             Disposition::Default | Disposition::Ignore => {}
             Disposition::Write(fd) => {

@@ -6,9 +6,10 @@
 //! |---|---|
 //! | `add FILE OURS` | creates a file from one of ours |
 //! | `rename FILE` | puts `wasi` before the name in each declaration that follows. Our files define it anew, and can call Go's |
+//! | `copy FILE OTHER` | creates a file from one that Go has for Linux |
 //! | `empty FILE` | leaves only the name of the package |
 
-use super::{code, points};
+use super::{code, linux_files, points};
 use crate::edit::{Edit, Sources};
 
 macro_rules! text {
@@ -31,6 +32,8 @@ pub(super) const LIBRARY: [(&str, &str); 9] = [
 ];
 pub(super) const SYSTEM: (&str, &str) =
     (text!("system.edits"), "programs see WASI instead of Linux, and get no files for Linux");
+pub(super) const OS: (&str, &str) = (text!("library.edits"), "the packages os and os/exec differ from those of Linux");
+pub(super) const COPIES: (&str, &str) = (text!("copies.edits"), "io.Copy does not use sendfile and splice");
 pub(super) const POINTS: (&str, &str) = (text!("points.edits"), "goroutines cannot be interrupted");
 pub(super) const STEADY: (&str, &str) = (text!("steady.edits"), "printing can change a run");
 pub(super) const WATCH: (&str, &str) = (text!("watch.edits"), "the Raft of a course is not watched");
@@ -49,7 +52,7 @@ pub(super) const COURSE: [(&str, &str); 4] = [
     ("raftbox_watch.go", text!("course/watch.go")),
 ];
 
-const OURS: [(&str, &str); 25] = [
+const OURS: [(&str, &str); 27] = [
     ("antithesis.go", text!("antithesis.go")),
     ("calls.go", text!("calls.go")),
     ("calls_events.go", text!("calls_events.go")),
@@ -58,8 +61,10 @@ const OURS: [(&str, &str); 25] = [
     ("calls_paths.go", text!("calls_paths.go")),
     ("calls_process.go", text!("calls_process.go")),
     ("calls_sockets.go", text!("calls_sockets.go")),
+    ("calls_streams.go", text!("calls_streams.go")),
     ("children.go", text!("children.go")),
     ("collect.go", text!("collect.go")),
+    ("fcntl.go", text!("fcntl.go")),
     ("gob.go", text!("gob.go")),
     ("gob_lists.go", text!("gob_lists.go")),
     ("netpoll.go", text!("netpoll.go")),
@@ -87,9 +92,10 @@ fn renamed(source: &str, declaration: &str) -> Option<String> {
 
 /// Returns the sources after some edits, or `None` if one does not fit.
 pub(super) fn apply(sources: &Sources, edits: &str) -> Option<Sources> {
-    let own = |edit: &Edit<'_>, text: &str, _: &Sources| match edit.verb {
+    let own = |edit: &Edit<'_>, text: &str, sources: &Sources| match edit.verb {
         "add" => OURS.iter().find(|(name, _)| *name == edit.argument).map(|(_, text)| (*text).to_owned()),
         "rename" => edit.old.iter().try_fold(text.to_owned(), |text, name| renamed(&text, name)),
+        "copy" => sources.read(edit.argument).map(|text| linux_files::for_all_systems(&text)),
         "empty" => Some(format!("package {}\n", code::package(&code::masked(text))?.1)),
         _ => points::add(edit, text),
     };

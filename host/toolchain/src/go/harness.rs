@@ -123,6 +123,11 @@ pub fn allow_overlap(settings: &mut Settings, module: &[u8]) {
     }
 }
 
+/// Gives the program a file and an absolute path, as `go test` does.
+pub fn install(settings: &mut Settings) {
+    settings.args[0].insert_str(0, Settings::PROGRAMS);
+}
+
 /// Whether a test of a program can skip itself. Otherwise the linker has removed this function.
 #[must_use]
 pub fn can_skip(module: &[u8]) -> bool {

@@ -1,6 +1,6 @@
 //! Writes an *overlay*: the changed copies of files, and the list that shows them to Go's compiler.
 
-use super::edits::{self, GOB, LIBRARY, POINTS, SEED, STEADY, SYSTEM, WATCH};
+use super::edits::{self, COPIES, GOB, LIBRARY, OS, POINTS, SEED, STEADY, SYSTEM, WATCH};
 use super::linux_library;
 use crate::edit::{self, Sources};
 use raftbox_programs::Failure;
@@ -31,6 +31,9 @@ pub(super) fn write(root: &Path, folder: &Path, other: Option<&Path>, schedule: 
         (STEADY, schedule > 2),
         (WATCH, schedule > 2),
         (GOB, schedule > 2),
+        (OS, schedule > 3),
+        // Earlier versions of Go have other files for that.
+        (COPIES, schedule > 3 && root.join("src/internal/syscall/unix/kernel_version_ge.go").exists()),
         (SEED, !has_own_runtime),
     ];
     let optional = optional.map(|(edits, is_wanted)| is_wanted.then_some(edits));

@@ -1,0 +1,72 @@
+//! Copies of descriptors, by `dup` or in a child. A file or a socket is open until its last copy is closed.
+
+use super::Kernel;
+use crate::files::{Descriptor, Owner, event};
+use crate::net::tcp::SocketId;
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::atomic::Ordering::Relaxed;
+
+/// The state that the descriptors of a socket share.
+#[derive(Default)]
+pub(super) struct Sockets {
+    /// The number of descriptors besides the first one.
+    copies: BTreeMap<SocketId, u32>,
+    blocking: BTreeSet<SocketId>,
+}
+
+impl Kernel {
+    /// Returns a copy of a descriptor.
+    pub(crate) fn copy(&mut self, descriptor: &Descriptor) -> Descriptor {
+        match descriptor {
+            Descriptor::Open(open) => self.files.opened(open.inode),
+            Descriptor::Socket(socket) => *self.shared_sockets.copies.entry(*socket).or_default() += 1,
+            Descriptor::Input | Descriptor::Output | Descriptor::Sync(_) | Descriptor::Pipe(_) => {}
+        }
+        descriptor.clone()
+    }
+
+    /// Closes a descriptor of a process. As in POSIX, that process loses its `F_SETLK` locks on the file.
+    pub(crate) fn close(&mut self, pid: u32, descriptor: Descriptor) {
+        match descriptor {
+            Descriptor::Open(open) => {
+                self.files.locks.release(Owner::Process(pid), open.inode);
+                if open.is_last() {
+                    self.files.locks.release(Owner::Whole(open.opening), open.inode);
+                    self.files.locks.release(Owner::Opening(open.opening), open.inode);
+                    let event = if open.can_write { event::CLOSE_WRITE } else { event::CLOSE_NOWRITE };
+                    self.files.report(open.inode, event);
+                }
+                self.files.closed(open.inode);
+            }
+            Descriptor::Socket(socket) => match self.shared_sockets.copies.remove(&socket) {
+                Some(copies @ 2..) => _ = self.shared_sockets.copies.insert(socket, copies - 1),
+                Some(_) => {}
+                None => {
+                    self.shared_sockets.blocking.remove(&socket);
+                    let (network, clock) = self.network();
+                    network.close(socket, clock.now);
+                }
+            },
+            Descriptor::Input | Descriptor::Output | Descriptor::Sync(_) | Descriptor::Pipe(_) => {}
+        }
+    }
+
+    /// Whether the program wants the calls on a stream to wait. It then waits by itself, because the calls of the host never do.
+    pub(crate) fn blocks(&self, descriptor: &Descriptor) -> bool {
+        match descriptor {
+            Descriptor::Pipe(end) => end.blocks.load(Relaxed),
+            Descriptor::Socket(socket) => self.shared_sockets.blocking.contains(socket),
+            Descriptor::Input | Descriptor::Output => true,
+            Descriptor::Open(_) | Descriptor::Sync(_) => false,
+        }
+    }
+
+    pub(crate) fn set_blocks(&mut self, descriptor: &Descriptor, blocks: bool) {
+        match descriptor {
+            Descriptor::Pipe(end) => end.blocks.store(blocks, Relaxed),
+            Descriptor::Socket(socket) if blocks => _ = self.shared_sockets.blocking.insert(*socket),
+            Descriptor::Socket(socket) => _ = self.shared_sockets.blocking.remove(socket),
+            Descriptor::Input | Descriptor::Output | Descriptor::Open(_) | Descriptor::Sync(_) => {}
+        }
+    }
+}
