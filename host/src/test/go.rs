@@ -114,8 +114,9 @@ impl Tests {
             let run = judge.run(program, &selecting(&plain, pattern), seed, Schedule::USUAL).ok();
             run.is_some_and(|(run, _)| {
                 let failed = failed_in(&run, &plain, &|| None);
-                // An earlier test can exit with code 0 before this one begins.
-                let has_result = !failed.is_empty() || String::from_utf8_lossy(&run.output).contains("PASS\n");
+                // An earlier test can crash or exit before this one begins.
+                let output = String::from_utf8_lossy(&run.output);
+                let has_result = output.contains("PASS\n") || output.lines().any(|line| line == "FAIL");
                 has_result
                     && failed
                         .iter()
