@@ -185,10 +185,20 @@ fn gopath(flags: &Flags) -> Option<PathBuf> {
     let files = folders.flat_map(std::fs::read_dir).flatten().flatten().map(|entry| entry.path());
     let mut texts =
         files.filter(|file| file.extension().is_some_and(|end| end == "go")).flat_map(std::fs::read_to_string);
-    let is_relative = |line: &str| {
-        line.trim_start().trim_start_matches("import ").starts_with("\"../") && line.trim_end().ends_with('"')
-    };
+    let is_relative = |line: &str| code::import(line).is_some_and(|path| path.starts_with("../"));
     sources.parent().map(Path::to_owned).filter(|_| !texts.any(|text| text.lines().any(is_relative)))
+}
+
+/// Whether plain Go builds these packages without a module: its own, and files that import only those. With `GOPATH` it would give them
+/// the behaviour of Go 1.20.
+fn needs_no_module(flags: &Flags, root: &Path) -> bool {
+    let is_own = |path: &str| !path.starts_with(['.', '/']) && root.join("src").join(path).is_dir();
+    let has_own_imports = |file: &str| {
+        let text = std::fs::read_to_string(current(flags).unwrap_or_default().join(file)).unwrap_or_default();
+        text.split("\nfunc ").take(1).flat_map(str::lines).filter_map(code::import).all(is_own)
+    };
+    let fits = |pattern: &String| if pattern.ends_with(".go") { has_own_imports(pattern) } else { is_own(pattern) };
+    !flags.packages.is_empty() && flags.packages.iter().all(fits)
 }
 
 /// Returns the way from the folder in which Go runs to a path, as Go wants it.
@@ -218,7 +228,8 @@ impl Toolchain {
         let mut known = known.lines().map(str::trim);
         let [root, file, modules, module] = [(); 4].map(|()| known.next().unwrap_or_default());
         let has_module = !["/dev/null", "NUL"].contains(&module) || !["", "off"].contains(&file);
-        let gopath = (!has_module).then(|| gopath(flags).unwrap_or_else(|| folder.join("no-gopath")));
+        let gopath = (!has_module && !needs_no_module(flags, Path::new(root)))
+            .then(|| gopath(flags).unwrap_or_else(|| folder.join("no-gopath")));
         let work = Some(PathBuf::from(file)).filter(|_| !file.is_empty() && file != "off");
         let (root, workspace) = (PathBuf::from(root), workspace(file, own));
         let link = if !modules.is_empty() && root.starts_with(modules) { Some(link(&root, folder)?) } else { None };

@@ -36,6 +36,12 @@ pub(super) fn package(masked: &str) -> Option<(usize, &str)> {
     Some((masked.len() - rest.len() + name.len(), name))
 }
 
+/// Returns the path that a line of formatted code imports, if it can be such a line.
+pub(super) fn import(line: &str) -> Option<&str> {
+    let (name, path) = line.trim().trim_start_matches("import ").strip_suffix('"')?.split_once('"')?;
+    name.trim_end().chars().all(|letter| letter.is_alphanumeric() || "._".contains(letter)).then_some(path)
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;
