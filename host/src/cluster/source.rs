@@ -9,7 +9,7 @@ use raftbox_programs::Settings;
 use raftbox_programs::client::{Config, Dialect, Protocol};
 use raftbox_scenario::{self as scenario, Scenario, Setting, Source};
 use raftbox_toolchain::go::flags::Flags;
-use raftbox_toolchain::go::{Package, Toolchain};
+use raftbox_toolchain::go::{Package, Toolchain, harness};
 use raftbox_toolchain::surroundings::{describes_machine, move_sources, passed_on};
 use raftbox_tools::error::wrong;
 use raftbox_tools::files;
@@ -160,6 +160,9 @@ fn go(
     let build = if is_test { Toolchain::build } else { Toolchain::build_program };
     let module = build(&go, &package, &flags).map_err(failed)?;
     crate::test::build::warn_of_builds(&go, warnings)?;
-    let settings = go.settings(&package, &module, &flags, shell);
+    let mut settings = go.settings(&package, &module, &flags, shell);
+    if is_test && flags.has_overlap() {
+        harness::allow_overlap(&mut settings, &module);
+    }
     Ok((module, settings))
 }
