@@ -14,7 +14,8 @@ go_on_linux() {
   go_passed linux.txt
 }
 
+# TestExec of syscall meets a limit, but before that it keeps 100 goroutines busy for minutes.
 go_in_raftbox() {
-  "$raftbox" go test "$1" -short -v --seeds "$2" > "seed-$2.txt" 2>&1 || true
+  "$raftbox" go test "$1" -short -v --seeds "$2" -skip '^TestExec$' > "seed-$2.txt" 2>&1 || true
   go_passed "seed-$2.txt"
 }

@@ -67,6 +67,8 @@ pub(crate) enum Device {
     Random,
     /// The output of the program.
     Output,
+    /// The terminal. A program has none, so it cannot open this file.
+    Terminal,
     /// A pipe with a name, which can be in any folder.
     Pipe,
 }

@@ -127,8 +127,8 @@ func raftboxFileCall(trap uintptr, a *raftboxArgs) (int, error) {
 
 // raftboxVector reads or writes several buffers in one piece. A negative offset is that of the descriptor.
 func raftboxVector(a *raftboxArgs, writes bool, offset int64) (count int, err error) {
-	var small [256]byte
-	all, parts := small[:0], unsafe.Slice(raftboxAt[Iovec](a[1]), a[2])
+	var all []byte
+	parts := unsafe.Slice(raftboxAt[Iovec](a[1]), a[2])
 	for _, part := range parts {
 		all = append(all, unsafe.Slice(part.Base, part.Len)...)
 	}

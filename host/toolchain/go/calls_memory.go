@@ -202,8 +202,10 @@ func raftboxMremap(address, size, length, flags uintptr) (int, error) {
 	const mayMove = 1
 	newSize := raftboxSize(length)
 	switch {
-	case newSize == 0 || flags > mayMove:
+	case newSize == 0 || flags > 7 || flags > mayMove && flags&mayMove == 0:
 		return 0, EINVAL
+	case flags > mayMove:
+		return 0, raftboxLacks
 	case newSize == size:
 		return int(address), nil
 	case newSize < size:

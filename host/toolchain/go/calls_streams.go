@@ -43,8 +43,6 @@ const (
 var (
 	// RaftboxWait waits until a descriptor is ready, and closes it. Package internal/poll sets it.
 	RaftboxWait func(fd int, writes bool) error
-	// raftboxFirstBlocking is the lowest descriptor whose calls can block. Before schedule 4, package os polls the input and the outputs.
-	raftboxFirstBlocking = 3
 	// raftboxKeptOnExec has the descriptors from which a program has taken FD_CLOEXEC.
 	raftboxKeptOnExec map[int]bool
 )
@@ -59,7 +57,7 @@ func raftboxKeepOnExec(fd int, keeps bool) {
 // raftboxBlocks says whether the calls on a descriptor wait. Those of the host never do.
 func raftboxBlocks(fd int) bool {
 	flags := raftboxStreamFlags(int32(fd))
-	return flags >= 0 && flags&O_NONBLOCK == 0 && fd >= raftboxFirstBlocking
+	return flags >= 0 && flags&O_NONBLOCK == 0
 }
 
 // raftboxAwaitReady waits for a descriptor, or for a while. Other goroutines run meanwhile.

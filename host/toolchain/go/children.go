@@ -138,6 +138,7 @@ func StartProcess(path string, args []string, attr *ProcAttr) (int, uintptr, err
 	}
 	if sys.PidFD != nil {
 		// That is the answer of a Linux without such descriptors.
+		raftboxUnknown("clone with CLONE_PIDFD", SYS_CLONE)
 		*sys.PidFD = -1
 	}
 	raftboxSetOrphanSignal(pid, uint32(sys.Pdeathsig))

@@ -179,7 +179,22 @@ func setDefaultMode(st *Stat_t) {
 	st.Atim.setTimestamp(wasi.Atime)
 	st.Mtim.setTimestamp(wasi.Mtime)
 	st.Ctim.setTimestamp(wasi.Ctime)
-	st.Uid, st.Gid = raftboxUser, raftboxUser
+	st.Uid, st.Gid, st.Rdev = raftboxUser, raftboxUser, 0
+	if kind == S_IFCHR {
+		st.Rdev = raftboxDevice(st.Ino)
+	}
+}
+
+// raftboxDevice returns the major and the minor number of a device.
+func raftboxDevice(inode uint64) uint64 {
+	numbers := [...]uint64{0x103, 0x103, 0x105, 0x107, 0x108, 0x109, 0x500}
+	for place, path := range [...]string{"/dev/stdin", "/dev/null", "/dev/zero", "/dev/full", "/dev/random", "/dev/urandom", "/dev/tty"} {
+		var other WASIStat
+		if root, text, length := preparePath(path); path_filestat_get(root, 0, text, length, unsafe.Pointer(&other)) == 0 && other.Ino == inode {
+			return numbers[place]
+		}
+	}
+	return 0
 }
 
 //go:linkname raftboxChangeMode

@@ -3,6 +3,8 @@ package children
 
 import (
 	"bufio"
+	"errors"
+	"flag"
 	"fmt"
 	"io"
 	"net"
@@ -33,6 +35,19 @@ func TestMain(m *testing.M) {
 		io.Copy(os.Stdout, os.Stdin)
 	case "write":
 		os.WriteFile("written", fmt.Append(nil, os.Getpid()), 0o600)
+	case "extra":
+		fmt.Fprint(os.NewFile(3, "extra"), os.Getppid())
+	case "flood":
+		for {
+			fmt.Println("line")
+		}
+	case "lead":
+		inner := child("wait")
+		inner.Stdout = os.Stdout
+		inner.Run()
+	case "wait":
+		fmt.Println("ready")
+		time.Sleep(time.Hour)
 	case "serve":
 		signals := make(chan os.Signal, 1)
 		signal.Notify(signals, os.Interrupt)
@@ -123,4 +138,57 @@ func TestAChildStopsAndContinues(t *testing.T) {
 	same(t, <-lines, "awake")
 	input.Close()
 	same(t, command.Wait(), nil)
+}
+
+func TestACopyOfTheTestSharesAnOpenFileWithItsParent(t *testing.T) {
+	folder := t.TempDir()
+	program, _ := os.ReadFile(os.Args[0])
+	file, _ := os.Create(filepath.Join(folder, "file"))
+	run := func(mode os.FileMode) error {
+		path := filepath.Join(folder, mode.String())
+		os.WriteFile(path, program, mode)
+		command := child("extra")
+		command.Path, command.ExtraFiles = path, []*os.File{file}
+		return command.Run()
+	}
+	same(t, errors.Unwrap(run(0o600)), syscall.EACCES)
+	fmt.Fprint(file, "<")
+	same(t, run(0o700), nil)
+	fmt.Fprint(file, ">")
+	written, _ := os.ReadFile(file.Name())
+	same(t, string(written), fmt.Sprint("<", os.Getpid(), ">"))
+}
+
+func TestASignalEndsAWholeGroup(t *testing.T) {
+	ended := make(chan os.Signal, 1)
+	signal.Notify(ended, syscall.SIGCHLD)
+	defer signal.Stop(ended)
+	command := child("lead")
+	command.SysProcAttr = &syscall.SysProcAttr{Setpgid: true}
+	output, _ := command.StdoutPipe()
+	same(t, command.Start(), nil)
+	reader := bufio.NewReader(output)
+	reader.ReadString('\n')
+	same(t, syscall.Kill(-command.Process.Pid, syscall.SIGKILL), nil)
+	_, err := reader.ReadByte()
+	same(t, err, io.EOF)
+	same(t, <-ended, syscall.SIGCHLD)
+	same(t, command.Wait(), "signal: killed")
+}
+
+func TestAChildWithoutAReaderEnds(t *testing.T) {
+	command := child("flood")
+	output, _ := command.StdoutPipe()
+	same(t, command.Start(), nil)
+	output.Close()
+	same(t, command.Wait(), "signal: broken pipe")
+}
+
+func TestABenchmarkEnds(t *testing.T) {
+	flag.Set("test.benchtime", "10ms")
+	same(t, testing.Benchmark(func(b *testing.B) {
+		for b.Loop() {
+			_ = strings.Repeat("x", 10_000)
+		}
+	}).N > 1, true)
 }

@@ -94,6 +94,7 @@ pub(super) fn fd_allocate(process: &mut Process, _: &mut Memory<'_>, fd: u32, at
 
 pub(super) fn fd_close(process: &mut Process, _: &mut Memory<'_>, fd: u32) -> Answer {
     let closed = process.descriptors.remove(fd)?;
+    process.poller.closed(fd);
     process.kernel.close(process.pid, closed);
     Ok(())
 }
@@ -224,7 +225,7 @@ pub(super) fn fd_prestat_dir_name(
 /// Reads from a device. Returns the number of bytes.
 fn read_device(process: &mut Process, memory: &mut Memory<'_>, device: Device, buffers: &[Buffer]) -> Answer<u32> {
     let mut bytes = match device {
-        Device::Null | Device::Output | Device::Pipe => Vec::new(),
+        Device::Null | Device::Output | Device::Terminal | Device::Pipe => Vec::new(),
         Device::Zero | Device::Full | Device::Random => vec![0; Buffer::total(buffers)],
     };
     if device == Device::Random {
@@ -238,7 +239,7 @@ fn write_device(process: &mut Process, device: Device, bytes: &[u8]) -> Answer {
     match device {
         Device::Full => Err(Errno::NoSpace.into()),
         Device::Output => process.print(bytes),
-        Device::Null | Device::Zero | Device::Random | Device::Pipe => Ok(()),
+        Device::Null | Device::Zero | Device::Random | Device::Terminal | Device::Pipe => Ok(()),
     }
 }
 

@@ -15,6 +15,10 @@ fn ready(process: &mut Process, most: usize) -> Vec<Interest> {
 
 /// Defines the functions of `netpoll.go`.
 pub(super) fn define(linker: &mut Linker<Process>) -> wasmtime::Result<()> {
+    linker.func_wrap(RAFTBOX, "poll_add", |mut caller: Caller<'_>, fd: u32| {
+        let process = caller.data_mut();
+        finish(process.poller.add(&mut process.descriptors, fd), process)
+    })?;
     linker.func_wrap(RAFTBOX, "poll_arm", |mut caller: Caller<'_>, fd: u32, writes: u32, token: u32| {
         let Process { poller, descriptors, .. } = caller.data_mut();
         poller.arm(descriptors, Interest { fd, writes: writes != 0 }, token);

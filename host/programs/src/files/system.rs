@@ -1,6 +1,6 @@
 //! The files of `/proc` and `/sys` that libraries for metrics read. They describe one idle processor and 4 GiB, and never change.
 
-use super::{Files, ROOT};
+use super::{Device, Files, ROOT};
 use crate::errno::Answer;
 
 const MACHINE: [(&str, &str); 20] = [
@@ -81,6 +81,7 @@ impl Files {
         MACHINE.iter().try_for_each(|(path, text)| self.provide(path, text.as_bytes(), now))?;
         self.folders(&format!("/proc/{pid}/fd"), now)?;
         if has_more {
+            self.provide_device("tty", Device::Terminal, now)?;
             self.provide("/proc/sys/fs/pipe-max-size", b"1048576\n", now)?;
             ["/bin", "/usr/bin", "/var/tmp"].iter().try_for_each(|path| self.folders(path, now).map(drop))?;
         }

@@ -1,5 +1,6 @@
 //! The descriptors that goroutines wait for, as with `epoll`. A poll costs time only for the connections that have changed.
 
+use crate::errno::{Answer, Errno};
 use crate::files::{Descriptor, Descriptors, Interest};
 use crate::kernel::Kernel;
 use crate::net::tcp::SocketId;
@@ -9,6 +10,8 @@ use std::collections::{BTreeMap, BTreeSet};
 /// The interests of a process. Each is reported once.
 #[derive(Default)]
 pub(crate) struct Poller {
+    /// The descriptors that the program has added. Those of earlier schedules add none.
+    added: BTreeSet<u32>,
     /// Each interest, with the token that identifies it to the program.
     armed: BTreeMap<Interest, u32>,
     /// The TCP sockets with an interest, each with its descriptor. A socket can have several.
@@ -29,6 +32,19 @@ fn both_directions(fd: u32) -> [Interest; 2] {
 }
 
 impl Poller {
+    /// Adds a descriptor. As on Linux, a file is always ready, and is refused.
+    pub(crate) fn add(&mut self, descriptors: &mut Descriptors, fd: u32) -> Answer {
+        match descriptors.get(fd)? {
+            Descriptor::Open(_) | Descriptor::Input => Err(Errno::NotPermitted.into()),
+            _ => Ok(self.added.insert(fd).then_some(()).ok_or(Errno::Exists)?),
+        }
+    }
+
+    /// Notes that a descriptor is closed. Its number can be added again.
+    pub(crate) fn closed(&mut self, fd: u32) {
+        self.added.remove(&fd);
+    }
+
     pub(crate) fn arm(&mut self, descriptors: &mut Descriptors, interest: Interest, token: u32) {
         self.sockets.extend(tcp_socket(descriptors, interest.fd).map(|socket| (socket, interest.fd)));
         self.armed.insert(interest, token);
@@ -42,6 +58,7 @@ impl Poller {
 
     /// Removes the interests in a descriptor.
     pub(crate) fn forget(&mut self, descriptors: &mut Descriptors, fd: u32) {
+        self.closed(fd);
         if let Some(socket) = tcp_socket(descriptors, fd) {
             self.sockets.remove(&(socket, fd));
         }
