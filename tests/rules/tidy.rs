@@ -192,7 +192,7 @@ fn only_the_events_know_how_signals_and_scopes_are_stored() {
     // The clients of the scheduler and of the first page write requests.
     let writers = ["host/event", "host/sim/src/scheduler/workload", "web/explain/src/cluster"];
     // `Disk::sync_file` is released with the number of a scope.
-    let numbers = ["host/event", "host/sim/src/world/disk.rs"];
+    let numbers = ["host/event", "host/sim/src/world/disk/syncs.rs"];
     for folder in ["host", "web"] {
         absent(folder, &["Cause::Request", "AddedCause::"], &writers, "read `cause.input()`");
         absent(folder, &["SyncScope::of"], &numbers, "read `effect.sync_scope()`");

@@ -1,0 +1,91 @@
+//! The content of files: lists of blocks behind `Arc`, so that a fork of the world shares them until one side writes.
+
+use super::queue::Operation;
+use std::sync::Arc;
+
+pub(super) const BLOCK: usize = 4096;
+
+/// The bytes of a file, in blocks that forks share. Bytes beyond its length are zero.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub(super) struct File {
+    pub(super) len: u64,
+    blocks: Vec<Arc<[u8; BLOCK]>>,
+}
+
+/// The index of a byte's block, and the byte's offset in that block.
+pub(super) fn place(offset: u64) -> (usize, usize) {
+    let offset = usize::try_from(offset).expect("a file stays below 1 GiB");
+    (offset / BLOCK, offset % BLOCK)
+}
+
+impl File {
+    pub(super) fn write(&mut self, offset: u64, bytes: &[u8]) {
+        self.len = self.len.max(offset + bytes.len() as u64);
+        let (mut block, mut start) = place(offset);
+        let mut rest = bytes;
+        while !rest.is_empty() {
+            if self.blocks.len() <= block {
+                // A gap needs no memory of its own.
+                self.blocks.resize(block + 1, Arc::new([0; BLOCK]));
+            }
+            let (now, later) = rest.split_at(rest.len().min(BLOCK - start));
+            Arc::make_mut(&mut self.blocks[block])[start..start + now.len()].copy_from_slice(now);
+            (block, start, rest) = (block + 1, 0, later);
+        }
+    }
+
+    pub(super) fn truncate(&mut self, len: u64) {
+        self.len = len;
+        let (block, start) = place(len);
+        self.blocks.truncate(block + usize::from(start > 0));
+        // Truncated bytes read as zero if the file grows again.
+        if let Some(last) = self.blocks.get_mut(block) {
+            Arc::make_mut(last)[start..].fill(0);
+        }
+        assert!(
+            (self.blocks.len() * BLOCK) as u64 <= len.next_multiple_of(BLOCK as u64),
+            "no block lies beyond the end"
+        );
+    }
+
+    pub(super) fn read(&self, offset: u64, into: &mut [u8]) -> u32 {
+        let there = self.len.saturating_sub(offset).min(into.len() as u64);
+        let count = usize::try_from(there).expect("it is at most the length of a slice");
+        let (mut block, mut start) = place(offset.min(self.len));
+        let mut rest = &mut into[..count];
+        while !rest.is_empty() {
+            let chunk = rest.len().min(BLOCK - start);
+            let (now, later) = rest.split_at_mut(chunk);
+            match self.blocks.get(block) {
+                Some(bytes) => now.copy_from_slice(&bytes[start..start + chunk]),
+                None => now.fill(0),
+            }
+            (block, start, rest) = (block + 1, 0, later);
+        }
+        u32::try_from(count).expect("a transfer is at most 1 MiB")
+    }
+}
+
+/// Files by number; those that are not there are empty.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub(super) struct Files(pub(super) Vec<File>);
+
+impl Files {
+    pub(super) fn get(&self, file: u32) -> Option<&File> {
+        self.0.get(file as usize)
+    }
+
+    pub(super) fn get_mut(&mut self, file: u32) -> &mut File {
+        let place = file as usize;
+        if self.0.len() <= place {
+            self.0.resize_with(place + 1, File::default);
+        }
+        &mut self.0[place]
+    }
+
+    /// Applies an operation; `bytes` is the data of a write.
+    pub(super) fn apply(&mut self, Operation { file, offset, truncates, .. }: Operation, bytes: &[u8]) {
+        let file = self.get_mut(file);
+        if truncates { file.truncate(offset) } else { file.write(offset, bytes) }
+    }
+}

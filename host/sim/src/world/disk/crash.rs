@@ -1,0 +1,55 @@
+//! The content of a disk after a crash.
+
+use super::Disk;
+use super::queue::{Operation, Waiting};
+use raftbox_abi::boundary::SECTOR;
+use raftbox_event::Survivor;
+use raftbox_observe::unsynced::Fate;
+
+impl Disk {
+    /// Recovers from a crash. The surviving sectors of the unsynced operations become durable, in order of issue, and the rest is
+    /// lost. The node then reads only the durable data.
+    pub fn recover(&mut self, survivors: &[Survivor]) {
+        let mut operation = 0;
+        let mut fate = Fate { lost: std::mem::take(&mut self.lost), ..Fate::default() };
+        while let Some(next) = self.operations.pop_front() {
+            let mine = survivors.iter().filter(|survivor| survivor.operation == operation);
+            let (survives, mut saved) = (mine.clone().count() > 0, 0);
+            let Operation { file, offset, truncates, len, .. } = next;
+            if truncates && survives {
+                self.durable.get_mut(file).truncate(offset);
+            } else if !truncates {
+                let bytes = self.waiting.of(next);
+                for survivor in mine {
+                    let (from, to) = sectors(offset, len as u64, survivor.sector, survivor.count);
+                    if from < to {
+                        self.durable.get_mut(file).write(offset + from as u64, &bytes[from..to]);
+                        saved += to - from;
+                    }
+                }
+            }
+            match (survives, saved == len) {
+                (false, _) => fate.lost += 1,
+                (true, true) => fate.saved += 1,
+                (true, false) => fate.torn += 1,
+            }
+            operation += 1;
+        }
+        self.fate = fate;
+        (self.current, self.failed) = (None, false);
+        self.given_up.clear();
+        self.retried.clear();
+        self.syncs.clear();
+        self.waiting = Waiting::default();
+        (self.settled, self.syncs_asked) = (0, 0);
+        self.check();
+    }
+}
+
+/// The part of a write that lies in `count` of its sectors from `sector` on, as a range within its bytes.
+fn sectors(offset: u64, len: u64, sector: u32, count: u32) -> (usize, usize) {
+    let first = offset / SECTOR + u64::from(sector);
+    let within = |sector: u64| (sector * SECTOR).clamp(offset, offset + len) - offset;
+    let index = |offset: u64| usize::try_from(offset).expect("a write is at most 1 MiB");
+    (index(within(first)), index(within(first + u64::from(count))))
+}

@@ -1,0 +1,263 @@
+//! Tests of the disk as a whole.
+
+use super::*;
+use raftbox_event::{NAMES_FILE, Survivor};
+
+#[test]
+fn a_write_whose_sync_failed_is_saved_with_the_next_write_to_its_page() {
+    let mut disk = Disk::default();
+    for (offset, bytes, ok) in [(4094, &b"abcd"[..], false), (4098, b"e", true)] {
+        disk.write(1, offset, bytes);
+        let sync = disk.sync_file(1);
+        disk.synced(sync, ok);
+    }
+    assert_eq!(contents(&mut disk, 1)[4094..], *b"abcde");
+    disk.recover(&[]);
+    assert_eq!(contents(&mut disk, 1)[4094..], *b"\0\0cde");
+}
+
+#[test]
+fn a_retried_write_is_saved_by_the_next_sync_and_not_before() {
+    for (retries, syncs, kept) in [(true, true, &b"abcd"[..]), (true, false, b""), (false, true, b"")] {
+        let mut disk = Disk::default();
+        disk.write(1, 0, b"abcd");
+        let failed = disk.sync_file(1);
+        disk.synced(failed, false);
+        if retries {
+            disk.retry_failed_writes(|_, _| true);
+        }
+        let fails_again = disk.sync_file(1);
+        disk.synced(fails_again, false);
+        let sync = disk.sync_file(if syncs { 1 } else { 2 });
+        disk.synced(sync, true);
+        disk.recover(&[]);
+        assert_eq!(contents(&mut disk, 1), kept);
+    }
+}
+
+#[test]
+fn removed_files_need_no_memory() {
+    let mut disk = Disk::default();
+    disk.write(1, 0, b"kept");
+    for file in 2..100 {
+        disk.write(file, 0, &[7; 10_000]);
+        if file % 2 == 0 {
+            let sync = disk.sync_file(file);
+            disk.synced(sync, true);
+        }
+        disk.drop_unsynced(file);
+        disk.free(|other| other == file);
+        assert!(disk.size() < 100, "{} bytes after file {file}", disk.size());
+    }
+    disk.recover(&[0, 1].map(|operation| Survivor { operation, sector: 0, count: 20 }));
+    assert_eq!((contents(&mut disk, 1), contents(&mut disk, 3)), (b"kept".to_vec(), Vec::new()));
+}
+
+fn contents(disk: &mut Disk, file: u32) -> Vec<u8> {
+    let mut bytes = vec![0xee; 10_000];
+    let read = disk.read(file, 0, &mut bytes);
+    bytes.truncate(read as usize);
+    assert_eq!(u64::from(read), disk.len(file));
+    bytes
+}
+
+#[test]
+fn a_disk_that_lies_keeps_nothing_until_it_is_honest_again() {
+    let mut disk = Disk::default();
+    disk.set_lies(true);
+    disk.write(0, 0, b"lost");
+    disk.sync(1);
+    assert_eq!(disk.synced(0, true), Some(1));
+    assert_eq!(contents(&mut disk, 0), b"lost");
+    disk.recover(&[]);
+    assert_eq!(contents(&mut disk, 0), b"");
+    disk.write(0, 0, b"kept");
+    disk.sync(2);
+    disk.synced(0, true);
+    disk.set_lies(false);
+    disk.sync(3);
+    assert_eq!(disk.synced(1, true), Some(3));
+    disk.recover(&[]);
+    assert_eq!(contents(&mut disk, 0), b"kept");
+}
+
+#[test]
+fn rot_changes_only_durable_bytes_and_reads_see_it() {
+    let mut disk = Disk::default();
+    disk.write(0, 0, b"abc");
+    assert!(!disk.rot(0, 1, 1), "it is not durable yet");
+    disk.sync(1);
+    disk.synced(0, true);
+    disk.write(0, 2, b"d");
+    assert_eq!(contents(&mut disk, 0), b"abd");
+    assert!(disk.rot(0, 1, 1) && !disk.rot(0, 3, 1) && !disk.rot(1, 0, 1));
+    assert_eq!(contents(&mut disk, 0), b"acd");
+    disk.wipe();
+    assert_eq!(contents(&mut disk, 0), b"");
+}
+
+#[test]
+fn a_copy_has_the_durable_data_and_replaces_the_whole_disk() {
+    let mut disk = Disk::default();
+    disk.write(0, 0, b"old");
+    disk.sync(1);
+    disk.synced(0, true);
+    disk.write(0, 0, b"new");
+    let copy = disk.copy();
+    disk.write(1, 0, b"more");
+    disk.sync(2);
+    disk.synced(1, true);
+    disk.replace(copy);
+    assert_eq!((contents(&mut disk, 0), contents(&mut disk, 1)), (b"old".to_vec(), Vec::new()));
+}
+
+#[test]
+fn a_node_reads_its_own_unsynced_writes_and_a_crash_loses_them() {
+    let mut disk = Disk::default();
+    disk.write(0, 0, b"durable");
+    assert_eq!(disk.sync(70), 0);
+    assert_eq!(disk.synced(0, true), Some(70));
+    disk.write(0, 0, b"DOUBT");
+    assert_eq!(contents(&mut disk, 0), b"DOUBTle");
+    disk.recover(&[]);
+    assert_eq!(contents(&mut disk, 0), b"durable");
+}
+
+#[test]
+fn a_node_reads_its_own_writes_even_if_syncs_fail() {
+    use raftbox_event::draw::{Concern, Draw};
+    for seed in 0..200 {
+        let (mut disk, mut plain) = (Disk::default(), Vec::new());
+        let mut answered = 0;
+        for n in 0..60 {
+            let mut draw = Draw::new(seed, Concern::Tie, [n, 0, 0]);
+            let (act, at) = (draw.below(8), draw.below(40));
+            let place = usize::try_from(at).unwrap();
+            match act {
+                0..3 => {
+                    let bytes = n.to_le_bytes();
+                    disk.write(3, at, &bytes);
+                    plain.resize(plain.len().max(place + bytes.len()), 0);
+                    plain[place..place + bytes.len()].copy_from_slice(&bytes);
+                }
+                3 => {
+                    disk.truncate(3, at);
+                    plain.resize(place, 0);
+                }
+                4 => drop(disk.sync(n)),
+                5 => answered += u64::from(disk.synced(answered, draw.below(3) > 0).is_some()),
+                6 => assert_eq!(contents(&mut disk, 3), plain),
+                _ => {}
+            }
+        }
+        assert_eq!(contents(&mut disk, 3), plain);
+    }
+}
+
+#[test]
+fn a_sync_covers_only_what_was_issued_before_it() {
+    let mut disk = Disk::default();
+    disk.write(0, 0, b"a");
+    disk.sync(1);
+    disk.write(0, 1, b"b");
+    disk.synced(0, true);
+    disk.recover(&[]);
+    assert_eq!(contents(&mut disk, 0), b"a");
+}
+
+#[test]
+fn a_sync_of_a_file_covers_it_and_the_names_alone() {
+    let mut disk = Disk::default();
+    for (file, text) in [(3, b"a"), (4, b"b"), (NAMES_FILE, b"n")] {
+        disk.write(file, 0, text);
+    }
+    assert_eq!(disk.sync_file(4), 0);
+    disk.write(4, 1, b"later");
+    disk.write(3, 1, b"c");
+    assert_eq!(disk.synced(0, true), Some(0));
+    assert_eq!(disk.unsynced(), (3, 7));
+    assert_eq!(contents(&mut disk, 3), b"ac");
+    disk.sync_file(3);
+    disk.sync_file(4);
+    disk.synced(1, false);
+    disk.synced(2, true);
+    disk.recover(&[]);
+    assert_eq!(
+        [3, 4, NAMES_FILE].map(|file| contents(&mut disk, file)),
+        [b"".to_vec(), b"blater".to_vec(), b"n".to_vec()]
+    );
+}
+
+#[test]
+fn writes_of_a_failed_sync_never_become_durable() {
+    let mut disk = Disk::default();
+    disk.write(0, 0, b"a");
+    disk.sync(1);
+    disk.synced(0, false);
+    disk.write(0, 1, b"b");
+    disk.sync(2);
+    disk.synced(1, true);
+    assert_eq!(contents(&mut disk, 0), b"ab", "the node still reads what it wrote");
+    disk.recover(&[]);
+    assert_eq!(contents(&mut disk, 0), b"\0b");
+}
+
+#[test]
+fn syncs_are_answered_in_order() {
+    let mut disk = Disk::default();
+    disk.sync(1);
+    disk.sync(2);
+    assert_eq!(disk.synced(1, true), None);
+    assert_eq!(disk.synced(0, true), Some(1));
+    assert_eq!(disk.synced(0, true), None);
+    assert_eq!(disk.synced(1, true), Some(2));
+}
+
+#[test]
+fn a_torn_write_survives_sector_by_sector() {
+    let mut disk = Disk::default();
+    disk.write(0, 500, &[7; 1000]);
+    assert_eq!(sectors_of(500, 1000), 3);
+    disk.recover(&[Survivor { operation: 0, sector: 0, count: 1 }, Survivor { operation: 0, sector: 2, count: 1 }]);
+    let bytes = contents(&mut disk, 0);
+    assert_eq!(bytes.len(), 1500);
+    assert!(bytes[..500].iter().all(|&byte| byte == 0));
+    assert!(bytes[500..512].iter().all(|&byte| byte == 7));
+    assert!(bytes[512..1024].iter().all(|&byte| byte == 0), "the middle sector is lost");
+    assert!(bytes[1024..].iter().all(|&byte| byte == 7));
+}
+
+#[test]
+fn a_truncate_may_be_lost_while_a_later_write_survives() {
+    let mut disk = Disk::default();
+    disk.write(0, 0, b"long old tail");
+    disk.sync(1);
+    disk.synced(0, true);
+    disk.truncate(0, 4);
+    disk.write(0, 4, b"!");
+    assert_eq!(contents(&mut disk, 0), b"long!");
+    let mut other = disk.clone();
+    disk.recover(&[Survivor { operation: 1, sector: 0, count: 1 }]);
+    assert_eq!(contents(&mut disk, 0), b"long!old tail");
+    other.recover(&[Survivor { operation: 0, sector: 0, count: 1 }]);
+    assert_eq!(contents(&mut other, 0), b"long");
+}
+
+#[test]
+fn truncated_bytes_read_as_zero_when_the_file_grows() {
+    let mut disk = Disk::default();
+    disk.write(0, 0, &[1; 5000]);
+    disk.truncate(0, 4100);
+    disk.truncate(0, 4105);
+    assert_eq!(contents(&mut disk, 0)[4095..], [1, 1, 1, 1, 1, 0, 0, 0, 0, 0]);
+}
+
+#[test]
+fn a_fork_does_not_see_later_writes() {
+    let mut disk = Disk::default();
+    disk.write(0, 0, &[1; 5000]);
+    let mut fork = disk.clone();
+    disk.write(0, 4090, &[2; 10]);
+    assert_eq!(contents(&mut fork, 0), [1; 5000]);
+    assert_eq!(contents(&mut disk, 0)[4089..4101], [1, 2, 2, 2, 2, 2, 2, 2, 2, 2, 2, 1]);
+}
