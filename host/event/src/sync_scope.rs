@@ -14,6 +14,51 @@ pub struct SyncScope(u32);
 const ALONE: u32 = 1 << 31;
 /// Its machine keeps only the names that POSIX promises.
 const POSIX: u32 = 1 << 30;
+/// It covers only the [`SyncedBytes`] in the note before it.
+const PART: u32 = 1 << 29;
+/// The kind of that note. Run files store it.
+const BYTES_NOTE: u32 = 0x5359_0001;
+
+/// The bytes of a file that a sync covers. In a note, each write in doubt lies wholly inside or outside of them.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct SyncedBytes {
+    /// The offset of the first byte.
+    pub start: u64,
+    /// The offset after the last byte.
+    pub end: u64,
+}
+
+impl SyncedBytes {
+    /// The whole file.
+    pub const ALL: Self = Self { start: 0, end: u64::MAX };
+
+    /// Returns the kind and the body of its note.
+    #[must_use]
+    pub fn encode(self) -> (u32, Vec<u8>) {
+        (BYTES_NOTE, [self.start, self.end].map(u64::to_le_bytes).concat())
+    }
+
+    /// Returns the bytes in an effect, if it is such a note.
+    #[must_use]
+    #[inline]
+    pub fn of(effect: &Effect<'_>) -> Option<Self> {
+        let Effect::Note { kind: BYTES_NOTE, body, .. } = *effect else { return None };
+        let (start, end) = body.split_first_chunk()?;
+        Some(Self { start: u64::from_le_bytes(*start), end: u64::from_le_bytes(end.try_into().ok()?) })
+    }
+
+    /// Whether a write at this offset of this file stays in doubt after a sync of these bytes.
+    #[must_use]
+    pub fn leaves_out(self, file: u32, offset: u64) -> bool {
+        file != NAMES_FILE && !(self.start..self.end).contains(&offset)
+    }
+
+    /// Describes its note, to follow the name of its machine.
+    #[must_use]
+    pub fn words(self) -> String {
+        format!("limits its next sync to {} bytes at {}", self.end.saturating_sub(self.start), self.start)
+    }
+}
 
 impl SyncScope {
     /// Returns the scope that a number stands for. The number of a file stands for this file and all names.
@@ -35,6 +80,20 @@ impl SyncScope {
         Self(file)
     }
 
+    /// Returns the same scope for a part of the file.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn part(self) -> Self {
+        Self(self.0 | PART)
+    }
+
+    /// Whether the sync leaves some writes to its file in doubt.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn is_part(self) -> bool {
+        self.0 & PART != 0
+    }
+
     /// Returns the effect of a program that starts a sync with this scope.
     #[doc(hidden)]
     #[must_use]
@@ -51,7 +110,7 @@ impl SyncScope {
     /// Returns its file, which is that of the names for a folder.
     #[must_use]
     pub fn file(self) -> u32 {
-        self.0 & !(ALONE | POSIX)
+        self.0 & !(ALONE | POSIX | PART)
     }
 
     /// Whether the sync leaves out names that ext4 might have covered.
@@ -63,6 +122,7 @@ impl SyncScope {
     /// Describes it. `name` names a file.
     #[doc(hidden)]
     pub fn describe(self, name: &dyn Fn(u32) -> String) -> String {
+        let name = |file| if self.is_part() { format!("a part of {}", name(file)) } else { name(file) };
         match (self.file(), self.0 & ALONE == 0) {
             (NAMES_FILE, true) => "all names".into(),
             (NAMES_FILE, false) => "a file or folder without changes".into(),

@@ -37,7 +37,7 @@ use super::signs::sign;
 use raftbox_abi::note::Body;
 use raftbox_event::{
     Cause, DATAGRAM, Decision, Effect, Endpoint, Event, FileName, Input, MessageName, Micros, NodeId, Survivor,
-    one_line,
+    SyncedBytes, one_line,
 };
 use raftbox_observe::Observed;
 use std::collections::BTreeMap;
@@ -250,6 +250,7 @@ impl<D: FnMut(&[u8]) -> Option<String>> Text<D> {
                 Some(scope) => format!("sync {sync}, of {}", scope.describe(&|file| self.file(node, file))),
                 None => format!("sync {sync}"),
             },
+            _ if let Some(bytes) = SyncedBytes::of(effect) => format!("it {}", bytes.words()),
             _ if let Some((node, name)) = FileName::of(effect) => {
                 if let FileName::Found { file, path, .. } | FileName::Given { file, path, .. } = name {
                     self.paths.insert((node, file), path.to_owned());

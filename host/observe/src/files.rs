@@ -314,7 +314,7 @@ impl Machine {
                 self.change(file, observed.at, shrinks).size = len;
             }
             (&Event::Effect(effect @ Effect::SyncFile { sync, .. }), _) if let Some(scope) = effect.sync_scope() => {
-                if let Some(file) = self.files.get_mut(&scope.file()) {
+                if let Some(file) = self.files.get_mut(&scope.file()).filter(|_| !scope.is_part()) {
                     let earlier = file.syncing.take().map(|(_, change, has_failed)| (change, has_failed));
                     let first = earlier.or(file.changed.take().map(|change| (change, false)));
                     file.syncing = first.map(|(change, has_failed)| (sync, change, has_failed));

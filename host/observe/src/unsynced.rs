@@ -6,7 +6,9 @@
 
 use raftbox_abi::boundary::SECTOR;
 use raftbox_event::sorted::Map;
-use raftbox_event::{Cause, Decision, DiskFault, Effect, Event, Input, Survivor, SyncScope, place_of, sectors_of};
+use raftbox_event::{
+    Cause, Decision, DiskFault, Effect, Event, Input, Survivor, SyncScope, SyncedBytes, place_of, sectors_of,
+};
 use std::collections::VecDeque;
 use std::ops::Range;
 
@@ -39,6 +41,16 @@ struct Pending {
     covers: u64,
     /// `None` for all files.
     scope: Option<SyncScope>,
+    bytes: SyncedBytes,
+}
+
+impl Pending {
+    /// Whether an earlier operation is no longer in doubt after the answer.
+    fn settles(&self, operation: &Operation, succeeds: bool) -> bool {
+        let Operation { file, truncates, end, bytes, .. } = *operation;
+        self.scope.is_none_or(|scope| scope.settles(file, truncates, succeeds))
+            && (truncates || !self.bytes.leaves_out(file, end - bytes))
+    }
 }
 
 /// Whether the node runs, and the copy of its disk. These do not move to another node with the disk.
@@ -83,6 +95,8 @@ pub struct Unsynced {
     failed: u64,
     failed_bytes: u64,
     pending: VecDeque<Pending>,
+    /// The bytes that the next sync covers, if a note has limited it.
+    next_bytes: Option<SyncedBytes>,
     files: Map<u32, Durable>,
     /// How often the durable data has changed.
     changes: u64,
@@ -95,6 +109,9 @@ pub struct Unsynced {
 #[cfg_attr(not(target_family = "wasm"), inline(always))]
 pub fn follow<T>(nodes: &mut [T], disk: impl Fn(&mut T) -> &mut Unsynced, event: &Event<'_>) {
     match event {
+        Event::Effect(note @ Effect::Note { .. }) if SyncedBytes::of(note).is_some() => {
+            follow_disks(nodes, disk, event)
+        }
         // The most frequent events, which are not about disks.
         Event::Cause(Cause::Deliver { .. } | Cause::Lose { .. } | Cause::Wake { .. })
         | Event::Effect(Effect::Sent { .. } | Effect::WakeAt { .. } | Effect::Note { .. } | Effect::Received { .. }) => {
@@ -223,6 +240,7 @@ impl Unsynced {
             }
             Effect::Truncate { file, len, .. } => (0, 1, file, len, true),
             Effect::Sync { sync, .. } | Effect::SyncFile { sync, .. } => return self.ask(sync, effect.sync_scope()),
+            Effect::Note { .. } if let Some(bytes) = SyncedBytes::of(effect) => return self.next_bytes = Some(bytes),
             _ => return,
         };
         let durable = self.files.get(&file).map_or(0, |file| file.end);
@@ -232,7 +250,8 @@ impl Unsynced {
     #[inline]
     fn ask(&mut self, number: u64, scope: Option<SyncScope>) {
         let covers = self.settled + self.operations.len() as u64;
-        self.pending.push_back(Pending { number, covers, scope });
+        let bytes = self.next_bytes.take().unwrap_or(SyncedBytes::ALL);
+        self.pending.push_back(Pending { number, covers, scope, bytes });
     }
 
     /// The disk confirms the oldest sync.
@@ -256,10 +275,10 @@ impl Unsynced {
     /// The disk answers the oldest sync.
     #[doc(hidden)]
     pub fn answer(&mut self, succeeds: bool) {
-        let Some(Pending { covers, scope, .. }) = self.pending.pop_front() else { return };
-        if let Some(scope) = scope {
+        let Some(sync @ Pending { covers, .. }) = self.pending.pop_front() else { return };
+        if sync.scope.is_some() {
             if !(succeeds && self.lies) {
-                self.answer_file(scope, covers, succeeds);
+                self.answer_file(&sync, succeeds);
             }
             return;
         }
@@ -276,10 +295,10 @@ impl Unsynced {
     }
 
     /// The disk answers a sync of one file. Operations on other files stay in doubt.
-    fn answer_file(&mut self, scope: SyncScope, covers: u64, succeeds: bool) {
-        let issued = usize::try_from(covers.saturating_sub(self.settled)).unwrap_or(usize::MAX);
+    fn answer_file(&mut self, sync: &Pending, succeeds: bool) {
+        let issued = usize::try_from(sync.covers.saturating_sub(self.settled)).unwrap_or(usize::MAX);
         for (place, operation) in std::mem::take(&mut self.operations).into_iter().enumerate() {
-            if place < issued && scope.settles(operation.file, operation.truncates, succeeds) {
+            if place < issued && sync.settles(&operation, succeeds) {
                 self.settle(operation, succeeds);
             } else {
                 self.operations.push_back(operation);
@@ -339,10 +358,9 @@ impl Unsynced {
     /// The writes that are lost if the oldest pending sync fails, as a clause that begins with `; `. Empty if there are none.
     #[must_use]
     pub fn failing(&self) -> String {
-        let Some(Pending { covers, scope, .. }) = self.pending.front() else { return String::new() };
+        let Some(sync @ Pending { covers, .. }) = self.pending.front() else { return String::new() };
         let issued = usize::try_from(covers.saturating_sub(self.settled)).unwrap_or(usize::MAX);
-        let is_lost = |one: &&Operation| scope.is_none_or(|scope| scope.settles(one.file, one.truncates, false));
-        let lost = self.operations.iter().take(issued).filter(is_lost);
+        let lost = self.operations.iter().take(issued).filter(|operation| sync.settles(operation, false));
         let bytes: u64 = lost.clone().map(|operation| operation.bytes).sum();
         match lost.count() {
             0 => String::new(),

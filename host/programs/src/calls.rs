@@ -214,7 +214,7 @@ fn define_waiting(linker: &mut Linker<Process>, in_cluster: bool) -> wasmtime::R
                 None => files::fd_write(process, &mut memory, fd, at, count, out),
             };
             process.refresh(&mut memory);
-            let number = written.and_then(|()| files::sync_write(process, &mut memory, fd));
+            let number = written.and_then(|()| files::sync_write(process, &mut memory, fd, None, out));
             let answer = answered(&mut caller, number).await?;
             finish(answer, caller.data_mut())
         })
@@ -226,7 +226,7 @@ fn define_waiting(linker: &mut Linker<Process>, in_cluster: bool) -> wasmtime::R
             let (mut memory, process) = parts(&mut caller);
             let written = files::fd_pwrite(process, &mut memory, fd, buffers, count, at, out);
             process.refresh(&mut memory);
-            let number = written.and_then(|()| files::sync_write(process, &mut memory, fd));
+            let number = written.and_then(|()| files::sync_write(process, &mut memory, fd, Some(at), out));
             let answer = answered(&mut caller, number).await?;
             finish(answer, caller.data_mut())
         })

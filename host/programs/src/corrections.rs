@@ -60,7 +60,8 @@ pub(crate) enum Addition {
     /// A sync of a new file can leave its name unsynced, whatever its rights are.
     UnsyncedRights,
     /// Files keep their times across a restart, holes take no room, each descriptor learns of a failed sync, a mapped page is saved after
-    /// one, `pwrite` obeys `O_APPEND`, and `flock` gives up its old lock. Files have times of access, paths a limit, and the machine more folders. Saved runs keep the wrong results, so that they repeat.
+    /// one, a sync of a range leaves the rest unsynced, `pwrite` obeys `O_APPEND`, and `flock` gives up its old lock. Files have times of access,
+    /// paths a limit, and the machine more folders. Saved runs keep the wrong results, so that they repeat.
     LinuxFiles,
 }
 

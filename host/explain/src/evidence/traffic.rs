@@ -3,7 +3,7 @@
 use crate::view::EventRef;
 use raftbox_check::programs::is_entry;
 use raftbox_event::datagram::{Packet, Purpose};
-use raftbox_event::{Cause, Effect, Event, MessageName, NAMES_FILE, NodeId, SERVERS_MAX};
+use raftbox_event::{Cause, Effect, Event, MessageName, NAMES_FILE, NodeId, SERVERS_MAX, SyncedBytes};
 use raftbox_observe::Observed;
 use raftbox_observe::files::Files;
 use serde_json::Value;
@@ -54,6 +54,7 @@ struct Invoke {
 pub(crate) struct Write {
     event: u64,
     node: NodeId,
+    offset: u64,
     pub(crate) path: String,
     /// The events in which that sync began and succeeded.
     pub(crate) sync_began: Option<u64>,
@@ -83,6 +84,8 @@ pub(crate) struct Traffic {
     /// The writes to each file that no sync covers yet, and those of each pending sync.
     unsynced: BTreeMap<(NodeId, u32), Vec<usize>>,
     syncing: BTreeMap<(NodeId, u64), Vec<usize>>,
+    /// The bytes that the next sync covers, if a note has limited it.
+    next_bytes: Option<SyncedBytes>,
 }
 
 impl Traffic {
@@ -110,16 +113,25 @@ impl Traffic {
             }
             Event::Effect(Effect::Sent { message, bytes, .. }) => self.send(message, bytes, moment),
             Event::Effect(Effect::Printed { node, line }) => self.print(node, &String::from_utf8_lossy(line), moment),
-            Event::Effect(Effect::Write { node, file, .. }) if file != NAMES_FILE => {
+            Event::Effect(Effect::Write { node, file, offset, .. }) if file != NAMES_FILE => {
                 self.unsynced.entry((node, file)).or_default().push(self.writes.len());
-                self.writes.push(Write { event, node, path: files.name(node, file), sync_began: None, synced: None });
+                self.writes.push(Write {
+                    event,
+                    node,
+                    offset,
+                    path: files.name(node, file),
+                    sync_began: None,
+                    synced: None,
+                });
             }
             Event::Effect(effect @ Effect::SyncFile { node, sync, .. }) if let Some(scope) = effect.sync_scope() => {
-                let covered = self.unsynced.remove(&(node, scope.file())).unwrap_or_default();
+                let (file, bytes) = (scope.file(), self.next_bytes.take().unwrap_or(SyncedBytes::ALL));
+                let is_covered = |write: &mut usize| !bytes.leaves_out(file, self.writes[*write].offset);
+                let covered = Vec::from_iter(self.unsynced.entry((node, file)).or_default().extract_if(.., is_covered));
                 covered.iter().for_each(|write| self.writes[*write].sync_began = Some(event));
                 self.syncing.insert((node, sync), covered);
             }
-            Event::Effect(_) => {}
+            Event::Effect(effect) => self.next_bytes = SyncedBytes::of(&effect),
         }
     }
 

@@ -14,6 +14,7 @@ use raftbox_abi::client::Attempt;
 use raftbox_abi::note::{Body, PropertyKind, Role};
 use raftbox_event::{
     Cause, DATAGRAM, Decision, Effect, Endpoint, Event, FileName, Input, MessageName, Micros, NodeId, Survivor,
+    SyncedBytes,
 };
 
 /// An event and its surroundings.
@@ -235,6 +236,7 @@ impl Scene<'_> {
                 let writes = if count == 1 { "write" } else { "writes" };
                 format!("{who} syncs its last {count} {writes}, {bytes} bytes (sync {sync})")
             }
+            _ if let Some(bytes) = SyncedBytes::of(effect) => format!("{who} {}", bytes.words()),
             _ if let Some((_, name)) = FileName::of(effect) => format!("{who} {}", name.words()),
             Effect::Note { node, kind, body } => match self.seen.observed.note {
                 Some(note) => self.note(node, &note.body),

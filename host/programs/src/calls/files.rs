@@ -7,6 +7,7 @@ use crate::files::mappings::Part;
 use crate::files::{Content, Descriptor, Device, InodeId, Open, Syncer};
 use crate::memory::{Buffer, Memory};
 use crate::process::Process;
+use raftbox_event::SyncedBytes;
 
 /// The types of files in WASI.
 mod file_type {
@@ -110,15 +111,30 @@ pub(super) fn fd_renumber(process: &mut Process, _: &mut Memory<'_>, from: u32, 
 /// Begins to make a file durable. Returns the number of the answer, or `None` if it is done.
 pub(super) fn sync(process: &mut Process, memory: &mut Memory<'_>, fd: u32) -> Answer<Option<u64>> {
     let Open { inode, opening, .. } = *process.descriptors.open(fd)?;
-    process.write_back(memory, Part::File(inode, 0, u64::MAX))?;
-    process.kernel.sync(Syncer { inode, opening })
+    process.sync(memory, Syncer { inode, opening, bytes: SyncedBytes::ALL })
 }
 
-/// Does the same after a write to a file that was opened with `O_SYNC`.
-pub(super) fn sync_write(process: &mut Process, memory: &mut Memory<'_>, fd: u32) -> Answer<Option<u64>> {
+/// Does the same after a write to a file that was opened with `O_SYNC`, for its bytes. `at` is the offset of `pwrite`, and `out` has the count.
+pub(super) fn sync_write(
+    process: &mut Process,
+    memory: &mut Memory<'_>,
+    fd: u32,
+    at: Option<u64>,
+    out: u32,
+) -> Answer<Option<u64>> {
     let waits = process.kernel.machine.as_ref().is_some_and(|machine| machine.has_synchronous_writes());
     match process.descriptors.get(fd)? {
-        Descriptor::Open(open) if waits && open.is_synchronous() => sync(process, memory, fd),
+        Descriptor::Open(open) if waits && open.is_synchronous() => {
+            let (inode, opening) = (open.inode, open.opening);
+            let count = u64::from(u32::from_le_bytes(memory.read(out, 4)?.try_into().unwrap_or_default()));
+            let end = match at {
+                _ if open.appends() => process.kernel.files.size(inode),
+                Some(at) => at.saturating_add(count),
+                None => open.at(),
+            };
+            process
+                .sync(memory, Syncer { inode, opening, bytes: SyncedBytes { start: end.saturating_sub(count), end } })
+        }
         _ => Ok(None),
     }
 }

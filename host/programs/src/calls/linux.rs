@@ -113,9 +113,8 @@ fn define_for_table(linker: &mut Linker<Process>) -> wasmtime::Result<()> {
             find_inode(process, number).and_then(|inode| watcher(process, fd).and_then(|end| process.kernel.files.watches.add(&end, inode, mask)));
         finish remove_watch(fd: u32, number: u32) => watcher(process, fd).and_then(|end| process.kernel.files.watches.remove(&end, number));
     );
-    linker.func_wrap(RAFTBOX, "room", |caller: Caller<'_>, is_free: u32| {
-        let room = caller.data().kernel.machine.as_ref().and_then(|machine| machine.room());
-        room.map_or(DISK, |room| room[usize::from(is_free != 0)])
+    linker.func_wrap(RAFTBOX, "room", |mut caller: Caller<'_>, is_free: u32| {
+        caller.data_mut().kernel.room().map_or(DISK, |room| room[usize::from(is_free != 0)])
     })?;
     // Programs that 0.1.3 has built call this one.
     linker.func_wrap(RAFTBOX, "is_ready", |mut caller: Caller<'_>, fd: u32, writes: u32| {

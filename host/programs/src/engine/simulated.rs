@@ -9,6 +9,7 @@ use crate::clock::{Clock, START, Skew};
 use crate::corrections::Addition;
 use crate::ending::Ending;
 use crate::errno::{Answer, Errno, Stop};
+use crate::files::mappings::Mapping;
 use crate::files::{Files, InodeId, NameChange, Syncer};
 use crate::kernel::Kernel;
 use crate::kernel::machine::Machine;
@@ -278,8 +279,14 @@ impl Machine for Simulated {
         storage.write_page(turn, files, inode, at, bytes)
     }
 
-    fn room(&self) -> Option<[u64; 2]> {
-        Some(self.storage.room())
+    fn may_be_dirty(&mut self, files: &Files, part: &Mapping) {
+        let (storage, turn) = self.storage();
+        storage.may_be_dirty(turn, files, part);
+    }
+
+    fn room(&mut self, files: &mut Files) -> Option<[u64; 2]> {
+        let (storage, turn) = self.storage();
+        Some(storage.room(turn, files))
     }
 
     fn resize(&mut self, files: &mut Files, inode: InodeId, len: u64) -> Answer {

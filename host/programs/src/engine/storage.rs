@@ -11,7 +11,7 @@ use super::sync_errors::SyncErrors;
 use crate::clock::START;
 use crate::corrections::{Addition, Version};
 use crate::errno::{Answer, Errno};
-use crate::files::mappings::small;
+use crate::files::mappings::{Mapping, small};
 use crate::files::{Content, Files, Freed, InodeId, Journal, NameChange, ROOT, Syncer};
 use raftbox_event::{FileName, NAMES_FILE, SyncScope};
 use raftbox_scenario::{DiskRules, NameRule};
@@ -30,8 +30,8 @@ pub(crate) struct Storage {
     changes: u64,
     /// The last change that a sync of each file or folder must cover.
     changed: BTreeMap<InodeId, u64>,
-    /// The files and folders whose creation is not durable, each with that change.
-    created: BTreeMap<InodeId, u64>,
+    /// The files and folders whose creation is not durable, each with that change, and with the lines of the journal that set its rights.
+    created: BTreeMap<InodeId, (u64, Vec<u64>)>,
     /// The last change that every sync must cover, because its place is unknown.
     anywhere: u64,
     /// The last change that is durable.
@@ -56,7 +56,9 @@ impl Storage {
         if !rules.stale_cache {
             turn.retry_failed_writes(&|_, _| true);
         }
-        let journal = Journal::read(turn.boot(), &turn.read_file(NAMES_FILE), files, START);
+        turn.save_whole_pages(version.has(Addition::LinuxFiles));
+        let journal = Journal::read(turn.boot(), &turn.read_file(NAMES_FILE), &turn.metadata().rights, files, START);
+        turn.metadata().rights.split_off(&journal.next_line());
         // An earlier program on this machine can have left changes that are not durable.
         let (changes, last) = (u64::from(turn.has_unsynced()), journal.last_file());
         let removed: BTreeMap<u32, u64> = files.take_freed().into_iter().map(|freed| (freed.file, changes)).collect();
@@ -105,12 +107,16 @@ impl Storage {
     }
 
     /// Notes a change of the names or the rights of a file or folder, if a sync of it must cover that.
-    fn change_named(&mut self, inode: InodeId, change: &NameChange) {
+    fn change_named(&mut self, turn: &mut Turn, inode: InodeId, change: &NameChange) {
         if matches!(change, NameChange::File(..) | NameChange::Folder(_)) && self.version.has(Addition::UnsyncedRights)
         {
-            self.created.insert(inode, self.changes);
+            self.created.insert(inode, (self.changes, vec![self.journal.next_line()]));
         }
-        // A crash can take a new file away together with its rights.
+        // A crash can take a new file away together with its rights, but cannot leave it without them.
+        if let (NameChange::Mode(_, mode), Some((_, lines))) = (change, self.created.get_mut(&inode)) {
+            turn.metadata().rights.extend(lines.iter().map(|line| (*line, *mode)));
+            lines.push(self.journal.next_line());
+        }
         let has_new_rights = matches!(change, NameChange::Mode(..)) && !self.created.contains_key(&inode);
         if has_new_rights || self.rules.names == NameRule::Ext4 {
             self.change(inode);
@@ -186,7 +192,10 @@ impl Storage {
         let time = files.inode(inode).modified;
         match files.disk_file(inode) {
             _ if !self.version.has(Addition::LinuxFiles) => {}
-            Some(file) => turn.metadata().files.entry(file).or_default().modified = Some(time),
+            Some(file) => {
+                let about = turn.metadata().files.entry(file).or_default();
+                (about.modified, about.size) = (Some(time), Some(files.size(inode)));
+            }
             None if files.is_folder(inode) => _ = turn.metadata().folders.insert(files.path_of_folder(inode), time),
             None => {}
         }
@@ -202,7 +211,7 @@ impl Storage {
         bytes: &[u8],
     ) -> Answer<usize> {
         let file = self.prepare(turn, files, inode, at.saturating_add(bytes.len() as u64))?;
-        let (size, [_, free], own) = (files.size(inode), self.room(), holes(turn, file));
+        let (size, free, own) = (files.size(inode), self.free_room(), holes(turn, file));
         let bytes = match longest(bytes.len(), |len| self.cost(own, size, &(at..at + len as u64)) <= free) {
             0 if !bytes.is_empty() => return Err(Errno::NoSpace.into()),
             len => &bytes[..len],
@@ -237,9 +246,23 @@ impl Storage {
         Ok(turn.write_part(file, at, bytes)?)
     }
 
+    /// A store of the same value makes a page dirty again, and nothing shows it. So the next sync saves these pages also after a failed one.
+    pub(crate) fn may_be_dirty(&self, turn: &mut Turn, files: &Files, part: &Mapping) {
+        if let Some(file) = files.disk_file(part.inode).filter(|_| self.version.has(Addition::LinuxFiles)) {
+            turn.retry_failed_writes(&|other, at| other == file && part.bytes().contains(&small(at)));
+        }
+    }
+
     /// Returns the bytes of the disk, and those that are free.
-    pub(crate) fn room(&self) -> [u64; 2] {
-        [self.rules.size, self.rules.size.saturating_sub(self.used)]
+    pub(crate) fn room(&mut self, turn: &mut Turn, files: &mut Files) -> [u64; 2] {
+        if self.version.has(Addition::LinuxFiles) {
+            self.free(turn, files);
+        }
+        [self.rules.size, self.free_room()]
+    }
+
+    fn free_room(&self) -> u64 {
+        self.rules.size.saturating_sub(self.used)
     }
 
     /// Sets the length of a file. New bytes are a hole.
@@ -264,7 +287,7 @@ impl Storage {
             return Ok(());
         }
         let file = self.prepare(turn, files, inode, bytes.end)?;
-        if self.cost(holes(turn, file), size, bytes) > self.room()[1] {
+        if self.cost(holes(turn, file), size, bytes) > self.free_room() {
             return Err(Errno::NoSpace.into());
         }
         if bytes.end > size {
@@ -289,7 +312,7 @@ impl Storage {
                 Ok(place) => {
                     self.change(place.folder);
                     place.inode.into_iter().chain([place.folder]).for_each(|inode| self.keep_time(turn, files, inode));
-                    place.inode.into_iter().for_each(|inode| self.change_named(inode, &change));
+                    place.inode.into_iter().for_each(|inode| self.change_named(turn, inode, &change));
                 }
                 // The program has no right to search the path.
                 Err(_) => (self.changes, self.anywhere) = (self.changes + 1, self.changes + 1),
@@ -304,27 +327,23 @@ impl Storage {
 
     /// Begins to make a file or a folder durable. Returns the number of the answer.
     pub(crate) fn sync(&mut self, turn: &mut Turn, files: &mut Files, syncer: Syncer) -> Answer<u64> {
-        let number = self.sync_inode(turn, files, syncer.inode)?;
-        if let Some(file) = files.disk_file(syncer.inode).filter(|_| self.version.has(Addition::LinuxFiles)) {
+        let number = self.sync_inode(turn, files, syncer)?;
+        if files.disk_file(syncer.inode).is_some() && self.version.has(Addition::LinuxFiles) {
             self.errors.begin(number, syncer, files.openings);
-            // A store of the same value makes a page dirty again, and nothing shows it. So each such page may be dirty.
-            for mapping in files.mappings.of(syncer.inode).filter(|mapping| mapping.writes && mapping.is_shared) {
-                turn.retry_failed_writes(&|other, at| other == file && mapping.bytes().contains(&small(at)));
-            }
         }
         Ok(number)
     }
 
-    fn sync_inode(&mut self, turn: &mut Turn, files: &mut Files, inode: InodeId) -> Answer<u64> {
+    fn sync_inode(&mut self, turn: &mut Turn, files: &mut Files, Syncer { inode, bytes, .. }: Syncer) -> Answer<u64> {
         self.free(turn, files);
         let (file, is_posix) = (files.disk_file(inode).unwrap_or(NAMES_FILE), self.rules.names == NameRule::Posix);
         let is_folder = matches!(files.inode(inode).content, Content::Folder { .. });
         let last = self.changed.get(&inode).map_or(self.anywhere, |last| self.anywhere.max(*last));
         assert!(last.max(self.durable) <= self.changes, "only recorded changes are synced");
         if last <= self.durable && (is_posix || !is_folder) && self.version.has(Addition::UnsyncedNames) {
-            return Ok(turn.sync_file(SyncScope::alone(file, is_posix))?);
+            return Ok(turn.sync_file(SyncScope::alone(file, is_posix), bytes)?);
         }
-        let number = turn.sync_file(SyncScope::with_names(file))?;
+        let number = turn.sync_file(SyncScope::with_names(file), bytes)?;
         let earlier = self.covering.insert(number, self.changes);
         assert_eq!(earlier, None, "each sync has its own number");
         Ok(number)
@@ -342,7 +361,7 @@ impl Storage {
         self.durable = last;
         assert!(self.covering.range(..number).next().is_none(), "a disk answers each sync");
         self.changed.retain(|_, change| *change > last);
-        self.created.retain(|_, change| *change > last);
+        self.created.retain(|_, (change, _)| *change > last);
         let gone: BTreeSet<u32> =
             self.removed.extract_if(.., |_, change| *change <= last).map(|(file, _)| file).collect();
         if !gone.is_empty() {

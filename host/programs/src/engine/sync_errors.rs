@@ -24,7 +24,7 @@ impl SyncErrors {
 
     /// Takes the answer of the disk. Returns whether the call succeeds.
     pub(super) fn end(&mut self, number: u64, succeeds: bool) -> bool {
-        let Some((Syncer { inode, opening }, newest)) = self.pending.remove(&number) else { return succeeds };
+        let Some((Syncer { inode, opening, .. }, newest)) = self.pending.remove(&number) else { return succeeds };
         if !succeeds {
             self.failures.insert(inode, Failure { newest, reported: BTreeSet::new() });
         }
@@ -50,7 +50,7 @@ mod tests {
             (1, 2, 4, true, true),
         ];
         for (number, (inode, opening, newest, of_disk, of_call)) in (0..).zip(syncs) {
-            errors.begin(number, Syncer { inode, opening }, newest);
+            errors.begin(number, Syncer { inode, opening, bytes: raftbox_event::SyncedBytes::ALL }, newest);
             assert_eq!(errors.end(number, of_disk), of_call, "sync {number}");
         }
     }

@@ -5,6 +5,7 @@ use crate::errno::{Answer, Errno};
 use crate::files::pipes::PipeEnd;
 use crate::memory::Buffer;
 use crate::net::tcp::SocketId;
+use raftbox_event::SyncedBytes;
 use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU16, AtomicU64, Ordering::Relaxed};
@@ -26,11 +27,12 @@ pub(crate) struct Open {
     pub(crate) names: Vec<(String, InodeId)>,
 }
 
-/// The file and the [opening](Open::opening) through which a program asks for a sync.
+/// The file and the [opening](Open::opening) through which a program asks for a sync of some bytes.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Syncer {
     pub(crate) inode: InodeId,
     pub(crate) opening: u64,
+    pub(crate) bytes: SyncedBytes,
 }
 
 impl Open {

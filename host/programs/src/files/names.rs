@@ -6,6 +6,7 @@
 use super::{Content, Files, Freed, InodeId, Place, ROOT};
 use crate::errno::{Answer, Errno};
 use serde::{Deserialize, Serialize};
+use std::collections::BTreeMap;
 
 /// A change of names, with absolute paths.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -60,9 +61,9 @@ pub(crate) struct Journal {
 }
 
 impl Journal {
-    /// Reads the file after a boot, and applies its changes to the files of the program.
-    pub(crate) fn read(boot: u32, bytes: &[u8], files: &mut Files, now: u64) -> Self {
-        let mut journal = Self { boot, ..Self::default() };
+    /// Reads the file after a boot, and applies its changes to the files of the program. `rights` replace those after some lines.
+    pub(crate) fn read(boot: u32, bytes: &[u8], rights: &BTreeMap<u64, u16>, files: &mut Files, now: u64) -> Self {
+        let (mut journal, mut replaced) = (Self { boot, ..Self::default() }, BTreeMap::new());
         let (mut last, mut rest) = (0, bytes);
         while let Some(end) = memchr::memchr(b'\n', rest) {
             let Ok((written, number, change)) = serde_json::from_slice::<Line>(&rest[..end]) else { break };
@@ -74,11 +75,24 @@ impl Journal {
             }
             // A change that was possible once is possible again, in the same order.
             let _ = files.rename_again(&change, now);
+            if let NameChange::Mode(path, _) | NameChange::File(path, _) | NameChange::Folder(path) = &change
+                && (rights.contains_key(&number) || matches!(change, NameChange::Mode(..)))
+                && let Ok(Place { inode: Some(inode), .. }) = files.find(ROOT, path, false)
+            {
+                replaced.insert(inode, rights.get(&number));
+            }
             (last, rest) = (written, &rest[end + 1..]);
             journal.lines += 1;
             journal.end += end as u64 + 1;
         }
+        // Later lines may have needed the earlier rights of a folder.
+        replaced.into_iter().for_each(|(inode, mode)| mode.into_iter().for_each(|mode| files.set_mode(inode, *mode)));
         journal
+    }
+
+    /// Returns the number of the next line.
+    pub(crate) fn next_line(&self) -> u64 {
+        self.lines
     }
 
     /// Returns the place and the bytes of the line for a change.
@@ -267,7 +281,7 @@ mod tests {
             // The next line is torn.
             bytes.extend(lines.get(count).map_or(&b""[..], |line| &line[..line.len() / 2]));
             let mut files = Files::new(Disk::default(), 0);
-            let journal = Journal::read(2, &bytes, &mut files, 5);
+            let journal = Journal::read(2, &bytes, &BTreeMap::new(), &mut files, 5);
             assert_eq!(names(&mut files), expected);
             assert_eq!((journal.lines, journal.end), (count as u64, lines[..count].concat().len() as u64));
             assert_eq!(files.on_disk().len(), usize::from(count > 1));
@@ -283,14 +297,14 @@ mod tests {
         let lost = lines[0].len();
         bytes[lost..lost + lines[1].len()].fill(0);
         let mut files = Files::new(Disk::default(), 0);
-        let mut journal = Journal::read(2, &bytes, &mut files, 5);
+        let mut journal = Journal::read(2, &bytes, &BTreeMap::new(), &mut files, 5);
         assert_eq!(names(&mut files), ["/data"]);
         // The new line fits exactly into the gap.
         let (at, line) = journal.line(&NameChange::File("/data/old".into(), 1));
         assert_eq!((at, line.len()), (lost as u64, lines[1].len()));
         bytes[lost..lost + line.len()].copy_from_slice(&line);
         let mut files = Files::new(Disk::default(), 0);
-        Journal::read(3, &bytes, &mut files, 5);
+        Journal::read(3, &bytes, &BTreeMap::new(), &mut files, 5);
         assert_eq!(names(&mut files), ["/data"]);
         assert!(files.find(ROOT, "/data/old", false).unwrap().inode.is_some());
     }

@@ -2,6 +2,7 @@
 
 use super::Kernel;
 use crate::errno::Answer;
+use crate::files::mappings::Mapping;
 use crate::files::{InodeId, NameChange, Place, Syncer, event};
 use std::ops::Range;
 
@@ -30,6 +31,16 @@ impl Kernel {
         self.files.write_page(inode, at, bytes, self.date())?;
         self.touch(inode, self.date());
         Ok(())
+    }
+
+    /// The program may have stored to a part of a mapping, even if no byte has changed.
+    pub(crate) fn may_be_dirty(&mut self, part: &Mapping) {
+        self.machine.iter_mut().for_each(|machine| machine.may_be_dirty(&self.files, part));
+    }
+
+    /// Returns the bytes of the machine's disk, and those that are free.
+    pub(crate) fn room(&mut self) -> Option<[u64; 2]> {
+        self.machine.as_mut()?.room(&mut self.files)
     }
 
     /// Sets the length of a file, also on the disk of the machine.

@@ -7,6 +7,7 @@
 
 use crate::clock::Clock;
 use crate::errno::Answer;
+use crate::files::mappings::Mapping;
 use crate::files::{Files, InodeId, NameChange, Syncer};
 use crate::net::Network;
 use raftbox_event::Signal;
@@ -34,8 +35,10 @@ pub(crate) trait Machine: Any + Send {
     fn write_page(&mut self, _files: &mut Files, _node: InodeId, _at: u64, _bytes: &[u8]) -> Answer {
         Ok(())
     }
+    /// The program may have stored to a part of a mapping, even if no byte has changed.
+    fn may_be_dirty(&mut self, _files: &Files, _part: &Mapping) {}
     /// Returns the bytes of the disk, and those that are free.
-    fn room(&self) -> Option<[u64; 2]> {
+    fn room(&mut self, _files: &mut Files) -> Option<[u64; 2]> {
         None
     }
     /// Sets the length of a file, before it changes in memory.

@@ -8,11 +8,14 @@
 mod touched;
 
 use super::Process;
+use crate::corrections::Addition;
 use crate::ending::Ending;
 use crate::errno::{Answer, Errno, Stop};
 use crate::files::mappings::{Mapping, Part, small};
 use crate::files::{Content, Syncer};
 use crate::memory::{Buffer, Memory};
+use raftbox_event::SyncedBytes;
+use std::ops::Range;
 use touched::{PAGE, pages};
 
 /// The arguments of `mmap`.
@@ -66,6 +69,7 @@ impl Process {
                 continue;
             }
             self.refresh(memory);
+            self.kernel.may_be_dirty(&mapping);
             let len = small(self.kernel.files.size(mapping.inode))
                 .saturating_sub(mapping.offset)
                 .min(mapping.addresses.len());
@@ -176,7 +180,28 @@ impl Process {
     /// Begins to make a part of the memory durable, which belongs to one file. Returns the number of the answer, if there is one to wait for.
     pub(crate) fn sync_mapped(&mut self, memory: &mut Memory<'_>, buffer: Buffer) -> Answer<Option<u64>> {
         self.write_back(memory, buffer.into())?;
-        let shared = self.mapped(buffer.into()).into_iter().find(|mapping| mapping.is_shared);
-        shared.map_or(Ok(None), |Mapping { inode, opening, .. }| self.kernel.sync(Syncer { inode, opening }))
+        let shared = Vec::from_iter(self.mapped(buffer.into()).into_iter().filter(|mapping| mapping.is_shared));
+        let Some(&Mapping { inode, opening, .. }) = shared.first() else { return Ok(None) };
+        let hull = |all: SyncedBytes, one: Range<usize>| SyncedBytes {
+            start: all.start.min(one.start as u64),
+            end: all.end.max(one.end as u64),
+        };
+        let bytes = shared.iter().map(Mapping::bytes).fold(SyncedBytes { start: u64::MAX, end: 0 }, hull);
+        if self.kernel.has(Addition::LinuxFiles) {
+            self.sync(memory, Syncer { inode, opening, bytes })
+        } else {
+            self.kernel.sync(Syncer { inode, opening, bytes: SyncedBytes::ALL })
+        }
+    }
+
+    /// Begins to make some pages of a file durable, with the stores of all their mappings. Returns the same as [`Self::sync_mapped`].
+    pub(crate) fn sync(&mut self, memory: &mut Memory<'_>, syncer: Syncer) -> Answer<Option<u64>> {
+        let (SyncedBytes { start, end }, page) = (syncer.bytes, PAGE as u64);
+        let bytes = match end.checked_next_multiple_of(page) {
+            Some(end) if self.kernel.has(Addition::LinuxFiles) => SyncedBytes { start: start / page * page, end },
+            _ => SyncedBytes::ALL,
+        };
+        self.write_back(memory, Part::File(syncer.inode, bytes.start, bytes.end))?;
+        self.kernel.sync(Syncer { bytes, ..syncer })
     }
 }

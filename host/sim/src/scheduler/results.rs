@@ -3,7 +3,7 @@
 use super::queue::Item;
 use super::{NodeTracker, Scheduler};
 use raftbox_event::draw::{Concern, Draw};
-use raftbox_event::{Cause, Decision, Effect, Event, Input, MessageName, Micros, NodeId};
+use raftbox_event::{Cause, Decision, Effect, Event, Input, MessageName, Micros, NodeId, SyncedBytes};
 use raftbox_observe::{Observed, unsynced};
 use raftbox_scenario::step::{Sync, Target};
 
@@ -13,6 +13,7 @@ impl Scheduler {
     pub fn observe(&mut self, observed: &Observed<'_>) {
         let at = observed.at;
         match *observed.event {
+            Event::Effect(ref note) if SyncedBytes::of(note).is_some() => return self.observe_other(observed),
             Event::Effect(Effect::Note { .. }) | Event::Cause(Cause::Deliver { .. } | Cause::Wake { .. }) => {}
             Event::Effect(Effect::Sent { message, bytes, .. }) => self.schedule_message(at, message, bytes),
             Event::Effect(Effect::WakeAt { node, alarm, at: local }) => self.schedule_alarm(at, node, alarm, local),

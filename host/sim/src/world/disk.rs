@@ -47,6 +47,10 @@ pub struct Disk {
     given_up: Vec<Extent>,
     /// The given-up extents that the next sync of their file saves nevertheless, with the content that they have then.
     retried: Vec<Extent>,
+    /// Whether a sync saves the whole page of a write with its current content. Earlier machines let an older truncation cut `given_up`.
+    pub(super) saves_whole_pages: bool,
+    /// Whether a write of a program has landed elsewhere since the last crash. Events do not have its place, so no sync is partial then.
+    pub(super) has_misdirected: bool,
     fate: Fate,
     #[cfg(any(test, feature = "wasmtime"))]
     pub(super) metadata: super::metadata::Metadata,

@@ -1,4 +1,4 @@
-//! The times and the holes of a program's files. They are durable at once, as a journal can make them, so they need no events.
+//! The times, the holes and the first rights of a program's files. They are durable at once, as a journal can make them, so they need no events.
 
 use std::collections::BTreeMap;
 use std::ops::Range;
@@ -41,6 +41,8 @@ impl Holes {
 pub struct About {
     /// The time of its last change, in nanoseconds.
     pub modified: Option<u64>,
+    /// The size that it had then, in bytes.
+    pub size: Option<u64>,
     /// Its holes.
     pub holes: Holes,
 }
@@ -52,6 +54,9 @@ pub struct Metadata {
     pub files: BTreeMap<u32, About>,
     /// The time of the last change of each folder, by its path.
     pub folders: BTreeMap<String, u64>,
+    /// The rights that a file or folder has after a line of the journal of names, by the number of that line. They come from a later
+    /// line, which a crash can lose.
+    pub rights: BTreeMap<u64, u16>,
 }
 
 #[cfg(test)]

@@ -7,7 +7,7 @@ use super::turn::Turn;
 use crate::engine::{Host as _, Stop};
 use raftbox_abi::boundary::status;
 use raftbox_event::{
-    Connection, DATAGRAM, Decision, Effect, Endpoint, FileName, NAMES_FILE, NodeId, SERVERS_MAX, SyncScope,
+    Connection, DATAGRAM, Decision, Effect, Endpoint, FileName, NAMES_FILE, NodeId, SERVERS_MAX, SyncScope, SyncedBytes,
 };
 
 const ZEROS: [u8; 4096] = [0; 4096];
@@ -43,6 +43,7 @@ impl Turn {
     fn write(&mut self, file: u32, offset: u64, at: u64, bytes: &[u8]) -> Result<(), Stop> {
         let node = self.node();
         self.context().disk.write(file, at, bytes);
+        self.context().disk.has_misdirected |= at != offset;
         let len = u32::try_from(bytes.len()).map_err(|_| Stop::Forbidden("a write has more than 4 GiB".into()))?;
         let hash = raftbox_abi::hash(bytes);
         self.effect(&Effect::Write { node, file, offset, len, hash })
@@ -114,7 +115,12 @@ impl Turn {
         self.context().disk.retry_failed_writes(is_wanted);
     }
 
-    /// Returns the times and the holes on the disk.
+    /// Sets whether a sync saves all of each page that was written, also if the file was truncated before a failed sync.
+    pub fn save_whole_pages(&mut self, saves: bool) {
+        self.context().disk.saves_whole_pages = saves;
+    }
+
+    /// Returns the metadata on the disk.
     pub fn metadata(&mut self) -> &mut super::metadata::Metadata {
         &mut self.context().disk.metadata
     }
@@ -147,9 +153,13 @@ impl Turn {
     }
 
     /// Asks for the durability of some data. Returns the number that the answer has.
-    pub fn sync_file(&mut self, scope: SyncScope) -> Result<u64, Stop> {
-        let node = self.node();
-        let sync = self.context().disk.sync_scope(scope);
+    pub fn sync_file(&mut self, mut scope: SyncScope, bytes: SyncedBytes) -> Result<u64, Stop> {
+        let (node, part) = (self.node(), self.context().disk.part_for(scope.file(), bytes));
+        if let Some((kind, body)) = part.map(SyncedBytes::encode) {
+            self.step.effect(&Effect::Note { node, kind, body: &body });
+            scope = scope.part();
+        }
+        let sync = self.context().disk.sync_scope(scope, part.unwrap_or(SyncedBytes::ALL));
         self.effect(&scope.effect(node, sync))?;
         Ok(sync)
     }

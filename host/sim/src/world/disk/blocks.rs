@@ -48,6 +48,13 @@ impl File {
         );
     }
 
+    /// Returns the blocks that are not zero.
+    #[cfg(any(test, feature = "wasmtime"))]
+    pub(super) fn data(&self) -> impl Iterator<Item = std::ops::Range<u64>> {
+        let blocks = (0..).step_by(BLOCK).zip(&self.blocks);
+        blocks.filter(|(_, block)| ***block != [0; BLOCK]).map(|(start, _)| start..start + BLOCK as u64)
+    }
+
     pub(super) fn read(&self, offset: u64, into: &mut [u8]) -> u32 {
         let there = self.len.saturating_sub(offset).min(into.len() as u64);
         let count = usize::try_from(there).expect("it is at most the length of a slice");

@@ -36,13 +36,27 @@ impl Disk {
             operation += 1;
         }
         self.fate = fate;
-        (self.current, self.failed) = (None, false);
+        (self.current, self.failed, self.has_misdirected) = (None, false, false);
+        #[cfg(any(test, feature = "wasmtime"))]
+        self.find_holes();
         self.given_up.clear();
         self.retried.clear();
         self.syncs.clear();
         self.waiting = Waiting::default();
         (self.settled, self.syncs_asked) = (0, 0);
         self.check();
+    }
+
+    /// Fits the holes to the files that a crash has left. A lost truncation brings back both data and holes.
+    #[cfg(any(test, feature = "wasmtime"))]
+    fn find_holes(&mut self) {
+        for (number, about) in &mut self.metadata.files {
+            let Some((file, size)) = self.durable.get(*number).zip(about.size) else { continue };
+            about.holes.remove(&(size..u64::MAX));
+            about.holes.push(size..file.len);
+            about.size = Some(file.len);
+            file.data().for_each(|block| about.holes.remove(&block));
+        }
     }
 }
 

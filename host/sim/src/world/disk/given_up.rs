@@ -31,7 +31,7 @@ impl Disk {
                 self.given_up.push(Extent { file, at, bytes: part.to_vec() });
                 at += part.len() as u64;
             }
-        } else if truncates {
+        } else if truncates && !self.saves_whole_pages {
             for Extent { at, bytes, .. } in self.given_up.iter_mut().filter(|extent| extent.file == file) {
                 bytes.truncate(usize::try_from(offset.saturating_sub(*at)).unwrap_or(usize::MAX));
             }
@@ -39,6 +39,9 @@ impl Disk {
             let pages = offset / page..(offset + len as u64).div_ceil(page);
             let parts =
                 self.given_up.extract_if(.., |extent| extent.file == file && pages.contains(&(extent.at / page)));
+            if self.saves_whole_pages {
+                return self.retried.extend(parts);
+            }
             for Extent { at, bytes, .. } in parts.filter(|extent| !extent.bytes.is_empty()) {
                 self.durable.get_mut(file).write(at, &bytes);
             }

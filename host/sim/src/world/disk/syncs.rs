@@ -2,7 +2,7 @@
 
 use super::Disk;
 use super::queue::Operation;
-use raftbox_event::SyncScope;
+use raftbox_event::{SyncScope, SyncedBytes};
 
 /// A sync that is not answered yet.
 #[derive(Clone, Copy, Debug)]
@@ -13,28 +13,57 @@ pub(super) struct PendingSync {
     covers: u64,
     /// The files that it covers; `None` for all files.
     file: Option<SyncScope>,
+    bytes: SyncedBytes,
 }
 
 impl Disk {
     /// Starts a sync of all earlier operations. Returns the number of the sync in this boot, from 0.
     pub fn sync(&mut self, ticket: u64) -> u64 {
-        self.start_sync(ticket, None)
+        self.start_sync(ticket, None, SyncedBytes::ALL)
     }
 
     /// Starts a sync of a [`SyncScope`]. Returns the number of the sync in this boot, which is also its ticket.
     pub fn sync_file(&mut self, file: u32) -> u64 {
-        self.sync_scope(SyncScope::of(file))
+        self.sync_scope(SyncScope::of(file), SyncedBytes::ALL)
     }
 
-    pub(in crate::world) fn sync_scope(&mut self, scope: SyncScope) -> u64 {
-        self.start_sync(self.syncs_asked, Some(scope))
+    pub(in crate::world) fn sync_scope(&mut self, scope: SyncScope, bytes: SyncedBytes) -> u64 {
+        self.start_sync(self.syncs_asked, Some(scope), bytes)
     }
 
-    fn start_sync(&mut self, ticket: u64, file: Option<SyncScope>) -> u64 {
+    /// Returns the part of a file that a sync of some pages covers, or `None` if that part has all its writes.
+    ///
+    /// Operations on the same bytes must become durable in their order. So the part grows by each write that reaches into it.
+    #[cfg(any(test, feature = "wasmtime"))]
+    pub(in crate::world) fn part_for(&self, file: u32, bytes: SyncedBytes) -> Option<SyncedBytes> {
+        if bytes == SyncedBytes::ALL || self.has_misdirected {
+            return None;
+        }
+        let (mut writes, mut longest) = (Vec::new(), 0);
+        for operation in self.operations.iter().filter(|operation| operation.file == file) {
+            let (start, end) = (operation.offset, operation.offset + operation.len as u64);
+            if !operation.truncates {
+                writes.push((start, end));
+                longest = longest.max(end);
+            } else if start < longest {
+                // Each sync covers this truncation, which has cut an earlier write.
+                return None;
+            }
+        }
+        writes.sort_unstable();
+        let SyncedBytes { mut start, mut end } = bytes;
+        writes.iter().for_each(|write| end = if write.0 < end { end.max(write.1) } else { end });
+        writes.sort_unstable_by_key(|write| std::cmp::Reverse(write.1));
+        writes.iter().for_each(|write| start = if write.1 > start { start.min(write.0) } else { start });
+        let part = SyncedBytes { start, end };
+        writes.iter().any(|write| part.leaves_out(file, write.0)).then_some(part)
+    }
+
+    fn start_sync(&mut self, ticket: u64, file: Option<SyncScope>, bytes: SyncedBytes) -> u64 {
         let number = self.syncs_asked;
         self.syncs_asked += 1;
         let covers = self.issued();
-        self.syncs.push_back(PendingSync { number, ticket, covers, file });
+        self.syncs.push_back(PendingSync { number, ticket, covers, file, bytes });
         number
     }
 
@@ -56,7 +85,7 @@ impl Disk {
             return Some(sync.ticket);
         }
         if let Some(scope) = sync.file {
-            self.settle_file(scope, sync.covers, ok);
+            self.settle_file(scope, sync, ok);
         }
         while sync.file.is_none() && self.settled < sync.covers {
             self.settle(ok);
@@ -94,11 +123,14 @@ impl Disk {
     }
 
     /// Like `settle`, for all operations that a sync of one file covers. The others stay in doubt, in their order.
-    fn settle_file(&mut self, scope: SyncScope, covers: u64, ok: bool) {
+    fn settle_file(&mut self, scope: SyncScope, PendingSync { covers, bytes, .. }: PendingSync, ok: bool) {
+        let settles = |&Operation { file, offset, truncates, .. }: &Operation| {
+            scope.settles(file, truncates, ok) && (truncates || !bytes.leaves_out(file, offset))
+        };
         let issued = usize::try_from(covers - self.settled).expect("they are in memory");
         let later = self.operations.len() - issued;
         for (place, operation) in std::mem::take(&mut self.operations).into_iter().enumerate() {
-            if place < issued && scope.settles(operation.file, operation.truncates, ok) {
+            if place < issued && settles(&operation) {
                 self.follow_pages(operation, ok);
                 self.finish(operation, ok);
             } else {
@@ -108,10 +140,7 @@ impl Disk {
         self.waiting.trim(self.operations.front());
         assert!(self.operations.len() >= later, "a sync settles no later operation");
         let mut earlier = self.operations.iter().rev().skip(later);
-        assert!(
-            !earlier.any(|left| scope.settles(left.file, left.truncates, ok)),
-            "a sync leaves nothing of its file in doubt"
-        );
+        assert!(!earlier.any(settles), "a sync leaves nothing that it covers in doubt");
         if ok {
             self.save_retried(scope);
         }
