@@ -1,0 +1,193 @@
+//! The calls of a case, and random cases.
+
+use raftbox::event::draw::{Concern, Draw};
+use std::ops::Range;
+
+/// Two files in each of two folders, and these folders.
+pub(super) const PATHS: [&str; 6] = ["tmp/a/0", "tmp/a/1", "tmp/b/0", "tmp/b/1", "tmp/a", "tmp/b"];
+pub(super) const FILES: usize = 4;
+pub(super) const DESCRIPTORS: usize = 3;
+pub(super) const MAPPINGS: usize = 2;
+pub(super) const PAGE: u64 = 4096;
+/// The offsets of the bytes that the model follows, in two pages. Calls name them by their index.
+pub(super) const BYTES: [u64; 6] = [0, 1, 2, PAGE - 1, PAGE, PAGE + 1];
+/// The size of the disk, and a length that fits only as a hole.
+pub(super) const DISK: u64 = 1 << 20;
+pub(super) const SPARSE: u64 = DISK + 8 * PAGE;
+/// The bytes that `fallocate` reserves.
+pub(super) const RESERVED: u64 = 8 * PAGE;
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum Flag {
+    Plain,
+    Truncate,
+    Append,
+    DataSync,
+    Sync,
+}
+
+/// A call. Its first number is a descriptor, unless its text says otherwise.
+#[derive(Clone, Debug)]
+pub(super) enum Call {
+    /// Closes the descriptor, and opens a path with it. A missing file is created with these rights.
+    Open(usize, usize, Flag, u64),
+    Close(usize),
+    /// Writes the same letter to one or two bytes.
+    Write(usize, usize, u64, u8),
+    Truncate(usize, u64),
+    Allocate(usize),
+    SetTime(usize, u64),
+    Sync(usize),
+    DataSync(usize),
+    /// Ends the mapping with the second number, and maps the file there, from a page up to the end of the second one.
+    Map(usize, usize, u64),
+    /// Stores a letter in a mapping, or else the one that the byte has.
+    Store(usize, usize, Option<u8>),
+    /// Reads a byte of a mapping.
+    Load(usize, usize),
+    /// Syncs some pages of a mapping.
+    SyncMapped(usize, Range<u64>),
+    /// Ends a mapping.
+    Unmap(usize),
+    /// Gives a path other rights.
+    Chmod(usize, u64),
+    /// Renames a path.
+    Rename(usize, usize),
+    /// Removes a path.
+    Remove(usize),
+    /// Syncs the path of a folder.
+    SyncFolder(usize),
+    /// Reads the status and the bytes of a path.
+    Look(usize),
+    /// Asks for the free room.
+    Room,
+    /// The disk fails the next sync.
+    Fail,
+}
+
+/// The life of a program, and its end.
+#[derive(Clone, Debug)]
+pub(super) enum Boot {
+    Crash(Vec<Call>),
+    Kill(Vec<Call>),
+}
+
+#[derive(Clone, Debug)]
+pub(super) struct Case {
+    pub(super) boots: Vec<Boot>,
+    /// Whether some unsynced writes survive a crash.
+    pub(super) has_survivors: bool,
+    pub(super) has_stale_cache: bool,
+}
+
+/// Draws the calls of one boot. It uses only open descriptors, and only mapped bytes that their file has.
+struct Generator<'a> {
+    draw: &'a mut Draw,
+    letter: &'a mut u8,
+    /// The paths that it uses. With few of them, descriptors and mappings share a file.
+    paths: usize,
+    is_open: [bool; DESCRIPTORS],
+    mapped: [Option<Range<u64>>; MAPPINGS],
+}
+
+impl Generator<'_> {
+    fn below(&mut self, end: usize) -> usize {
+        usize::try_from(self.draw.below(end as u64)).unwrap()
+    }
+
+    fn pick<T: Clone>(&mut self, all: &[T]) -> T {
+        all[self.below(all.len())].clone()
+    }
+
+    fn letter(&mut self) -> u8 {
+        *self.letter = *self.letter % u8::MAX + 1;
+        *self.letter
+    }
+
+    /// Any mapping can be one of the file that gets this length.
+    fn shrink(&mut self, len: u64) {
+        self.mapped.iter_mut().flatten().for_each(|bytes| bytes.end = bytes.end.min(len));
+    }
+
+    fn calls(&mut self) -> Vec<Call> {
+        let (fd, mapping, path) = (self.below(DESCRIPTORS), self.below(MAPPINGS), self.below(self.paths));
+        let mode = self.pick(&[0o700, 0o750, 0o770]);
+        vec![match self.below(40) {
+            0 => Call::Rename(path, self.below(FILES)),
+            1 => self.pick(&[Call::Remove(path), Call::Chmod(FILES + path / 2, mode)]),
+            2 => Call::Chmod(path, mode),
+            3..5 => Call::SyncFolder(FILES + path / 2),
+            5 => Call::Look(self.pick(&[path, FILES + path / 2])),
+            6 => Call::Room,
+            7..9 => Call::Fail,
+            9..20 if self.mapped[mapping].is_some() => self.on_mapping(mapping),
+            9..38 if self.is_open[fd] => return self.on_descriptor(fd, mapping),
+            _ => {
+                let flag = self.pick(&[Flag::Truncate, Flag::Append, Flag::DataSync, Flag::DataSync, Flag::Sync]);
+                let flag = self.pick(&[Flag::Plain, flag]);
+                self.shrink(if flag == Flag::Truncate { 0 } else { u64::MAX });
+                self.is_open[fd] = true;
+                Call::Open(fd, path, flag, mode)
+            }
+        }]
+    }
+
+    fn on_descriptor(&mut self, fd: usize, mapping: usize) -> Vec<Call> {
+        vec![match self.below(22) {
+            0..9 => Call::Write(fd, self.below(BYTES.len()), self.pick(&[1, 1, 2]), self.letter()),
+            9..11 => {
+                let len = self.pick(&[0, 0, 1, PAGE - 1, PAGE + 1, 2 * PAGE, SPARSE]);
+                self.shrink(len);
+                Call::Truncate(fd, len)
+            }
+            11 => Call::Allocate(fd),
+            12 => Call::SetTime(fd, self.letter().into()),
+            13 => {
+                self.is_open[fd] = false;
+                Call::Close(fd)
+            }
+            14..17 => {
+                let page = self.pick(&[0, 0, 1]);
+                self.shrink(2 * PAGE);
+                self.mapped[mapping] = Some(page * PAGE..2 * PAGE);
+                return vec![Call::Truncate(fd, 2 * PAGE), Call::Map(fd, mapping, page)];
+            }
+            17 => Call::DataSync(fd),
+            _ => Call::Sync(fd),
+        }]
+    }
+
+    fn on_mapping(&mut self, mapping: usize) -> Call {
+        let bytes = self.mapped[mapping].clone().unwrap();
+        // A limit of raftbox: a mapping sees the stores of another one late. So each byte belongs to one of them.
+        let byte = self.below(BYTES.len() / MAPPINGS) * MAPPINGS + mapping;
+        match (self.below(10), bytes.contains(&BYTES[byte])) {
+            (0..4, true) => Call::Store(mapping, byte, Some(self.letter())),
+            (4, true) => Call::Store(mapping, byte, None),
+            (5, true) => Call::Load(mapping, byte),
+            (6, _) => {
+                self.mapped[mapping] = None;
+                Call::Unmap(mapping)
+            }
+            _ => {
+                let first = bytes.start / PAGE;
+                Call::SyncMapped(mapping, self.pick(&[first..first + 1, 1..2, first..2]))
+            }
+        }
+    }
+}
+
+impl Case {
+    pub(super) fn random(seed: u64) -> Self {
+        let (mut draw, mut letter) = (Draw::new(seed, Concern::Tie, [0; 3]), 0);
+        let (has_survivors, has_stale_cache) = (draw.below(3) > 0, draw.below(2) == 0);
+        let paths = [1, 2, FILES][usize::try_from(draw.below(3)).unwrap()];
+        let boot = |_| {
+            let (is_open, mapped) = Default::default();
+            let mut generator = Generator { draw: &mut draw, letter: &mut letter, paths, is_open, mapped };
+            let calls = (0..5 + generator.below(30)).flat_map(|_| generator.calls()).collect();
+            if generator.below(3) > 0 { Boot::Crash(calls) } else { Boot::Kill(calls) }
+        };
+        Self { boots: (0..5).map(boot).collect(), has_survivors, has_stale_cache }
+    }
+}

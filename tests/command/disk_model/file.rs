@@ -1,0 +1,236 @@
+//! What Linux promises about one file or folder, after write(2), fsync(2), msync(2), mmap(2) and fallocate(2).
+//!
+//! - A change is durable only after a sync. Until then, a crash can leave each earlier value of each byte.
+//! - A sync saves the dirty pages in its range, and the length. `fsync` and `O_SYNC` also save the time and the rights.
+//! - A failed sync leaves the pages clean, so no later one must save them. The next write or store to such a page makes all of it dirty.
+//! - A store changes the time, and takes its room, at some point up to the next sync.
+//! - Only the pages that were written or reserved take room.
+
+use super::case::{BYTES, PAGE, RESERVED};
+use super::model::{Loss, Promise};
+use std::collections::BTreeSet;
+use std::ops::{Range, RangeInclusive};
+
+/// The values that something has had since it was last durable. A crash can leave any of them.
+#[derive(Clone, Debug)]
+pub(super) struct History<T> {
+    values: Vec<T>,
+    /// The index of the first value that it can have now.
+    current: usize,
+}
+
+impl<T> History<T> {
+    pub(super) fn new(value: T) -> Self {
+        Self { values: vec![value], current: 0 }
+    }
+
+    pub(super) fn set(&mut self, value: T) {
+        self.current = self.values.len();
+        self.values.push(value);
+    }
+
+    /// Linux may set this value, and need not.
+    fn may_set(&mut self, value: T) {
+        self.values.push(value);
+    }
+
+    /// Returns the values that it can have now, or after a crash.
+    pub(super) fn possible(&self, has_crashed: bool) -> &[T] {
+        &self.values[if has_crashed { 0 } else { self.current }..]
+    }
+
+    pub(super) fn now(&self) -> &T {
+        &self.values[self.current]
+    }
+
+    pub(super) fn save(&mut self) {
+        self.forget(self.current);
+    }
+
+    fn forget(&mut self, count: usize) {
+        self.values.drain(..count);
+        self.current -= count;
+    }
+}
+
+#[derive(Clone, Debug)]
+struct Byte {
+    value: History<u64>,
+    /// The number of its values from before the last truncation. A sync of the length ends them.
+    truncated: usize,
+    /// The kind of the loss, if a crash takes the current value.
+    loss: Option<Loss>,
+}
+
+/// A path as a program has seen it.
+#[derive(Clone, Copy, Debug, Default)]
+pub(super) struct Seen {
+    pub(super) size: u64,
+    pub(super) time: u64,
+    pub(super) rights: u64,
+    pub(super) bytes: [u64; BYTES.len()],
+}
+
+#[derive(Clone, Debug)]
+pub(super) struct File {
+    bytes: [Byte; BYTES.len()],
+    pub(super) size: u64,
+    /// The sizes that a crash can leave.
+    sizes: RangeInclusive<u64>,
+    /// The size without the writes since the last truncation. A failed sync can lose these.
+    set_size: u64,
+    dirty: BTreeSet<u64>,
+    /// The pages that were ever written.
+    written: BTreeSet<u64>,
+    is_reserved: History<bool>,
+    pub(super) time: History<RangeInclusive<u64>>,
+    /// Whether a store can still change the time and the room.
+    has_stores: bool,
+    pub(super) rights: History<u64>,
+    /// The number of its failed syncs.
+    pub(super) errors: u32,
+    /// Whether `fsync` or `O_SYNC` has saved it since the last crash.
+    pub(super) is_synced: bool,
+}
+
+impl File {
+    /// Returns a durable file. It takes at most the room of the files that it can have been before a crash.
+    pub(super) fn new(seen: Seen, time: RangeInclusive<u64>, before: &[&Self]) -> Self {
+        let reserved = Vec::from_iter(before.iter().flat_map(|file| &file.is_reserved.values).copied());
+        Self {
+            bytes: seen.bytes.map(|value| Byte { value: History::new(value), truncated: 0, loss: None }),
+            size: seen.size,
+            sizes: seen.size..=seen.size,
+            set_size: seen.size,
+            dirty: BTreeSet::new(),
+            written: before.iter().flat_map(|file| &file.written).copied().collect(),
+            is_reserved: History { values: if before.is_empty() { vec![false] } else { reserved }, current: 0 },
+            time: History::new(time),
+            has_stores: false,
+            rights: History::new(seen.rights),
+            errors: 0,
+            is_synced: false,
+        }
+    }
+
+    fn bytes_in(&mut self, offsets: Range<u64>) -> impl Iterator<Item = &mut Byte> {
+        self.bytes.iter_mut().zip(BYTES).filter(move |(_, at)| offsets.contains(at)).map(|(byte, _)| byte)
+    }
+
+    pub(super) fn byte(&self, byte: usize) -> u64 {
+        *self.bytes[byte].value.now()
+    }
+
+    fn resize(&mut self, size: u64) {
+        self.size = size;
+        self.sizes = size.min(*self.sizes.start())..=size.max(*self.sizes.end());
+    }
+
+    /// Changes some bytes. Returns their pages.
+    pub(super) fn write(&mut self, offsets: Range<u64>, letter: u64, loss: Loss) -> Range<u64> {
+        for byte in self.bytes_in(offsets.clone()) {
+            byte.value.set(letter);
+            byte.loss = Some(loss);
+        }
+        self.has_stores |= loss == Loss::Store;
+        self.resize(self.size.max(offsets.end));
+        let pages = offsets.start / PAGE..offsets.end.div_ceil(PAGE);
+        self.dirty.extend(pages.clone());
+        self.written.extend(pages.clone());
+        pages
+    }
+
+    pub(super) fn truncate(&mut self, size: u64) {
+        for byte in self.bytes_in(size..u64::MAX) {
+            byte.value.set(0);
+            (byte.truncated, byte.loss) = (byte.value.current, None);
+        }
+        if size < RESERVED {
+            self.is_reserved.set(false);
+        }
+        self.resize(size);
+        self.set_size = size;
+    }
+
+    pub(super) fn allocate(&mut self, now: RangeInclusive<u64>) {
+        self.resize(self.size.max(RESERVED));
+        self.set_size = self.set_size.max(RESERVED);
+        self.is_reserved.set(true);
+        self.time.may_set(now);
+        // A later truncation leaves these reserved.
+        self.written.extend(0..2);
+    }
+
+    /// Some time passes.
+    pub(super) fn pass(&mut self, now: RangeInclusive<u64>) {
+        if self.has_stores {
+            self.time.may_set(now);
+        }
+    }
+
+    /// The disk saves some pages. `outside` is the kind of the loss of a write to another page.
+    pub(super) fn sync(&mut self, pages: &Range<u64>, outside: Loss) {
+        for (byte, at) in self.bytes.iter_mut().zip(BYTES) {
+            byte.value.forget(std::mem::take(&mut byte.truncated));
+            if !pages.contains(&(at / PAGE)) {
+                byte.loss = byte.loss.map(|loss| if loss == Loss::Write { outside } else { loss });
+            } else if self.dirty.contains(&(at / PAGE)) {
+                byte.value.save();
+            }
+        }
+        self.has_stores &= pages.start > 0 || pages.end < 2;
+        self.dirty.retain(|page| !pages.contains(page));
+        self.sizes = self.set_size..=self.size;
+        self.is_reserved.save();
+    }
+
+    /// The disk saves the rest of the inode.
+    pub(super) fn sync_inode(&mut self) {
+        self.time.save();
+        self.rights.save();
+        self.is_synced = true;
+    }
+
+    /// The disk fails a sync. The error can also come from a page outside its range, which Linux has written meanwhile.
+    pub(super) fn fail(&mut self) {
+        for page in std::mem::take(&mut self.dirty) {
+            self.bytes_in(page * PAGE..(page + 1) * PAGE).for_each(|byte| byte.loss = Some(Loss::AfterFailedSync));
+        }
+        self.errors += 1;
+    }
+
+    /// raftbox promises more than Linux: without `disk.stale_cache`, the next program can save the pages of a failed sync.
+    pub(super) fn make_dirty(&mut self) {
+        self.dirty.extend(0..2);
+    }
+
+    /// Returns the least and the most bytes that it takes on the disk.
+    pub(super) fn room(&self) -> (u64, u64) {
+        let reserved = self.is_reserved.possible(false);
+        let data = (0..BYTES.len()).filter(|byte| self.byte(*byte) != 0 && !self.has_stores).count() as u64;
+        let most = self.written.len() as u64 * PAGE + if reserved.contains(&true) { RESERVED } else { 0 };
+        (if reserved.contains(&false) { data } else { RESERVED }, most)
+    }
+
+    /// Returns the promises that are broken if a program sees the file in this way.
+    pub(super) fn broken(&self, seen: &Seen, has_crashed: bool) -> Vec<Promise> {
+        let has_size = if has_crashed { self.sizes.contains(&seen.size) } else { self.size == seen.size };
+        let has_bytes =
+            self.bytes.iter().zip(&seen.bytes).all(|(byte, is)| byte.value.possible(has_crashed).contains(is));
+        let kept = [
+            (Promise::Size, has_size),
+            (Promise::Data, has_bytes),
+            (Promise::Time, self.time.possible(has_crashed).iter().any(|time| time.contains(&seen.time))),
+            (Promise::Rights, self.rights.possible(has_crashed).contains(&seen.rights)),
+        ];
+        kept.into_iter().filter(|(_, is_kept)| !is_kept).map(|(promise, _)| promise).collect()
+    }
+
+    /// Returns what a crash has taken, if a program then sees the file in this way.
+    pub(super) fn losses(&self, seen: &Seen) -> impl Iterator<Item = Loss> {
+        let lost = self.bytes.iter().zip(seen.bytes).filter(|(byte, is)| byte.value.now() != is);
+        lost.filter_map(|(byte, _)| byte.loss)
+            .chain((seen.size > self.size).then_some(Loss::Truncation))
+            .chain((seen.rights != *self.rights.now()).then_some(Loss::Rights))
+    }
+}

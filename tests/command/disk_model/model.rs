@@ -1,0 +1,298 @@
+//! What Linux promises about names, descriptors and mappings. It knows nothing of how raftbox keeps them.
+//!
+//! - A sync of a folder saves its names.
+//! - All descriptors and mappings of a file show the same bytes.
+//! - If the disk fails a sync, each description of the file that is open then gets `EIO` once. A mapping shares that of its descriptor.
+//! - A file frees its room when its last name, descriptor and mapping are gone.
+
+use super::case::{BYTES, Call, DESCRIPTORS, DISK, FILES, Flag, MAPPINGS, PATHS};
+use super::file::{File, History, Seen};
+use std::collections::{BTreeMap, BTreeSet};
+use std::ops::{Range, RangeInclusive};
+
+/// The errors of WASI.
+const EIO: u64 = 29;
+const ENOENT: u64 = 44;
+const ALL: Range<u64> = 0..u64::MAX;
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub(super) enum Promise {
+    /// A call succeeds, or fails with the right error.
+    Result,
+    Name,
+    Size,
+    Data,
+    Time,
+    Rights,
+    Room,
+}
+
+/// Something that a crash may take, and sometimes must.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub(super) enum Loss {
+    NameOfSyncedFile,
+    Removal,
+    Rights,
+    Truncation,
+    Write,
+    Store,
+    AfterFailedSync,
+    /// A write to a page outside the range of a later `msync`.
+    BesideMappedSync,
+    /// A write to another page than a later one with `O_DSYNC` or `O_SYNC`.
+    BesideSyncedWrite,
+}
+
+impl Loss {
+    pub(super) const ALL: [Self; 9] = [
+        Self::NameOfSyncedFile,
+        Self::Removal,
+        Self::Rights,
+        Self::Truncation,
+        Self::Write,
+        Self::Store,
+        Self::AfterFailedSync,
+        Self::BesideMappedSync,
+        Self::BesideSyncedWrite,
+    ];
+}
+
+#[derive(Debug, Default)]
+pub(super) struct Findings {
+    /// Each with its first place.
+    pub(super) broken: BTreeMap<Promise, String>,
+    pub(super) losses: BTreeSet<Loss>,
+}
+
+/// The outcome of a call.
+pub(super) struct Outcome {
+    pub(super) values: Vec<u64>,
+    pub(super) errno: u64,
+    /// The date after the call.
+    pub(super) date: u64,
+    /// Whether the disk has failed a sync during the call.
+    pub(super) disk_fails: bool,
+}
+
+impl Outcome {
+    /// Returns the file that a look has found. The size of a folder does not count.
+    fn seen(&self, path: usize) -> Option<Seen> {
+        let (&[size, time, rights], bytes) = self.values.split_first_chunk().unwrap();
+        let size = if path < FILES { size } else { 0 };
+        (self.errno == 0).then(|| Seen { size, time, rights, bytes: bytes.try_into().unwrap() })
+    }
+}
+
+/// An open file description.
+struct Description {
+    file: usize,
+    flag: Flag,
+    /// The failed syncs of the file that it no longer reports.
+    errors: u32,
+}
+
+#[derive(Default)]
+pub(super) struct Model {
+    /// The file at each path.
+    names: Vec<History<Option<usize>>>,
+    files: Vec<File>,
+    descriptions: Vec<Description>,
+    descriptors: [Option<usize>; DESCRIPTORS],
+    mappings: [Option<usize>; MAPPINGS],
+    date: u64,
+    /// The place in the case, for a broken promise.
+    pub(super) place: String,
+    pub(super) findings: Findings,
+}
+
+impl Model {
+    fn demand(&mut self, promise: Promise, is_kept: bool, what: &dyn std::fmt::Debug) {
+        if !is_kept {
+            self.findings.broken.entry(promise).or_insert_with(|| format!("{}: {what:?}", self.place));
+        }
+    }
+
+    /// Begins with the files that the first calls of a boot have seen.
+    pub(super) fn begin(&mut self, looks: &[Outcome]) {
+        let (names, files) = (std::mem::take(&mut self.names), std::mem::take(&mut self.files));
+        for (path, look) in looks[..PATHS.len()].iter().enumerate() {
+            let before = names.get(path).into_iter().flat_map(|name| name.possible(true)).flatten();
+            let before = Vec::from_iter(before.map(|file| &files[*file]));
+            let file = look.seen(path).map(|seen| self.add(File::new(seen, seen.time..=seen.time, &before)));
+            self.names.push(History::new(file));
+        }
+        (self.descriptors, self.mappings) = Default::default();
+    }
+
+    /// Checks the files that the first calls after a crash have seen, and goes on with them.
+    pub(super) fn crash(&mut self, looks: &[Outcome]) {
+        self.files.iter_mut().for_each(|file| file.pass(self.date..=looks[0].date));
+        for (path, look) in looks[..PATHS.len()].iter().enumerate() {
+            let (seen, name) = (look.seen(path), &self.names[path]);
+            let broken = |file: &Option<usize>| match (file, &seen) {
+                (Some(file), Some(seen)) => Some(self.files[*file].broken(seen, true)),
+                (None, None) => Some(Vec::new()),
+                _ => None,
+            };
+            let nearest = name.possible(true).iter().filter_map(broken).min_by_key(Vec::len);
+            let is_certain = name.possible(true).iter().flatten().all(|file| Some(*file) == *name.now());
+            match (name.now().map(|file| &self.files[file]), seen) {
+                (Some(file), None) if file.is_synced => self.findings.losses.extend([Loss::NameOfSyncedFile]),
+                (None, Some(_)) => self.findings.losses.extend([Loss::Removal]),
+                (Some(file), Some(seen)) if is_certain => self.findings.losses.extend(file.losses(&seen)),
+                _ => {}
+            }
+            for promise in nearest.unwrap_or(vec![Promise::Name]) {
+                self.demand(promise, false, &(PATHS[path], seen));
+            }
+        }
+        self.begin(looks);
+    }
+
+    /// The end of a program loses nothing.
+    pub(super) fn kill(&mut self, has_stale_cache: bool) {
+        self.files.iter_mut().filter(|_| !has_stale_cache).for_each(File::make_dirty);
+        (self.descriptors, self.mappings) = Default::default();
+    }
+
+    fn add(&mut self, file: File) -> usize {
+        self.files.push(file);
+        self.files.len() - 1
+    }
+
+    fn set_name(&mut self, path: usize, file: Option<usize>, now: &RangeInclusive<u64>) {
+        self.names[path].set(file);
+        let folder = self.names[FILES + path / 2].now().unwrap();
+        self.files[folder].time.set(now.clone());
+    }
+
+    fn file(&mut self, description: Option<usize>) -> &mut File {
+        &mut self.files[self.descriptions[description.unwrap()].file]
+    }
+
+    /// Syncs some pages through a description. Returns the error of the call.
+    fn sync(&mut self, description: Option<usize>, pages: &Range<u64>, outside: Loss, disk_fails: bool) -> u64 {
+        let description = &mut self.descriptions[description.unwrap()];
+        let file = &mut self.files[description.file];
+        if disk_fails {
+            file.fail();
+        } else {
+            file.sync(pages, outside);
+        }
+        if std::mem::replace(&mut description.errors, file.errors) < file.errors { EIO } else { 0 }
+    }
+
+    fn sync_inode(&mut self, description: Option<usize>, errno: u64) -> u64 {
+        if errno == 0 {
+            self.file(description).sync_inode();
+        }
+        errno
+    }
+
+    /// Checks the outcome of a call, and follows its effect.
+    pub(super) fn apply(&mut self, call: &Call, outcome: &Outcome) {
+        let now = std::mem::replace(&mut self.date, outcome.date)..=outcome.date;
+        self.files.iter_mut().for_each(|file| file.pass(now.clone()));
+        let errno = self.on_file(call, now.clone(), outcome).unwrap_or_else(|| self.on_path(call, &now, outcome));
+        self.demand(Promise::Result, errno == outcome.errno, &outcome.errno);
+    }
+
+    /// Follows a call with a descriptor or a mapping, and returns its error.
+    fn on_file(&mut self, call: &Call, now: RangeInclusive<u64>, outcome: &Outcome) -> Option<u64> {
+        let (descriptors, mappings, disk_fails) = (self.descriptors, self.mappings, outcome.disk_fails);
+        match *call {
+            Call::Close(fd) => self.descriptors[fd] = None,
+            Call::Write(fd, byte, len, letter) => {
+                let (flag, file) = (self.descriptions[descriptors[fd]?].flag, self.file(descriptors[fd]));
+                let at = if flag == Flag::Append { file.size } else { BYTES[byte] };
+                let pages = file.write(at..at + len, letter.into(), Loss::Write);
+                file.time.set(now);
+                if matches!(flag, Flag::DataSync | Flag::Sync) {
+                    let errno = self.sync(descriptors[fd], &pages, Loss::BesideSyncedWrite, disk_fails);
+                    return Some(if flag == Flag::Sync { self.sync_inode(descriptors[fd], errno) } else { errno });
+                }
+            }
+            Call::Truncate(fd, len) => {
+                self.file(descriptors[fd]).truncate(len);
+                self.file(descriptors[fd]).time.set(now);
+            }
+            Call::Allocate(fd) => self.file(descriptors[fd]).allocate(now),
+            Call::SetTime(fd, time) => self.file(descriptors[fd]).time.set(time..=time),
+            Call::Sync(fd) => {
+                let errno = self.sync(descriptors[fd], &ALL, Loss::Write, disk_fails);
+                return Some(self.sync_inode(descriptors[fd], errno));
+            }
+            Call::DataSync(fd) => return Some(self.sync(descriptors[fd], &ALL, Loss::Write, disk_fails)),
+            Call::Map(fd, mapping, _) => self.mappings[mapping] = descriptors[fd],
+            Call::Store(mapping, byte, letter) => {
+                let file = self.file(mappings[mapping]);
+                file.write(BYTES[byte]..BYTES[byte] + 1, letter.map_or(file.byte(byte), u64::from), Loss::Store);
+                file.pass(now);
+            }
+            Call::Load(mapping, byte) => {
+                let is_right = outcome.values == [self.file(mappings[mapping]).byte(byte)];
+                self.demand(Promise::Data, is_right, &outcome.values);
+            }
+            Call::SyncMapped(mapping, ref pages) => {
+                return Some(self.sync(mappings[mapping], pages, Loss::BesideMappedSync, disk_fails));
+            }
+            Call::Unmap(mapping) => self.mappings[mapping] = None,
+            _ => return None,
+        }
+        Some(0)
+    }
+
+    /// Follows any other call, and returns its error.
+    fn on_path(&mut self, call: &Call, now: &RangeInclusive<u64>, outcome: &Outcome) -> u64 {
+        let names = Vec::from_iter(self.names.iter().map(|name| *name.now()));
+        let at = |path: usize| names[path];
+        match *call {
+            Call::Chmod(path, _) | Call::Rename(path, _) | Call::Remove(path) | Call::Look(path)
+                if at(path).is_none() =>
+            {
+                return ENOENT;
+            }
+            Call::Open(fd, path, flag, rights) => {
+                let file = at(path).unwrap_or_else(|| {
+                    let file = self.add(File::new(Seen { rights, ..Seen::default() }, now.clone(), &[]));
+                    self.set_name(path, Some(file), now);
+                    file
+                });
+                if flag == Flag::Truncate {
+                    self.files[file].truncate(0);
+                    self.files[file].time.set(now.clone());
+                }
+                self.descriptors[fd] = Some(self.descriptions.len());
+                self.descriptions.push(Description { file, flag, errors: self.files[file].errors });
+            }
+            Call::Chmod(path, rights) => self.files[at(path).unwrap()].rights.set(rights),
+            Call::Rename(from, to) if from != to => {
+                self.set_name(to, at(from), now);
+                self.set_name(from, None, now);
+            }
+            Call::Remove(path) => self.set_name(path, None, now),
+            Call::SyncFolder(_) if outcome.disk_fails => return EIO,
+            Call::SyncFolder(path) => {
+                self.files[at(path).unwrap()].sync_inode();
+                self.names[2 * (path - FILES)..][..2].iter_mut().for_each(History::save);
+            }
+            Call::Look(path) => {
+                let (file, seen) = (at(path).unwrap(), outcome.seen(path));
+                for promise in seen.map(|seen| self.files[file].broken(&seen, false)).unwrap_or_default() {
+                    self.demand(promise, false, &seen);
+                }
+            }
+            Call::Room => self.check_room(DISK - outcome.values[0]),
+            _ => {}
+        }
+        0
+    }
+
+    fn check_room(&mut self, used: u64) {
+        let open = self.descriptors.iter().chain(&self.mappings).flatten().map(|open| self.descriptions[*open].file);
+        let alive = BTreeSet::from_iter(self.names.iter().filter_map(|name| *name.now()).chain(open));
+        let (least, most): (Vec<u64>, Vec<u64>) = alive.into_iter().map(|file| self.files[file].room()).unzip();
+        let allowed = least.iter().sum::<u64>()..=most.iter().sum();
+        self.demand(Promise::Room, allowed.contains(&used), &(used, &allowed));
+    }
+}

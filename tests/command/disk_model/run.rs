@@ -1,0 +1,97 @@
+//! Runs a case on a version of the machine, and gives its results to the model.
+
+use super::case::{Boot, Call, Case, DISK, PATHS};
+use super::model::{Findings, Model, Outcome};
+use super::script::{self, PAUSE, PROGRAM};
+use raftbox::event::trace::Keep;
+use raftbox::event::{Cause, Effect, Event};
+use raftbox::observe::unsynced::{Unsynced, follow};
+use raftbox::scenario::Scenario;
+use raftbox::scenario::plan::{Header, Plan};
+use raftbox::sim::engine::programs::{Kind, Programs};
+use raftbox::sim::simulation::Simulation;
+use raftbox_programs::Settings;
+use raftbox_programs::corrections::Version;
+use std::rc::Rc;
+
+/// Returns the calls of each boot, with one more boot at the end. Each begins with a look at all paths and at the room.
+fn calls_of(case: &Case) -> Vec<Vec<Call>> {
+    let own = case.boots.iter().map(|(Boot::Crash(calls) | Boot::Kill(calls))| calls.clone()).chain([Vec::new()]);
+    own.map(|calls| (0..PATHS.len()).map(Call::Look).chain([Call::Room]).chain(calls).collect()).collect()
+}
+
+/// Returns a scenario in which each boot takes a second.
+fn scenario(case: &Case, calls: &[Vec<Call>]) -> Scenario {
+    let mut steps = Vec::new();
+    for (number, (boot, calls)) in case.boots.iter().zip(calls).enumerate() {
+        let fails = calls.iter().enumerate().filter(|(_, call)| matches!(call, Call::Fail));
+        let end = if matches!(boot, Boot::Crash(_)) { "crash" } else { "kill" };
+        for (at, verb) in fails.map(|(place, _)| (place * PAUSE, "fail")).chain([(900, end), (1000, "restart")]) {
+            steps.push(format!("{{ at = '{}ms', do = '{verb}', node = 'S1' }}", number * 1000 + at));
+        }
+    }
+    let others = Vec::from_iter((1..=calls.len()).map(|n| format!("{{ wasm = '{n}', nodes = ['S1'], boot = {n} }}")));
+    let text = format!(
+        "nodes = 1\nfor = '{}s'\nstep = [{}]\nprogram = {{ wasm = 'a', other = [{}] }}
+        disk = {{ sync = '10us', size = '{}MiB', survive = '{}', stale_cache = {} }}",
+        calls.len(),
+        steps.join(","),
+        others.join(","),
+        DISK >> 20,
+        if case.has_survivors { "1/2" } else { "0" },
+        case.has_stale_cache && calls.iter().flatten().any(|call| matches!(call, Call::Fail)),
+    );
+    Scenario::read("model.toml", &text, None).unwrap()
+}
+
+/// Returns the outcomes of the calls of each boot.
+fn run(scenario: Scenario, calls: &[Vec<Call>], seed: u64, version: Version) -> Vec<Vec<Outcome>> {
+    let kind = |(boot, calls): (usize, &Vec<Call>)| {
+        let mut settings = Settings { version, ..Settings::new("program".into()) };
+        settings.args.push(script::of(calls, boot == 0));
+        Kind { program: PROGRAM.clone(), settings }
+    };
+    let mut kinds = Vec::from_iter(calls.iter().enumerate().map(kind));
+    kinds.insert(0, kinds[0].clone());
+    let header = Header::by(Plan { scenario, seed, interventions: Vec::new() }, vec![String::new(); kinds.len()]);
+    let mut simulation = Simulation::new(Rc::new(Programs::new(kinds)), &header, Keep::All).unwrap();
+    // The story and the page know the writes in doubt only from the events.
+    let mut followed = [Unsynced::default()];
+    while simulation.step(|observed| follow(&mut followed, |disk| disk, observed.event)).unwrap() {
+        assert_eq!(followed[0].operations(), simulation.world().disk(1).unwrap().unsynced().0, "seed {seed}");
+    }
+    let (mut boots, mut disk_fails) = (Vec::<Vec<Outcome>>::new(), false);
+    for (_, event) in simulation.record().trace.iter() {
+        match event {
+            Event::Cause(Cause::Boot { .. }) => boots.push(Vec::new()),
+            Event::Cause(Cause::Synced { status, .. }) => disk_fails = status != 0,
+            Event::Effect(Effect::Printed { line, .. }) => {
+                let [ref values @ .., errno, date] = script::words(line)[..] else { panic!("seed {seed}: {line:?}") };
+                let disk_fails = std::mem::take(&mut disk_fails);
+                boots.last_mut().unwrap().push(Outcome { values: values.to_vec(), errno, date, disk_fails });
+            }
+            _ => {}
+        }
+    }
+    assert!(boots.iter().map(Vec::len).eq(calls.iter().map(Vec::len)), "seed {seed}: each call prints a line");
+    boots
+}
+
+/// Returns the promises that a case breaks, and the losses in it.
+pub(super) fn judge(case: &Case, seed: u64, version: Version) -> Findings {
+    let calls = calls_of(case);
+    let mut model = Model::default();
+    for (boot, outcomes) in run(scenario(case, &calls), &calls, seed, version).iter().enumerate() {
+        model.place = format!("seed {seed}, boot {boot}");
+        match boot.checked_sub(1).map(|before| &case.boots[before]) {
+            None => model.begin(outcomes),
+            Some(Boot::Crash(_)) => model.crash(outcomes),
+            Some(Boot::Kill(_)) => model.kill(case.has_stale_cache),
+        }
+        for (number, (call, outcome)) in calls[boot].iter().zip(outcomes).enumerate() {
+            model.place = format!("seed {seed}, boot {boot}, call {number}, {call:?}");
+            model.apply(call, outcome);
+        }
+    }
+    model.findings
+}
