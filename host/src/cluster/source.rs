@@ -158,8 +158,9 @@ fn go(
     let go = toolchain(&flags, environment, warnings)?;
     let package: Package = go.packages(&flags).map_err(failed)?.remove(0);
     let build = if is_test { Toolchain::build } else { Toolchain::build_program };
-    let module = build(&go, &package, &flags).map_err(failed)?;
+    let module = build(&go, &package, &flags);
     crate::test::build::warn_of_builds(&go, warnings)?;
+    let module = module.map_err(failed)?;
     let mut settings = go.settings(&package, &module, &flags, shell);
     if is_test && flags.has_overlap() {
         harness::allow_overlap(&mut settings, &module);

@@ -129,6 +129,7 @@ pub(crate) fn toolchain(
     for missing in &go.missing {
         writeln!(warnings, "warning: with this version of Go {missing}")?;
     }
+    warn_of_builds(&go, warnings)?;
     Ok(go)
 }
 
@@ -146,10 +147,10 @@ pub(crate) fn go_package(
     warnings: &mut dyn Write,
 ) -> Result<(Binary, Option<Uncompiled>), Error> {
     let shown = environment.spinner(&format!("compiling {}", package.path));
-    let Tests { module, uncompiled, left_out } =
-        go.build_tests(package, flags).map_err(|failure| Error::Build(failure.0))?;
+    let built = go.build_tests(package, flags);
     drop(shown);
     warn_of_builds(go, warnings)?;
+    let Tests { module, uncompiled, left_out } = built.map_err(|failure| Error::Build(failure.0))?;
     if let Some(Uncompiled { files, reason }) = &uncompiled {
         let (name, files) = (&package.path, files.join(", "));
         writeln!(

@@ -47,7 +47,7 @@ mod signature;
 pub use linux_tests::{Tests, Uncompiled};
 pub use packages::Package;
 
-use crate::surroundings;
+use crate::{surroundings, tested};
 use flags::Flags;
 use overlay::Overlay;
 use raftbox_programs::{Failure, Settings};
@@ -168,6 +168,13 @@ fn link(root: &Path, folder: &Path) -> Result<PathBuf, Failure> {
     Ok(link)
 }
 
+/// Returns a warning if the edits of the library were not tested with a Go. Its name is like `go1.26.8`, `go1.28rc1` or `go1.28-devel_…`.
+fn untested(name: &str) -> Option<String> {
+    let minor = name.split_once("go1.").and_then(|(_, rest)| rest.split(|next: char| !next.is_ascii_digit()).next());
+    let version = minor.map_or(name.to_owned(), |minor| format!("1.{minor}"));
+    tested::warning(&version, edits::GO).map(|warning| format!("Go {version} {warning}"))
+}
+
 /// Returns the folder in which Go runs.
 fn current(flags: &Flags) -> Option<PathBuf> {
     flags.folder.as_deref().unwrap_or(Path::new(".")).canonicalize().ok()
@@ -224,9 +231,10 @@ impl Toolchain {
         let folder = &std::path::absolute(folder).map_err(|error| Failure(format!("{}: {error}", folder.display())))?;
         let held = folder.parent().and_then(cache::hold);
         let own = Place { folder: flags.folder.as_deref(), ..Place::default() };
-        let known = printed(&["env", "GOROOT", "GOWORK", "GOMODCACHE", "GOMOD"].map(str::to_owned), own, WASI)?;
+        let known =
+            printed(&["env", "GOROOT", "GOWORK", "GOMODCACHE", "GOMOD", "GOVERSION"].map(str::to_owned), own, WASI)?;
         let mut known = known.lines().map(str::trim);
-        let [root, file, modules, module] = [(); 4].map(|()| known.next().unwrap_or_default());
+        let [root, file, modules, module, version] = [(); 5].map(|()| known.next().unwrap_or_default());
         let has_module = !["/dev/null", "NUL"].contains(&module) || !["", "off"].contains(&file);
         let gopath = (!has_module && !needs_no_module(flags, Path::new(root)))
             .then(|| gopath(flags).unwrap_or_else(|| folder.join("no-gopath")));
@@ -248,7 +256,7 @@ impl Toolchain {
             overlay: file,
             binaries: folder.join("tests"),
             missing,
-            warnings: Arc::default(),
+            warnings: Arc::new(Mutex::new(untested(version).map(|warning| (warning, false)).into_iter().collect())),
             _held: Arc::new(held),
         })
     }
@@ -349,3 +357,14 @@ impl Toolchain {
 pub const WORK_MAX: u64 = 10_000_000_000_000;
 /// The path of the time zones that come with Go.
 const ZONES: &str = "/usr/share/zoneinfo.zip";
+
+#[cfg(test)]
+mod tests {
+    #[test]
+    fn only_an_untested_go_gets_a_warning() {
+        let warning = |name| super::untested(name).unwrap_or_default();
+        assert_eq!(["go1.25rc1", "go1.26.8 X:nodwarf5", "go1.27.99"].map(warning), [""; 3]);
+        assert!(warning("go1.24.3").starts_with("Go 1.24 is older than 1.25"));
+        assert!(warning("devel go1.99-0123abc").starts_with("Go 1.99 is newer than"));
+    }
+}

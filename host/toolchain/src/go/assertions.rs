@@ -4,7 +4,7 @@ use super::flags::Flags;
 use super::{Package, Toolchain, WASI, code, printed};
 use serde_json::json;
 
-pub(super) const MODULE: &str = "github.com/antithesishq/antithesis-sdk-go";
+const MODULE: &str = "github.com/antithesishq/antithesis-sdk-go";
 /// Some versions of the SDK need the first tag, and the others have the second one to switch it off.
 const TAGS: [&str; 2] = ["enable_antithesis_sdk", "no_antithesis_sdk"];
 

@@ -11,12 +11,16 @@
 
 use super::{code, linux_files, points};
 use crate::edit::{Edit, Sources};
+use crate::tested::Versions;
 
 macro_rules! text {
     ($name:literal) => {
         include_str!(concat!("../../go/", $name))
     };
 }
+
+/// The versions of Go that the edits of its library were tested with.
+pub(super) const GO: Versions = ["1.25", "1.27"];
 
 /// The edits of the standard library. Those of a file only work together. Each has the consequence if it does not fit.
 pub(super) const LIBRARY: [(&str, &str); 9] = [
@@ -40,9 +44,26 @@ pub(super) const WATCH: (&str, &str) = (text!("watch.edits"), "the Raft of a cou
 pub(super) const GOB: (&str, &str) = (text!("gob.edits"), "encoding/gob is slower");
 pub(super) const SEED: (&str, &str) = (text!("seed.edits"), "there is no runtime.ResetDsimSeed");
 
-/// The modules whose files for Linux need an edit.
-pub(super) const MODULES: [(&str, &str); 2] =
-    [(super::assertions::MODULE, text!("modules/antithesis.edits")), ("golang.org/x/sys", text!("modules/sys.edits"))];
+/// A module whose files for Linux need an edit.
+pub(super) struct Patch {
+    pub(super) module: &'static str,
+    pub(super) versions: Versions,
+    pub(super) edits: &'static str,
+}
+
+/// `.ci/newest` reads this list.
+pub(super) const MODULES: [Patch; 2] = [
+    Patch {
+        module: "github.com/antithesishq/antithesis-sdk-go",
+        versions: ["v0.4.3", "v0.9.0"],
+        edits: text!("modules/antithesis.edits"),
+    },
+    Patch {
+        module: "golang.org/x/sys",
+        versions: ["v0.0.0-20210603081109-ebe580a85c40", "v0.51.0"],
+        edits: text!("modules/sys.edits"),
+    },
+];
 
 /// The files that watch the Raft of a course, for its package `labrpc`.
 pub(super) const COURSE: [(&str, &str); 4] = [

@@ -9,6 +9,7 @@ use super::linux_files::Chosen;
 use super::listing::Module;
 use super::{Package, Toolchain, WASI, assertions, course, failpoints, flags::Flags, overlay, printed};
 use crate::edit::Sources;
+use crate::tested;
 use raftbox_programs::Failure;
 use raftbox_sim::cache;
 use std::collections::{BTreeMap, BTreeSet};
@@ -45,16 +46,29 @@ fn declaring(all: &BTreeMap<&str, Chosen<'_>>, package: &Package, is_test: bool)
     Some((package.folder.join(name).to_string_lossy().into_owned(), assertions::declaring(&sibling?, &lines)?))
 }
 
-/// Returns the edited files of a package, and those with failpoints, by their names.
-fn edited_files(Chosen { package, .. }: &Chosen<'_>, has_failpoints: bool) -> Changes {
+/// Returns the edited files of a module, and a warning if the edits were not tested with its version, or do not fit.
+fn patched(Module { path, version, folder, .. }: &Module) -> (Sources, Option<String>) {
+    let sources = Sources::new(folder);
+    let Some(patch) = MODULES.iter().find(|patch| patch.module == path) else { return (sources, None) };
+    // `replace` can choose another version than `require`. The user's own module has none.
+    let name = folder.file_name().unwrap_or_default().to_string_lossy();
+    let version = name.rsplit_once("@v").map_or(version.clone(), |(_, version)| format!("v{version}"));
+    let (edited, known) = (edits::apply(&sources, patch.edits), patch.versions[1]);
+    let warning = match edited {
+        None => Some(format!("has changed, so raftbox cannot adapt it. Version {known} works: go get {path}@{known}")),
+        Some(_) => tested::warning(&version, patch.versions).filter(|_| !version.is_empty()),
+    };
+    (edited.unwrap_or(sources), warning.map(|warning| format!("{path} {version} {warning}")))
+}
+
+/// Returns the files of a package that are among the edited ones of its module, and those with failpoints, by their names.
+fn edited_files(Chosen { package, .. }: &Chosen<'_>, edited: &Sources, has_failpoints: bool) -> Changes {
     let Module { path, folder, .. } = &package.module;
-    let edits = MODULES.iter().find(|(module, _)| module == path);
-    let edited = edits.and_then(|(_, edits)| edits::apply(&Sources::new(folder), edits)).map(|edited| edited.texts);
-    let own = edited.into_iter().flatten().filter_map(|(file, text)| {
+    let own = edited.texts.iter().filter_map(|(file, text)| {
         let file = folder.join(file);
         Some((
             file.file_name().filter(|_| file.parent() == Some(&package.folder))?.to_string_lossy().into_owned(),
-            text,
+            text.clone(),
         ))
     });
     let files = package.files.iter().filter(|_| has_failpoints && !path.is_empty());
@@ -126,9 +140,11 @@ impl Toolchain {
             let has_assembler = || packages.iter().any(|one| !one.is_for_linux() && one.package.has_assembler());
             let shown = self.shown(module, package, is_trimmed && !has_assembler());
             let (before, mut own) = (texts.len(), vec![(shown.folder.join("go.mod"), module.file.clone())]);
+            let (patched, warning) = patched(module);
+            warning.into_iter().for_each(|warning| self.warn(warning));
             for chosen @ Chosen { package, .. } in packages {
                 let folder = shown.folder.join(package.folder.strip_prefix(&module.folder).unwrap_or(&package.folder));
-                let mut changes = edited_files(chosen, has_failpoints);
+                let mut changes = edited_files(chosen, &patched, has_failpoints);
                 let edited = changes.clone();
                 // The text of a file reaches the program through a hash, so with `-trimpath` it must not name a folder of this machine.
                 let named = if is_trimmed { Path::new("/").join(&package.path) } else { package.folder.clone() };
@@ -173,5 +189,26 @@ impl Toolchain {
         let file = file.to_string_lossy().into_owned();
         let args = [vec![verb.to_owned(), "edit".into(), "-print".into()], edits, vec![file.clone()]].concat();
         Ok((file, printed(&args, self.place(flags), WASI)?))
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_module_has_the_version_of_its_folder_and_warns_of_an_untested_one() {
+        let warning = |path: &str, version: &str, folder: &str| {
+            let module =
+                Module { path: path.into(), version: version.into(), folder: folder.into(), ..Module::default() };
+            patched(&module).1.unwrap_or_default()
+        };
+        let sys = "golang.org/x/sys";
+        assert!(warning(sys, "v0.999.0", "vendor/sys").starts_with("golang.org/x/sys v0.999.0 is newer than v0."));
+        assert!(warning(sys, "v0.13.0", "x/sys@v0.999.0").contains("v0.999.0 is newer"));
+        assert_eq!(
+            [warning(sys, "v0.999.0", "x/sys@v0.13.0"), warning(sys, "", "sys"), warning("a", "v9.0.0", "a")],
+            [""; 3]
+        );
     }
 }

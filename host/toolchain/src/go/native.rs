@@ -80,7 +80,7 @@ fn need(all: &BTreeMap<&str, Chosen<'_>>, chosen: &Chosen<'_>) -> Option<Need> {
     let (package, linux) = (chosen.package, chosen.linux?);
     let stub = STUBS.iter().find(|(path, _)| *path == package.path);
     let has_replacement = || package.files.iter().any(|file| tags(&package.read(file)).contains(&"!cgo"));
-    let (certainty, what) = if MODULES.iter().any(|(module, _)| *module == package.module.path) {
+    let (certainty, what) = if MODULES.iter().any(|patch| patch.module == package.module.path) {
         return None;
     } else if stub.is_some() {
         (Certainty::Stub, "cgo")

@@ -1,7 +1,8 @@
 //! Finds the dependencies and the lines of a package that cannot work in raftbox, before the build.
 
+use crate::tested::{self, release};
 use crate::wrapper::{PATCHES, TLS, ZSTD};
-use semver::{Version, VersionReq};
+use semver::VersionReq;
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::path::{Path, PathBuf};
 
@@ -29,11 +30,6 @@ pub struct Limits {
 
 /// A name and a version.
 type Package<'a> = (&'a str, &'a str);
-
-/// Returns the release that a version belongs to. A pre-release already has its sources.
-fn release(version: &str) -> Option<Version> {
-    Version::parse(version).ok().map(|version| Version::new(version.major, version.minor, version.patch))
-}
 
 /// Says how to get a newer version. `cargo update` only chooses a compatible one.
 fn upgrade(name: &str, version: &str, wanted: &str) -> String {
@@ -90,18 +86,16 @@ impl Limits {
                     format!("Cargo.lock:{line}: {name} {version}, which {user} uses, {what}")
                 };
                 let tested = PATCHES.iter().find(|patch| patch.package == name).map(|patch| patch.versions);
-                let (oldest, newest) = tested.map(|[oldest, newest]| (oldest, newest)).unzip();
                 if TLS.contains(&name) || ZSTD.contains(&name) || C.contains(&name) {
                     self.errors.push(about("needs C code, which raftbox cannot build; switch its feature off"));
                     continue;
-                } else if let Some(oldest) = oldest.filter(|oldest| release(version) < release(oldest)) {
+                } else if let Some([oldest, _]) = tested.filter(|[oldest, _]| release(version) < release(oldest)) {
                     self.errors.push(about(&format!(
                         "is too old; raftbox needs {oldest} or later: {}",
                         upgrade(name, version, oldest)
                     )));
-                } else if let Some(newest) = newest.filter(|newest| release(version) > release(newest)) {
-                    let risk = "so a failure can come from raftbox's changes to it";
-                    self.warnings.push(about(&format!("is newer than {newest}, the last tested version, {risk}")));
+                } else if let Some(warning) = tested.and_then(|tested| tested::warning(version, tested)) {
+                    self.warnings.push(about(&warning));
                 } else if name == "async-io" {
                     self.errors.push(about("needs epoll; raftbox supports the runtime of tokio"));
                 }
