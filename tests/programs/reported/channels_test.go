@@ -2,6 +2,7 @@ package reported
 
 import (
 	"context"
+	"io"
 	"sync"
 	"testing"
 	"testing/synctest"
@@ -163,4 +164,31 @@ func callbackAfterStop(t *testing.T, fixed bool) {
 			t.Fatal("the timer published a change after stop")
 		}
 	})
+}
+
+// A group of tasks keeps its first error. A failing task cancels the others before it stores its own, so their "context canceled" can win.
+// https://github.com/sourcegraph/sourcegraph-public-snapshot/pull/38681
+func TestBugCancelHidesError(t *testing.T)   { cancelHidesError(t, false) }
+func TestFixedCancelHidesError(t *testing.T) { cancelHidesError(t, true) }
+
+func cancelHidesError(t *testing.T, fixed bool) {
+	ctx, cancel := context.WithCancel(context.Background())
+	defer cancel()
+	errs := make(chan error, 2)
+	fail := func() {
+		if !fixed {
+			cancel()
+		}
+		errs <- io.ErrUnexpectedEOF
+		cancel()
+	}
+	wait := func() {
+		<-ctx.Done()
+		errs <- ctx.Err()
+	}
+
+	concurrently.Run(t, wait, fail)
+	if first := <-errs; first != io.ErrUnexpectedEOF {
+		t.Fatalf("the group reports %q, and not the cause", first)
+	}
 }

@@ -42,7 +42,7 @@ fn interruptions_find_reported_bugs_and_explain_them() {
     let (list, _) = test(&["-list=Bug", "-v"]);
     let (said, _) = test(&["-run=Bug", "--seeds=0..200", "--format=json"]);
     let bugs: Vec<&str> = list.lines().filter(|line| line.starts_with("TestBug")).collect();
-    assert_eq!(bugs.len(), 13, "{list}");
+    assert_eq!(bugs.len(), 14, "{list}");
     // The rarest bug fails one seed of 100. The folder and the environment decide which.
     for bug in bugs.iter().filter(|bug| !said.contains(*bug)) {
         let (said, code) = test(&[&format!("-run={bug}$"), "--seeds=0..5000", "--fail-fast"]);
