@@ -32,7 +32,7 @@ pub(super) enum Call {
     /// Closes the descriptor, and opens a path with it. A missing file is created with these rights.
     Open(usize, usize, Flag, u64),
     Close(usize),
-    /// Writes the same letter to one or two bytes.
+    /// Writes the same letter to one or two bytes. Every third letter uses `write`, and the others `pwrite`.
     Write(usize, usize, u64, u8),
     Truncate(usize, u64),
     Allocate(usize),

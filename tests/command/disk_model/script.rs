@@ -24,7 +24,7 @@ const OWN: usize = 9;
 
 const WASI: &str = "wasi_snapshot_preview1";
 /// The module, the name, the parameters and the result of each function. `i` has 32 bits, and `I` 64. Those without a module follow below.
-const FUNCTIONS: [(&str, &str, &str, &str); 30] = [
+const FUNCTIONS: [(&str, &str, &str, &str); 32] = [
     (WASI, "clock_time_get", "iIi", "i"),
     (WASI, "fd_allocate", "iII", "i"),
     (WASI, "fd_close", "i", "i"),
@@ -34,7 +34,9 @@ const FUNCTIONS: [(&str, &str, &str, &str); 30] = [
     (WASI, "fd_pread", "iiiIi", "i"),
     (WASI, "fd_pwrite", "iiiIi", "i"),
     (WASI, "fd_renumber", "ii", "i"),
+    (WASI, "fd_seek", "iIii", "i"),
     (WASI, "fd_sync", "i", "i"),
+    (WASI, "fd_write", "iiii", "i"),
     (WASI, "path_create_directory", "iii", "i"),
     (WASI, "path_filestat_get", "iiiii", "i"),
     (WASI, "path_open", "iiiiiIIii", "i"),
@@ -182,7 +184,12 @@ impl Script {
             Call::Write(fd, byte, len, letter) => {
                 add!(self, "put {BUFFER} {}", 0x101 * u64::from(letter));
                 add!(self, "put {VECTOR} {}", len << 32 | u64::from(BUFFER));
-                add!(self, "fd_pwrite {} {VECTOR} 1 {} {OUT}", 10 + fd, BYTES[byte]);
+                if letter.is_multiple_of(3) {
+                    add!(self, "fd_seek {} {} 0 {OUT}", 10 + fd, BYTES[byte]);
+                    add!(self, "fd_write {} {VECTOR} 1 {OUT}", 10 + fd);
+                } else {
+                    add!(self, "fd_pwrite {} {VECTOR} 1 {} {OUT}", 10 + fd, BYTES[byte]);
+                }
             }
             Call::Truncate(fd, len) => add!(self, "fd_filestat_set_size {} {len}", 10 + fd),
             Call::Allocate(fd) => add!(self, "fd_allocate {} 0 {RESERVED}", 10 + fd),
