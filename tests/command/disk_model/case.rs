@@ -14,6 +14,8 @@ pub(super) const BYTES: [u64; 6] = [0, 1, 2, PAGE - 1, PAGE, PAGE + 1];
 /// The size of the disk, and a length that fits only as a hole.
 pub(super) const DISK: u64 = 1 << 20;
 pub(super) const SPARSE: u64 = DISK + 8 * PAGE;
+/// The most calls of a boot. They must end within its second.
+const CALLS_MAX: usize = 60;
 /// The bytes that `fallocate` reserves.
 pub(super) const RESERVED: u64 = 8 * PAGE;
 
@@ -120,6 +122,9 @@ impl Generator<'_> {
             5 => Call::Look(self.pick(&[path, FILES + path / 2])),
             6 => Call::Room,
             7..9 => Call::Fail,
+            9..12 if self.mapped.iter().all(Option::is_some) => {
+                return (0..6).flat_map(|_| self.store()).collect();
+            }
             9..20 if self.mapped[mapping].is_some() => self.on_mapping(mapping),
             9..38 if self.is_open[fd] => return self.on_descriptor(fd, mapping),
             _ => {
@@ -149,17 +154,25 @@ impl Generator<'_> {
             14..17 => {
                 let page = self.pick(&[0, 0, 1]);
                 self.shrink(2 * PAGE);
-                self.mapped[mapping] = Some(page * PAGE..2 * PAGE);
-                return vec![Call::Truncate(fd, 2 * PAGE), Call::Map(fd, mapping, page)];
+                let mappings = self.pick(&[mapping..mapping + 1, 0..MAPPINGS]);
+                self.mapped[mappings.clone()].fill(Some(page * PAGE..2 * PAGE));
+                let maps = mappings.map(|mapping| Call::Map(fd, mapping, page));
+                return [Call::Truncate(fd, 2 * PAGE)].into_iter().chain(maps).collect();
             }
             17 => Call::DataSync(fd),
             _ => Call::Sync(fd),
         }]
     }
 
+    /// A limit of raftbox: a mapping sees the stores of another one late. So each byte belongs to one of them.
+    fn store(&mut self) -> Option<Call> {
+        let byte = self.below(BYTES.len());
+        let is_mapped = self.mapped[byte % MAPPINGS].as_ref()?.contains(&BYTES[byte]);
+        is_mapped.then(|| Call::Store(byte % MAPPINGS, byte, Some(self.letter())))
+    }
+
     fn on_mapping(&mut self, mapping: usize) -> Call {
         let bytes = self.mapped[mapping].clone().unwrap();
-        // A limit of raftbox: a mapping sees the stores of another one late. So each byte belongs to one of them.
         let byte = self.below(BYTES.len() / MAPPINGS) * MAPPINGS + mapping;
         match (self.below(10), bytes.contains(&BYTES[byte])) {
             (0..4, true) => Call::Store(mapping, byte, Some(self.letter())),
@@ -185,7 +198,7 @@ impl Case {
         let boot = |_| {
             let (is_open, mapped) = Default::default();
             let mut generator = Generator { draw: &mut draw, letter: &mut letter, paths, is_open, mapped };
-            let calls = (0..5 + generator.below(30)).flat_map(|_| generator.calls()).collect();
+            let calls = (0..5 + generator.below(30)).flat_map(|_| generator.calls()).take(CALLS_MAX).collect();
             if generator.below(3) > 0 { Boot::Crash(calls) } else { Boot::Kill(calls) }
         };
         Self { boots: (0..5).map(boot).collect(), has_survivors, has_stale_cache }
