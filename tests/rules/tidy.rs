@@ -246,6 +246,7 @@ fn chance_is_drawn_in_few_places() {
         "host/programs/src/chance.rs",
         "host/scenarios/src/swarm.rs",
         "host/sim/src/scheduler",
+        "host/sim/src/world/disk/tests.rs",
         "host/sim/src/world/turn.rs",
         "host/sim/src/world/injector.rs",
     ];

@@ -110,7 +110,7 @@ pub struct Unsynced {
 pub fn follow<T>(nodes: &mut [T], disk: impl Fn(&mut T) -> &mut Unsynced, event: &Event<'_>) {
     match event {
         Event::Effect(note @ Effect::Note { .. }) if SyncedBytes::of(note).is_some() => {
-            follow_disks(nodes, disk, event)
+            follow_disks(nodes, disk, event);
         }
         // The most frequent events, which are not about disks.
         Event::Cause(Cause::Deliver { .. } | Cause::Lose { .. } | Cause::Wake { .. })
