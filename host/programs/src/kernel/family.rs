@@ -187,9 +187,9 @@ impl Family {
         let mut answer = Err(Errno::NoProcess.into());
         for (pid, member) in self.named(own, number) {
             if pid == own {
-                member.last_signal = Some(signal)
+                member.last_signal = Some(signal);
             } else {
-                member.send(signal)
+                member.send(signal);
             }
             answer = Ok(());
         }
