@@ -12,7 +12,7 @@
 //! | `steady` | a clock and random numbers that a logger does not disturb |
 //! | `waiting` | waiting for clocks, files and connections |
 //! | `poller` | the same for Go, with many connections |
-//! | `sockets` | TCP, UDP and Unix sockets |
+//! | `sockets`, `socket_calls` | TCP, UDP and Unix sockets: in single steps, and as the system calls of Linux |
 //! | `children` | programs that a test starts |
 //! | `monitor` | reports to a monitor |
 //! | `rust` | the two functions of WASI 0.2 that Rust's standard library calls |
@@ -29,6 +29,7 @@ mod paths;
 mod points;
 mod poller;
 pub(crate) mod rust;
+mod socket_calls;
 mod sockets;
 pub(crate) mod steady;
 mod streams;
@@ -147,6 +148,7 @@ pub(crate) fn define(linker: &mut Linker<Process>, in_cluster: bool) -> wasmtime
     monitor::define(linker)?;
     sockets::define_unix(linker)?;
     sockets::define_udp(linker)?;
+    socket_calls::define(linker)?;
     define_for_go(linker)
 }
 

@@ -73,6 +73,9 @@ pub(crate) enum Device {
     Pipe,
 }
 
+/// The bits in the mode of an empty file that is the name of a Unix socket.
+pub(crate) const SOCKET: u16 = 0o140_000;
+
 /// A file, a folder or a symbolic link.
 #[derive(Debug)]
 pub(crate) struct Inode {
@@ -93,6 +96,12 @@ pub(crate) struct Inode {
     unsynced: Vec<Change>,
     /// The number of the content on the disk of the machine, once it is there.
     disk_file: Option<u32>,
+}
+
+impl Inode {
+    pub(crate) fn is_socket(&self) -> bool {
+        self.mode & SOCKET == SOCKET
+    }
 }
 
 /// The place that a path leads to.

@@ -1,13 +1,18 @@
 //! The sockets of a machine, as the calls of a program use them. A program without a cluster reaches only its own machine.
 
+mod ip;
+pub(crate) mod sockets;
 pub(crate) mod tcp;
 pub(crate) mod udp;
+mod unix;
 
 use crate::clock::Clock;
 use crate::errno::{Answer, Errno};
+use ip::is_loopback;
 use raftbox_event::NodeId;
+use sockets::Table;
 use std::collections::BTreeSet;
-use tcp::{Address, Ip, LOCALHOST, SocketId, SocketOption, Sockets, is_loopback};
+use tcp::{Address, Ip, LOCALHOST, SocketId, SocketOption, Sockets};
 use udp::Udp;
 
 /// A machine of a cluster.
@@ -39,7 +44,7 @@ pub(crate) trait Network {
     fn shut_down(&mut self, socket: SocketId, reads: bool, writes: bool, now: u64) -> Answer;
     /// Closes a listener or a connection.
     fn close(&mut self, socket: SocketId, now: u64);
-    /// Sets an option of a connection. See `host/toolchain/go/options.go` for the numbers.
+    /// Sets an option of a connection. See `host/toolchain/go/v0_1_3/options.go` for the numbers.
     fn set_option(&mut self, _socket: SocketId, _option: u32, _value: u64) -> Answer {
         Err(Errno::NotSupported.into())
     }
@@ -47,23 +52,40 @@ pub(crate) trait Network {
     fn take_changed(&mut self) -> BTreeSet<SocketId> {
         BTreeSet::new()
     }
+    /// Returns the sockets for the system calls of Linux.
+    fn stack(&mut self) -> Answer<&mut Stack> {
+        Err(Errno::NotSupported.into())
+    }
     /// Returns the UDP sockets.
     fn udp(&mut self) -> Answer<&mut Udp> {
         Err(Errno::NotSupported.into())
     }
 }
 
-/// The TCP and the UDP of a machine.
+/// The TCP and the UDP of a machine, and the sockets of Linux above them.
 pub(crate) struct Stack {
     own: Ip,
     pub(crate) tcp: Sockets,
     pub(crate) udp: Udp,
+    table: Table,
 }
 
 impl Stack {
     /// Creates the sockets of a machine with an address, in one of its boots.
     pub(crate) fn new(own: Ip, boot: u32) -> Self {
-        Self { own, tcp: Sockets::new(own, boot), udp: Udp::new(own) }
+        Self { own, tcp: Sockets::new(own, boot), udp: Udp::new(own), table: Table::default() }
+    }
+
+    /// Fails if a machine without a cluster wants to reach another one.
+    fn check_reach(&self, to: Address) -> Answer {
+        if self.own == LOCALHOST && to.ip != 0 && !is_loopback(to.ip) { Err(Errno::Unreachable.into()) } else { Ok(()) }
+    }
+
+    /// Closes everything: the program has ended, and the machine goes on.
+    pub(crate) fn close_all(&mut self, now: u64) {
+        self.tcp.close_all(now);
+        self.udp.close_all();
+        self.table = Table::default();
     }
 }
 
@@ -92,9 +114,7 @@ impl Network for Stack {
     }
 
     fn dial(&mut self, from: Address, to: Address, now: u64) -> Answer<SocketId> {
-        if self.own == LOCALHOST && to.ip != 0 && !is_loopback(to.ip) {
-            return Err(Errno::Unreachable.into());
-        }
+        self.check_reach(to)?;
         self.tcp.dial(Some(from), to, now)
     }
 
@@ -113,6 +133,7 @@ impl Network for Stack {
 
     fn is_ready(&self, socket: SocketId, writes: bool) -> bool {
         match (Udp::owns(socket), writes) {
+            _ if Table::owns(socket) => self.is_socket_ready(socket, writes),
             (true, _) => writes || self.udp.is_readable(socket),
             (false, true) => self.tcp.is_writable(socket),
             (false, false) => self.tcp.is_readable(socket),
@@ -120,10 +141,16 @@ impl Network for Stack {
     }
 
     fn receive(&mut self, socket: SocketId, most: usize, now: u64) -> Answer<Vec<u8>> {
+        if Table::owns(socket) {
+            return Ok(self.receive_from(socket, most, false, now)?.1);
+        }
         if Udp::owns(socket) { Ok(self.udp.read(socket, most)?.1) } else { self.tcp.read(socket, most, now) }
     }
 
     fn send(&mut self, socket: SocketId, bytes: &[u8], clock: &mut Clock) -> Answer<usize> {
+        if Table::owns(socket) {
+            return self.send_to(socket, None, bytes, clock.now);
+        }
         if Udp::owns(socket) { self.udp.write(socket, None, bytes) } else { self.tcp.write(socket, bytes, clock.now) }
     }
 
@@ -132,6 +159,9 @@ impl Network for Stack {
     }
 
     fn close(&mut self, socket: SocketId, now: u64) {
+        if Table::owns(socket) {
+            return self.release(socket, now);
+        }
         if Udp::owns(socket) { self.udp.close(socket) } else { self.tcp.close(socket, now) }
     }
 
@@ -141,7 +171,11 @@ impl Network for Stack {
     }
 
     fn take_changed(&mut self) -> BTreeSet<SocketId> {
-        std::mem::take(&mut self.tcp.changed)
+        self.table.owners_of(std::mem::take(&mut self.tcp.changed))
+    }
+
+    fn stack(&mut self) -> Answer<&mut Stack> {
+        Ok(self)
     }
 
     fn udp(&mut self) -> Answer<&mut Udp> {

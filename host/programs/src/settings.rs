@@ -1,7 +1,7 @@
 //! The environment of a program when it starts.
 
 use crate::clock;
-use crate::corrections::Version;
+use crate::corrections::{Addition, Version};
 use crate::errno::Answer;
 use crate::files::{Device, Disk, Files};
 use crate::schedule::interrupt;
@@ -64,6 +64,9 @@ fn yes() -> bool {
 const USERS: &str = "root:x:0:0:root:/root:/bin/sh\nuser:x:1000:1000:user:/home/user:/bin/sh\n";
 /// The groups of the machine.
 const GROUPS: &str = "root:x:0:\nuser:x:1000:\n";
+/// The names of some ports.
+const SERVICES: &str = "ssh 22/tcp\ndomain 53/tcp\ndomain 53/udp\nhttp 80/tcp www\nntp 123/udp\nhttps 443/tcp\nhttps 443/udp\n\
+    syslog 514/udp\nmysql 3306/tcp\npostgresql 5432/tcp postgres\namqp 5672/tcp\nredis 6379/tcp\nhttp-alt 8080/tcp\n";
 /// The files in `/dev`.
 const DEVICES: [(&str, Device); 8] = [
     ("full", Device::Full),
@@ -137,6 +140,9 @@ impl Settings {
             }
             for (name, device) in DEVICES {
                 files.provide_device(name, device, now)?;
+            }
+            if self.version.has(Addition::LinuxFiles) {
+                files.provide("/etc/services", SERVICES.as_bytes(), now)?;
             }
         }
         Ok(files)

@@ -44,7 +44,6 @@ const (
 )
 
 func Close(fd int) error {
-	delete(raftboxOptions, fd)
 	delete(raftboxKeptOnExec, fd)
 	raftboxForget(fd)
 	return wasiClose(fd)

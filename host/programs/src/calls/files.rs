@@ -32,6 +32,7 @@ const SEEK_HOLE: u32 = 4;
 fn type_of(process: &Process, inode: InodeId) -> u8 {
     match process.kernel.files.inode(inode).content {
         Content::Folder { .. } => file_type::FOLDER,
+        Content::File { .. } if process.kernel.files.inode(inode).is_socket() => file_type::STREAM,
         Content::File { .. } => file_type::FILE,
         Content::Link(_) => file_type::LINK,
         Content::Device(Device::Pipe) => file_type::UNKNOWN,

@@ -4,7 +4,7 @@ use super::abi::{Caller, RAFTBOX, finish, finish_opening, finish_sync, parts, ru
 use crate::corrections::Addition;
 use crate::errno::{Answer, Errno};
 use crate::files::pipes::PipeEnd;
-use crate::files::{Descriptor, InodeId, Interest, Lock, Owner, event};
+use crate::files::{Descriptor, InodeId, Interest, Lock, Owner, SOCKET, event};
 use crate::memory::{Buffer, Memory};
 use crate::process::{Disposition, MapOptions, Process};
 use std::sync::Arc;
@@ -28,7 +28,8 @@ fn set_mode(process: &mut Process, inode: u64, mode: u32) -> Answer {
     process.kernel.files.report(inode, event::ATTRIB);
     let now = process.kernel.date();
     process.kernel.files.set_attributes(inode, None, now);
-    process.kernel.set_mode(inode, None, bits(mode))
+    let kind = process.kernel.files.inode(inode).mode & SOCKET;
+    process.kernel.set_mode(inode, None, kind | bits(mode))
 }
 
 /// Returns `O_RDONLY`, `O_WRONLY` or `O_RDWR`.

@@ -161,6 +161,7 @@ fn inode_to_open(process: &mut Process, place: &Place, how: u32, reads: bool, wr
         Content::Link(_) => Err(Errno::TooManyLinks.into()),
         Content::Device(Device::Terminal) => Err(Errno::NoAddress.into()),
         Content::File { .. } | Content::Device(Device::Pipe) if how & how::FOLDER != 0 => Err(Errno::NotFolder.into()),
+        Content::File { .. } if process.kernel.files.inode(inode).is_socket() => Err(Errno::NoAddress.into()),
         Content::Folder { .. } if how & (how::CREATE | how::EMPTY) != 0 && !process.kernel.is_released_0_1_1 => {
             Err(Errno::IsFolder.into())
         }

@@ -193,8 +193,7 @@ impl Simulated {
         if let Some(line) = self.lines.rest() {
             self.turn().print(&line)?;
         }
-        self.stack.tcp.close_all(now);
-        self.stack.udp.close_all();
+        self.stack.close_all(now);
         self.end(now, u64::MAX)?;
         self.turn().exit(code)
     }

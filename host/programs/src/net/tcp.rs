@@ -37,8 +37,9 @@ mod segment;
 mod tests;
 mod timers;
 
+pub(crate) use super::ip::{Ip, LOCALHOST};
 pub(crate) use options::SocketOption;
-pub(crate) use ports::{FREE, is_loopback, overlap};
+pub(crate) use ports::FREE;
 #[cfg(test)]
 use segment::describe;
 
@@ -49,11 +50,8 @@ use remnant::Remnant;
 use segment::Segment;
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
-/// An address of IP version 4. 10.0.0.1 is `0x0a00_0001`.
-pub(crate) type Ip = u32;
-
-/// 127.0.0.1.
-pub(crate) const LOCALHOST: Ip = 0x7f00_0001;
+/// The most connections that wait to be accepted (`somaxconn`). More are not answered.
+pub(super) const BACKLOG: usize = 4096;
 
 /// A port of a machine.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
@@ -99,6 +97,7 @@ struct Listener {
     options: Options,
     /// The open connections that the program has not accepted.
     waiting: VecDeque<SocketId>,
+    backlog: usize,
 }
 
 /// A connection in the tables of its machine.
@@ -192,23 +191,41 @@ impl Sockets {
 
     /// Listens at an address. IP 0 means all addresses of the machine, and port 0 a free port.
     pub(crate) fn listen(&mut self, at: Address) -> Answer<SocketId> {
-        let at = self.address_to_listen(at)?;
+        let at = self.free_address(at, true)?;
         let id = self.next_id();
         self.listening.insert(at, id);
-        self.listeners.insert(id, Listener { at, options: self.defaults, waiting: VecDeque::new() });
+        self.listeners.insert(id, Listener { at, options: self.defaults, waiting: VecDeque::new(), backlog: BACKLOG });
         Ok(id)
+    }
+
+    /// Sets how many connections may wait for a listener.
+    pub(super) fn set_backlog(&mut self, listener: SocketId, backlog: usize) {
+        self.listeners.entry(listener).and_modify(|listener| listener.backlog = backlog);
     }
 
     /// Begins to connect, from a free port unless `from` has one. [`Sockets::connected`] returns the result.
     pub(crate) fn dial(&mut self, from: Option<Address>, to: Address, now: u64) -> Answer<SocketId> {
         let route = self.route(from.unwrap_or_default(), to)?;
+        Ok(self.start(route, now))
+    }
+
+    /// Does the same from an address that [`Sockets::free_address`] has returned. Connections to others may have it too.
+    pub(super) fn dial_bound(&mut self, from: Address, to: Address, now: u64) -> Answer<SocketId> {
+        let route = self.ends(from, to)?;
+        if self.routes.contains_key(&route) {
+            return Err(Errno::AddressNotAvailable.into());
+        }
+        Ok(self.start(route, now))
+    }
+
+    fn start(&mut self, route: Route, now: u64) -> SocketId {
         let id = self.next_id();
         let start = self.first_sequence(id);
         let is_local = self.is_own(route.other.ip);
         let connection = Connection::new(route, is_local, None, start, self.defaults, now);
         self.insert(id, connection, None);
         self.settle(id, now);
-        Ok(id)
+        id
     }
 
     /// Accepts a connection.
@@ -238,6 +255,11 @@ impl Sockets {
         Ok([own, other])
     }
 
+    /// Whether a socket is a connection that has begun, and has not ended.
+    pub(super) fn is_open(&self, socket: SocketId) -> bool {
+        self.connections.get(&socket).is_some_and(|entry| entry.connection.stage == Stage::Open)
+    }
+
     /// Whether a read or an accept returns at once, with bytes, a connection, the end or an error.
     pub(crate) fn is_readable(&self, socket: SocketId) -> bool {
         match self.listeners.get(&socket) {
@@ -256,6 +278,11 @@ impl Sockets {
         let bytes = self.connection(socket)?.read(most, now);
         self.settle(socket, now);
         bytes
+    }
+
+    /// Does the same, and leaves the bytes there.
+    pub(super) fn peek(&mut self, socket: SocketId, most: usize, now: u64) -> Answer<Vec<u8>> {
+        self.connection(socket)?.peek(most).map_or_else(|| self.read(socket, most, now), Ok)
     }
 
     /// Sends bytes. Returns how many of them fit.

@@ -9,7 +9,8 @@
 //! | 4 | a checksum |
 
 use crate::errno::{Answer, Errno};
-use crate::net::tcp::{Address, FREE, Ip, LOCALHOST, SocketId, is_loopback, overlap};
+use crate::net::ip::{is_loopback, is_wildcard, localhost_of, overlap};
+use crate::net::tcp::{Address, FREE, Ip, LOCALHOST, SocketId};
 use raftbox_event::datagram::wire::UDP as PROTOCOL;
 use std::collections::{BTreeMap, VecDeque};
 
@@ -90,9 +91,9 @@ impl Udp {
 
     /// Returns the addresses of the sender and the receiver of a datagram, with none left open.
     fn route(&self, from: Address, to: Address) -> [Address; 2] {
-        let or = |address: Address, ip| if address.ip == 0 { Address { ip, ..address } } else { address };
+        let or = |address: Address, ip| if is_wildcard(address.ip) { Address { ip, ..address } } else { address };
         let to = or(to, LOCALHOST);
-        [or(from, if is_loopback(to.ip) { LOCALHOST } else { self.own }), to]
+        [or(from, if is_loopback(to.ip) { localhost_of(to.ip) } else { self.own }), to]
     }
 
     /// Lets a socket talk to one address only.
@@ -105,8 +106,19 @@ impl Udp {
     }
 
     /// Returns the address of a socket, and that of its peer.
-    pub(crate) fn addresses(&mut self, id: SocketId) -> Answer<[Address; 2]> {
-        self.socket(id).map(|socket| [socket.at, socket.peer.unwrap_or_default()])
+    pub(crate) fn addresses(&self, id: SocketId) -> Answer<[Address; 2]> {
+        let socket = self.sockets.get(&id).ok_or(Errno::BadDescriptor)?;
+        Ok([socket.at, socket.peer.unwrap_or_default()])
+    }
+
+    /// Fails with the error that the program has not heard of.
+    pub(super) fn take_failure(&mut self, id: SocketId) -> Answer {
+        self.healthy(id).map(drop)
+    }
+
+    /// Returns the next datagram with its sender, and leaves it there.
+    pub(super) fn peek(&mut self, id: SocketId) -> Answer<(Address, Vec<u8>)> {
+        Ok(self.healthy(id)?.unread.front().ok_or(Errno::Again)?.clone())
     }
 
     pub(crate) fn is_readable(&self, id: SocketId) -> bool {

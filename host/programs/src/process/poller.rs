@@ -3,8 +3,8 @@
 use crate::errno::{Answer, Errno};
 use crate::files::{Descriptor, Descriptors, Interest};
 use crate::kernel::Kernel;
+use crate::net::sockets::is_tcp;
 use crate::net::tcp::SocketId;
-use crate::net::udp::Udp;
 use std::collections::{BTreeMap, BTreeSet};
 
 /// The interests of a process. Each is reported once.
@@ -16,13 +16,13 @@ pub(crate) struct Poller {
     armed: BTreeMap<Interest, u32>,
     /// The TCP sockets with an interest, each with its descriptor. A socket can have several.
     sockets: BTreeSet<(SocketId, u32)>,
-    /// The interests that may be ready. Those for pipes, syncs and UDP stay here, because nothing reports their changes.
+    /// The interests that may be ready. Those for pipes, syncs, UDP and Unix sockets stay here, because nothing reports their changes.
     candidates: BTreeSet<Interest>,
 }
 
 fn tcp_socket(descriptors: &mut Descriptors, fd: u32) -> Option<SocketId> {
     match descriptors.get(fd) {
-        Ok(&mut Descriptor::Socket(socket)) if !Udp::owns(socket) => Some(socket),
+        Ok(&mut Descriptor::Socket(socket)) if is_tcp(socket) => Some(socket),
         _ => None,
     }
 }

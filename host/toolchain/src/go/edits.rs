@@ -23,13 +23,11 @@ macro_rules! text {
 pub(super) const GO: Versions = ["1.25", "1.27"];
 
 /// The edits of the standard library. Those of a file only work together. Each has the consequence if it does not fit.
-pub(super) const LIBRARY: [(&str, &str); 9] = [
+pub(super) const LIBRARY: [(&str, &str); 7] = [
     (text!("scheduler.edits"), "the order of goroutines cannot be changed"),
     (text!("netpoll.edits"), "a busy goroutine can starve the network"),
-    (text!("network.edits"), "TCP differs from that of Linux, and programs cannot connect in a cluster"),
     SYSTEM,
     (text!("children.edits"), "tests cannot start programs"),
-    (text!("connections.edits"), "connections have no options, and Unix sockets differ from those of Linux"),
     (text!("root.edits"), "os.Root does not know the rights of files"),
     (text!("stack.edits"), "deep recursion can crash a program"),
     (text!("name.edits"), "runtime.GOOS is wasip1"),
@@ -38,6 +36,10 @@ pub(super) const SYSTEM: (&str, &str) =
     (text!("system.edits"), "programs see WASI instead of Linux, and get no files for Linux");
 pub(super) const OS: (&str, &str) = (text!("library.edits"), "the packages os and os/exec differ from those of Linux");
 pub(super) const COPIES: (&str, &str) = (text!("copies.edits"), "io.Copy does not use sendfile and splice");
+pub(super) const NETWORK: (&str, &str) =
+    (text!("network.edits"), "TCP differs from that of Linux, and programs cannot connect in a cluster");
+pub(super) const NETWORK_0_1_3: (&str, &str) = (text!("v0_1_3/network.edits"), NETWORK.1);
+pub(super) const ZONES: (&str, &str) = (text!("zones.edits"), "the variable TZ has no effect");
 pub(super) const POINTS: (&str, &str) = (text!("points.edits"), "goroutines cannot be interrupted");
 pub(super) const STEADY: (&str, &str) = (text!("steady.edits"), "printing can change a run");
 pub(super) const WATCH: (&str, &str) = (text!("watch.edits"), "the Raft of a course is not watched");
@@ -73,7 +75,7 @@ pub(super) const COURSE: [(&str, &str); 4] = [
     ("raftbox_watch.go", text!("course/watch.go")),
 ];
 
-const OURS: [(&str, &str); 27] = [
+const OURS: [(&str, &str); 30] = [
     ("antithesis.go", text!("antithesis.go")),
     ("calls.go", text!("calls.go")),
     ("calls_events.go", text!("calls_events.go")),
@@ -88,9 +90,9 @@ const OURS: [(&str, &str); 27] = [
     ("fcntl.go", text!("fcntl.go")),
     ("gob.go", text!("gob.go")),
     ("gob_lists.go", text!("gob_lists.go")),
+    ("messages.go", text!("messages.go")),
     ("netpoll.go", text!("netpoll.go")),
     ("network.go", text!("network.go")),
-    ("options.go", text!("options.go")),
     ("os.go", text!("os.go")),
     ("points.go", text!("points.go")),
     ("poll.go", text!("poll.go")),
@@ -98,8 +100,11 @@ const OURS: [(&str, &str); 27] = [
     ("steady.go", text!("steady.go")),
     ("sys.go", text!("sys.go")),
     ("syscall.go", text!("syscall.go")),
-    ("udp.go", text!("udp.go")),
     ("unix.go", text!("unix.go")),
+    ("v0_1_3/calls_sockets.go", text!("v0_1_3/calls_sockets.go")),
+    ("v0_1_3/network.go", text!("v0_1_3/network.go")),
+    ("v0_1_3/options.go", text!("v0_1_3/options.go")),
+    ("v0_1_3/udp.go", text!("v0_1_3/udp.go")),
     ("watch.go", text!("watch.go")),
 ];
 

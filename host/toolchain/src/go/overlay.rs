@@ -1,6 +1,8 @@
 //! Writes an *overlay*: the changed copies of files, and the list that shows them to Go's compiler.
 
-use super::edits::{self, COPIES, GOB, LIBRARY, OS, POINTS, SEED, STEADY, SYSTEM, WATCH};
+use super::edits::{
+    self, COPIES, GOB, LIBRARY, NETWORK, NETWORK_0_1_3, OS, POINTS, SEED, STEADY, SYSTEM, WATCH, ZONES,
+};
 use super::linux_library;
 use crate::edit::{self, Sources};
 use raftbox_programs::Failure;
@@ -27,6 +29,9 @@ pub(super) fn write(root: &Path, folder: &Path, other: Option<&Path>, schedule: 
     let has_own_runtime = replace.keys().any(|file| Path::new(file).starts_with(root.join("src/runtime")));
     let (mut sources, mut missing) = (Sources::new(root), Vec::new());
     let optional = [
+        (NETWORK, schedule > 3),
+        (NETWORK_0_1_3, schedule <= 3),
+        (ZONES, schedule > 3),
         (POINTS, schedule > 1),
         (STEADY, schedule > 2),
         (WATCH, schedule > 2),

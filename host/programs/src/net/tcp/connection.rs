@@ -181,6 +181,11 @@ impl Connection {
         }
     }
 
+    /// Returns up to `most` unread bytes, if there are some.
+    pub(super) fn peek(&self, most: usize) -> Option<Vec<u8>> {
+        (!self.incoming.unread.is_empty()).then(|| self.incoming.unread.iter().take(most).copied().collect())
+    }
+
     pub(super) fn read(&mut self, most: usize, now: u64) -> Answer<Vec<u8>> {
         if !self.incoming.unread.is_empty() {
             let bytes = self.incoming.read(most, self.pace.round_trip(), now);

@@ -5,9 +5,8 @@ use super::remnant::Remnant;
 use super::segment::{ACK, RESET, SYN, Segment};
 use super::{Address, Change, Entry, Ip, Route, SocketId, Sockets};
 use crate::errno::Errno;
+use crate::net::ip::wildcard_of;
 
-/// The most connections that wait to be accepted (`somaxconn`). More are not answered.
-const BACKLOG: usize = 4096;
 /// The most closed connections that are remembered.
 const REMNANTS: usize = 4096;
 
@@ -206,8 +205,7 @@ impl Sockets {
             }
             self.remnants.remove(&route);
         }
-        let all = Address { ip: 0, ..route.own };
-        match self.listening.get(&route.own).or_else(|| self.listening.get(&all)) {
+        match [to, 0, wildcard_of(to)].into_iter().find_map(|ip| self.listening.get(&Address { ip, ..route.own })) {
             Some(listener) if is_first => self.answer(*listener, route, segment, now),
             _ if segment.has(RESET) => {}
             _ => self.send(to, from, segment.reset()),
@@ -216,7 +214,8 @@ impl Sockets {
 
     /// Answers the first segment of a connection to a listener.
     fn answer(&mut self, id: SocketId, route: Route, segment: &Segment, now: u64) {
-        let Some(listener) = self.listeners.get(&id).filter(|listener| listener.waiting.len() <= BACKLOG) else {
+        let Some(listener) = self.listeners.get(&id).filter(|listener| listener.waiting.len() <= listener.backlog)
+        else {
             return;
         };
         let options = listener.options;
@@ -231,7 +230,7 @@ impl Sockets {
         let entry = self.connections.get_mut(&id).expect("a route leads to a connection");
         let was_answering = entry.connection.stage == Stage::Answering;
         let listener = entry.listener.and_then(|listener| self.listeners.get_mut(&listener));
-        if was_answering && listener.as_ref().is_some_and(|listener| listener.waiting.len() > BACKLOG) {
+        if was_answering && listener.as_ref().is_some_and(|listener| listener.waiting.len() > listener.backlog) {
             return;
         }
         let route = entry.connection.route;

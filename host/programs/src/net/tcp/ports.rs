@@ -2,20 +2,11 @@
 
 use super::{Address, Ip, LOCALHOST, Route, SocketId, Sockets};
 use crate::errno::{Answer, Errno};
+use crate::net::ip::{is_loopback, is_wildcard, localhost_of, overlap};
 use std::ops::RangeInclusive;
 
 /// The ports for programs that do not name one (`ip_local_port_range`).
 pub(crate) const FREE: RangeInclusive<u16> = 32_768..=60_999;
-
-/// Whether an address is one of 127.0.0.0/8.
-pub(crate) fn is_loopback(ip: Ip) -> bool {
-    ip >> 24 == 127
-}
-
-/// Whether two listeners at these addresses, and the same port, exclude each other.
-pub(crate) fn overlap(one: Ip, other: Ip) -> bool {
-    one == other || one == 0 || other == 0
-}
 
 /// Spreads the bits of a number (the finaliser of SplitMix64).
 pub(super) fn mix(value: u64) -> u64 {
@@ -74,28 +65,34 @@ impl Sockets {
             || self.remnants.range(routes_from(at.port)).any(|(route, remnant)| matters(route, remnant.is_dialled))
     }
 
-    /// Returns the address for a new listener, with its port.
-    pub(super) fn address_to_listen(&mut self, at: Address) -> Answer<Address> {
+    /// Returns the address for a new socket, with its port. `reuses` tells whether it has `SO_REUSEADDR`.
+    pub(crate) fn free_address(&mut self, at: Address, reuses: bool) -> Answer<Address> {
         if at.ip != 0 && !self.is_own(at.ip) {
             return Err(Errno::AddressNotAvailable.into());
         }
         let port = if at.port == 0 { self.free_port().ok_or(Errno::AddressInUse)? } else { at.port };
         let at = Address { port, ..at };
-        if self.is_used(at, true) { Err(Errno::AddressInUse.into()) } else { Ok(at) }
+        if self.is_used(at, reuses) { Err(Errno::AddressInUse.into()) } else { Ok(at) }
     }
 
-    /// Returns the route of a new connection. `from` has the address and the port that the program wants, or 0.
-    pub(super) fn route(&mut self, from: Address, to: Address) -> Answer<Route> {
+    /// Returns both ends of a new connection, with an address in place of each wildcard.
+    pub(super) fn ends(&self, from: Address, to: Address) -> Answer<Route> {
         if from.ip != 0 && !self.is_own(from.ip) {
             return Err(Errno::AddressNotAvailable.into());
         }
         let other = if to.ip == 0 { Address { ip: LOCALHOST, ..to } } else { to };
         let ip = match from.ip {
-            0 if is_loopback(other.ip) => LOCALHOST,
-            0 => self.own,
+            ip if is_wildcard(ip) && is_loopback(other.ip) => localhost_of(other.ip),
+            ip if is_wildcard(ip) => self.own,
             ip if is_loopback(ip) && !self.is_own(other.ip) => return Err(Errno::Invalid.into()),
             ip => ip,
         };
+        Ok(Route { own: Address { ip, ..from }, other })
+    }
+
+    /// Returns the route of a new connection. `from` has the address and the port that the program wants, or 0.
+    pub(super) fn route(&mut self, from: Address, to: Address) -> Answer<Route> {
+        let Route { own: Address { ip, .. }, other } = self.ends(from, to)?;
         if from.port != 0 && self.is_used(from, false) {
             return Err(Errno::AddressInUse.into());
         }

@@ -1,0 +1,277 @@
+//! Sockets as Linux has them: a program creates one, sets its options, and then binds, listens or connects. Each gets a socket of TCP or
+//! of UDP when it needs one, or is a Unix socket.
+//!
+//! | file | contents |
+//! |---|---|
+//! | `addresses` | binding, listening and connecting |
+//! | `options` | `setsockopt` and `getsockopt` |
+
+mod addresses;
+mod options;
+
+pub(crate) use super::unix::{Kind, Path};
+pub(crate) use options::TIMEOUTS;
+
+use super::Stack;
+use super::tcp::{Address, SocketId};
+use super::unix::{Unix, UnixId};
+use crate::errno::{Answer, Errno};
+use options::Key;
+use std::collections::{BTreeMap, BTreeSet};
+use std::net::SocketAddr;
+
+/// The number of the first socket. TCP has the lower ones.
+const FIRST: u32 = 1 << 30;
+/// The bit in the number of a socket that is not one of TCP.
+const NOT_TCP: u32 = 1 << 29;
+
+/// The family of a socket, with its number on Linux.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Family {
+    Unix = 1,
+    Ip4 = 2,
+    Ip6 = 10,
+}
+
+/// The address of a socket.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(crate) enum Name {
+    Ip(SocketAddr),
+    Unix(Path),
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+enum State {
+    /// A socket of IP without an address.
+    New,
+    /// A socket of TCP that has only an address.
+    Bound(Address),
+    Listening(SocketId),
+    /// The program has not heard the result yet.
+    Dialling(SocketId),
+    Connected(SocketId),
+    Udp(SocketId),
+    Unix(UnixId),
+}
+
+impl State {
+    fn tcp(self) -> Option<SocketId> {
+        if let Self::Listening(id) | Self::Dialling(id) | Self::Connected(id) = self { Some(id) } else { None }
+    }
+}
+
+#[derive(Clone, Debug)]
+pub(crate) struct Socket {
+    family: Family,
+    kind: Kind,
+    state: State,
+    options: BTreeMap<Key, Vec<u8>>,
+}
+
+impl Socket {
+    fn is_stream(&self) -> bool {
+        self.kind == Kind::Stream
+    }
+
+    pub(crate) fn is_unix(&self) -> bool {
+        self.family == Family::Unix
+    }
+
+    fn name(&self, Address { ip, port }: Address) -> Name {
+        Name::Ip(SocketAddr::new(super::ip::shown(ip, self.family == Family::Ip6), port))
+    }
+}
+
+/// All of these sockets on a machine.
+#[derive(Debug, Default)]
+pub(super) struct Table {
+    opened: u32,
+    sockets: BTreeMap<SocketId, Socket>,
+    /// The socket that each one of TCP belongs to.
+    owners: BTreeMap<SocketId, SocketId>,
+    unix: Unix,
+}
+
+impl Table {
+    /// Whether a socket is one of this table.
+    pub(super) fn owns(socket: SocketId) -> bool {
+        socket.0 >> 30 == 1
+    }
+
+    /// Replaces the sockets of TCP by their owners.
+    pub(super) fn owners_of(&self, sockets: BTreeSet<SocketId>) -> BTreeSet<SocketId> {
+        sockets.into_iter().map(|id| self.owners.get(&id).copied().unwrap_or(id)).collect()
+    }
+}
+
+/// Whether a socket is one of TCP, which reports when it may have become ready.
+pub(crate) fn is_tcp(socket: SocketId) -> bool {
+    socket.0 < FIRST | NOT_TCP
+}
+
+fn unix_name(text: Vec<u8>) -> Name {
+    Name::Unix(Path { text, inode: None })
+}
+
+impl Stack {
+    pub(crate) fn socket(&mut self, id: SocketId) -> Answer<&mut Socket> {
+        Ok(self.table.sockets.get_mut(&id).ok_or(Errno::NotSocket)?)
+    }
+
+    fn add(&mut self, socket: Socket) -> SocketId {
+        let first = if socket.is_stream() && !socket.is_unix() { FIRST } else { FIRST | NOT_TCP };
+        loop {
+            self.table.opened = (self.table.opened + 1) % NOT_TCP;
+            let id = SocketId(first | self.table.opened);
+            if !self.table.sockets.contains_key(&id) {
+                self.table.owners.extend(socket.state.tcp().map(|tcp| (tcp, id)));
+                self.table.sockets.insert(id, socket);
+                return id;
+            }
+        }
+    }
+
+    /// Creates a socket for a process.
+    pub(crate) fn open(&mut self, family: Family, kind: Kind, pid: u32) -> SocketId {
+        let state = if family == Family::Unix { State::Unix(self.table.unix.open(kind, pid)) } else { State::New };
+        self.add(Socket { family, kind, state, options: BTreeMap::new() })
+    }
+
+    /// Creates two Unix sockets that are connected with each other.
+    pub(crate) fn open_pair(&mut self, kind: Kind, pid: u32) -> [SocketId; 2] {
+        let pair = [(); 2].map(|()| self.open(Family::Unix, kind, pid));
+        if let [State::Unix(one), State::Unix(other)] = pair.map(|id| self.table.sockets[&id].state) {
+            self.table.unix.join(one, other);
+        }
+        pair
+    }
+
+    /// Accepts a connection, and returns it with the address of its peer.
+    pub(crate) fn accept_from(&mut self, id: SocketId) -> Answer<(SocketId, Name)> {
+        let listener = self.socket(id)?.clone();
+        let (state, peer) = match listener.state {
+            _ if listener.kind == Kind::Datagram => return Err(Errno::WrongOperation.into()),
+            State::Listening(tcp) => {
+                let tcp = self.tcp.accept(tcp)?;
+                (State::Connected(tcp), listener.name(self.tcp.addresses(tcp)?[1]))
+            }
+            State::Unix(unix) => {
+                let unix = self.table.unix.accept(unix)?;
+                let peer = self.table.unix.end(unix).peer.clone();
+                (State::Unix(unix), unix_name(peer.map(|peer| peer.name).unwrap_or_default()))
+            }
+            _ => return Err(Errno::Invalid.into()),
+        };
+        let mut socket = Socket { state, ..listener };
+        socket.options.remove(&options::LISTENS);
+        Ok((self.add(socket), peer))
+    }
+
+    /// Returns the address of one end.
+    pub(crate) fn name(&mut self, id: SocketId, is_remote: bool) -> Answer<Name> {
+        let ends = match self.socket(id)?.state {
+            State::Unix(unix) => {
+                let end = self.table.unix.end(unix);
+                let text = if is_remote { &end.peer.as_ref().ok_or(Errno::NotConnected)?.name } else { &end.name };
+                return Ok(unix_name(text.clone()));
+            }
+            State::New => Default::default(),
+            State::Bound(at) => [at, Address::default()],
+            State::Udp(udp) => self.udp.addresses(udp)?,
+            State::Listening(tcp) | State::Dialling(tcp) | State::Connected(tcp) => {
+                let [own, other] = self.tcp.addresses(tcp)?;
+                [own, if self.tcp.is_open(tcp) { other } else { Address::default() }]
+            }
+        };
+        if is_remote && ends[1].port == 0 {
+            return Err(Errno::NotConnected.into());
+        }
+        Ok(self.socket(id)?.name(ends[usize::from(is_remote)]))
+    }
+
+    pub(super) fn is_socket_ready(&self, id: SocketId, writes: bool) -> bool {
+        let Some(socket) = self.table.sockets.get(&id) else { return true };
+        match socket.state {
+            State::New | State::Bound(_) => writes || socket.is_stream(),
+            State::Unix(unix) => self.table.unix.is_ready(unix, writes),
+            State::Listening(_) if writes => false,
+            State::Listening(id) | State::Dialling(id) | State::Connected(id) | State::Udp(id) => {
+                super::Network::is_ready(self, id, writes)
+            }
+        }
+    }
+
+    /// Returns the next message with its sender, or up to `most` bytes of a stream. A peek leaves them there.
+    pub(crate) fn receive_from(
+        &mut self,
+        id: SocketId,
+        most: usize,
+        peeks: bool,
+        now: u64,
+    ) -> Answer<(Option<Name>, Vec<u8>)> {
+        let socket = self.socket(id)?;
+        match socket.state {
+            State::New if !socket.is_stream() => Err(Errno::Again.into()),
+            State::New | State::Bound(_) | State::Listening(_) => Err(Errno::NotConnected.into()),
+            State::Dialling(tcp) | State::Connected(tcp) if peeks => Ok((None, self.tcp.peek(tcp, most, now)?)),
+            State::Dialling(tcp) | State::Connected(tcp) => Ok((None, self.tcp.read(tcp, most, now)?)),
+            State::Udp(udp) => {
+                let (sender, bytes) = if peeks { self.udp.peek(udp) } else { self.udp.read(udp, usize::MAX) }?;
+                Ok((Some(self.socket(id)?.name(sender)), bytes))
+            }
+            State::Unix(unix) => {
+                let (sender, bytes) = self.table.unix.receive(unix, most, peeks)?;
+                Ok(((!sender.is_empty()).then(|| unix_name(sender)), bytes))
+            }
+        }
+    }
+
+    /// Sends a message to an address or to the peer, or as many bytes of a stream as fit.
+    pub(crate) fn send_to(&mut self, id: SocketId, to: Option<&Name>, bytes: &[u8], now: u64) -> Answer<usize> {
+        let socket = self.socket(id)?;
+        match (socket.state, to) {
+            (State::Unix(unix), Some(Name::Unix(path))) => self.table.unix.send(unix, Some(path), bytes),
+            (State::Unix(unix), None) => self.table.unix.send(unix, None, bytes),
+            (State::Unix(_), Some(_)) => Err(Errno::Invalid.into()),
+            (State::Dialling(tcp) | State::Connected(tcp), _) => self.tcp.write(tcp, bytes, now),
+            _ if socket.is_stream() => Err(Errno::BrokenPipe.into()),
+            _ => {
+                let udp = self.bound_udp(id)?;
+                let to = to.map(|to| self.destination(id, to)).transpose()?;
+                self.udp.write(udp, to, bytes)
+            }
+        }
+    }
+
+    /// Ends one direction, or both. Fails with `NotSupported` for UDP and for listeners of TCP.
+    pub(crate) fn stop(&mut self, id: SocketId, reading: bool, writing: bool, now: u64) -> Answer {
+        match self.socket(id)?.state {
+            State::New | State::Bound(_) => Err(Errno::NotConnected.into()),
+            State::Listening(_) | State::Udp(_) => Err(Errno::NotSupported.into()),
+            State::Dialling(tcp) | State::Connected(tcp) => self.tcp.shut_down(tcp, reading, writing, now),
+            State::Unix(unix) => {
+                self.table.unix.shut_down(unix, reading, writing);
+                Ok(())
+            }
+        }
+    }
+
+    /// Closes the socket below one of this table.
+    fn end(&mut self, state: State, now: u64) {
+        match state {
+            State::New | State::Bound(_) => {}
+            State::Udp(udp) => self.udp.close(udp),
+            State::Unix(unix) => self.table.unix.close(unix),
+            State::Listening(tcp) | State::Dialling(tcp) | State::Connected(tcp) => {
+                self.table.owners.remove(&tcp);
+                self.tcp.close(tcp, now);
+            }
+        }
+    }
+
+    pub(super) fn release(&mut self, id: SocketId, now: u64) {
+        if let Some(socket) = self.table.sockets.remove(&id) {
+            self.end(socket.state, now);
+        }
+    }
+}

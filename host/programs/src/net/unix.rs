@@ -1,0 +1,282 @@
+//! The Unix sockets of a machine. A message is in the buffer of its receiver as soon as it is sent.
+
+use crate::errno::{Answer, Errno};
+use std::collections::{BTreeMap, VecDeque};
+
+/// The bytes that a socket can send before its peer reads (`wmem_default`).
+pub(super) const BUFFER_BYTES: usize = 212_992;
+/// The room that a message takes in the buffer beside its data.
+const OVERHEAD_BYTES: usize = 768;
+
+/// The type of a socket, with its number on Linux.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) enum Kind {
+    #[default]
+    Stream = 1,
+    Datagram = 2,
+    /// A connection that keeps the borders of messages.
+    Packets = 5,
+}
+
+/// The address of a Unix socket.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub(crate) struct Path {
+    /// An abstract name begins with the byte 0.
+    pub(crate) text: Vec<u8>,
+    /// The inode that the text leads to, unless the name is abstract.
+    pub(crate) inode: Option<usize>,
+}
+
+/// The place at which others find a socket. A file keeps its socket when it gets another name.
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
+enum Key {
+    File(usize),
+    Abstract(Kind, Vec<u8>),
+}
+
+impl Path {
+    fn key(&self, kind: Kind) -> Key {
+        self.inode.map_or_else(|| Key::Abstract(kind, self.text.clone()), Key::File)
+    }
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub(super) struct UnixId(u64);
+
+/// The other end of a connection. It may be closed.
+#[derive(Clone, Debug)]
+pub(super) struct Peer {
+    id: UnixId,
+    pub(super) name: Vec<u8>,
+    pub(super) pid: u32,
+}
+
+#[derive(Debug, Default)]
+pub(super) struct End {
+    kind: Kind,
+    pid: u32,
+    pub(super) name: Vec<u8>,
+    key: Option<Key>,
+    pub(super) peer: Option<Peer>,
+    /// The most connections that wait, if it listens.
+    backlog: Option<usize>,
+    waiting: VecDeque<UnixId>,
+    /// The messages, each with the name of its sender. A stream has at most one.
+    unread: VecDeque<(Vec<u8>, VecDeque<u8>)>,
+    used_bytes: usize,
+    /// The bytes that it may put into the buffer of another socket.
+    pub(super) capacity: usize,
+    /// The receiver of its last message.
+    receiver: Option<UnixId>,
+    has_stopped_reading: bool,
+    has_stopped_writing: bool,
+    /// The error that the program has not heard of.
+    pub(super) failure: Option<Errno>,
+}
+
+impl End {
+    fn overhead(&self) -> usize {
+        if self.kind == Kind::Stream { 0 } else { OVERHEAD_BYTES }
+    }
+}
+
+/// All Unix sockets of a machine.
+#[derive(Debug, Default)]
+pub(super) struct Unix {
+    opened: u64,
+    ends: BTreeMap<UnixId, End>,
+    bound: BTreeMap<Key, UnixId>,
+}
+
+impl Unix {
+    pub(super) fn end(&mut self, id: UnixId) -> &mut End {
+        self.ends.get_mut(&id).expect("a socket is kept until it is closed")
+    }
+
+    pub(super) fn open(&mut self, kind: Kind, pid: u32) -> UnixId {
+        self.opened += 1;
+        self.ends.insert(UnixId(self.opened), End { kind, pid, capacity: BUFFER_BYTES, ..End::default() });
+        UnixId(self.opened)
+    }
+
+    /// Gives a socket a name. The machine chooses an abstract one in place of an empty one.
+    pub(super) fn bind(&mut self, id: UnixId, mut path: Path) -> Answer {
+        if path.text.is_empty() {
+            path.text = format!("\0{:05x}", id.0).into();
+        }
+        let key = path.key(self.end(id).kind);
+        if self.bound.contains_key(&key) {
+            return Err(Errno::AddressInUse.into());
+        }
+        self.bound.insert(key.clone(), id);
+        let end = self.end(id);
+        (end.name, end.key) = (path.text, Some(key));
+        Ok(())
+    }
+
+    pub(super) fn listen(&mut self, id: UnixId, backlog: usize) -> Answer {
+        let end = self.end(id);
+        if end.key.is_none() || end.peer.is_some() {
+            return Err(Errno::Invalid.into());
+        }
+        end.backlog = Some(backlog);
+        Ok(())
+    }
+
+    fn find(&self, path: &Path, kind: Kind) -> Answer<UnixId> {
+        let id = *self.bound.get(&path.key(kind)).ok_or(Errno::Refused)?;
+        if self.ends[&id].kind == kind { Ok(id) } else { Err(Errno::WrongType.into()) }
+    }
+
+    fn point(&mut self, from: UnixId, to: UnixId) {
+        let End { name, pid, .. } = &self.ends[&to];
+        self.end(from).peer = Some(Peer { id: to, name: name.clone(), pid: *pid });
+    }
+
+    /// Connects two sockets with each other.
+    pub(super) fn join(&mut self, one: UnixId, other: UnixId) {
+        self.point(one, other);
+        self.point(other, one);
+    }
+
+    pub(super) fn connect(&mut self, id: UnixId, path: &Path) -> Answer {
+        let kind = self.end(id).kind;
+        let found = self.find(path, kind)?;
+        if kind == Kind::Datagram {
+            self.point(id, found);
+            return Ok(());
+        }
+        let (own, listener) = (&self.ends[&id], &self.ends[&found]);
+        match listener.backlog.filter(|_| !listener.has_stopped_reading) {
+            None => return Err(Errno::Refused.into()),
+            Some(backlog) if listener.waiting.len() > backlog => return Err(Errno::Again.into()),
+            _ if own.peer.is_some() => return Err(Errno::IsConnected.into()),
+            _ if own.backlog.is_some() => return Err(Errno::Invalid.into()),
+            _ => {}
+        }
+        let name = listener.name.clone();
+        let accepted = self.open(kind, listener.pid);
+        self.end(accepted).name = name;
+        self.join(id, accepted);
+        self.end(found).waiting.push_back(accepted);
+        Ok(())
+    }
+
+    pub(super) fn accept(&mut self, id: UnixId) -> Answer<UnixId> {
+        let end = self.end(id);
+        let waits = end.backlog.is_some() && !end.has_stopped_reading;
+        Ok(end.waiting.pop_front().ok_or(if waits { Errno::Again } else { Errno::Invalid })?)
+    }
+
+    /// Whether a read, an accept or a write returns at once.
+    pub(super) fn is_ready(&self, id: UnixId, writes: bool) -> bool {
+        let end = &self.ends[&id];
+        if writes {
+            let receiver = end.receiver.and_then(|receiver| self.ends.get(&receiver));
+            return end.has_stopped_writing || receiver.is_none_or(|receiver| receiver.used_bytes < end.capacity);
+        }
+        end.has_stopped_reading || end.failure.is_some() || !end.unread.is_empty() || !end.waiting.is_empty()
+    }
+
+    /// Returns the name of the sender and the next message, or up to `most` bytes of a stream.
+    pub(super) fn receive(&mut self, id: UnixId, most: usize, peeks: bool) -> Answer<(Vec<u8>, Vec<u8>)> {
+        let end = self.end(id);
+        let (overhead, is_stream) = (end.overhead(), end.kind == Kind::Stream);
+        let Some((sender, bytes)) = end.unread.front_mut() else {
+            return match end.failure.take() {
+                Some(failure) => Err(failure.into()),
+                None if end.peer.is_none() && is_stream => Err(Errno::Invalid.into()),
+                None if end.peer.is_none() && end.kind == Kind::Packets => Err(Errno::NotConnected.into()),
+                None if end.has_stopped_reading => Ok(Default::default()),
+                None => Err(Errno::Again.into()),
+            };
+        };
+        let count = if is_stream { most.min(bytes.len()) } else { bytes.len() };
+        let message = (sender.clone(), bytes.make_contiguous()[..count].to_vec());
+        if !peeks {
+            bytes.drain(..count);
+            end.used_bytes -= count + overhead;
+            end.unread.pop_front_if(|(_, bytes)| bytes.is_empty());
+        }
+        Ok(message)
+    }
+
+    /// Returns the socket that gets a message.
+    fn receiver(&mut self, id: UnixId, to: Option<&Path>) -> Answer<UnixId> {
+        let end = &self.ends[&id];
+        let peer = end.peer.as_ref().map(|peer| peer.id);
+        match (end.kind, to, peer) {
+            _ if end.has_stopped_writing => Err(Errno::BrokenPipe.into()),
+            (Kind::Stream, Some(_), Some(_)) => Err(Errno::IsConnected.into()),
+            (Kind::Stream, Some(_), None) => Err(Errno::WrongOperation.into()),
+            (Kind::Datagram, Some(path), _) => self.find(path, end.kind),
+            (_, _, None) => Err(Errno::NotConnected.into()),
+            (_, _, Some(peer)) if self.ends.contains_key(&peer) => Ok(peer),
+            _ => {
+                self.end(id).peer = None;
+                Err(Errno::Refused.into())
+            }
+        }
+    }
+
+    /// Sends a message, or as many bytes of a stream as fit.
+    pub(super) fn send(&mut self, id: UnixId, to: Option<&Path>, bytes: &[u8]) -> Answer<usize> {
+        let receiver = self.receiver(id, to)?;
+        let end = self.end(id);
+        end.receiver = Some(receiver);
+        let (name, capacity, is_stream) = (end.name.clone(), end.capacity, end.kind == Kind::Stream);
+        let other = self.end(receiver);
+        let room = capacity.saturating_sub(other.used_bytes);
+        match bytes.len() {
+            0 if is_stream => return Ok(0),
+            len if !is_stream && len > capacity - 32 => return Err(Errno::MessageSize.into()),
+            _ if other.peer.as_ref().is_some_and(|peer| peer.id != id) => return Err(Errno::NotPermitted.into()),
+            _ if other.has_stopped_reading => return Err(Errno::BrokenPipe.into()),
+            _ if room == 0 => return Err(Errno::Again.into()),
+            _ => {}
+        }
+        let bytes = if is_stream { &bytes[..room.min(bytes.len())] } else { bytes };
+        other.used_bytes += bytes.len() + other.overhead();
+        match other.unread.back_mut().filter(|_| is_stream) {
+            Some((_, earlier)) => earlier.extend(bytes),
+            None => other.unread.push_back((name, bytes.to_vec().into())),
+        }
+        Ok(bytes.len())
+    }
+
+    /// Returns the other end of a connection, if it is still open.
+    fn other_end(&mut self, id: UnixId) -> Option<&mut End> {
+        let end = self.end(id);
+        let peer = end.peer.as_ref().filter(|_| end.kind != Kind::Datagram)?.id;
+        self.ends.get_mut(&peer)
+    }
+
+    pub(super) fn shut_down(&mut self, id: UnixId, reading: bool, writing: bool) {
+        let end = self.end(id);
+        end.has_stopped_reading |= reading;
+        end.has_stopped_writing |= writing;
+        if let Some(other) = self.other_end(id) {
+            other.has_stopped_reading |= writing;
+            other.has_stopped_writing |= reading;
+        }
+    }
+
+    /// Closes a socket. Its peer gets a reset if it has not read everything.
+    pub(super) fn close(&mut self, id: UnixId) {
+        self.release(id, false);
+    }
+
+    fn release(&mut self, id: UnixId, resets: bool) {
+        self.shut_down(id, true, true);
+        if (resets || !self.end(id).unread.is_empty())
+            && let Some(other) = self.other_end(id)
+        {
+            other.failure = Some(Errno::Reset);
+        }
+        let End { key, waiting, .. } = self.ends.remove(&id).expect("a socket is closed once");
+        if let Some(key) = key {
+            self.bound.remove(&key);
+        }
+        waiting.into_iter().for_each(|connection| self.release(connection, true));
+    }
+}
