@@ -333,6 +333,9 @@ impl Toolchain {
         settings.args.extend(flags.test.iter().cloned());
         settings.mounts = vec![(text(&package.module), package.module.clone()), zones];
         settings.mounts.extend(self.workspace.iter().map(|path| (text(path), path.clone())));
+        // Go's own tests read these folders.
+        let shared = ["lib/time", "src/testdata"].map(|name| self.root.join(name)).map(|path| (text(&path), path));
+        settings.mounts.extend(shared.into_iter().filter(|_| package.folder.starts_with(&self.root)));
         settings.mounts.retain(|(_, source)| source.exists());
         let debug = environment.iter().find(|(name, _)| name == "GODEBUG").map(|(_, value)| format!("{value},"));
         settings.environment.extend([
