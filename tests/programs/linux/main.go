@@ -49,6 +49,9 @@ var topics = []struct {
 	{"access times", accessTimes},
 	{"events", events},
 	{"sockets", rawSockets},
+	{"unix sockets", unixSockets},
+	{"own sockets", ownSockets},
+	{"versions of IP", versions},
 	{"system", system},
 }
 
