@@ -149,7 +149,7 @@ impl Network for Stack {
 
     fn send(&mut self, socket: SocketId, bytes: &[u8], clock: &mut Clock) -> Answer<usize> {
         if Table::owns(socket) {
-            return self.send_to(socket, None, bytes, clock.now);
+            return self.send_to(socket, None, bytes, None, clock);
         }
         if Udp::owns(socket) { self.udp.write(socket, None, bytes) } else { self.tcp.write(socket, bytes, clock.now) }
     }

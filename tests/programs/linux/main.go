@@ -50,7 +50,9 @@ var topics = []struct {
 	{"events", events},
 	{"sockets", rawSockets},
 	{"unix sockets", unixSockets},
+	{"sent descriptors", descriptors},
 	{"own sockets", ownSockets},
+	{"endless stream", endless},
 	{"versions of IP", versions},
 	{"system", system},
 }

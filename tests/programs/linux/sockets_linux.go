@@ -8,6 +8,7 @@ import (
 	"net"
 	"os"
 	"syscall"
+	"time"
 )
 
 // cause returns the error of the system, without the addresses before it.
@@ -51,6 +52,24 @@ func unixSockets() {
 	show("peer", must(syscall.GetsockoptUcred(ends[1], syscall.SOL_SOCKET, syscall.SO_PEERCRED)).Pid == int32(os.Getpid()))
 }
 
+// descriptors shows that a message keeps a descriptor open until somebody reads or drops it.
+func descriptors() {
+	ends, bytes, control := must(syscall.Socketpair(syscall.AF_UNIX, syscall.SOCK_STREAM, 0)), make([]byte, 9), make([]byte, 64)
+	var pipe [2]int
+	check(syscall.Pipe2(pipe[:], syscall.O_NONBLOCK))
+	for range 3 {
+		check(syscall.Sendmsg(ends[0], []byte("x"), syscall.UnixRights(pipe[1]), nil, 0))
+	}
+	check(syscall.Close(pipe[1]))
+	count, length, flags, _, err := syscall.Recvmsg(ends[1], bytes, control, 0)
+	copied := must(syscall.ParseUnixRights(&must(syscall.ParseSocketControlMessage(control[:length]))[0]))[0]
+	show("received", count, length, flags, err, both(syscall.Write(copied, []byte("ab"))), syscall.Close(copied))
+	count, length, flags, _, err = syscall.Recvmsg(ends[1], bytes, nil, 0)
+	show("no room", count, length, flags, err)
+	show("in a message", both(syscall.Read(pipe[0], bytes)), both(syscall.Read(pipe[0], bytes)))
+	show("dropped", syscall.Close(ends[1]), both(syscall.Read(pipe[0], bytes)))
+}
+
 func second[T any](_ T, err error) error { return err }
 
 // ownSockets shows sockets that a program makes with system calls.
@@ -83,6 +102,18 @@ func ownSockets() {
 	show("control", kind)
 	resolver := net.Resolver{PreferGo: true, Dial: func(context.Context, string, string) (net.Conn, error) { return nil, context.Canceled }}
 	show("own resolver", errors.Is(second(resolver.LookupHost(context.Background(), "name.invalid.")), context.Canceled))
+}
+
+// endless shows that a stream takes time, although nobody waits for long.
+func endless() {
+	client, server := pair(must(net.Listen("tcp", "127.0.0.1:0")))
+	go io.Copy(io.Discard, server)
+	check(client.SetWriteDeadline(time.Now().Add(time.Millisecond)))
+	var err error
+	for sent, bytes := 0, make([]byte, 1<<20); sent < 100 && err == nil; sent++ {
+		_, err = client.Write(bytes)
+	}
+	show("deadline", errors.Is(err, os.ErrDeadlineExceeded), client.Close())
 }
 
 // versions shows that the two versions of IP have their own ports. The machine of the test may lack version 6.

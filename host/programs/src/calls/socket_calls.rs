@@ -35,10 +35,13 @@ const NONBLOCK: u32 = 0o4000;
 const CLOEXEC: u32 = 0o200_0000;
 /// The flags of a message.
 const PEEK: u32 = 2;
+const CONTROL_TRUNCATED: u32 = 8;
 const TRUNCATED: u32 = 0x20;
 const CONTROL_CLOEXEC: u32 = 0x4000_0000;
 /// `MSG_OOB`, `MSG_WAITALL`, `MSG_ERRQUEUE` and `MSG_FASTOPEN`.
 const UNSUPPORTED: u32 = 1 | 0x100 | 0x2000 | 0x2000_0000;
+/// The bytes of a control message before its data: its length, `SOL_SOCKET` and `SCM_RIGHTS`.
+const HEAD: u32 = 16;
 /// More bytes than any buffer takes.
 const BYTES_MAX: usize = 8 << 20;
 /// The right to write to a file, or to change the names in a folder.
@@ -187,17 +190,26 @@ impl Call<'_> {
         self.memory.write(out, &pair.concat()).map(|()| 0)
     }
 
-    fn send(&mut self, id: SocketId, buffers: &[Buffer], flags: u32, [name, len]: [u32; 2]) -> Answer<u32> {
+    fn send(
+        &mut self,
+        id: SocketId,
+        buffers: &[Buffer],
+        flags: u32,
+        [name, len]: [u32; 2],
+        parcel: Option<u64>,
+    ) -> Answer<u32> {
         if flags & UNSUPPORTED != 0 {
             return self.lacks("send with MSG_OOB or MSG_FASTOPEN");
         }
         let to = (name != 0 && len != 0).then(|| self.name(name, len, false)).transpose()?;
-        let (mut bytes, now) = (Vec::new(), self.process.kernel.clock.now);
+        let mut bytes = Vec::new();
         for Buffer { at, len } in buffers {
             let part = self.memory.read(*at, *len)?;
             bytes.extend(&part[..part.len().min(BYTES_MAX - bytes.len())]);
         }
-        Ok(u32::try_from(self.stack()?.send_to(id, to.as_ref(), &bytes, now)?).map_err(|_| Errno::Invalid)?)
+        let (network, clock) = self.process.kernel.network();
+        Ok(u32::try_from(network.stack()?.send_to(id, to.as_ref(), &bytes, parcel, clock)?)
+            .map_err(|_| Errno::Invalid)?)
     }
 
     /// Returns the result of the call, and whether the message was too long.
@@ -212,23 +224,63 @@ impl Call<'_> {
         Ok((if flags & TRUNCATED == 0 { count } else { all }, count < all))
     }
 
+    /// Returns a parcel with the descriptors of a control message.
+    fn pack(&mut self, id: SocketId, control: Buffer) -> Answer<u64> {
+        let is_unix = self.stack()?.socket(id)?.is_unix();
+        let bytes = self.memory.read(control.at, control.len)?;
+        let words = Vec::from_iter(bytes.as_chunks().0.iter().copied().map(u32::from_le_bytes));
+        let numbers = match words[..] {
+            [len, 0, 1, 1, ref rest @ ..]
+                if is_unix && (HEAD..=control.len).contains(&len) && control.len - len < HEAD =>
+            {
+                &rest[..(len - HEAD) as usize / 4]
+            }
+            _ => return self.lacks("sendmsg with other control data than one list of descriptors"),
+        };
+        let descriptors: Answer<Vec<_>> = numbers.iter().map(|fd| self.process.descriptors.get(*fd).cloned()).collect();
+        Ok(self.process.kernel.pack(&descriptors?))
+    }
+
+    /// Writes the descriptors of the last message as a control message. Returns its length, and the flag if some were lost.
+    fn unpack(&mut self, control: Buffer) -> Answer<(u32, u32)> {
+        let Some(parcel) = self.stack()?.take_parcel() else { return Ok((0, 0)) };
+        let mut descriptors = self.process.kernel.unpack(parcel);
+        let rest = descriptors.split_off(descriptors.len().min(control.len.saturating_sub(HEAD) as usize / 4));
+        let lost = if rest.is_empty() { 0 } else { CONTROL_TRUNCATED };
+        self.process.kernel.discard(rest);
+        if descriptors.is_empty() {
+            return Ok((0, lost));
+        }
+        let mut words = vec![HEAD, 0, 1, 1];
+        for descriptor in descriptors {
+            words.push(self.process.descriptors.add(descriptor));
+            words[0] += 4;
+        }
+        self.memory.write(control.at, &Vec::from_iter(words.iter().flat_map(|word| word.to_le_bytes())))?;
+        Ok((words[0].next_multiple_of(8).min(control.len), lost))
+    }
+
     /// Sends or receives with the `struct msghdr` at an address.
     fn message(&mut self, id: SocketId, sends: bool, at: u32, flags: u32) -> Answer<u32> {
         const PARTS_MAX: u32 = 1_024;
-        let [name, name_len, list, count, _, control_len, _] = self.words(at)?;
+        let [name, name_len, list, count, control, control_len, _] = self.words(at)?;
+        let control = Buffer { at: control, len: control_len };
         if count > PARTS_MAX {
             return Err(Errno::MessageSize.into());
         }
         let part = |place| self.words(list.wrapping_add(16 * place)).map(|[at, len]| Buffer { at, len });
         let buffers = (0..count).map(part).collect::<Answer<Vec<_>>>()?;
-        if sends && control_len > 0 {
-            return self.lacks("sendmsg with a control message");
-        } else if sends {
-            return self.send(id, &buffers, flags, [name, name_len]);
+        if sends {
+            let parcel = (control.len > 0).then(|| self.pack(id, control)).transpose()?;
+            return self.send(id, &buffers, flags, [name, name_len], parcel).inspect_err(|_| {
+                let descriptors = parcel.map(|parcel| self.process.kernel.unpack(parcel));
+                self.process.kernel.discard(descriptors.unwrap_or_default());
+            });
         }
         let (result, is_cut) = self.receive(id, &buffers, flags, [name, at + 8])?;
-        self.memory.put_u64(at + 40, 0)?;
-        self.memory.put_u32(at + 48, flags & CONTROL_CLOEXEC | if is_cut { TRUNCATED } else { 0 })?;
+        let (len, lost) = self.unpack(control)?;
+        self.memory.put_u64(at + 40, len.into())?;
+        self.memory.put_u32(at + 48, lost | flags & CONTROL_CLOEXEC | if is_cut { TRUNCATED } else { 0 })?;
         Ok(result)
     }
 
@@ -287,7 +339,7 @@ impl Call<'_> {
                 let fd = self.add(id, if number == number::ACCEPT { 0 } else { c });
                 self.put_name(a, b, Some(&peer)).map(|()| fd)
             }
-            number::SENDTO => self.send(id, &buffer, c, [d, e]),
+            number::SENDTO => self.send(id, &buffer, c, [d, e], None),
             number::RECVFROM => Ok(self.receive(id, &buffer, c, [d, e])?.0),
             number::SENDMSG | number::RECVMSG => self.message(id, number == number::SENDMSG, a, b),
             _ => self.change(number, id, arguments).map(|()| 0),
@@ -304,6 +356,7 @@ pub(super) fn define(linker: &mut Linker<Process>) -> wasmtime::Result<()> {
             let (memory, process) = parts(&mut caller);
             let mut call = Call { process, memory, folder: Buffer { at, len }, umask, feature: "socket" };
             let (answer, feature) = (call.run(number, arguments), call.feature);
+            caller.data_mut().kernel.drop_parcels();
             if answer == Err(Errno::NotSupported.into()) {
                 let test = running_test(&caller);
                 drop(caller.data_mut().kernel.console.refuse(feature, test.as_deref()));

@@ -84,6 +84,7 @@ pub(super) fn read(
 ) -> Answer<u32> {
     let (most, now) = (Buffer::total(buffers), process.kernel.clock.now);
     let bytes = network(process).receive(socket, most, now)?;
+    process.kernel.drop_parcels();
     memory.scatter(buffers, &bytes)
 }
 

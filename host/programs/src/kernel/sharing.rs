@@ -1,7 +1,8 @@
-//! Copies of descriptors, by `dup` or in a child. A file or a socket is open until its last copy is closed.
+//! Copies of descriptors, by `dup`, in a child or in a message. A file or a socket is open until its last copy is closed.
 
 use super::Kernel;
 use crate::files::{Descriptor, Owner, event};
+use crate::net::Stack;
 use crate::net::tcp::SocketId;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::atomic::Ordering::Relaxed;
@@ -12,6 +13,8 @@ pub(super) struct Sockets {
     /// The number of descriptors besides the first one.
     copies: BTreeMap<SocketId, u32>,
     blocking: BTreeSet<SocketId>,
+    /// The descriptors in the messages of Unix sockets.
+    parcels: BTreeMap<u64, Vec<Descriptor>>,
 }
 
 impl Kernel {
@@ -45,9 +48,36 @@ impl Kernel {
                     self.shared_sockets.blocking.remove(&socket);
                     let (network, clock) = self.network();
                     network.close(socket, clock.now);
+                    self.drop_parcels();
                 }
             },
             Descriptor::Input | Descriptor::Output | Descriptor::Sync(_) | Descriptor::Pipe(_) => {}
+        }
+    }
+
+    /// Keeps copies of descriptors while a message has them, and returns the number of this parcel.
+    pub(crate) fn pack(&mut self, descriptors: &[Descriptor]) -> u64 {
+        let number = self.shared_sockets.parcels.last_key_value().map_or(0, |(last, _)| last + 1);
+        let copies = descriptors.iter().map(|descriptor| self.copy(descriptor)).collect();
+        self.shared_sockets.parcels.insert(number, copies);
+        number
+    }
+
+    pub(crate) fn unpack(&mut self, parcel: u64) -> Vec<Descriptor> {
+        self.shared_sockets.parcels.remove(&parcel).expect("a parcel arrives once")
+    }
+
+    /// Closes descriptors that no process has got.
+    pub(crate) fn discard(&mut self, descriptors: Vec<Descriptor>) {
+        const NOBODY: u32 = 0;
+        descriptors.into_iter().for_each(|descriptor| self.close(NOBODY, descriptor));
+    }
+
+    /// Closes the descriptors of messages that were dropped, or read without room for them.
+    pub(crate) fn drop_parcels(&mut self) {
+        while let Some(parcel) = self.network().0.stack().ok().and_then(Stack::take_parcel) {
+            let descriptors = self.unpack(parcel);
+            self.discard(descriptors);
         }
     }
 

@@ -13,8 +13,9 @@ pub(crate) use super::unix::{Kind, Path};
 pub(crate) use options::TIMEOUTS;
 
 use super::Stack;
-use super::tcp::{Address, SocketId};
+use super::tcp::{Address, LOCALHOST, SocketId};
 use super::unix::{Unix, UnixId};
+use crate::clock::Clock;
 use crate::errno::{Answer, Errno};
 use options::Key;
 use std::collections::{BTreeMap, BTreeSet};
@@ -24,6 +25,8 @@ use std::net::SocketAddr;
 const FIRST: u32 = 1 << 30;
 /// The bit in the number of a socket that is not one of TCP.
 const NOT_TCP: u32 = 1 << 29;
+/// The time that a test takes to send a byte.
+const BYTE_NANOSECONDS: u64 = 1;
 
 /// The family of a socket, with its number on Linux.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -226,12 +229,35 @@ impl Stack {
         }
     }
 
-    /// Sends a message to an address or to the peer, or as many bytes of a stream as fit.
-    pub(crate) fn send_to(&mut self, id: SocketId, to: Option<&Name>, bytes: &[u8], now: u64) -> Answer<usize> {
+    /// Sends a message to an address or to the peer, or as many bytes of a stream as fit. Only Unix sockets take a parcel.
+    pub(crate) fn send_to(
+        &mut self,
+        id: SocketId,
+        to: Option<&Name>,
+        bytes: &[u8],
+        parcel: Option<u64>,
+        clock: &mut Clock,
+    ) -> Answer<usize> {
+        let count = self.pass_on(id, to, bytes, parcel, clock.now)?;
+        // Without a cluster nothing else takes time, so an endless stream would never meet its deadline.
+        if self.own == LOCALHOST {
+            clock.now += count as u64 * BYTE_NANOSECONDS;
+        }
+        Ok(count)
+    }
+
+    fn pass_on(
+        &mut self,
+        id: SocketId,
+        to: Option<&Name>,
+        bytes: &[u8],
+        parcel: Option<u64>,
+        now: u64,
+    ) -> Answer<usize> {
         let socket = self.socket(id)?;
         match (socket.state, to) {
-            (State::Unix(unix), Some(Name::Unix(path))) => self.table.unix.send(unix, Some(path), bytes),
-            (State::Unix(unix), None) => self.table.unix.send(unix, None, bytes),
+            (State::Unix(unix), Some(Name::Unix(path))) => self.table.unix.send(unix, Some(path), bytes, parcel),
+            (State::Unix(unix), None) => self.table.unix.send(unix, None, bytes, parcel),
             (State::Unix(_), Some(_)) => Err(Errno::Invalid.into()),
             (State::Dialling(tcp) | State::Connected(tcp), _) => self.tcp.write(tcp, bytes, now),
             _ if socket.is_stream() => Err(Errno::BrokenPipe.into()),
@@ -241,6 +267,11 @@ impl Stack {
                 self.udp.write(udp, to, bytes)
             }
         }
+    }
+
+    /// Returns a parcel whose message was read or dropped.
+    pub(crate) fn take_parcel(&mut self) -> Option<u64> {
+        self.table.unix.arrived.pop()
     }
 
     /// Ends one direction, or both. Fails with `NotSupported` for UDP and for listeners of TCP.

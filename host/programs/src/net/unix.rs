@@ -51,6 +51,14 @@ pub(super) struct Peer {
     pub(super) pid: u32,
 }
 
+#[derive(Debug)]
+struct Message {
+    sender: Vec<u8>,
+    bytes: VecDeque<u8>,
+    /// The number under which the kernel keeps the descriptors that travel with the first byte.
+    parcel: Option<u64>,
+}
+
 #[derive(Debug, Default)]
 pub(super) struct End {
     kind: Kind,
@@ -61,8 +69,8 @@ pub(super) struct End {
     /// The most connections that wait, if it listens.
     backlog: Option<usize>,
     waiting: VecDeque<UnixId>,
-    /// The messages, each with the name of its sender. A stream has at most one.
-    unread: VecDeque<(Vec<u8>, VecDeque<u8>)>,
+    /// In a stream, only a parcel begins a new message.
+    unread: VecDeque<Message>,
     used_bytes: usize,
     /// The bytes that it may put into the buffer of another socket.
     pub(super) capacity: usize,
@@ -86,6 +94,8 @@ pub(super) struct Unix {
     opened: u64,
     ends: BTreeMap<UnixId, End>,
     bound: BTreeMap<Key, UnixId>,
+    /// The parcels of messages that were read or dropped. The kernel takes them.
+    pub(super) arrived: Vec<u64>,
 }
 
 impl Unix {
@@ -182,7 +192,7 @@ impl Unix {
     pub(super) fn receive(&mut self, id: UnixId, most: usize, peeks: bool) -> Answer<(Vec<u8>, Vec<u8>)> {
         let end = self.end(id);
         let (overhead, is_stream) = (end.overhead(), end.kind == Kind::Stream);
-        let Some((sender, bytes)) = end.unread.front_mut() else {
+        let Some(Message { sender, bytes, parcel }) = end.unread.front_mut() else {
             return match end.failure.take() {
                 Some(failure) => Err(failure.into()),
                 None if end.peer.is_none() && is_stream => Err(Errno::Invalid.into()),
@@ -195,8 +205,10 @@ impl Unix {
         let message = (sender.clone(), bytes.make_contiguous()[..count].to_vec());
         if !peeks {
             bytes.drain(..count);
+            let parcel = parcel.take();
             end.used_bytes -= count + overhead;
-            end.unread.pop_front_if(|(_, bytes)| bytes.is_empty());
+            end.unread.pop_front_if(|message| message.bytes.is_empty());
+            self.arrived.extend(parcel);
         }
         Ok(message)
     }
@@ -220,7 +232,7 @@ impl Unix {
     }
 
     /// Sends a message, or as many bytes of a stream as fit.
-    pub(super) fn send(&mut self, id: UnixId, to: Option<&Path>, bytes: &[u8]) -> Answer<usize> {
+    pub(super) fn send(&mut self, id: UnixId, to: Option<&Path>, bytes: &[u8], parcel: Option<u64>) -> Answer<usize> {
         let receiver = self.receiver(id, to)?;
         let end = self.end(id);
         end.receiver = Some(receiver);
@@ -228,7 +240,10 @@ impl Unix {
         let other = self.end(receiver);
         let room = capacity.saturating_sub(other.used_bytes);
         match bytes.len() {
-            0 if is_stream => return Ok(0),
+            0 if is_stream => {
+                self.arrived.extend(parcel);
+                return Ok(0);
+            }
             len if !is_stream && len > capacity - 32 => return Err(Errno::MessageSize.into()),
             _ if other.peer.as_ref().is_some_and(|peer| peer.id != id) => return Err(Errno::NotPermitted.into()),
             _ if other.has_stopped_reading => return Err(Errno::BrokenPipe.into()),
@@ -237,9 +252,9 @@ impl Unix {
         }
         let bytes = if is_stream { &bytes[..room.min(bytes.len())] } else { bytes };
         other.used_bytes += bytes.len() + other.overhead();
-        match other.unread.back_mut().filter(|_| is_stream) {
-            Some((_, earlier)) => earlier.extend(bytes),
-            None => other.unread.push_back((name, bytes.to_vec().into())),
+        match other.unread.back_mut().filter(|last| is_stream && last.parcel.or(parcel).is_none()) {
+            Some(last) => last.bytes.extend(bytes),
+            None => other.unread.push_back(Message { sender: name, bytes: bytes.to_vec().into(), parcel }),
         }
         Ok(bytes.len())
     }
@@ -273,7 +288,8 @@ impl Unix {
         {
             other.failure = Some(Errno::Reset);
         }
-        let End { key, waiting, .. } = self.ends.remove(&id).expect("a socket is closed once");
+        let End { key, waiting, unread, .. } = self.ends.remove(&id).expect("a socket is closed once");
+        self.arrived.extend(unread.iter().filter_map(|message| message.parcel));
         if let Some(key) = key {
             self.bound.remove(&key);
         }
