@@ -327,7 +327,7 @@ impl Call<'_> {
     }
 
     fn run(&mut self, number: u32, arguments: u32) -> Answer<u32> {
-        let arguments @ [fd, a, b, c, d, e] = self.words(arguments)?;
+        let arguments @ [fd, a, b, c, name @ ..] = self.words::<6>(arguments)?;
         if let number::SOCKET | number::SOCKETPAIR = number {
             return self.open(number == number::SOCKETPAIR, arguments);
         }
@@ -339,8 +339,8 @@ impl Call<'_> {
                 let fd = self.add(id, if number == number::ACCEPT { 0 } else { c });
                 self.put_name(a, b, Some(&peer)).map(|()| fd)
             }
-            number::SENDTO => self.send(id, &buffer, c, [d, e], None),
-            number::RECVFROM => Ok(self.receive(id, &buffer, c, [d, e])?.0),
+            number::SENDTO => self.send(id, &buffer, c, name, None),
+            number::RECVFROM => Ok(self.receive(id, &buffer, c, name)?.0),
             number::SENDMSG | number::RECVMSG => self.message(id, number == number::SENDMSG, a, b),
             _ => self.change(number, id, arguments).map(|()| 0),
         }
