@@ -19,6 +19,8 @@ use std::path::Path;
 
 /// The flags with which Go builds the same program in any folder. Those of the user follow, and can undo them.
 const PORTABLE: [&str; 2] = ["-trimpath", "-buildvcs=false"];
+/// The flag that gives a Go program the library of `raftbox go test`.
+const NEWEST_LIBRARY: &str = "--schedule=4";
 
 /// Builds or reads a program, and adds the names of the variables that it gets from the user's shell to `inherited`.
 pub(super) fn build(
@@ -147,7 +149,10 @@ fn go(
 ) -> Result<(Vec<u8>, Settings), Error> {
     let failed = |failure: raftbox_programs::Failure| Error::Build(failure.0);
     let portable = PORTABLE.iter().filter(|_| !is_test).map(|flag| (*flag).to_owned());
-    let mut flags = Flags::split(&portable.chain(words.iter().cloned()).collect::<Vec<_>>()).map_err(wrong)?;
+    let of_go = words.iter().filter(|word| *word != NEWEST_LIBRARY).cloned();
+    let mut flags = Flags::split(&portable.chain(of_go).collect::<Vec<_>>()).map_err(wrong)?;
+    // The command of a cluster names no schedule, so those that 0.1.3 printed repeat only with its library.
+    flags.schedule = Some(if words.iter().any(|word| word == NEWEST_LIBRARY) { 4 } else { 3 });
     if !is_test && std::mem::take(&mut flags.test) != Flags::split(&[]).map_err(wrong)?.test {
         return Err(wrong(format!(
             "{}: `flags` takes the flags of `go build`; those of the program belong in `args`",
