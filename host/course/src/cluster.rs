@@ -10,12 +10,14 @@
 //! | `elections` | votes and leaders |
 //! | `replication` | entries and commits |
 //! | `applying` | the messages on `applyCh` |
+//! | `partial` | switches off the rules for which the watcher sees too little |
 //! | `diagnosis` | the reasons for a standstill |
 
 mod applying;
 mod calls;
 mod diagnosis;
 mod elections;
+mod partial;
 mod replication;
 
 pub(crate) use calls::{Place, ReportedCall};
@@ -85,6 +87,7 @@ struct Server {
     /// The place where its lock was last seen taken.
     locked_at: Option<Place>,
     has_saved: bool,
+    is_killed: bool,
 }
 
 pub(crate) struct Cluster {
@@ -104,7 +107,10 @@ pub(crate) struct Cluster {
     shown: BTreeSet<(NodeId, NodeId)>,
     changed: Option<Micros>,
     level: Level,
+    applies: partial::Applies,
     off: BTreeSet<String>,
+    /// The server whose `Kill` has ended the cluster, and the time of that.
+    ended_by: Option<(NodeId, Micros)>,
     pub(crate) finding: Option<FailureAccount>,
     /// Whether the tester has ended it.
     pub(crate) is_over: bool,
@@ -126,7 +132,9 @@ impl Cluster {
             shown: BTreeSet::new(),
             changed: None,
             level: Level::Logs,
+            applies: partial::Applies::All,
             off: BTreeSet::new(),
+            ended_by: None,
             finding: None,
             is_over: false,
         }
@@ -198,7 +206,10 @@ impl Cluster {
     }
 
     /// Starts a server, and returns the number of this boot.
-    pub(crate) fn boot(&mut self, id: NodeId) -> u32 {
+    pub(crate) fn boot(&mut self, id: NodeId, saved: Saved) -> u32 {
+        if self.get(id).boots == 0 && saved.size > 0 {
+            self.lower(Level::Nothing, "a server starts with a saved state whose history raftbox has not seen");
+        }
         self.crash(id);
         let (voters, entries) = (self.ids().collect(), self.logs.after(self.get(id).log, 0));
         let prefix = entries.into_iter().fold(0, |prefix, entry| {
@@ -214,7 +225,7 @@ impl Cluster {
         let server = self.server(id);
         (server.boots, server.is_up, server.least_term) = (server.boots + 1, true, server.saved_term.clone());
         (server.role, server.term, server.vote, server.commit, server.applied) = (Role::Follower, term, vote, 0, 0);
-        server.boot_term = server.saved_term.clone();
+        (server.boot_term, server.is_killed) = (server.saved_term.clone(), false);
         server.service = applying::Service::new(server.boots > 1);
         self.journal.cause(Cause::Boot { node: id, survivors: Vec::new() });
         if self.get(id).boots > 1 {
@@ -245,19 +256,20 @@ impl Cluster {
         }
     }
 
+    /// A Raft gets `Kill`. Without a crash before, that is the cleanup of a test.
+    pub(crate) fn kill(&mut self, now: Micros, id: NodeId, boot: u32) {
+        if self.is_alive(id, boot) {
+            self.advance(now, false);
+            self.end();
+            self.ended_by = Some((id, now));
+        }
+        self.server(id).is_killed |= self.get(id).boots == boot;
+    }
+
     /// Adds a line that a server or the tester has printed.
     pub(crate) fn printed(&mut self, server: Option<NodeId>, line: &[u8]) {
         let node = server.unwrap_or(SERVERS_MAX + 1);
         self.journal.effect(node, &Effect::Printed { node, line });
-    }
-
-    /// Switches off the rules above a level.
-    fn lower(&mut self, level: Level, why: &str) {
-        if level < self.level {
-            let off = ["all rules", "the rules on votes and logs", "the rules on logs"][level as usize];
-            self.off.insert(format!("{off} are off: {why}"));
-            self.level = level;
-        }
     }
 
     /// Notes a role, unless the notes have a later term already.
@@ -313,7 +325,7 @@ impl Cluster {
     }
 
     fn record(&mut self, rule: Rule, id: NodeId, place: &Place, breach: Breach, evidence: &[Option<Told>]) {
-        if self.finding.is_none() && rule.needs <= self.level {
+        if self.finding.is_none() && self.checks(&rule) {
             let evidence = Vec::from_iter(evidence.iter().flatten().cloned());
             let chain = self.journal.account(id, &evidence);
             // These rules see only the result of a change of the log.
@@ -340,7 +352,7 @@ impl Cluster {
     /// Returns the report. A test that has failed without a wrong step gets a diagnosis.
     pub(crate) fn report(mut self, now: Micros, has_failed: bool) -> Report {
         let finding = self.finding.take().or_else(|| has_failed.then(|| self.diagnosis(now)).flatten());
-        let checked = rules::ALL.iter().filter(|rule| rule.needs <= self.level).map(|rule| rule.name).collect();
+        let checked = rules::ALL.iter().filter(|rule| self.checks(rule)).map(|rule| rule.name).collect();
         let servers = self.ids().last().unwrap_or(0);
         let end = self.calm.last(now, self.is_over).or(Some(self.journal.moment()));
         let film = self.journal.steps.map(|steps| Film { servers, steps, checked, end });

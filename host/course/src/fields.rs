@@ -22,6 +22,7 @@ pub(crate) enum Meaning {
     CommandValid,
     CommandIndex,
     Command,
+    SnapshotIndex,
 }
 
 /// How to find a field: its key, the letters of its possible kinds, and the words of which its name has all of one group but none of the
@@ -30,7 +31,7 @@ type Pattern = (Meaning, &'static str, &'static str, &'static [&'static str], &'
 
 const OTHER_TERMS: &[&str] =
     &["prev", "pre_", "last", "log", "conflict", "xterm", "snapshot", "include", "entry", "first", "hint", "req"];
-const PATTERNS: [Pattern; 15] = [
+const PATTERNS: [Pattern; 16] = [
     (Meaning::Term, "term", "i", &["=term", "current term", "leader term", "candidate term", "term"], OTHER_TERMS),
     (
         Meaning::LastLogIndex,
@@ -58,6 +59,7 @@ const PATTERNS: [Pattern; 15] = [
     (Meaning::CommandValid, "command_valid", "b", &["command valid"], &[]),
     (Meaning::CommandIndex, "command_index", "i", &["command index", "=index"], &[]),
     (Meaning::Command, "command", "a", &["command"], &[]),
+    (Meaning::SnapshotIndex, "snapshot_index", "i", &["snapshot index", "snapshot idx", "include index"], &[]),
 ];
 
 impl Meaning {
@@ -161,6 +163,11 @@ pub(crate) struct Message {
 impl Message {
     pub(crate) fn get(&self, meaning: Meaning) -> Option<i64> {
         self.values[meaning as usize]
+    }
+
+    /// Returns the value of a field, or 0 if it is absent or negative.
+    pub(crate) fn index(&self, meaning: Meaning) -> u64 {
+        self.get(meaning).and_then(|index| index.try_into().ok()).unwrap_or(0)
     }
 }
 

@@ -58,6 +58,13 @@ pub(crate) struct Reign {
     pub(crate) acks: BTreeMap<NodeId, u64>,
 }
 
+impl Reign {
+    /// Returns the place of an entry among the commands.
+    fn place_of(&self, entry: Tip) -> Option<usize> {
+        entry.index.checked_sub(self.base.index + 1)?.try_into().ok()
+    }
+}
+
 #[derive(Debug, Default)]
 pub(crate) struct Logs {
     pub(crate) reigns: BTreeMap<u64, Reign>,
@@ -111,7 +118,13 @@ impl Logs {
 
     pub(crate) fn command(&mut self, entry: Tip) -> Option<&mut Command> {
         let reign = self.reigns.get_mut(&entry.term)?;
-        reign.commands.get_mut(usize::try_from(entry.index.checked_sub(reign.base.index + 1)?).ok()?)
+        reign.place_of(entry).and_then(|place| reign.commands.get_mut(place))
+    }
+
+    /// Whether an entry can be one that the leader has added for itself: it has no command, or did not come from `Start`.
+    pub(crate) fn is_empty_entry(&self, entry: Tip) -> bool {
+        let command = |reign: &Reign| reign.commands.get(reign.place_of(entry)?).copied();
+        self.reigns.get(&entry.term).and_then(command).is_some_and(|one| !one.is_started || one.noted == 0)
     }
 
     /// Lengthens the log of a term's leader up to an index. `hash` is the command there, if that is known.
@@ -130,8 +143,13 @@ impl Logs {
     /// Returns the log that the acknowledgements to a term's leader have committed (paper, 5.4.2). An entry of an earlier term needs
     /// all servers.
     pub(crate) fn committed(&self, term: u64, servers: usize) -> Tip {
-        let (own, Some(reign)) = (self.of(term), self.reigns.get(&term)) else { return Tip::default() };
-        let mut copies = Vec::from_iter(reign.acks.values().copied().chain([own.index]));
+        self.reigns.get(&term).map_or(Tip::default(), |reign| self.committed_by(term, &reign.acks, servers))
+    }
+
+    /// Does the same for other acknowledgements.
+    pub(crate) fn committed_by(&self, term: u64, acks: &BTreeMap<NodeId, u64>, servers: usize) -> Tip {
+        let own = self.of(term);
+        let mut copies = Vec::from_iter(acks.values().copied().chain([own.index]));
         copies.sort_unstable_by_key(|index| std::cmp::Reverse(*index));
         let on = |count: usize| self.up_to(own, copies.get(count - 1).copied().unwrap_or(0));
         Some(on(servers / 2 + 1)).filter(|tip| tip.term == term).unwrap_or_else(|| on(servers))

@@ -19,6 +19,10 @@ pub(crate) enum RecordKind {
     Reply,
     Send,
     Apply,
+    /// A server has the same `applyCh` as another one.
+    Shared,
+    /// A Raft that did not pass `Make` asks for a vote.
+    Stray,
 }
 
 /// The rest of a record.
@@ -29,10 +33,10 @@ impl<'a> Record<'a> {
         use RecordKind::{
             Alive, Apply, Call, Cleanup, Connect, Delete, Enable, Handle, Kill, Make, Place, Reply, Return,
         };
-        use RecordKind::{Send, Shape, Start};
+        use RecordKind::{Send, Shape, Shared, Start, Stray};
         let all = [
             Shape, Place, Connect, Enable, Delete, Cleanup, Make, Alive, Kill, Start, Call, Return, Handle, Reply,
-            Send, Apply,
+            Send, Apply, Shared, Stray,
         ];
         all.get(self.size()?).copied()
     }

@@ -5,7 +5,7 @@ use crate::fields::{Message, Shape};
 use crate::record::{Record, RecordKind};
 use crate::{Options, Report};
 use raftbox_event::{Micros, NodeId, SERVERS_MAX};
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 /// A number that one process has given out, with that process.
 pub(crate) type Key = (u32, u64);
@@ -39,16 +39,16 @@ pub struct Watcher {
     /// The name of each function, and its place.
     places: BTreeMap<Key, (String, Place)>,
     has_found: bool,
-    /// Whether a server belongs to no cluster.
-    has_stray: bool,
+    /// The reasons for which servers belong to no cluster.
+    strays: BTreeSet<&'static str>,
 }
 
 impl Watcher {
     /// Creates a watcher. It does nothing until a program sends a record.
     #[must_use]
     pub fn new(options: Options) -> Self {
-        let (clusters, instances, ends, names, shapes, places) = Default::default();
-        Self { options, clusters, instances, ends, names, shapes, places, has_found: false, has_stray: false }
+        let (clusters, instances, ends, names, shapes, places, strays) = Default::default();
+        Self { options, clusters, instances, ends, names, shapes, places, has_found: false, strays }
     }
 
     /// Whether it has seen a wrong step.
@@ -78,8 +78,7 @@ impl Watcher {
     /// Returns the report at the end of a test.
     pub fn finish(&mut self, now: Micros, has_failed: bool) -> Report {
         let mut sum = Report::default();
-        let why = "all rules are off for a Raft that has more than 9 peers, or whose ends did not pass Network.Connect";
-        sum.off.extend(self.has_stray.then(|| why.to_owned()));
+        sum.off.extend(self.strays.iter().map(|why| format!("all rules for some servers are off: {why}")));
         for cluster in std::mem::take(&mut self.clusters) {
             sum.add(cluster.report(now, has_failed && !self.has_found));
         }
@@ -129,7 +128,16 @@ impl Watcher {
                     self.clusters[cluster].end();
                 }
             }
-            RecordKind::Make => self.has_stray |= self.make(now, key, record, Saved::of(saved)).is_none(),
+            RecordKind::Make => {
+                if self.make(now, key, record, Saved::of(saved)).is_none() {
+                    self.strays.insert("a Raft has more than 9 peers, or its ends did not pass Network.Connect");
+                }
+            }
+            RecordKind::Stray => drop(self.strays.insert("another function than Make has created a Raft")),
+            RecordKind::Kill => {
+                let Instance { cluster, id, boot } = *self.instances.get(&key)?;
+                self.clusters[cluster].kill(now, id, boot);
+            }
             _ => self.of_server(now, kind, key, record, saved)?,
         }
         Some(())
@@ -150,7 +158,7 @@ impl Watcher {
         });
         let cluster = &mut self.clusters[place];
         cluster.advance(now, false);
-        let instance = Instance { cluster: place, id, boot: cluster.boot(id) };
+        let instance = Instance { cluster: place, id, boot: cluster.boot(id, saved) };
         for (to, name) in (1..).zip(ends) {
             let end = self.ends.get_mut(&*name)?;
             end.link = Some((instance, to));
@@ -172,6 +180,10 @@ impl Watcher {
         let (Instance { cluster, id, boot }, process) = (*self.instances.get(&key)?, key.0);
         let cluster = &mut self.clusters[cluster];
         let counts = match kind {
+            RecordKind::Call if cluster.is_over => {
+                cluster.calls_after_end(now, id);
+                false
+            }
             RecordKind::Call | RecordKind::Return => !cluster.is_over,
             // The tester cuts a server off before it copies its state, so a handler can still save something.
             RecordKind::Handle => cluster.is_latest(id, boot),
@@ -190,7 +202,7 @@ impl Watcher {
             Some((shape, shape.read(record)?))
         };
         match kind {
-            RecordKind::Kill => cluster.end(),
+            RecordKind::Shared => cluster.shares_channel(),
             RecordKind::Start => {
                 cluster.start(id, [record.number()?, record.number()?, record.number()?], &record.text()?);
             }
@@ -212,15 +224,16 @@ impl Watcher {
             }
             RecordKind::Return => cluster.returned((process, record.number()?), record.number()? != 0),
             RecordKind::Handle => {
-                let (number, place, lock) = (record.number()?, place(record).unwrap_or_default(), place(record));
-                cluster.handle(id, number, place, lock, &message(record)?.1, Saved::of(saved));
+                let (number, function, lock) = (record.number()?, named(record), place(record));
+                let function = function.map(|(name, place)| (name.as_str(), place.clone())).unwrap_or_default();
+                cluster.handle(id, number, function, lock, &message(record)?.1, Saved::of(saved));
             }
             RecordKind::Reply => {
                 let (number, (shape, message)) = (record.number()?, message(record)?);
                 cluster.reply(id, number, shape, &message, Saved::of(saved));
             }
             RecordKind::Send => cluster.send_on_channel(id, record.number()?, place(record), place(record)),
-            RecordKind::Apply => cluster.apply(id, &message(record)?.1),
+            RecordKind::Apply => message(record).map(|(shape, message)| cluster.apply(id, shape, &message))?,
             _ => {}
         }
         self.has_found |= cluster.finding.is_some();

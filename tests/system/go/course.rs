@@ -20,13 +20,25 @@ pub(crate) fn run(bug: &str, words: &str) -> (String, i32) {
 
 #[test]
 fn the_correct_raft_is_watched_and_passes() {
-    for words in ["--seeds 0..4 --twice", "--faults --seeds 0..40", "-buffer=2"] {
-        let (said, code) = run("", words);
-        assert!(
-            code == 0 && said.contains("watched: RPCs") && !said.contains("entries 0") && !said.contains("warning"),
-            "{said}"
-        );
+    let cases = [
+        ("", "--seeds 0..4 --twice"),
+        ("", "--faults --seeds 0..40"),
+        ("", "-buffer=2"),
+        ("sends-in-select", "-buffer=2 -run Backup"),
+        ("discards-first-command", "-run Disconnected"),
+    ];
+    for (style, words) in cases {
+        let (said, code) = run(style, words);
+        let is_partial = ["entries 0", "warning", "left out"].iter().any(|words| said.contains(words));
+        assert!(code == 0 && said.contains("watched: RPCs") && !is_partial, "{style}: {said}");
     }
+}
+
+#[test]
+fn a_partial_view_is_reported() {
+    let (said, code) = run("hides-from-the-watcher", "-run TestElection");
+    let reasons = ["another function than Make has created", "two calls of Make got the same applyCh"];
+    assert!(code == 0 && reasons.iter().all(|reason| said.contains(reason)), "{said}");
 }
 
 #[test]
@@ -117,6 +129,8 @@ fn a_lab_without_a_module_and_with_other_names_needs_one_line() {
             let text = fs::read_to_string(file.path())
                 .unwrap()
                 .replace("example.com/course/", "")
+                .replace("chan ApplyMsg) *Raft", "chan ApplyMsg, group ...int) *Raft")
+                .replace("SnapshotValid", "IsSnapshot")
                 .replace("VoteGranted", "Yes");
             let text = format!("\u{feff}//go:build go1.22\n\n{text}").replace('\n', "\r\n");
             fs::write(root.join("src").join(package).join(file.file_name()), text).unwrap();
@@ -126,11 +140,14 @@ fn a_lab_without_a_module_and_with_other_names_needs_one_line() {
     let run =
         || output(raftbox(&Vec::from_iter(words.split(' '))).current_dir(&folder).env("COURSE_BUG", "votes-twice"));
     let (said, _) = run();
-    let warning = "the rules on votes and logs are off: RequestVoteReply has no known field for vote_granted";
+    let warning = "left out: the rules on votes and logs (1): RequestVoteReply has no known field for vote_granted";
     assert!(said.contains(warning) && !said.contains("one-durable-vote"), "{said}");
     fs::write(folder.join("raftbox.toml"), "\u{feff}vote_granted = \"Yes\"\r\n").unwrap();
     let (said, _) = run();
     assert!(said.contains("one-durable-vote") && !said.contains("warning") && !said.contains("left out"), "{said}");
+    // Before the lab had snapshots, a service outlived a crash.
+    let (said, code) = run_in(&folder, "resumes-applying", "--faults --seeds 0..8");
+    assert!(code == 0 && !said.contains("left out"), "{said}");
     fs::write(folder.join("raftbox.toml"), "granted = \"Yes\"").unwrap();
     let (said, code) = run();
     assert!(code == 2 && said.contains("raftbox.toml:1:1: unknown key \"granted\""), "{said}");

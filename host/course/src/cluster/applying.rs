@@ -1,7 +1,8 @@
 //! The messages on `applyCh`.
 
+use super::partial::{self, Applies};
 use super::{Cluster, Place};
-use crate::fields::{Meaning, Message};
+use crate::fields::{Meaning, Message, Shape};
 use crate::journal::Weight;
 use crate::rules::{APPLYING, Level};
 use raftbox_abi::note::Body;
@@ -14,9 +15,14 @@ pub(super) struct Service {
     /// The last index that it got, and the highest one.
     last: u64,
     pub(super) highest: u64,
-    /// Whether it may have a snapshot that is newer than the last index, and whether it may ever have had one.
+    /// The highest index in a message without a command, such as a snapshot.
+    snapshot: Option<u64>,
+    /// Whether it got such a message after the last command.
     has_new_snapshot: bool,
-    had_snapshot: bool,
+    /// Whether it has got no command since a restart. It reads the saved snapshot itself, so any index can be next.
+    is_restarted: bool,
+    /// Whether a request with a snapshot has reached its Raft.
+    pub(super) was_offered_snapshot: bool,
     /// The sends that wait, by goroutine.
     pub(super) sends: BTreeMap<u64, WaitingSend>,
     /// The place of the last send.
@@ -33,13 +39,13 @@ pub(super) struct WaitingSend {
 }
 
 impl Service {
-    pub(super) fn new(is_restart: bool) -> Self {
-        Self { has_new_snapshot: is_restart, ..Self::default() }
+    pub(super) fn new(is_restarted: bool) -> Self {
+        Self { is_restarted, ..Self::default() }
     }
 
     /// Returns the last index that it has, if that is known.
     pub(super) fn known(&self) -> Option<u64> {
-        (!self.has_new_snapshot).then_some(self.highest)
+        (!self.has_new_snapshot && !self.is_restarted).then_some(self.highest)
     }
 }
 
@@ -56,24 +62,67 @@ impl Cluster {
         }
     }
 
-    /// The service gets a message.
-    pub(crate) fn apply(&mut self, id: NodeId, message: &Message) {
-        let index = message.get(Meaning::CommandIndex).and_then(|index| u64::try_from(index).ok()).unwrap_or(0);
+    /// Whether a service must get one of the entries after an index and up to another one. A Raft can keep its own empty entries.
+    pub(super) fn has_command(&self, after: u64, last: u64) -> bool {
+        let entries = self.logs.after(self.logs.up_to(self.decided, last), after);
+        last > self.decided.index.max(after) || !entries.iter().all(|entry| self.logs.is_empty_entry(*entry))
+    }
+
+    /// Whether the service can use the command with an index next.
+    fn is_in_order(&mut self, id: NodeId, shape: &Shape, index: u64) -> bool {
+        let Service { last, highest, snapshot, is_restarted, was_offered_snapshot, .. } = self.get(id).service;
+        let follows = |last: u64| index > last && !self.has_command(last, index - 1);
+        // Before 2022 a service refuses a stale snapshot, and ignores the commands that a snapshot has overtaken.
+        let follows_snapshot = |snapshot: u64| index <= snapshot.max(highest) || follows(snapshot.max(highest));
+        if follows(last) || is_restarted || snapshot.is_some_and(follows_snapshot) {
+            return true;
+        }
+        if was_offered_snapshot && !shape.has(Meaning::SnapshotIndex) {
+            self.narrow(Applies::Commands, "a snapshot may have reached a service without applyCh");
+        }
+        self.applies < Applies::All
+    }
+
+    /// Whether a command has an index if the committed entries without a command have none.
+    fn counts_commands(&mut self, index: u64, hash: Option<u64>) -> bool {
+        let entries = self.logs.after(self.decided, 0).into_iter();
+        let commands = entries.map(|entry| self.logs.command(entry).and_then(|command| command.sent));
+        (1..).zip(commands.filter(|sent| *sent != Some(0))).any(|command| command == (index, hash))
+    }
+
+    /// The service gets a message without a command. `index` is its index of a command, which an empty entry has.
+    fn deliver_other(&mut self, id: NodeId, shape: &Shape, message: &Message, index: u64) {
+        let own = message.index(Meaning::SnapshotIndex);
+        if let Some(why) = partial::missing(shape, &[Meaning::SnapshotIndex]) {
+            self.narrow(Applies::Commands, &why);
+        } else if own == 0 && message.has_bytes {
+            self.narrow(Applies::Commands, "a snapshot on applyCh has no index");
+        }
         let service = &mut self.server(id).service;
-        if message.get(Meaning::CommandValid) == Some(0) || message.has_bytes || index == 0 {
-            (service.has_new_snapshot, service.had_snapshot) = (true, true);
-            self.journal.tell(
-                Weight::Rpc,
-                [id, 0],
-                &format!("S{id} delivers a message without a command, such as a snapshot"),
-            );
+        (service.snapshot, service.has_new_snapshot) = (service.snapshot.max(Some(own.max(index))), true);
+        let text = format!("S{id} delivers a message without a command, such as a snapshot");
+        let text = if own > 0 { format!("S{id} delivers a snapshot up to index {own}") } else { text };
+        self.journal.tell(Weight::Rpc, [id, 0], &text);
+    }
+
+    /// The service gets a message.
+    pub(crate) fn apply(&mut self, id: NodeId, shape: &Shape, message: &Message) {
+        if let Some(why) = partial::missing(shape, &[Meaning::CommandIndex]) {
+            self.narrow(Applies::Nothing, &why);
+        }
+        if self.applies == Applies::Nothing {
             return;
         }
+        let index = message.index(Meaning::CommandIndex);
+        if message.get(Meaning::CommandValid) == Some(0) || message.has_bytes || index == 0 {
+            return self.deliver_other(id, shape, message, index);
+        }
+        self.demand_for_part(shape, Meaning::Command, "the comparison of commands");
+        let is_in_order = self.is_in_order(id, shape, index);
+        let service = &mut self.server(id).service;
         let (last, place) =
             (std::mem::replace(&mut service.last, index), service.place.clone().unwrap_or("applyCh".into()));
-        // Before 2022 a service refuses a stale snapshot, and ignores the commands that a snapshot has overtaken.
-        let is_in_order = index == last + 1 || std::mem::take(&mut service.has_new_snapshot) || service.had_snapshot;
-        (service.highest, service.has_new_snapshot) = (service.highest.max(index), false);
+        (service.highest, service.has_new_snapshot, service.is_restarted) = (service.highest.max(index), false, false);
         self.applied = self.applied.max(index);
         if index <= self.decided.index || !is_in_order {
             self.journal.tell(Weight::Routine, [id, 0], &format!("S{id} applies index {index}"));
@@ -91,6 +140,9 @@ impl Cluster {
         }
         let sent = self.logs.command(entry).and_then(|command| command.sent);
         if hash.zip(sent).is_some_and(|(hash, sent)| hash != sent) {
+            if self.counts_commands(index, hash) {
+                return self.lower(Level::Votes, "the indexes on applyCh do not count the entries without a command");
+            }
             let is_own =
                 own.index == index && self.logs.command(own).is_some_and(|one| one.sent.or(Some(one.noted)) == hash);
             let applied = if is_own { format!("its own {own}") } else { format!("another command at index {index}") };

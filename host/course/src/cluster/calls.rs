@@ -3,7 +3,6 @@
 //! A handler can run in another process than its call. So the pairs are found by the receiver and the content.
 
 use super::{Cluster, Saved};
-use crate::Names;
 use crate::fields::{Meaning, Message, Shape};
 use crate::journal::{Known, Weight};
 use crate::logs::Tip;
@@ -145,12 +144,20 @@ pub(super) struct Calls {
     by_content: BTreeMap<(NodeId, u64), VecDeque<Key>>,
     /// The number of messages on each link.
     sent: BTreeMap<(NodeId, NodeId), u64>,
+    /// The type that handles vote requests, such as `Raft`.
+    raft: Option<String>,
 }
 
 impl Calls {
     fn name(&mut self, from: NodeId, to: NodeId) -> MessageName {
         let n = *self.sent.entry((from, to)).and_modify(|count| *count += 1).or_default();
         MessageName { from: Endpoint::Node(from), to: Endpoint::Node(to), n }
+    }
+
+    /// Whether no handler has begun for a call, or for any with the same content.
+    fn is_unhandled(&self, key: Key) -> bool {
+        let same = self.pending.get(&key).and_then(|call| self.by_content.get(&(call.request.to, call.print)));
+        same.is_some_and(|all| all.contains(&key) && all.iter().all(|key| self.pending[key].copies == 0))
     }
 
     fn add(&mut self, key: Key, call: Pending) {
@@ -185,16 +192,6 @@ fn kind_of(method: &str, shape: &Shape, message: &Message) -> RpcKind {
 }
 
 impl Cluster {
-    /// Switches off the rules that need a field which a message lacks.
-    pub(super) fn demand(&mut self, shape: &Shape, level: Level, meanings: &[Meaning]) {
-        if let Some(key) = meanings.iter().find(|meaning| !shape.has(**meaning)).map(|meaning| meaning.key()) {
-            let form = if ["success", "vote_granted"].contains(&key) { "FIELD == VALUE" } else { "FIELD" };
-            let why =
-                format!("{} has no known field for {key}; name it in {}: {key} = \"{form}\"", shape.name, Names::FILE);
-            self.lower(level, &why);
-        }
-    }
-
     fn send(&mut self, from: NodeId, message: MessageName, words: &dyn Fn() -> String) {
         let words = if self.journal.steps.is_some() { words() } else { String::new() };
         self.journal.effect(from, &Effect::Sent { message, operation: 0, bytes: words.as_bytes() });
@@ -202,8 +199,18 @@ impl Cluster {
 
     /// A server calls another one.
     pub(crate) fn call(&mut self, from: NodeId, call: ReportedCall<'_>, shape: &Shape, message: &Message) {
-        let method = call.method.rsplit('.').next().unwrap_or_default();
+        let (receiver, method) = call.method.rsplit_once('.').unwrap_or(("", call.method));
         let (kind, term) = (kind_of(method, shape, message), message.get(Meaning::Term).unwrap_or(0));
+        if kind == RpcKind::Vote {
+            self.calls.raft.get_or_insert_with(|| receiver.to_owned());
+        }
+        // A service has the same ends as its Raft, and can call the other services.
+        if self.calls.raft.as_ref().is_some_and(|raft| raft != receiver) {
+            if kind == RpcKind::Snapshot || message.has_bytes || shape.has(Meaning::Term) {
+                self.misses_handler(call.method);
+            }
+            return;
+        }
         if kind != RpcKind::Other {
             self.demand(shape, Level::Nothing, &[Meaning::Term]);
         }
@@ -212,6 +219,9 @@ impl Cluster {
         }
         if kind != RpcKind::Append && !message.entries.is_empty() {
             self.lower(Level::Votes, &format!("{method} has entries, but no known field for prev_log_index"));
+        }
+        if message.has_bytes && !message.entries.is_empty() {
+            self.lower(Level::Votes, &format!("{method} has a snapshot, so the indexes of its entries are unknown"));
         }
         let mut request = Request {
             kind: if self.level == Level::Nothing { RpcKind::Other } else { kind },
@@ -226,7 +236,10 @@ impl Cluster {
             method: method.to_owned(),
             name: self.calls.name(from, call.to),
         };
+        // A snapshot has only committed state, so any server can send one.
+        let is_of_follower = request.kind == RpcKind::Snapshot && !self.has_won(from, request.term);
         match request.kind {
+            _ if is_of_follower => {}
             _ if !self.is_alive(from, call.boot) => self.complete_late(&mut request, message),
             RpcKind::Vote => self.campaign(&mut request, shape, message),
             RpcKind::Append => self.replicate(&mut request, shape, message),
@@ -237,7 +250,9 @@ impl Cluster {
         if self.cut.contains(&(from, call.to)) {
             self.journal.cause(Cause::Lose { message: request.name, keep: false });
         }
-        self.calm.sent(self.journal.now, &request);
+        if !is_of_follower {
+            self.calm.sent(self.journal.now, &request);
+        }
         let (request, at, boot, print) = (request.into(), self.journal.now, call.boot, message.print);
         self.calls.add(
             call.key,
@@ -245,10 +260,13 @@ impl Cluster {
         );
     }
 
-    /// Returns the call that a handler gets.
-    fn call_for(&mut self, to: NodeId, print: u64) -> Option<Key> {
+    /// Returns the call that the handler with a name gets.
+    fn call_for(&mut self, to: NodeId, name: &str, print: u64) -> Option<Key> {
         let Calls { pending, by_content, .. } = &self.calls;
-        let all = || by_content.get(&(to, print)).into_iter().flatten().rev().map(|key| (*key, &pending[key]));
+        let same = || by_content.get(&(to, print)).into_iter().flatten().rev().map(|key| (*key, &pending[key]));
+        // A pre-vote can have the same content as the vote request after it.
+        let has_name = same().any(|(_, call)| call.request.method == name);
+        let all = || same().filter(|(_, call)| !has_name || call.request.method == name);
         let (key, call) = all().find(|(_, call)| call.copies == 0 && !call.has_returned).or_else(|| all().next())?;
         if call.request.kind == RpcKind::Vote && all().any(|(_, other)| other.request.from != call.request.from) {
             self.lower(Level::Terms, "the vote requests of two candidates have the same exported fields");
@@ -256,18 +274,18 @@ impl Cluster {
         Some(key)
     }
 
-    /// A handler begins. `lock` is the place where the server's lock was taken, if it is held.
+    /// A handler begins, which has a name and a place. `lock` is the place where the server's lock was taken, if it is held.
     pub(crate) fn handle(
         &mut self,
         id: NodeId,
         number: u64,
-        place: Place,
+        (name, place): (&str, Place),
         lock: Option<Place>,
         message: &Message,
         saved: Saved,
     ) {
         let Some((key, call)) =
-            self.call_for(id, message.print).and_then(|key| Some((key, self.calls.pending.get_mut(&key)?)))
+            self.call_for(id, name, message.print).and_then(|key| Some((key, self.calls.pending.get_mut(&key)?)))
         else {
             return self.lower(Level::Nothing, "a handler got a request that no server has sent");
         };
@@ -313,7 +331,12 @@ impl Cluster {
         let text = format!("S{from} → S{id} {}: {answer}", handler.request.text(self.level == Level::Logs));
         let told = self.journal.tell(if is_routine { Weight::Routine } else { Weight::Rpc }, [from, id], &text);
         if let Some(own) = own.filter(|own| *own > self.get(id).term) {
-            self.show(id, Role::Follower, own, if kind != RpcKind::Vote && own == term { from } else { 0 });
+            self.show(
+                id,
+                Role::Follower,
+                own,
+                if kind != RpcKind::Vote && own == term && self.has_won(from, term) { from } else { 0 },
+            );
         }
         let Known { value: least, evidence } = &handler.least_term;
         if is_accepted && term < *least {
@@ -345,6 +368,9 @@ impl Cluster {
         let (request, reply, is_lost, boot) = (Arc::clone(&call.request), call.reply, call.copies == 0, call.boot);
         if let Some(lock) = &call.lock {
             self.calm.held(self.journal.now - call.at, &request, lock);
+        }
+        if has_reply && is_lost && self.calls.is_unhandled(key) {
+            self.misses_handler(&request.method);
         }
         match reply {
             Some((message, term)) if has_reply && self.is_alive(request.from, boot) => {

@@ -2,6 +2,7 @@
 
 use super::applying::WaitingSend;
 use super::calls::{Place, Request, RpcKind};
+use super::partial::Applies;
 use super::{Cluster, Server};
 use crate::logs::Tip;
 use crate::rules::Level;
@@ -15,7 +16,7 @@ use raftbox_explain::view::EventRef;
 use std::collections::BTreeMap;
 
 /// A wait of this length is no chance.
-const LONG: Micros = 1_000_000;
+pub(super) const LONG: Micros = 1_000_000;
 /// The tester waits this long for an agreement.
 const PATIENCE: Micros = 10_000_000;
 /// The tester ends a cluster within this time after a failure.
@@ -330,7 +331,7 @@ impl Cluster {
         for (id, server) in majority {
             if let Some(((commit, at), applied)) = old(id)
                 .zip(server.service.known().or(Some(self.applied)))
-                .filter(|((commit, _), applied)| applied < commit)
+                .filter(|((commit, _), applied)| self.applies == Applies::All && self.has_command(*applied, *commit))
             {
                 let text = format!("S{id} has known for {} that index {commit} is committed", seconds(now - at));
                 let text = format!("{text}, but has applied nothing after index {applied}");

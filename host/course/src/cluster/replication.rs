@@ -106,6 +106,8 @@ impl Cluster {
                 Level::Votes,
                 &[Meaning::PrevLogIndex, Meaning::PrevLogTerm, Meaning::Entries, Meaning::EntryTerm],
             );
+            self.demand_for_part(shape, Meaning::LeaderCommit, "the check of commit indexes in requests");
+            self.demand_for_part(shape, Meaning::EntryCommand, "the comparison of commands");
         }
         if self.level < Level::Logs || self.finding.is_some() {
             return;
@@ -198,10 +200,29 @@ impl Cluster {
         }
     }
 
+    /// Whether an index is committed if the handlers that still run accept their requests. Their entries can be saved already.
+    fn may_be_decided(&self, index: u64) -> bool {
+        let handlers = self.servers.iter().flat_map(|server| server.handlers.values());
+        let running = Vec::from_iter(handlers.map(|handler| &handler.request).filter(|request| {
+            request.kind == RpcKind::Append && request.from != request.to && self.can_have(request.to, request.prev)
+        }));
+        running.iter().any(|first| {
+            let mut acks = self.logs.reigns.get(&first.term).map(|reign| reign.acks.clone()).unwrap_or_default();
+            for request in running.iter().filter(|request| request.term == first.term) {
+                let ack = acks.entry(request.to).or_default();
+                *ack = request.tip.index.max(*ack);
+            }
+            self.logs.committed_by(first.term, &acks, self.servers.len()).index >= index
+        })
+    }
+
     /// A server treats its log as committed up to an index. `how` has the words before that index.
     pub(super) fn commit(&mut self, id: NodeId, log: Tip, index: u64, place: &Place, how: &str) {
         let entry = self.logs.up_to(log, index);
         let is_decided = entry.index == index && self.logs.holds(self.decided, entry);
+        if index > self.decided.index && self.may_be_decided(index) {
+            return;
+        }
         let copies = self.servers.iter().filter(|server| self.logs.holds(server.log, entry)).count();
         if !is_decided && (self.calm.acknowledged == 0 || !self.numbering.is_confirmed) {
             return self.lower(
@@ -241,8 +262,14 @@ impl Cluster {
     pub(super) fn offer(&mut self, request: &Request, has_snapshot: bool, saved: Saved) {
         let Request { from, to: id, term, .. } = request;
         self.server(*id).named.insert(*from);
+        self.server(*id).service.was_offered_snapshot |= has_snapshot;
         if has_snapshot || !self.logs.reigns.contains_key(term) {
             self.server(*id).snapshot = self.decided;
+        }
+        // A snapshot removes the entries that conflict with it, whoever has sent it.
+        let (kept, decided) = (self.get(*id).kept.value, self.decided);
+        if has_snapshot && !self.logs.holds(kept, decided) {
+            self.server(*id).kept.value = self.logs.common(kept, decided);
         }
         if !self.logs.reigns.contains_key(term) || *term < self.get(*id).least_term.value {
             return;

@@ -31,6 +31,8 @@ const (
 	raftboxReplyRecord
 	raftboxSendRecord
 	raftboxApplyRecord
+	raftboxSharedRecord
+	raftboxStrayRecord
 )
 
 // raftboxDepth limits the nesting of structs.

@@ -8,6 +8,7 @@ package labrpc
 import (
 	"reflect"
 	"runtime"
+	"strings"
 	"sync"
 	"unsafe"
 )
@@ -123,6 +124,10 @@ func RaftboxMake(peers []*ClientEnd, me int, persister, applyCh any) func(raft a
 	})
 	alive := []*raftboxServer{s}
 	for _, other := range raftboxServers {
+		if other.applyCh.UnsafePointer() == s.applyCh.UnsafePointer() {
+			other.report(raftboxSharedRecord, raftboxNothing)
+			s.report(raftboxSharedRecord, raftboxNothing)
+		}
 		if other.report(raftboxAliveRecord, raftboxNothing) {
 			alive = append(alive, other)
 		}
@@ -165,6 +170,10 @@ func RaftboxKill(raft any) {
 func raftboxCall(end *ClientEnd, method string, args any) func(*bool) {
 	s, number := end.raftbox.from, raftboxNext()
 	if s == nil {
+		// Another function than Make has created this Raft.
+		if strings.HasSuffix(method, ".RequestVote") {
+			runtime.RaftboxUnseen(func() { raftboxNew(raftboxStrayRecord, 0).send(nil) })
+		}
 		return func(*bool) {}
 	}
 	var sites [2]uintptr

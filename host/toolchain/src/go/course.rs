@@ -54,8 +54,10 @@ fn in_network(masked: &str) -> Vec<Change> {
 
 /// Returns the name by which a function `Make` knows the package of its peers.
 fn peers<'a>(function: &Function<'a>) -> Option<&'a str> {
-    let [peers, me, _, channel] = &function.parameters[..] else { return None };
-    let is_make = function.name == "Make" && me.kind == "int" && channel.kind.starts_with("chan");
+    let [peers, me, _, channel, more @ ..] = &function.parameters[..] else { return None };
+    // A sharded service can pass its group, in a way that the tester's call still fits.
+    let is_optional = more.iter().all(|parameter| parameter.kind.starts_with("..."));
+    let is_make = function.name == "Make" && me.kind == "int" && channel.kind.starts_with("chan") && is_optional;
     peers.kind.strip_prefix("[]*")?.strip_suffix(".ClientEnd").filter(|_| is_make && function.receiver.is_none())
 }
 

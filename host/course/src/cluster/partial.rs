@@ -1,0 +1,87 @@
+//! Switches off the rules for which the watcher sees too little. The report names each such rule, and the reason.
+
+use super::Cluster;
+use super::diagnosis::LONG;
+use crate::Names;
+use crate::fields::{Meaning, Shape};
+use crate::rules::{APPLYING, Level, Rule};
+use raftbox_event::{Micros, NodeId};
+
+/// The part of the deliveries to the services that the watcher sees.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub(super) enum Applies {
+    Nothing,
+    /// The commands, but not the indexes of the snapshots between them.
+    Commands,
+    All,
+}
+
+/// Describes the first of some fields that a message lacks.
+pub(super) fn missing(shape: &Shape, meanings: &[Meaning]) -> Option<String> {
+    let key = meanings.iter().find(|meaning| !shape.has(**meaning))?.key();
+    let form = if ["success", "vote_granted"].contains(&key) { "FIELD == VALUE" } else { "FIELD" };
+    Some(format!("{} has no known field for {key}; name it in {}: {key} = \"{form}\"", shape.name, Names::FILE))
+}
+
+impl Cluster {
+    pub(super) fn checks(&self, rule: &Rule) -> bool {
+        rule.needs <= self.level && (*rule != APPLYING || self.applies > Applies::Nothing)
+    }
+
+    /// Switches off the rules above a level.
+    pub(super) fn lower(&mut self, level: Level, why: &str) {
+        if level < self.level {
+            let off = ["all rules", "the rules on votes and logs", "the rules on logs"][level as usize];
+            self.off.insert(format!("{off} are off: {why}"));
+            self.level = level;
+        }
+    }
+
+    /// Switches off a part of a rule on logs, unless all of these are off.
+    fn skip(&mut self, part: &str, why: &str) {
+        if self.level == Level::Logs {
+            self.off.insert(format!("{part} is off: {why}"));
+        }
+    }
+
+    /// Switches off the checks of `applyCh` that need more than a part of the deliveries.
+    pub(super) fn narrow(&mut self, applies: Applies, why: &str) {
+        if applies < self.applies {
+            self.skip([APPLYING.name, "the check of the order on applyCh"][applies as usize], why);
+            self.applies = applies;
+        }
+    }
+
+    /// Switches off the rules that need a field which a message lacks.
+    pub(super) fn demand(&mut self, shape: &Shape, level: Level, meanings: &[Meaning]) {
+        if let Some(why) = missing(shape, meanings) {
+            self.lower(level, &why);
+        }
+    }
+
+    /// Reports that a part of a rule is off, if a message lacks its field.
+    pub(super) fn demand_for_part(&mut self, shape: &Shape, meaning: Meaning, part: &str) {
+        if let Some(why) = missing(shape, &[meaning]) {
+            self.skip(part, &why);
+        }
+    }
+
+    /// A request that can change a Raft has a handler which the watcher does not see.
+    pub(super) fn misses_handler(&mut self, method: &str) {
+        self.lower(Level::Nothing, &format!("the handler of {method} is no method of the value that Make returns"));
+    }
+
+    /// A server has the `applyCh` of another one, or of its own earlier boot. So the sender of a message is unknown.
+    pub(crate) fn shares_channel(&mut self) {
+        self.narrow(Applies::Nothing, "two calls of Make got the same applyCh");
+    }
+
+    /// A server calls another one after the end of the cluster. A cleanup kills all servers at once, so this can show that there was none.
+    pub(crate) fn calls_after_end(&mut self, now: Micros, id: NodeId) {
+        let goes_on = self.get(id).is_up && !self.get(id).is_killed;
+        if let Some((killed, _)) = self.ended_by.take_if(|(_, at)| goes_on && now > *at + LONG) {
+            let why = format!("S{killed} got Kill without Network.DeleteServer, and other servers went on");
+            self.lower(Level::Nothing, &why);
+        }
+    }
+}

@@ -1,0 +1,131 @@
+//! Labs of which the watcher sees too little. It reports no wrong step, and names the rules that are off.
+
+use super::{Lab, Message, SECOND, append, command, granted, snapshot, success, vote};
+use crate::record::RecordKind;
+
+#[test]
+fn a_leader_goes_on_after_its_crash() {
+    let mut lab = Lab::running();
+    lab.crash(1);
+    lab.accept(1, 2, append(1, [1, 1], &[[1, command(2)]], 1));
+    lab.campaign(2, 3, 2, [2, 1]);
+    lab.says("all rules are off: a server went on as a leader after its crash");
+}
+
+#[test]
+fn entries_travel_without_a_previous_index() {
+    let mut lab = Lab::running();
+    let request = Message("iTerm [Log iTerm aCommand ]", vec![1, 2, 1, command(1), 1, command(2)]);
+    lab.rpc(1, 2, "Raft.Synchronize", request, &success(1, true));
+    lab.campaign(2, 3, 2, [2, 1]);
+    lab.says("the rules on logs are off: Synchronize has entries");
+}
+
+#[test]
+fn entries_follow_a_snapshot_in_the_same_request() {
+    for (bytes, result) in [(9, "the rules on logs are off: AppendEntries has a snapshot"), (0, "log-matching")] {
+        let mut lab = Lab::running();
+        lab.commit(2, &[2]);
+        let words = "iTerm iPrevLogIndex iPrevLogTerm iLeaderCommit ySnapshot [Entries iTerm aCommand ]";
+        lab.accept(1, 3, Message(words, vec![1, 0, 0, 1, bytes, 1, 1, command(2)]));
+        lab.says(result);
+    }
+}
+
+#[test]
+fn acknowledgements_travel_in_requests_of_their_own() {
+    let mut lab = Lab::new();
+    lab.elect(1, 2, 1, [0, 0]);
+    lab.accept(1, 2, append(1, [0, 0], &[], 0));
+    lab.rpc(1, 2, "Raft.AppendEntries", append(1, [0, 0], &[[1, command(1)]], 0), &success(1, false));
+    lab.call(1, 2, "Raft.AppendEntries", append(1, [1, 1], &[], 1));
+    lab.says("the rules on logs are off: the first entry is committed without");
+}
+
+#[test]
+fn a_reply_comes_from_an_unseen_handler() {
+    let mut lab = Lab::running();
+    let call = lab.campaign(2, 3, 2, [1, 1]);
+    lab.returns(&call);
+    lab.call(2, 3, "Raft.AppendEntries", append(2, [1, 1], &[], 1));
+    lab.says("all rules are off: the handler of RequestVote is no method");
+}
+
+#[test]
+fn the_handler_of_an_equal_call_is_not_unseen() {
+    let mut lab = Lab::running();
+    let [first, _] = [0; 2].map(|_| lab.campaign(2, 3, 2, [1, 1]));
+    lab.handle(&first);
+    lab.save(3);
+    lab.reply(&first, &granted(2));
+    lab.is_silent();
+}
+
+#[test]
+fn a_service_calls_another_one_through_the_ends_of_its_raft() {
+    let mut lab = Lab::running();
+    let call = lab.call(2, 1, "KVServer.PutAppend", Message("sKey sValue", vec![1, 2]));
+    lab.returns(&call);
+    lab.is_silent();
+    let mut lab = Lab::running();
+    (2..=3).for_each(|index| lab.commit(index, &[2]));
+    lab.call(1, 3, "KVServer.InstallSnapshot", snapshot(1, 2));
+    lab.accept(1, 3, append(1, [2, 1], &[[1, command(3)]], 2));
+    lab.says("all rules are off: the handler of KVServer.InstallSnapshot is no method");
+}
+
+#[test]
+fn a_group_starts_from_an_unseen_state() {
+    let mut lab = Lab::running();
+    for id in 4..=6 {
+        lab.save(id);
+        lab.boot(id);
+    }
+    lab.elect(4, 5, 8, [20, 7]);
+    lab.says("all rules are off: a server starts with a saved state");
+}
+
+#[test]
+fn a_test_kills_a_server_and_goes_on() {
+    for killed in [1, 3] {
+        let mut lab = Lab::running();
+        (1..=killed).for_each(|id| lab.report(RecordKind::Kill, id, &[]));
+        lab.now += 2 * SECOND;
+        lab.call(2, 3, "Raft.RequestVote", vote(2, 2, [1, 1]));
+        lab.finds_if(killed == 1, "all rules are off: S1 got Kill without");
+    }
+}
+
+#[test]
+fn servers_share_a_channel() {
+    let mut lab = Lab::running();
+    lab.report(RecordKind::Shared, 3, &[]);
+    lab.apply(3, 1);
+    lab.says("state-machine-safety is off: two calls of Make got the same applyCh");
+}
+
+#[test]
+fn a_field_has_an_unknown_name() {
+    let applies = [
+        ("bCommandValid aCommand iSlot", "state-machine-safety is off: Message has no known field for command_index"),
+        (
+            "bCommandValid aOp iCommandIndex",
+            "the comparison of commands is off: Message has no known field for command;",
+        ),
+    ];
+    for (words, result) in applies {
+        let mut lab = Lab::running();
+        lab.commit(2, &[2]);
+        lab.deliver(2, &Message(words, vec![1, command(2), 2]));
+        lab.says(result);
+    }
+    let requests = [
+        ("iTerm iPrevLogIndex iPrevLogTerm iSafe [Entries iTerm aCommand ]", "the check of commit indexes in requests"),
+        ("iTerm iPrevLogIndex iPrevLogTerm iLeaderCommit [Entries iTerm yData ]", "the comparison of commands is off"),
+    ];
+    for (words, result) in requests {
+        let mut lab = Lab::running();
+        lab.accept(1, 2, Message(words, vec![1, 1, 1, 1, 0]));
+        lab.says(result);
+    }
+}
