@@ -396,13 +396,9 @@ impl Runner {
             Self::add(&mut outcome, &run, failures);
             tests.add(census);
             tests.left_out.extend_from_slice(&runner.binary.left_out);
-            if !watched.off.is_empty() {
-                let why = Vec::from_iter(watched.off.iter().map(String::as_str));
-                outcome.tally.recorded.add(
-                    Topic::LeftOut,
-                    "groups of rules",
-                    Item::counted(why.len() as u64).because(why.join("; ")),
-                );
+            // The sum of several seeds keeps one reason for each name.
+            for (rules, why) in watched.left_out() {
+                outcome.tally.recorded.add(Topic::LeftOut, rules, Item::counted(1).because(why));
             }
             see(run, watched);
         }
