@@ -53,10 +53,14 @@ const LIBC: [(&str, &str); 7] = [
     ("unix.rs", include_str!("../rust/unix.rs")),
 ];
 /// The sources of the wrapper, the first one with `main`, and the files that it reads.
-const WRAPPER: [(&str, &str); 17] = [
-    ("main.rs", "mod edit;\nmod systems;\nmod wrapper;\nfn main() -> std::process::ExitCode { wrapper::main() }\n"),
+const WRAPPER: [(&str, &str); 18] = [
+    (
+        "main.rs",
+        "mod edit;\nmod overlay;\nmod systems;\nmod wrapper;\nfn main() -> std::process::ExitCode { wrapper::main() }\n",
+    ),
     ("edit.rs", include_str!("edit.rs")),
     ("wrapper.rs", include_str!("wrapper.rs")),
+    ("overlay.rs", include_str!("overlay.rs")),
     ("systems.rs", include_str!("systems.rs")),
     ("actix-server.edits", include_str!("../rust/actix-server.edits")),
     ("socket2.edits", include_str!("../rust/socket2.edits")),

@@ -4,7 +4,7 @@
 
 use crate::edit::files_below;
 use std::io::{self, Write as _};
-use std::path::Path;
+use std::path::{Path, PathBuf};
 use std::process::{Command, Output};
 
 /// The file in the folder of the build with `rust/unix.rs`, which takes the place of the crate `libc`.
@@ -21,13 +21,17 @@ pub(crate) enum System {
     Unix,
 }
 
-/// Returns the systems to try for the package in a folder. A dependency that knows WASI keeps its code for that.
-pub(crate) fn wanted(package: &Path, is_own: bool) -> Vec<System> {
+/// Returns the sources of the package in a folder, each with its text. The tests of a dependency do not count.
+pub(crate) fn sources(package: &Path, is_own: bool) -> Vec<(PathBuf, String)> {
     let files = ["src", "tests", "examples"].into_iter().take(if is_own { 3 } else { 1 });
     let files = files.flat_map(|part| files_below(&package.join(part)));
-    let texts = files.filter(|file| file.extension().is_some_and(|end| end == "rs")).flat_map(std::fs::read_to_string);
-    let texts: Vec<String> = texts.collect();
-    let has = |words: &[&str]| texts.iter().any(|text| words.iter().any(|word| text.contains(word)));
+    let files = files.filter(|file| file.extension().is_some_and(|end| end == "rs"));
+    files.filter_map(|file| std::fs::read_to_string(&file).ok().map(|text| (file, text))).collect()
+}
+
+/// Returns the systems to try for these sources. A dependency that knows WASI keeps its code for that.
+pub(crate) fn wanted(sources: &[(PathBuf, String)], is_own: bool) -> Vec<System> {
+    let has = |words: &[&str]| sources.iter().any(|(_, text)| words.iter().any(|word| text.contains(word)));
     let systems = [
         (System::Linux, has(&["= \"linux\"", "=\"linux\""])),
         (System::Unix, has(&["(unix", " unix)", " unix,", "\"unix\""])),
@@ -52,32 +56,49 @@ fn first_error(messages: &[u8]) -> Option<String> {
     Some(format!("{file}:{line}: {}", after("message")?.split("\",").next()?.replace("\\\"", "\"")))
 }
 
-/// Compiles a crate for the first system that works, and returns the exit code. If `warns`, it says which code is left out.
+/// The ways to compile a crate, beside the one for WASI.
+#[derive(Default)]
+pub(crate) struct Choices {
+    pub(crate) systems: Vec<System>,
+    /// The folder of its [overlay](crate::overlay), and the arguments that it needs.
+    pub(crate) overlay: Option<(PathBuf, Vec<String>)>,
+}
+
+/// Compiles a crate in the first way that works, and returns the exit code. If `warns`, it says which code is left out.
 pub(crate) fn compile(
     rustc: &dyn Fn(&[String]) -> Command,
     args: &[String],
-    systems: &[System],
+    choices: &Choices,
     folder: &Path,
     warns: bool,
 ) -> io::Result<i32> {
-    let mut failed: Vec<(System, Output)> = Vec::new();
-    for system in systems.iter().copied().map(Some).chain([None]) {
-        let output = rustc(&system.map_or_else(|| args.to_vec(), |it| arguments(args, it, folder))).output()?;
-        if let Some(system) = system.filter(|_| !output.status.success()) {
+    let mut failed: Vec<(Option<System>, Output)> = Vec::new();
+    let systems = choices.systems.iter().copied().map(Some).chain([None]);
+    let overlays = || choices.overlay.iter().map(Some).chain([None]);
+    for (system, overlay) in systems.flat_map(|system| overlays().map(move |overlay| (system, overlay))) {
+        let mut command = rustc(&system.map_or_else(|| args.to_vec(), |it| arguments(args, it, folder)));
+        if let Some((folder, more)) = overlay {
+            command.current_dir(folder).args(more);
+        }
+        let output = command.output()?;
+        if !output.status.success() {
             failed.push((system, output));
             continue;
         }
-        if let Some((system, first)) = failed.last().filter(|_| warns && output.status.success()) {
-            let why = first_error(&first.stderr).unwrap_or_else(|| "a call is missing".into());
-            eprintln!("warning: {why}; {LEFT_OUT} {system:?}");
+        let other = failed.iter().rfind(|(one, _)| *one != system);
+        let other = other.and_then(|(one, output)| Some((format!("{:?}", (*one)?), output)));
+        let same = failed.last().filter(|(one, _)| *one == system);
+        let same = same.map(|(_, output)| ("targets other than WebAssembly".into(), output));
+        for (whom, output) in other.into_iter().chain(same).filter(|_| warns) {
+            let why = first_error(&output.stderr).unwrap_or_else(|| "a call is missing".into());
+            eprintln!("warning: {why}; {LEFT_OUT} {whom}");
         }
-        // If no system works, the fewest errors are nearest to the cause.
-        let others = failed.iter().map(|(_, other)| other).filter(|_| !output.status.success());
-        let shown = others.chain([&output]).min_by_key(|one| one.stderr.len()).unwrap_or(&output);
-        io::stderr().write_all(&shown.stderr)?;
-        return Ok(shown.status.code().unwrap_or(1));
+        return io::stderr().write_all(&output.stderr).map(|()| 0);
     }
-    Ok(1)
+    // The fewest errors are nearest to the cause.
+    let Some((_, shown)) = failed.iter().min_by_key(|(_, one)| one.stderr.len()) else { return Ok(1) };
+    io::stderr().write_all(&shown.stderr)?;
+    Ok(shown.status.code().unwrap_or(1))
 }
 
 #[cfg(test)]
@@ -90,7 +111,7 @@ mod tests {
         let folder = tempfile::tempdir().unwrap();
         let of = |text: &str, is_own| {
             keep(&folder.path().join("src/a/b.rs"), text).unwrap();
-            wanted(folder.path(), is_own)
+            wanted(&sources(folder.path(), is_own), is_own)
         };
         assert_eq!(of("use std::os::unix::fs;", true), []);
         assert_eq!(of("#[cfg(any(windows, unix))]", false), [System::Unix]);

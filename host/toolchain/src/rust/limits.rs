@@ -106,7 +106,9 @@ impl Limits {
 
     /// Reports the first line of a file with each text.
     fn source(&mut self, file: &Path, source: &str) {
-        for text in FOR_WASM {
+        // The overlay hides the family from tests.
+        let is_test = file.iter().any(|part| part == "tests");
+        for text in FOR_WASM.into_iter().filter(|text| !is_test || !text.contains("wasm")) {
             let has_text = |line: &str| line.split("//").next().is_some_and(|code| code.contains(text));
             if let Some(line) = source.lines().position(has_text) {
                 let what = "differs from that on Linux, because the target is 32-bit WebAssembly";
