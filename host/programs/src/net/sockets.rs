@@ -192,6 +192,14 @@ impl Stack {
         Ok(self.socket(id)?.name(ends[usize::from(is_remote)]))
     }
 
+    /// Whether any socket gets no more bytes (`POLLRDHUP`).
+    pub(crate) fn has_hung_up(&mut self, id: SocketId) -> bool {
+        match self.table.sockets.get(&id).map(|socket| socket.state) {
+            Some(State::Unix(unix)) => self.table.unix.end(unix).has_stopped_reading,
+            state => self.tcp.has_hung_up(state.and_then(State::tcp).unwrap_or(id)),
+        }
+    }
+
     pub(super) fn is_socket_ready(&self, id: SocketId, writes: bool) -> bool {
         let Some(socket) = self.table.sockets.get(&id) else { return true };
         match socket.state {

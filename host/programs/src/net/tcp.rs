@@ -268,6 +268,11 @@ impl Sockets {
         }
     }
 
+    /// Whether a connection gets no more bytes.
+    pub(crate) fn has_hung_up(&self, socket: SocketId) -> bool {
+        self.connections.get(&socket).is_some_and(|entry| entry.connection.has_hung_up())
+    }
+
     /// Whether a write returns at once. A new connection becomes writable when [`Sockets::connected`] has a result.
     pub(crate) fn is_writable(&self, socket: SocketId) -> bool {
         self.connections.get(&socket).is_none_or(|entry| entry.connection.is_writable())

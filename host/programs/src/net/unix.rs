@@ -76,7 +76,7 @@ pub(super) struct End {
     pub(super) capacity: usize,
     /// The receiver of its last message.
     receiver: Option<UnixId>,
-    has_stopped_reading: bool,
+    pub(super) has_stopped_reading: bool,
     has_stopped_writing: bool,
     /// The error that the program has not heard of.
     pub(super) failure: Option<Errno>,

@@ -168,9 +168,12 @@ impl Connection {
         }
     }
 
+    pub(super) fn has_hung_up(&self) -> bool {
+        self.stage == Stage::Over || self.has_stopped_reading || self.incoming.has_ended()
+    }
+
     pub(super) fn is_readable(&self) -> bool {
-        let is_over = self.stage == Stage::Over || self.has_stopped_reading || self.incoming.has_ended();
-        is_over || !self.incoming.unread.is_empty()
+        self.has_hung_up() || !self.incoming.unread.is_empty()
     }
 
     pub(super) fn is_writable(&self) -> bool {
