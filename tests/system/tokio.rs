@@ -37,7 +37,7 @@ fn tests_have_the_same_results_as_on_linux() {
     let (plain, _) = run(Command::new(env!("CARGO")).args(["test", "--locked", "--test", "linux"]));
     let (ours, code) = raftbox(&["cargo", "test", "--locked", "--test", "linux"]);
     assert_eq!(results(&plain), results(&ours), "{plain}{ours}");
-    assert!(code == 1 && ours.contains("12 passed; 5 failed; 1 ignored"), "{ours}");
+    assert!(code == 1 && ours.contains("13 passed; 5 failed; 1 ignored"), "{ours}");
     let (ours, code) = raftbox(&["cargo", "test", "--test=linux", "--seeds=0..10", "--twice", "--", "--skip", "fails"]);
     assert_eq!(code, 0, "{ours}");
 }
@@ -101,16 +101,16 @@ fn threads_behave_as_on_linux() {
 #[test]
 fn code_for_unix_runs_or_is_named() {
     let (plain, code) = run(Command::new(env!("CARGO")).args(["test", "--locked", "--test", "unix"]));
-    assert!(code == 0 && plain.contains("4 passed"), "{plain}");
+    assert!(code == 0 && plain.contains("7 passed"), "{plain}");
     let (said, code) = raftbox(&["cargo", "test", "--test=unix"]);
     assert!(
-        code == 0 && said.contains("4 passed") && !said.contains("warning") && !said.contains("left out"),
+        code == 0 && said.contains("7 passed") && !said.contains("warning") && !said.contains("left out"),
         "{said}"
     );
     // The second command compiles nothing.
     for _ in 0..2 {
         let (said, code) = raftbox(&["cargo", "test", "--test=lacking"]);
-        assert!(code == 3 && said.contains("left out: tests for this machine (1): a_pair_of_sockets"), "{said}");
+        assert!(code == 3 && said.contains("left out: tests for this machine (1): has_a_parent"), "{said}");
         assert!(said.contains("warning: tests/lacking.rs:6: ") && said.contains("this crate for Unix"), "{said}");
     }
 }

@@ -1,6 +1,6 @@
-//! Locks and rights of files, copies of descriptors, and the size of the disk.
+//! Locks and rights of files, copies of descriptors, the current folder, and the size of the disk.
 
-use crate::waiting::wait;
+use crate::waiting::{RETRY, wait};
 use crate::{Answer, of_c, returned};
 use std::ffi::c_char;
 use std::sync::Mutex;
@@ -10,8 +10,6 @@ const LOCK_EX: i32 = 2;
 const LOCK_NB: i32 = 4;
 const EAGAIN: i32 = 6;
 const BLOCK: u64 = 4096;
-/// The nanoseconds between two tries to get a lock.
-const RETRY: u64 = 1_000_000;
 
 #[link(wasm_import_module = "raftbox")]
 unsafe extern "C" {
@@ -26,6 +24,7 @@ type Stat = [u64; 18];
 
 unsafe extern "C" {
     fn stat(path: *const c_char, out: &mut Stat) -> i32;
+    fn __real_getcwd(room: *mut c_char, len: usize) -> *mut c_char;
     safe fn fstat(fd: i32, out: &mut Stat) -> i32;
 }
 
@@ -78,6 +77,12 @@ unsafe extern "C" fn __wrap_chmod(path: *const c_char, mode: u32) -> i32 {
 #[unsafe(no_mangle)]
 extern "C" fn __wrap_fchmod(fd: i32, mode: u32) -> i32 {
     change_mode(mode, |about| fstat(fd, about))
+}
+
+/// The C library only keeps the path, so it does not notice that the folder is removed.
+#[unsafe(no_mangle)]
+unsafe extern "C" fn __wrap_getcwd(room: *mut c_char, len: usize) -> *mut c_char {
+    if stat(c".".as_ptr(), &mut [0; 18]) == 0 { __real_getcwd(room, len) } else { std::ptr::null_mut() }
 }
 
 /// `unix.rs` has the fields of `out`.

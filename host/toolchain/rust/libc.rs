@@ -7,6 +7,7 @@
 #![feature(asm_experimental_arch, thread_local)]
 
 mod files;
+mod local;
 mod names;
 mod sockets;
 mod threads;

@@ -1,10 +1,11 @@
 //! The sockets of POSIX, over those of the host.
 //!
 //! The host creates a socket when it listens or dials, and never blocks. So a descriptor is `/dev/null` until then, and a blocking
-//! call waits here.
+//! call waits here. A Unix socket is there from the start.
 
+use crate::local::{self, AF_UNIX, Call};
 use crate::names::{self, Address};
-use crate::waiting::{NEVER, POLLIN, POLLOUT, wait};
+use crate::waiting::{NEVER, POLLIN, POLLOUT, RETRY, wait};
 use crate::{Answer, of_c, returned};
 use std::collections::BTreeMap;
 use std::io::IoSliceMut;
@@ -21,8 +22,10 @@ const F_DUPFD_CLOEXEC: i32 = 1030;
 const FIONBIO: i32 = 2;
 const MSG_PEEK: i32 = 2;
 
+const EADDRINUSE: i32 = 3;
 const EADDRNOTAVAIL: i32 = 4;
 const EAGAIN: i32 = 6;
+const ECONNRESET: i32 = 15;
 const EINPROGRESS: i32 = 26;
 const EINVAL: i32 = 28;
 const ENETUNREACH: i32 = 40;
@@ -39,15 +42,17 @@ const SO_SNDBUF: Name = (SOL_SOCKET, 7);
 const SO_RCVBUF: Name = (SOL_SOCKET, 8);
 const SO_KEEPALIVE: Name = (SOL_SOCKET, 9);
 const SO_LINGER: Name = (SOL_SOCKET, 13);
+const SO_REUSEPORT: Name = (SOL_SOCKET, 15);
 const SO_RCVTIMEO: Name = (SOL_SOCKET, 66);
 const SO_SNDTIMEO: Name = (SOL_SOCKET, 67);
 const IP_TTL: Name = (0, 2);
 const TCP_KEEPIDLE: Name = (6, 4);
 const TCP_KEEPINTVL: Name = (6, 5);
 const TCP_KEEPCNT: Name = (6, 6);
+const TCP_QUICKACK: Name = (6, 12);
 /// The defaults of Linux. Other options are 0 at first.
-const DEFAULTS: [(Name, u32); 5] =
-    [(SO_KEEPALIVE, 0), (TCP_KEEPIDLE, 7200), (TCP_KEEPINTVL, 75), (TCP_KEEPCNT, 9), (IP_TTL, 64)];
+const DEFAULTS: [(Name, u32); 6] =
+    [(TCP_QUICKACK, 1), (SO_KEEPALIVE, 0), (TCP_KEEPIDLE, 7200), (TCP_KEEPINTVL, 75), (TCP_KEEPCNT, 9), (IP_TTL, 64)];
 const SECOND: u64 = 1_000_000_000;
 /// Room for the largest datagram.
 const DATAGRAM_BYTES: usize = 1 << 16;
@@ -59,6 +64,7 @@ unsafe extern "C" {
     safe fn connected(fd: i32) -> i32;
     safe fn address(fd: i32, is_remote: u32) -> u64;
     safe fn option(fd: i32, option: u32, value: u64) -> i32;
+    fn unknown_call(name: *const u8, len: usize, number: u32);
     safe fn udp_open(ip: u32, port: u32) -> i32;
     safe fn udp_connect(fd: i32, ip: u32, port: u32) -> i32;
     fn udp_send(fd: i32, ip: u32, port: u32, data: *const u8, len: usize) -> i32;
@@ -68,6 +74,7 @@ unsafe extern "C" {
 unsafe extern "C" {
     safe fn __wasi_fd_renumber(from: i32, to: i32) -> u16;
     safe fn __wasi_sock_accept(fd: i32, flags: u16, out: &mut i32) -> u16;
+    safe fn __real_shutdown(fd: i32, how: i32) -> i32;
     safe fn __real_close(fd: i32) -> i32;
     pub(crate) fn __real_read(fd: i32, room: *mut u8, len: usize) -> i32;
     fn __real_write(fd: i32, data: *const u8, len: usize) -> i32;
@@ -102,12 +109,23 @@ fn is_socket(fd: i32) -> bool {
     with(fd, |_| ()).is_ok()
 }
 
+fn is_local(fd: i32) -> bool {
+    with(fd, |socket| socket.family) == Ok(AF_UNIX)
+}
+
+/// Prints that raftbox lacks a feature, and fails.
+fn lacks(feature: &str) -> Answer {
+    // SAFETY: The host only reads the text.
+    unsafe { unknown_call(feature.as_ptr(), feature.len(), 0) };
+    Err(ENOTSUP)
+}
+
 pub(crate) fn has_peeked(fd: i32) -> bool {
     with(fd, |socket| socket.peeked.is_some()) == Ok(true)
 }
 
 /// Reads a result of the host, where errors are negative.
-fn of_host(result: i32) -> Answer {
+pub(crate) fn of_host(result: i32) -> Answer {
     if result < 0 { Err(-result) } else { Ok(result) }
 }
 
@@ -143,7 +161,11 @@ fn adopt(fd: i32, new: i32) -> Answer {
 
 /// Gives a socket an address.
 fn bind(fd: i32, ip: u32, port: u32) -> Answer {
-    adopt(fd, if with(fd, |socket| socket.is_udp)? { udp_open(ip, port) } else { listen_at(ip, port) })
+    let (is_udp, shares) = with(fd, |one| (one.is_udp, one.options.get(&SO_REUSEPORT).is_some_and(|on| on[0] != 0)))?;
+    match adopt(fd, if is_udp { udp_open(ip, port) } else { listen_at(ip, port) }) {
+        Err(EADDRINUSE) if shares => lacks("bind to share a port with another socket"),
+        answer => answer,
+    }
 }
 
 fn bind_if_needed(fd: i32) -> Answer {
@@ -175,33 +197,64 @@ pub(crate) fn dial_result(fd: i32) -> Answer {
     Ok(0)
 }
 
+/// Makes a descriptor a new socket.
+fn add(fd: i32, family: i32, kind: i32) -> i32 {
+    let (is_udp, is_blocking, is_open) = (kind & 0xff == SOCK_DGRAM, kind & SOCK_NONBLOCK == 0, family == AF_UNIX);
+    let options = DEFAULTS.into_iter().chain([(SO_TYPE, kind as u32 & 0xff)]);
+    let options = options.map(|(name, value)| (name, [value, 0, 0, 0])).collect();
+    SOCKETS.lock().unwrap().insert(fd, Socket { family, is_udp, is_blocking, is_open, options, ..Socket::default() });
+    fd
+}
+
 #[unsafe(no_mangle)]
-extern "C" fn __wrap_socket(family: i32, kind: i32, _protocol: i32) -> i32 {
+unsafe extern "C" fn __wrap_socket(family: i32, kind: i32, _protocol: i32) -> i32 {
+    let unix = || local::open(Call::Socket, kind & 0xff == SOCK_DGRAM, std::ptr::null_mut());
+    returned(|| Ok(add(if family == AF_UNIX { unix() } else { placeholder() }?, family, kind)))
+}
+
+#[unsafe(no_mangle)]
+unsafe extern "C" fn __wrap_socketpair(family: i32, kind: i32, _protocol: i32, ends: &mut [i32; 2]) -> i32 {
     returned(|| {
-        let (fd, is_udp, is_blocking) = (placeholder()?, kind & 0xff == SOCK_DGRAM, kind & SOCK_NONBLOCK == 0);
-        let options = DEFAULTS.into_iter().chain([(SO_TYPE, kind as u32 & 0xff)]);
-        let options = options.map(|(name, value)| (name, [value, 0, 0, 0])).collect();
-        SOCKETS.lock().unwrap().insert(fd, Socket { family, is_udp, is_blocking, options, ..Socket::default() });
-        Ok(fd)
+        if family == AF_UNIX {
+            local::open(Call::Pair, kind & 0xff == SOCK_DGRAM, ends.as_mut_ptr())
+        } else {
+            Err(ENOTSUP)
+        }?;
+        *ends = ends.map(|fd| add(fd, family, kind));
+        Ok(0)
     })
 }
 
 #[unsafe(no_mangle)]
-unsafe extern "C" fn __wrap_bind(fd: i32, at: *const Address, _: usize) -> i32 {
+unsafe extern "C" fn __wrap_bind(fd: i32, at: *const Address, len: usize) -> i32 {
     returned(|| {
+        if is_local(fd) {
+            return local::to(Call::Bind, &[fd as usize], at.cast(), len);
+        }
         let at = names::read(at).ok_or(EADDRNOTAVAIL)?;
         if with(fd, |socket| socket.is_open)? { Err(EINVAL) } else { bind(fd, at.ip().to_bits(), at.port().into()) }
     })
 }
 
 #[unsafe(no_mangle)]
-extern "C" fn __wrap_listen(fd: i32, _backlog: i32) -> i32 {
-    returned(|| bind_if_needed(fd))
+unsafe extern "C" fn __wrap_listen(fd: i32, backlog: i32) -> i32 {
+    returned(|| {
+        if is_local(fd) { local::call(Call::Listen, &[fd as usize, backlog as usize]) } else { bind_if_needed(fd) }
+    })
 }
 
 #[unsafe(no_mangle)]
-unsafe extern "C" fn __wrap_connect(fd: i32, to: *const Address, _: usize) -> i32 {
+unsafe extern "C" fn __wrap_connect(fd: i32, to: *const Address, len: usize) -> i32 {
     returned(|| {
+        if is_local(fd) {
+            // A listener that has room again wakes nobody.
+            loop {
+                match local::to(Call::Connect, &[fd as usize], to.cast(), len) {
+                    Err(EAGAIN) if with(fd, |socket| socket.is_blocking)? => drop(wait(&[], RETRY)),
+                    answer => return answer,
+                }
+            }
+        }
         let to = names::read(to).ok_or(ENETUNREACH)?;
         let (ip, port) = (to.ip().to_bits(), to.port().into());
         if with(fd, |socket| socket.is_udp)? {
@@ -224,9 +277,13 @@ unsafe extern "C" fn __wrap_connect(fd: i32, to: *const Address, _: usize) -> i3
 unsafe extern "C" fn __wrap_accept4(fd: i32, from: *mut u8, len: *mut usize, flags: i32) -> i32 {
     returned(|| {
         let mut new = 0;
-        blocking(fd, POLLIN, || of_host(-i32::from(__wasi_sock_accept(fd, 0, &mut new))))?;
+        if is_local(fd) {
+            new = blocking(fd, POLLIN, || local::from(Call::Accept, &[fd as usize], from, len))?;
+        } else {
+            blocking(fd, POLLIN, || of_host(-i32::from(__wasi_sock_accept(fd, 0, &mut new))))?;
+            names::write(address(new, 1), with(fd, |listener| listener.family)?, from, len);
+        }
         let socket = with(fd, |listener| Socket { is_blocking: flags & SOCK_NONBLOCK == 0, ..listener.clone() })?;
-        names::write(address(new, 1), socket.family, from, len);
         SOCKETS.lock().unwrap().insert(new, socket);
         Ok(new)
     })
@@ -239,11 +296,17 @@ unsafe extern "C" fn __wrap_accept(fd: i32, from: *mut u8, len: *mut usize) -> i
 
 #[unsafe(no_mangle)]
 unsafe extern "C" fn __wrap_getsockname(fd: i32, out: *mut u8, len: *mut usize) -> i32 {
+    if is_local(fd) {
+        return returned(|| local::from(Call::OwnName, &[fd as usize], out, len));
+    }
     returned(|| with(fd, |socket| names::write(address(fd, 0), socket.family, out, len)).map(|()| 0))
 }
 
 #[unsafe(no_mangle)]
 unsafe extern "C" fn __wrap_getpeername(fd: i32, out: *mut u8, len: *mut usize) -> i32 {
+    if is_local(fd) {
+        return returned(|| local::from(Call::PeerName, &[fd as usize], out, len));
+    }
     returned(|| match (dial_result(fd), address(fd, 1)) {
         (Err(_), _) | (_, 0) => Err(ENOTCONN),
         (_, peer) => with(fd, |socket| names::write(peer, socket.family, out, len)).map(|()| 0),
@@ -261,10 +324,18 @@ unsafe extern "C" fn __wrap_setsockopt(fd: i32, level: i32, name: i32, bytes: *c
 #[unsafe(no_mangle)]
 unsafe extern "C" fn __wrap_getsockopt(fd: i32, level: i32, name: i32, out: *mut u8, len: &mut usize) -> i32 {
     returned(|| {
-        let mut value = with(fd, |socket| socket.options.get(&(level, name)).copied())?.unwrap_or_default();
-        if (level, name) == SO_ERROR {
-            value[0] = dial_result(fd).err().filter(|error| *error != EAGAIN).unwrap_or(0) as u32;
-        }
+        let (set, is_udp) = with(fd, |socket| (socket.options.get(&(level, name)).copied(), socket.is_udp))?;
+        let mut value = set.unwrap_or_default();
+        value[0] = match (level, name) {
+            SO_ERROR if is_local(fd) && local::take_reset(fd)? => ECONNRESET as u32,
+            SO_ERROR => dial_result(fd).err().filter(|error| *error != EAGAIN).unwrap_or(0) as u32,
+            // Linux doubles the size of a buffer.
+            SO_SNDBUF | SO_RCVBUF if set.is_some() => value[0].saturating_mul(2),
+            SO_SNDBUF | SO_RCVBUF if is_udp || is_local(fd) => 212_992,
+            SO_SNDBUF => 16_384,
+            SO_RCVBUF => 131_072,
+            _ => value[0],
+        };
         *len = size_of_val(&value).min(*len);
         out.copy_from(value.as_ptr().cast(), *len);
         Ok(0)
@@ -281,6 +352,10 @@ unsafe extern "C" fn __wrap_recvfrom(
     size: *mut usize,
 ) -> i32 {
     returned(|| {
+        if is_local(fd) {
+            let first = [fd as usize, room as usize, len, flags as usize];
+            return blocking(fd, POLLIN, || local::from(Call::Receive, &first, out, size));
+        }
         let (family, is_udp, peeked) = with(fd, |socket| (socket.family, socket.is_udp, socket.peeked.take()))?;
         let receive = |room: *mut u8, len: usize, from: &mut u64| {
             if is_udp { of_host(udp_receive(fd, room, len, from)) } else { of_c(__real_read(fd, room, len)) }
@@ -340,12 +415,16 @@ unsafe extern "C" fn __wrap_sendto(
     len: usize,
     flags: i32,
     to: *const Address,
-    _: usize,
+    size: usize,
 ) -> i32 {
     if to.is_null() {
         return __wrap_send(fd, data, len, flags);
     }
     returned(|| {
+        if is_local(fd) {
+            let first = [fd as usize, data as usize, len, 0];
+            return blocking(fd, POLLOUT, || local::to(Call::Send, &first, to.cast(), size));
+        }
         let to = names::read(to).ok_or(ENETUNREACH)?;
         bind_if_needed(fd)?;
         of_host(-udp_send(fd, to.ip().to_bits(), to.port().into(), data, len)).map(|_| len as i32)
@@ -354,7 +433,8 @@ unsafe extern "C" fn __wrap_sendto(
 
 #[unsafe(no_mangle)]
 unsafe extern "C" fn __wrap_send(fd: i32, data: *const u8, len: usize, _flags: i32) -> i32 {
-    returned(|| blocking(fd, POLLOUT, || of_c(__real_write(fd, data, len))))
+    let unix = || local::call(Call::Send, &[fd as usize, data as usize, len]);
+    returned(|| blocking(fd, POLLOUT, || if is_local(fd) { unix() } else { of_c(__real_write(fd, data, len)) }))
 }
 
 #[unsafe(no_mangle)]
@@ -369,18 +449,20 @@ unsafe extern "C" fn __wrap_writev(fd: i32, parts: *const u8, count: usize) -> i
 }
 
 #[unsafe(no_mangle)]
-extern "C" fn __wrap_socketpair(_family: i32, _kind: i32, _protocol: i32, _ends: *mut i32) -> i32 {
-    returned(|| Err(ENOTSUP))
+unsafe extern "C" fn __wrap_shutdown(fd: i32, how: i32) -> i32 {
+    // The numbers of WASI are one more than those of Linux.
+    let unix = || local::call(Call::Shutdown, &[fd as usize, how.wrapping_sub(1) as usize]);
+    if is_local(fd) { returned(unix) } else { __real_shutdown(fd, how) }
 }
 
 #[unsafe(no_mangle)]
 extern "C" fn __wrap_recvmsg(_fd: i32, _message: *mut u8, _flags: i32) -> i32 {
-    returned(|| Err(ENOTSUP))
+    returned(|| lacks("recvmsg"))
 }
 
 #[unsafe(no_mangle)]
 extern "C" fn __wrap_sendmsg(_fd: i32, _message: *const u8, _flags: i32) -> i32 {
-    returned(|| Err(ENOTSUP))
+    returned(|| lacks("sendmsg"))
 }
 
 #[unsafe(no_mangle)]

@@ -4,14 +4,19 @@ use crate::sockets;
 
 pub(crate) const POLLIN: i16 = 1;
 pub(crate) const POLLOUT: i16 = 2;
+/// The peer has closed its end. WASI has no number for it.
+const POLLRDHUP: i16 = 4;
 const POLLERR: i16 = 0x1000;
 /// A timeout that never ends.
 pub(crate) const NEVER: u64 = u64::MAX;
+/// The nanoseconds between two tries of a call that cannot wait for an event.
+pub(crate) const RETRY: u64 = 1_000_000;
 
 #[link(wasm_import_module = "raftbox")]
 unsafe extern "C" {
     #[link_name = "pipe"]
     safe fn new_pipe() -> u64;
+    safe fn has_hung_up(fd: i32) -> u32;
     safe fn on_sigterm(fd: i32);
 }
 
@@ -59,6 +64,10 @@ unsafe extern "C" fn __wrap_poll(fds: *mut Polled, count: usize, milliseconds: i
     for ready in wait(&Vec::from_iter(wanted.iter().map(|(place, event)| (fds[*place].fd, *event))), timeout) {
         let (place, event) = wanted[ready];
         fds[place].happened |= event | if sockets::dial_result(fds[place].fd).is_err() { POLLERR } else { 0 };
+    }
+    // Such a socket is readable too, so a reader has been woken already.
+    for one in fds.iter_mut().filter(|one| one.wanted & POLLRDHUP != 0 && (one.happened | !one.wanted) & POLLIN != 0) {
+        one.happened |= if has_hung_up(one.fd) == 0 { 0 } else { POLLRDHUP };
     }
     fds.iter().filter(|one| one.happened != 0).count() as i32
 }

@@ -43,17 +43,18 @@ const C_TARGET: &str = "wasm32-wasip1-threads";
 /// The oldest Rust that is known to do all input and output through the C library.
 const OLDEST: u32 = 95;
 /// The sources of the missing part of the C library.
-const LIBC: [(&str, &str); 7] = [
+const LIBC: [(&str, &str); 8] = [
     ("libc.rs", include_str!("../rust/libc.rs")),
     ("files.rs", include_str!("../rust/files.rs")),
     ("threads.rs", include_str!("../rust/threads.rs")),
+    ("local.rs", include_str!("../rust/local.rs")),
     ("names.rs", include_str!("../rust/names.rs")),
     ("sockets.rs", include_str!("../rust/sockets.rs")),
     ("waiting.rs", include_str!("../rust/waiting.rs")),
     ("unix.rs", include_str!("../rust/unix.rs")),
 ];
 /// The sources of the wrapper, the first one with `main`, and the files that it reads.
-const WRAPPER: [(&str, &str); 18] = [
+const WRAPPER: [(&str, &str); 19] = [
     (
         "main.rs",
         "mod edit;\nmod overlay;\nmod systems;\nmod wrapper;\nfn main() -> std::process::ExitCode { wrapper::main() }\n",
@@ -74,6 +75,7 @@ const WRAPPER: [(&str, &str); 18] = [
     ("parking-core.edits", include_str!("../rust/parking-core.edits")),
     ("parking-lot.edits", include_str!("../rust/parking-lot.edits")),
     ("mio.edits", include_str!("../rust/mio.edits")),
+    ("tokio/options.rs", include_str!("../rust/tokio/options.rs")),
     ("tokio/signal.rs", include_str!("../rust/tokio/signal.rs")),
 ];
 /// The functions in `threads.rs` that the rewrite or the host calls.

@@ -1,6 +1,7 @@
-//! The two functions of WASI 0.2 that Rust's standard library calls without its C library.
+//! The functions that only Rust calls: two of WASI 0.2, which its standard library calls without its C library, and one for `poll`.
 
-use super::abi::{Caller, finish, parts};
+use super::abi::{Caller, RAFTBOX, finish, parts};
+use crate::files::Descriptor;
 use crate::process::Process;
 use wasmtime::{Extern, Linker, Module};
 
@@ -35,6 +36,11 @@ async fn arguments(caller: &mut Caller<'_>, out: u32) -> wasmtime::Result<()> {
     write(caller, out, &list)
 }
 
+fn has_hung_up(Process { kernel, descriptors, .. }: &mut Process, fd: u32) -> bool {
+    let Ok(&mut Descriptor::Socket(socket)) = descriptors.get(fd) else { return false };
+    kernel.network().0.stack().is_ok_and(|stack| stack.has_hung_up(socket))
+}
+
 /// Whether a module is a Rust program.
 pub(crate) fn is_rust(module: &Module) -> bool {
     module.get_export(ALLOCATE).is_some()
@@ -47,6 +53,9 @@ pub(crate) fn define(linker: &mut Linker<Process>, module: &Module) -> wasmtime:
         return Ok(());
     }
     linker.allow_shadowing(true);
+    linker.func_wrap(RAFTBOX, "has_hung_up", |mut caller: Caller<'_>, fd: u32| {
+        u32::from(has_hung_up(caller.data_mut(), fd))
+    })?;
     for (interface, name) in module.imports().map(|import| (import.module(), import.name())) {
         match (interface.split_once("@0.2.").map(|(interface, _)| interface), name) {
             (Some("wasi:cli/environment"), "get-arguments") => {

@@ -51,6 +51,22 @@ pub fn creates(mode: u32) {
     create_mode(mode & !UMASK);
 }
 
+/// Reads from an offset until a buffer is full.
+pub fn fill(
+    mut buffer: io::BorrowedCursor<'_>,
+    offset: u64,
+    read: impl Fn(io::BorrowedCursor<'_>, u64) -> io::Result<()>,
+) -> io::Result<()> {
+    let end = offset + buffer.capacity() as u64;
+    while let missing @ 1.. = buffer.capacity() {
+        read(buffer.reborrow(), end - missing as u64)?;
+        if buffer.capacity() == missing {
+            return Err(io::Error::READ_EXACT_EOF);
+        }
+    }
+    Ok(())
+}
+
 pub fn lock(fd: i32, operation: i32) -> io::Result<()> {
     if flock(fd, operation) == 0 { Ok(()) } else { Err(io::Error::last_os_error()) }
 }

@@ -9,6 +9,25 @@ pub use super::wasi::ffi;
 #[unstable(feature = "wasi_ext", issue = "71213")]
 pub const WASI_EXT: () = ();
 
+/// The crate `libc`, with the names that Unix sockets need. mio uses them too.
+pub mod raftbox {
+    pub(crate) use libc::*;
+
+    pub const AF_UNIX: i32 = 3;
+    pub const SOMAXCONN: i32 = 4096;
+
+    #[repr(C)]
+    #[derive(Clone, Copy)]
+    pub struct sockaddr_un {
+        pub sun_family: u16,
+        pub sun_path: [crate::ffi::c_char; 108],
+    }
+
+    unsafe extern "C" {
+        pub fn socketpair(family: i32, kind: i32, protocol: i32, ends: *mut i32) -> i32;
+    }
+}
+
 pub mod prelude {
     pub use super::ffi::{OsStrExt, OsStringExt};
     pub use super::fs::{DirEntryExt, FileExt, FileTypeExt, MetadataExt, OpenOptionsExt, PermissionsExt};

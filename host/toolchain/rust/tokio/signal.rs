@@ -56,7 +56,11 @@ pub mod unix {
     pub struct Signal(Arc<Inbox>);
 
     /// Begins to listen for a signal.
+    #[track_caller]
     pub fn signal(kind: SignalKind) -> std::io::Result<Signal> {
+        // As on Linux, it panics unless a runtime with I/O is there.
+        #[cfg(all(feature = "rt", feature = "net"))]
+        crate::runtime::scheduler::Handle::current().driver().io();
         let signal = Signal::default();
         if kind == SignalKind::terminate() {
             static HANDLER: Once = Once::new();

@@ -4,16 +4,16 @@ const USIZE: &str = "a limit of raftbox is its 32-bit `usize`";
 const MEMORY: &str = "a limit of raftbox is its 32-bit `usize`, with at most 4 GiB of memory";
 const CHILDREN: &str = "a limit of raftbox is that Rust cannot start child processes";
 const MMAP: &str = "a limit of raftbox is that Rust has no `mmap`";
-const SOCKETS: &str = "a limit of raftbox is that Rust has no Unix sockets";
+const SOCKETS: &str = "a limit of raftbox is that Rust has only plain Unix sockets, and no pipes or `AsyncFd`";
 const CALL: &str =
-    "a limit of raftbox is that Rust lacks some calls, such as those for child processes, `mmap` and Unix sockets";
+    "a limit of raftbox is that Rust lacks some calls, such as those for child processes, `mmap` and pipes";
 const PROCESSOR: &str = "a limit of raftbox is that it compiles to WebAssembly, without the code for your processor";
 
 /// Names in code that needs a missing call.
 const CALLS: [(&[&str], &str); 3] = [
     (&["Command::new", "unix::process", "libc::fork"], CHILDREN),
     (&["Mmap::map", "MmapMut::map", "MmapOptions::", "libc::mmap"], MMAP),
-    (&["UnixStream", "UnixListener", "UnixDatagram", "unix::net"], SOCKETS),
+    (&["UnixSocket", "peer_cred", "linux::net", "AsyncFd", "unix::pipe", "io::pipe"], SOCKETS),
 ];
 
 fn has(text: &str, parts: &[&str]) -> bool {
@@ -135,7 +135,7 @@ mod tests {
     #[test]
     fn a_typo_is_no_limit() {
         assert_eq!(
-            of_build("error[E0433]: cannot find `net` in `unix`\n1 | use std::os::unix::net::UnixStream;"),
+            of_build("error[E0433]: cannot find `pipe` in `unix`\n1 | use tokio::net::unix::pipe::pipe;"),
             Some(SOCKETS)
         );
         assert_eq!(of_build("error: literal out of range for `usize`"), Some(USIZE));

@@ -2,6 +2,6 @@
 
 #[cfg(unix)]
 #[test]
-fn a_pair_of_sockets() {
-    std::os::unix::net::UnixStream::pair().unwrap();
+fn has_a_parent() {
+    assert!(std::os::unix::process::parent_id() > 0);
 }

@@ -35,6 +35,9 @@ async fn a_peek_leaves_the_bytes_and_a_shutdown_ends_one_direction() {
     assert!(timeout(MOMENT, server.read_u8()).await.is_err());
     client.write_all(b"hello").await.unwrap();
     client.shutdown().await.unwrap();
+    while !server.ready(tokio::io::Interest::READABLE).await.unwrap().is_read_closed() {
+        sleep(MOMENT).await;
+    }
     assert_eq!(server.peek(&mut [0; 2]).await.unwrap(), 2);
     let mut text = String::new();
     server.read_to_string(&mut text).await.unwrap();
@@ -177,6 +180,15 @@ async fn the_tasks_of_one_thread_start_in_order() {
     for number in 0..5 {
         assert_eq!(receiver.recv().await, Some(number));
     }
+}
+
+#[test]
+fn tokio_rejects_a_blocking_socket_and_a_signal_without_a_runtime() {
+    use tokio::signal::unix::{SignalKind, signal};
+    assert!(std::panic::catch_unwind(|| signal(SignalKind::terminate())).is_err());
+    let runtime = tokio::runtime::Runtime::new().unwrap();
+    let _inside = runtime.enter();
+    assert!(std::panic::catch_unwind(|| TcpListener::from_std(std::net::TcpListener::bind("127.0.0.1:0")?)).is_err());
 }
 
 #[test]

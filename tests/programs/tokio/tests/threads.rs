@@ -128,3 +128,20 @@ fn cargo_gives_its_variables_and_folders() {
     assert_eq!(variables, ["store", "given"]);
     std::fs::write(concat!(env!("CARGO_TARGET_TMPDIR"), "/file"), "").unwrap();
 }
+
+/// If raftbox misses that a wait releases the mutex, this thread seems to wait for itself.
+#[test]
+fn a_mutex_of_parking_lot_is_free_after_a_wait() {
+    let (mutex, (sender, receiver)) = (parking_lot::Mutex::new(0), mpsc::channel());
+    parking_lot::Condvar::new().wait_for(&mut mutex.lock(), Duration::from_millis(1));
+    thread::scope(|scope| {
+        scope.spawn(|| {
+            let mut count = mutex.lock();
+            sender.send(()).unwrap();
+            thread::sleep(Duration::from_millis(5));
+            *count += 1;
+        });
+        receiver.recv().unwrap();
+        assert_eq!(*mutex.lock(), 1);
+    });
+}

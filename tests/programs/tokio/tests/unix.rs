@@ -3,10 +3,12 @@
 #![cfg(unix)]
 
 use std::fs::{self, DirBuilder, File, Permissions};
-use std::io::{Read, Write};
+use std::io::{ErrorKind, Read, Write};
 use std::net::{SocketAddr, TcpListener};
 use std::os::unix::fs::{DirBuilderExt, FileExt, MetadataExt, OpenOptionsExt, PermissionsExt, symlink};
+use std::os::unix::net::{UnixDatagram, UnixStream};
 use std::path::PathBuf;
+use tokio::io::{AsyncReadExt, Interest};
 
 fn folder(name: &str) -> PathBuf {
     let folder = std::env::temp_dir().join(format!("store-{}-{name}", std::process::id()));
@@ -25,6 +27,9 @@ fn files_have_rights_and_places() {
     assert!(file.metadata().unwrap().permissions().readonly());
     fs::set_permissions(folder.join("b"), Permissions::from_mode(0o640)).unwrap();
     assert_eq!(mode("a"), 0o100640);
+    fs::copy(folder.join("a"), folder.join("c")).unwrap();
+    assert_eq!(mode("c"), 0o100640);
+    assert_eq!(fs::remove_dir(&folder).unwrap_err().kind(), ErrorKind::DirectoryNotEmpty);
     let mut bytes = [1; 3];
     file.write_all_at(b"xy", 5).unwrap();
     file.read_exact_at(&mut bytes, 4).unwrap();
@@ -67,4 +72,42 @@ fn an_old_socket2_connects() {
 #[test]
 fn home_is_that_of_the_shell() {
     assert_eq!(home::home_dir(), std::env::var_os("HOME").map(PathBuf::from));
+}
+
+#[tokio::test]
+async fn unix_sockets_have_paths() {
+    let folder = folder("sockets");
+    let [stream, one, other] = ["a".repeat(40), "b".into(), "c".into()].map(|name| folder.join(name));
+    let listener = tokio::net::UnixListener::bind(&stream).unwrap();
+    let mut client = UnixStream::connect(&stream).unwrap();
+    assert_eq!(client.peer_addr().unwrap().as_pathname(), Some(&*stream));
+    client.write_all(b"x").unwrap();
+    client.shutdown(std::net::Shutdown::Write).unwrap();
+    let mut server = listener.accept().await.unwrap().0;
+    assert!(server.ready(Interest::READABLE).await.unwrap().is_read_closed());
+    assert_eq!(server.read_u8().await.unwrap(), b'x');
+    let [sender, receiver] = [&one, &other].map(|path| UnixDatagram::bind(path).unwrap());
+    sender.send_to(b"hello", &other).unwrap();
+    let (count, from) = receiver.recv_from(&mut [0; 3]).unwrap();
+    assert_eq!((count, from.as_pathname()), (3, Some(&*one)));
+    fs::remove_dir_all(folder).unwrap();
+}
+
+#[tokio::test]
+async fn tokio_has_its_methods_for_unix() {
+    let folder = folder("tokio");
+    tokio::fs::File::options().create(true).append(true).mode(0o600).open(folder.join("a")).await.unwrap();
+    tokio::fs::symlink("a", folder.join("b")).await.unwrap();
+    assert_eq!(fs::metadata(folder.join("b")).unwrap().mode(), 0o100600);
+    fs::remove_dir_all(folder).unwrap();
+    let socket = tokio::net::TcpSocket::new_v4().unwrap();
+    socket.set_reuseport(true).unwrap();
+    socket.set_recv_buffer_size(4096).unwrap();
+    assert_eq!((socket.reuseport().unwrap(), socket.recv_buffer_size().unwrap()), (true, 8192));
+}
+
+#[test]
+#[cfg(not(target_os = "wasi"))]
+fn a_test_that_is_not_for_wasi_runs() {
+    assert_eq!(file!(), "tests/unix.rs");
 }
