@@ -46,13 +46,25 @@ const SO_REUSEPORT: Name = (SOL_SOCKET, 15);
 const SO_RCVTIMEO: Name = (SOL_SOCKET, 66);
 const SO_SNDTIMEO: Name = (SOL_SOCKET, 67);
 const IP_TTL: Name = (0, 2);
+const IP_MULTICAST_TTL: Name = (0, 33);
+const IP_MULTICAST_LOOP: Name = (0, 34);
+const IPV6_MULTICAST_LOOP: Name = (41, 19);
 const TCP_KEEPIDLE: Name = (6, 4);
 const TCP_KEEPINTVL: Name = (6, 5);
 const TCP_KEEPCNT: Name = (6, 6);
 const TCP_QUICKACK: Name = (6, 12);
 /// The defaults of Linux. Other options are 0 at first.
-const DEFAULTS: [(Name, u32); 6] =
-    [(TCP_QUICKACK, 1), (SO_KEEPALIVE, 0), (TCP_KEEPIDLE, 7200), (TCP_KEEPINTVL, 75), (TCP_KEEPCNT, 9), (IP_TTL, 64)];
+const DEFAULTS: [(Name, u32); 9] = [
+    (IP_MULTICAST_TTL, 1),
+    (IP_MULTICAST_LOOP, 1),
+    (IPV6_MULTICAST_LOOP, 1),
+    (TCP_QUICKACK, 1),
+    (SO_KEEPALIVE, 0),
+    (TCP_KEEPIDLE, 7200),
+    (TCP_KEEPINTVL, 75),
+    (TCP_KEEPCNT, 9),
+    (IP_TTL, 64),
+];
 const SECOND: u64 = 1_000_000_000;
 /// Room for the largest datagram.
 const DATAGRAM_BYTES: usize = 1 << 16;

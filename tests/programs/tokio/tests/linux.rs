@@ -85,6 +85,7 @@ fn a_blocking_read_times_out() {
 async fn datagrams_keep_their_borders() {
     let (one, other) = (UdpSocket::bind("127.0.0.3:0").await.unwrap(), UdpSocket::bind("127.0.0.3:0").await.unwrap());
     let [from, to] = [&one, &other].map(|socket| socket.local_addr().unwrap());
+    assert!(one.multicast_loop_v4().unwrap());
     one.send_to(b"hello", to).await.unwrap();
     one.connect(to).await.unwrap();
     one.send(b"").await.unwrap();

@@ -108,6 +108,9 @@ async fn tokio_has_its_methods_for_unix() {
 
 #[test]
 #[cfg(not(target_os = "wasi"))]
-fn a_test_that_is_not_for_wasi_runs() {
-    assert_eq!(file!(), "tests/unix.rs");
+fn a_removed_folder_is_not_the_current_one() {
+    let folder = folder("removed");
+    std::env::set_current_dir(&folder).unwrap();
+    fs::remove_dir(folder).unwrap();
+    assert_eq!(std::env::current_dir().unwrap_err().kind(), ErrorKind::NotFound);
 }
