@@ -84,7 +84,9 @@ async fn unix_sockets_have_paths() {
     client.write_all(b"x").unwrap();
     client.shutdown(std::net::Shutdown::Write).unwrap();
     let mut server = listener.accept().await.unwrap().0;
-    assert!(server.ready(Interest::READABLE).await.unwrap().is_read_closed());
+    while !server.ready(Interest::READABLE).await.unwrap().is_read_closed() {
+        tokio::task::yield_now().await;
+    }
     assert_eq!(server.read_u8().await.unwrap(), b'x');
     let [sender, receiver] = [&one, &other].map(|path| UnixDatagram::bind(path).unwrap());
     sender.send_to(b"hello", &other).unwrap();
