@@ -305,7 +305,7 @@ impl Call<'_> {
                 self.put_name(a, b, Some(&name))
             }
             number::SETSOCKOPT => {
-                self.feature = "setsockopt for multicast or for credentials";
+                self.feature = "setsockopt for multicast or for control data";
                 let (value, blocks) =
                     (self.memory.read(c, d)?.to_vec(), self.process.kernel.blocks(&Descriptor::Socket(id)));
                 if blocks && TIMEOUTS.contains(&(a, b)) && value.iter().any(|byte| *byte != 0) {

@@ -40,8 +40,9 @@ pub(super) const IPV6_ONLY: Key = (IPV6, 26);
 pub(crate) const TIMEOUTS: [Key; 2] = [READ_TIMEOUT, WRITE_TIMEOUT];
 /// The options that are on or off.
 const SWITCHES: [Key; 6] = [REUSES_ADDRESS, (SOCKET, 6), KEEPALIVE, REUSES_PORT, NO_DELAY, IPV6_ONLY];
-/// The options that join a multicast group, or ask for credentials with each message.
-const UNSUPPORTED: [Key; 6] = [(IP, 35), (IP, 39), (IP, 42), (IPV6, 20), (IPV6, 42), (SOCKET, 16)];
+/// The options that join a multicast group, or ask for credentials or the first destination with each message.
+const UNSUPPORTED: [Key; 8] =
+    [(IP, 35), (IP, 39), (IP, 42), (IPV6, 20), (IPV6, 42), (SOCKET, 16), (IP, 20), (IPV6, 74)];
 /// The user and the group of each process.
 const USER: u32 = 1000;
 const SECOND: u64 = 1_000_000_000;
@@ -125,7 +126,7 @@ impl Stack {
         let socket = self.socket(id)?;
         match (socket.state, socket.setting(key)) {
             (State::Unix(unix), Some(SocketOption::WriteBuffer(bytes))) => {
-                self.table.unix.end(unix).capacity = 2 * bytes
+                self.table.unix.end(unix).capacity = 2 * bytes;
             }
             (state, Some(setting)) => state.tcp().map_or(Ok(()), |tcp| self.tcp.set(tcp, setting))?,
             _ => {}
