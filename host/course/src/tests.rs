@@ -227,7 +227,7 @@ impl Lab {
     }
 
     #[track_caller]
-    fn is_silent(self) {
+    fn assert_silent(self) {
         assert_eq!(self.result(false), "");
     }
 
@@ -241,6 +241,6 @@ impl Lab {
     /// Asserts that it reports a wrong step with a text, or nothing at all.
     #[track_caller]
     fn finds_if(self, is_wrong: bool, start: &str) {
-        if is_wrong { self.says(start) } else { self.is_silent() }
+        if is_wrong { self.says(start) } else { self.assert_silent() }
     }
 }

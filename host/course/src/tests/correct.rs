@@ -64,7 +64,7 @@ fn a_leader_can_repeat_a_request_after_its_crash() {
     lab.crash(1);
     lab.accept(1, 2, entry(2));
     lab.campaign(2, 3, 2, [2, 1]);
-    lab.is_silent();
+    lab.assert_silent();
 }
 
 #[test]
@@ -75,7 +75,7 @@ fn requests_of_two_types_can_have_the_same_values() {
     // The handler has another name than its method, as a method of a value has.
     lab.handle(&super::Call { method: "raft.Raft", message: other.message.clone(), ..other });
     lab.reply(&other, &granted(1));
-    lab.is_silent();
+    lab.assert_silent();
 }
 
 #[test]
@@ -123,7 +123,7 @@ fn the_first_requests_show_how_a_raft_counts_its_entries() {
             lab.accept(1, 2, request);
         }
         (1..=2).for_each(|index| lab.apply(2, index));
-        lab.is_silent();
+        lab.assert_silent();
     }
 }
 
@@ -174,7 +174,7 @@ fn a_follower_can_drop_a_conflicting_entry_when_it_rejects_a_request() {
     lab.start(2, [2, 2], 7);
     lab.rpc(2, 1, APPEND, append(2, [2, 2], &[], 1), &success(2, false));
     lab.campaign(1, 3, 3, [1, 1]);
-    lab.is_silent();
+    lab.assert_silent();
 }
 
 #[test]
@@ -238,7 +238,7 @@ fn a_candidates_snapshot_can_replace_a_conflicting_entry() {
     lab.campaign(1, 2, 5, [3, 4]);
     lab.rpc(1, 3, "Raft.InstallSnapshot", snapshot(5, 3), &success(5, true));
     lab.campaign(3, 2, 6, [3, 4]);
-    lab.is_silent();
+    lab.assert_silent();
 }
 
 #[test]
@@ -339,7 +339,7 @@ fn a_service_need_not_get_an_empty_entry_at_the_end_of_the_log() {
         for _ in 0..20 {
             lab.now += SECOND / 10;
             (2..=3).for_each(|to| {
-                lab.accept(1, to, append(1, [1, 1], &[[1, own]], if lab.now > SECOND / 5 { 2 } else { 1 }))
+                lab.accept(1, to, append(1, [1, 1], &[[1, own]], if lab.now > SECOND / 5 { 2 } else { 1 }));
             });
         }
         diagnoses_if(lab, own != 0, "has applied nothing after index 1");

@@ -58,7 +58,7 @@ fn the_handler_of_an_equal_call_is_not_unseen() {
     lab.handle(&first);
     lab.save(3);
     lab.reply(&first, &granted(2));
-    lab.is_silent();
+    lab.assert_silent();
 }
 
 #[test]
@@ -66,7 +66,7 @@ fn a_service_calls_another_one_through_the_ends_of_its_raft() {
     let mut lab = Lab::running();
     let call = lab.call(2, 1, "KVServer.PutAppend", Message("sKey sValue", vec![1, 2]));
     lab.returns(&call);
-    lab.is_silent();
+    lab.assert_silent();
     let mut lab = Lab::running();
     (2..=3).for_each(|index| lab.commit(index, &[2]));
     lab.call(1, 3, "KVServer.InstallSnapshot", snapshot(1, 2));

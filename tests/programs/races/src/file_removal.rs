@@ -10,6 +10,7 @@ use std::{fs, thread};
 fn work(fixed: bool) {
     let folder = Folder::new();
     let (path, (report, result)) = (folder.0.clone(), mpsc::channel());
+    #[allow(clippy::disallowed_methods, reason = "this is a program under test")]
     let worker = thread::spawn(move || {
         report.send(()).unwrap();
         fs::metadata(path).unwrap();
