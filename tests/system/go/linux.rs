@@ -53,6 +53,7 @@ impl Both {
         let mut command = Command::new(&self.plain);
         command.args(args).current_dir("/tmp").stdin(Stdio::null()).env_clear();
         command.envs([("HOME", "/home/user"), ("PATH", "/usr/bin:/bin"), ("PWD", "/tmp"), ("USER", "user")]);
+        command.env("TZ", "UTC");
         if fs::metadata("/proc/self").unwrap().uid() == 0 {
             command.uid(USER).gid(USER);
         }
@@ -213,9 +214,7 @@ fn tests_for_linux_run_if_they_compile() {
         "warning: example.com/app/left: the tests in left_linux_test.go do not run: they do not compile for wasip1: ",
         "undefined: syscall.Iopl",
         "left out: tests that do not compile for WASI (1): TestPorts",
-        "note: TestNeedsAnEarlierTest passes only after the tests before it",
-        "--- FAIL: TestFailsAfterACrash",
-        "\nFAIL\texample.com/app/left\t",
+        "\nexit status 5\nFAIL\texample.com/app/left\t",
         "\nok  \texample.com/app/only\t",
         "--- PASS: TestReadsAnotherModule",
         "runs_linux_test.go:6: this is unix",
@@ -224,6 +223,10 @@ fn tests_for_linux_run_if_they_compile() {
     for line in lines {
         assert!(text.contains(line), "{line:?} is missing:\n{text}");
     }
+    let (text, code) = command(&["go", "test", "-C", app.to_str().unwrap(), "-vet=off", "-skip=TestExit", "./left"]);
+    let lines =
+        ["note: TestNeedsAnEarlierTest passes only after the tests before it", "--- FAIL: TestFailsAfterACrash"];
+    assert!(code == 1 && lines.iter().all(|line| text.contains(line)), "{text}");
     let (text, code) =
         command(&["go", "test", "-C", app.to_str().unwrap(), "-bench=.", "-run=Another", "./runs", "-v"]);
     assert!(code == 0 && text.contains("runs_test.go:19: runs 1\n"), "{text}");
