@@ -118,7 +118,10 @@ impl Settings {
 
     /// Returns the files at the start of a run.
     pub(crate) fn files(&self) -> Answer<Files> {
-        let now = clock::START;
+        /// The age of the files that are there before the run, in nanoseconds. Their real times would change a run.
+        const AGE: u64 = 3_600_000_000_000;
+        let are_older = self.version.has(Addition::LinuxFiles) && !self.is_released_0_1_1;
+        let now = clock::START - if are_older { AGE } else { 0 };
         let mut files = Files::new(self.disk.clone(), now);
         for (path, source) in &self.mounts {
             files.mount(path, source, now)?;

@@ -79,6 +79,7 @@ func accessTimes() {
 		return []int{time.Unix(st.Atim.Unix()).Year(), time.Unix(st.Mtim.Unix()).Year(), min(time.Unix(st.Ctim.Unix()).Year(), 2020)}
 	}
 	year := func(number int) time.Time { return time.Date(number, 6, 1, 0, 0, 0, 0, time.UTC) }
+	show("a file from before the run is older", time.Since(must(os.Stat("/etc/passwd")).ModTime()) > 2*time.Second)
 	show("both", os.Chtimes("file", year(2001), year(2002)), years())
 	show("one", os.Chtimes("file", time.Time{}, year(2003)), years())
 }
