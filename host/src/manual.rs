@@ -89,6 +89,7 @@ pages! {
     scenarios "docs/scenarios.md"
     servers "docs/servers.md"
     settings "docs/settings.md"
+    suites "docs/suites.md"
     guide "host/scenarios/README.md"
     broken_nodes "node-guest/mutants/README.md"
 }
