@@ -149,8 +149,7 @@ rust_on_linux() {
 # Prints the names of the tests that pass in an output.
 rust_passed() { sed -n 's/^test \([^ ]*\) \(- should panic \)\?\.\.\. ok$/\1/p' "$1"; }
 
-# tokio's many_multishot_futures sends 2.5 million messages, and has not ended in any trial. So it counts as unexplained.
 rust_in_raftbox() {
-  (cd package && "$raftbox" cargo test --tests --seeds "$2" -- --skip many_multishot_futures) > "seed-$2.txt" 2>&1 || true
+  (cd package && "$raftbox" cargo test --tests --seeds "$2") > "seed-$2.txt" 2>&1 || true
   rust_passed "seed-$2.txt"
 }
