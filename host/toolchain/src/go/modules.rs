@@ -150,7 +150,9 @@ impl Toolchain {
                 let named = if is_trimmed { Path::new("/").join(&package.path) } else { package.folder.clone() };
                 chosen.select(&mut changes, &named);
                 changed.extend((changes != edited).then(|| package.path.clone()));
-                changes.extend(tests.clone().into_iter().filter(|_| package.folder == *tested));
+                if package.folder == *tested {
+                    changes.extend(tests.clone());
+                }
                 texts.extend(
                     changes.into_iter().map(|(file, text)| (folder.join(file).to_string_lossy().into_owned(), text)),
                 );
