@@ -8,7 +8,7 @@ go_passed() { sed -n 's/^\(.*[^ ]\)\?--- PASS: \(Test[^ /]*\) .*/\2/p' "$1"; }
 go_on_linux() {
   if [[ $1 = golang.org/x/sys/* ]]; then
     echo 'module suite' > go.mod
-    go get "$1@${SYS_VERSION:-latest}" 2> get.txt || { cat get.txt >&2; exit 2; }
+    go get "$1@latest" 2> get.txt || { cat get.txt >&2; exit 2; }
   fi
   go test -short -v -count=1 "$1" > linux.txt 2>&1 || true
   go_passed linux.txt
