@@ -17,7 +17,7 @@ const PATH_BYTES: usize = 4096;
 /// The right to read a file, or to list a folder.
 const READ: u16 = 4;
 /// The right to write to a file, or to change the names in a folder.
-const WRITE: u16 = 2;
+pub(super) const WRITE: u16 = 2;
 
 /// The flags of `path_open`.
 mod how {

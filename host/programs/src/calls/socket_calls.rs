@@ -1,6 +1,7 @@
 //! The system calls of `linux/arm64` on sockets, with its numbers and structures. None of them waits: `calls_sockets.go` repeats a call.
 
 use super::abi::{Caller, RAFTBOX, finish_opening, parts, running_test};
+use super::paths::WRITE;
 use crate::errno::{Answer, Errno};
 use crate::files::{CURRENT, Descriptor, Last, ROOT, SOCKET};
 use crate::memory::{Buffer, Memory};
@@ -44,8 +45,6 @@ const UNSUPPORTED: u32 = 1 | 0x100 | 0x2000 | 0x2000_0000;
 const HEAD: u32 = 16;
 /// More bytes than any buffer takes.
 const BYTES_MAX: usize = 8 << 20;
-/// The right to write to a file, or to change the names in a folder.
-const WRITE: u16 = 2;
 
 fn encode(name: &Name) -> Vec<u8> {
     let family = |family: Family| (family as u16).to_le_bytes();
