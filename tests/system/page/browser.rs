@@ -136,6 +136,13 @@ impl Browser {
         self.command("/url", &json!({ "url": url })).map(drop)
     }
 
+    /// Leaves the page, and frees its memories. A process can have about 120 of them, and all pages share one process. The browser
+    /// would keep a dozen old pages, so a new one could fail to make its nodes.
+    pub(crate) fn leave(&self) -> Result<(), String> {
+        self.open("about:blank")?;
+        self.devtools("HeapProfiler.collectGarbage", &json!({})).map(drop)
+    }
+
     /// Runs the body of an async function in the page, with `args` as its arguments, and returns what it returns.
     pub(crate) fn run(&self, body: &str, args: &Value) -> Result<Value, String> {
         let script = format!(

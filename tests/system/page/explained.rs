@@ -5,7 +5,7 @@ use serde_json::{Value, json};
 
 /// Opens the first page, with something behind the `#` of its address.
 fn open(page: &Page<'_>, fragment: &str) {
-    page.browser.open("about:blank").unwrap();
+    page.browser.leave().unwrap();
     page.browser.open(&format!("{}index.html{fragment}", page.address)).unwrap();
 }
 

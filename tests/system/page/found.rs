@@ -99,7 +99,7 @@ fn document(file: &Path, args: &[&str]) -> String {
 impl Page<'_> {
     /// Opens a document, and waits until it shows a run of that digest.
     fn open_document(&self, file: &Path, digest: &str) {
-        self.browser.open("about:blank").unwrap();
+        self.browser.leave().unwrap();
         self.browser.open(&format!("file://{}", file.display())).unwrap();
         self.shows(digest);
         let from = self.js("return performance.getEntriesByType('resource').map((entry) => entry.name)", &json!(null));
@@ -151,7 +151,7 @@ fn a_document_of_a_run_by_a_guest_of_ones_own_holds_that_guest() {
         page.js("await until('named the run', () => location.hash.startsWith('#link='))", &json!(null));
         let address = page.browser.run("return location.href", &json!(null)).unwrap();
         assert!(!address.as_str().unwrap().contains("run="), "{address}");
-        page.browser.open("about:blank").unwrap();
+        page.browser.leave().unwrap();
         page.browser.open(address.as_str().unwrap()).unwrap();
         page.shows(&digest);
         page.open("");

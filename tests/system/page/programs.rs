@@ -129,7 +129,7 @@ fn the_lab_of_a_course_opens_at_its_wrong_step_with_the_lesson() {
         let [account, lesson, output, sum] = [0, 1, 2, 3].map(|place| told[place].as_str().unwrap());
         assert!(account.starts_with(broken) && account.contains("in RequestVote") && sum.contains("1 of 15"), "{told}");
         assert!(output.contains("S2 2026/01/01 00:00:00 server 1 starts"), "a line belongs to its server: {told}");
-        page.browser.open("about:blank").unwrap();
+        page.browser.leave().unwrap();
         page.browser.open(lesson).unwrap();
         page.js(
             "await until('showed the lesson', () => document.body.textContent.includes('Five nodes elect a leader'))",

@@ -255,11 +255,11 @@ fn the_first_picture_tells_of_the_run_that_it_shows() {
         page.browser.devtools("Fetch.enable", &json!({ "patterns": [{ "urlPattern": "*raftbox_bg.wasm" }] })).unwrap();
         let seen = ["no-preference", "reduce"].map(|motion| {
             prefer(page, "prefers-reduced-motion", motion);
-            page.browser.open("about:blank").unwrap();
+            page.browser.leave().unwrap();
             page.browser.open(&format!("{}sandbox.html", page.address)).unwrap();
             (motion, page.js(FIRST, &json!(null)))
         });
-        page.browser.open("about:blank").unwrap();
+        page.browser.leave().unwrap();
         page.browser.devtools("Fetch.disable", &json!({})).unwrap();
         for (motion, frames) in seen {
             assert_ne!(frames, json!([]), "{motion}: nothing was drawn");
@@ -290,18 +290,18 @@ fn nothing_is_said_of_a_run_before_it_is_there() {
         // The engine never comes, so this is all that there is.
         let block = |urls: Value| page.browser.devtools("Network.setBlockedURLs", &json!({ "urls": urls })).unwrap();
         page.browser.devtools("Network.enable", &json!({})).unwrap();
-        page.browser.open("about:blank").unwrap();
+        page.browser.leave().unwrap();
         block(json!(["*raftbox_bg.wasm"]));
         let link = ShareLink::new(super::short().plan, &super::short().guests[0]).encode();
         let first = |fragment: &str| {
-            page.browser.open("about:blank").unwrap();
+            page.browser.leave().unwrap();
             page.browser.open(&format!("{}sandbox.html#{fragment}", page.address)).unwrap();
             let text = page.js("return $('#first').innerText", &json!(null));
             text.as_str().unwrap().split_whitespace().collect::<Vec<_>>().join(" ")
         };
         let told = ["scenario=figure-8&seed=1", "lesson=first-election", "run=given.run", &link].map(first);
         block(json!([]));
-        page.browser.open("about:blank").unwrap();
+        page.browser.leave().unwrap();
         drop(page.browser.console());
         // It loads until the page says that it cannot.
         assert!(told.iter().all(|told| ["raftbox", "raftbox Loading the run…"].contains(&told.as_str())), "{told:?}");
@@ -314,7 +314,7 @@ fn nothing_is_said_of_a_run_before_it_is_there() {
 fn the_first_second_of_a_run_is_read_as_it_is() {
     with_page(|page| {
         prefer(page, "prefers-reduced-motion", "no-preference");
-        page.browser.open("about:blank").unwrap();
+        page.browser.leave().unwrap();
         page.browser.open(&format!("{}sandbox.html#scenario=tour&seed=1", page.address)).unwrap();
         let script = "
             await until('showed a run', () => $('#clock') && $('#cluster canvas'));

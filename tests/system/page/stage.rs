@@ -65,7 +65,7 @@ impl Drop for Taken {
     fn drop(&mut self) {
         // A page that still plays would take time from other tests.
         if let Some(browser) = &self.browser {
-            drop(browser.run(CLEAR, &json!(null)).and_then(|_| browser.open("about:blank")));
+            drop(browser.run(CLEAR, &json!(null)).and_then(|_| browser.leave()));
         }
         self.stage.free.lock().unwrap_or_else(PoisonError::into_inner).extend(self.browser.take());
         self.stage.freed.notify_one();
@@ -146,7 +146,7 @@ impl Page<'_> {
 
     /// The same in the tab as it is, with what it has kept.
     pub(crate) fn open_again(&self, fragment: &str) {
-        self.browser.open("about:blank").unwrap();
+        self.browser.leave().unwrap();
         let fragment = if fragment.is_empty() { TOUR } else { fragment };
         self.browser.open(&format!("{}sandbox.html#{fragment}", self.address)).unwrap();
         let ready = "await until('opened a run', () =>
