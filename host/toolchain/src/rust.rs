@@ -347,13 +347,22 @@ impl Cargo {
             // The terminal has got the errors, so cargo must repeat them.
             let again =
                 is_shown.then(|| run(cargo.stderr(Stdio::piped()).env("CARGO_TERM_QUIET", "true")).err()).flatten();
-            match symptoms::of_build(again.as_ref().map_or(&errors, |again| &again.0)) {
+            let shown = again.as_ref().map_or(&errors, |again| &again.0);
+            match symptoms::of_dependency(shown, &|| self.metadata()).or(symptoms::of_build(shown).map(Into::into)) {
                 Some(limit) => Failure(format!("{errors}\nnote: perhaps no bug: {limit}")),
                 None => Failure(errors),
             }
         })?;
         let messages: Vec<Value> = messages.lines().filter_map(|line| serde_json::from_str(line).ok()).collect();
         self.artifacts(&messages, tests)
+    }
+
+    /// Returns cargo's description of all packages, for all systems.
+    fn metadata(&self) -> Option<Value> {
+        let mut cargo = Command::new("cargo");
+        cargo.current_dir(&self.rust.folder).args(["metadata", "--format-version=1"]);
+        cargo.args(selected(&self.flags, &["--manifest-path=", "--locked", "--offline", "--frozen", "--config="]));
+        serde_json::from_str(&run(&mut cargo).ok()?).ok()
     }
 
     /// Has cargo start the wrapper in place of each test that it has built, and returns their variables.

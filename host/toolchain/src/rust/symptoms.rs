@@ -1,5 +1,7 @@
 //! Recognises a limit of raftbox in a failed test or build. Many messages also have ordinary causes, so the failed code must fit too.
 
+use serde_json::Value;
+
 const USIZE: &str = "a limit of raftbox is its 32-bit `usize`";
 const MEMORY: &str = "a limit of raftbox is its 32-bit `usize`, with at most 4 GiB of memory";
 const CHILDREN: &str = "a limit of raftbox is that Rust cannot start child processes";
@@ -105,9 +107,43 @@ pub(super) fn of_build(messages: &str) -> Option<&'static str> {
     })
 }
 
+/// Returns the limit if a crate misses a dependency that it has only for Unix. `metadata` returns the output of `cargo metadata`.
+pub(super) fn of_dependency(messages: &str, metadata: &dyn Fn() -> Option<Value>) -> Option<String> {
+    const MISSING: [&str; 3] = ["can't find crate for", "unlinked crate", "unresolved import"];
+    let metadata = has(messages, &MISSING).then(metadata)??;
+    let text = |value: &Value, key: &str| value[key].as_str().map(str::to_owned);
+    metadata["packages"].as_array()?.iter().find_map(|package| {
+        let user = text(package, "name").filter(|name| messages.contains(&format!("could not compile `{name}`")))?;
+        package["dependencies"].as_array()?.iter().find_map(|dependency| {
+            let condition = text(dependency, "target").filter(|condition| has(condition, &["unix", "linux"]))?;
+            let name = text(dependency, "rename").or(text(dependency, "name"))?;
+            let is_missed =
+                MISSING.iter().any(|words| messages.contains(&format!("{words} `{}`", name.replace('-', "_"))));
+            is_missed.then(|| {
+                format!(
+                    "a limit of raftbox is that {user} does not get {name}, which it depends on only for `{condition}`"
+                )
+            })
+        })
+    })
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn only_a_dependency_for_unix_is_a_limit() {
+        let dependencies = [("unix-only", Some("cfg(unix)")), ("other", Some("cfg(windows)")), ("plain", None)];
+        let dependencies = dependencies.map(|(name, target)| serde_json::json!({ "name": name, "target": target }));
+        let metadata = || Some(serde_json::json!({ "packages": [{ "name": "app", "dependencies": dependencies }] }));
+        let of = |name, user| {
+            of_dependency(&format!("can't find crate for `{name}`\nerror: could not compile `{user}`"), &metadata)
+        };
+        let limit = "a limit of raftbox is that app does not get unix-only, which it depends on only for `cfg(unix)`";
+        assert_eq!(of("unix_only", "app").unwrap(), limit);
+        assert_eq!([of("other", "app"), of("plain", "app"), of("unix_only", "tool")], [None, None, None]);
+    }
 
     #[test]
     fn a_message_names_a_limit_only_if_the_code_fits() {
