@@ -26,6 +26,15 @@ func copies() {
 	reader, writer, _ := os.Pipe()
 	show("replace", syscall.Dup3(int(writer.Fd()), 700, 0), writer.Close(), both(syscall.Write(700, []byte("kept"))), syscall.Close(700))
 	show("end of the pipe", string(must(io.ReadAll(reader))))
+	// The number of a descriptor that the poller has, and that is then replaced, can be polled again.
+	reader, writer, _ = os.Pipe()
+	polled := int(must(call(syscall.SYS_FCNTL, writer.Fd(), syscall.F_DUPFD, 701, 0)))
+	check(syscall.SetNonblock(polled, true))
+	first := os.NewFile(uintptr(polled), "first")
+	check(syscall.Dup3(must(syscall.Dup(int(reader.Fd()))), polled, 0))
+	check(syscall.SetNonblock(polled, true))
+	second := os.NewFile(uintptr(polled), "second")
+	show("deadline after a replacement", second.SetDeadline(time.Now()), second.Close(), first.Close() != nil)
 	show("deadline of a file", must(os.Open("file")).SetDeadline(time.Now()))
 	for _, device := range []string{"/dev/null", "/dev/urandom"} {
 		show(device, must(os.Stat(device)).Sys().(*syscall.Stat_t).Rdev)

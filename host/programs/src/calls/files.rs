@@ -103,6 +103,8 @@ pub(super) fn fd_close(process: &mut Process, _: &mut Memory<'_>, fd: u32) -> An
 
 pub(super) fn fd_renumber(process: &mut Process, _: &mut Memory<'_>, from: u32, to: u32) -> Answer {
     let moved = process.descriptors.remove(from)?;
+    process.poller.closed(from);
+    process.poller.closed(to);
     if let Some(replaced) = process.descriptors.put(to, moved) {
         process.kernel.close(process.pid, replaced);
     }
