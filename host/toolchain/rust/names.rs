@@ -1,11 +1,17 @@
-//! Addresses and the names of machines. The host has IP version 4 only: `::` and `::1` stand for their counterparts.
+//! Addresses and the names of machines. The host takes each address as a number of 32 bits.
 
 use std::ffi::{CStr, c_char};
-use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddrV4};
+use std::net::{IpAddr, Ipv4Addr, Ipv6Addr};
 
 const AF_INET: u16 = 1;
 pub(crate) const AF_INET6: u16 = 2;
 const EAI_NONAME: i32 = -2;
+
+/// The host's numbers for all addresses of both versions, for those of one version, and for `::1`.
+const ALL: u32 = 0;
+const ALL_4: u32 = 0x7fff_ff04;
+pub(crate) const ALL_6: u32 = 0x7fff_ff05;
+const LOCALHOST_6: u32 = 0x7fff_ff06;
 
 /// `sockaddr_in`, which has 16 bytes, or `sockaddr_in6`.
 #[derive(Default)]
@@ -18,15 +24,34 @@ pub(crate) struct Address {
     scope: [u8; 8],
 }
 
-/// Reads an address. Returns `None` for one of version 6 without a counterpart.
-pub(crate) unsafe fn read(address: *const Address) -> Option<SocketAddrV4> {
-    let ip = match ((*address).family == AF_INET6).then(|| Ipv6Addr::from((*address).six)) {
-        None => (*address).four.into(),
-        Some(Ipv6Addr::UNSPECIFIED) => Ipv4Addr::UNSPECIFIED,
-        Some(Ipv6Addr::LOCALHOST) => Ipv4Addr::LOCALHOST,
-        Some(ip) => ip.to_ipv4_mapped()?,
+/// Reads an address. Returns `None` for one of version 6 that no machine has.
+pub(crate) unsafe fn read(address: *const Address) -> Option<(u32, u32)> {
+    let ip = if (*address).family == AF_INET6 { IpAddr::from((*address).six) } else { (*address).four.into() };
+    let ip = match ip.to_canonical() {
+        IpAddr::V4(Ipv4Addr::UNSPECIFIED) => ALL_4,
+        IpAddr::V4(ip) => ip.to_bits(),
+        IpAddr::V6(Ipv6Addr::UNSPECIFIED) => ALL_6,
+        IpAddr::V6(ip) => ip.is_loopback().then_some(LOCALHOST_6)?,
     };
-    Some(SocketAddrV4::new(ip, u16::from_be_bytes((*address).port)))
+    Some((ip, u16::from_be_bytes((*address).port).into()))
+}
+
+/// Reads the address of a peer. A wildcard stands for the machine itself.
+pub(crate) unsafe fn read_peer(address: *const Address) -> Option<(u32, u32)> {
+    read(address).map(|(ip, port)| match ip {
+        ALL_4 => (Ipv4Addr::LOCALHOST.to_bits(), port),
+        ALL_6 => (LOCALHOST_6, port),
+        _ => (ip, port),
+    })
+}
+
+/// Returns the wildcard for all addresses that a socket can have.
+pub(crate) fn wildcard(family: i32, is_only_6: bool) -> u32 {
+    match (family == AF_INET6.into(), is_only_6) {
+        (false, _) => ALL_4,
+        (true, true) => ALL_6,
+        (true, false) => ALL,
+    }
 }
 
 fn encode(ip: IpAddr, port: u16) -> (Address, usize) {
@@ -39,11 +64,13 @@ fn encode(ip: IpAddr, port: u16) -> (Address, usize) {
 
 /// Writes an address of the host, which has the port in its lowest 16 bits, unless the caller wants none.
 pub(crate) unsafe fn write(packed: u64, family: i32, out: *mut u8, len: *mut usize) {
-    let ip = match Ipv4Addr::from((packed >> 16) as u32) {
-        ip if family != AF_INET6.into() => IpAddr::V4(ip),
-        Ipv4Addr::UNSPECIFIED => Ipv6Addr::UNSPECIFIED.into(),
-        Ipv4Addr::LOCALHOST => Ipv6Addr::LOCALHOST.into(),
-        ip => ip.to_ipv6_mapped().into(),
+    let number = (packed >> 16) as u32;
+    let four = if number == ALL_4 { Ipv4Addr::UNSPECIFIED } else { number.into() };
+    let ip = match number {
+        _ if family != AF_INET6.into() => IpAddr::V4(four),
+        ALL | ALL_6 => Ipv6Addr::UNSPECIFIED.into(),
+        LOCALHOST_6 => Ipv6Addr::LOCALHOST.into(),
+        _ => four.to_ipv6_mapped().into(),
     };
     if !out.is_null() {
         let (address, size) = encode(ip, packed as u16);

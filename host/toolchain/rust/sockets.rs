@@ -49,6 +49,7 @@ const IP_TTL: Name = (0, 2);
 const IP_MULTICAST_TTL: Name = (0, 33);
 const IP_MULTICAST_LOOP: Name = (0, 34);
 const IPV6_MULTICAST_LOOP: Name = (41, 19);
+const IPV6_V6ONLY: Name = (41, 26);
 const TCP_KEEPIDLE: Name = (6, 4);
 const TCP_KEEPINTVL: Name = (6, 5);
 const TCP_KEEPCNT: Name = (6, 6);
@@ -111,6 +112,12 @@ struct Socket {
     peeked: Option<(Vec<u8>, u64)>,
 }
 
+impl Socket {
+    fn is_on(&self, option: Name) -> bool {
+        self.options.get(&option).is_some_and(|value| value[0] != 0)
+    }
+}
+
 static SOCKETS: Mutex<BTreeMap<i32, Socket>> = Mutex::new(BTreeMap::new());
 
 fn with<T>(fd: i32, look: impl FnOnce(&mut Socket) -> T) -> Answer<T> {
@@ -171,9 +178,11 @@ fn adopt(fd: i32, new: i32) -> Answer {
     })
 }
 
-/// Gives a socket an address.
-fn bind(fd: i32, ip: u32, port: u32) -> Answer {
-    let (is_udp, shares) = with(fd, |one| (one.is_udp, one.options.get(&SO_REUSEPORT).is_some_and(|on| on[0] != 0)))?;
+/// Gives a socket an address. Without one, it gets all that it can have.
+fn bind(fd: i32, ip: Option<u32>, port: u32) -> Answer {
+    let (is_udp, shares) = with(fd, |one| (one.is_udp, one.is_on(SO_REUSEPORT)))?;
+    let wildcard = with(fd, |one| names::wildcard(one.family, one.is_on(IPV6_V6ONLY)))?;
+    let ip = ip.filter(|ip| *ip != names::ALL_6).unwrap_or(wildcard);
     match adopt(fd, if is_udp { udp_open(ip, port) } else { listen_at(ip, port) }) {
         Err(EADDRINUSE) if shares => lacks("bind to share a port with another socket"),
         answer => answer,
@@ -181,7 +190,7 @@ fn bind(fd: i32, ip: u32, port: u32) -> Answer {
 }
 
 fn bind_if_needed(fd: i32) -> Answer {
-    if with(fd, |socket| socket.is_open)? { Ok(0) } else { bind(fd, 0, 0) }
+    if with(fd, |socket| socket.is_open)? { Ok(0) } else { bind(fd, None, 0) }
 }
 
 /// Repeats a call of a blocking socket until it has a result, or the timeout of the socket ends.
@@ -243,8 +252,8 @@ unsafe extern "C" fn __wrap_bind(fd: i32, at: *const Address, len: usize) -> i32
         if is_local(fd) {
             return local::to(Call::Bind, &[fd as usize], at.cast(), len);
         }
-        let at = names::read(at).ok_or(EADDRNOTAVAIL)?;
-        if with(fd, |socket| socket.is_open)? { Err(EINVAL) } else { bind(fd, at.ip().to_bits(), at.port().into()) }
+        let (ip, port) = names::read(at).ok_or(EADDRNOTAVAIL)?;
+        if with(fd, |socket| socket.is_open)? { Err(EINVAL) } else { bind(fd, Some(ip), port) }
     })
 }
 
@@ -267,8 +276,7 @@ unsafe extern "C" fn __wrap_connect(fd: i32, to: *const Address, len: usize) -> 
                 }
             }
         }
-        let to = names::read(to).ok_or(ENETUNREACH)?;
-        let (ip, port) = (to.ip().to_bits(), to.port().into());
+        let (ip, port) = names::read_peer(to).ok_or(ENETUNREACH)?;
         if with(fd, |socket| socket.is_udp)? {
             return bind_if_needed(fd).and_then(|_| of_host(-udp_connect(fd, ip, port)));
         }
@@ -437,9 +445,9 @@ unsafe extern "C" fn __wrap_sendto(
             let first = [fd as usize, data as usize, len, 0];
             return blocking(fd, POLLOUT, || local::to(Call::Send, &first, to.cast(), size));
         }
-        let to = names::read(to).ok_or(ENETUNREACH)?;
+        let (ip, port) = names::read_peer(to).ok_or(ENETUNREACH)?;
         bind_if_needed(fd)?;
-        of_host(-udp_send(fd, to.ip().to_bits(), to.port().into(), data, len)).map(|_| len as i32)
+        of_host(-udp_send(fd, ip, port, data, len)).map(|_| len as i32)
     })
 }
 

@@ -72,6 +72,26 @@ async fn a_socket_keeps_its_address_and_its_options() {
 }
 
 #[test]
+fn each_version_of_ip_has_its_own_ports() {
+    use std::net::{TcpListener, TcpStream, UdpSocket};
+    for (own, other) in [("127.0.0.1", "::1"), ("::1", "127.0.0.1"), ("0.0.0.0", "::1")] {
+        let listener = TcpListener::bind((own, 0)).unwrap();
+        let at = listener.local_addr().unwrap();
+        assert_eq!(at.ip().to_string(), own);
+        assert!(TcpStream::connect(at).unwrap().peer_addr().unwrap().ip().is_loopback());
+        assert_eq!(TcpStream::connect((other, at.port())).unwrap_err().kind(), ErrorKind::ConnectionRefused);
+        TcpListener::bind((other, at.port())).unwrap();
+        let socket = UdpSocket::bind((own, 0)).unwrap();
+        UdpSocket::bind((other, socket.local_addr().unwrap().port())).unwrap();
+    }
+    let both = TcpListener::bind("[::]:0").unwrap();
+    for (own, seen) in [("127.0.0.1", "::ffff:127.0.0.1"), ("::1", "::1")] {
+        let _stream = TcpStream::connect((own, both.local_addr().unwrap().port())).unwrap();
+        assert_eq!(both.accept().unwrap().1.ip().to_string(), seen);
+    }
+}
+
+#[test]
 fn a_blocking_read_times_out() {
     let listener = std::net::TcpListener::bind("127.0.0.1:0").unwrap();
     let mut client = std::net::TcpStream::connect(listener.local_addr().unwrap()).unwrap();
