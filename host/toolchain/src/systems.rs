@@ -51,9 +51,11 @@ fn arguments(args: &[String], system: System, folder: &Path) -> Vec<String> {
 fn first_error(messages: &[u8]) -> Option<String> {
     let messages = String::from_utf8_lossy(messages);
     let error = messages.lines().find(|line| line.contains("\"level\":\"error\""))?;
-    let after = |key: &str| Some(error.split_once(&format!("\"{key}\":"))?.1.trim_start_matches('"'));
-    let (file, line) = (after("file_name")?.split('"').next()?, after("line_start")?.split(',').next()?);
-    Some(format!("{file}:{line}: {}", after("message")?.split("\",").next()?.replace("\\\"", "\"")))
+    // Other places, such as that of a similar name, can come before the primary one.
+    let (_, place) = error.split_once("\"is_primary\":true")?.0.rsplit_once("\"file_name\":\"")?;
+    let (file, line) = (place.split('"').next()?, place.split_once("\"line_start\":")?.1.split(',').next()?);
+    let message = error.split_once("\"message\":\"")?.1.split("\",").next()?;
+    Some(format!("{file}:{line}: {}", message.replace("\\\"", "\"")))
 }
 
 /// The ways to compile a crate, beside the one for WASI.
@@ -105,6 +107,16 @@ pub(crate) fn compile(
 mod tests {
     use super::*;
     use crate::edit::keep;
+
+    #[test]
+    fn an_error_has_its_primary_place() {
+        let span = |file, line, is_primary| {
+            format!(r#"{{"file_name":"{file}","line_start":{line},"is_primary":{is_primary}}}"#)
+        };
+        let spans = [span("libc.rs", 7, false), span("a.rs", 3, true)].join(",");
+        let error = format!(r#"{{"message":"no `f`","level":"error","spans":[{spans}]}}"#);
+        assert_eq!(first_error(error.as_bytes()).unwrap(), "a.rs:3: no `f`");
+    }
 
     #[test]
     fn a_crate_is_tried_for_the_systems_that_it_names() {
