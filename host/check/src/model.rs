@@ -63,6 +63,8 @@ pub(super) struct Node {
     resumes: u64,
     /// In this boot; unknown until the node notes it.
     pub(super) configuration: Configuration,
+    /// The index of a configuration that this boot noted before its recovered log.
+    early_configuration: Option<u64>,
     pub(super) clock: Clock,
     /// The highest committed index when its disk was replaced, until it boots with the new one.
     replaced: Option<u64>,
@@ -85,6 +87,7 @@ impl Default for Node {
             applied: 0,
             resumes: 0,
             configuration: Configuration::default(),
+            early_configuration: None,
             clock: Clock::default(),
             replaced: None,
         }
@@ -421,6 +424,7 @@ impl Model {
         node.resumes = node.resumes.max(node.applied);
         (node.term, node.commit, node.applied) = (0, 0, 0);
         node.configuration.clear();
+        node.early_configuration = None;
         Some(Transition::Booted)
     }
 
@@ -438,7 +442,13 @@ impl Model {
         }
         match *body {
             Body::Recovered { term, vote, snapshot, last, prefix } => {
-                return self.recovered(node, HardState { term, vote }, snapshot, last, prefix);
+                let change = self.recovered(node, HardState { term, vote }, snapshot, last, prefix);
+                self.node_mut(node)
+                    .early_configuration
+                    .take()
+                    .into_iter()
+                    .for_each(|index| self.configured(node, index));
+                return change;
             }
             Body::Role { role, term, .. } => return self.role(event, node, role, term),
             Body::HardState { term, vote } => {

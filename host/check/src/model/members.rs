@@ -8,6 +8,11 @@ impl Model {
     /// Stores the configuration that a node noted for an index of its log.
     pub(super) fn configured(&mut self, id: NodeId, index: u64) {
         let node = self.node(id);
+        if index > 0 && !node.recovered {
+            // The log is still the one before the crash, which can have another entry there.
+            self.node_mut(id).early_configuration = Some(index);
+            return;
+        }
         let Some(entry) = node.at(index) else { return };
         if !self.configurations.iter().rev().any(|(known, _)| *known == entry) {
             let configuration = node.configuration.clone();
