@@ -269,7 +269,7 @@ func (n *node) install(snapshot raftpb.Snapshot) {
 	note(noteInstall, n.machine.index, n.machine.term, n.machine.prefix, xxhash.Sum64(snapshot.Data))
 	noteMembers(n.machine.index, n.members)
 	must(0, n.storage.ApplySnapshot(snapshot))
-	n.noted.last = n.machine.index
+	n.noted.last, n.noted.durable = n.machine.index, min(n.noted.durable, n.machine.index)
 	for i := range n.syncs {
 		n.syncs[i].last = 0
 	}

@@ -261,6 +261,7 @@ impl Node {
         let Machine { index, term, prefix, .. } = self.machine;
         note(imports, Body::Install { index, term, prefix, state: raftbox_abi::hash(&snapshot.data) });
         note(imports, config(index, snapshot.get_metadata().get_conf_state()));
+        self.noted.installed(index);
         self.raft.mut_store().install(snapshot);
         self.clients.forget();
         self.syncs.iter_mut().for_each(|sync| sync.last = 0);

@@ -60,6 +60,11 @@ impl Noted {
         note(imports, Body::Append { index: entry.index, term: entry.term, kind: kind(entry), hash });
     }
 
+    /// A snapshot replaces the log, also its durable entries after this index.
+    pub fn installed(&mut self, index: u64) {
+        self.durable = self.durable.min(index);
+    }
+
     /// Notes the state that a sync has made durable.
     pub fn durable<I: Imports>(&mut self, imports: &mut I, state: (u64, u32), last: u64) {
         if state != self.state {
