@@ -26,6 +26,9 @@ const DECLARED: &[&str] = &["replace"];
 /// The setting that seeds also draw with `at` of the random fault `compact`.
 const SNAPSHOT_BYTES: &str = "snapshot_bytes";
 
+/// The switches that a walk draws for any guest.
+pub const SWITCHES: [&str; 5] = ["no_op", "pre_vote", "sticky_leader", "check_quorum", "lease"];
+
 /// The declaration of a guest.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default, deny_unknown_fields)]
@@ -118,8 +121,9 @@ impl Scenario {
     fn fit_except(&mut self, declaration: &Declaration, has: &dyn Fn(&str) -> bool) {
         let is_written = |key: &str| has(&format!("draw.{key}"));
         // An empty list stays, since a link has only the differences from the profile.
-        self.draw.iter_mut().filter(|(key, _)| !is_written(key)).for_each(|(_, values)| values.clear());
-        if self.faults.swarm {
+        let stays = |key: &str| is_written(key) || self.faults.walk && SWITCHES.contains(&key);
+        self.draw.iter_mut().filter(|(key, _)| !stays(key)).for_each(|(_, values)| values.clear());
+        if self.faults.swarm || self.faults.walk {
             let declared = declaration.draw.iter().filter(|(key, _)| !is_written(key));
             self.draw.extend(declared.map(|(key, values)| (key.clone(), values.clone())));
         }

@@ -68,6 +68,9 @@ macro_rules! faults {
             /// Whether each seed has its own mix: it leaves out some kinds, and changes the frequency of the others.
             #[serde(skip_serializing_if = "Not::not")]
             pub swarm: bool,
+            /// Whether random large steps follow the steps of the scenario, until the fault window ends.
+            #[serde(skip_serializing_if = "Not::not")]
+            pub walk: bool,
             /// Whether only a majority is healed after the fault window, and the other nodes keep their faults.
             #[serde(skip_serializing_if = "Not::not")]
             pub core: bool,
@@ -325,7 +328,9 @@ impl Faults {
             return Err(unknown("random fault", kind, Self::KINDS));
         }
         // A cluster gets the kinds of programs only when its pace is known, which can be later.
-        if (self.has(kind) || Self::OF_PROGRAMS.contains(&kind)) && !self.without.iter().any(|off| off == kind) {
+        if (self.has(kind) || self.walk || Self::OF_PROGRAMS.contains(&kind))
+            && !self.without.iter().any(|off| off == kind)
+        {
             self.without.push(kind.to_owned());
             self.without.shared_sort();
         }
@@ -349,6 +354,9 @@ impl Faults {
         }
         if let Some(kind) = self.without.iter().find(|kind| !Self::KINDS.contains(&kind.as_str())) {
             return no("without", unknown("random fault", kind, Self::KINDS));
+        }
+        if self.walk && has_programs {
+            return no("walk", "only Raft guests take large steps; use the profile `chaos`".into());
         }
         match Self::OF_PROGRAMS.iter().find(|kind| !has_programs && self.has(kind)) {
             Some(kind @ (&"kill" | &"terminate")) => return no(kind, "only programs get signals; use crash".into()),

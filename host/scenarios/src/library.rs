@@ -9,6 +9,8 @@ pub const PROFILES: &[(&str, &str)] = &[
     ("lossy", include_str!("../profiles/lossy.toml")),
     ("chaos", include_str!("../profiles/chaos.toml")),
     ("scripted", include_str!("../profiles/scripted.toml")),
+    ("steps", include_str!("../profiles/steps.toml")),
+    ("deep", include_str!("../profiles/deep.toml")),
 ];
 
 /// The built-in scenarios: a name, and the text.
@@ -18,6 +20,7 @@ pub const LIBRARY: &[(&str, &str)] = &[
     ("calm", include_str!("../library/calm.toml")),
     ("lossy", include_str!("../library/lossy.toml")),
     ("chaos", include_str!("../library/chaos.toml")),
+    ("deep", include_str!("../library/deep.toml")),
     ("leases", include_str!("../library/leases.toml")),
     ("churn", include_str!("../library/churn.toml")),
     ("slow-links", include_str!("../library/slow-links.toml")),
@@ -34,6 +37,7 @@ pub const LIBRARY: &[(&str, &str)] = &[
     ("two-leaders", include_str!("../library/two-leaders.toml")),
     ("figure-7", include_str!("../library/figure-7.toml")),
     ("figure-8", include_str!("../library/figure-8.toml")),
+    ("figure-8-short", include_str!("../library/figure-8-short.toml")),
     ("denied-vote", include_str!("../library/denied-vote.toml")),
     ("election-restriction", include_str!("../library/election-restriction.toml")),
     ("election-timeout", include_str!("../library/election-timeout.toml")),

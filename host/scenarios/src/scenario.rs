@@ -9,7 +9,7 @@ pub(crate) use read::lay;
 pub use unused::SHRUNK_MARK;
 
 use crate::expectation::Expect;
-use crate::step::Step;
+use crate::step::{Act, Step};
 use crate::{Clients, Clocks, Disk, Faults, Network, Program, Setting, Version, variant};
 use raftbox_event::units::{Size, Span};
 use serde::{Deserialize, Serialize};
@@ -87,6 +87,14 @@ pub struct Scenario {
     /// With `false`, a failure counts although a fault explains it.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub excuses: Option<bool>,
+}
+
+impl Scenario {
+    /// Whether it has large steps, or draws them.
+    #[must_use]
+    pub fn has_large_steps(&self) -> bool {
+        self.faults.walk || self.step.iter().any(|step| matches!(step.act, Act::Large(_)))
+    }
 }
 
 impl Default for Scenario {

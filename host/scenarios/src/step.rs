@@ -8,6 +8,8 @@
 //! * `then = "50ms"`: this long after the previous step in the file.
 //! * `once = "winner of term 2 = S3"`: after the previous step, as soon as this [fact](crate::fact) is true.
 //!
+//! A [large step](Large) needs no time: it follows the previous step at once.
+//!
 //! `then` and `once` are only for steps of a scenario. Steps with the same time run in the order of the file, and each
 //! sees the effects of the one before. A manual step after the fault window is not healed. It extends the run by two
 //! seconds, in which the auditor reads again.
@@ -19,6 +21,7 @@ mod act;
 mod describe;
 #[doc(hidden)]
 pub mod encode;
+mod large;
 mod names;
 mod verbs;
 
@@ -31,6 +34,7 @@ use std::fmt;
 pub use act::{Act, Ask, Damage, Later, Mail, Place, Question, Syncs};
 #[doc(hidden)]
 pub use act::{READ_MODES, isolated, separated};
+pub use large::{Kept, Large, OldMessage, Request, Talk};
 pub use names::{CrashPoint, CrashPoint as Moment, Jump, Message, Name, Survive, Sync, Target};
 pub use raftbox_abi::note::ReadMode;
 pub(crate) use verbs::Table;
@@ -72,11 +76,26 @@ impl fmt::Display for When {
 impl fmt::Display for Step {
     /// The verb, its object and the time: `crash S1 at 2s`.
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "{} {}", self.sentence(), self.when)
+        match self.act {
+            Act::Large(_) if self.follows_at_once() => f.write_str(&self.sentence()),
+            _ => write!(f, "{} {}", self.sentence(), self.when),
+        }
     }
 }
 
 impl Step {
+    /// Creates a step that follows the previous one at once.
+    #[must_use]
+    pub fn next(act: Act) -> Self {
+        Self { when: When::Then(Span(0)), act }
+    }
+
+    /// Whether it follows the previous step at once.
+    #[must_use]
+    pub fn follows_at_once(&self) -> bool {
+        matches!(self.when, When::Then(Span(0)))
+    }
+
     /// The verb and its object: `crash S1`.
     #[must_use]
     pub fn sentence(&self) -> String {

@@ -50,7 +50,27 @@ pub fn mix(scenario: &Scenario, seed: u64) -> Scenario {
         let value = values.into_iter().nth(usize::try_from(place).expect("there are few values"));
         mixed.node.entry(key).or_insert(value.expect("the place is below the number of values"));
     }
+    if scenario.faults.walk {
+        fit_walk(&mut mixed, scenario, seed);
+    }
     mixed
+}
+
+/// Draws the number of voters of a walk, and switches off a drawn setting that lacks the one that it relies on.
+fn fit_walk(mixed: &mut Scenario, scenario: &Scenario, seed: u64) {
+    let sizes = Vec::from_iter([3, 3].into_iter().chain(3..=mixed.nodes).filter(|size| *size <= mixed.nodes));
+    let place = Draw::new(seed, Concern::Swarm, [0, 3, 0]).below(sizes.len() as u64);
+    mixed.voters = mixed.voters.or(sizes.get(usize::try_from(place).expect("there are few sizes")).copied());
+    let is = |mixed: &Scenario, key: &str, is_on: bool| mixed.node.get(key) == Some(&Setting::Switch(is_on));
+    // A lease needs voters that keep their promise, and these need a leader that steps down.
+    for (key, needed) in [("lease", "sticky_leader"), ("sticky_leader", "check_quorum"), ("lease", "sticky_leader")] {
+        if is(mixed, key, true) && is(mixed, needed, false) {
+            let (drawn, is_on) = if scenario.node.contains_key(needed) { (key, false) } else { (needed, true) };
+            if !scenario.node.contains_key(drawn) {
+                mixed.node.insert(drawn.into(), Setting::Switch(is_on));
+            }
+        }
+    }
 }
 
 /// Leaves out some kinds of faults, and changes how often the others come.
@@ -128,6 +148,7 @@ pub fn told(scenario: &Scenario, seed: u64) -> String {
         let kinds = mixed.faults.every().into_iter();
         told.extend(kinds.map(|(kind, every)| format!("{kind} every {every}")));
     }
+    told.extend(mixed.voters.filter(|_| scenario.voters.is_none()).map(|voters| format!("{voters} voters")));
     let drawn = mixed.node.into_iter().filter(|(key, setting)| scenario.node.get(key) != Some(setting));
     told.extend(drawn.map(|(key, setting)| format!("{key}={setting}")));
     told.join(", ")

@@ -28,6 +28,8 @@ pub(super) fn apply(under: &mut Table, over: &mut Table) -> Result<(), String> {
     let below = under.get_mut(FAULTS).and_then(Value::as_table_mut).unwrap_or(&mut none);
     let mut off: Vec<Value> = below.get(WITHOUT).and_then(Value::as_array).cloned().unwrap_or_default();
     let before = off.clone();
+    // A walk has its kinds without tables.
+    let walks = below.get("walk") == Some(&Value::Boolean(true));
     let mut unknown = None;
     own.retain(|key, value| {
         if !Faults::KINDS.contains(&key) {
@@ -36,11 +38,11 @@ pub(super) fn apply(under: &mut Table, over: &mut Table) -> Result<(), String> {
         off.retain(|kind| kind.as_str() != Some(key));
         match value {
             Value::Boolean(false) => {
-                off.extend(below.contains_key(key).then(|| Value::from(key)));
+                off.extend((walks || below.contains_key(key)).then(|| Value::from(key)));
                 false
             }
             Value::Boolean(true) => {
-                if !below.contains_key(key) {
+                if !walks && !below.contains_key(key) {
                     unknown.get_or_insert_with(|| key.to_owned());
                 }
                 false

@@ -1,5 +1,6 @@
 //! The actions of steps.
 
+use super::large::Large;
 use super::names::{CrashPoint, Jump, Message, Name, Survive, Sync, Target};
 use crate::Scenario;
 use crate::fact::Fact;
@@ -65,6 +66,8 @@ pub enum Act {
     Terminate(Target),
     /// A program gets SIGKILL. Its machine goes on.
     Kill(Target),
+    /// A whole exchange of the protocol.
+    Large(Large),
 }
 
 /// A disk fault.
@@ -292,6 +295,7 @@ impl Act {
             Self::Elect(_) | Self::SplitVote(_) | Self::Timeout(_) => Some(
                 "programs measure their timeouts with a clock that never jumps; crash, pause or isolate a node instead",
             ),
+            Self::Large(_) => Some("only Raft guests take large steps; use crashes and partitions instead"),
             Self::Request(..) => Some("only Raft guests take requests; a program in the table [client] can send them"),
             _ => None,
         }
@@ -360,6 +364,11 @@ impl Act {
                 }
             }
             Self::Expect(fact) => fact.check(nodes, clients),
+            Self::Large(large) => {
+                let mut last = 1;
+                large.renamed(&mut |node| Some(node).inspect(|node| last = last.max(*node)));
+                target(&Target::Node(last))
+            }
             Self::Request(client, ask, node) => {
                 name(&Name(Endpoint::Client(*client)))?;
                 node.iter().try_for_each(target)?;

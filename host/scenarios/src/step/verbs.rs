@@ -4,6 +4,7 @@
 //! (see [`encode`](super::encode)), so new verbs and keys are only added at the end.
 
 mod disk;
+mod large;
 mod request;
 
 use super::act::{Act, Ask, Damage, Later, Mail, Question, Syncs};
@@ -105,6 +106,13 @@ keys! {
     once: Fact,
     that: Fact,
     answer: String,
+    what: String,
+    step: u32,
+    nth: u32,
+    keep: Vec<u32>,
+    among: Vec<Name>,
+    rounds: u32,
+    rest: String,
 }
 
 /// The keys for the time of a step, besides `at` and `after`.
@@ -166,6 +174,13 @@ const VERBS: &[Verb] = &[
     Verb("slow-disk", &["node", "by"], &[], |it| Ok(it.disk(Damage::Slow(it.by.unwrap_or_default())))),
     Verb("terminate", &["node"], &[], |it| Ok(Act::Terminate(it.node()))),
     Verb("kill", &["node"], &[], |it| Ok(Act::Kill(it.node()))),
+    Verb("lead", &["node"], &["among", "rounds", "rest"], Table::large),
+    Verb("talk", &[], &["node", "among", "rounds", "rest"], Table::large),
+    Verb("ask", &["node"], &["what", "other", "voters", "learners", "gone", "among", "rounds", "rest"], Table::large),
+    Verb("reboot", &["node"], &["survive", "keep"], Table::large),
+    Verb("replace", &["node"], &[], Table::large),
+    Verb("redeliver", &["from", "to", "step"], &["nth", "among", "rounds", "rest"], Table::large),
+    Verb("calm", &[], &["among"], Table::large),
 ];
 
 /// Checks whether a key is missing or unknown.
@@ -194,7 +209,7 @@ impl Table {
         }
     }
 
-    fn when(&self) -> Result<When, String> {
+    fn when(&self) -> Result<Option<When>, String> {
         let found = [
             self.at.map(When::At),
             self.after.map(When::After),
@@ -203,11 +218,8 @@ impl Table {
         ];
         let mut found = found.into_iter().flatten();
         match (found.next(), found.next()) {
-            (Some(when), None) => Ok(when),
-            (None, _) => {
-                Err(format!("the step {:?} needs an \"at\", an \"after\", a \"then\" or a \"once\"", self.r#do))
-            }
-            (Some(_), Some(_)) => {
+            (when, None) => Ok(when),
+            (_, Some(_)) => {
                 Err(format!("the step {:?} takes one of \"at\", \"after\", \"then\" and \"once\"", self.r#do))
             }
         }
@@ -283,8 +295,14 @@ impl TryFrom<Table> for Step {
             return Err(unknown("step", verb, &known));
         };
         misfit(&format!("the step {verb:?}"), &table.given(), must, may)?;
-        let when = table.when()?;
-        Ok(Self { when, act: act(&table)? })
+        match (table.when(), act(&table)) {
+            (Ok(None), Ok(act @ Act::Large(_))) => Ok(Self::next(act)),
+            (Ok(None), Ok(_)) => {
+                Err(format!("the step {verb:?} needs an \"at\", an \"after\", a \"then\" or a \"once\""))
+            }
+            (Ok(Some(when)), Ok(act)) => Ok(Self { when, act }),
+            (Err(why), _) | (_, Err(why)) => Err(why),
+        }
     }
 }
 
@@ -333,6 +351,7 @@ fn verb_of(act: &Act) -> &'static str {
         Act::Disk(_, damage) => disk::verb_of(*damage),
         Act::Expect(_) => "expect",
         Act::Kill(_) => "kill",
+        Act::Large(large) => large.verb(),
         Act::Release(..) => "release",
         Act::Hold(_) => "hold",
         Act::Deliver(_) => "deliver",
@@ -373,6 +392,7 @@ impl Table {
             Act::Clock(node, jump, drift) => (self.node, self.jump, self.drift) = (Some(node), Some(jump), Some(drift)),
             Act::SplitVote(nodes) => self.nodes = Some(nodes),
             Act::Disk(node, damage) => self.set_damage(node, damage),
+            Act::Large(large) => self.set_large(large),
             Act::Expect(that) => self.that = Some(that),
             Act::Hold(messages) => self.set_messages(messages),
             Act::Deliver(one) | Act::Drop(one) => self.message = Some(Message(one)),
@@ -433,7 +453,7 @@ impl Table {
         self.words().into_iter().fold(self.r#do.clone(), |sentence, (key, words)| match key {
             "from" if both_ways => sentence + " between " + &raftbox_event::names(words.split(' ')),
             "to" if both_ways => sentence,
-            "node" | "message" | "sync" | "client" | "ask" | "key" | "groups" | "nodes" | "that" => {
+            "node" | "message" | "sync" | "client" | "ask" | "key" | "groups" | "nodes" | "that" | "what" => {
                 sentence + " " + &words
             }
             _ => sentence + " " + key + " " + &words,

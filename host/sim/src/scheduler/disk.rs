@@ -4,16 +4,17 @@ use raftbox_event::draw::{Concern, Draw};
 use raftbox_event::units::Ratio;
 use raftbox_event::{Effect, NodeId, Survivor};
 use raftbox_observe::unsynced;
-use raftbox_scenario::step::Survive;
+use raftbox_scenario::step::{Kept, Survive};
 
 /// The survivors that a step chooses.
-pub(super) fn chosen(disk: &unsynced::Unsynced, survive: Survive) -> Vec<Survivor> {
+pub(super) fn kept(disk: &unsynced::Unsynced, kept: Kept) -> Vec<Survivor> {
     let last = disk.operations().saturating_sub(1);
-    let survives = |(operation, count): (usize, u32)| match survive {
-        Survive::None => 0,
-        Survive::Last if operation < last => 0,
-        Survive::Torn if operation == last => count / 2,
-        Survive::Torn | Survive::Last | Survive::All => count,
+    let survives = |(operation, count): (usize, u32)| match kept {
+        Kept::Named(Survive::None) => 0,
+        Kept::Named(Survive::Last) if operation < last => 0,
+        Kept::Named(Survive::Torn) if operation == last => count / 2,
+        Kept::Listed(bits) if !Kept::numbers(bits).any(|number| number as usize == operation + 1) => 0,
+        Kept::Named(_) | Kept::Listed(_) => count,
     };
     let counts = disk.sectors().enumerate().map(survives);
     let survivor = |(operation, count)| Survivor { operation, sector: 0, count };
@@ -90,7 +91,7 @@ impl Unsynced {
 
     /// The survivors that a step chooses. The other writes are forgotten.
     pub fn chosen(&mut self, survive: Survive) -> Vec<Survivor> {
-        let survivors = chosen(&self.disk, survive);
+        let survivors = kept(&self.disk, Kept::Named(survive));
         self.disk.forget();
         survivors
     }

@@ -12,6 +12,7 @@ impl Scheduler {
     pub(super) fn heal(&mut self) {
         assert!(!self.healed, "the fault window ends once");
         self.healed = true;
+        self.end_large_steps();
         self.script.settle_all();
         let core = std::mem::take(&mut self.nodes_to_heal);
         let heals = |end: Endpoint| match end {
@@ -38,7 +39,7 @@ impl Scheduler {
     }
 
     /// Heals a node: ends its disk faults and its clock drift, and resumes or restarts it. Lost data stays lost.
-    fn heal_node(&mut self, node: NodeId) {
+    pub(super) fn heal_node(&mut self, node: NodeId) {
         self.inject(Injection::Mend(node));
         for step in self.sync_overrides.cancel_failures(node) {
             self.script.ignore(step, "the fault window ended before the next sync");
@@ -55,7 +56,7 @@ impl Scheduler {
         }
         // A program that exited by itself is not restarted, unless a disk fault or a signal was the reason.
         let stays = self.node(node).has_exited && !self.node(node).had_fault;
-        let stays = stays || self.programs.is_some() && self.node(node).boot == 0;
+        let stays = stays || self.large.off.has(node) || self.programs.is_some() && self.node(node).boot == 0;
         let boot = if stays { None } else { self.boot(node, None) };
         self.ready.extend(boot.map(Action::Apply));
     }

@@ -13,7 +13,7 @@ use raftbox_event::draw::{Concern, Draw};
 use raftbox_event::sorted::SharedSort as _;
 use raftbox_scenario::Scenario;
 use raftbox_scenario::plan::Plan;
-use raftbox_scenario::step::{Act, Question, Step};
+use raftbox_scenario::step::{Act, Large, Question, Request, Step};
 
 /// The voters of a scenario, in random order.
 fn shuffled(scenario: &Scenario, seed: u64) -> Vec<NodeId> {
@@ -54,9 +54,11 @@ pub fn damaged(scenario: &Scenario, seed: u64) -> Vec<NodeId> {
 pub fn members_change(plan: &Plan) -> bool {
     let changes = |step: &Step| match &step.act {
         Act::Request(_, ask, _) => matches!(ask.what, Question::Members { .. }),
+        Act::Large(large) => matches!(large, Large::Ask(_, Request::Members(_), _)),
         _ => false,
     };
-    chance_changes_members(&mix(&plan.scenario, plan.seed))
+    plan.scenario.faults.walk
+        || chance_changes_members(&mix(&plan.scenario, plan.seed))
         || plan.scenario.step.iter().chain(&plan.interventions).any(changes)
 }
 

@@ -87,6 +87,13 @@ impl Network {
         self.link(from, to).map_or(0, |link| link.sent)
     }
 
+    /// Takes note of a message whose fate a large step has decided.
+    pub(super) fn record(&mut self, message: MessageName, at: Micros) {
+        if let Some(link) = self.link(message.from, message.to) {
+            (link.sent, link.last) = (message.n + 1, at);
+        }
+    }
+
     /// Cuts or heals one direction.
     pub fn set(&mut self, from: Endpoint, to: Endpoint, up: bool) {
         if let Some(link) = self.link(from, to) {

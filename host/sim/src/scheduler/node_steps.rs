@@ -18,6 +18,7 @@ impl Scheduler {
     /// Performs a step.
     pub(super) fn perform(&mut self, number: Number) {
         let act = self.script.take(number).act.clone();
+        self.chain(number, &act);
         self.schedule_next_step(Some(number));
         if self.healed && self.script.origin(number) != Origin::Intervention {
             // The fault window is over: nothing breaks after it.
@@ -28,15 +29,18 @@ impl Scheduler {
             self.extend_run();
         }
         self.performing = number;
-        if let Err(why) = self.act(&act) {
-            self.script.ignore(number, &why);
+        let done = self.act(&act);
+        if !matches!(act, Act::Large(_)) {
+            self.finish_step(number, done);
         }
         self.audit();
     }
 
     /// Schedules the step after `taken`, if it waits for its predecessor. With `None`, does so for the first step.
     pub(super) fn schedule_next_step(&mut self, taken: Option<Number>) {
-        if let Some((wait, number, hash)) = self.script.next(taken) {
+        if !self.large.continues(taken)
+            && let Some((wait, number, hash)) = self.script.next(taken)
+        {
             self.queue.push(self.now + wait, Item::Step(number, hash));
         }
     }
@@ -71,6 +75,10 @@ impl Scheduler {
             Act::Kill(target) => self.signal(self.target(*target), Signal::Kill),
             Act::Expect(fact) => {
                 self.script.expect(self.performing, fact);
+                Ok(())
+            }
+            Act::Large(step) => {
+                self.queue_large(*step);
                 Ok(())
             }
             Act::Hold(messages) => self.hold(messages),

@@ -12,6 +12,9 @@ impl Scheduler {
     #[inline]
     pub fn observe(&mut self, observed: &Observed<'_>) {
         let at = observed.at;
+        if self.large.is_used {
+            self.follow_large(observed);
+        }
         match *observed.event {
             Event::Effect(ref note) if SyncedBytes::of(note).is_some() => return self.observe_other(observed),
             Event::Effect(Effect::Note { .. }) | Event::Cause(Cause::Deliver { .. } | Cause::Wake { .. }) => {}
@@ -56,7 +59,17 @@ impl Scheduler {
 
     fn schedule_message(&mut self, at: Micros, message: MessageName, bytes: &[u8]) {
         self.ending.observe_send(at, message.to, bytes.len());
-        let bytes = u32::try_from(bytes.len()).expect("a message is at most 1 MiB");
+        if self.large.is_holding {
+            self.large.hold(message, bytes.len())
+        } else {
+            self.transmit(at, message, bytes.len())
+        }
+    }
+
+    /// Gives a message to the network.
+    #[inline]
+    pub(super) fn transmit(&mut self, at: Micros, message: MessageName, bytes: usize) {
+        let bytes = u32::try_from(bytes).expect("a message is at most 1 MiB");
         if let Some(alteration) = self.network.send(at, message, bytes, &mut self.queue) {
             self.corrupt(message, alteration);
         }

@@ -177,6 +177,11 @@ impl SyncOverrides {
         }
     }
 
+    /// Whether all syncs of a node stall.
+    pub(super) fn stalls(&self, node: NodeId) -> bool {
+        self.nodes.contains_key(&node)
+    }
+
     /// The steps that stall something now.
     pub(super) fn holders(&self) -> BTreeSet<Number> {
         let named = self.stalled.values().filter(|entry| entry.started).map(|entry| entry.step);

@@ -15,6 +15,7 @@
 //! own. Otherwise two nodes could keep it for ever: one names the other, and the other knows no leader. During a leadership transfer
 //! two nodes name each other. So from the third redirect in a row on, the client pauses.
 
+mod directed;
 mod operations;
 
 use super::queue::{Item, Queue};
@@ -49,6 +50,25 @@ struct Asked {
     of: Of,
     /// The step that requested the operation, if any.
     step: Option<u32>,
+}
+
+impl Asked {
+    fn new(body: Vec<u8>, to: NodeId, of: Of, step: Option<u32>) -> Self {
+        let refused = Set::default();
+        Self {
+            body,
+            attempt: 0,
+            to,
+            sent: 0,
+            refused,
+            refusals: 0,
+            redirects: 0,
+            waiting: false,
+            deadline: 0,
+            of,
+            step,
+        }
+    }
 }
 
 #[derive(Clone, Debug)]
@@ -300,19 +320,7 @@ impl Workload {
         if of == Of::Leader {
             self.client_mut(id).to = to;
         }
-        self.client_mut(id).asked = Some(Asked {
-            body,
-            attempt: 0,
-            to,
-            sent: 0,
-            refused: Set::default(),
-            refusals: 0,
-            redirects: 0,
-            waiting: false,
-            deadline: 0,
-            of,
-            step: by,
-        });
+        self.client_mut(id).asked = Some(Asked::new(body, to, of, by));
         self.send(id)
     }
 

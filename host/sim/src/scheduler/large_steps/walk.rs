@@ -1,0 +1,176 @@
+//! Draws the random large steps of a walk.
+//!
+//! A walk is a row of short *episodes*. Each has its own few kinds of steps, because a bug that needs five steps of two kinds is rare
+//! among all kinds (swarm testing). Half of them also aim at one node: it is left out, restarted, removed, and gets the old messages.
+//!
+//! No step breaks an assumption of Raft. At most one disk rots, and only in a seed whose members never change.
+//!
+//! `chooser` draws a single step. Any change of these numbers gives other runs to the seeds of `deep`.
+
+mod chooser;
+mod dice;
+
+use crate::scheduler::Scheduler;
+use chooser::Chooser;
+use dice::Dice;
+use raftbox_observe::members::NodeSet;
+use raftbox_scenario::plan::Plan;
+use raftbox_scenario::step::{Act, Damage, Large, Request, Target};
+use raftbox_scenario::{Scenario, Setting};
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+enum Kind {
+    Lead,
+    Write,
+    Timer,
+    Read,
+    Retry,
+    Redeliver,
+    Snapshot,
+    Transfer,
+    Members,
+    Reboot,
+    Stall,
+    SyncFails,
+    WriteFails,
+    Rot,
+}
+
+/// The kinds beside elections and writes: each with the random fault that switches it off, and its weight.
+const KINDS: [(Kind, &str, usize); 12] = [
+    (Kind::Timer, "", 6),
+    (Kind::Read, "", 5),
+    (Kind::Retry, "", 3),
+    (Kind::Redeliver, "", 12),
+    (Kind::Snapshot, "compact", 8),
+    (Kind::Transfer, "transfer", 4),
+    (Kind::Members, "members", 30),
+    (Kind::Reboot, "crash", 6),
+    (Kind::Stall, "stall", 8),
+    (Kind::SyncFails, "sync_fails", 1),
+    (Kind::WriteFails, "write_fails", 1),
+    (Kind::Rot, "rot", 1),
+];
+
+/// The state of a walk.
+#[derive(Clone, Debug)]
+pub(super) struct Walk {
+    /// The kinds of this seed, each as often as its weight.
+    kinds: Vec<Kind>,
+    has_leases: bool,
+    replaces: bool,
+    crashes: bool,
+    /// The node whose disk has rotted.
+    damaged: NodeSet,
+    /// The nodes that talked last.
+    side: NodeSet,
+    /// The node of the last step, if that was an election.
+    elected: NodeSet,
+    /// The nodes that the last step has restarted, added or removed.
+    changed: NodeSet,
+    /// Whether the next step is `calm`.
+    wants_calm: bool,
+    episode: Episode,
+    drawn: u64,
+    /// The number of steps of each kind that had an effect.
+    pub(super) counts: Vec<(&'static str, u64)>,
+}
+
+#[derive(Clone, Debug, Default)]
+struct Episode {
+    /// The number of its remaining steps, with the one that ends it.
+    left: usize,
+    /// A kind is here as often as its weight.
+    kinds: Vec<Kind>,
+    /// In how many of 8 steps all nodes talk, and in how many the rounds are limited.
+    whole: u64,
+    brief: u64,
+    /// Whether messages can stay under way after such a step.
+    holds: bool,
+    victim: NodeSet,
+    /// The number of old messages at its start.
+    old: usize,
+}
+
+impl Walk {
+    pub(super) fn new(plan: &Plan, mixed: &Scenario) -> Self {
+        let is_on = |fault: &str| !plan.scenario.faults.without.iter().any(|off| off == fault);
+        let changes_members = Dice::new(plan.seed, u64::MAX).chance(1, 2) && is_on("members");
+        let fits = |kind| match kind {
+            Kind::Members => changes_members,
+            Kind::Rot => !changes_members && mixed.voters.unwrap_or(mixed.nodes) >= 3 && mixed.step.is_empty(),
+            _ => true,
+        };
+        let kinds = KINDS.into_iter().filter(|(kind, fault, _)| fits(*kind) && is_on(fault));
+        Self {
+            kinds: kinds.flat_map(|(kind, _, weight)| std::iter::repeat_n(kind, weight)).collect(),
+            has_leases: mixed.node.get("lease") == Some(&Setting::Switch(true)),
+            replaces: is_on("replace"),
+            crashes: is_on("crash"),
+            damaged: NodeSet::EMPTY,
+            side: NodeSet::EMPTY,
+            elected: NodeSet::EMPTY,
+            changed: NodeSet::EMPTY,
+            wants_calm: false,
+            episode: Episode::default(),
+            drawn: 0,
+            counts: vec![("lead", 0), ("write", 0)],
+        }
+    }
+
+    /// Counts a step that had an effect.
+    pub(super) fn count(&mut self, act: &Act) {
+        let kind = match act {
+            Act::Large(large) => large.kind(),
+            Act::Stall(_) => "stall",
+            Act::Disk(_, Damage::Rot(_)) => "rot",
+            // The events show whether a sync or a write has failed.
+            _ => return,
+        };
+        match self.counts.iter_mut().find(|(known, _)| *known == kind) {
+            Some((_, count)) => *count += 1,
+            None => self.counts.push((kind, 1)),
+        }
+    }
+
+    fn begin_episode(&mut self, dice: &mut Dice, started: NodeSet, old: usize) {
+        let count = dice.pick(&[0, 1, 1, 2, 2, 3, 3, 5]);
+        let mut own = Vec::from_iter((0..count).map(|_| dice.pick(&self.kinds)));
+        // An episode without elections keeps its leader.
+        own.extend(dice.chance(3, 4).then_some(Kind::Lead));
+        own.push(Kind::Write);
+        let kinds = own.into_iter().flat_map(|kind| std::iter::repeat_n(kind, dice.pick(&[1, 2]))).collect();
+        let victim = dice.node(started).filter(|_| dice.chance(1, 2)).map_or(NodeSet::EMPTY, NodeSet::only);
+        let (whole, brief) = (dice.pick(&[0, 0, 2, 5]), dice.pick(&[1, 1, 4]));
+        let holds = dice.chance(3, 8);
+        self.episode = Episode { left: 6 + dice.below(40), kinds, whole, brief, holds, victim, old };
+    }
+}
+
+impl Scheduler {
+    /// Draws the next step of the walk, if there is one.
+    pub(super) fn draw_step(&mut self) -> Option<Act> {
+        let mut walk = self.large.walk.take()?;
+        let dice = &mut Dice::new(self.seed, walk.drawn);
+        walk.drawn += 1;
+        let act = loop {
+            if walk.episode.left == 0 {
+                walk.begin_episode(dice, self.large.started(), self.large.history.old.len());
+                self.large.history.keeps_all = walk.episode.kinds.contains(&Kind::Redeliver);
+            }
+            walk.episode.left -= 1;
+            if let Some(act) = (Chooser { scheduler: self, walk: &mut walk, dice }).step() {
+                break act;
+            }
+        };
+        walk.changed = match act {
+            Act::Large(Large::Reboot(Target::Node(node), _) | Large::Replace(Target::Node(node))) => {
+                NodeSet::only(node)
+            }
+            Act::Large(Large::Ask(_, Request::Members([voters, learners, gone]), _)) => voters | learners | gone,
+            _ => NodeSet::EMPTY,
+        };
+        self.large.walk = Some(walk);
+        Some(act)
+    }
+}

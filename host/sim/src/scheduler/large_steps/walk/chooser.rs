@@ -1,0 +1,254 @@
+//! Draws one step of a walk, which fits the state of the cluster.
+
+use super::{Dice, Kind, Walk};
+use crate::scheduler::Scheduler;
+use crate::scheduler::large_steps::LargeSteps;
+use crate::scheduler::large_steps::rounds::Old;
+use raftbox_event::{NodeId, place_of};
+use raftbox_observe::members::{Members, NodeSet};
+use raftbox_scenario::step::{Act, Damage, Kept, Large, Request, Survive, Syncs, Talk, Target};
+
+/// The inputs of one choice.
+pub(super) struct Chooser<'a> {
+    pub(super) scheduler: &'a Scheduler,
+    pub(super) walk: &'a mut Walk,
+    pub(super) dice: &'a mut Dice,
+}
+
+impl<'a> Chooser<'a> {
+    /// Draws a step. Returns `None` if the drawn kind has nothing to act on.
+    pub(super) fn step(&mut self) -> Option<Act> {
+        match self.walk.episode.left {
+            _ if std::mem::take(&mut self.walk.wants_calm) => Some(Act::Large(Large::Calm(NodeSet::EMPTY))),
+            0 => self.ending(),
+            _ => self.repair().or_else(|| self.sequel()).or_else(|| self.of_episode()),
+        }
+    }
+
+    fn large(&self) -> &'a LargeSteps {
+        &self.scheduler.large
+    }
+
+    fn stalled(&self) -> NodeSet {
+        self.large().started().filter(|node| self.scheduler.sync_overrides.stalls(node))
+    }
+
+    /// Returns the number of a node's unsynced writes.
+    fn unsynced(&self, node: NodeId) -> usize {
+        self.scheduler.nodes[place_of(node)].disk.operations()
+    }
+
+    /// Draws the last step of an episode. Only `calm` lets the checkers judge whether elections end and members catch up.
+    fn ending(&mut self) -> Option<Act> {
+        if self.dice.chance(5, 8) {
+            let node = self.dice.node(self.stalled())?;
+            self.walk.episode.left = 1;
+            return Some(Act::Complete(Syncs::Of(Target::Node(node))));
+        }
+        let (large, whole) = (self.large(), self.large().started() - self.walk.damaged);
+        let rest = |down| large.started() - NodeSet::only(down);
+        let spares = large.started().filter(|down| large.members.iter().all(|its| its.is_quorum(rest(down) & whole)));
+        let down = self.dice.node(spares).filter(|_| self.walk.crashes && self.dice.chance(1, 2));
+        Some(Act::Large(Large::Calm(down.map_or(NodeSet::EMPTY, rest))))
+    }
+
+    /// Draws a step that brings a node back: after a crash, or after its removal.
+    fn repair(&mut self) -> Option<Act> {
+        let has_data = |node| self.large().node(node).log.last() > 0;
+        let removed = self
+            .large()
+            .started()
+            .filter(|node| self.walk.replaces && has_data(node) && self.scheduler.may_wipe(node).is_ok());
+        if let Some(node) = self.dice.node(removed).filter(|_| self.dice.chance(1, 2)) {
+            return Some(Act::Large(Large::Replace(Target::Node(node))));
+        }
+        let node = self
+            .dice
+            .node(self.large().started() - self.large().up() - self.walk.damaged)
+            .filter(|_| self.dice.chance(1, 2))?;
+        Some(self.reboot(node))
+    }
+
+    /// Of the unsynced writes, the first ones survive, or one alone, or all with a torn end.
+    fn reboot(&mut self, node: NodeId) -> Act {
+        let writes = self.unsynced(node).min(31);
+        let kept = match (self.dice.below(writes + 1), self.dice.below(8)) {
+            (0, _) => Kept::Named(Survive::None),
+            (_, 0) => Kept::Named(Survive::Torn),
+            (number, 1..4) => Kept::Listed(1 << (number - 1)),
+            (count, _) if count == writes => Kept::Named(Survive::All),
+            (count, _) => Kept::Listed((1 << count) - 1),
+        };
+        Act::Large(Large::Reboot(Target::Node(node), kept))
+    }
+
+    /// Draws a step that goes well with the last one.
+    fn sequel(&mut self) -> Option<Act> {
+        let (large, changed) = (self.large(), self.walk.changed);
+        if !large.outbox.is_empty() && self.dice.chance(1, 2) {
+            let node = self.dice.node(large.up())?;
+            return Some(Act::Large(Large::Talk(None, self.talk(node))));
+        }
+        // An old message does most harm right after a change.
+        if !changed.is_empty() && large.history.keeps_all && self.dice.chance(1, 2) {
+            // The harm need not show in any note, so the checkers of progress get their turn before later steps undo it.
+            self.walk.wants_calm = self.dice.chance(3, 8);
+            return self.redelivery(changed);
+        }
+        // A node with a new disk is often added again.
+        let leader = large.newest_leader().filter(|_| self.walk.episode.kinds.contains(&Kind::Members))?;
+        let new = (changed - large.members(leader).all()).filter(|node| large.node(node).log.last() == 0);
+        let request = Request::Members([new, NodeSet::EMPTY, NodeSet::EMPTY]);
+        (!new.is_empty() && self.dice.chance(1, 2))
+            .then(|| Act::Large(Large::Ask(Target::Node(leader), request, self.talk(leader))))
+    }
+
+    /// Draws a step of a kind of the episode.
+    fn of_episode(&mut self) -> Option<Act> {
+        let (large, victim, mut kind) =
+            (self.large(), self.walk.episode.victim, self.dice.pick(&self.walk.episode.kinds));
+        let (up, mut leaders, stalled) = (large.up(), large.leaders(), self.stalled());
+        // A new leader mostly gets its request before it is deposed.
+        let elected = std::mem::take(&mut self.walk.elected) & leaders;
+        if !elected.is_empty() && self.dice.chance(3, 4) {
+            leaders = elected;
+            kind = if kind == Kind::Lead { self.dice.pick(&self.walk.episode.kinds) } else { kind };
+        }
+        let needs_leader = matches!(kind, Kind::Write | Kind::Retry | Kind::Transfer | Kind::Members);
+        let (node, request) = match if needs_leader && leaders.is_empty() { Kind::Lead } else { kind } {
+            Kind::Lead => return self.election(),
+            Kind::Timer => {
+                let node = self.dice.favouring(up, leaders | victim)?;
+                return Some(Act::Large(Large::Talk(Some(Target::Node(node)), self.talk(node))));
+            }
+            Kind::Redeliver => return self.redelivery(victim),
+            Kind::Reboot => {
+                let unsynced = up.filter(|node| self.unsynced(node) > 0);
+                let node = self.dice.favouring(up, if unsynced.is_empty() { victim } else { unsynced })?;
+                return Some(self.reboot(node));
+            }
+            Kind::Stall => {
+                let node = if stalled.is_empty() {
+                    self.dice.favouring(up, victim)
+                } else {
+                    self.dice.favouring(up, stalled)
+                }?;
+                let syncs = Syncs::Of(Target::Node(node));
+                return Some(if stalled.has(node) { Act::Complete(syncs) } else { Act::Stall(syncs) });
+            }
+            Kind::SyncFails => return Some(Act::Fail(Syncs::Of(Target::Node(self.dice.favouring(up, victim)?)))),
+            Kind::WriteFails => {
+                return Some(Act::Disk(Target::Node(self.dice.favouring(up, victim)?), Damage::FailWrite));
+            }
+            Kind::Rot => {
+                let node = self.dice.node(up).filter(|_| self.walk.damaged.is_empty() && self.dice.chance(1, 4))?;
+                self.walk.damaged = NodeSet::only(node);
+                return Some(Act::Disk(Target::Node(node), Damage::Rot(None)));
+            }
+            Kind::Write => (self.dice.node(leaders)?, Request::Write),
+            Kind::Retry => (self.dice.node(leaders).filter(|_| self.scheduler.workload.can_retry())?, Request::Retry),
+            Kind::Read if self.walk.has_leases && self.dice.chance(1, 2) => {
+                (self.dice.node(leaders)?, Request::LeaseRead)
+            }
+            Kind::Read => (self.dice.favouring(up, leaders)?, Request::Read),
+            Kind::Snapshot => {
+                let has_entries = large.those(|node| node.commit >= node.log.first());
+                (self.dice.favouring(up & has_entries, leaders | victim)?, Request::Snapshot)
+            }
+            Kind::Transfer => {
+                let leader = self.dice.node(leaders)?;
+                (leader, Request::Transfer(self.dice.node(large.members(leader).voters - NodeSet::only(leader))?))
+            }
+            Kind::Members => {
+                let leader = self.dice.node(leaders)?;
+                return self.members(leader);
+            }
+        };
+        Some(Act::Large(Large::Ask(Target::Node(node), request, self.talk(node))))
+    }
+
+    /// Draws an election. Mostly its node can win, and does not lead already.
+    fn election(&mut self) -> Option<Act> {
+        let (large, mut tries) = (self.large(), if self.dice.chance(3, 4) { 6 } else { 1 });
+        let voters = large.up().filter(|node| large.members(node).voting().has(node));
+        loop {
+            let node = self.dice.node(voters)?;
+            let talk = self.talk(node);
+            tries -= 1;
+            if tries == 0
+                || self.scheduler.obstacle(node, self.walk.side).is_none() && large.newest_leader() != Some(node)
+            {
+                self.walk.elected = NodeSet::only(node);
+                return Some(Act::Large(Large::Lead(Target::Node(node), talk)));
+            }
+        }
+    }
+
+    /// Draws the nodes that talk with a node, and the rounds.
+    fn talk(&mut self, node: NodeId) -> Talk {
+        self.talk_under(self.large().members(node), node)
+    }
+
+    /// Does the same for a node with these members.
+    fn talk_under(&mut self, members: Members, node: NodeId) -> Talk {
+        let (all, own) = (NodeSet::first(self.scheduler.count()), NodeSet::only(node));
+        let among = match self.dice.below(8) {
+            _ if !self.walk.changed.is_empty() && self.dice.chance(3, 8) => all - self.walk.changed,
+            _ if self.dice.chance(self.walk.episode.whole, 8) => all,
+            0 | 1 if !self.walk.episode.victim.is_empty() => all - self.walk.episode.victim,
+            2 if self.walk.side.has(node) => self.walk.side,
+            3 => own,
+            5.. => {
+                // A smallest majority leaves the most nodes behind.
+                let mut among = own;
+                while let Some(next) = self.dice.node(members.voting() - among).filter(|_| !members.is_quorum(among)) {
+                    among = among | NodeSet::only(next);
+                }
+                among
+            }
+            _ => all.filter(|_| self.dice.chance(1, 2)),
+        };
+        self.walk.side = among | own;
+        let rounds = self.dice.chance(self.walk.episode.brief, 8).then(|| self.dice.pick(&[0, 0, 1, 1, 2, 3, 4, 6]));
+        let holds = rounds.is_some() && self.walk.episode.holds && self.dice.chance(3, 4);
+        Talk { among: if self.walk.side == all { NodeSet::EMPTY } else { self.walk.side }, rounds, holds }
+    }
+
+    /// Draws another place for one or two nodes.
+    fn members(&mut self, leader: NodeId) -> Option<Act> {
+        let (members, all) = (self.large().members(leader), NodeSet::first(self.scheduler.count()));
+        let (mut changed, mut left) = ([NodeSet::EMPTY; 3], all);
+        let favoured = match self.walk.episode.victim {
+            NodeSet::EMPTY if members.voters.len() < 4 => all - members.voters,
+            victim => victim,
+        };
+        for _ in 0..self.dice.pick(&[1, 1, 1, 2]) {
+            let (node, [voter, learner, gone]) = (self.dice.favouring(left, favoured)?, [0, 1, 2]);
+            let place = match (members.voters.has(node), members.learners.has(node)) {
+                (true, _) => self.dice.pick(&[gone, gone, gone, learner]),
+                (_, true) => self.dice.pick(&[voter, voter, voter, gone]),
+                _ => self.dice.pick(&[voter, voter, voter, learner]),
+            };
+            (changed[place], left) = (changed[place] | NodeSet::only(node), left - NodeSet::only(node));
+        }
+        let voters = Some(members.voters & left | changed[0]).filter(|voters| !voters.is_empty())?;
+        let talk = self.talk_under(Members { voters, ..members }, leader);
+        Some(Act::Large(Large::Ask(Target::Node(leader), Request::Members(changed), talk)))
+    }
+
+    /// Draws an old message: mostly one of this episode, and from or to a victim.
+    fn redelivery(&mut self, victims: NodeSet) -> Option<Act> {
+        let (all, up) = (&self.large().history.old, self.large().up());
+        let old =
+            &all[self.dice.pick(&[0, self.walk.episode.old, self.walk.episode.old, all.len().saturating_sub(12)])..];
+        let (wants_lost, wants_leader, leaders) =
+            (self.dice.chance(1, 2), self.dice.chance(1, 2), self.large().leaders());
+        let rank = |Old { message, copies, .. }: &Old| {
+            let is_for_leader = wants_leader && leaders.has(message.to);
+            (victims.has(message.from) || victims.has(message.to), is_for_leader, wants_lost && *copies == 0)
+        };
+        let some = (0..old.len().min(8)).map(|_| old[self.dice.below(old.len())]);
+        let message = some.filter(|old| up.has(old.message.to)).max_by_key(rank)?.message;
+        Some(Act::Large(Large::Redeliver(message, self.talk(message.to))))
+    }
+}
