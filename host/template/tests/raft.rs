@@ -31,3 +31,8 @@ fn a_network_that_loses_messages() {
 fn crashes_partitions_and_bad_disks() {
     hunt("chaos --seeds 0..8");
 }
+
+#[test]
+fn elections_and_writes_among_some_of_the_nodes() {
+    hunt("deep --seeds 0..200");
+}

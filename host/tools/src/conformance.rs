@@ -29,8 +29,12 @@ pub const GROUPS: [(&str, &str); 4] = [
     ("reports", "mistakes that users reported in other implementations"),
     ("situations", "what the Raft paper and thesis describe"),
     ("course", "the tests of a Raft course"),
-    ("random", "random faults"),
+    ("random", "random faults, and random large steps"),
 ];
+
+/// The scenario with random large steps, and the number of its seeds for each seed of the others. They take about as long together.
+const WALK: &str = "deep";
+const WALKS_A_SEED: u64 = 25;
 
 /// Returns the text of a scenario that only this module has.
 #[must_use]
@@ -94,6 +98,9 @@ pub fn cases(seeds: &Range<u64>) -> Result<Vec<Case>, Mistake> {
         let case = |seed| Case { group: random, name: name.into(), scenario: scenario.store(), seed };
         cases.extend(seeds.clone().map(case));
     }
+    let scenario = scenario(WALK, None)?.store();
+    let walks = seeds.start.saturating_mul(WALKS_A_SEED)..seeds.end.saturating_mul(WALKS_A_SEED);
+    cases.extend(walks.map(|seed| Case { group: random, name: WALK.into(), scenario: scenario.clone(), seed }));
     let place = |case: &Case| GROUPS.iter().position(|(name, _)| *name == case.group);
     cases.sort_by_key(place);
     Ok(cases)
@@ -126,7 +133,9 @@ impl Case {
             Header::by(Plan { scenario, seed: self.seed, interventions: Vec::new() }, vec![guest.to_owned()])
         };
         let run = |scenario| run(Rc::clone(engine), &header(scenario), ends);
-        let own = self.scenario.load();
+        let mut fitted = header(self.scenario.load());
+        settings::leave_out_refused(engine, &mut fitted)?;
+        let own = fitted.plan.scenario;
         if let Some(reason) = settings::refused(Rc::clone(engine), &header(own.clone()))? {
             return Ok(Some(Verdict::NotApplicable(format!("it refuses the settings: {reason}"))));
         }

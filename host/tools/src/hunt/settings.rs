@@ -4,6 +4,7 @@
 use raftbox_event::trace::Keep;
 use raftbox_event::{Effect, Event, NodeId};
 use raftbox_scenario::plan::Header;
+use raftbox_scenario::{SWITCHES, swarm};
 use raftbox_sim::engine::{Abort, Engine};
 use raftbox_sim::simulation::Simulation;
 use raftbox_sim::world::turn::Turn;
@@ -18,7 +19,7 @@ pub fn refused<E: Engine<Turn>>(engine: Rc<E>, header: &Header) -> Result<Option
     let mut simulation = Simulation::start(engine, header, Keep::Nothing)?;
     let mut halted: BTreeMap<NodeId, String> = BTreeMap::new();
     let mut goes_on = true;
-    // All nodes boot at time 0.
+    // All nodes boot at time 0, but for the spares of large steps.
     while goes_on && simulation.record().trace.at() == 0 {
         goes_on = simulation.step(|observed| {
             if let Event::Effect(Effect::Halted { node, reason, .. }) = observed.event {
@@ -26,6 +27,32 @@ pub fn refused<E: Engine<Turn>>(engine: Rc<E>, header: &Header) -> Result<Option
             }
         })?;
     }
-    let all = halted.len() == header.plan.scenario.nodes as usize;
+    let scenario = swarm::mix(&header.plan.scenario, header.plan.seed);
+    let started = scenario.voters.filter(|_| scenario.has_large_steps()).unwrap_or(scenario.nodes);
+    let all = halted.len() == started as usize;
     Ok(halted.into_values().next().filter(|_| all))
+}
+
+/// Removes the values that the nodes refuse from the settings that a walk draws. Returns each with the reason of the nodes.
+///
+/// A walk draws switches that a guest has not declared, and a guest halts if it lacks one.
+///
+/// # Errors
+/// If the engine failed.
+pub fn leave_out_refused<E: Engine<Turn>>(engine: &Rc<E>, header: &mut Header) -> Result<Vec<(String, String)>, Abort> {
+    let (mut alone, mut left_out) = (header.clone(), Vec::new());
+    alone.plan.scenario.draw.clear();
+    if !header.plan.scenario.faults.walk || refused(Rc::clone(engine), &alone)?.is_some() {
+        return Ok(left_out);
+    }
+    for (key, values) in header.plan.scenario.draw.iter_mut().filter(|(key, _)| SWITCHES.contains(&key.as_str())) {
+        for value in std::mem::take(values) {
+            alone.plan.scenario.draw = BTreeMap::from([(key.clone(), vec![value.clone()])]);
+            match refused(Rc::clone(engine), &alone)? {
+                Some(reason) => left_out.push((format!("{key} = {value}"), reason)),
+                None => values.push(value),
+            }
+        }
+    }
+    Ok(left_out)
 }
