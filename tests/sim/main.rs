@@ -14,6 +14,7 @@ mod film;
 mod fork;
 mod histories;
 mod hunt;
+mod large_steps;
 mod mutants;
 mod promises;
 mod raft;

@@ -256,24 +256,25 @@ impl<'a> Files<'a> {
     pub(super) fn save(
         &self,
         built: &Built,
-        seed: Option<u64>,
+        header: Option<&Header>,
         accounts: &[Explained],
         out: &mut dyn Write,
     ) -> Result<(), Error> {
-        let Some(seed) = seed.filter(|_| self.is_wanted()) else {
+        let Some(header) = header.filter(|_| self.is_wanted()) else {
             return Ok(self
                 .paths()
                 .try_for_each(|file| writeln!(out, "no seed failed, so {} was not written", file.display()))?);
         };
-        let (header, disk) = (built.header(seed), built.nodes.disk().recorder());
+        let (seed, disk) = (header.plan.seed, built.nodes.disk().recorder());
+        let form = if header.plan.scenario == built.scenario { "" } else { ", shrunk," };
         let keep = if self.out.is_some() { Keep::All } else { Keep::Nothing };
-        let record = built.nodes.run(&header, &header.bytes(), &disk, keep)?;
+        let record = built.nodes.run(header, &header.bytes(), &disk, keep)?;
         let private = self.private_parts(&built.nodes, &disk);
-        self.write(&header, accounts, &record, &built.nodes, &disk)?;
+        self.write(header, accounts, &record, &built.nodes, &disk)?;
         for file in self.paths() {
             let replay =
                 (Some(file) == self.out).then(|| format!(": raftbox replay {}", quoted(&file.to_string_lossy())));
-            writeln!(out, "saved seed {seed} in {}{}", file.display(), replay.unwrap_or_default())?;
+            writeln!(out, "saved seed {seed}{form} in {}{}", file.display(), replay.unwrap_or_default())?;
         }
         Ok(private.iter().try_for_each(|private| writeln!(out, "{private}"))?)
     }

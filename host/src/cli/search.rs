@@ -7,7 +7,7 @@ use super::paint::{FAINT, grouped};
 use super::programs::status;
 use super::run::{Files, Paths, Shown, link_of_programs, show_seed};
 use super::seeds::Execution;
-use super::shrink::Destination;
+use super::shrink::{self, Destination};
 use super::{Environment, Error, Show, code, files, kept, notes, plan, wrong};
 use crate::cluster::{Built, Changes, Nodes, Recipe};
 use crate::environment::quoted;
@@ -125,8 +125,10 @@ impl ClusterSearch<'_> {
         let (summaries, is_aborted) = (std::slice::from_ref(&summary), matches!(ended, Err(Error::Aborted(_))));
         let junit = execution.reports.write_junit(&about.tool, summaries);
 
+        let is_walk = built.scenario.faults.walk;
         let mut accounts = match &shown {
             Some(shown) => shown.accounts.clone(),
+            None if is_walk && !self.questions.likelihood => Vec::new(),
             None if is_aborted || self.is_quiet && !self.questions.likelihood => Vec::new(),
             None => inquirer.explain_search(built, &summary, self.questions)?,
         };
@@ -136,16 +138,21 @@ impl ClusterSearch<'_> {
             return ended.map(|()| code::ABORTED);
         }
         tell_variables(built, &summary, &mut notes(is_text, out))?;
-        let shrunk = match self.shrink.filter(|_| !is_aborted) {
+        let mut example = examples::to_save(&summary).map(|seed| built.header(seed));
+        let shrunk = match self.shrink {
+            _ if is_aborted => Ok(()),
             Some(destination) => destination.shrink(built, &summary, &mut accounts, is_text, inquirer, out),
+            None if is_walk => shrink::print_walks(built, &summary, is_text, inquirer, out).map(|short| {
+                accounts.retain(|_| short.is_none());
+                example = short.or(example.take());
+            }),
             None => Ok(()),
         };
         printer.totals(&summary, execution.ledger.as_deref(), out)?;
 
-        let example = examples::to_save(&summary);
-        let saved = files.save(built, example, &accounts, &mut notes(is_text, out));
+        let saved = files.save(built, example.as_ref(), &accounts, &mut notes(is_text, out));
         let kept = self.keep_files(built, &summary, out);
-        let shared = if self.share { share(built, example, is_text, out) } else { Ok(()) };
+        let shared = if self.share { share(built, examples::to_save(&summary), is_text, out) } else { Ok(()) };
         files::all_written([ended, junit, shrunk, saved, kept, shared, out.finish()])?;
         Ok(code_of(summaries))
     }

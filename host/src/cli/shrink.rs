@@ -1,7 +1,7 @@
 //! `shrink`: reduces a failing run to as few steps, nodes and clients as possible.
 
 use super::account::{Explained, Inquirer, Questions};
-use super::paint::FAINT;
+use super::paint::{BAD, BOLD, FAINT, wrap};
 use super::waiting::Waiting;
 use super::{EXIT_CODES, Environment, Error, code, files, interrupts, notes, plan, wrong};
 use crate::Summary;
@@ -16,6 +16,7 @@ use raftbox_scenario::release;
 use raftbox_tools::hunt::{cores, judge};
 use raftbox_tools::search::examples;
 use raftbox_tools::shrink::{Shrunk, shrunk_header, told};
+use raftbox_tools::steps::{self, Row};
 use serde_json::{Value, json};
 use std::io::Write;
 use std::path::{Path, PathBuf};
@@ -156,6 +157,28 @@ fn print_each(
     Ok(())
 }
 
+/// Shrinks the shortest runs of the first causes of a walk, and prints them. Returns the first result, with its seed.
+pub(super) fn print_walks(
+    built: &Built,
+    summary: &Summary,
+    is_text: bool,
+    inquirer: &mut Inquirer<'_>,
+    out: &mut dyn Write,
+) -> Result<Option<Header>, Error> {
+    let mut first = None;
+    for (seed, property) in examples::of_walks(summary).take_while(|_| interrupts::received().is_none()) {
+        let (header, guest) = (built.header(seed), built.changes.guest.as_deref());
+        let Some(reduced) = Reduced::find(inquirer, &header, Some(property), guest, &mut |_| ())? else { continue };
+        match (is_text, reduced.rows.is_empty()) {
+            (true, false) => reduced.tell_steps(inquirer.environment, out)?,
+            (true, true) => reduced.tell(out)?,
+            (false, _) => writeln!(out, "{}", reduced.json())?,
+        }
+        first.get_or_insert_with(|| shrunk_header(&header, reduced.shrunk.plan));
+    }
+    Ok(first)
+}
+
 /// Reduces the failing run of a seed, and writes each better result to a file. The account of the seed gets the needed faults.
 fn write_one(
     built: &Built,
@@ -219,6 +242,8 @@ struct Reduced {
     is_interrupted: bool,
     /// The account of the result, with the faults that it needs.
     explained: Option<Explained>,
+    /// Its large steps with the logs after each. They take the place of the account.
+    rows: Vec<Row>,
 }
 
 impl Reduced {
@@ -243,8 +268,16 @@ impl Reduced {
         drop(waiting);
         let Some(shrunk) = shrunk else { return Ok(None) };
         let is_interrupted = interrupts::received().is_some();
+        let rows = match shrunk.is_row() && !is_interrupted {
+            true => with_engine!(nodes.engine()?, |engine| steps::follow(
+                engine,
+                &shrunk_header(header, shrunk.plan.clone())
+            ))?,
+            false => Vec::new(),
+        };
         Ok(Some(Self {
-            explained: if is_interrupted { None } else { explain(inquirer, header, &shrunk)? },
+            rows,
+            explained: if is_interrupted || shrunk.is_row() { None } else { explain(inquirer, header, &shrunk)? },
             shrunk,
             seed: header.plan.seed,
             name: printable(&header.plan.scenario.name).into(),
@@ -278,17 +311,44 @@ impl Reduced {
             account.to_string().lines().try_for_each(|line| writeln!(out, "{FAINT}#{FAINT:#}{line}"))?;
             writeln!(out, "{FAINT}#{FAINT:#}")?;
         }
+        for line in self.rows.iter().zip(1..).flat_map(|(row, number)| listed(row, number, None)) {
+            writeln!(out, "{FAINT}#{FAINT:#} {line}")?;
+        }
         Ok(out.write_all(self.text().as_bytes())?)
+    }
+
+    /// Prints the large steps for people, and then the file.
+    fn tell_steps(&self, environment: &Environment, out: &mut dyn Write) -> Result<(), Error> {
+        let (Shrunk { plan, property, what, before, .. }, width) = (&self.shrunk, environment.width);
+        writeln!(out, "\n{BOLD}Seed {}, shrunk from {before} steps to {}{BOLD:#}", self.seed, self.shrunk.len())?;
+        let settings = plan.scenario.node.iter().map(|(key, value)| format!("{key} = {value}"));
+        let settings =
+            Vec::from_iter([format!("{} nodes", plan.scenario.nodes)].into_iter().chain(settings)).join(", ");
+        writeln!(out, "{FAINT}{}{FAINT:#}\n", wrap(&printable(&format!("{settings}. {}", steps::LEGEND)), 0, width))?;
+        for line in self.rows.iter().zip(1..).flat_map(|(row, number)| listed(row, number, width)) {
+            writeln!(out, "{line}")?;
+        }
+        writeln!(out, "{BAD}✗{BAD:#} {}\n", wrap(&printable(&format!("{property}: {what}")), 2, width))?;
+        writeln!(out, "{FAINT}# Save this as FILE.toml, and run it: raftbox run ./FILE.toml{}{FAINT:#}", self.guest)?;
+        Ok(writeln!(out, "{}", self.text())?)
     }
 
     /// Returns the result in a format for programs.
     fn json(&self) -> Value {
         let Shrunk { property, before, runs, .. } = &self.shrunk;
+        let row = |row: &Row| json!({ "step": row.sentence(), "nodes": row.lines() });
         json!({
+            "rows": Vec::from_iter(self.rows.iter().map(row)),
             "shrunk": property, "seed": self.seed, "steps": self.shrunk.len(), "before": before, "runs": runs,
             "interrupted": self.is_interrupted, "toml": self.text(), "accounts": self.explained.as_slice(),
         })
     }
+}
+
+/// Returns the lines of a large step.
+fn listed(row: &Row, number: usize, width: Option<usize>) -> Vec<String> {
+    let nodes = row.lines().into_iter().map(|line| format!("      {line}"));
+    [format!("{number:>2}. {}", wrap(&printable(&row.sentence()), 4, width))].into_iter().chain(nodes).collect()
 }
 
 /// Returns the account of a result, with the faults that it needs.

@@ -260,6 +260,7 @@ impl Recipe {
                 .try_for_each(|text| writeln!(warnings, "warning: {text}"))?;
         }
         let mut built = Built { name, changes, scenario, seed, nodes, scope };
+        built.leave_out_refused_switches()?;
         let Some((path, text, variant)) = file else { return Ok(built) };
         if built.scenario.wants_pace() {
             let (name, changes) = (built.name.clone(), built.changes.clone());

@@ -8,6 +8,8 @@
 //! - It removes nodes and clients, and makes the network, the disks and the clocks reliable.
 //! - It replaces the random requests of clients with steps, and removes those that are not needed.
 //!
+//! A walk becomes the row of its large steps, for which `large` has changes of its own.
+//!
 //! If many steps are left, it also tries each change with other seeds. Busy clients send thousands of messages, and each
 //! removed step changes the random delays of all later ones. So even a step without a use can seem necessary.
 //!
@@ -18,6 +20,7 @@
 //! the result would show another problem.
 
 mod asked;
+mod large;
 mod simplify;
 mod text;
 mod times;
@@ -30,7 +33,7 @@ use raftbox_event::Micros;
 use raftbox_event::trace::Keep;
 use raftbox_event::units::Span;
 use raftbox_scenario::plan::{Header, Plan};
-use raftbox_scenario::step::{Act, When};
+use raftbox_scenario::step::{Act, Step, When};
 use raftbox_scenario::{Faults, Scenario};
 use raftbox_sim::engine::{Abort, Engine};
 use raftbox_sim::scheduler::{faults, swarm};
@@ -41,7 +44,7 @@ use std::ops::{ControlFlow, Range};
 use std::rc::Rc;
 use std::sync::atomic::{AtomicBool, Ordering};
 pub(crate) use trial::Wanted;
-use trial::{Trial, Tried, find, runner};
+use trial::{Trial, Tried, find, is_fair, runner};
 
 /// The result of [`shrink_until`].
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -69,6 +72,13 @@ impl Shrunk {
     #[must_use]
     pub fn makes_up(&self) -> bool {
         self.plan.scenario.clients.operations != 1
+    }
+
+    /// Whether the result is a row of large steps.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn is_row(&self) -> bool {
+        large::is_row(&self.plan.scenario)
     }
 
     /// Whether the result has no steps. Then the clients and the network are enough to violate the property.
@@ -177,11 +187,15 @@ fn search<E: Engine<Turn>>(
     let Some(first) = find(Rc::clone(&engine), header, &any, &is_ended)? else {
         return if is_ended() { Ok(None) } else { Err(Failure::Nothing) };
     };
-    let wanted = Wanted::like(&first);
+    let (walked, is_in_step) = walk(Rc::clone(&engine), header, first.event)?;
+    let wanted =
+        Wanted { is_in_step, is_fair: is_fair(&first) && plan.scenario.has_large_steps(), ..Wanted::like(&first) };
     let passes = |reference| find(reference, header, &wanted, &is_ended).map(|found| found.is_none());
     let has_reference = reference.map_or(Ok(false), passes)?;
-    let asked = if plan.scenario.has_programs() { 0 } else { asked::requests(Rc::clone(&engine), header)?.len() };
-    let explicit = materialized_after(plan, fault_delay(Rc::clone(&engine), header)?);
+    let has_requests = !plan.scenario.has_programs() && !plan.scenario.has_large_steps();
+    let asked = if has_requests { asked::requests(Rc::clone(&engine), header)?.len() } else { 0 };
+    let mut explicit = materialized_after(plan, fault_delay(Rc::clone(&engine), header)?);
+    explicit.scenario.step.splice(plan.scenario.step.len()..plan.scenario.step.len(), walked);
     let before = explicit.scenario.step.len() + asked;
     let best =
         Shrunk { plan: plan.clone(), property: first.property.to_string(), what: first.to_string(), before, runs: 0 };
@@ -203,6 +217,18 @@ fn search<E: Engine<Turn>>(
 #[must_use]
 pub fn materialized(plan: &Plan) -> Plan {
     materialized_after(plan, 0)
+}
+
+/// Returns the random large steps of a run up to an event, and whether that event is part of a large step.
+fn walk<E: Engine<Turn>>(engine: Rc<E>, header: &Header, event: u64) -> Result<(Vec<Step>, bool), Abort> {
+    if !header.plan.scenario.has_large_steps() {
+        return Ok((Vec::new(), false));
+    }
+    let mut simulation = Simulation::start(engine, header, Keep::Nothing)?;
+    while simulation.record().trace.events() <= event && simulation.step(|_| ())? {}
+    let is_reported = simulation.record().checkers.first_breach().is_some_and(|first| first.event == event);
+    let is_row = header.plan.scenario.step.iter().all(Step::follows_at_once);
+    Ok((simulation.walked().to_vec(), is_row && is_reported && simulation.step_in_chain().is_some()))
 }
 
 /// Returns the time for which the random faults of a run wait for their fact, or for the setup.
@@ -246,6 +272,9 @@ const PATIENCE: Micros = 2_000_000;
 
 impl<E: Engine<Turn>> Shrinker<'_, '_, E> {
     fn run(&mut self) -> Result<(), Abort> {
+        if large::is_row(self.scenario()) {
+            return self.reduce_row();
+        }
         self.end_early()?;
         self.simplify()?;
         self.reduce()?;
@@ -321,14 +350,19 @@ impl<E: Engine<Turn>> Shrinker<'_, '_, E> {
     /// Removes steps and simplifies the scenario in turn, because each can make more of the other possible.
     fn reduce(&mut self) -> Result<(), Abort> {
         loop {
-            let mut steps = self.scenario().step.clone();
-            minimize(&mut steps, |steps, gaps| {
-                self.try_each(gaps.len(), &|number, scenario| scenario.step = without(steps, &gaps[number]))
-            })?;
+            self.remove_steps()?;
             if !self.simplify()? {
                 return Ok(());
             }
         }
+    }
+
+    fn remove_steps(&mut self) -> Result<(), Abort> {
+        minimize(&mut large::numbered(self.scenario()), |steps, gaps| {
+            let remove =
+                |number, scenario: &mut Scenario| scenario.step = large::renumbered(without(steps, &gaps[number]));
+            self.try_each(gaps.len(), &remove)
+        })
     }
 
     /// Reduces the plan further with other seeds, if many steps are left.
@@ -344,8 +378,11 @@ impl<E: Engine<Turn>> Shrinker<'_, '_, E> {
 
     /// Simplifies everything except the steps, one value at a time. Returns whether anything changed.
     fn simplify(&mut self) -> Result<bool, Abort> {
-        let (all, mut any) = (simplify::changes(self.scenario()), false);
-        let mut changes = all.as_slice();
+        self.simplify_with(&simplify::changes(self.scenario()))
+    }
+
+    fn simplify_with(&mut self, mut changes: &[simplify::Change]) -> Result<bool, Abort> {
+        let mut any = false;
         while let Some(number) = self.try_each(changes.len(), &|number, scenario| changes[number](scenario))? {
             (changes, any) = (&changes[number..], true);
         }

@@ -66,6 +66,8 @@ pub struct ScriptResults {
     pub expectations: Expectations,
     /// The messages and syncs that faults have met.
     pub met: Met,
+    /// The steps of a walk that had an effect, by kind.
+    pub walked: Vec<(&'static str, u64)>,
 }
 
 impl ScriptResults {
@@ -75,6 +77,7 @@ impl ScriptResults {
             misses: simulation.misses().to_vec(),
             expectations: simulation.judge_expectations(),
             met: simulation.met(),
+            walked: simulation.walk_counts().to_vec(),
         }
     }
 }
@@ -361,6 +364,7 @@ impl Tally {
         ));
         self.hits.met = Some(script.met);
         self.recorded.add_script(plan, &script.misses, &self.hits);
+        self.recorded.add_walk(&script.walked);
         self.recorded.add_rates(script.met.rates, &self.hits);
         self.recorded.add_expectations(&script.expectations);
     }

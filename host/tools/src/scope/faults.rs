@@ -137,6 +137,16 @@ impl Scope {
         }
     }
 
+    /// Adds the steps of a walk by kind. Only elections and writes can have a count of 0.
+    pub fn add_walk(&mut self, counts: &[(&str, u64)]) {
+        for (kind, count) in counts {
+            let why = format_args!(
+                "no step `{kind}` of the walk succeeded; a walk needs the notes `Role`, `Append` and `Commit`"
+            );
+            self.add(Topic::Fault, kind, Item::counted(*count).or_else(Demand::InFew, why));
+        }
+    }
+
     /// Adds the programs and versions that nodes run only from a later boot on.
     fn add_upgrades(&mut self, scenario: &Scenario, hits: &Hits) {
         let of_programs = scenario.programs().filter_map(|(_, program)| Some((program.boot?, &program.nodes)));

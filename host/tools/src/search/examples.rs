@@ -26,6 +26,14 @@ pub fn to_explain(summary: &Summary, asked: Option<u64>) -> Vec<u64> {
     asked.into_iter().chain(shortest.filter(|seed| seen.insert(*seed)).take(EXPLAINED_MAX)).collect()
 }
 
+/// Returns the failing walk that is shrunk without being asked for, with its property: the shortest one of the first cause. One bug
+/// breaks many properties, so more would repeat it.
+pub fn of_walks(summary: &Summary) -> impl Iterator<Item = (u64, &str)> {
+    let causes = summary.by_cause().into_iter().map(|cause| (cause.seed, &cause.first));
+    let violations = causes.filter(|(_, first)| first.event.is_some() && first.property != DETERMINISM);
+    violations.map(|(seed, first)| (seed, &*first.property)).take(1)
+}
+
 /// Returns the first seed that violates each property, with that property. Programs fail in many ways with one property, so each of
 /// their causes counts.
 #[must_use]

@@ -49,7 +49,7 @@ fn network() -> Vec<Change> {
 }
 
 /// Returns changes that remove the settings of nodes, also those that seeds draw, all of them or one by one.
-fn settings(scenario: &Scenario) -> Vec<Change> {
+pub(super) fn settings(scenario: &Scenario) -> Vec<Change> {
     let one = |name: &String| -> Change {
         let name = name.clone();
         Box::new(move |scenario| {

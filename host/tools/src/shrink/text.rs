@@ -4,14 +4,15 @@ use super::Shrunk;
 use raftbox_event::Endpoint;
 use raftbox_explain::event_lines::{names, printable};
 use raftbox_scenario::plan::Plan;
+use raftbox_scenario::step::{Act, Step};
 use raftbox_scenario::{Program, Scenario, seed};
 use raftbox_sim::scheduler::healed_majority::{Fate, core, fate};
 use toml::{Table, Value};
 
 /// The first keys of a file, in this order.
-const FIRST: [&str; 7] = ["name", "about", "seed", "nodes", "voters", "for", "settle"];
+const FIRST: [&str; 8] = ["name", "about", "profile", "seed", "nodes", "voters", "for", "settle"];
 
-/// Returns a scenario file that reproduces the violation. It has the seed, all differences from a calm scenario, and
+/// Returns a scenario file that reproduces the violation. It has the seed, all differences from its profile, and
 /// the steps. A comment at the top describes the violation.
 ///
 /// # Panics
@@ -19,8 +20,12 @@ const FIRST: [&str; 7] = ["name", "about", "seed", "nodes", "voters", "for", "se
 #[must_use]
 pub fn told(shrunk: &Shrunk, title: &str) -> String {
     let Plan { scenario, seed, .. } = &shrunk.plan;
-    let own = Scenario { profile: "calm".into(), about: title.to_owned(), ..scenario.clone().with_units() };
-    let mut calm = Scenario { name: String::new(), ..Scenario::default() };
+    let is_row = super::large::is_row(scenario);
+    let profile = if is_row { "steps" } else { "calm" };
+    let own = Scenario { profile: profile.into(), about: title.to_owned(), ..scenario.clone().with_units() };
+    let usual =
+        if is_row { Scenario::read("", "", Some(profile)).expect("the profile is valid") } else { Scenario::default() };
+    let mut calm = Scenario { name: String::new(), profile: "calm".into(), ..usual };
     if scenario.has_programs() {
         calm.disk.survive = Program::SURVIVE;
     }
@@ -37,8 +42,10 @@ pub fn told(shrunk: &Shrunk, title: &str) -> String {
     // In TOML, the top-level keys come before all tables.
     entries.sort_by_key(|(key, value)| (is_table(value), place(key)));
     let mut text = comment(&format!("It violates {}: {}", shrunk.property, shrunk.what)) + "\n";
+    let mut row = is_row.then(|| row(scenario));
     for (key, value) in entries {
         if is_table(&value) {
+            text.extend(row.take());
             text.push('\n');
         }
         if key == "faults" && scenario.faults.core {
@@ -46,10 +53,21 @@ pub fn told(shrunk: &Shrunk, title: &str) -> String {
         }
         text += &toml::to_string(&Table::from_iter([(key, value)])).expect("a value has a TOML form");
     }
-    for step in &scenario.step {
+    text.extend(row);
+    for step in scenario.step.iter().filter(|_| !is_row) {
         text += &format!("\n[[step]]\n{}", toml::to_string(step).expect("a step has a TOML form"));
     }
     text
+}
+
+/// Returns a row of large steps as a list, with one line for each.
+fn row(scenario: &Scenario) -> String {
+    let line = |step: &Step| {
+        let keys = toml::to_string(step).expect("a step has a TOML form");
+        let is_implied = |key: &&str| key.starts_with("then = ") && matches!(step.act, Act::Large(_));
+        format!("  {{ {} }},\n", Vec::from_iter(keys.lines().filter(|key| !is_implied(key))).join(", "))
+    };
+    format!("step = [\n{}]\n", String::from_iter(scenario.step.iter().map(line)))
 }
 
 /// Returns a text as a comment, on one line and without control characters.

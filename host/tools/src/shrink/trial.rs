@@ -3,7 +3,7 @@
 use super::Engines;
 use crate::hunt::settings;
 use crate::trials::{IsDropped, Runner};
-use raftbox_check::{Breach, BreachKind, Ruling};
+use raftbox_check::{Breach, BreachKind, Caveat, Ruling};
 use raftbox_event::Micros;
 use raftbox_event::trace::Keep;
 use raftbox_scenario::judgement::CauseKey;
@@ -22,18 +22,28 @@ pub(crate) struct Wanted {
     pub(crate) cause: Option<CauseKey>,
     /// The time by which the run must show it.
     pub(crate) until: Option<Micros>,
+    /// Whether it must be the first violation, and come before the row of large steps has ended.
+    pub(crate) is_in_step: bool,
+    /// Whether the run must keep the assumptions of the property.
+    pub(crate) is_fair: bool,
+}
+
+/// Whether no fault has broken an assumption of the violated property.
+pub(super) fn is_fair(breach: &Breach) -> bool {
+    !breach.caveats.iter().any(|caveat| matches!(caveat, Caveat::Assumption(_)))
 }
 
 impl Wanted {
     /// Looks for the same violation in other runs.
     pub(crate) fn like(breach: &Breach) -> Self {
         let cause = matches!(breach.kind, BreachKind::Exit { .. }).then(|| CauseKey::of(breach));
-        Self { property: Some(breach.property.to_string()), cause, until: None }
+        Self { property: Some(breach.property.to_string()), cause, ..Self::default() }
     }
 
     fn matches(&self, breach: &Breach) -> bool {
         self.property.as_ref().is_none_or(|property| *property == breach.property)
             && self.cause.as_ref().is_none_or(|cause| *cause == CauseKey::of(breach))
+            && (!self.is_fair || is_fair(breach))
     }
 
     /// Returns the first such violation so far.
@@ -65,7 +75,11 @@ impl Wanted {
             }
             // Most checkers report a violation at once, so the run can end here.
             if let Some(breach) = self.reported(record) {
-                return Ok(Some(Some(breach.clone())));
+                // Only a ruling has the caveats.
+                return Ok(Some(if self.is_fair { self.in_record(record) } else { Some(breach.clone()) }));
+            }
+            if self.is_in_step && (simulation.step_in_chain().is_none() || record.checkers.first_breach().is_some()) {
+                return Ok(Some(None));
             }
             if self.until.is_some_and(|until| record.trace.at() > until) {
                 return Ok(None);

@@ -1,0 +1,126 @@
+//! Follows a row of large steps, and describes each with the logs after it.
+
+use raftbox_event::trace::Keep;
+use raftbox_event::{Endpoint, NodeId, place_of};
+use raftbox_observe::members::{Members, NodeSet};
+use raftbox_observe::nodes::{Node, Nodes};
+use raftbox_scenario::plan::Header;
+use raftbox_scenario::step::{Act, Damage, Step, Syncs};
+use raftbox_sim::engine::{Abort, Engine};
+use raftbox_sim::scheduler::script::Origin;
+use raftbox_sim::simulation::Simulation;
+use raftbox_sim::world::turn::Turn;
+use std::fmt::Write as _;
+use std::rc::Rc;
+
+/// Explains the form of a log.
+pub const LEGEND: &str = "A log shows the term of each entry. The committed entries are in [brackets].";
+
+/// The most equal terms that are written one by one.
+const REPEATS_MAX: usize = 4;
+
+/// A step, and the nodes after it. The step that violates a property ends there.
+#[derive(Clone, Debug)]
+pub struct Row {
+    /// The step.
+    pub step: Step,
+    /// The reason why it failed, if it did.
+    pub miss: Option<String>,
+    /// Each node that has started, with its configuration if it has noted one.
+    pub nodes: Vec<(NodeId, Node, Option<Members>)>,
+}
+
+/// Runs a plan whose steps follow each other at once, up to its first violation.
+///
+/// # Errors
+/// If the engine failed.
+pub fn follow<E: Engine<Turn>>(engine: Rc<E>, header: &Header) -> Result<Vec<Row>, Abort> {
+    let (scenario, mut rows) = (&header.plan.scenario, Vec::<Row>::new());
+    let mut simulation = Simulation::start(engine, header, Keep::Nothing)?;
+    let (mut noted, mut members) = (Nodes::new(scenario.nodes), vec![None; scenario.nodes as usize]);
+    loop {
+        let started = |noted: &Nodes, members: &[Option<Members>]| {
+            let started = noted.iter().filter(|(_, node)| node.boots > 0);
+            Vec::from_iter(started.map(|(id, node)| (id, node.clone(), members[place_of(id)])))
+        };
+        let before = started(&noted, &members);
+        let goes_on = simulation.step(|observed| {
+            noted.observe(observed);
+            Members::noted(observed).into_iter().for_each(|(node, own)| members[place_of(node)] = Some(own));
+        })?;
+        // The first event of a step shows that the earlier ones have ended.
+        let ended = simulation.step_in_chain().filter(|_| goes_on).unwrap_or(scenario.step.len());
+        let mut add = |count: usize, nodes: Vec<_>| {
+            let steps = scenario.step.iter().take(count).skip(rows.len());
+            rows.extend(Vec::from_iter(steps.map(|step| Row { step: step.clone(), miss: None, nodes: nodes.clone() })));
+        };
+        add(ended, before);
+        let is_violated = simulation.record().checkers.first_breach().is_some();
+        if is_violated {
+            add(ended + 1, started(&noted, &members));
+        }
+        if is_violated || ended == scenario.step.len() {
+            break;
+        }
+    }
+    for miss in simulation.misses().iter().filter(|miss| miss.origin == Origin::Scenario) {
+        rows.get_mut(miss.place).into_iter().for_each(|row| row.miss = Some(miss.why.clone()));
+    }
+    Ok(rows)
+}
+
+impl Row {
+    /// Describes the step in plain sentences.
+    #[must_use]
+    pub fn sentence(&self) -> String {
+        let sentence = match self.step.act {
+            Act::Large(large) => large.describe(),
+            Act::Stall(Syncs::Of(node)) => format!("{node}'s disk stops completing syncs."),
+            Act::Complete(Syncs::Of(node)) => format!("{node}'s disk completes its syncs again."),
+            Act::Fail(Syncs::Of(node)) => format!("{node}'s next sync fails."),
+            Act::Disk(node, Damage::FailWrite) => format!("{node}'s next write fails."),
+            Act::Disk(node, Damage::Rot(_)) => format!("A byte on {node}'s disk changes."),
+            _ => self.step.sentence(),
+        };
+        self.miss.as_ref().map_or_else(|| sentence.clone(), |why| format!("{sentence} ({why}.)"))
+    }
+
+    /// Returns a line for each node.
+    #[must_use]
+    pub fn lines(&self) -> Vec<String> {
+        let logs = Vec::from_iter(self.nodes.iter().map(|(_, node, _)| log(node)));
+        let width = logs.iter().map(|log| log.chars().count()).max().unwrap_or(0);
+        let line = |((id, node, members), log): (&(NodeId, Node, Option<Members>), &String)| {
+            let role = node.role.map_or(node.state.word(), |role| role.word());
+            let mut line = format!("S{id}  {role:<13} term {:<2} {log:<width$}", node.term);
+            if let Some(Members { voters, outgoing, learners, .. }) = members.filter(|members| members.index > 0) {
+                for (word, nodes) in [("voters", voters), ("outgoing", outgoing), ("learners", learners)] {
+                    write!(line, "{}", listed(word, nodes)).expect("a string takes everything");
+                }
+            }
+            line.trim_end().to_owned()
+        };
+        self.nodes.iter().zip(&logs).map(line).collect()
+    }
+}
+
+fn listed(word: &str, nodes: NodeSet) -> String {
+    let names = Vec::from_iter(nodes.iter().map(|node| Endpoint::Node(node).to_string()));
+    if names.is_empty() { String::new() } else { format!("  {word} {}", names.join(" ")) }
+}
+
+/// Returns the terms of a node's entries.
+fn log(Node { log, commit, .. }: &Node) -> String {
+    let terms = |first: u64, last: u64| {
+        let terms = Vec::from_iter((first..=last).map(|index| log.term(index)));
+        let word = |run: &[u64]| match run.len() {
+            ..=REPEATS_MAX => vec![run[0].to_string(); run.len()].join(" "),
+            count => format!("{}×{count}", run[0]),
+        };
+        Vec::from_iter(terms.chunk_by(|one, next| one == next).map(word))
+    };
+    let (base, commit) = (log.first() - 1, (*commit).min(log.last()));
+    let snapshot = (base > 0).then(|| format!("snapshot@{base}"));
+    let committed = Vec::from_iter(snapshot.into_iter().chain(terms(base + 1, commit))).join(" ");
+    format!("[{committed}] {}", terms(commit.max(base) + 1, log.last()).join(" "))
+}

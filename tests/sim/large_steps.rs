@@ -1,0 +1,144 @@
+//! Large steps do what their words say, and a walk of them is a list of steps like any other.
+
+use raftbox_event::trace::Keep;
+use raftbox_event::{Effect, Event};
+use raftbox_scenario::Scenario;
+use raftbox_scenario::plan::{Header, Plan};
+use raftbox_sim::simulation::Simulation;
+use raftbox_test_support::wasmtime;
+use raftbox_tools::hunt::judge;
+use raftbox_tools::shrink::materialized;
+use raftbox_tools::steps::{Row, follow};
+
+const THREE: &str = "nodes = 3";
+
+fn header(scenario: Scenario, seed: u64) -> Header {
+    Header::new(Plan { scenario, seed, interventions: Vec::new() }, String::new())
+}
+
+fn scenario(keys: &str, steps: &str) -> Result<Scenario, String> {
+    let steps = String::from_iter(steps.lines().map(|step| format!("{{ {step} }},\n")));
+    let text = format!("profile = 'steps'\nfor = '3s'\n{keys}\nstep = [{steps}]");
+    Scenario::read("a.toml", &text, None).map_err(|mistake| mistake.to_string())
+}
+
+/// Runs steps, which must break no property. Returns the nodes after each, or the reason why it failed.
+fn after(keys: &str, steps: &str) -> Vec<String> {
+    let header = header(scenario(keys, steps).unwrap(), 1);
+    assert_eq!(judge(wasmtime(), &header).unwrap().failures, []);
+    let short = |line: &String| Vec::from_iter(line.split_whitespace().skip(1)).join(" ");
+    let nodes = |row: &Row| Vec::from_iter(row.lines().iter().map(short)).join(" | ");
+    Vec::from_iter(follow(wasmtime(), &header).unwrap().iter().map(|row| row.miss.clone().unwrap_or(nodes(row))))
+}
+
+#[test]
+fn only_the_named_nodes_talk_and_only_for_their_rounds() {
+    let steps = "do = 'lead', node = 'S1', among = ['S2'], rounds = 0
+        do = 'talk', node = 'S1', among = ['S2'], rounds = 1, rest = 'hold'
+        do = 'talk', among = ['S1', 'S2']
+        do = 'talk'
+        do = 'lead', node = 'S3'
+        do = 'lead', node = 'S3', among = ['S3']
+        do = 'ask', node = 'S2'";
+    let rows = after(THREE, steps);
+    assert_eq!(rows[0], "leader term 1 [] 1 | follower term 1 [] | follower term 0 []");
+    assert!(rows[1].starts_with("leader term 1 [] 1 |"), "{rows:?}");
+    assert!(rows[2].starts_with("leader term 1 [1] |") && rows[2].ends_with("| follower term 0 []"), "{rows:?}");
+    assert_eq!(
+        rows[3..],
+        [
+            "no message is under way",
+            "S3 did not become leader, because the voters have newer logs",
+            "S3 did not become leader, because no majority can answer",
+            "S2 refused the request",
+        ]
+    );
+}
+
+#[test]
+fn a_restart_keeps_the_chosen_writes_and_an_old_message_arrives_late() {
+    let start =
+        "do = 'lead', node = 'S1'\ndo = 'stall', node = 'S2', then = '0s'\ndo = 'ask', node = 'S1', among = ['S2']";
+    let last = |step: &str| after(THREE, &format!("{start}\n{step}")).pop().unwrap();
+    let node = |step: &str, place| last(step).split(" | ").nth(place).unwrap().to_owned();
+    assert_eq!(node("do = 'reboot', node = 'S2'", 1), "follower term 1 [] 1");
+    assert_eq!(node("do = 'reboot', node = 'S2', survive = 'all'", 1), "follower term 1 [] 1 1");
+    assert_eq!(node("do = 'reboot', node = 'S2', keep = [1, 2, 3]", 1), "follower term 1 [] 1 1");
+    assert_eq!(node("do = 'reboot', node = 'S2', keep = [9]", 1), "follower term 1 [] 1");
+    let late = "do = 'redeliver', from = ['S1'], to = ['S3'], step = 3";
+    assert_eq!(node(&format!("{late}, rounds = 0"), 2), "follower term 1 [1] 1");
+    assert_eq!(last(&format!("{late}, nth = 9")), "step 3 had no message 9 from S1 to S3");
+    let calm = "do = 'calm', among = ['S1', 'S2']";
+    assert_eq!([1, 2].map(|place| node(calm, place)), ["follower term 1 [1 1 1]", "down term 1 [] 1"]);
+}
+
+#[test]
+fn a_disk_is_replaced_only_when_all_others_have_the_removal_and_a_spare_starts_when_it_is_named() {
+    let steps = "do = 'lead', node = 'S1'
+        do = 'replace', node = 'S4'
+        do = 'ask', node = 'S1', what = 'members', gone = ['S4'], among = ['S2']
+        do = 'replace', node = 'S4'
+        do = 'talk', node = 'S1'
+        do = 'replace', node = 'S4'
+        do = 'ask', node = 'S1', what = 'members', learners = ['S5']";
+    let rows = follow(wasmtime(), &header(scenario("nodes = 5\nvoters = 4", steps).unwrap(), 1)).unwrap();
+    let misses = [1, 3, 5].map(|place| rows[place].miss.as_deref().and_then(|why| why.split(": ").nth(1)));
+    assert_eq!(misses, [Some("its removal is not committed"), Some("not all other nodes have its removal"), None]);
+    assert_eq!([&rows[5], &rows[6]].map(|row| (row.nodes.len(), row.nodes[3].1.log.last())), [(4, 0), (5, 0)]);
+}
+
+/// The leader sends nothing for several seconds, which a checker could take for a cluster that is stuck.
+#[test]
+fn the_time_in_which_nodes_wait_is_no_time_without_faults() {
+    let keys = "nodes = 3\nnode = { election_min = '2500ms', election_max = '2600ms' }";
+    let steps = "do = 'lead', node = 'S1'\ndo = 'ask', node = 'S1', among = ['S2']\ndo = 'talk', node = 'S3'\ndo = 'talk', node = 'S3'";
+    let mut scenario = scenario(keys, steps).unwrap();
+    scenario.duration.0 *= 4;
+    assert_eq!(judge(wasmtime(), &header(scenario, 1)).unwrap().failures, []);
+}
+
+#[test]
+fn a_wrong_large_step_is_refused() {
+    for (step, why) in [
+        ("do = 'lead', node = 'S4'", "there is no S4"),
+        ("do = 'lead', node = 'S1', among = ['S7']", "there is no S7"),
+        ("do = 'lead', node = 'S1', among = []", "among is empty"),
+        ("do = 'lead', node = 'S1', among = ['C1']", "among has C1"),
+        ("do = 'lead', node = 'S1', rest = 'hold'", "needs \"rounds\""),
+        ("do = 'ask', node = 'S1', what = 'reed'", "available: write, read"),
+        ("do = 'ask', node = 'S1', gone = ['S2']", "takes no \"gone\""),
+        ("do = 'ask', node = 'S1', what = 'members', gone = ['S2'], voters = ['S2']", "S2 is named twice"),
+        ("do = 'reboot', node = 'S1', keep = [0]", "from 1 to 32"),
+        ("do = 'redeliver', from = ['S1', 'S2'], to = ['S3'], step = 1", "one node in from"),
+        ("do = 'stall', node = 'S1'", "needs an \"at\""),
+    ] {
+        let mistake = scenario(THREE, step).unwrap_err();
+        assert!(mistake.contains(why), "{step}: {mistake}");
+    }
+}
+
+/// Shrinking relies on this.
+#[test]
+fn the_steps_of_a_walk_in_a_file_give_the_same_effects() {
+    let run = |header: &Header| {
+        let (mut simulation, mut notes) = (Simulation::start(wasmtime(), header, Keep::Nothing).unwrap(), Vec::new());
+        let mut see = |observed: &raftbox_check::Observed<'_>| {
+            if let Event::Effect(Effect::Note { node, body, .. }) = observed.event {
+                notes.push((observed.at, *node, raftbox_abi::hash(body)));
+            }
+        };
+        while simulation.step(&mut see).unwrap() {}
+        (notes, simulation.walked().to_vec())
+    };
+    let mut verbs = std::collections::BTreeSet::new();
+    for seed in (0..12).chain([3431]) {
+        let walk = header(Scenario::built_in("deep", None).unwrap(), seed);
+        let (notes, steps) = run(&walk);
+        let text = toml::to_string(&Scenario { step: steps, ..materialized(&walk.plan).scenario }).unwrap();
+        verbs.extend(text.lines().filter(|line| line.starts_with("do = ")).map(str::to_owned));
+        let (again, _) = run(&header(Scenario::read("a", &text, Some("calm")).unwrap(), seed));
+        let first = notes.iter().zip(&again).find(|(one, other)| one != other);
+        assert_eq!((first, notes.len()), (None, again.len()), "seed {seed}");
+    }
+    assert!(verbs.len() >= 11, "{verbs:?}");
+}
