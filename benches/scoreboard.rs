@@ -1,61 +1,104 @@
-//! Prints the scoreboard of broken nodes, as the documentation has it.
+//! Prints the scoreboard of broken nodes: how soon `raftbox hunt deep` and `raftbox hunt chaos` find each, on one thread.
 //!
-//! `cargo run --release -p raftbox-benches --bin scoreboard` tries five campaigns of a thousand seeds each; other numbers may be
-//! given, and names of mutants: `... -- 3 200 vote_forgotten`. `... -- known` tries each by the seed that is known to show it
-//! alone, shrinks that run, and fails where forty steps or more are left. `... -- chaos 100` tries 100 seeds of `chaos` on each
-//! broken node that has an exact schedule.
+//! `cargo run --release -p raftbox-benches --bin scoreboard` tries all of them. Arguments can name some, or other modules by their
+//! paths, and a number gives each hunt that many seconds. `known` instead shrinks the run that each patch names, and fails if 40 steps
+//! or more are left.
 
+use raftbox::Cluster;
 use raftbox_mutants::{Mutant, all, build, here};
+use raftbox_test_support::on_all_cores;
 use raftbox_test_support::scoreboard::{Broken, each};
-use std::collections::{BTreeMap, BTreeSet};
-use std::time::{Duration, Instant};
+use std::collections::BTreeMap;
+use std::path::{Path, PathBuf};
+use std::time::Duration;
 
-/// One line of the board.
-struct Score {
-    /// In each campaign, how many seeds it took.
-    took: Vec<Option<u64>>,
-    /// How long the campaigns took, together.
+/// The first seed of each range.
+const RANGES: [u64; 3] = [0, 1_000_000, 2_000_000];
+/// The seconds of each hunt, and those of `chaos` if `deep` has found the node.
+const SECONDS: [u64; 2] = [30, 5];
+
+/// The result of one hunt.
+struct Attempt {
     time: Duration,
-    /// What was broken first where the property was.
-    first: BTreeSet<String>,
-    /// What else was broken.
-    others: BTreeSet<String>,
-    /// Before and after: the steps of the run that was shrunk.
-    steps: Option<(usize, usize, bool)>,
+    /// The failing seed, and its first violated property.
+    found: Option<(u64, String)>,
 }
 
-#[allow(clippy::disallowed_methods, reason = "how long it takes is what is to be told; no run depends on it")]
-fn score(broken: &Broken<'_>, campaigns: u64, seeds: u64) -> Result<Score, String> {
-    let (mut first, mut others) = (BTreeSet::new(), BTreeSet::new());
-    let (mut took, mut any) = (Vec::new(), None);
-    let begun = Instant::now();
-    for campaign in 0..campaigns {
-        let from = campaign * 1_000_000;
-        let found = broken.find(from..from + seeds, &mut others)?;
-        took.push(found.as_ref().map(|found| found.header.plan.seed - from + 1));
-        first.extend(found.iter().map(|found| found.first.clone()));
-        any = any.or(found);
+impl Attempt {
+    fn new(scenario: &str, guest: &Path, first: u64, seconds: u64) -> Result<Self, raftbox::Error> {
+        let cluster = Cluster::built_in(scenario)?.guest(guest);
+        let search = cluster.search(first..first + RANGES[1]).jobs(1).fail_fast();
+        let summary = search.budget(Duration::from_secs(seconds)).run()?;
+        let found = summary.failed.first_key_value().map(|(seed, broken)| (*seed, broken[0].property.clone()));
+        if let Some((seed, property)) = &found {
+            let control = Cluster::built_in(scenario)?.run(*seed)?;
+            assert!(
+                control.is_well(),
+                "the built-in node also fails seed {seed} of {scenario}, which violates {property}"
+            );
+        }
+        Ok(Self { time: summary.wall, found })
     }
-    let time = begun.elapsed();
-    let shrunk = any.map(|found| broken.shrink(&found)).transpose()?;
-    let steps = shrunk.map(|shrunk| (shrunk.before, shrunk.len(), shrunk.makes_up()));
-    // It takes its time, so what is known is told.
-    eprintln!(
-        "{}: {took:?} {first:?} {others:?} {steps:?}, {time:.1?}, then {:.1?}",
-        broken.mutant.name,
-        begun.elapsed() - time
-    );
-    Ok(Score { took, time, first, others, steps })
+
+    fn seconds(&self) -> Option<f64> {
+        self.found.as_ref().map(|_| self.time.as_secs_f64())
+    }
+
+    fn cell(&self) -> String {
+        self.seconds().map_or_else(|| format!(">{}", self.time.as_secs()), |seconds| format!("{seconds:.2}"))
+    }
 }
 
-/// The one in the middle; what was not found is later than all.
-fn median(took: &[Option<u64>]) -> Option<u64> {
-    let mut took: Vec<u64> = took.iter().map(|took| took.unwrap_or(u64::MAX)).collect();
-    took.sort_unstable();
-    Some(took[took.len() / 2]).filter(|median| *median < u64::MAX)
+/// The attempts of `deep` and `chaos` in each range, and the steps of the first shrunk walk.
+struct Score {
+    attempts: Vec<[Attempt; 2]>,
+    steps: Option<usize>,
 }
 
-/// What is left of the runs that are known, in which a broken node shows.
+fn score(guest: &Path, [long, short]: [u64; 2]) -> Result<Score, raftbox::Error> {
+    let mut attempts = Vec::new();
+    for first in RANGES {
+        let deep = Attempt::new("deep", guest, first, long)?;
+        let chaos = Attempt::new("chaos", guest, first, if deep.found.is_some() { short } else { long })?;
+        attempts.push([deep, chaos]);
+    }
+    let shrink = |(seed, _): &(u64, String)| {
+        Cluster::built_in("deep")?.guest(guest).shrink(*seed, guest.with_extension("shrunk.toml"))
+    };
+    let text = attempts.iter().find_map(|[deep, _]| deep.found.as_ref()).map(shrink).transpose()?.flatten();
+    Ok(Score { attempts, steps: text.map(|text| text.matches("{ do = ").count()) })
+}
+
+/// Prints the table, and for each range the number of nodes that each hunt has found, with the median and the longest time.
+fn print(scores: &[(&PathBuf, Score)]) {
+    println!("| node | `deep` (s) | `chaos` (s) | first violation | steps |\n|---|---|---|---|---|");
+    for (guest, Score { attempts, steps }) in scores {
+        let cells = |hunt: usize| Vec::from_iter(attempts.iter().map(|both| both[hunt].cell())).join(" / ");
+        let property = attempts.iter().flatten().find_map(|one| one.found.as_ref()).map_or("", |(_, name)| name);
+        let (name, steps) = (guest.file_stem().unwrap_or_default().display(), steps.map(|steps| steps.to_string()));
+        println!("| `{name}` | {} | {} | {property} | {} |", cells(0), cells(1), steps.unwrap_or_default());
+    }
+    for (range, first) in RANGES.into_iter().enumerate() {
+        // Two hunts that run side by side need twice the time of the quicker one.
+        let together =
+            |both: &[Attempt; 2]| both.iter().filter_map(Attempt::seconds).reduce(f64::min).map(|time| 2.0 * time);
+        let hunts: [(_, &dyn Fn(&[Attempt; 2]) -> _); 3] =
+            [("deep", &|both| both[0].seconds()), ("chaos", &|both| both[1].seconds()), ("together", &together)];
+        for (name, time) in hunts {
+            let mut times = Vec::from_iter(scores.iter().filter_map(|(_, score)| time(&score.attempts[range])));
+            times.sort_by(f64::total_cmp);
+            let [median, longest] = [times.get(scores.len() / 2), times.last()]
+                .map(|time| time.map_or("none".into(), |time| format!("{time:.2} s")));
+            println!(
+                "from seed {first}, {name}: {} of {}, median {median}, longest {longest}",
+                times.len(),
+                scores.len()
+            );
+        }
+    }
+}
+
+/// Shrinks the run that each patch names.
 fn small(mutants: &[Mutant], guests: &BTreeMap<String, Vec<u8>>) {
     let mut wrong = 0;
     for (name, steps) in each(mutants, guests, |broken: &Broken<'_>| broken.small()) {
@@ -68,57 +111,32 @@ fn small(mutants: &[Mutant], guests: &BTreeMap<String, Vec<u8>>) {
     assert_eq!(wrong, 0, "so many do not show, or are not small");
 }
 
-/// Prints which of the broken nodes with an exact schedule `chaos` finds too.
-fn in_chaos(mutants: &[Mutant], guests: &BTreeMap<String, Vec<u8>>, seeds: u64) {
-    let hunt = |broken: &Broken<'_>| broken.has_schedule().then(|| broken.find_in_chaos(0..seeds)).transpose();
-    println!("| mutant | first failing seed of `chaos` | noticed first by |\n|---|---|---|");
-    for (name, found) in each(mutants, guests, hunt) {
-        match found.unwrap_or_else(|wrong| panic!("{name}: {wrong}")) {
-            Some(Some(found)) => println!("| `{name}` | {} | {} |", found.header.plan.seed, found.first),
-            Some(None) => println!("| `{name}` | none of {seeds} | |"),
-            None => {}
-        }
-    }
-}
-
 #[allow(clippy::disallowed_methods, reason = "what is to be tried is the caller's choice; a run is not")]
-fn main() {
-    let arguments: Vec<String> = std::env::args().skip(1).collect();
-    let numbers: Vec<u64> = arguments.iter().filter_map(|argument| argument.parse().ok()).collect();
-    let (campaigns, seeds) = (numbers.first().copied().unwrap_or(5).max(1), numbers.get(1).copied().unwrap_or(1_000));
-    let named: Vec<&String> = arguments.iter().filter(|argument| argument.parse::<u64>().is_err()).collect();
-    let all = all(here()).unwrap_or_else(|wrong| panic!("a patch does not apply any more: {wrong}"));
-    let [known, chaos] = ["known", "chaos"].map(|mode| named.iter().any(|name| *name == mode));
-    let is_wanted = |name: &String| named.is_empty() || known || chaos || named.contains(&name);
+fn main() -> Result<(), Box<dyn std::error::Error>> {
+    let mut arguments: Vec<String> = std::env::args().skip(1).collect();
+    let seconds = arguments.iter().find_map(|argument| argument.parse().ok()).map_or(SECONDS, |seconds| [seconds; 2]);
+    let is_known = arguments.iter().any(|argument| argument == "known");
+    arguments.retain(|argument| argument != "known" && argument.parse::<u64>().is_err());
+    let mut modules = Vec::from_iter(arguments.iter().map(PathBuf::from).filter(|path| path.is_file()));
+    let all = all(here())?;
     let mut mutants = all.clone();
-    mutants.retain(|mutant| mutant.is_broken() && is_wanted(&mutant.name));
-    let names: Vec<&str> = mutants.iter().map(|mutant| mutant.name.as_str()).collect();
-    let guests = build(here(), &all, Some(&names)).unwrap_or_else(|wrong| panic!("{wrong}"));
-    if known {
-        return small(&mutants, &guests);
+    mutants.retain(|mutant| mutant.is_broken() && (arguments.is_empty() || arguments.contains(&mutant.name)));
+    if mutants.len() + modules.len() < arguments.len() {
+        return Err("an argument is neither a broken node nor a file".into());
     }
-    if chaos {
-        return in_chaos(&mutants, &guests, numbers.first().copied().unwrap_or(100));
+    let guests = build(here(), &all, Some(&Vec::from_iter(mutants.iter().map(|mutant| mutant.name.as_str()))))?;
+    if is_known {
+        small(&mutants, &guests);
+        return Ok(());
     }
-    let scores = each(&mutants, &guests, |broken| score(broken, campaigns, seeds));
-    println!("| mutant | what is wrong | seen in | scenario | breaks | noticed first by | seeds | time | steps left |");
-    println!("|---|---|---|---|---|---|---|---|---|");
-    for mutant in &mutants {
-        let Mutant { name, about, seen, scenario, property, .. } = mutant;
-        match &scores[name] {
-            Ok(Score { took, time, first, others, steps }) => {
-                let list = |names: &BTreeSet<String>| names.iter().cloned().collect::<Vec<_>>().join(", ");
-                let median = median(took).map_or("not found".to_owned(), |median| median.to_string());
-                let steps = steps.map_or("-".to_owned(), |(before, after, makes_up)| {
-                    format!("{after} of {before}{}", if makes_up { ", clients ask on" } else { "" })
-                });
-                let by = if first.is_empty() { format!("({})", list(others)) } else { list(first) };
-                let time = *time / u32::try_from(campaigns).unwrap_or(1);
-                println!(
-                    "| `{name}` | {about} | {seen} | {scenario} | {property} | {by} | {median} | {time:.1?} | {steps} |"
-                );
-            }
-            Err(wrong) => println!("| `{name}` | {about} | {seen} | {scenario} | {property} | failed: {wrong} | | | |"),
-        }
+    let folder = here().join("target/scoreboard");
+    std::fs::create_dir_all(&folder)?;
+    for Mutant { name, .. } in &mutants {
+        let module = folder.join(name).with_extension("wasm");
+        std::fs::write(&module, &guests[name])?;
+        modules.push(module);
     }
+    let scores = on_all_cores(modules.iter(), |module| score(module, seconds).map(|score| (module, score)));
+    print(&scores.into_iter().collect::<Result<Vec<_>, _>>()?);
+    Ok(())
 }

@@ -97,29 +97,6 @@ impl<'a> Broken<'a> {
         Ok(None)
     }
 
-    /// Whether its patch names an exact schedule, and no scenario with random faults.
-    #[must_use]
-    pub fn has_schedule(&self) -> bool {
-        !self.scenario.step.is_empty()
-    }
-
-    /// Returns the first of these seeds in which `raftbox hunt chaos` finds a violation of any property.
-    ///
-    /// # Errors
-    /// If the built-in node fails that seed too, or the engine failed.
-    pub fn find_in_chaos(&self, seeds: Range<u64>) -> Result<Option<Found>, String> {
-        let chaos = scenario("chaos")?;
-        for seed in seeds {
-            let plan = Plan { scenario: chaos.clone(), seed, interventions: Vec::new() };
-            let header = Header::new(plan, self.sha256.clone());
-            let broken = judge(Rc::clone(&self.engine), &header).map_err(|abort| abort.to_string())?.broken;
-            if let Some(first) = broken.into_iter().find(is_violation) {
-                return Found { header, first: first.property }.controlled().map(Some);
-            }
-        }
-        Ok(None)
-    }
-
     /// The run of the seed that is known to show it; the built-in node breaks nothing there.
     ///
     /// # Errors
