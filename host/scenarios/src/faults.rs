@@ -358,6 +358,10 @@ impl Faults {
         if self.walk && has_programs {
             return no("walk", "only Raft guests take large steps; use the profile `chaos`".into());
         }
+        // Together they could damage a majority.
+        if let Some((kind, _)) = self.clone().every().into_iter().next().filter(|_| self.walk) {
+            return no(kind, format!("a walk draws its own faults; remove `{kind}`, or use the profile `chaos`"));
+        }
         match Self::OF_PROGRAMS.iter().find(|kind| !has_programs && self.has(kind)) {
             Some(kind @ (&"kill" | &"terminate")) => return no(kind, "only programs get signals; use crash".into()),
             Some(kind) => return no(kind, format!("only programs have the fault {kind}")),
