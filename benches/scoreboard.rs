@@ -40,12 +40,13 @@ impl Attempt {
         Ok(Self { time: summary.wall, found })
     }
 
-    fn seconds(&self) -> Option<f64> {
-        self.found.as_ref().map(|_| self.time.as_secs_f64())
+    fn time_to_find(&self) -> Option<Duration> {
+        self.found.as_ref().map(|_| self.time)
     }
 
     fn cell(&self) -> String {
-        self.seconds().map_or_else(|| format!(">{}", self.time.as_secs()), |seconds| format!("{seconds:.2}"))
+        self.time_to_find()
+            .map_or_else(|| format!(">{}", self.time.as_secs()), |time| format!("{:.2}", time.as_secs_f64()))
     }
 }
 
@@ -79,16 +80,16 @@ fn print(scores: &[(&PathBuf, Score)]) {
         println!("| `{name}` | {} | {} | {property} | {} |", cells(0), cells(1), steps.unwrap_or_default());
     }
     for (range, first) in RANGES.into_iter().enumerate() {
-        // Two hunts that run side by side need twice the time of the quicker one.
-        let together =
-            |both: &[Attempt; 2]| both.iter().filter_map(Attempt::seconds).reduce(f64::min).map(|time| 2.0 * time);
-        let hunts: [(_, &dyn Fn(&[Attempt; 2]) -> _); 3] =
-            [("deep", &|both| both[0].seconds()), ("chaos", &|both| both[1].seconds()), ("together", &together)];
-        for (name, time) in hunts {
-            let mut times = Vec::from_iter(scores.iter().filter_map(|(_, score)| time(&score.attempts[range])));
-            times.sort_by(f64::total_cmp);
+        for (name, hunts) in [("deep", 0..1), ("chaos", 1..2), ("together", 0..2)] {
+            // Two hunts that run side by side need twice the time of the quicker one.
+            let time = |both: &[Attempt]| {
+                Some(both.iter().filter_map(Attempt::time_to_find).min()? * u32::try_from(both.len()).ok()?)
+            };
+            let mut times =
+                Vec::from_iter(scores.iter().filter_map(|(_, score)| time(&score.attempts[range][hunts.clone()])));
+            times.sort();
             let [median, longest] = [times.get(scores.len() / 2), times.last()]
-                .map(|time| time.map_or("none".into(), |time| format!("{time:.2} s")));
+                .map(|time| time.map_or("none".into(), |time| format!("{:.2} s", time.as_secs_f64())));
             println!(
                 "from seed {first}, {name}: {} of {}, median {median}, longest {longest}",
                 times.len(),

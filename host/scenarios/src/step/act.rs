@@ -354,15 +354,7 @@ impl Act {
                 groups.iter().flatten().try_for_each(name)?;
                 twice(groups.iter().flatten()).map_or(Ok(()), |name| Err(format!("{name} is in two groups")))
             }
-            Self::SplitVote(candidates) => {
-                candidates.iter().try_for_each(target)?;
-                let names: Vec<String> = candidates.iter().map(ToString::to_string).collect();
-                match twice(names.iter()) {
-                    Some(name) => Err(format!("{name} is named twice")),
-                    None if names.len() < 2 => Err("a split vote needs at least two nodes".into()),
-                    None => Ok(()),
-                }
-            }
+            Self::SplitVote(nodes) => nodes.iter().try_for_each(target).and_then(|()| check_candidates(nodes)),
             Self::Expect(fact) => fact.check(nodes, clients),
             Self::Large(large) => {
                 let mut last = 1;
@@ -380,6 +372,15 @@ impl Act {
                 ask.check(scenario.clients.keys)
             }
         }
+    }
+}
+
+fn check_candidates(candidates: &[Target]) -> Result<(), String> {
+    let names: Vec<String> = candidates.iter().map(ToString::to_string).collect();
+    match twice(names.iter()) {
+        Some(name) => Err(format!("{name} is named twice")),
+        None if names.len() < 2 => Err("a split vote needs at least two nodes".into()),
+        None => Ok(()),
     }
 }
 

@@ -39,6 +39,9 @@ const CLUSTER: &str = r#"
     admin = [{ request = "POST /compact", every = "1s" }]
 "#;
 
+/// The same for the keys that only guests take.
+const GUESTS: &str = "faults.walk = true";
+
 fn read(text: &str) -> Scenario {
     Scenario::read("a", text, None).unwrap_or_else(|mistake| panic!("{mistake}"))
 }
@@ -61,7 +64,8 @@ fn the_cluster_has_each_newer_key() {
     for (tables, keys) in newer {
         assert!(!keys.is_empty(), "{tables:?}");
         for key in keys {
-            let is_there = tables.iter().any(|table| crate::mistake::find(CLUSTER, &format!("{table}{key}")).is_some());
+            let has = |text| tables.iter().any(|table| crate::mistake::find(text, &format!("{table}{key}")).is_some());
+            let is_there = has(CLUSTER) || has(GUESTS);
             assert!(is_there, "add {key} to CLUSTER, and to `later_keys` in convert.rs");
         }
     }
@@ -69,7 +73,7 @@ fn the_cluster_has_each_newer_key() {
 
 #[test]
 fn a_scenario_is_the_same_after_a_run_file() {
-    let mut all = vec![read(CLUSTER), read(CLUSTER.split("[client]").next().unwrap())];
+    let mut all = vec![read(CLUSTER), read(GUESTS), read(CLUSTER.split("[client]").next().unwrap())];
     for (name, text) in LIBRARY {
         let names = variants(name, text).into_iter().map(|variant| variant.whole).chain([(*name).to_owned()]);
         all.extend(names.map(|name| Scenario::built_in(&name, None).unwrap()));

@@ -167,14 +167,14 @@ mod tests {
             let mut disk = Unsynced::default();
             disk.observe(&write(1024));
             disk.observe(&write(2048));
-            chosen(&disk, survive)
+            kept(&disk, Kept::Named(survive))
         };
         let first = Survivor { operation: 0, sector: 0, count: 2 };
         assert_eq!(chosen(Survive::None), []);
         assert_eq!(chosen(Survive::All), [first, Survivor { operation: 1, sector: 0, count: 4 }]);
         assert_eq!(chosen(Survive::Torn), [first, Survivor { operation: 1, sector: 0, count: 2 }]);
         assert_eq!(chosen(Survive::Last), [Survivor { operation: 1, sector: 0, count: 4 }]);
-        assert_eq!(super::chosen(&Unsynced::default(), Survive::Torn), []);
+        assert_eq!(kept(&Unsynced::default(), Kept::Named(Survive::Torn)), []);
     }
 
     #[test]

@@ -25,7 +25,7 @@ use super::node_steps::Done;
 use super::queue::{Due, Item};
 use super::script::Number;
 use raftbox_abi::client::Reply;
-use raftbox_abi::note::{Body, Role};
+use raftbox_abi::note::Role;
 use raftbox_event::{Cause, ClientId, Effect, Endpoint, Event, MessageName, Micros, NodeId, place_of};
 use raftbox_observe::Observed;
 use raftbox_observe::members::{Members, NodeSet};
@@ -124,7 +124,7 @@ impl LargeSteps {
         let is_used = has_own || plan.interventions.iter().any(|step| matches!(step.act, Act::Large(_)));
         let (count, voters) =
             (if is_used { mixed.nodes } else { 0 }, NodeSet::first(mixed.voters.unwrap_or(mixed.nodes)));
-        let starts_held = has_own && mixed.step.first().is_none_or(|step| step.follows_at_once());
+        let starts_held = has_own && mixed.step.first().is_none_or(Step::follows_at_once);
         Self {
             is_used,
             is_holding: starts_held,
@@ -212,9 +212,7 @@ impl Scheduler {
             {
                 large.is_accepted = Some(matches!(Reply::decode(body), Some(Reply::Ok(_))));
             }
-            Event::Effect(Effect::Note { node, .. })
-                if matches!(observed.note.map(|note| &note.body), Some(Body::Commit { .. })) =>
-            {
+            Event::Effect(Effect::Note { node, .. }) if observed.is_commit() => {
                 large.followers_commit |= large.node(node).role != Some(Role::Leader);
             }
             _ => {}

@@ -60,9 +60,9 @@ impl Scheduler {
     fn schedule_message(&mut self, at: Micros, message: MessageName, bytes: &[u8]) {
         self.ending.observe_send(at, message.to, bytes.len());
         if self.large.is_holding {
-            self.large.hold(message, bytes.len())
+            self.large.hold(message, bytes.len());
         } else {
-            self.transmit(at, message, bytes.len())
+            self.transmit(at, message, bytes.len());
         }
     }
 
