@@ -20,3 +20,4 @@ mod scope;
 mod searches;
 mod serve;
 mod starts;
+mod walks;

@@ -6,7 +6,7 @@ use raftbox::event::trace::{Keep, Trace};
 use raftbox::event::units::{Size, Span};
 use raftbox::event::{Cause, Decision, Event};
 use raftbox::scenario::plan::Header;
-use raftbox::scenario::{LIBRARY, PROFILES, Scenario, step::Step};
+use raftbox::scenario::{LIBRARY, Scenario, step::Step};
 use raftbox::sim::simulation::Record;
 use raftbox::tools::run_file::RunFile;
 use raftbox_guest_bytes::BYTES;
@@ -54,8 +54,9 @@ fn in_page(browser: &Browser, header: &Header, guest: Option<&[u8]>) -> Result<V
 fn headers() -> Vec<(String, Header)> {
     let mut headers = Vec::new();
     let tells = |name: &str| Scenario::built_in(name, None).is_ok_and(|scenario| scenario.expect.is_some());
-    for (name, _) in LIBRARY.iter().filter(|(name, _)| !tells(name)) {
-        for (profile, _) in PROFILES.iter().filter(|(profile, _)| *profile != "scripted") {
+    headers.extend((1..=4).map(|seed| (format!("deep, seed {seed}"), header("deep", seed, |_| ()))));
+    for (name, _) in LIBRARY.iter().filter(|(name, _)| !tells(name) && *name != "deep") {
+        for profile in ["calm", "lossy", "chaos"] {
             for seed in 1..=4 {
                 let header = header(name, seed, |scenario| {
                     *scenario = Scenario::built_in(name, Some(profile)).unwrap();

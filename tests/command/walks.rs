@@ -1,0 +1,69 @@
+//! `hunt deep` finds a bug of a user's node, and the short file that it prints is a scenario like any other.
+
+use crate::folder::Folder;
+use raftbox_test_support::in_checkout;
+use std::fs;
+
+/// Returns a folder with the node of `raftbox new`, after one change of a file.
+fn new_node(file: &str, old: &str, new: &str) -> Folder {
+    let (folder, file) = (Folder::new(), format!("my-raft/src/{file}"));
+    assert_eq!(folder.command("new @my-raft").1, 0);
+    assert!(folder.read(&file).contains(old));
+    folder.write(&file, folder.read(&file).replace(old, new));
+    folder
+}
+
+#[test]
+fn the_counterexample_of_the_readme_is_found_and_repeats() {
+    let folder = new_node("raft.rs", " && self.term_at(index) == self.term", "");
+    let hunt = "hunt deep --seeds 0..200 --guest @my-raft";
+    let (text, code) = folder.command(&format!("{hunt} --out @short.run"));
+    assert_eq!(code, 1, "{text}");
+    let readme = fs::read_to_string(in_checkout("README.md")).unwrap();
+    let block = readme.split("```").find(|block| block.contains(", shrunk from ")).unwrap();
+    let mut rest = text.as_str();
+    for part in block.lines().skip(1).flat_map(|line| line.split("...")).map(str::trim_end) {
+        rest = rest.split_once(part).unwrap_or_else(|| panic!("{part:?} is not in {rest}")).1;
+    }
+
+    let shrunk = folder.command(&format!("{hunt} --format json")).0;
+    let shrunk = shrunk.lines().find(|line| line.contains("\"shrunk\"")).unwrap();
+    let shrunk: serde_json::Value = serde_json::from_str(shrunk).unwrap();
+    assert_eq!(shrunk["rows"].as_array().unwrap().len(), 6);
+    assert!(text.contains(shrunk["toml"].as_str().unwrap()));
+    folder.write("short.toml", shrunk["toml"].as_str().unwrap());
+    let run = folder.command("run @short.toml --guest @my-raft --format json").0;
+    let run: serde_json::Value = serde_json::from_str(&run).unwrap();
+    let (replay, digest) = (folder.command("replay @short.run --guest @my-raft").0, run["digest"].as_str().unwrap());
+    assert!(replay.contains(digest) && replay.contains("leader-completeness"), "{digest}: {replay}");
+    // The control: the same steps do no harm to a correct node.
+    let (text, code) = folder.command("run @short.toml --share");
+    assert_eq!(code, 0, "{text}");
+    let link = text.lines().find_map(|line| line.strip_prefix("link ")).unwrap().trim();
+    assert_eq!(folder.command(&format!("run --link {link}")).1, 0);
+
+    for shard in [1, 2] {
+        folder.command(&format!("{hunt} --quiet --shard {shard}/2 --ledger @{shard}.jsonl"));
+    }
+    let merged = folder.json("merge @1.jsonl @2.jsonl");
+    assert_eq!((&merged["seeds"], &merged["failed"]), (&200.into(), &2.into()), "{merged}");
+}
+
+#[test]
+fn a_switch_that_the_node_refuses_is_left_out_and_reported() {
+    let time = "let time = |name, default|";
+    let refusal = "if boot.setting(\"lease\") == Some(\"true\") { imports.halt(1, \"no leases\"); }";
+    let folder = new_node("lib.rs", time, &format!("{refusal} {time}"));
+    let (text, code) = folder.command("hunt deep --seeds 0..20 --guest @my-raft --twice");
+    assert!(code == 0 && text.contains("lease = true") && text.contains("no leases"), "{text}");
+}
+
+#[test]
+fn a_walk_says_that_it_needs_notes_and_takes_no_other_random_faults() {
+    let folder = new_node("lib.rs", "Role, note};", "Role};\nfn note<I>(_: &mut I, _: Body) {}");
+    let (text, code) = folder.command("hunt deep --seeds 0..8 --guest @my-raft");
+    assert!(code == 3 && text.contains("a walk needs the notes"), "{text}");
+    folder.write("both.toml", "profile = 'deep'\nfaults.rot = { every = '1s' }");
+    let (text, code) = folder.command("hunt @both.toml");
+    assert!(code == 2 && text.contains("a walk draws its own faults"), "{text}");
+}
