@@ -106,6 +106,7 @@ const USES: &str = "\
 Your Raft:
   raftbox new my-raft                           create a crate with a Raft node, and its test
   raftbox hunt chaos --guest my-raft            check Raft's properties under random faults
+  raftbox hunt deep --guest my-raft             search for bugs that need an exact schedule
 Your servers, in Go or Rust:
   raftbox new my-etcd --servers etcd            create an example of a cluster file
   raftbox cluster cluster.toml --seeds 0..200   check exits, leaders and linearizability
@@ -260,7 +261,7 @@ struct What {
     /// Number of nodes, 1 to 9 [default: from the scenario]
     #[arg(long, value_name = "N", value_parser = whole, allow_negative_numbers = true, help_heading = "Run options")]
     nodes: Option<u32>,
-    /// Profile with the defaults for all values that the scenario does not set: calm, lossy or chaos
+    /// Profile with the defaults for all values that the scenario does not set, such as calm, lossy or chaos
     #[arg(long, value_name = "NAME", help_heading = "Run options")]
     profile: Option<String>,
     /// Virtual time in which faults happen and clients send requests: 500ms, 20s, 5m

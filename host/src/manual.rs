@@ -23,6 +23,7 @@ macro_rules! pages {
             "[conformance.md]: crate::manual::conformance\n",
             "[course.md]: crate::manual::course\n",
             "[debugging.md]: crate::manual::debugging\n",
+            "[deep.md]: crate::manual::deep\n",
             "[faults.md]: crate::manual::faults\n",
             "[faults.md#faults-that-raft-does-not-survive]: crate::manual::faults#faults-that-raft-does-not-survive\n",
             "[faults.md#the-scenario-chaos]: crate::manual::faults#the-scenario-chaos\n",
@@ -73,6 +74,7 @@ pages! {
     conformance "docs/conformance.md"
     course "docs/course.md"
     debugging "docs/debugging.md"
+    deep "docs/deep.md"
     faults "docs/faults.md"
     go "docs/go.md"
     guests "docs/guests.md"

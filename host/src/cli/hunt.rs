@@ -16,6 +16,7 @@ use std::path::PathBuf;
 const EXAMPLES: &str = "\
 Examples:
   raftbox hunt                                         run 100 seeds of chaos on all cores
+  raftbox hunt deep --guest my-raft --seeds 0..2000    take random large steps, and print the shortest failure
   raftbox hunt chaos --seeds 0..100000 --budget 10m    run as many of them as possible in ten minutes
   raftbox hunt chaos --seeds 0..5000 --ledger a.jsonl  run failed seeds first, and skip seeds that passed
   raftbox hunt chaos --seeds 0..5000 --shard 2/4       run every fourth seed, on the second of four machines
