@@ -26,6 +26,7 @@ mod first;
 mod index;
 #[cfg(test)]
 mod initial_tests;
+mod lengths;
 mod machine;
 mod order;
 mod part;

@@ -12,7 +12,8 @@
 //! * An operation without an answer is not placed right before one that overwrites its effect: the order without it is
 //!   as good.
 //! * Of equal operations, the one that returns first is placed first.
-//! * A key that only grows has a beginning of its longest value until an operation reads that value.
+//! * A key that only grows has a beginning of its longest value until an operation reads that value. An append without
+//!   an answer must also leave room for the next append that has answered with a length.
 //!
 //! Three more rules apply if all operations are of one key. Without them, fifty clients that append at once have a
 //! state for each set and order of their appends:
@@ -28,6 +29,7 @@
 
 use super::demand::Demand;
 use super::entries::{END, Entries, HEAD, call, is_call, operation};
+use super::lengths::Lengths;
 use super::machine::{Op, Step, ValueId, Values, apply};
 use super::order::{Frame, Now, Order};
 use super::places::{Done, Places, Situation};
@@ -98,6 +100,7 @@ struct Search<'a> {
     one: bool,
     /// The values that can still be read, if the rules for lost writes apply.
     demand: Option<Demand>,
+    lengths: Lengths,
     entries: Entries,
     done: Done,
     places: Places,
@@ -164,6 +167,9 @@ impl Search<'_> {
             return None;
         }
         let value = if lost { LOST } else { self.states.value(self.now.state, op.key) };
+        if op.open && !self.lengths.has_room(op, value, self.ops, &self.done, self.values) {
+            return None;
+        }
         let new = match op.step {
             Step::Write(new) => new,
             step => apply(self.values, value, step)?,
@@ -198,6 +204,7 @@ impl Search<'_> {
         let op = &self.ops[number];
         self.done.flip(number);
         self.entries.put_back(number, op);
+        self.lengths.put_back(op);
         if let Some(demand) = &mut self.demand {
             demand.add(op, self.values);
         }
@@ -453,6 +460,7 @@ pub(super) fn search(
     let needs_place = |op: &&Op| !(op.open || demand.is_some() && op.is_blind());
     let left = ops.iter().filter(needs_place).count();
     let mut search = Search {
+        lengths: if demand.is_some() { Lengths::new(ops) } else { Lengths::default() },
         ops,
         values,
         states: States::new(keys, start.state),

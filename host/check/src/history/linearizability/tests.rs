@@ -282,6 +282,24 @@ fn the_work_grows_with_the_number_of_writes_that_nobody_reads() {
 }
 
 #[test]
+fn lengths_show_that_unanswered_appends_had_no_effect() {
+    let append = |number: u64, length: Option<u64>| Operation {
+        process: number,
+        key: b"a".to_vec(),
+        call: Call::Append(format!("{number:04}").into_bytes()),
+        asked: 2 * number,
+        answered: length.map(|length| (2 * number + 1, Answer::Length(length))),
+    };
+    let verdict = |last| {
+        let answered = (1..=300).map(|count| append(20 + count, Some(if count == 300 { last } else { 4 * count })));
+        let operations = (0..20).map(|number| append(number, None)).chain(answered).collect();
+        check(&History { operations, empty_is_absent: false }, Options::default()).verdict
+    };
+    assert_eq!([verdict(1200), verdict(1204)], [Verdict::Linearizable, Verdict::Linearizable]);
+    assert!(matches!(verdict(1196), Verdict::Not(_)));
+}
+
+#[test]
 fn what_may_be_remembered_is_bounded() {
     let report = check(&sums(), Options { by_key: true, memory: 1 << 20 });
     assert_eq!(report.verdict, Verdict::Unknown(b"k".to_vec()));
