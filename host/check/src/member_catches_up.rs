@@ -3,11 +3,13 @@
 //! The property is violated if a member learns of no commit for two seconds of such a time, although its leader's commit index
 //! was higher all the time. A slow member that still makes progress is no violation. Neither is one that the leader sends much
 //! data, for example a snapshot over a slow link. Neither is a leader that cannot commit:
-//! that is a matter of liveness. The members are those of the last committed configuration, including learners.
+//! that is a matter of liveness. The members are those of the last committed configuration, including learners. A leader owes
+//! nothing to a member whose removal is in its log (thesis, 4.1).
 
 use super::calm::Calm;
 use super::finding::Finding;
 use super::model::Model;
+use super::quorum::Configuration;
 use super::{Breach, Missing, Status};
 use raftbox_event::{Endpoint, MessageName, Micros, NodeId, place_of};
 use raftbox_observe::Observed;
@@ -98,11 +100,13 @@ impl MemberCatchesUp {
         if !members.has(leader) || !members.is_quorum(|node| calm.is_up(node)) {
             return;
         }
+        let latest = &model.node(leader).configuration;
+        let is_member = |node| members.has(node) && (latest.has(node) || *latest == Configuration::default());
         let is_stuck = |node: &NodeId| {
             let (then, now) = (before.commits[*node as usize - 1], model.commit_of(*node));
             let gets_much = self.sent.get(*node as usize - 1).is_some_and(|bytes| *bytes > MUCH);
             let is_known = model.knows_commit_of(*node);
-            members.has(*node) && calm.is_up(*node) && is_known && then == now && now < before.committed && !gets_much
+            is_member(*node) && calm.is_up(*node) && is_known && then == now && now < before.committed && !gets_much
         };
         if let Some(node) = (1..).zip(&before.commits).map(|(node, _)| node).find(is_stuck) {
             let (committed, now) = (before.committed, model.commit_of(node));
@@ -111,7 +115,7 @@ impl MemberCatchesUp {
                     "member S{node} has commit index {now}, and leader S{leader} has {committed}: S{node} learned of no \
                      commit for 2 s without any fault"
                 );
-Breach::new(NAME, observed.moment(), what).by(node).with([leader]).entry(now).section("5.3")
+                Breach::new(NAME, observed.moment(), what).by(node).with([leader]).entry(now).section("5.3")
             });
         }
     }
