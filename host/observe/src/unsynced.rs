@@ -192,6 +192,7 @@ impl Unsynced {
                 (self.run.up, self.run.paused, self.run.has_exited) = (true, false, false);
                 self.run.boot += 1;
                 self.changes += u64::from(!survivors.is_empty());
+                self.shorten(survivors);
                 if keeps_cache { self.pending.clear() } else { self.forget() }
             }
             Cause::Crash { .. } | Cause::Decide { decision: Decision::Crash, .. } => self.run.up = false,
@@ -207,6 +208,17 @@ impl Unsynced {
             }
             Cause::Disk { fault: DiskFault::Lies { lies }, .. } => self.lies = lies,
             _ => {}
+        }
+    }
+
+    /// Applies the truncates that survive a crash. Writes that survive prove nothing, because they can have gaps.
+    fn shorten(&mut self, survivors: &[Survivor]) {
+        for survivor in survivors {
+            let operation = self.operations.get(survivor.operation as usize).filter(|operation| operation.truncates);
+            if let Some(&Operation { file, end, .. }) = operation {
+                let file = self.files.or_default(file);
+                (file.end, file.provable) = (file.end.min(end), file.provable.min(end));
+            }
         }
     }
 
@@ -518,6 +530,19 @@ mod tests {
         let boot = |node| Event::Cause(Cause::Boot { node, survivors: Vec::new() });
         [boot(1), boot(2)].iter().chain(events).for_each(|event| follow(&mut disks, |disk| disk, event));
         disks
+    }
+
+    #[test]
+    fn a_truncate_that_survives_a_crash_leaves_no_provable_bytes() {
+        let provable = |survivors| {
+            let append = Event::Effect(Effect::Write { node: 1, file: 0, offset: 100, len: 9, hash: 0 });
+            let truncate = Event::Effect(Effect::Truncate { node: 1, file: 0, len: 0 });
+            let [crash, boot] = [Cause::Crash { node: 1 }, Cause::Boot { node: 1, survivors }].map(Event::Cause);
+            after(&[write(100), sync(0), synced(0, 0), append, sync(1), synced(1, 0), truncate, crash, boot])[0]
+                .provable()
+        };
+        assert_eq!(provable(Vec::new()), [(0, 100)]);
+        assert_eq!(provable(vec![Survivor { operation: 0, sector: 0, count: 1 }]), []);
     }
 
     #[test]
