@@ -20,6 +20,12 @@ func change(nodes [3][]byte) raftpb.ConfChangeV2 {
 	return change
 }
 
+// leavesVoter reports whether a voter is left after a change. raft panics when it applies one that leaves none.
+func leavesVoter(members raftpb.ConfState, nodes [3][]byte) bool {
+	stays := func(voter uint64) bool { return !slices.Contains(slices.Concat(nodes[1], nodes[2]), byte(voter)) }
+	return len(nodes[0]) > 0 || slices.ContainsFunc(members.Voters, stays)
+}
+
 func isVoter(members raftpb.ConfState, node uint64) bool {
 	return slices.Contains(members.Voters, node) || slices.Contains(members.VotersOutgoing, node)
 }

@@ -144,6 +144,8 @@ func (n *node) request(from waiting, body []byte) {
 	case request.what == askTransfer:
 		n.raft.TransferLeader(uint64(request.to))
 		from.reply([]byte{replyOK, outcomeDone})
+	case request.what == askMembers && !leavesVoter(n.members, request.members):
+		from.reply([]byte{replyRefused, reasonMembers})
 	case request.what == askMembers:
 		n.proposed(from, n.raft.ProposeConfChange(change(request.members)))
 	default:
