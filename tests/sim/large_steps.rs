@@ -87,6 +87,21 @@ fn a_disk_is_replaced_only_when_all_others_have_the_removal_and_a_spare_starts_w
     assert_eq!([&rows[5], &rows[6]].map(|row| (row.nodes.len(), row.nodes[3].1.log.last())), [(4, 0), (5, 0)]);
 }
 
+/// These messages would make S1 a candidate, and then the leader of a term that it has led before.
+#[test]
+fn a_node_with_an_empty_disk_gets_no_message_from_before() {
+    let steps = "do = 'lead', node = 'S2'
+        do = 'ask', node = 'S2', what = 'transfer', other = 'S1'
+        do = 'ask', node = 'S1', what = 'members', gone = ['S1']
+        do = 'calm'
+        do = 'replace', node = 'S1'
+        do = 'redeliver', from = ['S2'], to = ['S1'], step = 2
+        do = 'redeliver', from = ['S1'], to = ['S2'], step = 2";
+    let rows = after(THREE, steps);
+    assert_eq!(rows[5], "the message was for S1 with its earlier disk");
+    assert!(rows[6].starts_with("follower term 0 [] |"), "{rows:?}");
+}
+
 /// The leader sends nothing for several seconds, which a checker could take for a cluster that is stuck.
 #[test]
 fn the_time_in_which_nodes_wait_is_no_time_without_faults() {

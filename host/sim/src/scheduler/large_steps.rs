@@ -372,6 +372,8 @@ impl Scheduler {
             Ok(phase) => phase,
             Err(why) => return Progress::Ended(Err(why)),
         };
+        let absent = self.large.history.absent;
+        let among = among - absent;
         if !matches!(phase, Phase::Calm(_) | Phase::Timeouts(_)) {
             self.split(among);
         }
@@ -381,7 +383,7 @@ impl Scheduler {
             node,
             among,
             limit: talk.rounds,
-            holds: talk.holds,
+            holds: talk.holds && absent.is_empty(),
             counted: 0,
             rounds: 0,
             phase,

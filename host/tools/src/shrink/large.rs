@@ -5,7 +5,7 @@ use raftbox_event::units::Span;
 use raftbox_event::{Micros, NodeId};
 use raftbox_observe::members::NodeSet;
 use raftbox_scenario::Scenario;
-use raftbox_scenario::step::{Act, Kept, Large, Step, Survive, Syncs, Talk, Target};
+use raftbox_scenario::step::{Act, Kept, Large, Request, Step, Survive, Syncs, Talk, Target};
 use raftbox_sim::engine::{Abort, Engine};
 use raftbox_sim::world::turn::Turn;
 
@@ -85,6 +85,7 @@ fn simpler(step: Large, nodes: u32) -> Vec<Large> {
         Large::Reboot(node, kept) if kept != Kept::Named(Survive::None) => {
             forms.extend([Survive::None, Survive::All].map(|survive| Large::Reboot(node, Kept::Named(survive))));
         }
+        Large::Ask(node, Request::Retry, talk) => forms.push(Large::Ask(node, Request::Write, talk)),
         Large::Calm(among) if !among.is_empty() || among == all => forms.push(Large::Calm(NodeSet::EMPTY)),
         _ => {}
     }

@@ -23,6 +23,7 @@ impl Scheduler {
 
     pub(super) fn replace(&mut self, node: NodeId) -> Done {
         self.may_wipe(node).map_err(|why| format!("an empty disk is not safe for S{node}: {why}"))?;
+        self.large.history.wipe(node);
         self.reboot(node, Kept::Named(Survive::None), true)
     }
 
@@ -37,6 +38,10 @@ impl Scheduler {
         }
         if large.sole_voters.has(node) {
             return Err("it was the only voter once, and could elect itself with a part of the log");
+        }
+        let is_its = |end| end == Endpoint::Node(node);
+        if large.outbox.iter().any(|(message, _)| is_its(message.from) || is_its(message.to)) {
+            return Err("a message from it or to it is under way");
         }
         let knows = |other| {
             let (noted, term) = (large.node(other), large.node(leader).log.term(members.index));

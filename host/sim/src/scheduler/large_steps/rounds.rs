@@ -20,8 +20,19 @@ const KEPT_BYTES_MAX: usize = 16 << 20;
 pub(super) struct Old {
     pub(super) message: OldMessage,
     name: MessageName,
+    /// Its size. Messages of one kind mostly have the same.
+    pub(super) bytes: usize,
     /// The number of its deliveries so far.
     pub(super) copies: u32,
+    /// The nodes that have got an empty disk since.
+    wiped: NodeSet,
+}
+
+impl Old {
+    /// Whether it may still arrive. A node with an empty disk is a new one, and could take old votes for its own.
+    pub(super) fn may_arrive(&self) -> bool {
+        !self.wiped.has(self.message.to)
+    }
 }
 
 /// The old messages.
@@ -35,6 +46,8 @@ pub(super) struct History {
     bytes: usize,
     /// The links of the messages in this step.
     links: Vec<(NodeId, NodeId)>,
+    /// The sender of this step's old message, if it has got an empty disk since. It gets no answer.
+    pub(super) absent: NodeSet,
 }
 
 impl History {
@@ -43,11 +56,24 @@ impl History {
             Act::Large(Large::Redeliver(message, _)) => Some(message),
             _ => None,
         });
-        Self { old: Vec::new(), named: named.collect(), keeps_all: false, bytes: 0, links: Vec::new() }
+        Self {
+            old: Vec::new(),
+            named: named.collect(),
+            keeps_all: false,
+            bytes: 0,
+            links: Vec::new(),
+            absent: NodeSet::EMPTY,
+        }
     }
 
     pub(super) fn begin_step(&mut self) {
         self.links.clear();
+        self.absent = NodeSet::EMPTY;
+    }
+
+    /// Records that a node gets an empty disk.
+    pub(super) fn wipe(&mut self, node: NodeId) {
+        self.old.iter_mut().for_each(|old| old.wiped = old.wiped | NodeSet::only(node));
     }
 
     /// Takes a message of a step, and returns whether the network must keep it.
@@ -63,7 +89,7 @@ impl History {
         let keeps = has_room || self.named.contains(&message);
         if keeps {
             self.bytes += bytes;
-            self.old.push(Old { message, name, copies: arrives.into() });
+            self.old.push(Old { message, name, bytes, copies: arrives.into(), wiped: self.absent });
         }
         keeps
     }
@@ -132,8 +158,12 @@ impl Scheduler {
         let OldMessage { from, to, step, nth } = message;
         let old = self.large.history.old.iter_mut().rfind(|old| old.message == message);
         let old = old.ok_or_else(|| format!("step {step} had no message {nth} from S{from} to S{to}"))?;
-        let (message, copy) = (old.name, old.copies);
+        if !old.may_arrive() {
+            return Err(format!("the message was for S{to} with its earlier disk"));
+        }
+        let (message, copy, absent) = (old.name, old.copies, old.wiped & NodeSet::only(from));
         old.copies += 1;
+        self.large.history.absent = absent;
         self.apply(Cause::Deliver { message, copy, keep: true, alterations: Vec::new() });
         Ok(())
     }

@@ -58,6 +58,8 @@ pub(super) struct Walk {
     /// The kinds of this seed, each as often as its weight.
     kinds: Vec<Kind>,
     has_leases: bool,
+    /// Whether old messages can arrive in each episode.
+    keeps_all: bool,
     replaces: bool,
     crashes: bool,
     /// The node whose disk has rotted.
@@ -68,8 +70,10 @@ pub(super) struct Walk {
     elected: NodeSet,
     /// The nodes that the last step has restarted, added or removed.
     changed: NodeSet,
-    /// Whether the next step is `calm`.
-    wants_calm: bool,
+    /// The node that the last step has elected, asked or restarted.
+    actor: NodeSet,
+    /// The steps that come next, the first one last.
+    planned: Vec<Large>,
     episode: Episode,
     drawn: u64,
     /// The number of steps of each kind that had an effect.
@@ -88,6 +92,8 @@ struct Episode {
     /// Whether messages can stay under way after such a step.
     holds: bool,
     victim: NodeSet,
+    /// Whether the victim is in most majorities. Then they have only this node in common, so all depends on its memory.
+    is_pivot: bool,
     /// The number of old messages at its start.
     old: usize,
 }
@@ -105,13 +111,15 @@ impl Walk {
         Self {
             kinds: kinds.flat_map(|(kind, _, weight)| std::iter::repeat_n(kind, weight)).collect(),
             has_leases: mixed.node.get("lease") == Some(&Setting::Switch(true)),
+            keeps_all: Dice::new(plan.seed, u64::MAX - 1).chance(1, 2),
             replaces: is_on("replace"),
             crashes: is_on("crash"),
             damaged: NodeSet::EMPTY,
             side: NodeSet::EMPTY,
             elected: NodeSet::EMPTY,
             changed: NodeSet::EMPTY,
-            wants_calm: false,
+            actor: NodeSet::EMPTY,
+            planned: Vec::new(),
             episode: Episode::default(),
             drawn: 0,
             counts: vec![("lead", 0), ("write", 0)],
@@ -139,24 +147,29 @@ impl Walk {
         // An episode without elections keeps its leader.
         own.extend(dice.chance(3, 4).then_some(Kind::Lead));
         own.push(Kind::Write);
-        let kinds = own.into_iter().flat_map(|kind| std::iter::repeat_n(kind, dice.pick(&[1, 2]))).collect();
         let victim = dice.node(started).filter(|_| dice.chance(1, 2)).map_or(NodeSet::EMPTY, NodeSet::only);
+        let is_pivot = !victim.is_empty() && dice.chance(1, 3);
+        own.extend((is_pivot && self.crashes).then_some(Kind::Reboot));
+        let kinds = own.into_iter().flat_map(|kind| std::iter::repeat_n(kind, dice.pick(&[1, 2]))).collect();
         let (whole, brief) = (dice.pick(&[0, 0, 2, 5]), dice.pick(&[1, 1, 4]));
         let holds = dice.chance(3, 8);
-        self.episode = Episode { left: 6 + dice.below(40), kinds, whole, brief, holds, victim, old };
+        self.episode = Episode { left: 6 + dice.below(40), kinds, whole, brief, holds, victim, is_pivot, old };
     }
 }
 
 impl Scheduler {
     /// Draws the next step of the walk, if there is one.
     pub(super) fn draw_step(&mut self) -> Option<Act> {
+        if let Some(step) = self.large.walk.as_mut()?.planned.pop() {
+            return Some(Act::Large(step));
+        }
         let mut walk = self.large.walk.take()?;
         let dice = &mut Dice::new(self.seed, walk.drawn);
         walk.drawn += 1;
         let act = loop {
             if walk.episode.left == 0 {
                 walk.begin_episode(dice, self.large.started(), self.large.history.old.len());
-                self.large.history.keeps_all = walk.episode.kinds.contains(&Kind::Redeliver);
+                self.large.history.keeps_all = walk.keeps_all || walk.episode.kinds.contains(&Kind::Redeliver);
             }
             walk.episode.left -= 1;
             if let Some(act) = (Chooser { scheduler: self, walk: &mut walk, dice }).step() {
@@ -169,6 +182,10 @@ impl Scheduler {
             }
             Act::Large(Large::Ask(_, Request::Members([voters, learners, gone]), _)) => voters | learners | gone,
             _ => NodeSet::EMPTY,
+        };
+        walk.actor = match act {
+            Act::Large(Large::Lead(Target::Node(node), _) | Large::Ask(Target::Node(node), ..)) => NodeSet::only(node),
+            _ => walk.changed,
         };
         self.large.walk = Some(walk);
         Some(act)

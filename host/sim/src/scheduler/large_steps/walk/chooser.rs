@@ -8,6 +8,9 @@ use raftbox_event::{NodeId, place_of};
 use raftbox_observe::members::{Members, NodeSet};
 use raftbox_scenario::step::{Act, Damage, Kept, Large, Request, Survive, Syncs, Talk, Target};
 
+/// The most old messages that a node gets in a row.
+const FLOOD_MAX: usize = 16;
+
 /// The inputs of one choice.
 pub(super) struct Chooser<'a> {
     pub(super) scheduler: &'a Scheduler,
@@ -19,7 +22,6 @@ impl<'a> Chooser<'a> {
     /// Draws a step. Returns `None` if the drawn kind has nothing to act on.
     pub(super) fn step(&mut self) -> Option<Act> {
         match self.walk.episode.left {
-            _ if std::mem::take(&mut self.walk.wants_calm) => Some(Act::Large(Large::Calm(NodeSet::EMPTY))),
             0 => self.ending(),
             _ => self.repair().or_else(|| self.sequel()).or_else(|| self.of_episode()),
         }
@@ -48,6 +50,9 @@ impl<'a> Chooser<'a> {
         let (large, whole) = (self.large(), self.large().started() - self.walk.damaged);
         let rest = |down| large.started() - NodeSet::only(down);
         let spares = large.started().filter(|down| large.members.iter().all(|its| its.is_quorum(rest(down) & whole)));
+        // Raft promises no leader if the newest log is that of a learner which a candidate counts as a voter.
+        let can_win = |down| rest(down).iter().any(|node| self.scheduler.obstacle(node, rest(down) & whole).is_none());
+        let spares = spares.filter(|down| large.outbox.is_empty() && can_win(down));
         let down = self.dice.node(spares).filter(|_| self.walk.crashes && self.dice.chance(1, 2));
         Some(Act::Large(Large::Calm(down.map_or(NodeSet::EMPTY, rest))))
     }
@@ -90,10 +95,19 @@ impl<'a> Chooser<'a> {
             return Some(Act::Large(Large::Talk(None, self.talk(node))));
         }
         // An old message does most harm right after a change.
-        if !changed.is_empty() && large.history.keeps_all && self.dice.chance(1, 2) {
+        let redelivers = self.walk.episode.kinds.contains(&Kind::Redeliver);
+        if !changed.is_empty() && redelivers && self.dice.chance(1, 2) {
             // The harm need not show in any note, so the checkers of progress get their turn before later steps undo it.
-            self.walk.wants_calm = self.dice.chance(3, 8);
+            self.walk.planned.extend(self.dice.chance(3, 8).then_some(Large::Calm(NodeSet::EMPTY)));
             return self.redelivery(changed);
+        }
+        if large.history.keeps_all && self.dice.chance(1, if redelivers { 6 } else { 12 }) {
+            let node = self.dice.favouring(large.up(), self.walk.actor)?;
+            return self.flood(node);
+        }
+        // A voter that has just restarted may have forgotten a promise.
+        if !changed.is_empty() && self.walk.episode.is_pivot && self.dice.chance(1, 2) {
+            return self.election();
         }
         // A node with a new disk is often added again.
         let leader = large.newest_leader().filter(|_| self.walk.episode.kinds.contains(&Kind::Members))?;
@@ -119,7 +133,13 @@ impl<'a> Chooser<'a> {
             Kind::Lead => return self.election(),
             Kind::Timer => {
                 let node = self.dice.favouring(up, leaders | victim)?;
-                return Some(Act::Large(Large::Talk(Some(Target::Node(node)), self.talk(node))));
+                let mut talk = self.talk(node);
+                // A leader keeps a few followers, until the timers of the others have run out.
+                if leaders.has(node) && self.dice.chance(1, 2) {
+                    talk = Talk { among: talk.among, ..Talk::default() };
+                    self.walk.planned = vec![Large::Talk(Some(Target::Node(node)), talk); self.dice.pick(&[3, 6, 9])];
+                }
+                return Some(Act::Large(Large::Talk(Some(Target::Node(node)), talk)));
             }
             Kind::Redeliver => return self.redelivery(victim),
             Kind::Reboot => {
@@ -150,7 +170,7 @@ impl<'a> Chooser<'a> {
             Kind::Read if self.walk.has_leases && self.dice.chance(1, 2) => {
                 (self.dice.node(leaders)?, Request::LeaseRead)
             }
-            Kind::Read => (self.dice.favouring(up, leaders)?, Request::Read),
+            Kind::Read => (self.dice.favouring(up, leaders | victim)?, Request::Read),
             Kind::Snapshot => {
                 let has_entries = large.those(|node| node.commit >= node.log.first());
                 (self.dice.favouring(up & has_entries, leaders | victim)?, Request::Snapshot)
@@ -192,20 +212,23 @@ impl<'a> Chooser<'a> {
     /// Does the same for a node with these members.
     fn talk_under(&mut self, members: Members, node: NodeId) -> Talk {
         let (all, own) = (NodeSet::first(self.scheduler.count()), NodeSet::only(node));
+        let majority = |mut among: NodeSet, dice: &mut Dice| {
+            while let Some(next) = dice.node(members.voting() - among).filter(|_| !members.is_quorum(among)) {
+                among = among | NodeSet::only(next);
+            }
+            among
+        };
         let among = match self.dice.below(8) {
+            _ if self.walk.episode.is_pivot && self.dice.chance(3, 4) => {
+                majority(own | self.walk.episode.victim, self.dice)
+            }
             _ if !self.walk.changed.is_empty() && self.dice.chance(3, 8) => all - self.walk.changed,
             _ if self.dice.chance(self.walk.episode.whole, 8) => all,
             0 | 1 if !self.walk.episode.victim.is_empty() => all - self.walk.episode.victim,
             2 if self.walk.side.has(node) => self.walk.side,
             3 => own,
-            5.. => {
-                // A smallest majority leaves the most nodes behind.
-                let mut among = own;
-                while let Some(next) = self.dice.node(members.voting() - among).filter(|_| !members.is_quorum(among)) {
-                    among = among | NodeSet::only(next);
-                }
-                among
-            }
+            // A smallest majority leaves the most nodes behind.
+            5.. => majority(own, self.dice),
             _ => all.filter(|_| self.dice.chance(1, 2)),
         };
         self.walk.side = among | own;
@@ -236,6 +259,20 @@ impl<'a> Chooser<'a> {
         Some(Act::Large(Large::Ask(Target::Node(leader), Request::Members(changed), talk)))
     }
 
+    /// Plans that a node gets many old messages, and that its answers are lost: the last ones, or a few of each kind.
+    fn flood(&mut self, node: NodeId) -> Option<Act> {
+        let its = self.large().history.old.iter().rev().filter(|old| old.message.to == node && old.may_arrive());
+        let mut chosen = Vec::from_iter(its.take(if self.dice.chance(1, 2) { FLOOD_MAX } else { 8 * FLOOD_MAX }));
+        while chosen.len() > FLOOD_MAX {
+            let [one, other] = [(); 2].map(|()| self.dice.below(chosen.len()));
+            let count = |place: usize| chosen.iter().filter(|old| old.bytes == chosen[place].bytes).count();
+            chosen.remove(if count(one) > count(other) { one } else { other });
+        }
+        let talk = Talk { among: self.walk.side | NodeSet::only(node), rounds: Some(0), holds: false };
+        self.walk.planned = Vec::from_iter(chosen.iter().map(|old| Large::Redeliver(old.message, talk)));
+        self.walk.planned.pop().map(Act::Large)
+    }
+
     /// Draws an old message: mostly one of this episode, and from or to a victim.
     fn redelivery(&mut self, victims: NodeSet) -> Option<Act> {
         let (all, up) = (&self.large().history.old, self.large().up());
@@ -248,7 +285,7 @@ impl<'a> Chooser<'a> {
             (victims.has(message.from) || victims.has(message.to), is_for_leader, wants_lost && *copies == 0)
         };
         let some = (0..old.len().min(8)).map(|_| old[self.dice.below(old.len())]);
-        let message = some.filter(|old| up.has(old.message.to)).max_by_key(rank)?.message;
+        let message = some.filter(|old| up.has(old.message.to) && old.may_arrive()).max_by_key(rank)?.message;
         Some(Act::Large(Large::Redeliver(message, self.talk(message.to))))
     }
 }
