@@ -16,12 +16,19 @@ fn compile(compiler: &mut Command) {
     assert_eq!(code, 0, "{compiler:?}: {said}");
 }
 
-/// Runs a guest in some cases that every correct node passes.
+/// Runs a guest in some cases that every correct node passes, and in one that both libraries fail.
 fn passes(guest: &Path, arena: &str) {
     let guest = guest.to_str().unwrap();
     let all = ["--only", "calm", "--only", "chaos", "--only", "follower-read", "--seeds", "1..2"];
     let (text, code) = command(&[&["conformance", guest, "--arena", arena], &all[..]].concat());
     assert!(code == 0 && text.contains("calm, chaos") && !text.contains("not applicable,"), "{text}");
+    // The manual has the steps of a stale read.
+    let manual = std::fs::read_to_string(in_checkout("docs/conformance.md")).unwrap();
+    let file = tempfile::Builder::new().suffix(".toml").tempfile().unwrap();
+    std::fs::write(&file, manual.split("```").find_map(|block| block.strip_prefix("toml")).unwrap()).unwrap();
+    let (text, code) = command(&["run", file.path().to_str().unwrap(), "--guest", guest, "--arena", arena]);
+    assert!(code == 1 && text.contains("✗ read-safety"), "{text}");
+    assert_eq!(command(&["run", file.path().to_str().unwrap()]).1, 0);
 }
 
 #[test]
