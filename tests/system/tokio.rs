@@ -37,7 +37,7 @@ fn tests_have_the_same_results_as_on_linux() {
     let (plain, _) = run(Command::new(env!("CARGO")).args(["test", "--locked", "--test", "linux"]));
     let (ours, code) = raftbox(&["cargo", "test", "--locked", "--test", "linux"]);
     assert_eq!(results(&plain), results(&ours), "{plain}{ours}");
-    assert!(code == 1 && ours.contains("13 passed; 5 failed; 1 ignored"), "{ours}");
+    assert!(code == 1 && ours.contains("14 passed; 5 failed; 1 ignored"), "{ours}");
     let (ours, code) = raftbox(&["cargo", "test", "--test=linux", "--seeds=0..10", "--twice", "--", "--skip", "fails"]);
     assert_eq!(code, 0, "{ours}");
 }
