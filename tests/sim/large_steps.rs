@@ -113,6 +113,23 @@ fn the_time_in_which_nodes_wait_is_no_time_without_faults() {
 }
 
 #[test]
+fn the_examples_of_the_guide_do_what_it_says() {
+    let section = raftbox_scenario::GUIDE.split("## Large steps").nth(1).unwrap();
+    let mut examples = section.split("```toml").skip(1).map(|rest| rest.split("```").next().unwrap());
+    let mut rows = || {
+        let header = header(Scenario::read("a.toml", examples.next().unwrap(), Some("steps")).unwrap(), 1);
+        assert_eq!(judge(wasmtime(), &header).unwrap().failures, []);
+        let rows = follow(wasmtime(), &header).unwrap();
+        assert_eq!(Vec::from_iter(rows.iter().filter_map(|row| row.miss.as_deref())), [""; 0]);
+        rows
+    };
+    let figure_8 = rows();
+    let terms = |row: &Row| Vec::from_iter(row.nodes.iter().map(|(_, node)| node.log.term(1)));
+    assert_eq!([terms(&figure_8[4]), terms(&figure_8[6])], [[1, 1, 1, 0, 2], [2; 5]]);
+    assert_eq!(rows().len(), 10);
+}
+
+#[test]
 fn a_wrong_large_step_is_refused() {
     for (step, why) in [
         ("do = 'lead', node = 'S4'", "there is no S4"),

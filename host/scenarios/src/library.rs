@@ -37,7 +37,6 @@ pub const LIBRARY: &[(&str, &str)] = &[
     ("two-leaders", include_str!("../library/two-leaders.toml")),
     ("figure-7", include_str!("../library/figure-7.toml")),
     ("figure-8", include_str!("../library/figure-8.toml")),
-    ("figure-8-short", include_str!("../library/figure-8-short.toml")),
     ("denied-vote", include_str!("../library/denied-vote.toml")),
     ("election-restriction", include_str!("../library/election-restriction.toml")),
     ("election-timeout", include_str!("../library/election-timeout.toml")),
