@@ -124,8 +124,8 @@ fn the_examples_of_the_guide_do_what_it_says() {
         rows
     };
     let figure_8 = rows();
-    let terms = |row: &Row| Vec::from_iter(row.nodes.iter().map(|(_, node)| node.log.term(1)));
-    assert_eq!([terms(&figure_8[4]), terms(&figure_8[6])], [[1, 1, 1, 0, 2], [2; 5]]);
+    let terms = |row: &Row| Vec::from_iter(row.nodes.iter().map(|(_, node, _)| node.log.term(1)));
+    assert_eq!([terms(&figure_8[4]), terms(&figure_8[5])], [[1, 1, 1, 0, 2], [1, 2, 2, 2, 2]]);
     assert_eq!(rows().len(), 10);
 }
 
