@@ -144,3 +144,19 @@ fn faults_as_steps_make_the_same_run() {
         assert_eq!(found.map(|found| format!("{seed}: {found:?}")), None);
     }
 }
+
+/// The fault window of `chaos` begins after this failure.
+#[test]
+fn a_failure_before_the_random_faults_does_not_become_later() {
+    let early = "[{ at = '500ms', do = 'lie', node = 'S2' }, { at = '1s', do = 'crash', node = 'S2' }, { at = '1100ms', do = 'restart', node = 'S2' }]";
+    let text = format!(
+        "profile = 'chaos'\nfor = '30s'\ndisk.survive = '0'\nfaults = {{ from = '10s', until = '25s', lie = {{ every = '1s', lasts = '2s' }} }}\nstep = {early}"
+    );
+    let (header, property) =
+        violating(|seed| header("calm", seed, |own| *own = Scenario::read("a.toml", &text, None).unwrap()));
+    let time =
+        |header: &Header| run(wasmtime(), header, Keep::Nothing).unwrap().0.checkers.first_violation().unwrap().1.at;
+    let shrunk = of(&header, &shrink(wasmtime(), None, &header, Some(&property), &mut |_, _| ()).unwrap());
+    assert!(time(&header) < 2_000_000 && time(&shrunk) <= time(&header), "{} and {}", time(&header), time(&shrunk));
+    assert!(shrunk.plan.scenario.duration < Span(2_000_000), "{}", shrunk.plan.scenario.duration);
+}

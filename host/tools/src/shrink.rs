@@ -15,8 +15,8 @@
 //!
 //! Several threads try the next changes at once. A trial of programs ends soon after the time of the violation, unless it shows one.
 //!
-//! It runs the plan again after each change, and keeps a change only if the run violates the same property. A reference
-//! guest can check a broken guest. If the reference passes the original run, it must also pass the result. Otherwise
+//! It runs the plan again after each change, and keeps a change only if the run violates the same property, and no later than the
+//! original run. A reference guest can check a broken guest. If the reference passes the original run, it must also pass the result. Otherwise
 //! the result would show another problem.
 
 mod asked;
@@ -29,6 +29,7 @@ mod trial;
 pub use text::told;
 
 use crate::trials::{Trials, on_threads};
+use raftbox_check::Breach;
 use raftbox_event::Micros;
 use raftbox_event::trace::Keep;
 use raftbox_event::units::Span;
@@ -118,6 +119,8 @@ struct Shrinker<'a, 'b, E> {
     best: Shrunk,
     /// The time of its violation.
     at: Micros,
+    /// The time of the original violation. No result has a later one.
+    latest: Micros,
     progress: Progress<'a>,
     /// Ends the search when it is true.
     ends: &'a AtomicBool,
@@ -200,8 +203,19 @@ fn search<E: Engine<Turn>>(
     let best =
         Shrunk { plan: plan.clone(), property: first.property.to_string(), what: first.to_string(), before, runs: 0 };
     let at = first.at;
-    let mut shrinker =
-        Shrinker { engine, trials, header, wanted, has_reference, best, at, progress, ends, other_seeds: 0 };
+    let mut shrinker = Shrinker {
+        engine,
+        trials,
+        header,
+        wanted,
+        has_reference,
+        best,
+        at,
+        latest: at,
+        progress,
+        ends,
+        other_seeds: 0,
+    };
     // If the violation depends on the order of simultaneous events, the faults stay random.
     shrinker.first_failing(&mut iter::once((0, explicit)))?;
     match shrinker.run() {
@@ -295,7 +309,7 @@ impl<E: Engine<Turn>> Shrinker<'_, '_, E> {
     /// Keeps the first plan that is valid and violates the property, while the reference does not. Returns its number. The engine has
     /// the guests in the order of the original plan, so a plan that needs another order is not valid.
     fn first_failing(&mut self, plans: &mut dyn Iterator<Item = (usize, Plan)>) -> Result<Option<usize>, Abort> {
-        let Self { header, trials, best, at, progress, ends, has_reference, .. } = self;
+        let Self { header, trials, best, at, latest, progress, ends, has_reference, .. } = self;
         let guests = header.plan.scenario.guests();
         let until = header.plan.scenario.has_programs().then_some(*at + PATIENCE);
         let wanted = Wanted { until, ..self.wanted.clone() };
@@ -306,7 +320,8 @@ impl<E: Engine<Turn>> Shrinker<'_, '_, E> {
             valid.map(|(number, plan)| Trial { number, plan, wanted: wanted.clone(), has_reference: *has_reference });
         let found = trials.run(all, |(Trial { number, plan, .. }, found)| {
             best.runs += 1;
-            let found = found.transpose().map(|found| {
+            let is_late = |found: &Result<Breach, Abort>| found.as_ref().is_ok_and(|violation| violation.at > *latest);
+            let found = found.transpose().filter(|found| !is_late(found)).map(|found| {
                 let violation = found?;
                 (best.plan, best.what, *at) = (plan, violation.to_string(), violation.at);
                 Ok(number)
@@ -342,6 +357,7 @@ impl<E: Engine<Turn>> Shrinker<'_, '_, E> {
         self.try_with(&[1_000, 100_000, 1_000_000], |scenario, slack| {
             let ends = Span((at + slack).next_multiple_of(1_000));
             scenario.duration = scenario.duration.min(ends);
+            scenario.faults.from = scenario.faults.from.min(ends);
             scenario.faults.until = scenario.faults.until.min(ends);
             scenario.step.retain(|step| !matches!(step.when, When::At(at) if at >= ends));
         })
