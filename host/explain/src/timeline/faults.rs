@@ -258,15 +258,15 @@ impl Faults {
                 story.tell('✗', Tone::Bad, text).about(node, Topic::Stops(Stop::Trap)).append(details);
             }
             Effect::Note { .. } => {
-                if let Some(Body::Recovered { term, vote, last, .. }) = observed.note.map(|note| &note.body) {
-                    self.recovered(node, *term, *vote, last.0, story);
+                if let Some(Body::Recovered { term, vote, snapshot, last, .. }) = observed.note.map(|note| &note.body) {
+                    self.recovered(node, *term, *vote, (snapshot.0, last.0), story);
                 }
             }
             _ => {}
         }
     }
 
-    fn recovered(&mut self, node: NodeId, term: u64, vote: NodeId, last: u64, story: &mut Story) {
+    fn recovered(&mut self, node: NodeId, term: u64, vote: NodeId, (snapshot, last): (u64, u64), story: &mut Story) {
         let Some(booting) = self.booting.remove(&node) else { return };
         let left = booting.fate.and_then(Fate::words);
         if (term, last) == (0, 0) && left.is_none() {
@@ -275,7 +275,12 @@ impl Faults {
         }
         let vote = if vote == 0 { String::new() } else { format!(", a vote for S{vote}") };
         let mut text = format!("{}{} restarts with term {term}{vote}", Endpoint::of_node(node), self.build(node));
-        text += &if last == 0 { " and an empty log".into() } else { format!(" and log 1 to {last}") };
+        text += &match snapshot {
+            0 if last == 0 => " and an empty log".into(),
+            0 => format!(" and log 1 to {last}"),
+            _ if snapshot >= last => format!(" and a snapshot up to {snapshot}"),
+            _ => format!(", a snapshot up to {snapshot} and log {} to {last}", snapshot + 1),
+        };
         if let Some(left) = left {
             text += &format!("; {left}");
         }
