@@ -1,5 +1,6 @@
 //! A violation as data. Accounts, causes and shrinking read its fields, and no code takes a fact from its text.
 
+use crate::Clue;
 use crate::mentions::Mentions;
 use raftbox_event::{Endpoint, Micros, NodeId};
 use raftbox_observe::EventRef;
@@ -27,6 +28,8 @@ pub struct Breach {
     pub entry: Option<u64>,
     /// The one term that it is about.
     pub term: Option<u64>,
+    /// The facts that the checker has read, and those that it has missed.
+    pub clues: Vec<Clue>,
     /// Its kind.
     pub kind: BreachKind,
     /// The wrong step in words. Without its numbers it also tells the causes of one property apart, and ledgers store that key. So new
@@ -89,6 +92,7 @@ impl Breach {
             others: Vec::new(),
             entry: None,
             term: None,
+            clues: Vec::new(),
             kind: BreachKind::Rule,
             sentence,
             section: None,
@@ -125,6 +129,11 @@ impl Breach {
 
     pub(crate) fn term(self, term: impl Into<Option<u64>>) -> Self {
         Self { term: term.into(), ..self }
+    }
+
+    pub(crate) fn clues(mut self, clues: &[Clue]) -> Self {
+        self.clues.extend_from_slice(clues);
+        self
     }
 
     /// Sets the kind.

@@ -8,6 +8,7 @@ use super::finding::Finding;
 use super::model::{Clash, Model, Seen, Transition};
 use super::tree::Id;
 use super::{Missing, Status};
+use crate::Clue;
 
 pub(super) const NAME: &str = "commit-is-durable";
 pub(super) const CLAIM: &str = "A committed entry is on the disks of a majority";
@@ -48,7 +49,12 @@ impl CommitIsDurable {
                 seen.node,
                 if mine == theirs { " with different content" } else { "" }
             );
-            seen.breach(NAME, what).with([by]).entry(index).section("5.4")
+            seen.breach(NAME, what)
+                .with([by])
+                .entry(index)
+                .clues(&[Clue::Entry(seen.node, index), Clue::Entry(by, index), Clue::Commit(by, index)])
+                .clues(&model.other_members(seen.node, by))
+                .section("5.4")
         });
     }
 
@@ -69,7 +75,11 @@ impl CommitIsDurable {
             let (name, those) = (model.tree.name(id), voters.those(copies));
             let copies = model.tree.wording.choose("durable copies", "copies");
             let what = format!("S{committer} committed {name} with {copies} on {those}, not a quorum of {voters}");
-            seen.breach(NAME, what).with(voters.voters()).entry(index).section("5.3")
+            seen.breach(NAME, what)
+                .with(voters.voters())
+                .entry(index)
+                .clues(&[Clue::Copies(index, model.tree.entry(id).term), Clue::Commit(committer, index)])
+                .section("5.3")
         };
         if self.told {
             self.finding.violated(breach);

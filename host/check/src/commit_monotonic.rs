@@ -4,6 +4,7 @@
 use super::finding::Finding;
 use super::model::{Model, Removed, Seen, Transition};
 use super::{Missing, Status};
+use crate::Clue;
 
 pub(super) const NAME: &str = "commit-monotonic";
 pub(super) const CLAIM: &str = "A running node never takes back a commit";
@@ -24,7 +25,7 @@ impl CommitMonotonic {
                 if index < before {
                     self.finding.violated(|| {
                         let what = format!("S{node} lowered its commit index from {before} to {index} within a boot");
-                        seen.breach(NAME, what).section("figure 2")
+                        seen.breach(NAME, what).clues(&[Clue::Commit(node, before)]).section("figure 2")
                     });
                 }
             }
@@ -38,7 +39,10 @@ impl CommitMonotonic {
                             "S{node} removed the entries from index {from} on, but its commit index \
                              was {commit}"
                         );
-                        seen.breach(NAME, what).entry(from).section("figure 2")
+                        seen.breach(NAME, what)
+                            .entry(from)
+                            .clues(&[Clue::Entry(node, from), Clue::Commit(node, from)])
+                            .section("figure 2")
                     });
                 }
             }

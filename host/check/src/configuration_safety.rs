@@ -9,6 +9,7 @@ use super::finding::Finding;
 use super::model::{Model, Seen, Transition};
 use super::quorum::Configuration;
 use super::{Missing, Status};
+use crate::Clue;
 
 pub(super) const NAME: &str = "configuration-safety";
 pub(super) const CLAIM: &str = "Majorities before and after a membership change overlap";
@@ -52,6 +53,7 @@ impl ConfigurationSafety {
                         .with(configuration.voters())
                         .with(other.voters())
                         .entry(index)
+                        .clues(&[Clue::Members(seen.node)])
                         .section("thesis, 4.1")
                 });
             }

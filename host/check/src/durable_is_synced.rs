@@ -14,6 +14,7 @@ use super::finding::Finding;
 use super::model::{Model, Seen, Transition};
 use super::tree::{Id, ROOT};
 use super::{Missing, Status};
+use crate::Clue;
 use raftbox_event::{Cause, Effect, Event, NodeId};
 use std::collections::VecDeque;
 
@@ -172,7 +173,10 @@ impl DurableIsSynced {
             let (claimed, covered) = (model.tree.name(claimed), model.tree.log_name(covered));
             let what =
                 format!("S{} noted {claimed} as durable, but its last successful sync covered {covered}", seen.node);
-            seen.breach(NAME, what).entry(node.durable).section("figure 2")
+            seen.breach(NAME, what)
+                .entry(node.durable)
+                .clues(&[Clue::Sync(seen.node), Clue::Entry(seen.node, node.durable)])
+                .section("figure 2")
         };
         if self.disks { self.finding.violated(breach) } else { self.finding.doubted(breach) }
     }
@@ -194,7 +198,10 @@ impl DurableIsSynced {
                 "S{} noted term {term} and its vote as durable, but no sync has succeeded since it set them",
                 seen.node
             );
-            seen.breach(NAME, what).term(term).section("figure 2")
+            seen.breach(NAME, what)
+                .term(term)
+                .clues(&[Clue::Sync(seen.node), Clue::Vote(seen.node)])
+                .section("figure 2")
         };
         if self.disks { self.finding.violated(breach) } else { self.finding.doubted(breach) }
     }

@@ -6,6 +6,7 @@
 use super::finding::Finding;
 use super::model::{HardState, Model, Seen, Transition};
 use super::{Missing, Status};
+use crate::Clue;
 
 pub(super) const NAME: &str = "durable-state-monotonic";
 pub(super) const CLAIM: &str = "Saved terms, votes and entries survive a restart";
@@ -32,7 +33,11 @@ impl DurableStateMonotonic {
                 let candidates = [now.vote, before.vote].into_iter().filter(|vote| *vote != 0);
                 let (now, before) = (describe(now), describe(before));
                 let what = format!("S{node} {verb} {now}, but {before} was durable");
-                seen.breach(NAME, what).with(candidates).term(change.now.term).section("figure 2")
+                seen.breach(NAME, what)
+                    .with(candidates)
+                    .term(change.now.term)
+                    .clues(&[Clue::Vote(node)])
+                    .section("figure 2")
             });
         }
         if let Some(lost) = lost {
@@ -40,7 +45,10 @@ impl DurableStateMonotonic {
                 let log = model.tree.log_name(model.node(node).end());
                 let name = model.tree.name(lost);
                 let what = format!("S{node} recovered {log}, without {name}, which was durable");
-                seen.breach(NAME, what).entry(model.tree.index(lost)).section("figure 2")
+                seen.breach(NAME, what)
+                    .entry(model.tree.index(lost))
+                    .clues(&[Clue::Entry(node, model.tree.index(lost))])
+                    .section("figure 2")
             });
         }
     }

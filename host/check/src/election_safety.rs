@@ -5,6 +5,7 @@
 use super::finding::Finding;
 use super::model::{Model, Seen, Transition};
 use super::{Breach, Missing, Status};
+use crate::Clue;
 use raftbox_event::NodeId;
 use raftbox_event::sorted::Map;
 use raftbox_observe::EventRef;
@@ -25,7 +26,12 @@ impl Winners {
         };
         (first != node).then(|| {
             let what = format!("S{first} and S{node} both led term {term}{source}");
-            Breach::new(NAME, now, what).by(node).with([first]).term(term).section("Election Safety, 5.2")
+            Breach::new(NAME, now, what)
+                .by(node)
+                .with([first])
+                .term(term)
+                .clues(&[Clue::Election(first, term), Clue::Election(node, term)])
+                .section("Election Safety, 5.2")
         })
     }
 }
@@ -38,11 +44,12 @@ pub(super) struct ElectionSafety {
 }
 
 impl ElectionSafety {
-    pub(super) fn observe(&mut self, seen: &Seen, _model: &Model) {
+    pub(super) fn observe(&mut self, seen: &Seen, model: &Model) {
         if let Transition::Elected { term, .. } = seen.transition
             && let Some(breach) = self.winners.elect(seen.moment(), seen.node, term, "")
         {
-            self.finding.violated(|| breach);
+            let first = breach.others.first().map_or(seen.node, |first| first.program());
+            self.finding.violated(|| breach.clues(&model.other_members(seen.node, first)));
         }
     }
 

@@ -16,6 +16,7 @@
 use super::finding::Finding;
 use super::model::{Model, Seen, Transition};
 use super::{Breach, Missing, Status};
+use crate::Clue;
 use hashbrown::HashTable;
 use raftbox_abi::client::{Attempt, Operation, Outcome, Reply, Request};
 use raftbox_event::sorted::Map;
@@ -149,7 +150,9 @@ impl ExactlyOnce {
                     let what = format!(
                         "{command} was executed twice: it returned {first} at index {before}, and {again} at index {index}"
                     );
-Breach::new(NAME, seen.moment(), what).with_machine(Endpoint::Client(command.client)).entry(before).section("thesis, 6.3")
+                    let breach = Breach::new(NAME, seen.moment(), what).with_machine(Endpoint::Client(command.client));
+                    let clues = [Clue::Applied(seen.node, before), Clue::State(seen.node, index)];
+                    breach.entry(before).clues(&clues).section("thesis, 6.3")
                 });
             }
         }
@@ -233,6 +236,7 @@ Breach::new(NAME, seen.moment(), what).with_machine(Endpoint::Client(command.cli
                     Breach::new(NAME, observed.moment(), what)
                         .with_machine(Endpoint::Client(client))
                         .with([by, node])
+                        .clues(&[Clue::State(by, u64::MAX), Clue::State(node, u64::MAX)])
                         .section("thesis, 6.3")
                 });
                 return true;

@@ -6,6 +6,7 @@
 use super::finding::Finding;
 use super::model::{Model, Seen, Transition};
 use super::{Missing, Status};
+use crate::Clue;
 use raftbox_event::NodeId;
 
 pub(super) const NAME: &str = "leader-append-only";
@@ -49,6 +50,7 @@ impl LeaderAppendOnly {
             seen.breach(NAME, what)
                 .entry((removed.from == removed.last).then_some(removed.from))
                 .term(term)
+                .clues(&[Clue::Election(id, term), Clue::Entry(id, removed.from)])
                 .section("Leader Append-Only, 5.3")
         };
         if matches!(seen.transition, Transition::Appended { .. }) {

@@ -10,6 +10,7 @@
 use super::finding::Finding;
 use super::model::{Leadership, Model, Node, Seen, Transition};
 use super::{Missing, Status};
+use crate::Clue;
 
 pub(super) const NAME: &str = "leader-completeness";
 pub(super) const CLAIM: &str = "A new leader has every committed entry";
@@ -43,6 +44,7 @@ impl LeaderCompleteness {
         }
         self.finding.violated(|| {
             let (lacking, by) = model.committed[first_lacking(model, node, required)];
+            let (index, of) = model.tree.end(lacking);
             let (name, log) = (model.tree.name(lacking), model.tree.log_name(node.end()));
             let what = format!(
                 "S{} was elected leader of term {term} with {log}, without {name}, which S{by} had \
@@ -51,7 +53,9 @@ impl LeaderCompleteness {
             );
             seen.breach(NAME, what)
                 .with([by])
-                .entry(model.tree.index(lacking))
+                .entry(index)
+                .clues(&[Clue::Copies(index, of), Clue::Commit(by, index), Clue::Election(seen.node, term)])
+                .clues(&model.other_members(seen.node, by))
                 .term(term)
                 .section("Leader Completeness, 5.4")
         });
@@ -75,7 +79,17 @@ impl LeaderCompleteness {
                      term {led} with {log}, without {name}",
                     seen.node
                 );
-                seen.breach(NAME, what).with([*node]).entry(index).term(term).section("Leader Completeness, 5.4")
+                seen.breach(NAME, what)
+                    .with([*node])
+                    .entry(index)
+                    .term(term)
+                    .clues(&[
+                        Clue::Copies(index, model.tree.entry(id).term),
+                        Clue::Commit(seen.node, index),
+                        Clue::Election(*node, *led),
+                    ])
+                    .clues(&model.other_members(seen.node, *node))
+                    .section("Leader Completeness, 5.4")
             });
         }
     }

@@ -3,6 +3,7 @@
 use super::finding::Finding;
 use super::model::{Model, Seen, Transition};
 use super::{Missing, Status};
+use crate::Clue;
 
 pub(super) const NAME: &str = "leader-has-votes";
 pub(super) const CLAIM: &str = "A leader has the votes of a majority";
@@ -45,7 +46,11 @@ impl LeaderHasVotes {
             let those = voters.those(votes);
             let votes = model.tree.wording.choose("durable votes", "votes");
             let what = format!("S{leader} led term {term} with {votes} from {those}, not a quorum of {voters}");
-            seen.breach(NAME, what).with(voters.voters()).term(term).section("5.2")
+            seen.breach(NAME, what)
+                .with(voters.voters())
+                .term(term)
+                .clues(&[Clue::Election(leader, term), Clue::MissingVotes(leader, term)])
+                .section("5.2")
         };
         if self.told {
             self.finding.violated(breach);

@@ -7,6 +7,7 @@
 use super::Status;
 use super::finding::{Finding, missing_commit};
 use super::model::{Model, Seen, Transition};
+use crate::Clue;
 use raftbox_abi::note::ReadMode;
 
 pub(super) const NAME: &str = "lease-safety";
@@ -47,7 +48,11 @@ impl LeaseSafety {
                         "S{node} was elected in term {term}, but S{holder}, leader of term {held}, has a lease for \
                          another {left} us by its own clock"
                     );
-                    seen.breach(NAME, what).with([*holder]).term(term).section("thesis, 6.4.1")
+                    seen.breach(NAME, what)
+                        .with([*holder])
+                        .term(term)
+                        .clues(&[Clue::Lease(*holder), Clue::Election(node, term)])
+                        .section("thesis, 6.4.1")
                 });
             }
         }
@@ -63,7 +68,7 @@ impl LeaseSafety {
                     "S{node} answered a read by a lease that expired {} us ago by its own clock",
                     local - until
                 );
-                seen.breach(NAME, what).section("thesis, 6.4.1")
+                seen.breach(NAME, what).clues(&[Clue::Lease(node)]).section("thesis, 6.4.1")
             }),
             None => {
                 let breach = || {

@@ -14,6 +14,7 @@
 
 use super::model::Model;
 use super::{Breach, BreachKind, Missing, Status};
+use crate::Clue;
 use raftbox_abi::client::{Attempt, Outcome, Reply};
 use raftbox_abi::note::{Body, Role};
 use raftbox_event::units::seconds;
@@ -144,14 +145,18 @@ impl Liveness {
                 let what = format!(
                     "{core} were healed, but in the end S{leader}, leader of term {term}, still has the configuration {joint}"
                 );
-                standstill(what).with([leader]).with(joint.voters()).term(term)
+                standstill(what).with([leader]).with(joint.voters()).term(term).clues(&[
+                    Clue::Members(leader),
+                    Clue::Election(leader, term),
+                    Clue::Progress(leader, 0),
+                ])
             }
             Unsettled::Behind(node) => {
-                let (commit, owed) = (model.commit_of(node), self.owed);
+                let (commit, owed, leader) = (model.commit_of(node), self.owed, self.led.map_or(0, |(node, _)| node));
                 let what = format!(
                     "{core} were healed, but in the end S{node} has commit index {commit} instead of at least {owed}"
                 );
-                standstill(what).entry(commit)
+                standstill(what).entry(commit).clues(&[Clue::Progress(node, leader), Clue::Progress(leader, node)])
             }
         })
     }

@@ -7,6 +7,7 @@ use super::finding::Finding;
 use super::model::{Model, Seen, Transition};
 use super::tree::Id;
 use super::{Missing, Status};
+use crate::Clue;
 
 pub(super) const NAME: &str = "log-matching";
 pub(super) const CLAIM: &str = "Logs that share an entry are equal up to it";
@@ -35,10 +36,13 @@ impl LogMatching {
                 _ => None,
             };
             self.finding.violated(|| {
-                let name = model.tree.name(clash);
+                let (name, (index, term)) = (model.tree.name(clash), model.tree.end(clash));
                 let why = describe(model, mine, clash);
                 let what = format!("S{} {how} {name} with {why}", seen.node);
-                seen.breach(NAME, what).entry(model.tree.index(clash)).section("Log Matching, 5.3")
+                seen.breach(NAME, what)
+                    .entry(index)
+                    .clues(&[Clue::Origin(index, term), Clue::Entry(seen.node, index.saturating_sub(1))])
+                    .section("Log Matching, 5.3")
             });
         }
     }

@@ -11,6 +11,7 @@ use super::finding::Finding;
 use super::model::Model;
 use super::quorum::Configuration;
 use super::{Breach, Missing, Status};
+use crate::Clue;
 use raftbox_event::{Endpoint, MessageName, Micros, NodeId, place_of};
 use raftbox_observe::Observed;
 
@@ -115,7 +116,7 @@ impl MemberCatchesUp {
                     "member S{node} has commit index {now}, and leader S{leader} has {committed}: S{node} learned of no \
                      commit for 2 s without any fault"
                 );
-                Breach::new(NAME, observed.moment(), what).by(node).with([leader]).entry(now).section("5.3")
+                Breach::new(NAME, observed.moment(), what).by(node).with([leader]).entry(now).clues(&[Clue::Progress(node, leader), Clue::Progress(leader, node)]).section("5.3")
             });
         }
     }

@@ -19,7 +19,7 @@ mod members;
 
 use super::quorum::Configuration;
 use super::tree::{Id, ROOT, Tree};
-use super::{Breach, Missing};
+use super::{Breach, Clue, Missing};
 use leases::Leases;
 use raftbox_abi::client::Attempt;
 use raftbox_abi::note::{Body, OWN_KINDS, ReadMode, Role};
@@ -349,6 +349,17 @@ impl Model {
             None => Some(ROOT),
             Some(place) => self.committed.get(usize::try_from(place).ok()?).map(|(id, _)| *id),
         }
+    }
+
+    /// The node that first noted an index as committed.
+    pub(super) fn committer(&self, index: u64) -> Option<NodeId> {
+        self.committed.get(usize::try_from(index.checked_sub(1)?).ok()?).map(|(_, node)| *node)
+    }
+
+    /// The configurations of two nodes as clues, if they differ.
+    pub(super) fn other_members(&self, one: NodeId, other: NodeId) -> Vec<Clue> {
+        let is_same = self.node(one).configuration == self.node(other).configuration;
+        if is_same { Vec::new() } else { vec![Clue::Members(one), Clue::Members(other)] }
     }
 
     /// The commit index of a node; 0 if the node does not exist.

@@ -6,6 +6,7 @@
 use super::finding::Finding;
 use super::model::{Model, Seen, Transition};
 use super::{Missing, Status};
+use crate::Clue;
 
 pub(super) const NAME: &str = "one-durable-vote";
 pub(super) const CLAIM: &str = "A node votes for one candidate in a term";
@@ -28,7 +29,11 @@ impl OneDurableVote {
             self.finding.violated(|| {
                 let voted = model.tree.wording.choose("had durable votes", "voted");
                 let what = format!("S{node} {voted} for S{other} and for S{} in term {}", now.vote, now.term);
-                seen.breach(NAME, what).with([other, now.vote]).term(now.term).section("one vote per term; 5.2")
+                seen.breach(NAME, what)
+                    .with([other, now.vote])
+                    .term(now.term)
+                    .clues(&[Clue::Vote(node)])
+                    .section("one vote per term; 5.2")
             });
         }
     }

@@ -7,6 +7,7 @@
 use super::finding::{Finding, missing_commit};
 use super::model::{Model, Seen, Transition};
 use super::{Missing, Status};
+use crate::Clue;
 use raftbox_abi::client::{Attempt, Operation, Reply, Request};
 use raftbox_abi::note::ReadMode;
 use raftbox_event::sorted::Map;
@@ -54,19 +55,28 @@ impl ReadSafety {
         if model.applies && index > applied {
             return self.finding.violated(|| {
                 let what = format!("S{node} answered a read at index {index}, but has applied only up to {applied}");
-                seen.breach(NAME, what).entry(index).section("thesis, 6.4")
+                seen.breach(NAME, what)
+                    .entry(index)
+                    .clues(&[Clue::Request(node, client), Clue::Applied(node, applied)])
+                    .section("thesis, 6.4")
             });
         }
         // The mode of the request counts, not the mode in the note.
         if asked.mode != ReadMode::Local && index < committed {
             let doubt = if mode == ReadMode::Lease { model.leases.doubt(node) } else { None };
             self.finding.violated_unless(doubt, || {
-                let mode = mode.word();
+                let (mode, by) = (mode.word(), model.committer(index + 1).unwrap_or(node));
+                let led = model.node(node).leads().map(|term| Clue::Election(node, term));
                 let what = format!(
                     "S{node} answered C{client}'s read ({mode}) at index {index}, but index {committed} was committed \
                      before the request"
                 );
-                seen.breach(NAME, what).with_machine(Endpoint::Client(client)).entry(index).section("thesis, 6.4")
+                seen.breach(NAME, what)
+                    .with_machine(Endpoint::Client(client))
+                    .entry(index)
+                    .clues(&[Clue::Request(node, client), Clue::Commit(node, index), Clue::Commit(by, index + 1)])
+                    .clues(led.as_slice())
+                    .section("thesis, 6.4")
             });
         }
     }

@@ -8,6 +8,7 @@ use super::Status;
 use super::finding::{Finding, missing_commit};
 use super::model::{Image, Model, Seen, Transition};
 use super::tree::Id;
+use crate::Clue;
 use raftbox_event::NodeId;
 use raftbox_event::sorted::Map;
 
@@ -37,7 +38,7 @@ impl SnapshotSafety {
         if index > applied {
             return self.finding.violated(|| {
                 let what = format!("S{node} has a snapshot up to {index}@{term}, but has applied only up to {applied}");
-                seen.breach(NAME, what).entry(index).section("thesis, 5.1")
+                seen.breach(NAME, what).entry(index).clues(&[Clue::Applied(node, applied)]).section("thesis, 5.1")
             });
         }
         match (image, own) {
@@ -45,7 +46,7 @@ impl SnapshotSafety {
             (_, Some(own)) => self.finding.violated(|| {
                 let own = model.tree.log_name(own);
                 let what = format!("S{node} has a snapshot up to {index}@{term} that is not of its own log, {own}");
-                seen.breach(NAME, what).entry(index).section("thesis, 5.1")
+                seen.breach(NAME, what).entry(index).clues(&[Clue::Entry(node, index)]).section("thesis, 5.1")
             }),
             // The checker `notes` reports unknown logs.
             (_, None) => {}
@@ -60,9 +61,13 @@ impl SnapshotSafety {
         }
         if first != state {
             self.finding.violated(|| {
-                let (node, name) = (seen.node, model.tree.name(log));
+                let (node, name, index) = (seen.node, model.tree.name(log), model.tree.index(log));
                 let what = format!("S{node} has a snapshot up to {name} with a different state than that of S{by}");
-                seen.breach(NAME, what).with([by]).entry(model.tree.index(log)).section("thesis, 5.1")
+                seen.breach(NAME, what)
+                    .with([by])
+                    .entry(index)
+                    .clues(&[Clue::Applied(by, index), Clue::State(by, index), Clue::State(node, index)])
+                    .section("thesis, 5.1")
             });
         }
     }

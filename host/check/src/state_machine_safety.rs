@@ -8,6 +8,7 @@
 use super::finding::Finding;
 use super::model::{Model, Seen, Transition};
 use super::{Missing, Status};
+use crate::Clue;
 use raftbox_event::NodeId;
 
 pub(super) const NAME: &str = "state-machine-safety";
@@ -54,11 +55,14 @@ impl StateMachineSafety {
     }
 
     fn out_of_order(&mut self, seen: &Seen, index: u64, before: u64) {
-        let node = seen.node;
+        let (node, last) = (seen.node, before);
         self.finding.violated(|| {
             let before = if before == 0 { "nothing".to_owned() } else { format!("up to {before}") };
             let what = format!("S{node} applied the entry at index {index} after it had applied {before}");
-            seen.breach(NAME, what).entry(index).section("entries are applied once, in order; 5.3")
+            seen.breach(NAME, what)
+                .entry(index)
+                .clues(&[Clue::Applied(node, last)])
+                .section("entries are applied once, in order; 5.3")
         });
     }
 
@@ -69,7 +73,7 @@ impl StateMachineSafety {
             let last = node.last();
             self.finding.violated(|| {
                 let what = format!("S{id} applied the entry at index {index}, but its log ends at {last}");
-                seen.breach(NAME, what).entry(index).section("5.3")
+                seen.breach(NAME, what).entry(index).clues(&[Clue::Entry(id, index)]).section("5.3")
             });
             return false;
         };
@@ -78,7 +82,7 @@ impl StateMachineSafety {
                 let [name, own] = [applied.term, entry.term].map(|term| model.tree.wording.entry(index, term));
                 let other = if entry.term == applied.term { " with a different command" } else { "" };
                 let what = format!("S{id} applied {name}, but its log has {own} there{other}");
-                seen.breach(NAME, what).entry(index).section("5.3")
+                seen.breach(NAME, what).entry(index).clues(&[Clue::Entry(id, index)]).section("5.3")
             });
             return false;
         }
@@ -88,7 +92,10 @@ impl StateMachineSafety {
                 let entry = model.tree.wording.entry(index, entry.term);
 
                 let what = format!("S{id} applied {entry}, but its commit index was {commit}");
-                seen.breach(NAME, what).entry(index).section("only committed entries are applied; 5.3")
+                seen.breach(NAME, what)
+                    .entry(index)
+                    .clues(&[Clue::Entry(id, index), Clue::Commit(id, commit)])
+                    .section("only committed entries are applied; 5.3")
             };
             if self.commits {
                 self.finding.violated(breach);
@@ -122,9 +129,12 @@ impl StateMachineSafety {
             return;
         };
         self.finding.violated(|| {
+            let is_same = (first.term, first.command) == (applied.term, applied.command);
+            let source = |node| if is_same { Clue::State(node, index) } else { Clue::Entry(node, index) };
+            let clues = [Clue::Applied(first.node, index), source(first.node), source(seen.node)];
             let [mine, theirs] = [applied.term, first.term].map(|term| model.tree.wording.entry(index, term));
             let what = format!("S{} applied {mine}, but S{} had applied {theirs}: {how}", seen.node, first.node);
-            seen.breach(NAME, what).with([first.node]).entry(index).section(section)
+            seen.breach(NAME, what).with([first.node]).entry(index).clues(&clues).section(section)
         });
     }
 

@@ -1,0 +1,37 @@
+//! The facts that a checker has read for a violation, and those that it has missed. The account follows each of them back.
+
+use raftbox_event::{ClientId, NodeId};
+use serde::{Deserialize, Serialize};
+
+/// A piece of the state of a cluster of guests.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub enum Clue {
+    /// The entry that a node has at an index.
+    Entry(NodeId, u64),
+    /// The copies of the entry with this index and this term, and the nodes without one.
+    Copies(u64, u64),
+    /// The first append of the entry with this index and this term.
+    Origin(u64, u64),
+    /// A node's commit of an index.
+    Commit(NodeId, u64),
+    /// The step in which a node has applied an index, or has got a snapshot up to there.
+    Applied(NodeId, u64),
+    /// The source of a node's state machine at an index: a snapshot, or its own log.
+    State(NodeId, u64),
+    /// The saved term and vote of a node.
+    Vote(NodeId),
+    /// The election of a node in a term, with its votes.
+    Election(NodeId, u64),
+    /// The votes that a node lacks for its election in a term.
+    MissingVotes(NodeId, u64),
+    /// The configuration that a node uses.
+    Members(NodeId),
+    /// The lease of a node.
+    Lease(NodeId),
+    /// The last request that a node has got from a client.
+    Request(NodeId, ClientId),
+    /// The last sync that has ended on a node.
+    Sync(NodeId),
+    /// The last state of a node that makes no progress, and its last message to another node, or to any if that is 0.
+    Progress(NodeId, NodeId),
+}
