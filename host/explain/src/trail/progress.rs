@@ -1,0 +1,81 @@
+//! The last state of a node that makes no progress.
+
+use super::turns::{Act, Action};
+use super::{Follower, Part};
+use crate::timeline::seconds;
+use raftbox_abi::note::Role;
+use raftbox_event::{Endpoint, Micros, NodeId};
+use raftbox_observe::nodes::{Node, State};
+
+/// A sync that takes longer than this is worth a remark.
+const SLOW: Micros = 500_000;
+
+impl<'t> Follower<'t> {
+    pub(super) fn progress(&mut self, node: NodeId, peer: NodeId) {
+        let turns = self.turns;
+        let Some(state) = turns.nodes.get(node) else { return };
+        if matches!(state.state, State::Halted | State::Trapped) {
+            return self.first_halt(node);
+        }
+        let Some(last) = turns.all.iter().rposition(|turn| turn.node == node) else { return };
+        let is_to_peer = |action: &&Action<'_>| {
+            action.node == node && matches!(action.act, Act::Send(Endpoint::Node(to), _) if peer == 0 || to == peer)
+        };
+        let now = turns.all.last().map_or(0, |turn| turn.began.at);
+        let sync =
+            turns.syncing.range((node, 0)..=(node, u64::MAX)).next().map(|(_, sync)| turns.actions[*sync].moment.at);
+        let step = match turns.actions.iter().rfind(is_to_peer) {
+            // A message that has waited for a sync belongs to the turn that has written.
+            Some(send @ &Action { act: Act::Send(to, _), .. }) if !send.before.leads() => {
+                self.tell_in(turns.decider(send.turn, to.program()), send, Part::Compared)
+            }
+            Some(send) => self.tell(send, Part::Compared),
+            None => self.turn(last, Part::Compared),
+        };
+        step.remark(format!("in the end it is {}", last_state(state)));
+        match (sync.filter(|since| now - since > SLOW), state.role) {
+            _ if state.state != State::Up => {}
+            (Some(since), _) => step.remark(format!("it waits for a sync that began at {}", seconds(since))),
+            (_, Some(Role::Leader)) if state.commit < state.log.last() => {
+                step.remark(format!("it waits to commit entry {}", state.commit + 1));
+            }
+            _ => {}
+        }
+    }
+
+    /// Adds the first of the equal halts with which the last lives of a node have ended.
+    fn first_halt(&mut self, node: NodeId) {
+        let turns = self.turns;
+        let is_stop = |action: &&Action<'_>| action.node == node && matches!(action.act, Act::Halt(..) | Act::Trap);
+        let mut halts = turns.actions.iter().rev().filter(is_stop);
+        let Some(mut first) = halts.next() else { return };
+        let mut later = 0;
+        for earlier in halts {
+            let life_before = turns.boot(node, first.turn + 1).and_then(|boot| turns.boot(node, boot));
+            if earlier.act != first.act || life_before.is_none_or(|boot| earlier.turn < boot) {
+                break;
+            }
+            (first, later) = (earlier, later + 1);
+        }
+        // A healed majority must go on without this node, unless the violation is about the node itself.
+        let is_named = |node| self.breach.machines().any(|machine| machine == Endpoint::Node(node));
+        let up = turns.nodes.iter().filter(|(id, other)| is_named(*id) && other.state.is_up()).count();
+        let is_needed = is_named(node) && (!self.breach.clues.is_empty() || 2 * up <= turns.nodes.iter().count());
+        self.tell(first, if is_needed { Part::Takes } else { Part::Compared }).remark(match later {
+            0 => "it stays down".into(),
+            1 => "its next start ends in the same way".into(),
+            _ => format!("its {later} later starts end in the same way"),
+        });
+    }
+}
+
+fn last_state(node: &Node) -> String {
+    let Node { state, term, leader, commit, ref log, .. } = *node;
+    let role = match node.role.filter(|_| state == State::Up) {
+        None => return state.word().into(),
+        Some(role @ (Role::Follower | Role::Learner)) if leader != 0 => format!("{} of S{leader}", role.word()),
+        Some(role @ (Role::Follower | Role::Learner)) => format!("{} without a leader", role.word()),
+        Some(role) => role.word().into(),
+    };
+    format!("{role} in term {term}, with a log up to {}@{} and commit index {commit}", log.last(), log.term(log.last()))
+}

@@ -1,0 +1,260 @@
+//! The turns of guests: what began each, and what the node did in it.
+
+use crate::view::EventRef;
+use raftbox_abi::note::{Body, Role};
+use raftbox_check::{Breach, Clue};
+use raftbox_event::{Cause, ClientId, Effect, Endpoint, Event, MessageName, NodeId};
+use raftbox_observe::Observed;
+use raftbox_observe::nodes::{Node, Nodes};
+use std::collections::BTreeMap;
+use std::fmt;
+
+/// The input of a turn. A number is the place of an [`Action`].
+#[derive(Clone, Copy, Debug)]
+pub(super) enum Input<'a> {
+    Boot,
+    Alarm,
+    Message { send: usize },
+    Request(ClientId, &'a [u8]),
+    Synced(Option<usize>),
+}
+
+#[derive(Clone, Copy, Debug)]
+pub(super) struct Turn<'a> {
+    pub(super) node: NodeId,
+    pub(super) began: EventRef,
+    pub(super) input: Input<'a>,
+    pub(super) has_written: bool,
+}
+
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(super) enum Act<'a> {
+    Note(Box<Body>),
+    Send(Endpoint, &'a [u8]),
+    Sync,
+    /// It empties this file, or writes at its start.
+    Rewrite(u32),
+    Halt(u32, &'a [u8]),
+    Trap,
+}
+
+/// The state of a node by its notes.
+#[derive(Clone, Copy, Debug)]
+pub(super) struct Standing {
+    pub(super) role: Option<Role>,
+    pub(super) term: u64,
+    /// The index and the term of its last entry.
+    pub(super) last: (u64, u64),
+    pub(super) commit: u64,
+    /// The term of its entry at the index that the action names, or else at its commit index. It is 0 without an entry.
+    pub(super) term_there: u64,
+}
+
+impl Standing {
+    fn new(node: &Node, index: u64) -> Self {
+        let Node { role, term, commit, ref log, .. } = *node;
+        Self { role, term, last: (log.last(), log.term(log.last())), commit, term_there: log.term(index) }
+    }
+
+    pub(super) fn leads(&self) -> bool {
+        self.role == Some(Role::Leader)
+    }
+}
+
+impl fmt::Display for Standing {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let Self { term, last: (last, of), commit, .. } = self;
+        write!(f, "it is in term {term}, its log ends with {last}@{of}, and its commit index is {commit}")
+    }
+}
+
+/// An effect of a turn.
+#[derive(Clone, Debug)]
+pub(super) struct Action<'a> {
+    pub(super) node: NodeId,
+    /// The place of its turn.
+    pub(super) turn: usize,
+    pub(super) moment: EventRef,
+    pub(super) act: Act<'a>,
+    pub(super) before: Standing,
+}
+
+impl Action<'_> {
+    pub(super) fn note(&self) -> Option<&Body> {
+        if let Act::Note(body) = &self.act { Some(body) } else { None }
+    }
+}
+
+/// The turns of a run up to a violation.
+#[derive(Debug)]
+pub(crate) struct Turns<'a> {
+    pub(super) all: Vec<Turn<'a>>,
+    pub(super) actions: Vec<Action<'a>>,
+    pub(super) nodes: Nodes,
+    /// The syncs that have not ended.
+    pub(super) syncing: BTreeMap<(NodeId, u64), usize>,
+    /// The input that each message will be.
+    messages: BTreeMap<MessageName, Input<'a>>,
+    /// The event of the violation, and the indexes whose appends and applications its account needs.
+    end: u64,
+    indexes: Vec<u64>,
+    /// Whether the last cause has begun a turn.
+    is_open: bool,
+}
+
+impl<'a> Turns<'a> {
+    pub(crate) fn new(servers: NodeId, breach: &Breach) -> Self {
+        let index = |clue| match clue {
+            Clue::Entry(_, index) | Clue::Copies(index, _) | Clue::Origin(index, _) | Clue::Applied(_, index) => {
+                Some(index)
+            }
+            _ => None,
+        };
+        Self {
+            all: Vec::new(),
+            actions: Vec::new(),
+            nodes: Nodes::new(servers),
+            syncing: BTreeMap::new(),
+            messages: BTreeMap::new(),
+            end: breach.event,
+            indexes: super::clues(servers, breach).into_iter().filter_map(index).collect(),
+            is_open: false,
+        }
+    }
+
+    /// Takes the next event into account. `event` is that of `observed`, whose bytes stay.
+    pub(crate) fn observe(&mut self, observed: &Observed<'_>, event: &Event<'a>) {
+        if observed.index > self.end {
+            return;
+        }
+        match *event {
+            Event::Cause(Cause::Decide { .. }) => {}
+            Event::Cause(ref cause) => {
+                let turn = self.input(cause);
+                let began = observed.moment();
+                self.is_open = turn.is_some();
+                self.all.extend(turn.map(|(node, input)| Turn { node, began, input, has_written: false }));
+            }
+            Event::Effect(Effect::Moot { .. }) if self.is_open => {
+                self.is_open = false;
+                self.all.pop();
+            }
+            Event::Effect(Effect::Sent {
+                message: name @ MessageName { from: Endpoint::Client(client), .. },
+                bytes,
+                ..
+            }) => {
+                self.messages.insert(name, Input::Request(client, bytes));
+            }
+            Event::Effect(effect) if self.is_open => self.effect(observed, effect),
+            Event::Effect(_) => {}
+        }
+        self.nodes.observe(observed);
+    }
+
+    /// Returns the node and the input of the turn that a cause begins.
+    fn input(&mut self, cause: &Cause) -> Option<(NodeId, Input<'a>)> {
+        match *cause {
+            Cause::Boot { node, .. } => {
+                if self.nodes.get(node)?.state.is_up() {
+                    return None;
+                }
+                self.syncing.retain(|(of, _), _| *of != node);
+                Some((node, Input::Boot))
+            }
+            Cause::Wake { node, .. } => Some((node, Input::Alarm)),
+            Cause::Synced { node, sync, .. } => Some((node, Input::Synced(self.syncing.remove(&(node, sync))))),
+            Cause::Deliver { message: name @ MessageName { to: Endpoint::Node(node), .. }, .. } => {
+                Some((node, *self.messages.get(&name)?))
+            }
+            _ => None,
+        }
+    }
+
+    fn effect(&mut self, observed: &Observed<'_>, effect: Effect<'a>) {
+        let (place, turn) = (self.actions.len(), self.all.len() - 1);
+        let Turn { node, ref mut has_written, .. } = self.all[turn];
+        *has_written |= matches!(effect, Effect::Write { .. } | Effect::Truncate { .. });
+        let body = observed.note.map(|note| &note.body);
+        let Some(state) = self.nodes.get(node) else { return };
+        let before = Standing::new(state, body.and_then(index_of).unwrap_or(state.commit));
+        let act = match effect {
+            Effect::Sent { message, bytes, .. } => {
+                self.messages.insert(message, Input::Message { send: place });
+                Act::Send(message.to, bytes)
+            }
+            Effect::Sync { sync, .. } => {
+                self.syncing.insert((node, sync), place);
+                Act::Sync
+            }
+            Effect::Write { file, offset: 0, .. } | Effect::Truncate { file, len: 0, .. } => Act::Rewrite(file),
+            Effect::Halted { code, reason, .. } => Act::Halt(code, reason),
+            Effect::Trapped { .. } => Act::Trap,
+            Effect::Note { .. } if let Some(body) = body.filter(|body| self.needs(body, before, observed.index)) => {
+                Act::Note(Box::new(body.clone()))
+            }
+            _ => return,
+        };
+        self.actions.push(Action { node, turn, moment: observed.moment(), act, before });
+    }
+
+    /// Whether a note can be part of the account. Most appends and applications are about other entries.
+    fn needs(&self, body: &Body, before: Standing, event: u64) -> bool {
+        let follows_cut = || matches!(self.actions.last().and_then(Action::note), Some(Body::Truncate { .. }));
+        match body {
+            _ if event == self.end => true,
+            Body::Append { index, .. } => self.indexes.contains(index) || *index <= before.last.0 || follows_cut(),
+            Body::Apply { index, .. } => self.indexes.contains(index),
+            _ => true,
+        }
+    }
+
+    /// Returns the notes of a node, in order.
+    pub(super) fn notes(&self, node: NodeId) -> impl DoubleEndedIterator<Item = (&Action<'a>, &Body)> + Clone {
+        self.actions
+            .iter()
+            .filter(move |action| action.node == node)
+            .filter_map(|action| Some((action, action.note()?)))
+    }
+
+    /// Returns the action that has sent the input of a turn.
+    pub(super) fn sender(&self, turn: usize) -> Option<&Action<'a>> {
+        if let Input::Message { send } = self.all[turn].input { Some(&self.actions[send]) } else { None }
+    }
+
+    /// Whether the input of a turn is a message that its node has got before.
+    pub(super) fn is_repeated(&self, turn: usize) -> bool {
+        let Input::Message { send } = self.all[turn].input else { return false };
+        let since = &self.all[self.actions[send].turn..turn];
+        since.iter().any(|earlier| matches!(earlier.input, Input::Message { send: same } if same == send))
+    }
+
+    /// Returns the turn that has decided what a turn does after a sync: the last one that wrote before the sync began. It prefers a
+    /// turn with a message from `peer`.
+    pub(super) fn decider(&self, turn: usize, peer: NodeId) -> usize {
+        /// The most turns between a write and the start of its sync.
+        const NEAR: usize = 500;
+        let Turn { node, input: Input::Synced(Some(sync)), .. } = self.all[turn] else { return turn };
+        let asked = self.actions[sync].turn;
+        let own = (0..=asked).rev().take(NEAR).filter(|turn| self.all[*turn].node == node);
+        let mut writers = own.filter(|turn| self.all[*turn].has_written);
+        let from_peer = writers.clone().find(|turn| self.sender(*turn).is_some_and(|send| send.node == peer));
+        from_peer.or_else(|| writers.next()).unwrap_or(asked)
+    }
+
+    /// Returns the turn in which a node last started before a turn.
+    pub(super) fn boot(&self, node: NodeId, before: usize) -> Option<usize> {
+        self.all[..before].iter().rposition(|turn| turn.node == node && matches!(turn.input, Input::Boot))
+    }
+}
+
+/// Returns the index that a note names.
+fn index_of(body: &Body) -> Option<u64> {
+    match *body {
+        Body::Append { index, .. }
+        | Body::Commit { index }
+        | Body::Install { index, .. }
+        | Body::Truncate { from: index } => Some(index),
+        _ => None,
+    }
+}

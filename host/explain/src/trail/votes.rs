@@ -1,0 +1,161 @@
+//! The rules for votes, elections, leases and members.
+
+use super::turns::{Action, Standing};
+use super::{Follower, Part};
+use crate::phrases::node_names;
+use raftbox_abi::note::{Body, Role};
+use raftbox_event::NodeId;
+
+/// The most messages to a candidate that an account has.
+const MESSAGES_MAX: usize = 3;
+
+impl<'t> Follower<'t> {
+    /// Returns the last note in which a node takes a role in a term.
+    fn role(&self, node: NodeId, role: Role, term: u64) -> Option<&'t Action<'t>> {
+        let is_it = |body: &Body| matches!(*body, Body::Role { role: is, term: of, .. } if (is, of) == (role, term));
+        Some(self.turns.notes(node).rfind(|(_, body)| is_it(body))?.0)
+    }
+
+    /// Returns the first note of each node that has saved a vote for a candidate in a term, before it was elected.
+    fn votes(&self, candidate: NodeId, term: u64) -> Vec<&'t Action<'t>> {
+        let elected = self.role(candidate, Role::Leader, term).map_or(u64::MAX, |elected| elected.moment.event);
+        let vote =
+            |(node, _)| self.turns.notes(node).find(|(_, body)| **body == Body::HardState { term, vote: candidate });
+        self.turns
+            .nodes
+            .iter()
+            .filter_map(vote)
+            .map(|(vote, _)| vote)
+            .filter(|vote| vote.moment.event < elected)
+            .collect()
+    }
+
+    pub(super) fn vote(&mut self, node: NodeId) {
+        let mut all = Vec::from_iter(self.turns.notes(node).filter_map(|(action, body)| match *body {
+            Body::HardState { term, vote } | Body::Recovered { term, vote, .. } => Some((action, (term, vote))),
+            _ => None,
+        }));
+        all.dedup_by_key(|(_, state)| *state);
+        let loses =
+            |[(_, (term, vote)), (_, now)]: &[(_, (u64, NodeId)); 2]| now.0 < *term || now.0 == *term && *vote != 0;
+        let Some(&(last, (term, _))) = all.last() else { return };
+        self.tell(last, Part::Compared);
+        let Some(&[(saved, before), (action, _)]) =
+            all.array_windows().rfind(|pair| loses(pair) && pair[0].1.0 >= term)
+        else {
+            return;
+        };
+        self.tell(saved, Part::Compared);
+        let is_restart = matches!(action.note(), Some(Body::Recovered { .. }));
+        let step = if is_restart { self.lost_in_restart(action, saved) } else { self.tell(action, Part::Takes) };
+        step.remark(match before {
+            (term, 0) => format!("it loses term {term}"),
+            (term, vote) => format!("it loses its vote for S{vote} in term {term}"),
+        });
+    }
+
+    pub(super) fn election(&mut self, node: NodeId, term: u64) {
+        let Some(elected) = self.role(node, Role::Leader, term) else { return };
+        let (votes, (last, of)) = (self.votes(node, term), elected.before.last);
+        let step = self.tell(elected, Part::Compared);
+        if !votes.is_empty() {
+            step.remark(format!("{} had saved a vote for it", node_names(votes.iter().map(|vote| &vote.node))));
+        }
+        // The election restriction (paper, 5.4.1).
+        for vote in votes {
+            let (own, own_term) = vote.before.last;
+            if (own_term, own) > (of, last) {
+                let remark = format!("its log ends with {own}@{own_term}, and that of S{node} with {last}@{of}");
+                self.tell(vote, Part::Contradicts).remark(remark);
+            }
+        }
+    }
+
+    /// The count of votes is inside the candidate. So this adds the messages that it got from the nodes without a vote.
+    pub(super) fn missing_votes(&mut self, node: NodeId, term: u64) {
+        let Some(elected) = self.role(node, Role::Leader, term) else { return };
+        let Some(began) = self.role(node, Role::Candidate, term) else { return };
+        self.tell(began, Part::Compared);
+        let (turns, votes) = (self.turns, self.votes(node, term));
+        let own = (began.turn + 1..=elected.turn).rev().filter(|turn| turns.all[*turn].node == node);
+        let has_voted = |send: &Action<'_>| votes.iter().any(|vote| vote.node == send.node);
+        let odd = own.filter_map(|turn| Some((turn, turns.sender(turn)?)));
+        for (turn, send) in odd.filter(|(turn, send)| !has_voted(send) || turns.is_repeated(*turn)).take(MESSAGES_MAX) {
+            if has_voted(send) {
+                self.turn(turn, Part::Claims);
+                continue;
+            }
+            // A message from before the campaign is no vote.
+            let step = self.turn(turn, if send.turn < began.turn { Part::Claims } else { Part::Compared });
+            step.remark(format!("S{} had saved no vote for it", send.node));
+            if turns.all[send.turn].has_written && turns.sender(send.turn).is_some_and(|request| request.node == node) {
+                self.tell(send, Part::Contradicts).remark("it writes to its disk in the same turn".into());
+            }
+        }
+    }
+
+    /// Adds the last two changes of the members that a node knows, as their leaders have made them.
+    pub(super) fn members(&mut self, node: NodeId) {
+        let turns = self.turns;
+        let mut known =
+            Vec::from_iter(turns.notes(node).filter(|(_, body)| matches!(body, Body::Config { index: 1.., .. })));
+        known.dedup_by_key(|(_, body)| *body);
+        for (age, (own, body)) in known.into_iter().rev().take(2).enumerate() {
+            let is_first = |action: &&Action<'_>| action.note() == Some(body) && action.before.leads();
+            let Some(first) = turns.actions.iter().find(is_first) else {
+                self.tell(own, Part::Source);
+                continue;
+            };
+            let earlier = turns.notes(first.node).filter(|(one, _)| one.moment < first.moment);
+            let index = |(_, body): (_, &Body)| if let Body::Config { index, .. } = *body { Some(index) } else { None };
+            let Standing { term, commit, term_there, .. } = first.before;
+            // A leader must have committed the change before, and an entry of its own term (thesis, 4.1).
+            let is_early =
+                earlier.filter_map(index).next_back().is_some_and(|before| before > commit) || term_there < term;
+            let part = match (is_early, age) {
+                (true, _) => Part::Contradicts,
+                (false, 0) => Part::Claims,
+                (false, _) => Part::Source,
+            };
+            self.tell(first, part)
+                .remark(format!("it leads term {term}, and has committed up to {commit}@{term_there}"));
+        }
+    }
+
+    pub(super) fn lease(&mut self, node: NodeId) {
+        let turns = self.turns;
+        let Some((lease, _)) = turns.notes(node).rfind(|(_, body)| matches!(body, Body::Lease { until: 1.. })) else {
+            return;
+        };
+        let Some(&Body::Role { role: Role::Leader, term, leader: _ }) = turns.actions.last().and_then(Action::note)
+        else {
+            self.tell(lease, Part::Compared);
+            return;
+        };
+        self.tell(lease, Part::Claims);
+        let Some(leader) = turns.actions.last().map(|elected| elected.node) else { return };
+        if let Some(began) = self.role(leader, Role::Candidate, term) {
+            self.tell(began, Part::Compared);
+            // The holder has handed over.
+            if let Some(send) = turns.sender(began.turn).filter(|send| send.node == node) {
+                self.tell(send, Part::Contradicts);
+            }
+        }
+        // A voter that restarts can forget whom it has confirmed.
+        for vote in self.votes(leader, term) {
+            let is_confirmation = |turn: &usize| turns.all[*turn].node == node;
+            let confirmed = (0..=lease.turn)
+                .rev()
+                .filter(is_confirmation)
+                .filter_map(|turn| turns.sender(turn))
+                .find(|send| send.node == vote.node);
+            match turns.boot(vote.node, vote.turn).filter(|boot| confirmed.is_some_and(|send| send.turn < *boot)) {
+                Some(boot) => {
+                    self.turn(boot, Part::Compared);
+                    self.tell(vote, Part::Contradicts)
+                }
+                None => self.tell(vote, Part::Source),
+            };
+        }
+    }
+}
