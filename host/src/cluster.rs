@@ -9,7 +9,7 @@
 //! | `pitfalls` | warnings about a cluster file |
 //! | `account`, `inquiry` | run a seed again, to explain its failure |
 
-pub(crate) mod account;
+mod account;
 mod built;
 pub(crate) mod crates;
 pub(crate) mod guests;

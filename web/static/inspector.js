@@ -9,14 +9,14 @@ import { shape } from "./studio-svg.js";
 /**
  * @typedef {import("./inspector-lines.js").Line} Line
  * @typedef {{ property: string, promise: string, broken: string, chain: Line[], needed: string | null, certain: string | null,
- *   place?: string, suspect?: string, lesson?: string }} Account
+ *   unknown?: string | null, place?: string, suspect?: string, lesson?: string }} Account
  * @typedef {{ events: number, at_us: number, failed: number }} Point
  * @typedef {Account & { seed: number, event: number, likelihood: { samples: number, points: Point[] } | null }} Findings
  * @typedef {{ line: Line, server: string | null, reply: string | null, messages: Line[], missed: Line[] }} Details
  * @typedef {{ path: string, before: number | null, after: number | null, loss: string | null }} File
  * @typedef {{ account(): string, operation(event: bigint): string, output(): string, restarts(node: number): string,
  *   files(event: bigint): string, perfetto(describer: { describe: typeof describe }): string, free(): void }} Inquiry
- * @typedef {{ Inquiry: new (file: Uint8Array, failure: string[], logged: string[]) => Inquiry,
+ * @typedef {{ Inquiry: new (file: Uint8Array, failure: string[], logged: string[], describer: { describe: typeof describe }) => Inquiry,
  *   scope(file: Uint8Array, misses: string): { lines: string[], untested: number, free(): void } }} Gate
  * @typedef {{ run: number, subject: number, events: number, gate(): Promise<Gate>, findings(): Promise<Uint8Array | undefined> }} State
  * @typedef {(events: number) => void} Follow
@@ -27,7 +27,7 @@ import { shape } from "./studio-svg.js";
 let known;
 
 /** @param {Gate} gate */
-const inquire = (gate) => new gate.Inquiry(shownRun(), failure(), logged());
+const inquire = (gate) => new gate.Inquiry(shownRun(), failure(), logged(), { describe });
 
 /**
  * Returns the evidence of the run. `since` tells apart the states of a run that is still being made.
@@ -85,7 +85,7 @@ async function account(element, state) {
   const lesson = all.lesson ? [make("a", { className: "act go", id: "rule-lesson", href: `#lesson=${all.lesson}`, target: "_blank" }, "Open the lesson on this rule")] : [];
   // The lab of a course has a place in the sources, and no more runs.
   const parts = all.place === undefined
-    ? [chain, facts([["Needed", needed], ["Certain", certain]])]
+    ? [chain, facts([["Unknown", all.unknown], ["Needed", needed], ["Certain", certain]])]
     : [facts([["Seen at", all.place], ["Suspect", all.suspect], ["Servers", "S1 has me = 0, S2 has me = 1, and so on."]]), ...lesson, chain];
   element.replaceChildren(make("h3", {}, all.broken), promise, ...parts);
   return (events) => void markTime(chain, events);

@@ -8,15 +8,16 @@
 mod operations;
 mod traffic;
 
+pub use crate::trail::Describe;
 pub(crate) use operations::Asked;
 pub use operations::Details;
 pub(crate) use traffic::Traffic;
 
-use crate::failure::concerns;
+use crate::failure::Line;
 use crate::timeline::{Entry, Sentence, Timeline, Topic};
+use crate::trail::{Trail, Turns};
 use crate::view::EventRef;
 use raftbox_abi::Note;
-use raftbox_abi::note::Body;
 use raftbox_check::history::recorder::Recorder;
 use raftbox_check::programs::{JudgedHistory, Programs};
 use raftbox_check::{Breach, Contradiction, LINEARIZABILITY};
@@ -76,8 +77,11 @@ pub struct Evidence {
     /// The operations, in the order of their requests.
     pub(crate) operations: Vec<Asked>,
     pub(crate) contradiction: Option<Contradiction>,
-    /// The notes of guests on the entry or the term that the failure names.
-    pub(crate) notes: Vec<(EventRef, NodeId, Body)>,
+    /// The turns of guests to which the failure leads.
+    pub(crate) trail: Trail,
+    /// The ends of programs with their codes, and the jumps of clocks with the new drift.
+    pub(crate) exits: Vec<(EventRef, NodeId, u32)>,
+    pub(crate) jumps: Vec<(EventRef, NodeId, i64, i32)>,
     /// The event of the failure, and its node.
     pub(crate) end: EventRef,
     pub(crate) last_machine: Option<NodeId>,
@@ -86,6 +90,11 @@ pub struct Evidence {
 }
 
 impl Told {
+    pub(crate) fn line(&self) -> Line {
+        let Entry { event, at, mark, ref text, .. } = self.entry;
+        Line { event, at, mark, text: text.clone() }
+    }
+
     /// Keeps a sentence if it is about a fault or the state of a server.
     fn of(Sentence { entry, node, topic, .. }: Sentence) -> Option<Self> {
         let category = match topic {
@@ -113,6 +122,7 @@ impl Evidence {
         plan: &Plan,
         events: impl Iterator<Item = (Micros, Event<'a>)>,
         breach: Option<&Breach>,
+        describe: Describe<'_>,
     ) -> Self {
         let (servers, has_programs) = (plan.scenario.nodes, plan.scenario.has_programs());
         let mut all = Self { servers, has_programs, ..Self::default() };
@@ -120,6 +130,7 @@ impl Evidence {
         let mut programs = has_programs.then(|| plan.program_checks());
         let mut recorder =
             breach.filter(|breach| !has_programs && breach.property == LINEARIZABILITY).map(|_| Recorder::default());
+        let mut turns = breach.filter(|_| !has_programs).map(|breach| Turns::new(servers, breach));
         let mut sender = None;
         for (index, (at, event)) in (0..).zip(events) {
             let note = if let Event::Effect(Effect::Note { kind, body, .. }) = event {
@@ -131,11 +142,10 @@ impl Evidence {
                 (Observed { index, at, event: &event, note: note.as_ref() }, EventRef { event: index, at });
             timeline.observe(&observed);
             all.story.extend(timeline.take_sentences().into_iter().filter_map(Told::of));
-            if let Some(breach) = breach.filter(|breach| index <= breach.event) {
+            if breach.is_some_and(|breach| index <= breach.event) {
                 (all.end, all.last_machine) = (moment, event.node());
-                let body = note.as_ref().map(|note| &note.body).filter(|body| concerns(breach, body));
-                all.notes.extend(body.zip(event.node()).map(|(body, node)| (moment, node, body.clone())));
             }
+            turns.iter_mut().for_each(|turns| turns.observe(&observed, &event));
             if let Some(programs) = &mut programs {
                 programs.observe(&observed);
                 all.restarts.extend(files.observe(&observed));
@@ -146,6 +156,10 @@ impl Evidence {
                 (&Event::Effect(Effect::Printed { node, line }), _) => {
                     all.output.push(Output { moment, node, text: String::from_utf8_lossy(line).into_owned() });
                 }
+                (&Event::Effect(Effect::Exited { node, code }), _) => all.exits.push((moment, node, code)),
+                (&Event::Cause(Cause::Clock { node, jump, ppm }), _) if jump != 0 && at > 0 => {
+                    all.jumps.push((moment, node, jump, ppm));
+                }
                 (Event::Cause(Cause::Deliver { message, .. }), _) => sender = Some(message.from.program()),
                 (Event::Effect(Effect::Received { .. }), Some(_)) => {
                     all.answerers.extend(sender.map(|node| (index, node)));
@@ -154,6 +168,9 @@ impl Evidence {
             }
         }
         all.story.sort_by_key(|told| told.entry.event);
+        if let Some((turns, breach)) = turns.zip(breach) {
+            all.trail = Trail::follow(&turns, breach, &all.story, describe);
+        }
         all.add_history(programs.as_ref().and_then(Programs::judge_history), recorder.as_ref());
         all
     }

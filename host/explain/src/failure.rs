@@ -1,31 +1,34 @@
 //! The account of a failure: the promise, the server that broke it, and the events that led there.
 //!
-//! Each line is a fact of the run. Rules choose the lines, and a line can be without influence on the failure. Only more runs show
-//! which faults it [needs](FailureAccount::needed), and [when it became certain](FailureAccount::certain).
+//! Each line is a fact of the run. For Raft guests, `trail` follows the facts that the checker has read. For programs, the rules below
+//! choose the lines. Only more runs show which faults the failure [needs](FailureAccount::needed), and [when it became certain](FailureAccount::certain).
 //!
 //! | file | chooses the lines for |
 //! |---|---|
 //! | `chain` | all failures: faults, elections and output |
 //! | `answers` | an answer that no order explains |
-//! | `programs` | a program that ends or reports a wrong state, and a cluster that stops working |
-//! | `raft` | a property of Raft |
+//! | `ends` | a server that ends |
+//! | `programs` | servers that report a wrong state, and a cluster that stops working |
 
 mod answers;
 mod chain;
+mod ends;
 mod programs;
-mod raft;
 
-pub(crate) use raft::concerns;
+pub(crate) use chain::LINES_MAX;
 
-use crate::evidence::Evidence;
+use crate::evidence::{Evidence, Output};
 use crate::timeline::seconds;
 use crate::view::EventRef;
-use chain::Chain;
+use chain::{Chain, Rank};
 use raftbox_check::programs::{ELECTION_SAFETY, LIVENESS};
 use raftbox_check::{Breach, BreachKind, LINEARIZABILITY, claim};
-use raftbox_event::{Endpoint, Micros, SERVERS_MAX, printable};
+use raftbox_event::{Endpoint, Micros, NodeId, SERVERS_MAX, printable};
 use serde::{Deserialize, Serialize};
 use std::fmt;
+
+/// The mark of the wrong step.
+pub(crate) const WRONG: char = '!';
 
 /// An event of an account.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -64,6 +67,9 @@ pub struct FailureAccount {
     pub broken: String,
     /// The events that concern it, in order.
     pub chain: Vec<Line>,
+    /// What the account cannot show, if it marks no wrong step.
+    #[doc(hidden)]
+    pub unknown: Option<String>,
     /// The faults without which a run has passed, if such runs were tried.
     pub needed: Option<String>,
     /// The events between which the failure became certain, if that was measured.
@@ -76,6 +82,10 @@ pub struct FailureAccount {
     #[doc(hidden)]
     #[serde(skip)]
     pub breach: Breach,
+    /// The server of the wrong step, or else of the violation.
+    #[doc(hidden)]
+    #[serde(skip)]
+    pub suspect: Option<NodeId>,
 }
 
 /// The hints for a student, whose failure cannot be tried with other faults. A hint that is not known is empty.
@@ -112,15 +122,21 @@ impl FailureAccount {
             {
                 (server, broken) = wrong;
             }
-            (BreachKind::Exit { .. }, Some(node @ ..=SERVERS_MAX)) => programs::add_end(&mut chain, node),
+            (BreachKind::Exit { .. }, Some(node @ ..=SERVERS_MAX)) => ends::add(&mut chain, node),
             (BreachKind::Exit { .. } | BreachKind::Standstill, _) if evidence.has_programs => {
                 programs::add_standstill(&mut chain);
             }
             (_, Some(_)) if evidence.has_programs && property != ELECTION_SAFETY => {
                 programs::add_report(&mut chain, breach.entry, &machines);
             }
-            _ => raft::add(&mut chain, breach.term, &machines),
+            _ if evidence.has_programs => programs::add_election(&mut chain, breach.term, &machines),
+            _ => add_trail(&mut chain),
         }
+        let chain = chain.finish();
+        let is_last_state = breach.kind == BreachKind::Standstill || !evidence.has_programs;
+        let shown = if is_last_state { "the last state of the servers" } else { "what came before the violation" };
+        let is_unknown = chain.iter().all(|line| line.mark != WRONG);
+        let unknown = is_unknown.then(|| format!("no fact leads to one wrong step; the lines show {shown}"));
         // A cluster recovers as a whole, unless it is one node that never led again.
         let server = server.filter(|_| property != LIVENESS || machines.len() == 1 && breach.term.is_none());
         Self {
@@ -128,11 +144,13 @@ impl FailureAccount {
             promise: claim(property).to_owned(),
             server: server.map(|node| Endpoint::of_node(node).to_string()),
             broken: printable(&broken).into_owned(),
-            chain: chain.finish(),
+            chain,
+            unknown,
             needed: None,
             certain: None,
             lab: None,
             breach: breach.clone(),
+            suspect: evidence.trail.wrong.as_ref().map(|(node, _)| *node).or(server),
         }
     }
 
@@ -146,11 +164,20 @@ impl FailureAccount {
             server: breach.culprit.map(|server| server.to_string()),
             broken: breach.sentence.clone(),
             chain,
+            unknown: None,
             needed: None,
             certain: None,
             lab: Some(lab),
             breach,
+            suspect: None,
         }
+    }
+
+    /// Returns the time of the last wrong step, or else of the violation.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn wrong_at(&self) -> Micros {
+        self.chain.iter().rfind(|line| line.mark == WRONG).map_or(self.breach.at, |line| line.at)
     }
 
     /// Returns it as one line, with the place that is most probably wrong.
@@ -180,11 +207,22 @@ impl FailureAccount {
             let untried = "not tried; --shrink finds the faults that this failure needs";
             rows.extend([row("promise", &format!("{promise} ({property})")), row("broken", broken)]);
             rows.extend(chain);
+            rows.extend(self.unknown.as_deref().map(|unknown| row("unknown", unknown)));
             rows.push(row("needed", self.needed.as_deref().unwrap_or(untried)));
             rows.extend(self.certain.as_deref().map(|certain| row("certain", certain)));
         }
         rows
     }
+}
+
+/// Adds the turns of guests, and the last line that the wrong one has logged.
+fn add_trail(chain: &mut Chain<'_>) {
+    let trail = &chain.evidence.trail;
+    trail.lines.iter().for_each(|line| chain.add(Rank::Essential, line.clone()));
+    // The lines at the event of a trap have its reason, which the violation has too.
+    let is_new = |logged: &&Output| trail.lines.iter().all(|line| line.event != logged.moment.event);
+    let logged = trail.wrong.as_ref().and_then(|(node, events)| chain.output(*node, events).rfind(is_new));
+    logged.into_iter().for_each(|line| chain.quote(Rank::High, line));
 }
 
 impl fmt::Display for FailureAccount {

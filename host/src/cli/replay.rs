@@ -6,7 +6,6 @@ use super::programs::status;
 use super::run::tell;
 use super::watch::{Watch, describer};
 use super::{Diff, Environment, Error, Format, Replay, code, files, notes, plan, wrong};
-use crate::cluster::account::account_of;
 use crate::cluster::guests::Guests;
 use crate::cluster::{self, Nodes, Servers, with_engine};
 use crate::environment::quoted;
@@ -128,11 +127,11 @@ fn explain(
 ) -> Result<Option<Explained>, Error> {
     let (header, Some(breach)) = (&file.header(), first_breach(failures)) else { return Ok(None) };
     let account = match record.trace.keep() {
-        _ if is_shown => account_of(header, file.events(), breach, []),
-        Keep::All => account_of(header, record.trace.iter(), breach, []),
-        _ => account_of(header, nodes.replay(file, Keep::All)?.trace.iter(), breach, []),
+        _ if is_shown => nodes.account_of(header, file.events(), breach, []),
+        Keep::All => nodes.account_of(header, record.trace.iter(), breach, []),
+        _ => nodes.account_of(header, nodes.replay(file, Keep::All)?.trace.iter(), breach, []),
     };
-    Ok(Some(Explained::new(header, breach, account)))
+    Ok(Some(Explained::new(header, breach, account?)))
 }
 
 /// A run that an earlier version of the machine saved, and that does not repeat.

@@ -1,6 +1,6 @@
 //! Runs a failing plan again, with all its events, for the account of the failure.
 
-use super::{Nodes, with_engine};
+use super::{Engine, Nodes, with_engine};
 use crate::environment::ENDS_SEEDS;
 use raftbox_check::{Breach, LINEARIZABILITY};
 use raftbox_event::trace::Keep;
@@ -9,26 +9,32 @@ use raftbox_explain::evidence::Evidence;
 use raftbox_explain::failure::FailureAccount;
 use raftbox_explain::view::EventRef;
 use raftbox_scenario::plan::Header;
-use raftbox_sim::engine::Abort;
+use raftbox_sim::engine::{Abort, Engine as _, Node as _};
 use raftbox_sim::simulation::{Record, Simulation};
 use std::sync::atomic::Ordering;
 
 /// The most lines of guests that an account chooses from. They are the last ones before the failure.
 const LOGGED_MAX: usize = 10_000;
 
-/// Returns the account of a failure in these events.
-pub(crate) fn account_of<'a>(
-    header: &Header,
-    events: impl Iterator<Item = (Micros, Event<'a>)>,
-    breach: &Breach,
-    logged: impl IntoIterator<Item = (EventRef, NodeId, String)>,
-) -> FailureAccount {
-    let mut evidence = Evidence::collect(&header.plan, events, Some(breach));
-    logged.into_iter().for_each(|(moment, node, text)| evidence.add_logged(moment, node, text));
-    FailureAccount::new(&evidence, breach)
-}
-
 impl Nodes {
+    /// Returns the account of a failure in these events.
+    pub(crate) fn account_of<'a>(
+        &self,
+        header: &Header,
+        events: impl Iterator<Item = (Micros, Event<'a>)>,
+        breach: &Breach,
+        logged: impl IntoIterator<Item = (EventRef, NodeId, String)>,
+    ) -> Result<FailureAccount, Abort> {
+        let mut guest = match self.engine()? {
+            Engine::Guests(engine) => Some(engine.node(0)?),
+            Engine::Programs(_) => None,
+        };
+        let mut evidence =
+            Evidence::collect(&header.plan, events, Some(breach), &mut |message| guest.as_mut()?.describe(message));
+        logged.into_iter().for_each(|(moment, node, text)| evidence.add_logged(moment, node, text));
+        Ok(FailureAccount::new(&evidence, breach))
+    }
+
     /// Runs a plan again, and returns the account of its failure. Returns `None` after an interrupt.
     pub(crate) fn account(&self, header: &Header, breach: &Breach) -> Result<Option<FailureAccount>, Abort> {
         // Later answers can show that an operation took effect.
@@ -50,6 +56,6 @@ impl Nodes {
             }
             run.record().clone()
         });
-        Ok(Some(account_of(header, record.trace.iter(), breach, logged)))
+        self.account_of(header, record.trace.iter(), breach, logged).map(Some)
     }
 }

@@ -40,7 +40,12 @@ impl Inquiry {
     /// If the file is damaged.
     #[wasm_bindgen(constructor)]
     #[allow(clippy::needless_pass_by_value, reason = "JavaScript passes lists by value")]
-    pub fn new(file: &[u8], failure: Vec<String>, logged: Vec<String>) -> Result<Inquiry, JsError> {
+    pub fn new(
+        file: &[u8],
+        failure: Vec<String>,
+        logged: Vec<String>,
+        describer: &Describer,
+    ) -> Result<Inquiry, JsError> {
         let file = RunFile::read(file)?;
         let plan = file.header().plan;
         let breach = match failure.first() {
@@ -52,7 +57,8 @@ impl Inquiry {
             }
             Some(json) => Some(serde_json::from_str(json)?),
         };
-        let mut evidence = Evidence::collect(&plan, file.events(), breach.as_ref());
+        let mut evidence =
+            Evidence::collect(&plan, file.events(), breach.as_ref(), &mut |message| describer.describe(message));
         let mut moments = (0..).zip(file.events()).map(|(event, (at, _))| EventRef { event, at }).peekable();
         for [event, node, text] in logged.as_chunks().0 {
             let (event, node) = (event.parse()?, node.parse()?);

@@ -18,5 +18,7 @@ pub fn account(file: &[u8]) -> Result<String, JsError> {
     if recorded::is_one(&file.header()) {
         return Ok(JudgedRun::of_recorded(plan, file.events()).write());
     }
-    Ok(JudgedRun::of(plan, file.events()).with_servers(&Evidence::collect(plan, file.events(), None)).write())
+    Ok(JudgedRun::of(plan, file.events())
+        .with_servers(&Evidence::collect(plan, file.events(), None, &mut |_| None))
+        .write())
 }

@@ -1,7 +1,7 @@
 //! The lines for an answer that no order of the operations explains.
 
-use super::Line;
 use super::chain::{Chain, Rank};
+use super::{Line, WRONG};
 use crate::evidence::{Asked, Category};
 use raftbox_check::history::{Call, shown};
 use raftbox_event::NodeId;
@@ -16,7 +16,7 @@ pub(super) fn add(chain: &mut Chain<'_>) -> Option<(Option<NodeId>, String)> {
     let culprit = evidence.operation(found.culprit)?;
     let (mut own, end) = (evidence.answerers(culprit), culprit.last().event);
     let server = own.last().copied();
-    chain.add(Rank::Essential, Line { mark: '✗', ..evidence.sentence(culprit, None) });
+    chain.add(Rank::Essential, Line { mark: WRONG, ..evidence.sentence(culprit, None) });
     if let Some((line, sender)) = evidence.trigger(culprit) {
         // That server may be the source of the answer.
         own.push(sender);

@@ -1,6 +1,6 @@
 //! Collects the lines that an account can have, each with a rank, and keeps the best ones.
 
-use super::Line;
+use super::{Line, WRONG};
 use crate::evidence::{Category, Evidence, Output, Told};
 use crate::timeline::Topic;
 use crate::view::EventRef;
@@ -13,7 +13,7 @@ use std::collections::BTreeSet;
 use std::ops::Range;
 
 /// The most lines of a chain.
-const LINES_MAX: usize = 10;
+pub(crate) const LINES_MAX: usize = 9;
 /// The most characters of a program's line.
 const OUTPUT_MAX: usize = 120;
 /// A program's line belongs to its next stop if at most this time lies between them.
@@ -35,20 +35,22 @@ pub(super) struct Chain<'a> {
     pub(super) evidence: &'a Evidence,
     /// The event of the failure.
     pub(super) end: EventRef,
+    /// The event of the wrong step, if a fact leads to one.
+    pub(super) wrong: Option<u64>,
     lines: Vec<(Rank, Line)>,
 }
 
 impl<'a> Chain<'a> {
     pub(super) fn new(evidence: &'a Evidence, end: EventRef) -> Self {
-        Self { evidence, end, lines: Vec::new() }
+        Self { evidence, end, wrong: None, lines: Vec::new() }
     }
 
     pub(super) fn add(&mut self, rank: Rank, line: Line) {
         self.lines.push((rank, line));
     }
 
-    pub(super) fn tell(&mut self, rank: Rank, Told { entry, .. }: &Told) {
-        self.add(rank, Line { event: entry.event, at: entry.at, mark: entry.mark, text: entry.text.clone() });
+    pub(super) fn tell(&mut self, rank: Rank, told: &Told) {
+        self.add(rank, told.line());
     }
 
     /// Returns the sentences of the story from an event up to the failure.
@@ -183,6 +185,7 @@ impl<'a> Chain<'a> {
         let best = self.lines.into_iter().map(|(_, line)| line).filter(|line| seen.insert(line.event));
         let mut lines = Vec::from_iter(best.take(LINES_MAX));
         lines.sort_by_key(|line| line.event);
+        lines.iter_mut().filter(|line| Some(line.event) == self.wrong).for_each(|line| line.mark = WRONG);
         lines
     }
 }

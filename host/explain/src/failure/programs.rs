@@ -1,35 +1,30 @@
-//! The lines for a server that ends or reports a wrong state, and for a cluster of programs that stops working.
+//! The lines for servers that report a wrong state, and for a cluster of programs that stops working.
 
 use super::Line;
 use super::chain::{Chain, Rank};
 use crate::evidence::{Category, Output};
+use crate::timeline::Topic;
 use raftbox_check::assertions;
 use raftbox_check::reasons::begins_crash;
-use raftbox_event::{Endpoint, Micros, NodeId, SERVERS_MAX};
+use raftbox_event::{Micros, NodeId, SERVERS_MAX};
 use std::collections::BTreeMap;
 
-/// The number of a program's lines before its end.
-const LAST_LINES: usize = 3;
 /// The time before a wrong report whose faults its account has.
 const RECENT: Micros = 1_000_000;
 /// A message that has no answer for this time is worth a line.
 const SILENCE: Micros = 2_000_000;
 
-/// Adds the life of a server since its last start.
-pub(super) fn add_end(chain: &mut Chain<'_>, node: NodeId) {
-    let (evidence, end) = (chain.evidence, chain.end.event);
-    let restart = chain.story(0).iter().rfind(|told| told.node == node && told.category == Category::Restart);
-    let from = restart.map_or(0, |told| told.entry.event);
-    restart.into_iter().for_each(|told| chain.tell(Rank::Essential, told));
-    chain.faults(from, &[node]);
-    chain.earlier_damage(from, node);
-    let (turn, input) = evidence.traffic.turn(end);
-    let panic = chain.output(node, &turn).find(|line| begins_crash(&line.text));
-    let before = from..panic.map_or(end, |line| line.moment.event + 1);
-    chain.output(node, &before).rev().take(LAST_LINES).for_each(|line| chain.quote(Rank::High, line));
-    if let Some((message, arrived)) = input.and_then(|message| Some((message, message.arrived?))) {
-        let text = format!("S{node} gets a message from {}: {}", Endpoint::of_node(message.from), message.words);
-        chain.add(Rank::Essential, Line::new(arrived, '●', &text));
+/// Adds the elections of a term that two servers have led, and the faults since then.
+pub(super) fn add_election(chain: &mut Chain<'_>, term: Option<u64>, named: &[NodeId]) {
+    let mut from = chain.end.event;
+    for told in chain.story(0).iter().filter(|told| term.is_some() && told.topic == Topic::Leadership { term }) {
+        from = from.min(told.entry.event);
+        chain.tell(Rank::Essential, told);
+    }
+    chain.faults(from, named);
+    for node in named {
+        chain.earlier_damage(from, *node);
+        chain.problems(Rank::Low, *node, &(from..chain.end.event + 1), 1);
     }
 }
 

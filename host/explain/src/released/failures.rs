@@ -36,7 +36,8 @@ impl Evidence {
     /// Reads the events of a run. For Raft guests it keeps only what this failure needs.
     #[must_use]
     pub fn of<'a>(plan: &Plan, events: impl Iterator<Item = (Micros, Event<'a>)>, failure: Option<&Broken>) -> Self {
-        Self::collect(&plan.load(), events, failure.and_then(|failure| Failure::load(failure).breach).as_ref())
+        let breach = failure.and_then(|failure| Failure::load(failure).breach);
+        Self::collect(&plan.load(), events, breach.as_ref(), &mut |_| None)
     }
 }
 
