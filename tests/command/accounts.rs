@@ -1,7 +1,7 @@
 //! A failure has an account, and more runs find its faults and the moment that made it certain.
 
 use crate::folder::Folder;
-use raftbox_test_support::wasi::{ONE_CRASH, fails_after_a_restart};
+use raftbox_test_support::wasi::{HEAD, ONE_CRASH, fails_after_a_restart};
 use serde_json::Value;
 
 fn folder(cluster: &str) -> Folder {
@@ -30,16 +30,73 @@ fn each_command_tells_the_server_the_fault_and_the_lost_bytes() {
         let (said, code) = folder.command(command);
         let told = said.split_once("Account of seed").unwrap_or_else(|| panic!("{command}: {said}")).1;
         let told = told.split("\n\n").next().unwrap();
-        for fact in
-            ["broken    S2 ends with exit code 20", "S2 crashes", "wal lost all its 3 bytes", "needed    not tried"]
-        {
+        // A replay runs nothing else.
+        let needed =
+            if command.starts_with("replay") { "needed    not tried" } else { "needed    crash S2 at 1.000 s (" };
+        for fact in ["broken    S2 ends with exit code 20", "S2 crashes", "wal lost all its 3 bytes", needed] {
             assert!(code == 1 && told.contains(fact) && told.lines().count() <= 15, "{command}: no {fact:?} in {said}");
         }
         let json = account(&folder.command(&format!("{command} --format json")).0);
-        assert!(json["server"] == "S2" && json["needed"].is_null() && json["chain"][0]["at_us"].is_u64(), "{json}");
+        assert!(json["server"] == "S2" && json["unknown"].is_null() && json["chain"][0]["at_us"].is_u64(), "{json}");
+        assert_eq!(json["needed"].is_null(), command.starts_with("replay"), "{json}");
     }
     let library = raftbox::Cluster::open(folder.path("c.toml")).unwrap().account(0).unwrap().unwrap();
     assert_eq!((library.server.as_deref(), &*library.property), (Some("S2"), "programs-end-well"));
+}
+
+/// Returns the marks and the texts of the lines of an account, and its row `needed`.
+fn lines(folder: &Folder, command: &str) -> (Vec<String>, String) {
+    let found = account(&folder.command(&format!("{command} --format json")).0);
+    let text = |value: &Value| value.as_str().unwrap_or_default().to_owned();
+    let lines = found["chain"].as_array().unwrap_or_else(|| panic!("{found}")).iter();
+    (lines.map(|line| format!("{} {}", text(&line["mark"]), text(&line["text"]))).collect(), text(&found["needed"]))
+}
+
+#[test]
+fn a_server_that_keeps_failing_has_its_first_end_the_named_file_and_its_clock() {
+    let steps =
+        "{ at = '200ms', do = 'clock', node = 'S1', jump = '-100ms' }, { at = '1s', do = 'crash', node = 'S1' },
+        { at = '1100ms', do = 'restart', node = 'S1' }";
+    let folder = folder(&format!(
+        "nodes = 1\nfor = '5s'\nprogram = {{ wasm = 'server.wasm', restart = '1s' }}\ndisk = {{ survive = '0', names = 'ext4' }}\nstep = [{steps}]"
+    ));
+    for (error, wrong) in
+        [("cannot create ./wal", "! S1 restarts; "), ("cannot create a log", "! S1 ends with exit code 20")]
+    {
+        let prints = "(then (call $print (i32.const 400) (i32.const 20)) (call $exit";
+        let server = fails_after_a_restart().replace("(then (call $exit", prints);
+        let server = server.replacen("(data ", &format!("(data (i32.const 400) \"{error}\\n\") (data "), 1);
+        folder.write("server.wasm", wat::parse_str(server).unwrap());
+        let (lines, needed) = lines(&folder, "run @c.toml");
+        let place = |text: &str| {
+            lines.iter().position(|line| line.contains(text)).unwrap_or_else(|| panic!("{text}: {lines:#?}"))
+        };
+        let order =
+            ["clock jumps back", "S1 crashes", "wal lost", error, "ends with exit", "in this way for the"].map(place);
+        assert!(order.is_sorted() && lines.iter().filter(|line| line.starts_with('!')).count() == 1, "{lines:#?}");
+        assert!(
+            lines[place("! ")].starts_with(wrong) && needed.starts_with("crash S1 at 1.000 s ("),
+            "{lines:#?} {needed}"
+        );
+    }
+}
+
+#[test]
+fn a_suspect_fault_is_needed_only_if_its_exact_time_is_not() {
+    let folder = folder(&ONE_CRASH.replace("'pause', node = 'S1'", "'clock', jump = '1s', node = 'S2'"));
+    assert_eq!(lines(&folder, "run @c.toml").1.split(" (").next(), Some("crash S2 at 1.000 s"));
+    // The restart has no effect if it comes before the crash.
+    folder.write("c.toml", ONE_CRASH.replace("'2s'", "'1000500us'"));
+    let needed = lines(&folder, "run @c.toml").1;
+    assert!(needed.starts_with("not known: even a delay of 1 ms for crash S2"), "{needed}");
+    let fault = "nodes = 1\nfor = '3s'\nprogram.wasm = 'server.wasm'\nstep = [{ at = '500ms', do = 'clock', node = 'S1', jump = '1s' }]";
+    let ends = format!(
+        "(module {HEAD} (func (export \"_start\") (call $sleep (i64.const 1000000000)) (call $exit (i32.const 1))))"
+    );
+    folder.write("c.toml", fault);
+    folder.write("server.wasm", wat::parse_str(ends).unwrap());
+    let needed = lines(&folder, "run @c.toml").1;
+    assert!(needed.starts_with("not known: the failure stays without clock S1"), "{needed}");
 }
 
 #[test]

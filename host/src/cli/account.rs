@@ -51,7 +51,8 @@ impl Inquirer<'_> {
         questions: &Questions,
     ) -> Result<Option<Explained>, Error> {
         let Some(breach) = first_breach(failures) else { return Ok(None) };
-        let Some(account) = self.nodes.account(header, breach)? else { return Ok(None) };
+        let Some(mut account) = self.nodes.account(header, breach)? else { return Ok(None) };
+        account.needed = self.nodes.try_suspects(header, &account, self.threads, interrupts::ends_search())?;
         let mut explained = Explained::new(header, breach, account);
         if questions.likelihood {
             let mut waiting = Waiting::new(self.environment, self.err);
@@ -95,7 +96,7 @@ impl Explained {
     pub(super) fn tell(&self, title: &str, environment: &Environment, out: &mut dyn Write) -> io::Result<()> {
         writeln!(out, "\n{BOLD}{title}{BOLD:#}")?;
         for (word, mark, text) in self.account.rows() {
-            let style = if mark == '✗' || word == "broken" { BAD } else { anstyle::Style::new() };
+            let style = if ['✗', '!'].contains(&mark) || word == "broken" { BAD } else { anstyle::Style::new() };
             writeln!(out, "{FAINT}{word:>10}{FAINT:#}  {style}{mark} {}{style:#}", wrap(&text, 14, environment.width))?;
         }
         Ok(())

@@ -1,6 +1,6 @@
 //! `shrink`: reduces a failing run to as few steps, nodes and clients as possible.
 
-use super::account::{Explained, Inquirer, Questions};
+use super::account::{Explained, Inquirer};
 use super::paint::{BAD, BOLD, FAINT, wrap};
 use super::waiting::Waiting;
 use super::{EXIT_CODES, Environment, Error, code, files, interrupts, notes, plan, wrong};
@@ -11,6 +11,7 @@ use clap::ValueHint;
 use raftbox_event::printable;
 use raftbox_event::trace::Keep;
 use raftbox_scenario::SHRUNK_MARK;
+use raftbox_scenario::judgement::first_breach;
 use raftbox_scenario::plan::Header;
 use raftbox_scenario::release;
 use raftbox_tools::hunt::{cores, judge};
@@ -352,11 +353,13 @@ fn listed(row: &Row, number: usize, width: Option<usize>) -> Vec<String> {
 }
 
 /// Returns the account of a result, with the faults that it needs.
-fn explain(inquirer: &mut Inquirer<'_>, header: &Header, shrunk: &Shrunk) -> Result<Option<Explained>, Error> {
+fn explain(inquirer: &Inquirer<'_>, header: &Header, shrunk: &Shrunk) -> Result<Option<Explained>, Error> {
     let (nodes, header) = (inquirer.nodes, &shrunk_header(header, shrunk.plan.clone()));
     let mut failures = with_engine!(nodes.engine()?, |engine| judge(engine, header))?.failures;
     failures.retain(|failure| failure.property == shrunk.property);
-    let Some(mut explained) = inquirer.explain(header, &failures, &Questions::default())? else { return Ok(None) };
+    let Some(breach) = first_breach(&failures) else { return Ok(None) };
+    let Some(account) = nodes.account(header, breach)? else { return Ok(None) };
+    let mut explained = Explained::new(header, breach, account);
     explained.account.needed =
         nodes.needed(header, inquirer.threads, interrupts::ends_search())?.map(|needed| needed.words());
     Ok(Some(explained))

@@ -5,6 +5,7 @@ use raftbox_check::Breach;
 use raftbox_event::Endpoint;
 use raftbox_event::trace::Keep;
 use raftbox_explain::evidence::Evidence;
+use raftbox_explain::failure::FailureAccount;
 use raftbox_explain::perfetto;
 use raftbox_observe::files::Files;
 use raftbox_programs::WrittenFile;
@@ -15,6 +16,7 @@ use raftbox_sim::engine::{Engine as _, Node as _};
 use raftbox_sim::simulation::Simulation;
 use raftbox_tools::likelihood::{self, Likelihood};
 use raftbox_tools::needed::{self, Needed};
+use raftbox_tools::shrink::suspects::{self, Scene};
 use std::rc::Rc;
 use std::sync::atomic::{AtomicBool, Ordering};
 
@@ -45,6 +47,21 @@ impl Nodes {
         unless_ended(on_engines!(self, |start| needed::find(threads, start, header, ends)), ends)
     }
 
+    /// Runs a failing plan without the few faults that its account points to. Returns the result in words, if it has tried any.
+    pub(crate) fn try_suspects(
+        &self,
+        header: &Header,
+        account: &FailureAccount,
+        threads: usize,
+        ends: &AtomicBool,
+    ) -> Result<Option<String>, Abort> {
+        let Some(node) = account.suspect else { return Ok(None) };
+        let scene = Scene { node, at: account.wrong_at(), shown: account.chain.iter().map(|line| line.at).collect() };
+        let tried =
+            on_engines!(self, |start| suspects::try_out(threads, start, header, (&account.breach, &scene), ends));
+        Ok(unless_ended(tried, ends)?.map(|tried| tried.to_string()))
+    }
+
     /// Measures when a failure became certain. `progress` gets the number of runs. Returns `None` if `ends` became true.
     pub(crate) fn likelihood(
         &self,
@@ -63,7 +80,7 @@ impl Nodes {
     /// Runs a plan, and returns its trace for Perfetto.
     pub(crate) fn perfetto(&self, header: &Header) -> Result<String, Abort> {
         let trace = self.run(header, &header.bytes(), &self.disk(), Keep::All)?.trace;
-        let evidence = Evidence::collect(&header.plan, trace.iter(), None);
+        let evidence = Evidence::collect(&header.plan, trace.iter(), None, &mut |_| None);
         with_engine!(self.engine()?, |engine| {
             let mut node = engine.node(0)?;
             Ok(perfetto::write(trace.iter(), &mut |message| node.describe(message), &evidence))

@@ -22,6 +22,8 @@
 mod asked;
 mod large;
 mod simplify;
+#[doc(hidden)]
+pub mod suspects;
 mod text;
 mod times;
 mod trial;
