@@ -1,6 +1,7 @@
 //! Tests of the library: the Raft core, clusters, checkers, replay and views. They are one program, so that all cores
 //! stay busy.
 
+mod accounts;
 mod acts;
 mod campaign;
 mod campaign_api;

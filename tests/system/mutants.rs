@@ -1,6 +1,7 @@
 //! Each broken node is found by a seed that is known to show it, and such runs shrink to a few steps. The built-in node breaks
-//! nothing in them.
+//! nothing in them. Each line of their accounts is true.
 
+use raftbox::explain::failure::FailureAccount;
 use raftbox_test_support::scoreboard::{Broken, assert_each};
 
 #[test]
@@ -9,8 +10,31 @@ fn every_broken_node_is_found_and_runs_shrink() {
     let shrunk =
         ["commit_beyond_the_append", "duplicate_votes", "log_not_compared", "quorum_too_small", "vote_forgotten"];
     let check = |broken: &Broken<'_>| {
-        if shrunk.contains(&&*broken.mutant.name) { broken.small().map(drop) } else { broken.known().map(drop) }
+        let account = broken.account(|_| ())?;
+        // Only a standstill may lack a wrong step.
+        let is_standstill = ["liveness", "election-ends", "member-catches-up"].contains(&&*account.property);
+        if account.chain.is_empty() || account.unknown.is_some() != is_standstill {
+            return Err(account.to_string());
+        }
+        if shrunk.contains(&&*broken.mutant.name) { broken.small().map(drop) } else { Ok(()) }
     };
     let checked = assert_each(None, check);
     assert!(checked.len() >= 44 && shrunk.iter().all(|name| checked.contains(&(*name).to_owned())), "{checked:?}");
+}
+
+#[test]
+fn another_number_in_any_line_of_an_account_is_noticed() {
+    let check = |broken: &Broken<'_>| {
+        for line in 0..broken.account(|_| ())?.chain.len() {
+            let falsify = |account: &mut FailureAccount| {
+                let text = &mut account.chain[line].text;
+                text.insert(text.rfind(|letter: char| letter.is_ascii_digit()).unwrap(), '1');
+            };
+            if let Ok(account) = broken.account(falsify) {
+                return Err(format!("line {line} passes in\n{account}"));
+            }
+        }
+        Ok(())
+    };
+    assert_each(Some(&["earlier_terms_counted"]), check);
 }

@@ -1,6 +1,8 @@
 //! How soon broken nodes are found, by what, and how little is left of a run that shows them.
 
+use crate::accounts::true_account;
 use crate::{on_all_cores, wasmtime, wasmtime_of};
+use raftbox::explain::failure::FailureAccount;
 use raftbox::scenario::Scenario;
 use raftbox::scenario::judgement::{Broken as Violation, EXPECTATION};
 use raftbox::scenario::plan::{Header, Plan, sha256};
@@ -112,6 +114,14 @@ impl<'a> Broken<'a> {
             ));
         };
         found.controlled()
+    }
+
+    /// The account of the known run. `change` can falsify it.
+    ///
+    /// # Errors
+    /// As [`known`](Self::known) has them; and if a line of the account is not true.
+    pub fn account(&self, change: impl FnOnce(&mut FailureAccount)) -> Result<FailureAccount, String> {
+        true_account(Rc::clone(&self.engine), &self.known()?.header.load(), change)
     }
 
     /// How many steps are left of that run when it is shrunk.
