@@ -141,6 +141,16 @@ impl<'a> Broken<'a> {
         }
     }
 
+    /// The number of steps that are left of a failing walk when it is shrunk. The built-in node passes them.
+    ///
+    /// # Errors
+    /// If the walk passes, or the engine failed.
+    pub fn shrunk_walk(&self, seed: u64) -> Result<usize, String> {
+        let header = Header { guests: vec![self.sha256.clone()], ..crate::header("deep", seed, |_| ()) };
+        let shrunk = shrink(Rc::clone(&self.engine), Some(wasmtime()), &header, None, &mut |_, _| ());
+        shrunk.map(|shrunk| shrunk.len()).map_err(|failure| failure.to_string())
+    }
+
     /// Shrinks a run in which it breaks its property to what the built-in node does not break.
     ///
     /// # Errors

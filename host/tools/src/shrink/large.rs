@@ -11,6 +11,8 @@ use raftbox_sim::world::turn::Turn;
 
 /// The most steps among which the search removes each pair.
 const PAIRS_MAX: usize = 24;
+/// A row with more steps is also tried with other seeds.
+const LONG: usize = 12;
 const SECOND: Micros = 1_000_000;
 
 /// A step with the number that it had in its scenario, from 1. A new step has 0.
@@ -96,18 +98,29 @@ fn simpler(step: Large, nodes: u32) -> Vec<Large> {
 
 impl<E: Engine<Turn>> Shrinker<'_, '_, E> {
     pub(super) fn reduce_row(&mut self) -> Result<(), Abort> {
-        loop {
-            self.remove_steps()?;
-            let mut is_simpler = self.simplify_with(&simplify::settings(self.scenario()))?;
-            is_simpler |= self.remove_nodes()? | self.replace_start()? | self.simplify_steps()?;
-            if !is_simpler && !self.remove_pair()? {
-                break;
-            }
+        self.reduce_steps()?;
+        // Steps without any other use can still move the timeouts of this seed into place.
+        if self.best.len() > LONG {
+            self.other_seeds = super::OTHER_SEEDS;
+            self.reduce_steps()?;
+            self.other_seeds = 0;
         }
         self.use_lead_only_for_winners()?;
         // The steps can take longer with a corrected node.
         let ends = Span((2 * self.at + SECOND / 2).next_multiple_of(SECOND));
         self.try_with(&[ends], |scenario, ends| scenario.duration = scenario.duration.min(ends)).map(drop)
+    }
+
+    fn reduce_steps(&mut self) -> Result<(), Abort> {
+        loop {
+            self.remove_steps()?;
+            let mut is_simpler = self.simplify_with(&simplify::settings(self.scenario()))?;
+            is_simpler |=
+                self.remove_nodes()? | self.replace_start()? | self.replace_flood()? | self.simplify_steps()?;
+            if !is_simpler && !self.remove_pair()? {
+                return Ok(());
+            }
+        }
     }
 
     /// Removes nodes, but leaves three: a smaller cluster has no majority to spare.
@@ -127,6 +140,23 @@ impl<E: Engine<Turn>> Shrinker<'_, '_, E> {
         self.try_with(&starts, |scenario, (count, leader)| {
             let mut steps = numbered(scenario);
             steps.splice(..count, [(0, Step::next(Act::Large(Large::Lead(Target::Node(leader), Talk::default()))))]);
+            scenario.step = renumbered(steps);
+        })
+    }
+
+    /// Replaces many old messages in a row by the timeout of one node. They often only let the time pass.
+    fn replace_flood(&mut self) -> Result<bool, Abort> {
+        let Scenario { step, nodes, .. } = self.scenario();
+        let is_old = |step: &Step| matches!(step.act, Act::Large(Large::Redeliver(..)));
+        let (mut changes, mut end) = (Vec::new(), 0);
+        for run in step.chunk_by(|one, next| is_old(one) && is_old(next)) {
+            end += run.len();
+            changes.extend((1..=*nodes).filter(|_| run.len() > 2).map(|node| (end - run.len(), end, node)));
+        }
+        self.try_with(&changes, |scenario, (start, end, node)| {
+            let timeout = Large::Talk(Some(Target::Node(node)), Talk { among: NodeSet::only(node), ..Talk::default() });
+            let mut steps = numbered(scenario);
+            steps.splice(start..end, [(0, Step::next(Act::Large(timeout)))]);
             scenario.step = renumbered(steps);
         })
     }
