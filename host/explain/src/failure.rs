@@ -136,7 +136,7 @@ impl FailureAccount {
         let is_last_state = breach.kind == BreachKind::Standstill || !evidence.has_programs;
         let shown = if is_last_state { "the last state of the servers" } else { "what came before the violation" };
         let is_unknown = chain.iter().all(|line| line.mark != WRONG);
-        let unknown = is_unknown.then(|| format!("no fact leads to one wrong step; the lines show {shown}"));
+        let unknown = is_unknown.then(|| format!("raftbox cannot identify the wrong step; the lines show {shown}"));
         // A cluster recovers as a whole, unless it is one node that never led again.
         let server = server.filter(|_| property != LIVENESS || machines.len() == 1 && breach.term.is_none());
         Self {
@@ -204,7 +204,7 @@ impl FailureAccount {
             rows.push(row("servers", "S1 has me = 0, S2 has me = 1, and so on"));
             rows.extend((!lesson.is_empty()).then(|| row("lesson", &format!("raftbox lesson {lesson}"))));
         } else {
-            let untried = "not tried; --shrink finds the faults that this failure needs";
+            let untried = "not tried; `raftbox shrink` finds the faults that this failure needs";
             rows.extend([row("promise", &format!("{promise} ({property})")), row("broken", broken)]);
             rows.extend(chain);
             rows.extend(self.unknown.as_deref().map(|unknown| row("unknown", unknown)));

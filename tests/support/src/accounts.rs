@@ -111,7 +111,7 @@ impl Claimed<'_> {
                 self.input().is_some_and(|(sender, _, bytes)| (number(bytes), node(sender)) == (text, from))
             }
             ("sent at #.# s", &[whole, part]) => self.input().is_some_and(|(_, at, _)| at / 1_000 == whole * 1_000 + part),
-            ("before S# started", &[own]) => own == u64::from(self.node),
+            ("before S# last started", &[own]) => own == u64::from(self.node),
             ("gets C#'s request", &[client]) => {
                 self.input().is_some_and(|(from, ..)| matches!(from, Endpoint::Client(own) if u64::from(own) == client))
             }
@@ -135,7 +135,7 @@ impl Claimed<'_> {
                 ("drops its entries from # on", Body::Truncate { from: own })
                 | ("notes the entries up to # as durable", Body::Durable { last: own })
                 | ("commits the entries up to #", Body::Commit { index: own })
-                | ("takes the members of entry #", Body::Config { index: own, .. })
+                | ("adopts the members of entry #", Body::Config { index: own, .. })
                 | ("becomes leader of term #", Body::Role { role: Role::Leader, term: own, .. })
                 | ("becomes candidate in term #", Body::Role { role: Role::Candidate, term: own, .. }) => [*own] == numbers,
                 ("answers C#'s read at index #", Body::Read { client, index, .. }) => [(*client).into(), *index] == numbers,
@@ -220,10 +220,10 @@ impl Claimed<'_> {
 }
 
 /// The phrases. Of two that begin alike, the longer one is first.
-const PHRASES: &str = "gets \"#\" from S#|sent at #.# s|before S# started|gets C#'s request|sends \"#\" to S#|\
+const PHRASES: &str = "gets \"#\" from S#|sent at #.# s|before S# last started|gets C#'s request|sends \"#\" to S#|\
     writes file # from its start|votes for S# in term #|writes term # without a vote|takes a snapshot up to #@#|appends #@#|applies #@#|\
     installs a snapshot up to #@#|drops its entries from # on|notes the entries up to # as durable|commits the entries up to #|\
-    takes the members of entry #|becomes leader of term #|becomes candidate in term #|answers C#'s read at index #|\
+    adopts the members of entry #|becomes leader of term #|becomes candidate in term #|answers C#'s read at index #|\
     holds a lease until #.# s|it loses #@#, which was on its disk|it loses #@#|it loses its vote for S# in term #|it loses term #| \
     never appended #@#| had not synced #@#| had saved a vote for it| had saved no vote for it|\
     its log ends with #@#, and that of S# with #@#|its log ends with #@#|it is in term #|it leads term #|entry # is of term #|\

@@ -63,7 +63,7 @@ fn input_words(turns: &Turns<'_>, place: usize, describe: Describe<'_>) -> Strin
             let again = if turns.is_repeated(place) { " again" } else { "" };
             let age = match seconds(send.moment.at) {
                 at if turns.boot(node, place).is_some_and(|boot| send.turn < boot) => {
-                    format!(" (sent at {at}, before S{node} started)")
+                    format!(" (sent at {at}, before S{node} last started)")
                 }
                 at if began.at - send.moment.at > OLD => format!(" (sent at {at})"),
                 _ => String::new(),
@@ -99,7 +99,7 @@ fn note_words(body: &Body) -> Option<String> {
         Body::Commit { index } => format!("commits the entries up to {index}"),
         Body::Apply { index, term, .. } => format!("applies {index}@{term}"),
         Body::Config { index, ref voters, ref outgoing, ref learners } => {
-            format!("takes the members of entry {index} ({})", members(voters, outgoing, learners))
+            format!("adopts the members of entry {index} ({})", members(voters, outgoing, learners))
         }
         Body::Snapshot { index, term, .. } => format!("takes a snapshot up to {index}@{term}"),
         Body::Install { index, term, .. } => format!("installs a snapshot up to {index}@{term}"),

@@ -65,7 +65,7 @@ impl fmt::Display for Tried {
             [None, Some(unknown), _] => format!("even a delay of 1 ms for {unknown} hides the failure"),
             [None, None, harmless] => format!("the failure stays without {}", harmless.unwrap_or_default()),
         };
-        write!(f, "not known: {text}; --shrink tries all faults")
+        write!(f, "not known: {text}; `raftbox shrink` tries all faults")
     }
 }
 
