@@ -97,3 +97,29 @@ fn a_wrong_answer_shows_its_server_its_messages_and_the_write_that_it_missed() {
         page.open("");
     });
 }
+
+#[test]
+fn the_account_of_guests_has_the_lines_of_the_command() {
+    with_page(|page| {
+        let folder = tempfile::tempdir().unwrap();
+        let (file, document) = (folder.path().join("lie.toml"), folder.path().join("run.html"));
+        let scenario = "nodes = 3\nfor = '2s'\ndisk.survive = '0'\nstep = [{ at = '100ms', do = 'lie', node = 'S2' },
+            { at = '1s', do = 'crash', node = 'S2' }, { at = '1100ms', do = 'restart', node = 'S2' }]";
+        fs::write(&file, scenario).unwrap();
+        let (said, _) = complete_command(&["run", file.to_str().unwrap(), "--html", document.to_str().unwrap()]);
+        page.browser.open(&format!("file://{}", document.display())).unwrap();
+        page.js(
+            "await until('had a cause', () => $('#tab-Checks')?.textContent === 'Cause'); $('#tab-Checks').click()",
+            &json!(null),
+        );
+        page.js("await until('showed the account', () => $('#account h3')?.checkVisibility())", &json!(null));
+        let lines = page.js(
+            "return [...document.querySelectorAll('#account li span')].map((one) => one.textContent)",
+            &json!(null),
+        );
+        let lines = Vec::from_iter(lines.as_array().unwrap().iter().map(|line| line.as_str().unwrap()));
+        assert!(lines.iter().all(|line| said.contains(line)), "{lines:#?} {said}");
+        assert!(lines[1].contains(" term=") && lines.last().unwrap().starts_with("! S2 restarts"), "{lines:#?}");
+        page.open("");
+    });
+}
