@@ -129,6 +129,21 @@ fn the_examples_of_the_guide_do_what_it_says() {
     assert_eq!(rows().len(), 10);
 }
 
+/// S2 notes its role again when it commits the joint configuration, after S3 has won the next term.
+#[test]
+fn the_members_of_a_deposed_leader_do_not_count_for_liveness() {
+    let steps = "do = 'lead', node = 'S2'
+        do = 'stall', node = 'S3', then = '0s'
+        do = 'ask', node = 'S2', gone = ['S1', 'S2'], what = 'members'
+        do = 'ask', node = 'S2'
+        do = 'complete', node = 'S3', then = '0s'
+        do = 'lead', node = 'S3', among = ['S1', 'S3']
+        do = 'redeliver', from = ['S3'], to = ['S2'], step = 6
+        do = 'redeliver', from = ['S3'], to = ['S2'], step = 6, nth = 5";
+    let last = after(THREE, steps).pop().unwrap();
+    assert_eq!(last.matches("outgoing").count(), 2, "{last}");
+}
+
 #[test]
 fn a_wrong_large_step_is_refused() {
     for (step, why) in [

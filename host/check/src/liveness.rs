@@ -91,7 +91,10 @@ impl Liveness {
                 }
             }
             Event::Effect(Effect::Note { node, .. }) => {
-                if let Some(Body::Role { role: Role::Leader, term, .. }) = observed.note.map(|note| &note.body) {
+                // A deposed leader can note its role again, or win late, while its successor leads.
+                if let Some(Body::Role { role: Role::Leader, term, .. }) = observed.note.map(|note| &note.body)
+                    && !self.led.is_some_and(|(other, later)| later > *term && model.node(other).leads().is_some())
+                {
                     self.led = Some((*node, *term));
                     self.elections += u64::from(observed.at >= expected.healed);
                 }

@@ -13,7 +13,8 @@ impl<'t> Follower<'t> {
     /// Returns the last note in which a node takes a role in a term.
     fn role(&self, node: NodeId, role: Role, term: u64) -> Option<&'t Action<'t>> {
         let is_it = |body: &Body| matches!(*body, Body::Role { role: is, term: of, .. } if (is, of) == (role, term));
-        Some(self.turns.notes(node).rfind(|(_, body)| is_it(body))?.0)
+        let is_new = |action: &Action<'_>| (action.before.role, action.before.term) != (Some(role), term);
+        Some(self.turns.notes(node).rfind(|(action, body)| is_it(body) && is_new(action))?.0)
     }
 
     /// Returns the first note of each node that has saved a vote for a candidate in a term, before it was elected.
