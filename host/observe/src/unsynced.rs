@@ -21,8 +21,9 @@ struct Operation {
     /// The end of the write, or the length of the file after the truncate.
     end: u64,
     truncates: bool,
-    /// The durable length of the file when the operation was issued.
+    /// The durable length of the file when the operation was issued, and the number of its durable truncates then.
     durable: u64,
+    cuts: u32,
 }
 
 /// The durable part of a file.
@@ -31,6 +32,8 @@ struct Durable {
     end: u64,
     /// The part that was durable before a later durable write. So that later write can prove it.
     provable: u64,
+    /// The number of its durable truncates.
+    cuts: u32,
 }
 
 /// A sync that the disk has not answered.
@@ -255,8 +258,8 @@ impl Unsynced {
             Effect::Note { .. } if let Some(bytes) = SyncedBytes::of(effect) => return self.next_bytes = Some(bytes),
             _ => return,
         };
-        let durable = self.files.get(&file).map_or(0, |file| file.end);
-        self.operations.push_back(Operation { bytes, sectors, file, end, truncates, durable });
+        let Durable { end: durable, cuts, .. } = self.files.get(&file).copied().unwrap_or_default();
+        self.operations.push_back(Operation { bytes, sectors, file, end, truncates, durable, cuts });
     }
 
     #[inline]
@@ -337,9 +340,13 @@ impl Unsynced {
         let file = self.files.or_default(operation.file);
         if operation.truncates {
             (file.end, file.provable) = (operation.end, file.provable.min(operation.end));
+            file.cuts = file.cuts.wrapping_add(1);
         } else {
             file.end = file.end.max(operation.end);
-            file.provable = file.provable.max(operation.durable.min(file.end));
+            // A truncate that was still in doubt has replaced the bytes that were durable then.
+            if operation.cuts == file.cuts {
+                file.provable = file.provable.max(operation.durable.min(file.end));
+            }
         }
     }
 
@@ -543,6 +550,13 @@ mod tests {
         };
         assert_eq!(provable(Vec::new()), [(0, 100)]);
         assert_eq!(provable(vec![Survivor { operation: 0, sector: 0, count: 1 }]), []);
+    }
+
+    #[test]
+    fn a_write_right_after_a_truncate_proves_nothing() {
+        let truncate = Event::Effect(Effect::Truncate { node: 1, file: 0, len: 0 });
+        let [disk, _] = after(&[write(100), sync(0), synced(0, 0), truncate, write(80), sync(1), synced(1, 0)]);
+        assert_eq!(disk.provable(), []);
     }
 
     #[test]
