@@ -51,7 +51,12 @@ pub(super) fn recover<I: Imports>(imports: &mut I, state: &mut dyn Restore) -> R
     }
     let generations = heads.map(|head| head.map(|boot| boot.generation));
     let lens = LOGS.map(|file| imports.disk_len(file));
-    let newest = usize::from(generations[1] > generations[0]);
+    // A file without its first record may be the newer one, so it is examined first.
+    let newest = match generations {
+        [Some(_), None] => 1,
+        [None, Some(_)] => 0,
+        [first, second] => usize::from(second > first),
+    };
     for at in [newest, 1 - newest] {
         let (file, other) = (LOGS[at], generations[1 - at]);
         // One whose first record is gone was the next to be written, or else it is damaged. If the other's is gone as well,

@@ -99,6 +99,27 @@ fn damage_to_a_snapshot_is_refused() {
 }
 
 #[test]
+fn damage_to_the_newer_file_is_refused_while_the_older_one_is_still_there() {
+    for generation in 1..4 {
+        let mut run = settled(generation);
+        let (older, newer) = (usize::from(generation.is_multiple_of(2)), usize::from(!generation.is_multiple_of(2)));
+        let replaced = run.disk.now[older].clone();
+        run.checkpoint(run.last().1.last().index, &[300]);
+        for len in [10, 20] {
+            run.append(len);
+            run.sync();
+            run.settle();
+        }
+        // A crash has undone the truncate of the older file.
+        run.disk.now[older] = replaced;
+        assert_eq!(open(&mut run.disk.clone()).expect("both files are intact").1, *run.last());
+        run.disk.now[newer][0] ^= 0x55;
+        let fault = open(&mut run.disk).expect_err("the older file lacks durable entries");
+        assert!(fault.reason.starts_with(&format!("file {newer} is corrupt at offset 0")), "{fault}");
+    }
+}
+
+#[test]
 fn what_a_leader_sends_is_kept_until_it_is_whole() {
     let mut run = settled(1);
     let sent: Vec<u8> = [&[3, 0, 0, 0][..], b"one", &[0, 0, 0, 0], &[4, 0, 0, 0], b"two!"].concat();
