@@ -90,6 +90,12 @@ pub(super) fn earlier(release: Option<&Release>) -> Option<&'static str> {
     release.filter(|release| !Guests::are_current(release)).map(|release| release.version)
 }
 
+/// Does the same for a file or a link in a format. Two releases can have the same node, but each has its own format.
+pub(super) fn recorder(with_node: Option<&Release>, format: u32) -> Option<&'static str> {
+    let own = (1..).zip(release::RELEASES).find(|(own, _)| *own == format).map(|(_, release)| release);
+    earlier(own.filter(|own| with_node.is_some_and(|release| release.guest == own.guest)).or(with_node))
+}
+
 /// Prints the release that recorded a run, if it is an earlier one.
 pub(super) fn tell_release(release: Option<&str>, current: bool, out: &mut dyn Write) -> Result<(), Error> {
     let Some(release) = release else { return Ok(()) };
@@ -109,9 +115,9 @@ pub(super) struct Opened {
 }
 
 impl Opened {
-    pub(super) fn of(Written { link, .. }: &Written, header: &Header, digest: Digest, current: bool) -> Self {
+    pub(super) fn of(Written { link, format }: &Written, header: &Header, digest: Digest, current: bool) -> Self {
         let same_guest = header.guests.first().is_some_and(|guest| link.is_by(guest));
-        let release = earlier(release::with_guest(link.guest));
+        let release = recorder(release::with_guest(link.guest), (*format).into());
         Self { cursor: link.cursor, same: link.is_of(digest), same_guest, release, current }
     }
 

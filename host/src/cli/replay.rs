@@ -67,7 +67,7 @@ fn of_run_file(file: &RunFile, args: &Replay, environment: &Environment, out: &m
     let seen = watch.end(&record)?;
     seen.refuses_settings()?;
     let report = seen.report(now.as_ref().unwrap_or(header), &record, turns);
-    let release = plan::earlier(release::of(header));
+    let release = plan::recorder(release::of(header), file.head.raftbox_run);
     let recorded = file.head.digest;
     let same = diverged.is_none() && recorded.is_none_or(|digest| digest == report.digest);
     let failures = if args.show.has_account() { report.outcome().failures } else { Vec::new() };
