@@ -15,10 +15,15 @@ mod counters;
 mod tests;
 #[cfg(test)]
 mod watchdog_tests;
+mod witness;
 
 pub use compile::{Compiled, Options};
+#[doc(hidden)]
+pub use witness::{GO_REGISTERS, Paused, Unwinder, Witness};
 
 use super::{Abort, Call, Ended, Engine, Host, Node, Stop};
+use crate::stacks::{CallKind, Found, Stacks, Wanted};
+use crate::world::turn::Turn;
 use counters::Counters;
 use raftbox_abi::boundary::{BUFFER_STAYS, MEMORY, MODULE, TRANSFER_BYTES_MAX};
 use raftbox_gate::{Admitted, budget};
@@ -36,6 +41,7 @@ struct State<H> {
     serving: bool,
     /// Why an import ended the turn.
     stop: Option<Stop>,
+    witness: Option<Witness>,
 }
 
 impl<H> State<H> {
@@ -59,6 +65,10 @@ impl<H> State<H> {
 }
 
 type Serve<'a, H> = Caller<'a, State<H>>;
+
+/// Runs at the start of an import.
+trait See<H: 'static>: Fn(&mut Serve<'_, H>) + Copy + Send + Sync + 'static {}
+impl<H: 'static, F: Fn(&mut Serve<'_, H>) + Copy + Send + Sync + 'static> See<H> for F {}
 
 /// Runs an import with the host and the guest's memory. It traps outside a turn.
 #[inline]
@@ -84,12 +94,14 @@ fn outside(at: u32, len: u32) -> Stop {
 }
 
 /// Defines every import of the boundary; each is one line, so that the list can be compared at a glance.
-fn link<H: Host>(linker: &mut Linker<State<H>>) -> wasmtime::Result<()> {
+/// `see` runs before each import whose stack an account can show.
+fn link<H: Host>(linker: &mut Linker<State<H>>, see: impl See<H>) -> wasmtime::Result<()> {
     type C<'a, H> = Serve<'a, H>;
     linker
         .func_wrap(MODULE, "now", |mut c: C<'_, H>| import(&mut c, |host, _| Ok(host.now())))?
         .func_wrap(MODULE, "random", |mut c: C<'_, H>| import(&mut c, |host, _| Ok(host.random())))?
-        .func_wrap(MODULE, "send", |mut c: C<'_, H>, to: u32, at: u32, len: u32| {
+        .func_wrap(MODULE, "send", move |mut c: C<'_, H>, to: u32, at: u32, len: u32| {
+            see(&mut c);
             import(&mut c, |host, memory| host.send(to, slice(memory, at, len)?))
         })?
         .func_wrap(MODULE, "wake_at", |mut c: C<'_, H>, at: u64| import(&mut c, |host, _| host.wake_at(at)))?
@@ -100,16 +112,20 @@ fn link<H: Host>(linker: &mut Linker<State<H>>) -> wasmtime::Result<()> {
                 host.disk_read(file, offset, room.ok_or_else(|| outside(at, len))?)
             })
         })?
-        .func_wrap(MODULE, "disk_write", |mut c: C<'_, H>, file: u32, offset: u64, at: u32, len: u32| {
+        .func_wrap(MODULE, "disk_write", move |mut c: C<'_, H>, file: u32, offset: u64, at: u32, len: u32| {
+            see(&mut c);
             import(&mut c, |host, memory| host.disk_write(file, offset, slice(memory, at, len)?))
         })?
-        .func_wrap(MODULE, "disk_truncate", |mut c: C<'_, H>, file: u32, len: u64| {
+        .func_wrap(MODULE, "disk_truncate", move |mut c: C<'_, H>, file: u32, len: u64| {
+            see(&mut c);
             import(&mut c, |host, _| host.disk_truncate(file, len))
         })?
-        .func_wrap(MODULE, "disk_sync", |mut c: C<'_, H>, ticket: u64| {
+        .func_wrap(MODULE, "disk_sync", move |mut c: C<'_, H>, ticket: u64| {
+            see(&mut c);
             import(&mut c, |host, _| host.disk_sync(ticket))
         })?
-        .func_wrap(MODULE, "reply", |mut c: C<'_, H>, client: u32, operation: u64, at: u32, len: u32| {
+        .func_wrap(MODULE, "reply", move |mut c: C<'_, H>, client: u32, operation: u64, at: u32, len: u32| {
+            see(&mut c);
             import(&mut c, |host, memory| host.reply(client, operation, slice(memory, at, len)?))
         })?
         .func_wrap(MODULE, "note", |mut c: C<'_, H>, kind: u32, at: u32, len: u32| {
@@ -118,7 +134,8 @@ fn link<H: Host>(linker: &mut Linker<State<H>>) -> wasmtime::Result<()> {
         .func_wrap(MODULE, "chance", |mut c: C<'_, H>, site: u32| {
             import(&mut c, |host, _| Ok(u32::from(host.chance(site))))
         })?
-        .func_wrap(MODULE, "halt", |mut c: C<'_, H>, code: u32, at: u32, len: u32| -> wasmtime::Result<()> {
+        .func_wrap(MODULE, "halt", move |mut c: C<'_, H>, code: u32, at: u32, len: u32| -> wasmtime::Result<()> {
+            see(&mut c);
             import(&mut c, |host, memory| Err(host.halt(code, slice(memory, at, len)?)))
         })?
         .func_wrap(MODULE, "log", |mut c: C<'_, H>, level: u32, at: u32, len: u32| {
@@ -131,6 +148,7 @@ fn link<H: Host>(linker: &mut Linker<State<H>>) -> wasmtime::Result<()> {
 struct Guest<H: 'static> {
     pre: InstancePre<State<H>>,
     admitted: Admitted,
+    witness: Option<Witness>,
     idle: RefCell<Vec<Instance<H>>>,
     /// The state of an instance before its boot. The first instance sets it.
     first: RefCell<Option<Image>>,
@@ -152,20 +170,47 @@ impl<H: Host> Wasmtime<H> {
     /// If a module does not match the boundary. The gate rejects such modules.
     #[inline(never)]
     pub fn new(compiled: &Compiled) -> Result<Self, Abort> {
+        Self::link(compiled, &[], |_: &mut Serve<'_, H>| ())
+    }
+
+    fn link(compiled: &Compiled, witnesses: &[Option<Witness>], see: impl See<H>) -> Result<Self, Abort> {
         let abort = |error: wasmtime::Error| Abort(format!("wasmtime: {error:#}"));
         let mut linker = Linker::new(&compiled.engine);
-        link(&mut linker).map_err(abort)?;
+        link(&mut linker, see).map_err(abort)?;
         let mut guests = Vec::new();
         for (module, admitted) in &compiled.guests {
             guests.push(Rc::new(Guest {
                 pre: linker.instantiate_pre(module).map_err(abort)?,
                 admitted: admitted.clone(),
+                witness: witnesses.get(guests.len()).cloned().flatten(),
                 idle: RefCell::default(),
                 first: RefCell::default(),
                 room: Room::default(),
             }));
         }
         Ok(Self { engine: compiled.engine.clone(), guests, watchdog: compiled.watchdog })
+    }
+}
+
+impl Wasmtime<Turn> {
+    /// Does the same as [`Stacks::find`], for guests. Each guest can have an unwinder.
+    ///
+    /// # Errors
+    /// If the engine failed.
+    #[doc(hidden)]
+    pub fn stacks(compiled: &Compiled, unwinders: &[Option<Unwinder>], wanted: &Wanted<'_>) -> Result<Found, Abort> {
+        let stacks = Stacks::default();
+        let witness =
+            |unwinder: &Option<Unwinder>| Some(Witness { stacks: stacks.clone(), unwinder: unwinder.clone()? });
+        let engine =
+            Self::link(compiled, &Vec::from_iter(unwinders.iter().map(witness)), |caller: &mut Serve<'_, Turn>| {
+                let State { witness: Some(witness), host: Some(turn), .. } = caller.data() else { return };
+                if witness.stacks.are_wanted() {
+                    let (witness, before) = (witness.clone(), turn.step.ends().len());
+                    witness.record(caller, before, CallKind::Direct);
+                }
+            });
+        stacks.find(Rc::new(engine?), wanted)
     }
 }
 
@@ -214,7 +259,8 @@ struct Instance<H: 'static> {
 
 impl<H: Host> Instance<H> {
     fn new(engine: &wasmtime::Engine, guest: &Guest<H>, watchdog: Option<u64>) -> wasmtime::Result<Self> {
-        let mut store = Store::new(engine, State { host: None, memory: None, serving: false, stop: None });
+        let witness = guest.witness.clone();
+        let mut store = Store::new(engine, State { host: None, memory: None, serving: false, stop: None, witness });
         if let Some(ticks) = watchdog {
             store.set_epoch_deadline(ticks);
         }

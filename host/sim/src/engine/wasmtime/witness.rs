@@ -1,0 +1,46 @@
+//! Records the stacks of an instance for [`Stacks`], when it calls the host.
+
+use crate::stacks::{CallKind, Stacks};
+use raftbox_abi::boundary::MEMORY;
+use raftbox_observe::source::Frame;
+use std::sync::Arc;
+use wasmtime::{Caller, Extern, WasmBacktrace};
+
+/// The exports with the stack pointer and the goroutine of a Go module, each with the number of its global. The gate gives these names.
+pub const GO_REGISTERS: [(&str, u32); 2] = [("raftbox global 0", 0), ("raftbox global 2", 2)];
+
+/// An instance during a call of the host.
+pub struct Paused<'a> {
+    /// Its native stack.
+    pub stack: &'a WasmBacktrace,
+    /// Its memory.
+    pub memory: &'a [u8],
+    /// The values of [`GO_REGISTERS`], if it exports them.
+    pub registers: Option<[u64; 2]>,
+}
+
+/// Returns the calls in the source of an instance, the innermost first.
+pub type Unwinder = Arc<dyn Fn(&Paused<'_>) -> Vec<Frame> + Send + Sync>;
+
+/// Records the stacks of the instances of one module.
+#[derive(Clone)]
+pub struct Witness {
+    /// The place for the stacks.
+    pub stacks: Stacks,
+    /// Reads them.
+    pub unwinder: Unwinder,
+}
+
+impl Witness {
+    /// Records a call that comes after a number of events in its step.
+    pub fn record<T>(&self, caller: &mut Caller<'_, T>, before: usize, kind: CallKind) {
+        let [pointer, goroutine] = GO_REGISTERS.map(|(name, _)| {
+            let value = caller.get_export(name)?.into_global()?.get(&mut *caller);
+            value.i64().map(i64::cast_unsigned).or(value.i32().map(|value| value.cast_unsigned().into()))
+        });
+        let (stack, registers) = (WasmBacktrace::force_capture(&*caller), pointer.zip(goroutine).map(Into::into));
+        let memory = caller.get_export(MEMORY).and_then(Extern::into_memory);
+        let memory = memory.map_or(&[][..], |memory| memory.data(&*caller));
+        self.stacks.add(before, kind, (self.unwinder)(&Paused { stack: &stack, memory, registers }));
+    }
+}

@@ -1,0 +1,134 @@
+//! Finds the calls that have caused some events of a run. It repeats the run, and an engine records its stacks in the steps of these events.
+
+use crate::engine::{Abort, Engine};
+use crate::simulation::recorded_world;
+use crate::world::turn::Turn;
+use raftbox_event::datagram::Packet;
+use raftbox_event::{Cause, Effect, Event, Micros, trace};
+use raftbox_observe::source::{Frame, Stack};
+use raftbox_scenario::plan::Header;
+use std::collections::{BTreeMap, BTreeSet};
+use std::rc::Rc;
+use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+
+/// The events that a call can have caused.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum CallKind {
+    /// Those up to the next call.
+    Direct,
+    /// The packets with these bytes, which leave at the end of the turn.
+    Send(Vec<u8>),
+    /// The end of the program.
+    Exit,
+    /// None. It is a call of a library, which can send or write later, in another goroutine or thread.
+    Library,
+}
+
+struct Call {
+    /// The number of events in the step before it.
+    before: usize,
+    kind: CallKind,
+    frames: Vec<Frame>,
+}
+
+/// The stacks of one step. An engine fills a clone.
+#[derive(Clone, Default)]
+pub struct Stacks {
+    are_wanted: Arc<AtomicBool>,
+    calls: Arc<Mutex<Vec<Call>>>,
+}
+
+/// The events of a run, from its start.
+pub type Events<'a> = Box<dyn Iterator<Item = (Micros, Event<'a>)> + 'a>;
+
+/// A run, and the numbers of the events whose stacks are wanted.
+pub struct Wanted<'a> {
+    /// The header of the run.
+    pub header: &'a Header,
+    /// Returns its events.
+    pub events: &'a dyn Fn() -> Events<'a>,
+    /// The numbers.
+    pub numbers: BTreeSet<u64>,
+}
+
+/// The stack of each wanted event that has one, or `None` if the repeated run has other events.
+pub type Found = Option<BTreeMap<u64, Stack>>;
+
+impl Stacks {
+    fn calls(&self) -> MutexGuard<'_, Vec<Call>> {
+        self.calls.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    /// Whether the current step has a wanted event.
+    #[must_use]
+    pub fn are_wanted(&self) -> bool {
+        self.are_wanted.load(Ordering::Relaxed)
+    }
+
+    /// Adds a call that comes after a number of events in its step.
+    pub fn add(&self, before: usize, kind: CallKind, frames: Vec<Frame>) {
+        self.calls().push(Call { before, kind, frames });
+    }
+
+    /// Notes that the last call writes these bytes to a socket.
+    pub fn note_send(&self, bytes: &[u8]) {
+        self.calls().last_mut().into_iter().for_each(|call| call.kind = CallKind::Send(bytes.to_vec()));
+    }
+
+    /// Repeats a run on the engine that fills these stacks.
+    ///
+    /// # Errors
+    /// If the engine failed.
+    pub fn find<E: Engine<Turn>>(&self, engine: Rc<E>, wanted: &Wanted<'_>) -> Result<Found, Abort> {
+        let Wanted { header, events, numbers: wanted } = wanted;
+        let decisions = events().filter(|(_, event)| matches!(event, Event::Cause(Cause::Decide { .. })));
+        let (mut world, mut found) = (recorded_world(engine, header, &trace::causes(decisions))?, BTreeMap::new());
+        let (mut events, mut first, mut step) = (events().peekable(), 0, Vec::new());
+        while let Some((at, Event::Cause(cause))) = events.next().filter(|_| wanted.last() >= Some(&first)) {
+            step.clear();
+            while let Some((_, event)) =
+                events.next_if(|(_, event)| matches!(event, Event::Effect(_) | Event::Cause(Cause::Decide { .. })))
+            {
+                step.push(event);
+            }
+            let own =
+                Vec::from_iter((first + 1..).zip(1..).zip(&step).filter(|((event, _), _)| wanted.contains(event)));
+            self.are_wanted.store(!own.is_empty(), Ordering::Relaxed);
+            let again = world.apply(at, &cause)?;
+            if again.ends().len() != step.len() + 1
+                || (1..).zip(&step).any(|(place, event)| again.event(place) != *event)
+            {
+                return Ok(None);
+            }
+            let calls = std::mem::take(&mut *self.calls());
+            for ((number, place), event) in own {
+                found.extend(stack(&calls, place, event, header.plan.scenario.has_programs()).map(|it| (number, it)));
+            }
+            first += step.len() as u64 + 1;
+        }
+        Ok(Some(found))
+    }
+}
+
+/// Returns the stack of the event at a place in its step.
+fn stack(calls: &[Call], place: usize, event: &Event<'_>, has_programs: bool) -> Option<Stack> {
+    let calls = &calls[..calls.partition_point(|call| call.before <= place)];
+    let is_it = |call: &Call| match (event, &call.kind) {
+        (Event::Effect(Effect::Sent { bytes, .. }), kind) if has_programs => {
+            let data = Packet::read(bytes).map(|packet| packet.bytes).unwrap_or_default();
+            // A packet can have the start of one write, or several whole ones.
+            matches!(kind, CallKind::Send(sent) if !data.is_empty() && (sent.starts_with(data) || data.starts_with(sent)))
+        }
+        (Event::Effect(Effect::Exited { .. }), kind) => *kind == CallKind::Exit,
+        (_, kind) => *kind == CallKind::Direct,
+    };
+    let (call, earlier) = calls[..=calls.iter().rposition(is_it)?].split_last()?;
+    if !call.frames.is_empty() {
+        return Some(Stack { frames: call.frames.clone(), is_earlier: false });
+    }
+    // The calls before another send belong to that one.
+    let mut own = earlier.iter().rev().take_while(|one| !matches!(one.kind, CallKind::Send(_)));
+    let last = own.find(|one| one.kind == CallKind::Library && !one.frames.is_empty());
+    Some(Stack { frames: last.filter(|_| call.kind != CallKind::Exit)?.frames.clone(), is_earlier: true })
+}
