@@ -41,7 +41,8 @@ mod yielding;
 use crate::errno::{Answer, Errno, Stop};
 use crate::files::Descriptor;
 use crate::process::Process;
-use abi::{Caller, RAFTBOX, WASI, finish, finish_opening, finish_sync, parts, running_test};
+use abi::{Caller, RAFTBOX, WASI, finish, finish_opening, finish_sync, parts, record_stack, running_test};
+use raftbox_sim::stacks::CallKind;
 use waiting::answered;
 use wasmtime::Linker;
 use yielding::end_turn;
@@ -162,6 +163,7 @@ fn define_special(linker: &mut Linker<Process>) -> wasmtime::Result<()> {
         })
     })?;
     linker.func_wrap(WASI, "proc_exit", |mut caller: Caller<'_>, code: u32| {
+        record_stack(&mut caller, CallKind::Exit);
         // As on Linux, only the last 8 bits of the code count.
         let code = if caller.data().kernel.is_released_0_1_1 { code } else { code & 0xff };
         finish(Err(Stop::Exit(code)), caller.data_mut()).map(drop)

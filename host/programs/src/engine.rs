@@ -21,8 +21,10 @@ use raftbox_abi::boundary::status;
 use raftbox_event::{Endpoint, NodeId, SERVERS_MAX};
 use raftbox_scenario::ProgramBoot;
 use raftbox_scenario::placeholder::{fill_node, replace};
+use raftbox_sim::engine::wasmtime::Witness;
 use raftbox_sim::engine::{Abort, Call, Ended, Engine, Host as _, Node, Stop};
 use raftbox_sim::simulation::Simulation;
+use raftbox_sim::stacks::{Found, Stacks, Wanted};
 use raftbox_sim::world::injector::Injector;
 use raftbox_sim::world::turn::Turn;
 use simulated::{Exchange, Input, SharedExchange, Simulated};
@@ -44,13 +46,29 @@ pub struct Kind {
 }
 
 /// One thread's engine for the server and client programs.
-pub struct Programs(Rc<Vec<Kind>>);
+pub struct Programs {
+    kinds: Rc<Vec<Kind>>,
+    /// One for each kind, if the engine records stacks.
+    witnesses: Vec<Option<Witness>>,
+}
 
 impl Programs {
     /// Creates an engine.
     #[must_use]
     pub fn new(kinds: Vec<Kind>) -> Self {
-        Self(Rc::new(kinds))
+        Self { kinds: Rc::new(kinds), witnesses: Vec::new() }
+    }
+
+    /// Does the same as [`Stacks::find`], for these programs.
+    ///
+    /// # Errors
+    /// If the engine failed.
+    #[doc(hidden)]
+    pub fn stacks(&self, wanted: &Wanted<'_>) -> Result<Found, Abort> {
+        let stacks = Stacks::default();
+        let witness = |kind: &Kind| Some(Witness { stacks: stacks.clone(), unwinder: kind.program.unwinder()? });
+        let engine = Self { kinds: Rc::clone(&self.kinds), witnesses: self.kinds.iter().map(witness).collect() };
+        stacks.find(Rc::new(engine), wanted)
     }
 }
 
@@ -59,7 +77,8 @@ impl Engine<Turn> for Programs {
 
     fn node(&self, guest: usize) -> Result<ProgramNode, Abort> {
         Ok(ProgramNode {
-            kinds: Rc::clone(&self.0),
+            kinds: Rc::clone(&self.kinds),
+            witness: self.witnesses.get(guest).cloned().flatten(),
             kind: guest,
             exchange: SharedExchange::default(),
             state: State::Off,
@@ -88,6 +107,7 @@ enum State {
 pub struct ProgramNode {
     kinds: Rc<Vec<Kind>>,
     kind: usize,
+    witness: Option<Witness>,
     exchange: SharedExchange,
     state: State,
 }
@@ -137,6 +157,7 @@ impl ProgramNode {
             Simulated::boot(turn, self.exchange.clone(), machines, own, boot.disk, later, &mut process.kernel);
         process.kernel.machine = Some(Box::new(machine));
         process.kernel.interrupter.covers = false;
+        process.witness.clone_from(&self.witness);
         self.state = State::Runs(program.start_in_cluster(process, &plan));
         Ok(())
     }

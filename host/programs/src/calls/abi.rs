@@ -5,6 +5,7 @@ use crate::errno::{Answer, Stop};
 use crate::files::Descriptor;
 use crate::memory::Memory;
 use crate::process::Process;
+use raftbox_sim::stacks::CallKind;
 use wasmtime::WasmBacktrace;
 
 /// The instance that makes a call.
@@ -15,8 +16,23 @@ pub(super) const WASI: &str = "wasi_snapshot_preview1";
 /// The module name of the functions that raftbox adds.
 pub(super) const RAFTBOX: &str = "raftbox";
 
+/// Records the stack of a call, if an account wants it.
+#[inline]
+pub(super) fn record_stack(caller: &mut Caller<'_>, kind: CallKind) {
+    #[cold]
+    fn record(caller: &mut Caller<'_>, kind: CallKind) {
+        let Process { witness: Some(witness), kernel, .. } = caller.data() else { return };
+        let (witness, before) = (witness.clone(), kernel.machine.as_ref().map_or(0, |machine| machine.events()));
+        witness.record(caller, before, kind);
+    }
+    if caller.data().witness.as_ref().is_some_and(|witness| witness.stacks.are_wanted()) {
+        record(caller, kind);
+    }
+}
+
 /// Returns the memory and the process of a call.
 pub(super) fn parts<'a>(caller: &'a mut Caller<'_>) -> (Memory<'a>, &'a mut Process) {
+    record_stack(caller, CallKind::Direct);
     match caller.data().memory {
         Some(memory) => {
             let (bytes, process) = memory.data_and_store_mut(caller);

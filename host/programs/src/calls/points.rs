@@ -1,8 +1,10 @@
 //! The functions by which Go and tokio report their [points](crate::schedule::interrupt).
 
-use super::abi::{Caller, RAFTBOX, parts};
+use super::abi::{Caller, RAFTBOX, parts, record_stack};
 use crate::process::Process;
+use crate::rewrite::go_stacks::HOOK;
 use crate::schedule::interrupt::{Decision, Point};
+use raftbox_sim::stacks::CallKind;
 use wasmtime::{Linker, WasmBacktrace};
 
 /// Returns the innermost function of a Rust program that belongs neither to tokio nor to the standard library.
@@ -19,7 +21,8 @@ fn function(caller: &Caller<'_>) -> String {
 
 /// Defines the functions.
 pub(super) fn define(linker: &mut Linker<Process>) -> wasmtime::Result<()> {
-    linker.func_wrap(RAFTBOX, "has_points", |caller: Caller<'_>| {
+    linker.func_wrap(RAFTBOX, HOOK, |mut caller: Caller<'_>| {
+        record_stack(&mut caller, CallKind::Library);
         u32::from(caller.data().kernel.interrupter.is_active())
     })?;
     linker.func_wrap(

@@ -206,6 +206,7 @@ impl Call<'_> {
             let part = self.memory.read(*at, *len)?;
             bytes.extend(&part[..part.len().min(BYTES_MAX - bytes.len())]);
         }
+        self.process.note_send(&bytes);
         let (network, clock) = self.process.kernel.network();
         Ok(u32::try_from(network.stack()?.send_to(id, to.as_ref(), &bytes, parcel, clock)?)
             .map_err(|_| Errno::Invalid)?)

@@ -90,6 +90,7 @@ pub(super) fn read(
 
 /// Writes to a connection, as much as fits.
 pub(super) fn write(process: &mut Process, socket: SocketId, bytes: &[u8]) -> Answer<usize> {
+    process.note_send(bytes);
     let (network, clock) = process.kernel.network();
     network.send(socket, bytes, clock)
 }

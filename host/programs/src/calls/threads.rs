@@ -1,6 +1,6 @@
 //! The functions by which the [threads](crate::schedule::threads) of a Rust program start, wait and reach their points.
 
-use super::abi::{Caller, RAFTBOX, WASI, finish, parts};
+use super::abi::{Caller, RAFTBOX, WASI, finish, parts, record_stack};
 use super::yielding::wait_until;
 use crate::clock::{MONOTONIC, NEVER};
 use crate::ending::Ending;
@@ -10,6 +10,7 @@ use crate::process::fibers;
 use crate::rewrite::places::AFTER;
 use crate::schedule::interrupt::{Decision, Point, RETURN};
 use crate::schedule::threads::WaitFor;
+use raftbox_sim::stacks::CallKind;
 use wasmtime::{Linker, Result, WasmBacktrace};
 
 /// The nanoseconds that a slice of time takes, if a thread has not waited during it. So a loop that polls a value ends.
@@ -178,6 +179,7 @@ pub(crate) fn define(linker: &mut Linker<Process>) -> Result<()> {
         threads.notify(address, most, choices)
     })?;
     linker.func_wrap(RAFTBOX, "thread_point", |mut caller: Caller<'_>, object: u32, site: u32| {
+        record_stack(&mut caller, CallKind::Library);
         u32::from(point(&mut caller, object, site) == Some(true))
     })?;
     linker.func_wrap(RAFTBOX, "overflow", |mut caller: Caller<'_>| {

@@ -263,6 +263,10 @@ impl Machine for Simulated {
         clock.now - self.began > TURN
     }
 
+    fn events(&self) -> usize {
+        self.turn.as_ref().map_or(0, |turn| turn.step.ends().len())
+    }
+
     fn print(&mut self, bytes: &[u8]) -> Answer<bool> {
         self.lines(bytes)?;
         Ok(true)

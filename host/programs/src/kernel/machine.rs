@@ -24,6 +24,10 @@ pub(crate) trait Machine: Any + Send {
     fn is_over(&self, _clock: &Clock) -> bool {
         false
     }
+    /// Returns the number of events in the current step.
+    fn events(&self) -> usize {
+        0
+    }
     /// Prints bytes now. Returns `false` if the output is passed on at the end of the turn.
     fn print(&mut self, _bytes: &[u8]) -> Answer<bool> {
         Ok(false)

@@ -30,6 +30,7 @@ type Done<T = ()> = Result<T, Error<&'static str>>;
 /// The sources of the rewrite, for the keys of cached results.
 #[doc(hidden)]
 pub const LOWERING: &str = concat!(
+    include_str!("line_tables.rs"),
     include_str!("lower.rs"),
     include_str!("lower/atomics.rs"),
     include_str!("origins.rs"),

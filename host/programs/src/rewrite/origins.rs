@@ -57,7 +57,7 @@ pub struct Workspace {
 
 /// Whose code a function is.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum Origin {
+pub(crate) enum Origin {
     /// Code without points.
     Quiet,
     Library,
@@ -74,7 +74,7 @@ fn package(folder: &str) -> Option<&str> {
 
 impl Workspace {
     /// Returns the origin of a file, and its path without the parts that depend on the machine.
-    pub(super) fn origin(&self, path: &str) -> (Origin, String) {
+    pub(crate) fn origin(&self, path: &str) -> (Origin, String) {
         let path = path.replace('\\', "/");
         let inside = path.strip_prefix(&self.folder.replace('\\', "/")).and_then(|rest| rest.strip_prefix('/'));
         let parts: Vec<&str> = inside.unwrap_or(&path).split('/').collect();

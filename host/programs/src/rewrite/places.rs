@@ -1,6 +1,7 @@
 //! The call sites of a Rust program, with their lines. The rewrite stores them in the module.
 
 use super::origins::path_of;
+use raftbox_observe::source::Frame;
 use rustc_demangle::demangle;
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
@@ -49,6 +50,9 @@ pub(crate) struct Places {
     numbers: BTreeMap<String, usize>,
     /// The first one has the number 1.
     sites: Vec<Site>,
+    /// The function of each site, as the number of a text. Modules of release 0.1.3 have none.
+    #[serde(default)]
+    functions: Vec<usize>,
     /// The calls in the user's own code, sorted: a function, an offset in it, and a site.
     pub(crate) calls: Vec<[u32; 3]>,
 }
@@ -74,8 +78,10 @@ impl Places {
         })
     }
 
-    /// Adds a site, and returns its number.
-    pub(crate) fn add(&mut self, site: Site) -> u32 {
+    /// Adds a site in a function, and returns its number.
+    pub(crate) fn add(&mut self, site: Site, function: &str) -> u32 {
+        let function = self.intern(if site.is_own { function } else { "" });
+        self.functions.push(function);
         self.sites.push(site);
         u32::try_from(self.sites.len()).expect("each site is an instruction")
     }
@@ -98,9 +104,28 @@ impl Places {
         format!("{}:{}", self.text(site.file), site.line)
     }
 
-    fn call(&self, frame: &FrameInfo) -> Option<Site> {
+    /// Returns the number of the site of a call in the user's own code.
+    fn number(&self, frame: &FrameInfo) -> Option<u32> {
         let wanted = [frame.func_index(), u32::try_from(frame.func_offset()?).ok()?];
-        self.site(self.calls[self.calls.binary_search_by(|call| call[..2].cmp(&wanted)).ok()?][2])
+        Some(self.calls[self.calls.binary_search_by(|call| call[..2].cmp(&wanted)).ok()?][2])
+    }
+
+    fn call(&self, frame: &FrameInfo) -> Option<Site> {
+        self.site(self.number(frame)?)
+    }
+
+    /// Returns the calls of a stack in the user's own code.
+    pub(crate) fn frames(&self, stack: &WasmBacktrace) -> impl Iterator<Item = Frame> {
+        stack.frames().iter().filter_map(|frame| {
+            let number = self.number(frame)?;
+            let Site { file, line, .. } = self.site(number).filter(|site| site.line > 0)?;
+            let known = self.functions.get(number as usize - 1).map(|name| self.text(*name).into());
+            Some(Frame {
+                function: known.or_else(|| frame.func_name().map(path_of))?,
+                file: self.text(file).into(),
+                line,
+            })
+        })
     }
 
     /// Returns the innermost call in the user's own code.

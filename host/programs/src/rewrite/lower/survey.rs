@@ -5,9 +5,9 @@
 //! code an instruction is, also after inlining.
 
 use super::Done;
+use crate::rewrite::line_tables::LineTables;
 use crate::rewrite::origins::{self, Origin, Workspace};
 use crate::rewrite::places::{Places, Site};
-use addr2line::gimli::{self, Dwarf, EndianSlice, LittleEndian};
 use std::collections::BTreeMap;
 use std::rc::Rc;
 use wasm_encoder::reencode::Error;
@@ -34,8 +34,6 @@ pub(super) enum Weight {
     /// A point, or the end of a slice.
     Full = 2,
 }
-
-type Lines<'a> = addr2line::Context<EndianSlice<'a, LittleEndian>>;
 
 /// A place in the source. An instruction has one for each function that was inlined there, and one for its own.
 #[derive(Clone)]
@@ -135,7 +133,7 @@ impl<'a> Survey<'a> {
     }
 
     fn of(self, bytes: &'a [u8], workspace: &Workspace) -> Done<(Self, Places)> {
-        let (mut survey, mut sections, mut bodies, mut code) = (self, BTreeMap::new(), Vec::new(), 0);
+        let (mut survey, mut bodies) = (self, Vec::new());
         for payload in Parser::new(0).parse_all(bytes) {
             match payload? {
                 Payload::TypeSection(types) => survey.types.extend(types.into_iter_err_on_gc_types().flatten()),
@@ -153,10 +151,8 @@ impl<'a> Survey<'a> {
                 Payload::ExportSection(all) => {
                     survey.exports.extend(all.into_iter().flatten().map(|it| (it.name, it.index)));
                 }
-                Payload::CodeSectionStart { range, .. } => code = range.start,
                 Payload::CodeSectionEntry(body) => bodies.push(body),
                 Payload::CustomSection(section) => {
-                    sections.insert(section.name(), section.data());
                     let KnownCustom::Name(parts) = section.as_known() else { continue };
                     let Some(Name::Function(names)) = parts.flatten().find(|it| matches!(it, Name::Function(_))) else {
                         continue;
@@ -166,12 +162,10 @@ impl<'a> Survey<'a> {
                 _ => {}
             }
         }
-        let section = |id: gimli::SectionId| sections.get(id.name()).copied().unwrap_or_default();
-        let lines = Dwarf::load(|id| Ok(EndianSlice::new(section(id), LittleEndian))).and_then(Lines::from_dwarf);
-        let lines = lines.map_err(|_| Error::UserError("its line tables are damaged"))?;
+        let lines = LineTables::read(bytes).ok_or(Error::UserError("its line tables are damaged"))?;
         (survey.throws.has, survey.steps.has) = (vec![false; survey.kinds.len()], vec![false; survey.kinds.len()]);
         for (function, body) in (survey.imports..).zip(bodies) {
-            survey.read(function, &body, &mut |survey, at| survey.frames(&lines, at - code, workspace))?;
+            survey.read(function, &body, &mut |survey, at| survey.frames(&lines, at, workspace))?;
         }
         survey.throws.spread();
         survey.steps.spread();
@@ -180,26 +174,19 @@ impl<'a> Survey<'a> {
     }
 
     /// Returns the frames of an instruction, the innermost first.
-    fn frames(&mut self, lines: &Lines<'a>, at: usize, workspace: &Workspace) -> Vec<Frame<'a>> {
-        let (mut frames, mut found) = (Vec::new(), lines.find_frames(at as u64).skip_all_loads().ok());
-        while let Some(frame) = found.as_mut().and_then(|found| found.next().ok()?) {
-            let Some((path, line)) = frame.location.and_then(|place| Some((place.file?, place.line))) else { continue };
+    fn frames(&mut self, lines: &LineTables<'a>, at: usize, workspace: &Workspace) -> Vec<Frame<'a>> {
+        let mut frames = Vec::new();
+        lines.for_each_frame(at, |path, line, function| {
             if !self.files.contains_key(path) {
                 let (origin, file) = workspace.origin(path);
                 self.files.insert(path.into(), (origin, file.into()));
             }
-            let name = frame.function.and_then(|name| name.name.to_string().ok()).unwrap_or_default();
-            let ((origin, file), function) = (self.files[path].clone(), name.split('<').next().unwrap_or(name));
+            let (origin, file) = self.files[path].clone();
             // The count of an `Arc` says nothing to other threads, unless they ask for it.
             let is_count = file.ends_with("alloc/src/sync.rs")
                 && (function.contains("clone") || function.contains("drop") && !self.sees_counts);
-            frames.push(Frame {
-                origin: if is_count { Origin::Quiet } else { origin },
-                file,
-                line: line.unwrap_or(0),
-                function,
-            });
-        }
+            frames.push(Frame { origin: if is_count { Origin::Quiet } else { origin }, file, line, function });
+        });
         frames
     }
 
@@ -270,7 +257,10 @@ impl<'a> Survey<'a> {
                 let key = xxh3_64_with_seed(format!("{name} {action}").as_bytes(), order as u64) >> 32;
                 let (file, action) = (places.intern(&frame.file), places.intern(&action));
                 let site = Site { key, file, line: frame.line, action, is_own: frame.origin == Origin::Own };
-                let site = *numbers.entry(site).or_insert_with(|| places.add(site));
+                // Line tables have no name for a closure, and no path for a function.
+                let is_whole = frame.function.starts_with('{') || name.rsplit("::").next() == Some(frame.function);
+                let function = if is_whole { &name } else { frame.function };
+                let site = *numbers.entry(site).or_insert_with(|| places.add(site, function));
                 self.marks.insert(*at, Mark { site, is_point });
             }
         }

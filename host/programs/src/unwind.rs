@@ -1,0 +1,84 @@
+//! Turns the stack of a paused instance into lines of its source.
+//!
+//! | file | reads |
+//! |---|---|
+//! | `go` | the tables that Go's runtime has in its memory |
+//! | `guest` | the line tables of a Raft guest in Rust |
+//!
+//! A Rust program has its lines in its [`Places`].
+
+mod go;
+mod guest;
+
+use crate::rewrite::places::Places;
+use raftbox_observe::source::Frame;
+use raftbox_sim::engine::wasmtime::{Paused, Unwinder};
+use std::sync::{Arc, OnceLock};
+
+/// The most calls of a stack.
+const FRAMES_MAX: usize = 4;
+
+/// A call outside the standard library, with its dependency. The user's own code has none.
+type Found = (Option<String>, Frame);
+
+/// Keeps the calls that help most: the user's own, the innermost one of each dependency, and all of the outermost dependency.
+fn choose(all: &[Found]) -> Vec<Frame> {
+    let runs = Vec::from_iter(all.chunk_by(|one, other| one.0 == other.0));
+    let kept = runs.iter().enumerate().flat_map(|(place, run)| match run[0].0 {
+        Some(_) if place + 1 < runs.len() => &run[..1],
+        _ => run,
+    });
+    kept.map(|(_, frame)| frame.clone()).take(FRAMES_MAX).collect()
+}
+
+/// Returns the unwinder for a Go module. It finds no calls in another one.
+fn of_go() -> Unwinder {
+    let tables = OnceLock::new();
+    Arc::new(move |Paused { memory, registers, .. }| {
+        let both = registers
+            .and_then(|registers| Some((registers, tables.get_or_init(|| go::Tables::find(memory)).as_ref()?)));
+        both.map(|(registers, tables)| choose(&tables.stack(memory, registers))).unwrap_or_default()
+    })
+}
+
+/// Returns the unwinder for a program.
+pub(crate) fn of_program(places: Option<Arc<Places>>) -> Unwinder {
+    let Some(places) = places else { return of_go() };
+    Arc::new(move |paused| places.frames(paused.stack).take(FRAMES_MAX).collect())
+}
+
+/// Returns the unwinder for a Raft guest, if it is in Go or has line tables. `admitted` is its module as it runs, and `folder`
+/// is that of its crate.
+#[must_use]
+pub fn of_guest(module: &[u8], admitted: &[u8], folder: &str) -> Option<Unwinder> {
+    if crate::rewrite::go_stacks::is_go(module) {
+        return Some(of_go());
+    }
+    let calls = guest::calls(module, admitted, folder)?;
+    Some(Arc::new(move |paused| {
+        let known = paused.stack.frames().iter().filter_map(|frame| calls.get(&frame.module_offset()?));
+        choose(&Vec::from_iter(known.flatten().cloned()))
+    }))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_stack_keeps_own_calls_and_the_entry_into_each_dependency() {
+        let chosen = |names: &str| {
+            let found = |name: &str| {
+                let frame = Frame { function: name.into(), file: String::new(), line: 1 };
+                (name.split_once('.').map(|(package, _)| package.into()), frame)
+            };
+            let all = Vec::from_iter(names.split(' ').map(found));
+            Vec::from_iter(choose(&all).into_iter().map(|frame| frame.function)).join(" ")
+        };
+        assert_eq!(chosen("db.sync db.commit save serve"), "db.sync save serve");
+        assert_eq!(
+            chosen("db.sync db.commit raft.append raft.lead raft.run raft.go"),
+            "db.sync raft.append raft.lead raft.run"
+        );
+    }
+}
