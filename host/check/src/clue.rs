@@ -3,7 +3,7 @@
 use raftbox_event::{ClientId, NodeId};
 use serde::{Deserialize, Serialize};
 
-/// A piece of the state of a cluster of guests.
+/// A piece of the state of a cluster.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Clue {
     /// The entry that a node has at an index.
@@ -34,4 +34,8 @@ pub enum Clue {
     Sync(NodeId),
     /// The last state of a node that makes no progress, and its last message to another node, or to any if that is 0.
     Progress(NodeId, NodeId),
+    /// The line that a program has printed in an event.
+    Printed(NodeId, u64),
+    /// The last such line of a program whose state another one has confirmed.
+    Confirmed(NodeId, u64),
 }

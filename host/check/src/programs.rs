@@ -36,7 +36,6 @@ pub use starts::{STABLE, Starts};
 
 use crate::assertions::{self, Counts};
 use crate::excuse::{Excuses, Ground};
-use crate::member_catches_up::NAME as MEMBER_CATCHES_UP;
 use crate::{Breach, Excuse, Missing, Ruling, Status, election_safety, liveness};
 use client_checks::ClientChecks;
 use disks::Disks;
@@ -63,6 +62,9 @@ pub const PROGRAMS: &str = "programs-end-well";
 pub const ELECTION_SAFETY: &str = election_safety::NAME;
 /// The property that a server leads after the faults have ended.
 pub const LIVENESS: &str = liveness::NAME;
+/// The property that each replica gets all entries.
+#[doc(hidden)]
+pub const MEMBER_CATCHES_UP: &str = crate::member_catches_up::NAME;
 /// The property that a printed history has the right form.
 pub const HISTORY: &str = "history";
 /// The property that the term of a running server never falls.

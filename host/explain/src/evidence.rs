@@ -21,7 +21,7 @@ use raftbox_abi::Note;
 use raftbox_check::history::recorder::Recorder;
 use raftbox_check::programs::{JudgedHistory, Programs};
 use raftbox_check::{Breach, Contradiction, LINEARIZABILITY};
-use raftbox_event::{Cause, Effect, Event, Micros, NodeId};
+use raftbox_event::{Cause, Effect, Endpoint, Event, Micros, NodeId};
 use raftbox_observe::Observed;
 use raftbox_observe::files::{Files, Restart};
 use raftbox_scenario::plan::Plan;
@@ -85,14 +85,14 @@ pub struct Evidence {
     /// The event of the failure, and its node.
     pub(crate) end: EventRef,
     pub(crate) last_machine: Option<NodeId>,
-    /// The server that sent each answer to a client of guests, by the event of the answer.
-    answerers: BTreeMap<u64, NodeId>,
+    /// The server that sent each answer to a client of guests and the event of that, by the event of the answer.
+    answerers: BTreeMap<u64, (NodeId, u64)>,
 }
 
 impl Told {
     pub(crate) fn line(&self) -> Line {
         let Entry { event, at, mark, ref text, .. } = self.entry;
-        Line { event, at, mark, text: text.clone() }
+        Line::new(EventRef { event, at }, mark, text)
     }
 
     /// Keeps a sentence if it is about a fault or the state of a server.
@@ -131,7 +131,7 @@ impl Evidence {
         let mut recorder =
             breach.filter(|breach| !has_programs && breach.property == LINEARIZABILITY).map(|_| Recorder::default());
         let mut turns = breach.filter(|_| !has_programs).map(|breach| Turns::new(servers, breach));
-        let mut sender = None;
+        let (mut replies, mut sender) = (BTreeMap::new(), None);
         for (index, (at, event)) in (0..).zip(events) {
             let note = if let Event::Effect(Effect::Note { kind, body, .. }) = event {
                 Note::decode(kind, body)
@@ -160,19 +160,31 @@ impl Evidence {
                 (&Event::Cause(Cause::Clock { node, jump, ppm }), _) if jump != 0 && at > 0 => {
                     all.jumps.push((moment, node, jump, ppm));
                 }
-                (Event::Cause(Cause::Deliver { message, .. }), _) => sender = Some(message.from.program()),
+                (Event::Effect(Effect::Sent { message, .. }), Some(_)) if matches!(message.to, Endpoint::Client(_)) => {
+                    replies.insert(*message, (message.from.program(), index));
+                }
+                (Event::Cause(Cause::Deliver { message, .. }), Some(_)) => sender = replies.get(message).copied(),
                 (Event::Effect(Effect::Received { .. }), Some(_)) => {
-                    all.answerers.extend(sender.map(|node| (index, node)));
+                    all.answerers.extend(sender.map(|sent| (index, sent)))
                 }
                 _ => {}
             }
         }
         all.story.sort_by_key(|told| told.entry.event);
-        if let Some((turns, breach)) = turns.zip(breach) {
-            all.trail = Trail::follow(&turns, breach, &all.story, describe);
-        }
         all.add_history(programs.as_ref().and_then(Programs::judge_history), recorder.as_ref());
+        if let Some((turns, breach)) = turns.zip(breach) {
+            all.trail =
+                match all.contradiction.as_ref().and_then(|found| all.reply_of_guest(all.operation(found.culprit)?)) {
+                    Some((_, sent)) => Trail::of_answer(&turns, breach, sent, describe),
+                    None => Trail::follow(&turns, breach, &all.story, describe),
+                };
+        }
         all
+    }
+
+    /// Returns the guest that has answered an operation, and the event in which it sent the answer.
+    fn reply_of_guest(&self, asked: &Asked) -> Option<(NodeId, u64)> {
+        self.answerers.get(&asked.ended?.event).copied()
     }
 
     fn add_history(&mut self, judged: Option<JudgedHistory>, recorder: Option<&Recorder>) {

@@ -1,34 +1,41 @@
 //! The account of a failure: the promise, the server that broke it, and the events that led there.
 //!
-//! Each line is a fact of the run. For Raft guests, `trail` follows the facts that the checker has read. For programs, the rules below
-//! choose the lines. Only more runs show which faults the failure [needs](FailureAccount::needed), and [when it became certain](FailureAccount::certain).
+//! Each line is there because a fact of the violation leads to it. For Raft guests, `trail` follows these facts. Only more runs show
+//! the places in the source, the faults that the failure [needs](FailureAccount::needed), and [when it became certain](FailureAccount::certain).
 //!
-//! | file | chooses the lines for |
+//! | file | contents |
 //! |---|---|
-//! | `chain` | all failures: faults, elections and output |
-//! | `answers` | an answer that no order explains |
-//! | `ends` | a server that ends |
-//! | `programs` | servers that report a wrong state, and a cluster that stops working |
+//! | `chain` | the lines so far, and the facts that several rules follow |
+//! | `answers` | the rules for an answer that no order explains |
+//! | `ends` | those for a server that ends |
+//! | `reports` | those for servers that report a wrong state |
+//! | `standstill` | those for programs that make no progress |
+//! | `source` | the places in the source |
 
 mod answers;
 mod chain;
 mod ends;
-mod programs;
+mod reports;
+mod source;
+mod standstill;
 
-pub(crate) use chain::LINES_MAX;
+pub(crate) use source::Action;
+#[doc(hidden)]
+pub use source::Source;
 
 use crate::evidence::{Evidence, Output};
 use crate::timeline::seconds;
 use crate::view::EventRef;
-use chain::{Chain, Rank};
-use raftbox_check::programs::{ELECTION_SAFETY, LIVENESS};
+use chain::{Chain, quoted};
+use raftbox_check::programs::{ELECTION_SAFETY, LIVENESS, MEMBER_CATCHES_UP};
 use raftbox_check::{Breach, BreachKind, LINEARIZABILITY, claim};
 use raftbox_event::{Endpoint, Micros, NodeId, SERVERS_MAX, printable};
 use serde::{Deserialize, Serialize};
 use std::fmt;
 
 /// The mark of the wrong step.
-pub(crate) const WRONG: char = '!';
+#[doc(hidden)]
+pub const WRONG: char = '!';
 
 /// An event of an account.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -43,17 +50,36 @@ pub struct Line {
     pub mark: char,
     /// The sentence.
     pub text: String,
+    /// The places of its actions in the source, if they are known.
+    #[doc(hidden)]
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub source: Vec<Source>,
+    /// The actions whose places are not known yet, each with its event.
+    #[serde(skip)]
+    actions: Vec<(Action, u64)>,
 }
 
 impl Line {
     #[doc(hidden)]
     #[must_use]
     pub fn new(EventRef { event, at }: EventRef, mark: char, text: &str) -> Self {
-        Self { event, at, mark, text: printable(text).into_owned() }
+        Self { event, at, mark, text: printable(text).into_owned(), source: Vec::new(), actions: Vec::new() }
+    }
+
+    /// Whether it is a wrong step.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn is_wrong(&self) -> bool {
+        self.mark == WRONG
+    }
+
+    /// Returns it with a new mark.
+    pub(crate) fn marked(self, mark: char) -> Self {
+        Self { mark, ..self }
     }
 }
 
-/// The account of a failure. It prints as at most 14 lines.
+/// The account of a failure. It has at most nine events, each with the places in the source that raftbox knows.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
 #[non_exhaustive]
 pub struct FailureAccount {
@@ -67,9 +93,12 @@ pub struct FailureAccount {
     pub broken: String,
     /// The events that concern it, in order.
     pub chain: Vec<Line>,
-    /// What the account cannot show, if it marks no wrong step.
+    /// Says that the account marks no wrong step, if so.
     #[doc(hidden)]
     pub unknown: Option<String>,
+    /// The reason why its lines have no places in the source, if the user can change that.
+    #[doc(hidden)]
+    pub no_source: Option<String>,
     /// The faults without which a run has passed, if such runs were tried.
     pub needed: Option<String>,
     /// The events between which the failure became certain, if that was measured.
@@ -112,7 +141,7 @@ impl FailureAccount {
     #[doc(hidden)]
     #[must_use]
     pub fn new(evidence: &Evidence, breach: &Breach) -> Self {
-        let (mut chain, property) = (Chain::new(evidence, evidence.end), &*breach.property);
+        let (mut chain, property) = (Chain::new(evidence), &*breach.property);
         let machines = Vec::from_iter(breach.machines().map(Endpoint::program));
         let mut server = evidence.last_machine.filter(|node| machines.contains(node)).or(machines.first().copied());
         let mut broken = breach.to_string();
@@ -123,19 +152,18 @@ impl FailureAccount {
                 (server, broken) = wrong;
             }
             (BreachKind::Exit { .. }, Some(node @ ..=SERVERS_MAX)) => ends::add(&mut chain, node),
-            (BreachKind::Exit { .. } | BreachKind::Standstill, _) if evidence.has_programs => {
-                programs::add_standstill(&mut chain);
+            _ if !evidence.has_programs => add_trail(&mut chain),
+            (_, Some(node)) if property == MEMBER_CATCHES_UP => standstill::add(&mut chain, breach, Some(node)),
+            _ if let (ELECTION_SAFETY, Some(term)) = (property, breach.term) => {
+                reports::add_elections(&mut chain, term)
             }
-            (_, Some(_)) if evidence.has_programs && property != ELECTION_SAFETY => {
-                programs::add_report(&mut chain, breach.entry, &machines);
-            }
-            _ if evidence.has_programs => programs::add_election(&mut chain, breach.term, &machines),
-            _ => add_trail(&mut chain),
+            (BreachKind::Rule, Some(node)) => reports::add(&mut chain, breach, node),
+            _ => standstill::add(&mut chain, breach, None),
         }
-        let chain = chain.finish();
-        let is_last_state = breach.kind == BreachKind::Standstill || !evidence.has_programs;
+        let (suspect, chain) = (chain.suspect, chain.finish());
+        let is_last_state = breach.kind != BreachKind::Rule || property == MEMBER_CATCHES_UP || !evidence.has_programs;
         let shown = if is_last_state { "the last state of the servers" } else { "what came before the violation" };
-        let is_unknown = chain.iter().all(|line| line.mark != WRONG);
+        let is_unknown = !chain.iter().any(Line::is_wrong);
         let unknown = is_unknown.then(|| format!("raftbox cannot identify the wrong step; the lines show {shown}"));
         // A cluster recovers as a whole, unless it is one node that never led again.
         let server = server.filter(|_| property != LIVENESS || machines.len() == 1 && breach.term.is_none());
@@ -146,11 +174,12 @@ impl FailureAccount {
             broken: printable(&broken).into_owned(),
             chain,
             unknown,
+            no_source: None,
             needed: None,
             certain: None,
             lab: None,
             breach: breach.clone(),
-            suspect: evidence.trail.wrong.as_ref().map(|(node, _)| *node).or(server),
+            suspect: suspect.or(server),
         }
     }
 
@@ -165,6 +194,7 @@ impl FailureAccount {
             broken: breach.sentence.clone(),
             chain,
             unknown: None,
+            no_source: None,
             needed: None,
             certain: None,
             lab: Some(lab),
@@ -177,7 +207,7 @@ impl FailureAccount {
     #[doc(hidden)]
     #[must_use]
     pub fn wrong_at(&self) -> Micros {
-        self.chain.iter().rfind(|line| line.mark == WRONG).map_or(self.breach.at, |line| line.at)
+        self.chain.iter().rfind(|line| line.is_wrong()).map_or(self.breach.at, |line| line.at)
     }
 
     /// Returns it as one line, with the place that is most probably wrong.
@@ -194,12 +224,15 @@ impl FailureAccount {
     pub fn rows(&self) -> Vec<(String, char, String)> {
         let Self { property, promise, broken, .. } = self;
         let row = |word: &str, text: &str| (word.to_owned(), ' ', text.to_owned());
-        let chain = self.chain.iter().map(|line| (seconds(line.at), line.mark, line.text.clone()));
+        let chain = self.chain.iter().flat_map(|line| {
+            let sources = line.source.iter().map(|source| row("", &source.text));
+            [(seconds(line.at), line.mark, line.text.clone())].into_iter().chain(sources)
+        });
         let mut rows = Vec::new();
         if let Some(LabHints { place, suspect, lesson }) = &self.lab {
             rows.extend([row("rule", &format!("{property}: {promise}")), row("broken", broken)]);
             rows.extend((!place.is_empty()).then(|| row("seen at", place)));
-            rows.extend((!suspect.is_empty()).then(|| ("suspect".into(), '!', suspect.clone())));
+            rows.extend((!suspect.is_empty()).then(|| ("suspect".into(), WRONG, suspect.clone())));
             rows.extend(chain);
             rows.push(row("servers", "S1 has me = 0, S2 has me = 1, and so on"));
             rows.extend((!lesson.is_empty()).then(|| row("lesson", &format!("raftbox lesson {lesson}"))));
@@ -208,6 +241,7 @@ impl FailureAccount {
             rows.extend([row("promise", &format!("{promise} ({property})")), row("broken", broken)]);
             rows.extend(chain);
             rows.extend(self.unknown.as_deref().map(|unknown| row("unknown", unknown)));
+            rows.extend(self.no_source.as_deref().map(|reason| row("source", reason)));
             rows.push(row("needed", self.needed.as_deref().unwrap_or(untried)));
             rows.extend(self.certain.as_deref().map(|certain| row("certain", certain)));
         }
@@ -218,11 +252,13 @@ impl FailureAccount {
 /// Adds the turns of guests, and the last line that the wrong one has logged.
 fn add_trail(chain: &mut Chain<'_>) {
     let trail = &chain.evidence.trail;
-    trail.lines.iter().for_each(|line| chain.add(Rank::Essential, line.clone()));
+    trail.wrong.iter().for_each(|step| chain.mark(step.node, step.line.clone()));
+    chain.add(trail.lines.iter().cloned());
     // The lines at the event of a trap have its reason, which the violation has too.
-    let is_new = |logged: &&Output| trail.lines.iter().all(|line| line.event != logged.moment.event);
-    let logged = trail.wrong.as_ref().and_then(|(node, events)| chain.output(*node, events).rfind(is_new));
-    logged.into_iter().for_each(|line| chain.quote(Rank::High, line));
+    let logged = trail.wrong.first().and_then(|step| {
+        chain.output(step.node, &step.events).rfind(|logged: &&Output| logged.moment.event != step.line.event)
+    });
+    chain.add(logged.map(quoted));
 }
 
 impl fmt::Display for FailureAccount {

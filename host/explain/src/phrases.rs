@@ -201,6 +201,11 @@ pub fn clock(jump: i64, ppm: i32) -> String {
     jumps.map_or_else(|| runs.clone(), |jumps| format!("{jumps} and {runs}"))
 }
 
+/// Returns at most this many characters of a text, and then `…` if it has more.
+pub(crate) fn shortened(text: &str, most: usize) -> String {
+    text.char_indices().nth(most).map_or_else(|| text.into(), |(end, _)| format!("{}…", &text[..end]))
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;

@@ -19,14 +19,14 @@ mod words;
 pub(crate) use turns::Turns;
 
 use crate::evidence::{Category, Told};
-use crate::failure::{LINES_MAX, Line, WRONG};
+use crate::failure::Line;
 use raftbox_abi::note::Body;
 use raftbox_check::{Breach, BreachKind, Clue};
 use raftbox_event::{Endpoint, NodeId};
 use std::cmp::Reverse;
 use std::collections::BTreeMap;
 use std::ops::Range;
-use turns::{Act, Action, Input};
+use turns::{Act, Action, Input, Turn};
 
 /// Describes a message between guests, as the guest does.
 pub type Describe<'a> = &'a mut dyn FnMut(&[u8]) -> Option<String>;
@@ -43,6 +43,8 @@ enum Part {
     Shows,
     /// It has claimed something that the violation contradicts.
     Claims,
+    /// It has written or read a message or a snapshot that is wrong. These are bytes to raftbox, so either end can be at fault.
+    Either,
     /// It has acted against what its node knew.
     Contradicts,
     /// It has taken a fact away.
@@ -77,9 +79,18 @@ struct Follower<'t> {
 /// The lines of an account.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Trail {
+    /// The wrong steps, the last one first. A standstill usually has none.
+    pub(crate) wrong: Vec<WrongStep>,
+    /// The other lines, the most important one first.
     pub(crate) lines: Vec<Line>,
-    /// The node and the events of the last wrong step. A standstill usually has none.
-    pub(crate) wrong: Option<(NodeId, Range<u64>)>,
+}
+
+#[derive(Clone, Debug)]
+pub(crate) struct WrongStep {
+    pub(crate) node: NodeId,
+    /// The events of its turn.
+    pub(crate) events: Range<u64>,
+    pub(crate) line: Line,
 }
 
 /// Returns the clues of a violation. Without any, its fields lead to some.
@@ -101,7 +112,7 @@ impl Trail {
     /// Follows the clues of a violation. The story has the sentences about faults.
     pub(crate) fn follow(turns: &Turns<'_>, breach: &Breach, story: &[Told], describe: Describe<'_>) -> Self {
         let mut follower = Follower { turns, breach, steps: BTreeMap::new() };
-        let clues = clues(turns.nodes.iter().last().map_or(0, |(last, _)| last), breach);
+        let clues = &turns.clues;
         // A time limit ends in an arbitrary event.
         let is_standstill = clues.iter().any(|clue| matches!(clue, Clue::Progress(..)));
         if let Some(last) = turns.actions.last().filter(|last| last.moment.event == breach.event && !is_standstill) {
@@ -110,10 +121,17 @@ impl Trail {
                 step.remark(last.before.to_string());
             }
         }
-        for clue in clues {
-            follower.follow(clue);
-        }
+        clues.iter().for_each(|clue| follower.follow(*clue));
         follower.finish(if is_standstill { Part::Takes } else { Part::Shows }, story, describe)
+    }
+
+    /// Returns the turn that has sent a wrong answer in an event.
+    pub(crate) fn of_answer(turns: &Turns<'_>, breach: &Breach, sent: u64, describe: Describe<'_>) -> Self {
+        let mut follower = Follower { turns, breach, steps: BTreeMap::new() };
+        if let Some(answer) = turns.actions.iter().rfind(|action| action.moment.event == sent) {
+            follower.tell(answer, Part::Shows).remark(answer.before.to_string());
+        }
+        follower.finish(Part::Shows, &[], describe)
     }
 }
 
@@ -134,6 +152,7 @@ impl<'t> Follower<'t> {
             Clue::Lease(node) => self.lease(node),
             Clue::Request(node, client) => self.request(node, client),
             Clue::Progress(node, peer) => self.progress(node, peer),
+            Clue::Printed(..) | Clue::Confirmed(..) => {}
         }
     }
 
@@ -176,27 +195,24 @@ impl<'t> Follower<'t> {
         let Self { turns, steps, .. } = self;
         let most = steps.values().map(|step| step.part).max().filter(|most| *most >= least);
         let wrong = steps.iter().rev().filter(|(_, step)| Some(step.part) == most).map(|(turn, _)| *turn);
-        // A loss can have two steps: the write, and the restart that reads it.
-        let wrong = Vec::from_iter(wrong.take(if most == Some(Part::Takes) { 2 } else { 1 }));
-        let mut lines = Vec::new();
-        for (place, step) in &steps {
-            let mut line = words::line(turns, *place, step, story, describe);
+        // A loss can have two steps too: the write, and the restart that reads it.
+        let wrong = Vec::from_iter(wrong.take(if matches!(most, Some(Part::Takes | Part::Either)) { 2 } else { 1 }));
+        let (mut trail, mut lines) = (Trail::default(), Vec::new());
+        for (place, step) in steps.iter().rev() {
+            let (line, Turn { node, began, input, .. }) =
+                (words::line(turns, *place, step, story, describe), turns.all[*place]);
             if wrong.contains(place) {
-                line.mark = WRONG;
+                let events = began.event..turns.all.get(place + 1).map_or(u64::MAX, |next| next.began.event);
+                trail.wrong.push(WrongStep { node, events, line });
+            } else {
+                lines.push((step.part, line));
             }
-            lines.push((step.part, line));
-            if matches!(turns.all[*place].input, Input::Boot) && step.part >= Part::Shows {
+            if matches!(input, Input::Boot) && step.part >= Part::Shows {
                 lines.extend(faults_before(turns, *place, story).map(|line| (Part::Compared, line)));
             }
         }
         lines.sort_by_key(|(part, line)| Reverse((*part, line.event)));
-        let mut lines = Vec::from_iter(lines.into_iter().map(|(_, line)| line).take(LINES_MAX));
-        lines.sort_by_key(|line| line.event);
-        lines.dedup_by_key(|line| line.event);
-        let events = |place: usize| {
-            turns.all[place].began.event..turns.all.get(place + 1).map_or(u64::MAX, |next| next.began.event)
-        };
-        Trail { lines, wrong: wrong.first().map(|place| (turns.all[*place].node, events(*place))) }
+        Trail { lines: lines.into_iter().map(|(_, line)| line).collect(), ..trail }
     }
 }
 

@@ -1,7 +1,7 @@
 //! The files of programs by their paths, and what each of them loses in a crash.
 
-use crate::Observed;
 use crate::unsynced::{self, Unsynced};
+use crate::{EventRef, Observed};
 use raftbox_event::units::seconds;
 use raftbox_event::{Cause, DiskFault, Effect, Event, FileName, Micros, NAMES_FILE, NodeId, names, place_of};
 use std::collections::{BTreeMap, BTreeSet};
@@ -40,6 +40,9 @@ pub struct Restart {
     pub after: Vec<Listed>,
     /// Each path that lost something, with a clause that follows it.
     pub losses: Vec<(String, String)>,
+    /// The first change of each such path that was not durable, if it is known.
+    #[doc(hidden)]
+    pub undone: BTreeMap<String, Change>,
 }
 
 impl Restart {
@@ -56,19 +59,31 @@ impl Restart {
     }
 }
 
-/// The first change of a file that is not durable.
-#[derive(Clone, Debug)]
-struct Change {
-    at: Micros,
-    /// The path of the file at that time.
-    path: String,
-    truncates: bool,
+/// A change of a file.
+#[doc(hidden)]
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Change {
+    pub moment: EventRef,
+    /// The path of the file right after it.
+    pub path: String,
+    pub kind: ChangeKind,
+}
+
+#[doc(hidden)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum ChangeKind {
+    Write,
+    Truncate,
+    Create,
+    Rename,
 }
 
 #[derive(Clone, Debug, Default)]
 struct File {
     path: String,
     size: u64,
+    /// The change that has given it this path, if that was since the last crash.
+    named: Option<Change>,
     /// The first change since its last sync began.
     changed: Option<Change>,
     /// Its oldest sync without success, with the first change that this covers, and whether it has failed.
@@ -76,17 +91,21 @@ struct File {
 }
 
 impl File {
+    /// Returns its first change that is not durable, with the reason.
+    fn unsynced(&self) -> Option<(&Change, &'static str)> {
+        match (&self.syncing, &self.changed) {
+            (Some((_, change, true)), _) => Some((change, "its sync failed")),
+            (Some((_, change, false)), _) => Some((change, "its sync had not ended")),
+            (None, change) => Some((change.as_ref()?, "no sync of it followed")),
+        }
+    }
+
     /// Says why its last changes were not durable, as a clause in parentheses.
     fn reason(&self) -> String {
-        let (change, why) = match (&self.syncing, &self.changed) {
-            (Some((_, change, true)), _) => (change, "its sync failed"),
-            (Some((_, change, false)), _) => (change, "its sync had not ended"),
-            (None, Some(change)) => (change, "no sync of it followed"),
-            (None, None) => return String::new(),
-        };
+        let Some((change, why)) = self.unsynced() else { return String::new() };
         let name = if change.path == self.path { String::new() } else { format!(" as {}", change.path) };
-        let how = if change.truncates { "truncated" } else { "written" };
-        format!(" ({how}{name} at {}; {why})", seconds(change.at))
+        let how = if change.kind == ChangeKind::Truncate { "truncated" } else { "written" };
+        format!(" ({how}{name} at {}; {why})", seconds(change.moment.at))
     }
 }
 
@@ -272,6 +291,12 @@ impl Files {
         let losses = restart.before.iter().filter_map(|old| Some((old.path.clone(), loss(old)?)));
         restart.losses =
             losses.chain(back.map(|new| (new.path.clone(), "is back: its removal was lost".into()))).collect();
+        let undone = |old: &Listed| {
+            let file = files.get(&old.file).filter(|_| replaced.is_none() && loss(old).is_some())?;
+            let has_name = by_path.get(&*old.path).is_some_and(|new| new.file == old.file);
+            Some((old.path.clone(), if has_name { file.unsynced()?.0 } else { file.named.as_ref()? }.clone()))
+        };
+        restart.undone = restart.before.iter().filter_map(undone).collect();
         restart
     }
 }
@@ -293,9 +318,14 @@ fn data_loss(old: &Listed, new: &Listed, lost: &[(u32, Range<u64>)]) -> Option<S
 impl Machine {
     fn observe(&mut self, observed: &Observed<'_>, name: Option<FileName<'_>>) {
         match (observed.event, name) {
-            (_, Some(FileName::Found { file, size, path } | FileName::Given { file, size, path })) => {
+            (_, Some(name @ (FileName::Found { file, size, path } | FileName::Given { file, size, path }))) => {
+                let has_name = self.files.get(&file).is_some_and(|old| self.names.get(&old.path) == Some(&file));
                 self.names.insert(path.to_owned(), file);
                 let file = self.files.entry(file).or_default();
+                if matches!(name, FileName::Given { .. }) {
+                    let kind = if file.path.is_empty() || has_name { ChangeKind::Create } else { ChangeKind::Rename };
+                    file.named = Some(Change { moment: observed.moment(), path: path.to_owned(), kind });
+                }
                 (file.path, file.size) = (path.to_owned(), size);
             }
             (_, Some(FileName::Removed { path })) => {
@@ -305,13 +335,14 @@ impl Machine {
             }
             (&Event::Effect(Effect::Write { file, offset, len, .. }), _) => {
                 self.replace(file, &(offset..offset.saturating_add(len.into())));
-                let file = self.change(file, observed.at, false);
+                let file = self.change(file, observed.moment(), ChangeKind::Write);
                 file.size = file.size.max(offset.saturating_add(len.into()));
             }
             (&Event::Effect(Effect::Truncate { file, len, .. }), _) => {
                 self.replace(file, &(len..u64::MAX));
                 let shrinks = self.files.get(&file).is_some_and(|file| len < file.size);
-                self.change(file, observed.at, shrinks).size = len;
+                self.change(file, observed.moment(), if shrinks { ChangeKind::Truncate } else { ChangeKind::Write })
+                    .size = len;
             }
             (&Event::Effect(effect @ Effect::SyncFile { sync, .. }), _) if let Some(scope) = effect.sync_scope() => {
                 if let Some(file) = self.files.get_mut(&scope.file()).filter(|_| !scope.is_part()) {
@@ -341,10 +372,10 @@ impl Machine {
         self.failed = self.failed.drain(..).flat_map(rest).filter(|(_, bytes)| !bytes.is_empty()).collect();
     }
 
-    fn change(&mut self, number: u32, at: Micros, truncates: bool) -> &mut File {
+    fn change(&mut self, number: u32, moment: EventRef, kind: ChangeKind) -> &mut File {
         let file = self.files.entry(number).or_default();
         if number != NAMES_FILE && file.changed.is_none() {
-            file.changed = Some(Change { at, path: file.path.clone(), truncates });
+            file.changed = Some(Change { moment, path: file.path.clone(), kind });
         }
         file
     }

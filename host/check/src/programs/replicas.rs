@@ -4,7 +4,7 @@ use super::TERM_MONOTONIC;
 use super::disks::Disks;
 use crate::member_catches_up::NAME as MEMBER_CATCHES_UP;
 use crate::state_machine_safety::NAME as STATE_MACHINE_SAFETY;
-use crate::{Breach, Missing, Ruling, Status};
+use crate::{Breach, Clue, Missing, Ruling, Status};
 use raftbox_event::units::seconds;
 use raftbox_event::{Cause, Event, Micros, NodeId, printable};
 use raftbox_observe::logs::progress::{APPLIED, Goal, Lag, Progress, Report};
@@ -33,10 +33,12 @@ pub(super) struct Replicas {
     cut_hash: Option<String>,
     /// The event of the last start of each server.
     boots: BTreeMap<NodeId, u64>,
-    /// The highest applied index of each server and group, with its time.
-    advances: BTreeMap<(NodeId, String), (u64, Micros)>,
-    /// The term of each server and group since its start.
-    terms: BTreeMap<(NodeId, String), u64>,
+    /// The event of each server's last hash that another server has too.
+    confirmed: BTreeMap<NodeId, u64>,
+    /// The highest applied index of each server and group, with its line.
+    advances: BTreeMap<(NodeId, String), (u64, EventRef)>,
+    /// The term of each server and group since its start, with the event of its line.
+    terms: BTreeMap<(NodeId, String), (u64, u64)>,
     /// The entries that were applied when the clients had ended, or half of the time after the faults.
     goal: Option<Goal>,
     /// The first two different hashes at one index.
@@ -84,7 +86,7 @@ impl Replicas {
             Report::Applied { group, index, hash, after_hash } => {
                 let highest = self.advances.entry((node, group.clone())).or_default();
                 if *index > highest.0 {
-                    *highest = (*index, observed.at);
+                    *highest = (*index, observed.moment());
                 }
                 if let Some(hash) = hash {
                     self.applied(observed.moment(), node, group, *index, hash, after_hash);
@@ -103,7 +105,7 @@ impl Replicas {
 
     /// Returns the time until which a server has applied new entries in all its groups.
     pub(super) fn advanced(&self, node: NodeId) -> Option<Micros> {
-        self.advances.iter().filter(|((server, _), _)| *server == node).map(|(_, (_, at))| *at).min()
+        self.advances.iter().filter(|((server, _), _)| *server == node).map(|(_, (_, line))| line.at).min()
     }
 
     fn applied(&mut self, now: EventRef, node: NodeId, group: &str, index: u64, hash: &str, rest: &str) {
@@ -116,24 +118,34 @@ impl Replicas {
             self.cut_hash = Some(printable(&format!("{both}, but the hash ends after {hash}; {advice}")).into());
         }
         self.has_compared_hashes |= *first != node || self.boots.get(&node).is_some_and(|boot| *boot > *event);
+        if known == hash && *first != node {
+            for (server, event) in [(*first, *event), (node, now.event)] {
+                self.confirmed.entry(server).and_modify(|last| *last = event.max(*last)).or_insert(event);
+            }
+        }
         if known != hash && self.divergence.is_none() {
             let other = if *first == node { "earlier it".into() } else { format!("S{first}") };
             let what = format!(
                 "S{node} applied index {index}{} with the hash {hash}, but {other} had {known}",
                 of_group(group)
             );
-            self.divergence = Some(Breach::new(STATE_MACHINE_SAFETY, now, what).by(node).with([*first]).entry(index));
+            let mut clues = vec![Clue::Printed(*first, *event), Clue::Printed(node, now.event)];
+            clues
+                .extend([*first, node].iter().filter_map(|one| Some(Clue::Confirmed(*one, *self.confirmed.get(one)?))));
+            let breach = Breach::new(STATE_MACHINE_SAFETY, now, what).by(node).with([*first]);
+            self.divergence = Some(breach.entry(index).clues(&clues));
         }
     }
 
     fn entered(&mut self, now: EventRef, node: NodeId, group: &str, term: u64) {
         self.has_terms = true;
-        let before = self.terms.insert((node, group.to_owned()), term);
+        let before = self.terms.insert((node, group.to_owned()), (term, now.event));
         self.has_compared_terms |= before.is_some();
-        if let Some(before) = before.filter(|before| term < *before) {
+        if let Some((before, event)) = before.filter(|(before, _)| term < *before) {
             let what =
                 format!("S{node} went back from term {before} to term {term}{}, as its log says", of_group(group));
-            self.fallen_term.get_or_insert(Breach::new(TERM_MONOTONIC, now, what).by(node).term(before));
+            let clues = [event, now.event].map(|event| Clue::Printed(node, event));
+            self.fallen_term.get_or_insert(Breach::new(TERM_MONOTONIC, now, what).by(node).term(before).clues(&clues));
         }
     }
 
@@ -210,7 +222,9 @@ impl Replicas {
             _ => (None, "others".into()),
         };
         let what = format!("S{node} has applied {index}{}, and {others} up to {wanted}", of_group(group));
-        Some(breach(what).by(*node).with(alone).entry(*has))
+        let last = |node: NodeId| Some(Clue::Printed(node, self.advances.get(&(node, group.clone()))?.1.event));
+        let clues = Vec::from_iter([Some(*node), alone].into_iter().flatten().filter_map(last));
+        Some(breach(what).by(*node).with(alone).entry(*has).clues(&clues))
     }
 
     /// Finds two running servers that reply with different states.

@@ -2,7 +2,7 @@
 
 use super::traffic::{Exchange, Message};
 use super::{Category, Evidence};
-use crate::failure::Line;
+use crate::failure::{Action, Line};
 use crate::phrases::{node_names, ordinal};
 use crate::timeline::{Topic, seconds};
 use crate::view::EventRef;
@@ -74,7 +74,7 @@ impl Evidence {
 
     /// Returns the server that sent the answer to an operation, and then those whose reply it passed on.
     pub(crate) fn answerers(&self, asked: &Asked) -> Vec<NodeId> {
-        let of_guests = asked.ended.and_then(|ended| self.answerers.get(&ended.event).copied());
+        let of_guests = self.reply_of_guest(asked).map(|(node, _)| node);
         self.traffic.exchange(asked.began.event).hops.iter().map(|(_, reply)| reply.from).chain(of_guests).collect()
     }
 
@@ -124,7 +124,20 @@ impl Evidence {
             self.work(asked, &exchange),
             other.and_then(|other| self.absence(asked, &exchange, other)),
         ];
-        Line::new(last, mark, &clauses.into_iter().flatten().fold(text, |text, clause| text + "; " + &clause))
+        let text = clauses.into_iter().flatten().fold(text, |text, clause| text + "; " + &clause);
+        Line::new(last, mark, &text).with_actions(self.actions(asked, &exchange))
+    }
+
+    /// Returns the write and the sync of the server that has acknowledged a write, and its answer.
+    fn actions(&self, asked: &Asked, exchange: &Exchange<'_>) -> Vec<(Action, u64)> {
+        let Some(&(request, reply)) = exchange.hops.last() else { return Vec::new() };
+        let events = request.arrived.map_or(0, |arrived| arrived.event)..reply.sent.event;
+        let is_acknowledged = asked.writes().is_some() && asked.operation.answered.is_some();
+        let writes = self.traffic.writes(reply.from, &events).filter(|_| is_acknowledged);
+        let write = writes.clone().find(|write| write.synced.is_some()).or(writes.clone().next());
+        let sync = write.and_then(|write| write.sync_began).filter(|sync| *sync < events.end);
+        let disk = [write.map(|write| (Action::Write, write.event)), sync.map(|sync| (Action::Sync, sync))];
+        disk.into_iter().flatten().chain([(Action::Answer, reply.sent.event)]).collect()
     }
 
     /// Whether another operation wrote its key, and ended while it ran.
@@ -135,13 +148,13 @@ impl Evidence {
         inside.any(|other| other.operation.key == asked.operation.key && other.writes().is_some())
     }
 
-    /// Returns the message of another server on which a server has sent its answer, in the same turn, and its sender.
-    pub(crate) fn trigger(&self, asked: &Asked) -> Option<(Line, NodeId)> {
+    /// Returns the message of another server on which a server has sent its answer, in the same turn.
+    pub(crate) fn trigger(&self, asked: &Asked) -> Option<Line> {
         let &(request, reply) = self.traffic.exchange(asked.began.event).hops.last()?;
         let is_of_peer = |one: &&Message| one.has_data && one.from <= SERVERS_MAX && one.from != request.from;
         let input = self.traffic.turn(reply.sent.event).1.filter(is_of_peer)?;
         let text = format!("S{} gets a message from S{}, and answers at once: {}", reply.from, input.from, input.words);
-        Some((Line::new(input.arrived?, '●', &text), input.from))
+        Some(Line::new(input.arrived?, '●', &text))
     }
 
     /// Says that a client has asked only the server that answered, although it also asks several at once.
@@ -236,8 +249,8 @@ impl Evidence {
         }
     }
 
-    /// Returns a sentence for each time that a server gets the request of a write again, or only after the end of the write.
-    pub(crate) fn repeats(&self, asked: &Asked, until: u64) -> Vec<Line> {
+    /// Returns the sender and a sentence for each time that a server gets the request of a write again, or only after the end of the write.
+    pub(crate) fn repeats(&self, asked: &Asked, until: u64) -> Vec<(NodeId, Line)> {
         let exchange = self.traffic.exchange(asked.began.event);
         let carries = |one: &&Message| {
             one.content.as_ref().zip(asked.writes()).is_some_and(|(content, value)| {
@@ -254,11 +267,8 @@ impl Evidence {
             let number = u32::try_from(copies[..=place].iter().filter(|other| other.to == copy.to).count()).ok()?;
             let time = if number > 1 { format!(" for the {} time", ordinal(number)) } else { String::new() };
             let arrived = copy.arrived.filter(|arrived| number > 1 || *arrived > asked.last() || asked.has_failed)?;
-            Some(Line::new(
-                arrived,
-                '●',
-                &format!("S{} gets the request of {} from S{}{time}", copy.to, self.name(asked), copy.from),
-            ))
+            let text = format!("S{} gets the request of {} from S{}{time}", copy.to, self.name(asked), copy.from);
+            Some((copy.from, Line::new(arrived, '●', &text).with_actions([(Action::Send, copy.sent.event)])))
         };
         copies.iter().enumerate().filter_map(line).collect()
     }
@@ -303,7 +313,7 @@ impl Evidence {
         let conflicts = wrong.into_iter().flat_map(|found| &found.conflict).filter_map(|began| self.operation(*began));
         let conflicts = conflicts.flat_map(|other| self.source(other).into_iter().chain([other]));
         Some(Details {
-            line: Line { mark: if wrong.is_some() { '✗' } else { '·' }, ..self.sentence(asked, None) },
+            line: self.sentence(asked, None).marked(if wrong.is_some() { '✗' } else { '·' }),
             server: servers.first().map(|server| format!("S{server}")),
             reply: exchange.hops.first().map(|(_, reply)| reply.words.clone()),
             messages: all.into_iter().take(MESSAGES_MAX).map(line).collect(),

@@ -3,7 +3,9 @@
 use crate::view::EventRef;
 use raftbox_check::programs::is_entry;
 use raftbox_event::datagram::{Packet, Purpose};
-use raftbox_event::{Cause, Effect, Event, MessageName, NAMES_FILE, NodeId, SERVERS_MAX, SyncedBytes};
+use raftbox_event::{
+    Cause, Effect, Endpoint, Event, MessageName, Micros, NAMES_FILE, NodeId, SERVERS_MAX, SyncedBytes,
+};
 use raftbox_observe::Observed;
 use raftbox_observe::files::Files;
 use serde_json::Value;
@@ -52,13 +54,32 @@ struct Invoke {
 /// A write to a file, and the first sync of the file after it.
 #[derive(Clone, Debug)]
 pub(crate) struct Write {
-    event: u64,
+    pub(crate) event: u64,
     node: NodeId,
+    pub(crate) file: u32,
     offset: u64,
     pub(crate) path: String,
     /// The events in which that sync began and succeeded.
     pub(crate) sync_began: Option<u64>,
     pub(crate) synced: Option<u64>,
+}
+
+/// The input of a turn.
+#[derive(Clone, Copy, Debug, Default)]
+enum Input {
+    /// A message, by its place.
+    Message(usize),
+    /// Another input, in words.
+    Other(&'static str),
+    /// A packet without data, or a fault.
+    #[default]
+    Unknown,
+}
+
+impl Input {
+    fn message(self) -> Option<usize> {
+        if let Self::Message(place) = self { Some(place) } else { None }
+    }
 }
 
 /// The messages of an operation.
@@ -75,15 +96,15 @@ pub(crate) struct Traffic {
     /// The messages, in the order in which they were sent.
     pub(crate) messages: Vec<Message>,
     in_flight: BTreeMap<MessageName, usize>,
-    /// The first event of each turn, and the message that began it.
-    turns: Vec<(u64, Option<usize>)>,
+    /// The first event of each turn, and its input.
+    turns: Vec<(u64, Input)>,
     /// The operations by their first event, and the open one of each process.
     invokes: BTreeMap<u64, Invoke>,
     open: BTreeMap<String, u64>,
     writes: Vec<Write>,
-    /// The writes to each file that no sync covers yet, and those of each pending sync.
+    /// The writes to each file that no sync covers yet, and the start and the writes of each pending sync.
     unsynced: BTreeMap<(NodeId, u32), Vec<usize>>,
-    syncing: BTreeMap<(NodeId, u64), Vec<usize>>,
+    syncing: BTreeMap<(NodeId, u64), (EventRef, Vec<usize>)>,
     /// The bytes that the next sync covers, if a note has limited it.
     next_bytes: Option<SyncedBytes>,
 }
@@ -96,18 +117,25 @@ impl Traffic {
             Event::Cause(Cause::Deliver { message, .. }) => {
                 let place = self.in_flight.remove(&message);
                 place.into_iter().for_each(|place| self.messages[place].arrived = Some(moment));
-                self.turns.push((event, place));
+                self.turns.push((event, place.map_or(Input::Unknown, Input::Message)));
             }
             Event::Cause(ref cause) => {
                 if let Cause::Synced { node, sync, status, .. } = *cause {
-                    let covered = self.syncing.remove(&(node, sync)).unwrap_or_default();
+                    let (_, covered) = self.syncing.remove(&(node, sync)).unwrap_or_default();
                     covered.into_iter().for_each(|write| self.writes[write].synced = (status == 0).then_some(event));
                 }
-                self.turns.push((event, None));
+                let input = match cause {
+                    Cause::Boot { .. } => Input::Other("it has just started"),
+                    Cause::Wake { .. } => Input::Other("its turn began with a timer"),
+                    Cause::Synced { status: 0, .. } => Input::Other("its turn began with the end of a sync"),
+                    Cause::Synced { .. } => Input::Other("its turn began with a failed sync"),
+                    _ => Input::Unknown,
+                };
+                self.turns.push((event, input));
             }
             // The receiver is down.
             Event::Effect(Effect::Moot { .. }) => {
-                if let Some((_, Some(place))) = self.turns.pop() {
+                if let Some((_, Input::Message(place))) = self.turns.pop() {
                     self.messages[place].arrived = None;
                 }
             }
@@ -118,6 +146,7 @@ impl Traffic {
                 self.writes.push(Write {
                     event,
                     node,
+                    file,
                     offset,
                     path: files.name(node, file),
                     sync_began: None,
@@ -129,7 +158,7 @@ impl Traffic {
                 let is_covered = |write: &mut usize| !bytes.leaves_out(file, self.writes[*write].offset);
                 let covered = Vec::from_iter(self.unsynced.entry((node, file)).or_default().extract_if(.., is_covered));
                 covered.iter().for_each(|write| self.writes[*write].sync_began = Some(event));
-                self.syncing.insert((node, sync), covered);
+                self.syncing.insert((node, sync), (moment, covered));
             }
             Event::Effect(effect) => self.next_bytes = SyncedBytes::of(&effect),
         }
@@ -178,8 +207,27 @@ impl Traffic {
     /// Returns the events of the turn with an event, and the message that began it.
     pub(crate) fn turn(&self, event: u64) -> (Range<u64>, Option<&Message>) {
         let next = self.turns.partition_point(|(first, _)| *first <= event);
-        let (first, message) = next.checked_sub(1).map_or((0, None), |place| self.turns[place]);
-        (first..self.turns.get(next).map_or(u64::MAX, |(first, _)| *first), message.map(|place| &self.messages[place]))
+        let (first, input) = next.checked_sub(1).map(|place| self.turns[place]).unwrap_or_default();
+        let message = input.message().map(|place| &self.messages[place]);
+        (first..self.turns.get(next).map_or(u64::MAX, |(first, _)| *first), message)
+    }
+
+    /// Describes the input of the turn with an effect, as a clause.
+    pub(crate) fn input_words(&self, event: u64) -> Option<String> {
+        match self.turns[..self.turns.partition_point(|(first, _)| *first < event)].last()?.1 {
+            Input::Message(place) => {
+                let Message { from, words, .. } = &self.messages[place];
+                Some(format!("its turn began with a message from {}: {words}", Endpoint::of_node(*from)))
+            }
+            Input::Other(words) => Some(words.into()),
+            Input::Unknown => None,
+        }
+    }
+
+    /// Returns the time at which a machine has begun the oldest sync in some events that has no answer.
+    pub(crate) fn oldest_sync(&self, node: NodeId, events: &Range<u64>) -> Option<Micros> {
+        let own = self.syncing.range((node, 0)..=(node, u64::MAX)).map(|(_, (began, _))| began);
+        own.filter(|began| events.contains(&began.event)).map(|began| began.at).min()
     }
 
     /// Returns the messages that were sent in some events.
@@ -193,7 +241,7 @@ impl Traffic {
     pub(crate) fn arrived(&self, events: &Range<u64>) -> impl DoubleEndedIterator<Item = &Message> + Clone {
         let [from, to] =
             [events.start, events.end].map(|event| self.turns.partition_point(|(first, _)| *first < event));
-        self.turns[from..to.max(from)].iter().filter_map(|(_, message)| Some(&self.messages[(*message)?]))
+        self.turns[from..to.max(from)].iter().filter_map(|(_, input)| Some(&self.messages[input.message()?]))
     }
 
     /// Returns the writes of a machine in some events.

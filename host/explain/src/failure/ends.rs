@@ -1,12 +1,13 @@
 //! The lines for a server that ends: the first such end, the file that its error names, and the server's earlier faults.
 
-use super::Line;
-use super::chain::{Chain, Rank};
+use super::chain::{Chain, quoted};
+use super::{Action, Line};
 use crate::evidence::{Category, Told};
 use crate::phrases::{clock, ordinal};
 use crate::view::EventRef;
 use raftbox_check::reasons::begins_crash;
-use raftbox_event::{Endpoint, NodeId};
+use raftbox_event::NodeId;
+use raftbox_observe::files::Restart;
 use std::ops::Range;
 
 /// The number of a program's lines before its end.
@@ -20,51 +21,36 @@ pub(super) fn add(chain: &mut Chain<'_>, node: NodeId) {
     let equal = equal_ends(chain, node);
     if let [_, .., first] = equal[..] {
         let count = ordinal(u32::try_from(equal.len()).unwrap_or(u32::MAX));
-        chain.add(Rank::Essential, Line::new(last, '✗', &format!("S{node} ends in this way for the {count} time")));
+        chain.add([Line::new(last, '✗', &format!("S{node} ends in this way for the {count} time"))]);
         chain.end = first;
     }
-    let (end, restart) = (chain.end.event, last_of(chain, node, Category::Restart, u64::MAX));
-    let from = restart.map_or(0, |told| told.entry.event);
-    let (turn, input) = evidence.traffic.turn(end);
-    let panic = chain.output(node, &turn).find(|line| begins_crash(&line.text));
+    let (end, from) = (chain.end.event, chain.life_start(node, u64::MAX));
+    let panic = chain.output(node, &evidence.traffic.turn(end).0).find(|line| begins_crash(&line.text));
     let before = from..panic.map_or(end, |line| line.moment.event + 1);
-    chain.output(node, &before).rev().take(LAST_LINES).for_each(|line| chain.quote(Rank::High, line));
-    chain.wrong = add_named_loss(chain, node, &before).or(Some(end));
-    if chain.wrong == Some(end) {
-        chain.earlier_damage(from, node);
+    let own = chain.last(node, &[Category::Stop], u64::MAX).filter(|told| told.entry.event == end);
+    // A Rust program has left the function of its panic when it ends.
+    let actions = panic.map(|line| (Action::Panic, line.moment.event)).into_iter().chain([(Action::Exit, end)]);
+    let own = own.map(|told| chain.with_input(told.line().with_actions(actions)));
+    match named_loss(chain, node, &before) {
+        Some((restart, loss)) => chain.mark_loss(restart, loss),
+        None => own.iter().for_each(|line| chain.mark(node, line.clone())),
     }
-    restart.into_iter().for_each(|told| chain.tell(Rank::Essential, told));
-    let stop = last_of(chain, node, Category::Stop, from);
-    for told in stop.into_iter().chain(chain.story(from).iter().filter(|told| told.node == node)) {
-        let rank = match told.category {
-            Category::Stop if told.entry.event == end => Rank::Essential,
-            Category::Stop | Category::Disk => Rank::High,
-            Category::Pause => Rank::Middle,
-            _ => continue,
-        };
-        chain.tell(rank, told);
-    }
-    stop.into_iter().for_each(|told| chain.words_at(told, Rank::Middle));
+    let mut lines = chain.output(node, &before).rev().take(LAST_LINES).map(quoted);
+    chain.add(own.into_iter().chain(lines.next()));
+    chain.add(chain.last(node, &[Category::Restart], u64::MAX).map(Told::line));
     let jumps = evidence.jumps.iter().rev().filter(|(moment, of, ..)| *of == node && moment.event < end);
     for (moment, _, jump, ppm) in jumps.take(JUMPS_MAX) {
-        chain.add(Rank::High, Line::new(*moment, '✗', &format!("S{node}'s clock {}", clock(*jump, *ppm))));
+        chain.add([Line::new(*moment, '✗', &format!("S{node}'s clock {}", clock(*jump, *ppm)))]);
     }
-    let input = input.filter(|message| message.to == node);
-    if let Some((message, arrived)) = input.and_then(|message| Some((message, message.arrived?))) {
-        let text = format!("S{node} gets a message from {}: {}", Endpoint::of_node(message.from), message.words);
-        chain.add(Rank::Essential, Line::new(arrived, '●', &text));
-    }
-}
-
-/// Returns the last sentence of a category about a server, before an event.
-fn last_of<'a>(chain: &Chain<'a>, node: NodeId, category: Category, before: u64) -> Option<&'a Told> {
-    chain.story(0).iter().rfind(|told| told.node == node && told.category == category && told.entry.event < before)
+    chain.add(chain.damage(node, end).filter(|_| named_loss(chain, node, &before).is_none()));
+    chain.add(chain.stop_before(node, from).into_iter().chain(lines));
+    chain.add(chain.last(node, &[Category::Pause], end).filter(|told| told.entry.event > from).map(Told::line));
 }
 
 /// Returns the last ends of a server that have the code and the last line of its failure, the latest first. Numbers can differ.
 fn equal_ends(chain: &Chain<'_>, node: NodeId) -> Vec<EventRef> {
     let reason = |moment: EventRef, code: u32| {
-        let from = last_of(chain, node, Category::Restart, moment.event).map_or(0, |told| told.entry.event);
+        let from = chain.life_start(node, moment.event);
         let line = chain.output(node, &(from..moment.event)).next_back();
         (code, line.map(|line| line.text.replace(|letter: char| letter.is_ascii_digit(), "")))
     };
@@ -74,16 +60,12 @@ fn equal_ends(chain: &Chain<'_>, node: NodeId) -> Vec<EventRef> {
     all.take_while(|(_, reason)| *reason == wanted).map(|(moment, _)| moment).collect()
 }
 
-/// Adds the last restart at which a file lost something, if the last lines in some events name that file. Returns its event.
-fn add_named_loss(chain: &mut Chain<'_>, node: NodeId, events: &Range<u64>) -> Option<u64> {
+/// Returns the last restart at which a file lost something, if the last lines in some events name that file.
+fn named_loss<'a>(chain: &Chain<'a>, node: NodeId, events: &Range<u64>) -> Option<(&'a Restart, &'a (String, String))> {
     let lines = Vec::from_iter(chain.output(node, events).rev().take(LAST_LINES));
     let is_named = |path: &str| lines.iter().any(|line| names_file(&line.text, path));
     let mut restarts = chain.evidence.restarts.iter().rev().filter(|one| one.node == node && one.event.0 < events.end);
-    let ((event, at), (path, loss)) =
-        restarts.find_map(|restart| Some((restart.event, restart.losses.iter().find(|(path, _)| is_named(path))?)))?;
-    chain.add(Rank::Essential, Line::new(EventRef { event, at }, '▲', &format!("S{node} restarts; {path} {loss}")));
-    last_of(chain, node, Category::Stop, event).into_iter().for_each(|told| chain.tell(Rank::High, told));
-    Some(event)
+    restarts.find_map(|restart| Some((restart, restart.losses.iter().find(|(path, _)| is_named(path))?)))
 }
 
 /// Whether a line has the path of a file, or its name. A name such as `log` is also a word, and needs its folder.

@@ -141,7 +141,11 @@ impl<'t> Follower<'t> {
         match self.turns.sender(commit.turn) {
             Some(send) if never.contains(&send.node) => {
                 let (last, of) = send.before.last;
-                self.tell(send, Part::Compared).remark(format!("its log ends with {last}@{of}"));
+                // A message from an earlier term is the leader's mistake.
+                let part = if send.before.term == commit.before.term { Part::Either } else { Part::Compared };
+                let turn = self.turns.decider(send.turn, commit.node);
+                self.tell_in(turn, send, part);
+                self.tell(commit, part).remark(format!("the log of S{} ended with {last}@{of}", send.node));
             }
             Some(send)
                 if unsynced.contains(&send.node)

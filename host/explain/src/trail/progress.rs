@@ -1,6 +1,6 @@
 //! The last state of a node that makes no progress.
 
-use super::turns::{Act, Action};
+use super::turns::{Act, Action, Input};
 use super::{Follower, Part};
 use crate::timeline::seconds;
 use raftbox_abi::note::Role;
@@ -56,6 +56,14 @@ impl<'t> Follower<'t> {
                 break;
             }
             (first, later) = (earlier, later + 1);
+        }
+        // A node that halts at its start has read its files.
+        if matches!(turns.all[first.turn].input, Input::Boot) {
+            let own = turns.actions.iter().filter(|action| action.node == node && action.turn < first.turn);
+            own.rev()
+                .find(|action| matches!(action.act, Act::Rewrite(_)))
+                .into_iter()
+                .for_each(|last| _ = self.tell(last, Part::Compared));
         }
         // A healed majority must go on without this node, unless the violation is about the node itself.
         let is_named = |node| self.breach.machines().any(|machine| machine == Endpoint::Node(node));

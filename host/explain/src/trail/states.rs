@@ -36,11 +36,11 @@ impl<'t> Follower<'t> {
         if index == 0 {
             return self.tell(action, Part::Source).remark("its state comes from no snapshot".into());
         }
-        self.tell(action, Part::Claims).remark("its state comes from this snapshot".into());
+        self.tell(action, Part::Either).remark("its state comes from this snapshot".into());
         let maker = self.turns.sender(self.turns.decider(action.turn, 0)).map_or(node, |send| send.node);
         let is_it = |body: &Body| matches!(body, Body::Snapshot { index: last, .. } if *last == index);
         if let Some((snapshot, _)) = self.turns.notes(maker).find(|(_, body)| is_it(body)) {
-            self.tell(snapshot, Part::Compared);
+            self.tell(snapshot, Part::Either);
         }
     }
 

@@ -24,7 +24,8 @@ pub(super) struct Turn<'a> {
     pub(super) node: NodeId,
     pub(super) began: EventRef,
     pub(super) input: Input<'a>,
-    pub(super) has_written: bool,
+    /// The event of its last write or truncate.
+    pub(super) wrote: Option<u64>,
 }
 
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -93,6 +94,8 @@ pub(crate) struct Turns<'a> {
     pub(super) nodes: Nodes,
     /// The syncs that have not ended.
     pub(super) syncing: BTreeMap<(NodeId, u64), usize>,
+    /// The facts of the violation.
+    pub(super) clues: Vec<Clue>,
     /// The input that each message will be.
     messages: BTreeMap<MessageName, Input<'a>>,
     /// The event of the violation, and the indexes whose appends and applications its account needs.
@@ -110,6 +113,7 @@ impl<'a> Turns<'a> {
             }
             _ => None,
         };
+        let clues = super::clues(servers, breach);
         Self {
             all: Vec::new(),
             actions: Vec::new(),
@@ -117,7 +121,8 @@ impl<'a> Turns<'a> {
             syncing: BTreeMap::new(),
             messages: BTreeMap::new(),
             end: breach.event,
-            indexes: super::clues(servers, breach).into_iter().filter_map(index).collect(),
+            indexes: clues.iter().copied().filter_map(index).collect(),
+            clues,
             is_open: false,
         }
     }
@@ -133,7 +138,7 @@ impl<'a> Turns<'a> {
                 let turn = self.input(cause);
                 let began = observed.moment();
                 self.is_open = turn.is_some();
-                self.all.extend(turn.map(|(node, input)| Turn { node, began, input, has_written: false }));
+                self.all.extend(turn.map(|(node, input)| Turn { node, began, input, wrote: None }));
             }
             Event::Effect(Effect::Moot { .. }) if self.is_open => {
                 self.is_open = false;
@@ -173,8 +178,8 @@ impl<'a> Turns<'a> {
 
     fn effect(&mut self, observed: &Observed<'_>, effect: Effect<'a>) {
         let (place, turn) = (self.actions.len(), self.all.len() - 1);
-        let Turn { node, ref mut has_written, .. } = self.all[turn];
-        *has_written |= matches!(effect, Effect::Write { .. } | Effect::Truncate { .. });
+        let Turn { node, ref mut wrote, .. } = self.all[turn];
+        *wrote = matches!(effect, Effect::Write { .. } | Effect::Truncate { .. }).then_some(observed.index).or(*wrote);
         let body = observed.note.map(|note| &note.body);
         let Some(state) = self.nodes.get(node) else { return };
         let before = Standing::new(state, body.and_then(index_of).unwrap_or(state.commit));
@@ -237,7 +242,7 @@ impl<'a> Turns<'a> {
         let Turn { node, input: Input::Synced(Some(sync)), .. } = self.all[turn] else { return turn };
         let asked = self.actions[sync].turn;
         let own = (0..=asked).rev().take(NEAR).filter(|turn| self.all[*turn].node == node);
-        let mut writers = own.filter(|turn| self.all[*turn].has_written);
+        let mut writers = own.filter(|turn| self.all[*turn].wrote.is_some());
         let from_peer = writers.clone().find(|turn| self.sender(*turn).is_some_and(|send| send.node == peer));
         from_peer.or_else(|| writers.next()).unwrap_or(asked)
     }

@@ -89,8 +89,13 @@ impl<'t> Follower<'t> {
             // A message from before the campaign is no vote.
             let step = self.turn(turn, if send.turn < began.turn { Part::Claims } else { Part::Compared });
             step.remark(format!("S{} had saved no vote for it", send.node));
-            if turns.all[send.turn].has_written && turns.sender(send.turn).is_some_and(|request| request.node == node) {
+            if turns.all[send.turn].wrote.is_some()
+                && turns.sender(send.turn).is_some_and(|request| request.node == node)
+            {
                 self.tell(send, Part::Contradicts).remark("it writes to its disk in the same turn".into());
+            } else if turn == elected.turn && send.turn > began.turn {
+                self.turn(turn, Part::Either);
+                self.tell_in(turns.decider(send.turn, node), send, Part::Either);
             }
         }
     }

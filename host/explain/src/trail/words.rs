@@ -3,8 +3,8 @@
 use super::turns::{Act, Action, Input, Turn, Turns};
 use super::{Describe, Part, Step};
 use crate::evidence::{Category, Told};
-use crate::failure::Line;
-use crate::phrases::{members, names, reply, request};
+use crate::failure::{self, Line};
+use crate::phrases::{members, names, reply, request, shortened};
 use crate::timeline::seconds;
 use raftbox_abi::note::{Body, Role};
 use raftbox_event::{Endpoint, Micros};
@@ -15,7 +15,7 @@ const MESSAGE_MAX: usize = 80;
 const OLD: Micros = 100_000;
 
 pub(super) fn line(turns: &Turns<'_>, place: usize, step: &Step<'_>, story: &[Told], describe: Describe<'_>) -> Line {
-    let Turn { node, began, input, .. } = turns.all[place];
+    let Turn { node, began, input, wrote } = turns.all[place];
     let is_restart = |told: &&Told| told.entry.event == began.event && told.category == Category::Restart;
     let restart = story.iter().find(is_restart);
     let mut clauses = Vec::new();
@@ -37,15 +37,37 @@ pub(super) fn line(turns: &Turns<'_>, place: usize, step: &Step<'_>, story: &[To
         _ => '·',
     };
     let text = step.remarks.iter().fold(main, |text, remark| format!("{text}; {remark}"));
-    Line::new(last.map_or(began, |action| action.moment), mark, &text)
+    let mut actions =
+        Vec::from_iter(step.actions.values().filter_map(|action| Some((in_source(action)?, action.moment.event))));
+    // A note has no useful place, but the write that saves it has.
+    let is_saved = |action: &&Action<'_>| {
+        matches!(
+            action.note(),
+            Some(Body::HardState { .. } | Body::Truncate { .. } | Body::Snapshot { .. } | Body::Install { .. })
+        )
+    };
+    if step.part > Part::Compared && step.actions.values().any(is_saved) {
+        actions.extend(wrote.map(|event| (failure::Action::Write, event)));
+    }
+    Line::new(last.map_or(began, |action| action.moment), mark, &text).with_actions(actions)
+}
+
+/// Returns the kind of an action that has a place in the source.
+fn in_source(action: &Action<'_>) -> Option<failure::Action> {
+    Some(match action.act {
+        Act::Send(Endpoint::Client(_), _) => failure::Action::Answer,
+        Act::Send(..) => failure::Action::Send,
+        Act::Sync => failure::Action::Sync,
+        Act::Rewrite(_) => failure::Action::Write,
+        Act::Halt(..) => failure::Action::Halt,
+        // The message of a panic has its place.
+        Act::Note(_) | Act::Trap => return None,
+    })
 }
 
 fn message(bytes: &[u8], describe: Describe<'_>) -> String {
     match describe(bytes) {
-        Some(text) if text.chars().count() > MESSAGE_MAX => {
-            format!("\"{}…\"", String::from_iter(text.chars().take(MESSAGE_MAX)))
-        }
-        Some(text) => format!("\"{text}\""),
+        Some(text) => format!("\"{}\"", shortened(&text, MESSAGE_MAX)),
         None => format!("{} bytes", bytes.len()),
     }
 }
