@@ -7,7 +7,7 @@
 //! | `guests`, `crates` | find, build and compile Raft guests |
 //! | `servers`, `source` | the same for programs |
 //! | `pitfalls` | warnings about a cluster file |
-//! | `account`, `inquiry` | run a seed again, to explain its failure |
+//! | `account`, `stacks`, `inquiry` | run a seed again, to explain its failure |
 
 mod account;
 mod built;
@@ -20,6 +20,7 @@ mod pitfalls;
 mod recipe;
 mod servers;
 mod source;
+mod stacks;
 
 pub(crate) use built::{Built, Engine, Nodes, with_engine};
 pub(crate) use recipe::{Changes, Recipe};
@@ -202,12 +203,12 @@ impl Cluster {
         self.with_seed(seed, |built| Ok(built.story(seed)?))
     }
 
-    /// Returns the account of the first violation in a seed, or `None` if there is none. This runs the seed twice.
+    /// Returns the account of the first violation in a seed, or `None` if there is none. This runs the seed up to three times.
     pub fn account(&self, seed: u64) -> Result<Option<FailureAccount>, Error> {
         self.with_seed(seed, |built| {
             let outcome = self.judge(seed)?;
             let Some(breach) = first_breach(&outcome.failures) else { return Ok(None) };
-            Ok(built.nodes.account(&built.header(seed), breach)?)
+            Ok(built.nodes.account(&built.header(seed), breach, &self.environment)?)
         })
     }
 

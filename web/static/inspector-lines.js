@@ -2,7 +2,7 @@
 
 import { seek } from "./raftbox.js";
 
-/** @typedef {{ event: number, at_us: number, mark: string, text: string }} Line */
+/** @typedef {{ event: number, at_us: number, mark: string, text: string, source?: { text: string }[] }} Line */
 
 /**
  * Creates an element. Its children stay text.

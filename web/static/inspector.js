@@ -69,7 +69,10 @@ async function account(element, state) {
   const row = (/** @type {Line} */ line) => {
     /** @type {Details | null} */
     const details = JSON.parse(inquiry.operation(BigInt(line.event)));
-    const [own, more] = [item(line), details && detailed(details)];
+    // Only the command can repeat the run for its stacks.
+    const sources = found?.chain.find((other) => other.event === line.event)?.source ?? [];
+    const text = [line.text, ...sources.map((source) => make("code", { className: "faint source" }, source.text))];
+    const [own, more] = [item(line, text), details && detailed(details)];
     const button = own.querySelector("button");
     if (!more || !button) return own;
     const open = (/** @type {boolean} */ is) => ([more.hidden, button.ariaExpanded] = [!is, `${is}`]);

@@ -6,7 +6,7 @@ use super::{Environment, Error, interrupts};
 use crate::Summary;
 use crate::cluster::{Built, Nodes};
 use raftbox_check::Breach;
-use raftbox_explain::failure::FailureAccount;
+use raftbox_explain::failure::{FailureAccount, WRONG};
 use raftbox_scenario::judgement::{Failure, first_breach};
 use raftbox_scenario::plan::Header;
 use raftbox_tools::likelihood::Likelihood;
@@ -51,7 +51,7 @@ impl Inquirer<'_> {
         questions: &Questions,
     ) -> Result<Option<Explained>, Error> {
         let Some(breach) = first_breach(failures) else { return Ok(None) };
-        let Some(mut account) = self.nodes.account(header, breach)? else { return Ok(None) };
+        let Some(mut account) = self.nodes.account(header, breach, self.environment)? else { return Ok(None) };
         account.needed = self.nodes.try_suspects(header, &account, self.threads, interrupts::ends_search())?;
         let mut explained = Explained::new(header, breach, account);
         if questions.likelihood {
@@ -96,7 +96,11 @@ impl Explained {
     pub(super) fn tell(&self, title: &str, environment: &Environment, out: &mut dyn Write) -> io::Result<()> {
         writeln!(out, "\n{BOLD}{title}{BOLD:#}")?;
         for (word, mark, text) in self.account.rows() {
-            let style = if ['✗', '!'].contains(&mark) || word == "broken" { BAD } else { anstyle::Style::new() };
+            let style = match (mark, word.as_str()) {
+                ('✗' | WRONG, _) | (_, "broken") => BAD,
+                (_, "") => FAINT,
+                _ => anstyle::Style::new(),
+            };
             writeln!(out, "{FAINT}{word:>10}{FAINT:#}  {style}{mark} {}{style:#}", wrap(&text, 14, environment.width))?;
         }
         Ok(())

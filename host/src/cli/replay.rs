@@ -23,6 +23,7 @@ use raftbox_scenario::plan::Header;
 use raftbox_scenario::release;
 use raftbox_sim::engine::Engine;
 use raftbox_sim::simulation::Record;
+use raftbox_sim::stacks;
 use raftbox_sim::world::turn::Turn;
 use raftbox_tools::run_file::{Body, PackedGuest, RunFile};
 use raftbox_tools::search::Conclusion;
@@ -71,7 +72,7 @@ fn of_run_file(file: &RunFile, args: &Replay, environment: &Environment, out: &m
     let recorded = file.head.digest;
     let same = diverged.is_none() && recorded.is_none_or(|digest| digest == report.digest);
     let failures = if args.show.has_account() { report.outcome().failures } else { Vec::new() };
-    let accounts = &Vec::from_iter(explain(file, diverged.is_some(), &record, &failures, &nodes)?);
+    let accounts = &Vec::from_iter(explain(file, diverged.is_some(), &record, &failures, &nodes, environment)?);
     let difference = match &now {
         None if let Some(diverged) = &diverged => Some(diverged.parting.clone()),
         Some(_) => parting(&Events::of(&args.run, file.clone(), None, environment)?, &record, &engine)?,
@@ -124,13 +125,13 @@ fn explain(
     record: &Record,
     failures: &[judgement::Failure],
     nodes: &Nodes,
+    environment: &Environment,
 ) -> Result<Option<Explained>, Error> {
     let (header, Some(breach)) = (&file.header(), first_breach(failures)) else { return Ok(None) };
-    let account = match record.trace.keep() {
-        _ if is_shown => nodes.account_of(header, file.events(), breach, []),
-        Keep::All => nodes.account_of(header, record.trace.iter(), breach, []),
-        _ => nodes.account_of(header, nodes.replay(file, Keep::All)?.trace.iter(), breach, []),
-    };
+    let again = (!is_shown && record.trace.keep() != Keep::All).then(|| nodes.replay(file, Keep::All)).transpose()?;
+    let trace = &again.as_ref().unwrap_or(record).trace;
+    let events = || if is_shown { Box::new(file.events()) as stacks::Events<'_> } else { Box::new(trace.iter()) };
+    let account = nodes.account_of(header, &events, breach, [], environment);
     Ok(Some(Explained::new(header, breach, account?)))
 }
 

@@ -358,7 +358,7 @@ fn explain(inquirer: &Inquirer<'_>, header: &Header, shrunk: &Shrunk) -> Result<
     let mut failures = with_engine!(nodes.engine()?, |engine| judge(engine, header))?.failures;
     failures.retain(|failure| failure.property == shrunk.property);
     let Some(breach) = first_breach(&failures) else { return Ok(None) };
-    let Some(account) = nodes.account(header, breach)? else { return Ok(None) };
+    let Some(account) = nodes.account(header, breach, inquirer.environment)? else { return Ok(None) };
     let mut explained = Explained::new(header, breach, account);
     explained.account.needed =
         nodes.needed(header, inquirer.threads, interrupts::ends_search())?.map(|needed| needed.words());

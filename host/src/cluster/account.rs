@@ -1,16 +1,17 @@
 //! Runs a failing plan again, with all its events, for the account of the failure.
 
 use super::{Engine, Nodes, with_engine};
-use crate::environment::ENDS_SEEDS;
+use crate::environment::{ENDS_SEEDS, Environment};
 use raftbox_check::{Breach, LINEARIZABILITY};
+use raftbox_event::NodeId;
 use raftbox_event::trace::Keep;
-use raftbox_event::{Event, Micros, NodeId};
 use raftbox_explain::evidence::Evidence;
 use raftbox_explain::failure::FailureAccount;
 use raftbox_explain::view::EventRef;
 use raftbox_scenario::plan::Header;
 use raftbox_sim::engine::{Abort, Engine as _, Node as _};
 use raftbox_sim::simulation::{Record, Simulation};
+use raftbox_sim::stacks::Events;
 use std::sync::atomic::Ordering;
 
 /// The most lines of guests that an account chooses from. They are the last ones before the failure.
@@ -20,23 +21,31 @@ impl Nodes {
     /// Returns the account of a failure in these events.
     pub(crate) fn account_of<'a>(
         &self,
-        header: &Header,
-        events: impl Iterator<Item = (Micros, Event<'a>)>,
+        header: &'a Header,
+        events: &'a dyn Fn() -> Events<'a>,
         breach: &Breach,
         logged: impl IntoIterator<Item = (EventRef, NodeId, String)>,
+        environment: &Environment,
     ) -> Result<FailureAccount, Abort> {
         let mut guest = match self.engine()? {
             Engine::Guests(engine) => Some(engine.node(0)?),
             Engine::Programs(_) => None,
         };
         let mut evidence =
-            Evidence::collect(&header.plan, events, Some(breach), &mut |message| guest.as_mut()?.describe(message));
+            Evidence::collect(&header.plan, events(), Some(breach), &mut |message| guest.as_mut()?.describe(message));
         logged.into_iter().for_each(|(moment, node, text)| evidence.add_logged(moment, node, text));
-        Ok(FailureAccount::new(&evidence, breach))
+        let mut account = FailureAccount::new(&evidence, breach);
+        self.add_stacks(&mut account, header, events, environment)?;
+        Ok(account)
     }
 
     /// Runs a plan again, and returns the account of its failure. Returns `None` after an interrupt.
-    pub(crate) fn account(&self, header: &Header, breach: &Breach) -> Result<Option<FailureAccount>, Abort> {
+    pub(crate) fn account(
+        &self,
+        header: &Header,
+        breach: &Breach,
+        environment: &Environment,
+    ) -> Result<Option<FailureAccount>, Abort> {
         // Later answers can show that an operation took effect.
         let last = if breach.property == LINEARIZABILITY { u64::MAX } else { breach.event };
         let mut logged = std::collections::VecDeque::new();
@@ -56,6 +65,6 @@ impl Nodes {
             }
             run.record().clone()
         });
-        self.account_of(header, record.trace.iter(), breach, logged).map(Some)
+        self.account_of(header, &|| Box::new(record.trace.iter()), breach, logged, environment).map(Some)
     }
 }

@@ -8,6 +8,9 @@ use serde_json::Value;
 use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
 
+const BUILD: [&str; 7] =
+    ["build", "--release", "--lib", "--target", TARGET, "--message-format", "json-render-diagnostics"];
+
 /// Returns the bytes of the guest in this file, or of the crate in this folder.
 pub(crate) fn read_guest(path: &Path) -> Result<Vec<u8>, Error> {
     if !path.is_dir() {
@@ -35,13 +38,34 @@ fn build(folder: &Path) -> Result<PathBuf, String> {
     }
     require_target(folder)?;
     let mut cargo = Command::new("cargo");
-    cargo.args(["build", "--release", "--lib", "--target", TARGET, "--message-format", "json-render-diagnostics"]);
+    cargo.args(BUILD).stderr(Stdio::inherit());
     // The first build takes some seconds, so cargo shows its progress.
     if folder.join("target").exists() {
         cargo.arg("--quiet");
     }
-    let built = cargo.current_dir(folder).stderr(Stdio::inherit()).output();
-    let built = built.map_err(|error| format!("cargo does not start: {error}"))?;
+    run_cargo(&mut cargo, folder)
+}
+
+/// Builds the crate in a folder with line tables, and returns its module. The ordinary build stays as it is.
+pub(super) fn build_with_lines(folder: &Path) -> Result<Vec<u8>, String> {
+    let cargo = || {
+        let mut cargo = Command::new("cargo");
+        cargo.args(BUILD).arg("--quiet");
+        cargo
+    };
+    // The module lies in TARGET-FOLDER/TARGET/release.
+    let built = run_cargo(&mut cargo(), folder).and_then(|ordinary| {
+        let own = ordinary.ancestors().nth(3).unwrap_or(folder).join("raftbox-lines");
+        let profile = [("CARGO_PROFILE_RELEASE_DEBUG", "line-tables-only"), ("CARGO_PROFILE_RELEASE_STRIP", "none")];
+        run_cargo(cargo().arg("--target-dir").arg(own).envs(profile), folder)
+    });
+    let module = built.ok().and_then(|module| std::fs::read(module).ok());
+    module.ok_or_else(|| format!("{} does not build with line tables", folder.display()))
+}
+
+/// Runs a build, and returns the path of its module.
+fn run_cargo(cargo: &mut Command, folder: &Path) -> Result<PathBuf, String> {
+    let built = cargo.current_dir(folder).output().map_err(|error| format!("cargo does not start: {error}"))?;
     if !built.status.success() {
         return Err("this crate does not build; the errors are above".into());
     }

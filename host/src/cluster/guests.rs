@@ -2,6 +2,7 @@
 //! module, a broken node that a scenario names, or a guest from a recorded run.
 
 use super::crates;
+use super::stacks::Readable;
 use crate::Error;
 use crate::environment::Environment;
 use crate::site;
@@ -18,14 +19,21 @@ use raftbox_tools::error::wrong;
 use raftbox_tools::run_file::PackedGuest;
 use raftbox_tools::share_link::ShareLink;
 use std::collections::BTreeMap;
-use std::path::Path;
+use std::path::{Path, PathBuf};
 use std::rc::Rc;
+use std::sync::OnceLock;
 
 /// The guests of a run. Either one guest runs all nodes, or each of several guests runs some of them.
-pub(crate) struct Guests(Vec<Guest>);
+pub(crate) struct Guests {
+    pub(super) all: Vec<Guest>,
+    /// The guests as an account needs them for its stacks.
+    pub(super) readable: OnceLock<Readable>,
+}
 
-struct Guest {
-    bytes: Vec<u8>,
+pub(super) struct Guest {
+    pub(super) bytes: Vec<u8>,
+    /// The module or the crate from which it was read.
+    pub(super) path: Option<PathBuf>,
     /// Its origin, if it is not the built-in guest: a file, or a description.
     from: Option<String>,
     /// Its name in the scenario, if it is a broken node.
@@ -39,7 +47,21 @@ impl Guest {
     }
 
     fn new(bytes: Vec<u8>, from: Option<String>) -> Self {
-        Self { sha256: sha256(&bytes), from, name: None, bytes }
+        Self { sha256: sha256(&bytes), from, name: None, path: None, bytes }
+    }
+
+    fn read_from(bytes: Vec<u8>, path: &Path) -> Self {
+        Self { path: path.exists().then(|| path.to_owned()), ..Self::new(bytes, Some(path.display().to_string())) }
+    }
+
+    /// Checks its module, or another build of it.
+    pub(super) fn admit(&self, module: &[u8], arena: u64) -> Result<gate::Admitted, Error> {
+        match &self.from {
+            None => Ok(built_in(arena)),
+            // The guests of releases are known to end their turns.
+            Some(from) if release::guest(&self.sha256).is_some() => admit(module, arena, from),
+            Some(from) => admit(module, arena, from).map(gate::Admitted::metered),
+        }
     }
 
     /// Describes its origin.
@@ -49,6 +71,10 @@ impl Guest {
 }
 
 impl Guests {
+    fn new(all: Vec<Guest>) -> Self {
+        Self { all, readable: OnceLock::new() }
+    }
+
     /// Returns the guests that a scenario names, in its order. The default guest is the one in `file`, or the built-in
     /// one. Broken nodes are built.
     pub(crate) fn read(scenario: &Scenario, file: Option<&Path>, environment: &Environment) -> Result<Self, Error> {
@@ -67,7 +93,7 @@ impl Guests {
         let mut broken = if names.is_empty() { BTreeMap::new() } else { site::broken(&names, environment)? };
         let guest = |name: &Option<&str>| match (name, file) {
             (Some(name), _) if is_module(name) => {
-                let guest = Guest::new(read(name)?, Some((*name).to_owned()));
+                let guest = Guest::read_from(read(name)?, Path::new(name));
                 Ok(Guest { name: Some((*name).to_owned()), ..guest })
             }
             (Some(name), _) => {
@@ -75,16 +101,16 @@ impl Guests {
                 let guest = Guest::new(bytes, Some(format!("the broken node {name}")));
                 Ok(Guest { name: Some((*name).to_owned()), ..guest })
             }
-            (None, Some(file)) => Ok(Guest::new(crates::read_guest(file)?, Some(file.display().to_string()))),
+            (None, Some(file)) => Ok(Guest::read_from(crates::read_guest(file)?, file)),
             (None, None) => Ok(Guest::built_in()),
         };
-        named.iter().map(guest).collect::<Result<_, Error>>().map(Self)
+        named.iter().map(guest).collect::<Result<_, Error>>().map(Self::new)
     }
 
     /// Returns the guests in a file, each with its name in the scenario.
     pub(crate) fn of(modules: Vec<(Option<String>, Vec<u8>)>, file: &Path) -> Self {
         let from = |bytes: &[u8]| (bytes != BYTES).then(|| file.display().to_string());
-        Self(
+        Self::new(
             modules
                 .into_iter()
                 .map(|(name, bytes)| (from(&bytes), name, bytes))
@@ -95,7 +121,7 @@ impl Guests {
 
     /// Returns the module of each guest.
     pub(crate) fn modules(&self) -> Vec<&[u8]> {
-        self.0.iter().map(|guest| guest.bytes.as_slice()).collect()
+        self.all.iter().map(|guest| guest.bytes.as_slice()).collect()
     }
 
     /// Returns the guests that made a recorded run. Each comes from `file`, from this raftbox, from the run file, or
@@ -117,9 +143,10 @@ impl Guests {
                 let guest = Guest::new(bytes, Some(from));
                 (guest.sha256 == *wanted).then(|| Guest { name: name.map(str::to_owned), ..guest })
             };
-            if let Some(guest) = given.as_ref().and_then(|(file, bytes)| of(bytes.clone(), file.display().to_string()))
+            if let Some((file, bytes)) = &given
+                && let Some(guest) = of(bytes.clone(), file.display().to_string())
             {
-                return Some(guest);
+                return Some(Guest { path: Some(file.to_path_buf()), ..guest });
             }
             if *wanted == Guest::built_in().sha256 {
                 return Some(Guest::built_in());
@@ -136,7 +163,7 @@ impl Guests {
         };
         let is_used = given.as_ref().is_none_or(|(_, bytes)| header.guests.contains(&sha256(bytes)));
         let found: Option<Vec<Guest>> = header.guests.iter().enumerate().map(find).collect();
-        found.filter(|_| is_used).map(Self).ok_or_else(|| {
+        found.filter(|_| is_used).map(Self::new).ok_or_else(|| {
             let at_hand =
                 given.map_or_else(Guest::built_in, |(file, bytes)| Guest::new(bytes, Some(file.display().to_string())));
             let remedy = match file {
@@ -165,7 +192,7 @@ impl Guests {
             let guest = Guest::new(bytes, Some(format!("the guest of release {}", release.version)));
             Ok(Guest { name: name.map(str::to_owned), ..guest })
         };
-        link.plan.scenario.guests().iter().map(guest).collect::<Result<_, Error>>().map(Self)
+        link.plan.scenario.guests().iter().map(guest).collect::<Result<_, Error>>().map(Self::new)
     }
 
     /// Whether the node of a release is the current one, so that its runs need no other.
@@ -175,12 +202,12 @@ impl Guests {
 
     /// Compresses each guest for a run file.
     pub(crate) fn packed(&self) -> Vec<PackedGuest> {
-        self.0.iter().map(|guest| PackedGuest::new(&guest.bytes)).collect()
+        self.all.iter().map(|guest| PackedGuest::new(&guest.bytes)).collect()
     }
 
     /// Returns the SHA-256 of each guest.
     pub(crate) fn sha256(&self) -> Vec<String> {
-        self.0.iter().map(|guest| guest.sha256.clone()).collect()
+        self.all.iter().map(|guest| guest.sha256.clone()).collect()
     }
 
     /// Creates an engine for the guests, with `arena` bytes of memory for each node.
@@ -190,36 +217,33 @@ impl Guests {
 
     /// Compiles the built-in guest for every node, for comparison. Returns `None` if all guests are built in already.
     pub(crate) fn reference(&self, arena: u64, environment: &Environment) -> Result<Option<Compiled>, Error> {
-        if self.0.iter().all(|guest| guest.from.is_none()) {
+        if self.all.iter().all(|guest| guest.from.is_none()) {
             return Ok(None);
         }
-        Self(self.0.iter().map(|_| Guest::built_in()).collect()).compiled(arena, environment).map(Some)
+        Self::new(self.all.iter().map(|_| Guest::built_in()).collect()).compiled(arena, environment).map(Some)
     }
 
     /// Whether a guest is a user's own: neither built in, nor a broken node, nor of a release.
     pub(crate) fn has_own(&self) -> bool {
         let is_own =
             |guest: &Guest| guest.from.is_some() && guest.name.is_none() && release::guest(&guest.sha256).is_none();
-        self.0.iter().any(is_own)
+        self.all.iter().any(is_own)
     }
 
     /// Returns the guests that are not built in. Each has its bytes, and its name in the scenario if it has one.
     pub(crate) fn foreign(&self) -> impl Iterator<Item = (Option<&str>, &[u8])> {
-        let foreign = self.0.iter().filter(|guest| guest.from.is_some());
+        let foreign = self.all.iter().filter(|guest| guest.from.is_some());
         foreign.map(|guest| (guest.name.as_deref(), guest.bytes.as_slice()))
     }
 
     /// Compiles the guests, with `arena` bytes of memory for each node.
     pub(crate) fn compiled(&self, arena: u64, environment: &Environment) -> Result<Compiled, Error> {
-        let one = |guest: &Guest| match &guest.from {
-            None => Ok(built_in(arena)),
-            // The guests of releases are known to end their turns.
-            Some(from) if release::guest(&guest.sha256).is_some() => admit(&guest.bytes, arena, from),
-            Some(from) => admit(&guest.bytes, arena, from).map(gate::Admitted::metered),
-        };
-        let admitted = self.0.iter().map(one).collect::<Result<_, Error>>()?;
-        Ok(Compiled::new(admitted, &Options { cache: environment.cache.clone(), watchdog: None })?)
+        compile(self.all.iter().map(|guest| guest.admit(&guest.bytes, arena)).collect::<Result<_, _>>()?, environment)
     }
+}
+
+pub(super) fn compile(admitted: Vec<gate::Admitted>, environment: &Environment) -> Result<Compiled, Error> {
+    Ok(Compiled::new(admitted, &Options { cache: environment.cache.clone(), watchdog: None })?)
 }
 
 /// Checks whether a guest can run on nodes with `arena` bytes of memory.
