@@ -9,6 +9,7 @@
 //! | `calls` | pairs requests with handlers, and describes them |
 //! | `elections` | votes and leaders |
 //! | `replication` | entries and commits |
+//! | `snapshots` | the snapshots that a server gets, as suspects |
 //! | `applying` | the messages on `applyCh` |
 //! | `partial` | switches off the rules for which the watcher sees too little |
 //! | `diagnosis` | the reasons for a standstill |
@@ -19,12 +20,17 @@ mod diagnosis;
 mod elections;
 mod partial;
 mod replication;
+mod snapshots;
 
 pub(crate) use calls::{Place, ReportedCall};
 
+use crate::clerks::Seen;
 use crate::journal::{Journal, Known, Told, Weight};
 use crate::logs::{Logs, Tip};
-use crate::rules::{self, APPLYING, HAS_VOTES, KEEPS, Level, OF_CHECKERS, ONE_VOTE, Rule};
+use crate::panics::Frame;
+use crate::rules::{
+    self, APPLYING, DURABLE_TERM, HAS_VOTES, KEEPS, LAST_ENTRY, Level, OF_CHECKERS, ONE_VOTE, PANIC, Rule,
+};
 use crate::{Film, Options, Report};
 use calls::{Calls, Handler};
 use diagnosis::Calm;
@@ -86,6 +92,12 @@ struct Server {
     handlers: BTreeMap<u64, Handler>,
     /// The place where its lock was last seen taken.
     locked_at: Option<Place>,
+    /// The place of its last call, and the number of commands that `Start` has accepted.
+    called_at: Option<Place>,
+    starts: u64,
+    /// The last snapshot from a leader, and from its service.
+    installed: Option<snapshots::Compaction>,
+    compacted: Option<snapshots::Compaction>,
     has_saved: bool,
     is_killed: bool,
 }
@@ -111,6 +123,8 @@ pub(crate) struct Cluster {
     off: BTreeSet<String>,
     /// The server whose `Kill` has ended the cluster, and the time of that.
     ended_by: Option<(NodeId, Micros)>,
+    /// The server that has applied the fewest commands at the end of raftbox's own faults, and their number.
+    pub(crate) stuck: Option<(NodeId, u64)>,
     pub(crate) finding: Option<FailureAccount>,
     /// Whether the tester has ended it.
     pub(crate) is_over: bool,
@@ -135,6 +149,7 @@ impl Cluster {
             applies: partial::Applies::All,
             off: BTreeSet::new(),
             ended_by: None,
+            stuck: None,
             finding: None,
             is_over: false,
         }
@@ -229,7 +244,8 @@ impl Cluster {
         server.service = applying::Service::new(server.boots > 1);
         self.journal.cause(Cause::Boot { node: id, survivors: Vec::new() });
         if self.get(id).boots > 1 {
-            self.journal.tell(Weight::Restart, [id, 0], &format!("S{id} restarts"));
+            self.server(id).service.restart =
+                Some(self.journal.tell(Weight::Restart, [id, 0], &format!("S{id} restarts")));
         }
         self.journal.note(id, Body::Recovered { term, vote, snapshot: (0, 0), last: (log.index, log.term), prefix });
         self.journal.note(id, Body::Config { index: 0, voters, outgoing: Vec::new(), learners: Vec::new() });
@@ -326,16 +342,70 @@ impl Cluster {
 
     fn record(&mut self, rule: Rule, id: NodeId, place: &Place, breach: Breach, evidence: &[Option<Told>]) {
         if self.finding.is_none() && self.checks(&rule) {
-            let evidence = Vec::from_iter(evidence.iter().flatten().cloned());
-            let chain = self.journal.account(id, &evidence);
-            // These rules see only the result of a change of the log.
-            let suspect = if [KEEPS, APPLYING].contains(&rule) { self.journal.suspected(id, &evidence) } else { "" };
-            // That lesson is about a crash.
-            let has_restarted = chain.iter().any(|told| told.is_restart_of(id));
-            let lesson = if rule == ONE_VOTE && !has_restarted { HAS_VOTES.lesson } else { rule.lesson };
-            let (chain, lab) = (chain.into_iter().map(Into::into).collect(), LabHints::new(place, suspect, lesson));
-            self.finding = Some(FailureAccount::in_lab(breach.by(id), rule.text, chain, lab));
+            self.finding = Some(self.account(rule, id, place, breach, evidence.iter().flatten().cloned().collect()));
         }
+    }
+
+    /// Returns the account of a violation. Some of the evidence can be marked as wrong already.
+    fn account(&self, rule: Rule, id: NodeId, place: &Place, breach: Breach, evidence: Vec<Told>) -> FailureAccount {
+        // These rules see only the result of an earlier step.
+        let sign = self.journal.sign(id, &evidence).filter(|_| [KEEPS, APPLYING, LAST_ENTRY].contains(&rule));
+        let blamed = evidence.iter().find(|told| told.is_wrong());
+        let restart = self.journal.restart(id, &evidence).filter(|_| [KEEPS, ONE_VOTE, DURABLE_TERM].contains(&rule));
+        let first = sign.into_iter().chain(blamed).min_by_key(|told| told.number());
+        let wrong = first.or(restart).or(self.journal.last(id)).cloned().map(Told::blamed);
+        let server = self.get(id);
+        let is_snapshot = [&server.installed, &server.compacted]
+            .into_iter()
+            .flatten()
+            .any(|last| first.is_some_and(|first| first.number() == last.told.number()));
+        let lesson = match rule {
+            // That lesson is about a crash.
+            ONE_VOTE if restart.is_none() => HAS_VOTES.lesson,
+            _ if is_snapshot => "snapshot-race",
+            _ => rule.lesson,
+        };
+        let suspect = wrong.as_ref().and_then(Told::suspect).filter(|suspect| **suspect != **place || first.is_some());
+        let lab = LabHints::new(place, suspect.unwrap_or_default(), lesson);
+        let chain = self.journal.account(id, &Vec::from_iter(wrong.iter().chain(sign).chain(&evidence).cloned()));
+        FailureAccount::in_lab(breach.by(id), rule.text, chain.into_iter().map(Into::into).collect(), lab)
+    }
+
+    /// A goroutine of a server has panicked in these calls, the innermost first.
+    pub(crate) fn panicked(&mut self, id: NodeId, message: &str, calls: &[Frame]) {
+        let handlers = self.get(id).handlers.values().rev();
+        let mut running = handlers.map(|handler| &handler.request);
+        let text = match running.find(|request| calls.iter().any(|call| call.name == request.method)) {
+            Some(request) => {
+                format!("S{} → S{id} {}: the handler panics", request.from, request.text(self.level == Level::Logs))
+            }
+            None => format!("S{id} panics"),
+        };
+        self.journal.tell(Weight::Rpc, [id, 0], &text);
+        let Server { installed, compacted, .. } = self.get(id);
+        let evidence = [installed, compacted].map(|last| last.as_ref().map(|last| last.told.clone()));
+        let callers = String::from_iter(calls.iter().skip(1).take(2).map(|call| format!(" ← {}", call.place)));
+        self.fail(
+            PANIC,
+            id,
+            &format!("{}{callers}", calls[0].place).into(),
+            format!("S{id} ends with {message}"),
+            &evidence,
+        );
+    }
+
+    /// Returns what a call of a clerk needs to know about its server.
+    pub(crate) fn seen(&self, now: Micros, cluster: usize, id: NodeId) -> Seen {
+        let Server { role, term, starts, .. } = *self.get(id);
+        let newest = self.logs.reigns.last_key_value().filter(|(newest, reign)| **newest >= term && reign.leader != id);
+        let role = match (role, newest) {
+            (Role::Leader, None) => format!("it leads term {term}"),
+            (Role::Leader, Some((newest, reign))) => {
+                format!("it leads term {term}, but S{} leads term {newest}", reign.leader)
+            }
+            _ => format!("it is a {} in term {term}", role.word()),
+        };
+        Seen { cluster, id, moment: EventRef { at: now, ..self.journal.moment() }, starts, role }
     }
 
     /// Reports what the checkers have found in the notes of a server's step.

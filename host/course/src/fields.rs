@@ -23,6 +23,7 @@ pub(crate) enum Meaning {
     CommandIndex,
     Command,
     SnapshotIndex,
+    SnapshotTerm,
 }
 
 /// How to find a field: its key, the letters of its possible kinds, and the words of which its name has all of one group but none of the
@@ -31,7 +32,7 @@ type Pattern = (Meaning, &'static str, &'static str, &'static [&'static str], &'
 
 const OTHER_TERMS: &[&str] =
     &["prev", "pre_", "last", "log", "conflict", "xterm", "snapshot", "include", "entry", "first", "hint", "req"];
-const PATTERNS: [Pattern; 16] = [
+const PATTERNS: [Pattern; 17] = [
     (Meaning::Term, "term", "i", &["=term", "current term", "leader term", "candidate term", "term"], OTHER_TERMS),
     (
         Meaning::LastLogIndex,
@@ -59,7 +60,14 @@ const PATTERNS: [Pattern; 16] = [
     (Meaning::CommandValid, "command_valid", "b", &["command valid"], &[]),
     (Meaning::CommandIndex, "command_index", "i", &["command index", "=index"], &[]),
     (Meaning::Command, "command", "a", &["command"], &[]),
-    (Meaning::SnapshotIndex, "snapshot_index", "i", &["snapshot index", "snapshot idx", "include index"], &[]),
+    (
+        Meaning::SnapshotIndex,
+        "snapshot_index",
+        "i",
+        &["snapshot index", "snapshot idx", "include index", "include idx"],
+        &[],
+    ),
+    (Meaning::SnapshotTerm, "snapshot_term", "i", &["snapshot term", "include term"], &[]),
 ];
 
 impl Meaning {

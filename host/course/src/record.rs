@@ -23,6 +23,18 @@ pub(crate) enum RecordKind {
     Shared,
     /// A Raft that did not pass `Make` asks for a vote.
     Stray,
+    /// `Make` has returned a Raft with an address.
+    Made,
+    /// The service calls `Snapshot`.
+    Snapshot,
+    /// raftbox's own service cannot use a message on `applyCh`.
+    Refusal,
+    /// Under raftbox's own faults, this server has applied the fewest commands when time is over.
+    Stuck,
+    ClerkCall,
+    ClerkReturn,
+    /// A handler of a service begins.
+    Serve,
 }
 
 /// The rest of a record.
@@ -33,10 +45,35 @@ impl<'a> Record<'a> {
         use RecordKind::{
             Alive, Apply, Call, Cleanup, Connect, Delete, Enable, Handle, Kill, Make, Place, Reply, Return,
         };
-        use RecordKind::{Send, Shape, Shared, Start, Stray};
+        use RecordKind::{
+            ClerkCall, ClerkReturn, Made, Refusal, Send, Serve, Shape, Shared, Snapshot, Start, Stray, Stuck,
+        };
         let all = [
-            Shape, Place, Connect, Enable, Delete, Cleanup, Make, Alive, Kill, Start, Call, Return, Handle, Reply,
-            Send, Apply, Shared, Stray,
+            Shape,
+            Place,
+            Connect,
+            Enable,
+            Delete,
+            Cleanup,
+            Make,
+            Alive,
+            Kill,
+            Start,
+            Call,
+            Return,
+            Handle,
+            Reply,
+            Send,
+            Apply,
+            Shared,
+            Stray,
+            Made,
+            Snapshot,
+            Refusal,
+            Stuck,
+            ClerkCall,
+            ClerkReturn,
+            Serve,
         ];
         all.get(self.size()?).copied()
     }

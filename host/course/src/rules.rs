@@ -60,6 +60,15 @@ rules! {
         "Each server applies the committed entries in order, each once (figure 2, All Servers)"
 }
 
+/// The name of the rule that a Raft does not panic. Go itself checks it.
+pub const NO_PANIC: &str = "no-panic";
+pub(crate) const PANIC: Rule = Rule {
+    name: NO_PANIC,
+    needs: Level::Nothing,
+    lesson: "",
+    text: "A server handles each request, reply and timer without a panic",
+};
+
 /// The rules that the checkers of guests judge from the notes. The watcher itself can find some of them earlier.
 pub(crate) const OF_CHECKERS: [Rule; 7] =
     [ELECTION_SAFETY, ONE_VOTE, HAS_VOTES, LOG_MATCHING, COMPLETENESS, MAJORITY, APPLYING];

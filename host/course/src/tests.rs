@@ -2,10 +2,12 @@
 //!
 //! | file | contents |
 //! |---|---|
+//! | `accounts` | the accounts of elections, standstills and key/value services |
 //! | `correct` | correct Rafts that look wrong |
 //! | `services` | the messages on `applyCh` |
 //! | `partial` | labs of which the watcher sees too little |
 
+mod accounts;
 mod correct;
 mod partial;
 mod services;

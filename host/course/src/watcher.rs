@@ -1,10 +1,12 @@
 //! Finds the cluster and the server of each record. A test can have several clusters, and several processes.
 
+use crate::clerks::{Clerks, Fields};
 use crate::cluster::{Cluster, Place, ReportedCall, Saved};
 use crate::fields::{Message, Shape};
+use crate::panics::{self, Panic};
 use crate::record::{Record, RecordKind};
 use crate::{Options, Report};
-use raftbox_event::{Micros, NodeId, SERVERS_MAX};
+use raftbox_event::{Micros, NodeId, SERVERS_MAX, printable};
 use std::collections::{BTreeMap, BTreeSet};
 
 /// A number that one process has given out, with that process.
@@ -38,6 +40,14 @@ pub struct Watcher {
     shapes: BTreeMap<Key, Shape>,
     /// The name of each function, and its place.
     places: BTreeMap<Key, (String, Place)>,
+    /// The server that has each address.
+    rafts: BTreeMap<Key, Instance>,
+    /// The operations of the clerks on each network, and the place of each method that serves them.
+    clerks: BTreeMap<u64, Clerks>,
+    handlers: BTreeMap<String, Place>,
+    /// The name of each cluster's first server in its network.
+    groups: Vec<(u64, String)>,
+    panic: Panic,
     has_found: bool,
     /// The reasons for which servers belong to no cluster.
     strays: BTreeSet<&'static str>,
@@ -48,7 +58,23 @@ impl Watcher {
     #[must_use]
     pub fn new(options: Options) -> Self {
         let (clusters, instances, ends, names, shapes, places, strays) = Default::default();
-        Self { options, clusters, instances, ends, names, shapes, places, has_found: false, strays }
+        let (rafts, clerks, handlers, groups, panic, has_found) = Default::default();
+        Self {
+            options,
+            clusters,
+            instances,
+            ends,
+            names,
+            shapes,
+            places,
+            rafts,
+            clerks,
+            handlers,
+            groups,
+            panic,
+            has_found,
+            strays,
+        }
     }
 
     /// Whether it has seen a wrong step.
@@ -75,12 +101,38 @@ impl Watcher {
         }
     }
 
+    /// Takes output of a process, which can be the report of a panic.
+    #[doc(hidden)]
+    pub fn note_output(&mut self, process: u32, bytes: &[u8]) {
+        self.panic.add(process, bytes);
+    }
+
+    /// Gives a cluster the account of a panic in one of its servers, or of a wrong answer of their service.
+    fn explain(&mut self, now: Micros) -> Option<()> {
+        if let Some((message, calls)) = self.panic.read()
+            && let Some(server) = calls.iter().find_map(|call| self.rafts.get(&(self.panic.process, call.receiver?)))
+        {
+            self.clusters[server.cluster].advance(now, true);
+            self.clusters[server.cluster].panicked(server.id, &message, &calls);
+            return Some(());
+        }
+        let (cluster, account) = self.clerks.values_mut().find_map(|clerks| clerks.explain(&self.handlers))?;
+        self.clusters[cluster].finding = Some(account);
+        Some(())
+    }
+
     /// Returns the report at the end of a test.
     pub fn finish(&mut self, now: Micros, has_failed: bool) -> Report {
         let mut sum = Report::default();
         sum.off.extend(self.strays.iter().map(|why| format!("all rules for some servers are off: {why}")));
-        for cluster in std::mem::take(&mut self.clusters) {
-            sum.add(cluster.report(now, has_failed && !self.has_found));
+        self.has_found = self.has_found || has_failed && self.explain(now).is_some();
+        for (cluster, (network, name)) in std::mem::take(&mut self.clusters).into_iter().zip(&self.groups) {
+            let mut report = cluster.report(now, has_failed && !self.has_found);
+            let has_others = self.groups.iter().any(|other| other.0 == *network && other.1 != *name);
+            if let Some(finding) = report.finding.as_mut().filter(|_| has_others) {
+                finding.broken += &format!(" (in the group whose S1 is {})", printable(name));
+            }
+            sum.add(report);
         }
         sum
     }
@@ -93,15 +145,9 @@ impl Watcher {
             }
             RecordKind::Place => {
                 let (line, function, file) = (record.number()?, record.text()?, record.text()?);
-                let mut names = function.rsplit('/').next()?.split('.').skip(1);
-                let (name, file) =
-                    (names.find(|name| !name.starts_with('(')).unwrap_or_default(), file.rsplit('/').next()?);
-                let place = if function == "sync.(*Cond).Wait" {
-                    "the end of a Cond.Wait".into()
-                } else {
-                    format!("{file}:{line} in {name}")
-                };
-                self.places.insert(key, (name.to_owned(), place.into()));
+                let (name, place) = panics::place(&function, &file, line);
+                let place = if function == "sync.(*Cond).Wait" { "the end of a Cond.Wait".into() } else { place };
+                self.places.insert(key, (name, place));
             }
             RecordKind::Connect => {
                 let end = self.ends.entry(record.text()?.into()).or_default();
@@ -138,7 +184,24 @@ impl Watcher {
                 let Instance { cluster, id, boot } = *self.instances.get(&key)?;
                 self.clusters[cluster].kill(now, id, boot);
             }
+            RecordKind::Made => _ = self.rafts.insert((process, record.number()?), *self.instances.get(&key)?),
+            RecordKind::Serve => self.handlers.extend(self.places.get(&key).cloned()),
+            RecordKind::ClerkCall | RecordKind::ClerkReturn => self.of_clerk(now, kind, key, record)?,
             _ => self.of_server(now, kind, key, record, saved)?,
+        }
+        Some(())
+    }
+
+    fn of_clerk(&mut self, now: Micros, kind: RecordKind, key: Key, record: &mut Record<'_>) -> Option<()> {
+        let target = &self.ends.get(&*record.text()?)?.target;
+        let (cluster, id) = *self.names.get(target)?;
+        let (server, clerks) =
+            (self.clusters[cluster].seen(now, cluster, id), self.clerks.entry(target.0).or_default());
+        match (kind, record.number()?) {
+            (RecordKind::ClerkCall, goroutine) => {
+                clerks.call(key, goroutine, &record.text()?, Fields::read(record), &server)
+            }
+            (_, has_reply) => clerks.returned(key, (has_reply != 0).then(|| Fields::read(record)), server),
         }
         Some(())
     }
@@ -153,6 +216,7 @@ impl Watcher {
         let place = known.filter(|known| self.clusters[*known].continues(id, count, saved)).unwrap_or_else(|| {
             known.into_iter().for_each(|known| self.clusters[known].end());
             self.clusters.push(Cluster::new(count, &self.options));
+            self.groups.push(targets[0].clone());
             self.names.extend(targets.into_iter().zip((1..).map(|id| (self.clusters.len() - 1, id))));
             self.clusters.len() - 1
         });
@@ -184,7 +248,7 @@ impl Watcher {
                 cluster.calls_after_end(now, id);
                 false
             }
-            RecordKind::Call | RecordKind::Return => !cluster.is_over,
+            RecordKind::Call | RecordKind::Return | RecordKind::Refusal | RecordKind::Stuck => !cluster.is_over,
             // The tester cuts a server off before it copies its state, so a handler can still save something.
             RecordKind::Handle => cluster.is_latest(id, boot),
             _ => cluster.is_alive(id, boot),
@@ -203,6 +267,9 @@ impl Watcher {
         };
         match kind {
             RecordKind::Shared => cluster.shares_channel(),
+            RecordKind::Snapshot => cluster.compact(id, record.number()?, &place(record)?),
+            RecordKind::Refusal => cluster.refuse(id, &record.text()?),
+            RecordKind::Stuck => cluster.stuck = Some((id, record.number()?)),
             RecordKind::Start => {
                 cluster.start(id, [record.number()?, record.number()?, record.number()?], &record.text()?);
             }

@@ -3,7 +3,7 @@
 use super::judge::{Failed, Judge};
 use crate::Error;
 use raftbox_course::faults::{Plan, VARIABLE};
-use raftbox_course::{Names, Options, Report, Watcher};
+use raftbox_course::{NO_PANIC, Names, Options, Report, Watcher};
 use raftbox_event::Micros;
 use raftbox_programs::{Ending, Failure, Monitor, Outcome as Run, Program, Schedule, Settings};
 use raftbox_scenario::mistake::{Mistake, find};
@@ -76,7 +76,8 @@ fn explain(report: &mut Report, run: &Run, test: &str, failed: &mut Failed) -> S
     let is_sudden = |what: &str| {
         ["panic: ", "apply error", " applies "].iter().any(|word| what.contains(word)) && !what.contains("timed out")
     };
-    let Some((_, what)) = failed.first_mut().filter(|(_, what)| !is_sudden(what)) else {
+    let Some((_, what)) = failed.first_mut().filter(|(_, what)| finding.property == NO_PANIC || !is_sudden(what))
+    else {
         report.finding = None;
         return String::new();
     };
@@ -105,6 +106,7 @@ impl Monitor for Watching {
     }
 
     fn printed(&mut self, now: Micros, pid: u32, bytes: &[u8]) {
+        self.watcher.note_output(pid, bytes);
         self.watcher.printed(now, self.printers.remove_entry(&pid), bytes);
     }
 }

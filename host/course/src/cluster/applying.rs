@@ -3,9 +3,10 @@
 use super::partial::{self, Applies};
 use super::{Cluster, Place};
 use crate::fields::{Meaning, Message, Shape};
-use crate::journal::Weight;
+use crate::journal::{Told, Weight};
 use crate::rules::{APPLYING, Level};
 use raftbox_abi::note::Body;
+use raftbox_check::Breach;
 use raftbox_event::{Micros, NodeId};
 use std::collections::BTreeMap;
 
@@ -17,16 +18,21 @@ pub(super) struct Service {
     pub(super) highest: u64,
     /// The highest index in a message without a command, such as a snapshot.
     snapshot: Option<u64>,
+    /// The line of the last such message. It is a wrong step if the service had later commands already.
+    last_snapshot: Option<Told>,
     /// Whether it got such a message after the last command.
     has_new_snapshot: bool,
     /// Whether it has got no command since a restart. It reads the saved snapshot itself, so any index can be next.
     is_restarted: bool,
+    /// The line of its restart, and the number of messages since then.
+    pub(super) restart: Option<Told>,
+    messages: u64,
     /// Whether a request with a snapshot has reached its Raft.
     pub(super) was_offered_snapshot: bool,
     /// The sends that wait, by goroutine.
     pub(super) sends: BTreeMap<u64, WaitingSend>,
     /// The place of the last send.
-    place: Option<Place>,
+    pub(super) place: Option<Place>,
 }
 
 /// A send on `applyCh` that the service has not received yet.
@@ -60,6 +66,18 @@ impl Cluster {
             }
             None => drop(service.sends.remove(&goroutine)),
         }
+    }
+
+    /// raftbox's own service cannot use the last message. That is a violation even if the watcher sees too little for its rules.
+    pub(crate) fn refuse(&mut self, id: NodeId, words: &str) {
+        let (service, moment) = (&self.get(id).service, self.journal.moment());
+        let place = service.place.clone().unwrap_or("applyCh".into());
+        let restart = service.restart.clone().filter(|_| service.messages == 1).map(Told::blamed);
+        let installed = self.get(id).installed.as_ref().map(|last| last.told.clone());
+        let evidence = Vec::from_iter([restart, service.last_snapshot.clone(), installed].into_iter().flatten());
+        let breach = Breach::new(APPLYING.name, moment, format!("S{id} {words}"));
+        let account = self.account(APPLYING, id, &place, breach, evidence);
+        self.finding.get_or_insert(account);
     }
 
     /// Whether a service must get one of the entries after an index and up to another one. A Raft can keep its own empty entries.
@@ -102,7 +120,11 @@ impl Cluster {
         (service.snapshot, service.has_new_snapshot) = (service.snapshot.max(Some(own.max(index))), true);
         let text = format!("S{id} delivers a message without a command, such as a snapshot");
         let text = if own > 0 { format!("S{id} delivers a snapshot up to index {own}") } else { text };
-        self.journal.tell(Weight::Rpc, [id, 0], &text);
+        let Service { highest, place, .. } = &self.get(id).service;
+        let (is_old, place) = ((1..*highest).contains(&own), place.clone().unwrap_or_default());
+        let text = if is_old { format!("{text}, after index {highest}") } else { text };
+        let told = self.journal.tell(Weight::Rpc, [id, 0], &text).at(&place);
+        self.server(id).service.last_snapshot = Some(if is_old { told.blamed() } else { told });
     }
 
     /// The service gets a message.
@@ -110,6 +132,7 @@ impl Cluster {
         if let Some(why) = partial::missing(shape, &[Meaning::CommandIndex]) {
             self.narrow(Applies::Nothing, &why);
         }
+        self.server(id).service.messages += 1;
         if self.applies == Applies::Nothing {
             return;
         }
@@ -120,6 +143,7 @@ impl Cluster {
         self.demand_for_part(shape, Meaning::Command, "the comparison of commands");
         let is_in_order = self.is_in_order(id, shape, index);
         let service = &mut self.server(id).service;
+        let snapshot = service.snapshot.unwrap_or(0);
         let (last, place) =
             (std::mem::replace(&mut service.last, index), service.place.clone().unwrap_or("applyCh".into()));
         (service.highest, service.has_new_snapshot, service.is_restarted) = (service.highest.max(index), false, false);
@@ -132,7 +156,14 @@ impl Cluster {
         }
         let hash = message.get(Meaning::Command).map(i64::cast_unsigned);
         if !is_in_order {
-            return self.doubt(APPLYING, id, &place, format!("S{id} applies index {index} after index {last}"), &[]);
+            let evidence = [self.get(id).service.last_snapshot.clone().filter(|_| last <= snapshot)];
+            return self.doubt(
+                APPLYING,
+                id,
+                &place,
+                format!("S{id} applies index {index} after index {last}"),
+                &evidence,
+            );
         }
         let (entry, own) = (self.logs.up_to(self.decided, index), self.logs.up_to(self.get(id).log, index));
         if entry.index < index {

@@ -56,14 +56,16 @@ pub(super) struct Request {
     pub(super) tip: Tip,
     pub(super) commit: u64,
     pub(super) place: Place,
+    /// The last entry of its snapshot, if the fields of that are known.
+    pub(super) snapshot: Option<Tip>,
     has_bytes: bool,
-    method: String,
+    pub(super) method: String,
     name: MessageName,
 }
 
 impl Request {
     /// Describes it, to follow the names of both servers.
-    fn text(&self, has_logs: bool) -> String {
+    pub(super) fn text(&self, has_logs: bool) -> String {
         let Self { method, term, prev, tip, commit, .. } = self;
         let after = if prev.index == 0 { "from the start".into() } else { format!("after {prev}") };
         match (self.kind, tip.index - prev.index) {
@@ -71,6 +73,9 @@ impl Request {
             (RpcKind::Append, 0) if has_logs => format!("{method} in term {term}, nothing {after}, commit {commit}"),
             (RpcKind::Append, _) if has_logs => {
                 format!("{method} in term {term}, up to {tip} {after}, commit {commit}")
+            }
+            (RpcKind::Snapshot, _) if let Some(last) = self.snapshot => {
+                format!("{method} in term {term}, up to {last}")
             }
             (RpcKind::Other | RpcKind::Ghost, _) => method.clone(),
             _ => format!("{method} in term {term}"),
@@ -89,6 +94,9 @@ impl Request {
                     prev.term,
                     tip.index - prev.index
                 )
+            }
+            RpcKind::Snapshot if let Some(last) = self.snapshot => {
+                format!("snapshot term={term} last={}@{}", last.index, last.term)
             }
             RpcKind::Snapshot => format!("snapshot term={term}"),
             RpcKind::Other | RpcKind::Ghost => self.method.clone(),
@@ -129,7 +137,7 @@ pub(super) struct Handler {
     pub(super) at: Micros,
     pub(super) place: Place,
     /// The server's least term, the log that it must have, and its saved state, when the handler began.
-    least_term: Known<u64>,
+    pub(super) least_term: Known<u64>,
     pub(super) kept: Known<Tip>,
     pub(super) saved: Saved,
     key: Key,
@@ -191,6 +199,13 @@ fn kind_of(method: &str, shape: &Shape, message: &Message) -> RpcKind {
     }
 }
 
+/// Returns the last entry that a request with a snapshot names.
+fn last_of_snapshot(message: &Message) -> Option<Tip> {
+    let number = |own, other| u64::try_from(message.get(own).or(message.get(other))?).ok();
+    let index = number(Meaning::SnapshotIndex, Meaning::LastLogIndex)?;
+    Some(Tip { index, term: number(Meaning::SnapshotTerm, Meaning::LastLogTerm)? })
+}
+
 impl Cluster {
     fn send(&mut self, from: NodeId, message: MessageName, words: &dyn Fn() -> String) {
         let words = if self.journal.steps.is_some() { words() } else { String::new() };
@@ -232,6 +247,7 @@ impl Cluster {
             tip: Tip::default(),
             commit: 0,
             place: call.place,
+            snapshot: last_of_snapshot(message).filter(|_| kind == RpcKind::Snapshot),
             has_bytes: message.has_bytes,
             method: method.to_owned(),
             name: self.calls.name(from, call.to),
@@ -246,6 +262,8 @@ impl Cluster {
             RpcKind::Snapshot => self.lead(from, request.term, &request.place),
             RpcKind::Other | RpcKind::Ghost => {}
         }
+        self.send_snapshot(&request);
+        self.server(from).called_at = Some(request.place.clone());
         self.send(from, request.name, &|| request.words());
         if self.cut.contains(&(from, call.to)) {
             self.journal.cause(Cause::Lose { message: request.name, keep: false });
@@ -347,9 +365,10 @@ impl Cluster {
             self.been_in(id, term, true, &told);
         }
         match (kind, is_accepted) {
-            (RpcKind::Vote, true) => self.grant(&handler, saved, told),
+            (RpcKind::Vote, true) => self.grant(&handler, saved, told.at(&handler.place)),
             (RpcKind::Append, true) => self.acknowledge(&handler, message.hint, saved, told),
             (RpcKind::Append, false) if own == Some(term) => self.reject(&handler),
+            (RpcKind::Snapshot, _) => self.installed(&handler, saved, told),
             _ => {}
         }
         self.calm.answered(self.journal.now, &handler.request, is_accepted, own.is_none_or(|own| own <= term));

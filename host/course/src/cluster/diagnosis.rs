@@ -14,6 +14,7 @@ use raftbox_event::{Micros, NodeId, place_of};
 use raftbox_explain::failure::{FailureAccount, LabHints};
 use raftbox_explain::view::EventRef;
 use std::collections::BTreeMap;
+use std::sync::Arc;
 
 /// A wait of this length is no chance.
 pub(super) const LONG: Micros = 1_000_000;
@@ -39,6 +40,9 @@ struct Search {
     rejections: u64,
     steps: u64,
     place: Place,
+    /// The number of snapshots between them, and the last one.
+    snapshots: u64,
+    snapshot: Option<Arc<Request>>,
 }
 
 /// A request of a leader.
@@ -112,7 +116,7 @@ impl Calm {
         *known = if commit > known.0 { (commit, now) } else { *known };
     }
 
-    pub(super) fn answered(&mut self, now: Micros, request: &Request, is_accepted: bool, is_current: bool) {
+    pub(super) fn answered(&mut self, now: Micros, request: &Arc<Request>, is_accepted: bool, is_current: bool) {
         let (key, index) = ((request.from, request.term, request.to), request.prev.index);
         match (request.kind, is_accepted) {
             (RpcKind::Vote, false) => self.denied += 1,
@@ -120,6 +124,9 @@ impl Calm {
                 self.heard.insert(request.to, now);
                 self.learns(request.to, request.commit.min(request.tip.index), now);
                 self.searches.entry(key).and_modify(|search| search.is_over = true);
+            }
+            (RpcKind::Snapshot, _) if let Some(search) = self.searches.get_mut(&key) => {
+                (search.snapshots, search.snapshot) = (search.snapshots + 1, Some(Arc::clone(request)));
             }
             (RpcKind::Append, false) if is_current => {
                 let new = Search {
@@ -130,6 +137,8 @@ impl Calm {
                     lowest_index: index,
                     rejections: 0,
                     steps: 0,
+                    snapshots: 0,
+                    snapshot: None,
                     place: request.place.clone(),
                 };
                 let search = self.searches.entry(key).or_insert_with(|| new.clone());
@@ -191,7 +200,7 @@ impl Cluster {
 
     /// Returns the diagnosis at the end of a failed test.
     pub(super) fn diagnosis(&mut self, now: Micros) -> Option<FailureAccount> {
-        if self.calm.last(now, self.is_over).is_some() {
+        if self.stuck.is_none() && self.calm.last(now, self.is_over).is_some() {
             self.calm.before.as_mut()?.1.take()
         } else {
             self.diagnose(now)
@@ -208,12 +217,35 @@ impl Cluster {
         let reasons =
             if lock.is_some() { [lock, None] } else { [self.search_reason(now), is_calm.then(of_calm).flatten()] };
         let mut reasons = reasons.into_iter().flatten();
-        let Reason { lesson, id, place, text } = reasons.next()?;
+        let Reason { lesson, id, place, text } = reasons.next().or_else(|| self.last_states())?;
+        let place = place.or_else(|| self.get(id).called_at.clone());
         let broken = reasons.fold(text, |text, more| format!("{text}. Also, {}", more.text));
         let breach = Breach::new(LIVENESS, self.journal.moment(), broken).by(id).kind(BreachKind::Standstill);
-        let chain = self.journal.account(id, &[]).into_iter().map(Into::into).collect();
+        let last =
+            Vec::from_iter(self.ids().filter_map(|id| self.journal.last(id)).filter(|_| self.stuck.is_some()).cloned());
+        let evidence = Vec::from_iter(self.journal.sign(id, &[]).cloned().into_iter().chain(last));
+        let chain = self.journal.account(id, &evidence).into_iter().map(Into::into).collect();
         let lab = LabHints::new(place.as_deref().unwrap_or_default(), "", lesson);
         Some(FailureAccount::in_lab(breach, "A connected majority elects a leader and commits new entries", chain, lab))
+    }
+
+    /// Describes each server, if raftbox's own faults have ended without an agreement.
+    fn last_states(&self) -> Option<Reason> {
+        let (id, applied) = self.stuck?;
+        let state = |(id, server): (NodeId, &Server)| {
+            let log = if self.level == Level::Logs {
+                format!(", and its log probably {}", server.log.as_log())
+            } else {
+                String::new()
+            };
+            format!("S{id} is {} in term {}{log}", server.role.word(), server.term)
+        };
+        let states = Vec::from_iter(self.ids().zip(&self.servers).map(state)).join("; ");
+        let leader = self.ids().filter(|id| self.get(*id).role == Role::Leader).max_by_key(|id| self.get(*id).term);
+        let text = format!(
+            "S{id} has applied nothing after index {applied}, and raftbox cannot identify the wrong step. {states}"
+        );
+        Some(Reason { lesson: "", id, place: leader.and_then(|leader| self.get(leader).called_at.clone()), text })
     }
 
     fn lock_reason(&self, now: Micros, id: NodeId, server: &Server) -> Option<Reason> {
@@ -260,9 +292,24 @@ impl Cluster {
             self.calm.searches.iter().filter(|(_, search)| is_slow(search) && now < search.latest + PATIENCE / 2);
         let (
             &(leader, term, to),
-            Search { began, latest, first_index: first, lowest_index: last, rejections, steps, place, .. },
+            Search {
+                began,
+                latest,
+                first_index: first,
+                lowest_index: last,
+                rejections,
+                steps,
+                place,
+                snapshots,
+                snapshot,
+                ..
+            },
         ) = slow.max_by_key(|(_, search)| (search.rejections, search.steps))?;
+        let snapshot = snapshot.as_ref().filter(|_| *snapshots >= rejections / 4);
         let how = match *steps {
+            _ if let Some(last) = snapshot => {
+                format!("they alternate with {snapshots} snapshots, and the last one was {}", last.text(true))
+            }
             0 => format!("nextIndex stays at {}", first + 1),
             steps if first - last <= steps + steps / 4 => {
                 format!("nextIndex falls by one each time, from {} to {}", first + 1, last + 1)
@@ -274,7 +321,8 @@ impl Cluster {
             rejections,
             seconds(latest - began)
         );
-        (self.level == Level::Logs).then(|| Reason { lesson: "figure-7", id: leader, place: Some(place.clone()), text })
+        let (lesson, place) = snapshot.map_or(("figure-7", place), |last| ("snapshot-sent", &last.place));
+        (self.level == Level::Logs).then(|| Reason { lesson, id: leader, place: Some(place.clone()), text })
     }
 
     fn elections_reason(&self, now: Micros, majority: &[(NodeId, &Server)]) -> Option<Reason> {
@@ -335,7 +383,7 @@ impl Cluster {
             {
                 let text = format!("S{id} has known for {} that index {commit} is committed", seconds(now - at));
                 let text = format!("{text}, but has applied nothing after index {applied}");
-                return Some(Reason { lesson: "log-replication", id: *id, place: None, text });
+                return Some(Reason { lesson: "log-replication", id: *id, place: server.service.place.clone(), text });
             }
         }
         let (id, _) =

@@ -18,6 +18,8 @@ pub(super) struct Elections {
     candidates: BTreeMap<(u64, NodeId), (Tip, u32)>,
     /// The line in which each term got its leader.
     leaders: BTreeMap<u64, Told>,
+    /// The snapshot with which the log of a voter ended, when it voted for a candidate without a committed entry.
+    snapshots: BTreeMap<(u64, NodeId), Told>,
 }
 
 impl Elections {
@@ -76,7 +78,8 @@ impl Cluster {
             let same = self.logs.up_to(self.get(*id).log.max(self.get(*id).snapshot), tip.index);
             let broken =
                 if same.index == tip.index && same != *tip { format!("{broken}; it has {same}") } else { broken };
-            self.doubt(LAST_ENTRY, *id, place, broken, &[evidence]);
+            let snapshot = self.snapshot_to_blame(*id, evidence.as_ref(), tip.index);
+            self.doubt(LAST_ENTRY, *id, place, broken, &[evidence, snapshot]);
             return false;
         }
         if self.get(*id).offered < *term && is_new {
@@ -84,7 +87,8 @@ impl Cluster {
         }
         if self.get(*id).offered < *term && !self.logs.holds(*tip, kept) {
             let broken = format!("S{id} says that its log {}, but it has acknowledged {kept}", tip.as_log());
-            self.doubt(KEEPS, *id, place, broken, &[evidence]);
+            let snapshot = self.snapshot_to_blame(*id, evidence.as_ref(), tip.index);
+            self.doubt(KEEPS, *id, place, broken, &[evidence, snapshot]);
         }
         true
     }
@@ -111,7 +115,13 @@ impl Cluster {
         }
         self.note_vote(id, term, candidate);
         self.consult(id, place, &[earlier.map(|(_, told)| told)]);
-        self.elections.votes.entry((term, id)).or_insert((candidate, told));
+        // The rule below knows only the entries that a server has acknowledged, and not those of a leader.
+        let log = self.get(id).log;
+        let is_behind = self.level == Level::Logs && tip < self.decided && self.logs.holds(log, self.decided);
+        if is_behind && let Some(snapshot) = self.snapshot_to_blame(id, Some(&told), log.index) {
+            self.elections.snapshots.insert((term, candidate), snapshot);
+        }
+        self.elections.votes.entry((term, id)).or_insert((candidate, if is_behind { told.blamed() } else { told }));
         let Known { value: kept, evidence } =
             std::cmp::min_by_key(&handler.kept, &self.get(id).kept, |kept| kept.value).clone();
         if !has_won && tip < kept {
@@ -161,10 +171,15 @@ impl Cluster {
         }
         let told = self.journal.tell(Weight::Rpc, [id, 0], &format!("S{id} acts as the leader of term {term}"));
         let mut evidence = self.elections.votes_for(id, term);
-        evidence.extend([
-            self.elections.votes.get(&(term, id)).map(|vote| vote.1.clone()),
-            self.elections.leaders.get(&term).cloned(),
-        ]);
+        // A candidate may give up and vote for its rival. That vote is wrong only if the candidate then leads too.
+        let own_vote = |leader: NodeId| {
+            let (candidate, told) = self.elections.votes.get(&(term, leader))?;
+            Some(if *candidate == leader { told.clone() } else { told.clone().blamed() })
+        };
+        let rival_votes = rival.map(|rival| self.elections.votes_for(rival, term)).unwrap_or_default();
+        evidence.splice(..0, [own_vote(id), rival.and_then(own_vote), self.elections.leaders.get(&term).cloned()]);
+        evidence.insert(0, self.elections.snapshots.get(&(term, id)).cloned());
+        evidence.extend(rival_votes);
         if self.servers.len() > 1 && !self.elections.candidates.contains_key(&(term, id)) {
             let led = self.logs.reigns.range(..term).rfind(|(_, reign)| reign.leader == id);
             let led = led.map(|(term, _)| format!("; it led term {term}")).unwrap_or_default();

@@ -73,6 +73,7 @@ impl Cluster {
 
     /// `Start` has accepted a command. Only an RPC proves that, because `Start` can return a stale index or term.
     pub(crate) fn start(&mut self, id: NodeId, [index, term, hash]: [u64; 3], label: &str) {
+        self.server(id).starts += 1;
         if self.level < Level::Logs
             || term != self.get(id).term
             || self.get(id).role == Role::Follower

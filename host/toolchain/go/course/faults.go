@@ -11,6 +11,7 @@ import (
 	"fmt"
 	"os"
 	"reflect"
+	"slices"
 	"strings"
 	"sync"
 	"time"
@@ -191,6 +192,8 @@ func (c *raftboxCluster) agree() {
 			}
 		}
 	}
+	slowest := slices.MinFunc(c.machines, func(one, other *raftboxMachine) int { return one.applied - other.applied })
+	slowest.server.report(raftboxStuckRecord, func(r raftboxRecord) raftboxRecord { return r.number(int64(slowest.applied)) })
 	raftboxFail("failed to reach agreement in %v without faults", raftboxPatience)
 }
 

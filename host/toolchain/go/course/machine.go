@@ -7,6 +7,7 @@ package labrpc
 import (
 	"bytes"
 	"encoding/gob"
+	"fmt"
 	"reflect"
 	"runtime"
 	"strconv"
@@ -17,6 +18,7 @@ import (
 type raftboxMachine struct {
 	cluster   *raftboxCluster
 	me        int
+	server    *raftboxServer
 	raft      reflect.Value
 	persister reflect.Value
 	ends      []*ClientEnd
@@ -103,10 +105,20 @@ func (m *raftboxMachine) stall(lock *sync.Mutex) {
 	}
 }
 
+// fail ends the run with a sentence about this server. A watcher stops the run first, and explains it.
+func (m *raftboxMachine) fail(format string, args ...any) {
+	text := fmt.Sprintf(format, args...)
+	// During a start, the machine before it is still in its place.
+	if last := m.cluster.machines[m.me]; last != nil && last.server != nil {
+		last.server.report(raftboxRefusalRecord, func(r raftboxRecord) raftboxRecord { return r.text(text) })
+	}
+	raftboxFail("S%d %s", m.me+1, text)
+}
+
 // restore gives the service the state of a snapshot, which is its last index.
 func (m *raftboxMachine) restore(snapshot []byte) {
 	if gob.NewDecoder(bytes.NewReader(snapshot)).Decode(&m.applied) != nil {
-		raftboxFail("S%d has a snapshot that no service has written", m.me+1)
+		m.fail("has a snapshot that no service has written")
 	}
 }
 
@@ -130,13 +142,13 @@ func (m *raftboxMachine) serve(applyCh reflect.Value) {
 				continue
 			}
 			if m.restore(snapshot); m.applied != number("SnapshotIndex") {
-				raftboxFail("S%d delivers the snapshot up to index %d with SnapshotIndex %d", m.me+1, m.applied, number("SnapshotIndex"))
+				m.fail("delivers the snapshot up to index %d with SnapshotIndex %d", m.applied, number("SnapshotIndex"))
 			}
 		case !is("CommandValid") && message.FieldByName("CommandValid").IsValid():
 		case index <= m.applied && (hasQuestion || !hasSnapshots):
 			// The testers of these years ignore a command that comes twice.
 		case index != m.applied+1 && (hasSnapshots || index > m.cluster.highest[m.me]+1):
-			raftboxFail("S%d applies index %d, but its service has the indexes up to %d", m.me+1, index, m.applied)
+			m.fail("applies index %d, but its service has the indexes up to %d", index, m.applied)
 		default:
 			m.apply(index, message.FieldByName("Command").Interface(), hasSnapshots)
 		}
@@ -148,7 +160,7 @@ func (m *raftboxMachine) apply(index int, command any, hasSnapshots bool) {
 	if index > len(c.commands) {
 		c.commands = append(c.commands, command)
 	} else if !reflect.DeepEqual(c.commands[index-1], command) {
-		raftboxFail("S%d applies %v at index %d, where another server has applied %v", m.me+1, command, index, c.commands[index-1])
+		m.fail("applies %v at index %d, where another server has applied %v", command, index, c.commands[index-1])
 	}
 	m.applied, c.highest[m.me] = index, max(index, c.highest[m.me])
 	raft, ok := m.raft.Interface().(interface{ Snapshot(int, []byte) })

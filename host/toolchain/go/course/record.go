@@ -33,6 +33,13 @@ const (
 	raftboxApplyRecord
 	raftboxSharedRecord
 	raftboxStrayRecord
+	raftboxMadeRecord
+	raftboxSnapshotRecord
+	raftboxRefusalRecord
+	raftboxStuckRecord
+	raftboxClerkCallRecord
+	raftboxClerkReturnRecord
+	raftboxServeRecord
 )
 
 // raftboxDepth limits the nesting of structs.

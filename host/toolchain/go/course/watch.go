@@ -122,6 +122,9 @@ func RaftboxMake(peers []*ClientEnd, me int, persister, applyCh any) func(raft a
 		}
 		return r
 	})
+	if s.machine != nil {
+		s.machine.server = s
+	}
 	alive := []*raftboxServer{s}
 	for _, other := range raftboxServers {
 		if other.applyCh.UnsafePointer() == s.applyCh.UnsafePointer() {
@@ -138,6 +141,7 @@ func RaftboxMake(peers []*ClientEnd, me int, persister, applyCh any) func(raft a
 		runtime.RaftboxOwn(before)
 		if raft := raftboxTarget(reflect.ValueOf(result)); raft.CanAddr() {
 			s.raft, s.lock = raft.UnsafeAddr(), raftboxLock(raft)
+			s.report(raftboxMadeRecord, func(r raftboxRecord) raftboxRecord { return r.number(int64(s.raft)) })
 		}
 	}
 }
@@ -159,6 +163,15 @@ func RaftboxStart(raft, command any) func(index, term *int, isLeader *bool) {
 	}
 }
 
+// RaftboxSnapshot runs at the start of Snapshot.
+func RaftboxSnapshot(raft any, index int) {
+	if s := raftboxFind(reflect.ValueOf(raft)); s != nil {
+		var sites [1]uintptr
+		runtime.RaftboxUnseen(func() { runtime.Callers(4, sites[:]) })
+		s.report(raftboxSnapshotRecord, func(r raftboxRecord) raftboxRecord { return r.number(int64(index), raftboxPlace(sites[0])) })
+	}
+}
+
 // RaftboxKill runs at the start of Kill.
 func RaftboxKill(raft any) {
 	if s := raftboxFind(reflect.ValueOf(raft)); s != nil {
@@ -167,14 +180,14 @@ func RaftboxKill(raft any) {
 }
 
 // raftboxCall runs at the start of Call, and its result at the end.
-func raftboxCall(end *ClientEnd, method string, args any) func(*bool) {
+func raftboxCall(end *ClientEnd, method string, args, reply any) func(*bool) {
 	s, number := end.raftbox.from, raftboxNext()
 	if s == nil {
 		// Another function than Make has created this Raft.
 		if strings.HasSuffix(method, ".RequestVote") {
 			runtime.RaftboxUnseen(func() { raftboxNew(raftboxStrayRecord, 0).send(nil) })
 		}
-		return func(*bool) {}
+		return raftboxClerkCall(end, number, method, args, reply)
 	}
 	var sites [2]uintptr
 	runtime.RaftboxUnseen(func() { runtime.Callers(5, sites[:]) })
@@ -190,6 +203,9 @@ func raftboxCall(end *ClientEnd, method string, args any) func(*bool) {
 // raftboxHandle calls a handler with its receiver, its arguments and its reply.
 func raftboxHandle(handler reflect.Value, in []reflect.Value) []reflect.Value {
 	if len(in) != 3 || raftboxFind(in[0]) == nil {
+		if len(in) == 3 {
+			raftboxServe(handler, in[1])
+		}
 		return handler.Call(in)
 	}
 	s, number := raftboxFind(in[0]), raftboxNext()

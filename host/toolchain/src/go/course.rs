@@ -12,7 +12,7 @@ const NETWORK: [(&str, &str, &str); 5] = [
     (
         "*ClientEnd",
         "Call",
-        "defer raftboxCall($r, $0, $1)(&#0); if raftboxOwnNetwork != nil { return raftboxOwnNetwork.call($r, $0, $1, $2) }",
+        "defer raftboxCall($r, $0, $1, $2)(&#0); if raftboxOwnNetwork != nil { return raftboxOwnNetwork.call($r, $0, $1, $2) }",
     ),
     ("*Network", "Connect", "defer raftboxConnect($r, $0, $1)"),
     ("*Network", "Enable", "defer raftboxEnable($0, $1)"),
@@ -67,6 +67,7 @@ fn in_raft(masked: &str) -> Vec<Change> {
         function.beginning(match (function.name, function.parameters.len(), &results[..]) {
             _ if peers(&function).is_some() => "defer raftboxMake($0, $1, $2, $3)(&#0)",
             ("Start", 1, ["int", "int", "bool"]) => "defer raftboxStart($r, $0)(&#0, &#1, &#2)",
+            ("Snapshot", 2, []) if function.parameters[0].kind == "int" => "raftboxSnapshot($r, $0)",
             ("Kill", 0, []) => "raftboxKill($r)",
             _ => return None,
         })
@@ -84,6 +85,7 @@ fn joint(text: &str, masked: &str) -> Option<String> {
     Some(format!(
         "package {package}\n\nimport raftboxWatcher {path:?}\n\n\
          var raftboxMake, raftboxStart, raftboxKill = raftboxWatcher.RaftboxMake, raftboxWatcher.RaftboxStart, raftboxWatcher.RaftboxKill\n\n\
+         var raftboxSnapshot = raftboxWatcher.RaftboxSnapshot\n\n\
          func init() {{ raftboxWatcher.RaftboxFaults(Make) }}\n"
     ))
 }

@@ -68,7 +68,8 @@ pub(super) const MODULES: [Patch; 2] = [
 ];
 
 /// The files that watch the Raft of a course, for its package `labrpc`.
-pub(super) const COURSE: [(&str, &str); 4] = [
+pub(super) const COURSE: [(&str, &str); 5] = [
+    ("raftbox_clerks.go", text!("course/clerks.go")),
     ("raftbox_faults.go", text!("course/faults.go")),
     ("raftbox_machine.go", text!("course/machine.go")),
     ("raftbox_record.go", text!("course/record.go")),

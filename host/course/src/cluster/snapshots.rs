@@ -1,0 +1,66 @@
+//! The steps in which a snapshot replaces a part of a log. No rule reads them, but they explain what a server has lost.
+
+use super::calls::{Handler, Place, Request};
+use super::{Cluster, Saved};
+use crate::journal::{Told, Weight};
+use crate::rules::Level;
+use raftbox_event::NodeId;
+
+/// A snapshot that a server has got from a leader or from its service.
+#[derive(Clone, Debug)]
+pub(super) struct Compaction {
+    index: u64,
+    /// Its line, with the place of the function that got it.
+    pub(super) told: Told,
+}
+
+impl Cluster {
+    /// The service calls `Snapshot`, which has a place.
+    pub(crate) fn compact(&mut self, id: NodeId, index: u64, place: &Place) {
+        let told =
+            self.journal.tell(Weight::Routine, [id, 0], &format!("S{id}'s service calls Snapshot for index {index}"));
+        self.server(id).compacted = Some(Compaction { index, told: told.at(place) });
+    }
+
+    /// A server sends a snapshot, whose last entry must be a committed one.
+    pub(super) fn send_snapshot(&mut self, Request { from, snapshot, place, .. }: &Request) {
+        let Some(claimed) = snapshot.filter(|_| self.level == Level::Logs && self.numbering.is_confirmed) else {
+            return;
+        };
+        let real = self.logs.up_to(self.decided, claimed.index);
+        if real.index == claimed.index && real != claimed {
+            self.journal.suspect(
+                *from,
+                &format!("S{from} sends a snapshot up to {claimed}, but {real} is committed"),
+                place,
+            );
+        }
+    }
+
+    /// The handler of a snapshot returns.
+    pub(super) fn installed(&mut self, handler: &Handler, saved: Saved, told: Told) {
+        let Request { to: id, snapshot, term, .. } = *handler.request;
+        if term < handler.least_term.value {
+            return;
+        }
+        let (index, server) = (snapshot.map_or(0, |last| last.index), self.get(id));
+        // The service of 2021 decides later whether the Raft installs it.
+        let is_new = index > server.log.index.max(server.service.highest);
+        if saved != handler.saved || is_new {
+            self.server(id).installed = Some(Compaction { index, told: told.at(&handler.place) });
+        }
+    }
+
+    /// Returns the snapshot that can have changed a server's log since some evidence. `index` is an entry that is wrong or missing.
+    pub(super) fn snapshot_to_blame(&self, id: NodeId, since: Option<&Told>, index: u64) -> Option<Told> {
+        let server = self.get(id);
+        let installed = server
+            .installed
+            .iter()
+            .filter(|one| one.index == index || since.is_none_or(|since| one.told.is_after(since)));
+        let last = installed
+            .chain(server.compacted.iter().filter(|one| one.index == index))
+            .max_by_key(|one| one.told.number());
+        last.map(|one| one.told.clone().blamed())
+    }
+}
