@@ -1,6 +1,7 @@
 //! A failure has an account, and more runs find its faults and the moment that made it certain.
 
 use crate::folder::Folder;
+use raftbox_test_support::accounts::check_program_account;
 use raftbox_test_support::wasi::{HEAD, ONE_CRASH, fails_after_a_restart};
 use serde_json::Value;
 
@@ -44,9 +45,11 @@ fn each_command_tells_the_server_the_fault_and_the_lost_bytes() {
     assert_eq!((library.server.as_deref(), &*library.property), (Some("S2"), "programs-end-well"));
 }
 
-/// Returns the marks and the texts of the lines of an account, and its row `needed`.
+/// Returns the marks and the texts of the lines of an account, which must be true, and its row `needed`.
 fn lines(folder: &Folder, command: &str) -> (Vec<String>, String) {
     let found = account(&folder.command(&format!("{command} --format json")).0);
+    let events = folder.command(&format!("{command} --events --format json")).0;
+    check_program_account(&found, &events, folder.path("").as_ref()).unwrap();
     let text = |value: &Value| value.as_str().unwrap_or_default().to_owned();
     let lines = found["chain"].as_array().unwrap_or_else(|| panic!("{found}")).iter();
     (lines.map(|line| format!("{} {}", text(&line["mark"]), text(&line["text"]))).collect(), text(&found["needed"]))
@@ -60,9 +63,10 @@ fn a_server_that_keeps_failing_has_its_first_end_the_named_file_and_its_clock() 
     let folder = folder(&format!(
         "nodes = 1\nfor = '5s'\nprogram = {{ wasm = 'server.wasm', restart = '1s' }}\ndisk = {{ survive = '0', names = 'ext4' }}\nstep = [{steps}]"
     ));
-    for (error, wrong) in
-        [("cannot create ./wal", "! S1 restarts; "), ("cannot create a log", "! S1 ends with exit code 20")]
-    {
+    for (error, wrong) in [
+        ("cannot create ./wal", &["! S1 writes to ", "! S1 restarts; "][..]),
+        ("cannot create a log", &["! S1 ends with exit code 20"]),
+    ] {
         let prints = "(then (call $print (i32.const 400) (i32.const 20)) (call $exit";
         let server = fails_after_a_restart().replace("(then (call $exit", prints);
         let server = server.replacen("(data ", &format!("(data (i32.const 400) \"{error}\\n\") (data "), 1);
@@ -73,11 +77,36 @@ fn a_server_that_keeps_failing_has_its_first_end_the_named_file_and_its_clock() 
         };
         let order =
             ["clock jumps back", "S1 crashes", "wal lost", error, "ends with exit", "in this way for the"].map(place);
-        assert!(order.is_sorted() && lines.iter().filter(|line| line.starts_with('!')).count() == 1, "{lines:#?}");
-        assert!(
-            lines[place("! ")].starts_with(wrong) && needed.starts_with("crash S1 at 1.000 s ("),
-            "{lines:#?} {needed}"
-        );
+        let marked = Vec::from_iter(lines.iter().filter(|line| line.starts_with('!')));
+        assert!(order.is_sorted() && marked.len() == wrong.len(), "{lines:#?}");
+        assert!(marked.iter().zip(wrong).all(|(line, wrong)| line.starts_with(wrong)), "{lines:#?}");
+        assert!(needed.starts_with("crash S1 at 1.000 s ("), "{needed}");
+    }
+}
+
+#[test]
+fn a_restart_between_two_elections_of_a_term_is_the_wrong_step() {
+    let server = |wait: u64| {
+        format!(
+            "(module {HEAD} (data (i32.const 300) \"I lead term 4\\n\") (func (export \"_start\") (call $sleep (i64.const {wait}000000000))
+            (call $print (i32.const 300) (i32.const 14)) (call $sleep (i64.const 3600000000000))))"
+        )
+    };
+    let restarts =
+        "step = [{ at = '1200ms', do = 'crash', node = 'S3' }, { at = '1300ms', do = 'restart', node = 'S3' }]";
+    for (steps, wrong) in [("", "! S2 leads term 4; its turn began with a timer"), (restarts, "! S3 restarts")] {
+        let other = |node| {
+            format!(
+                "[[program.other]]\nwasm = 's{node}.wasm'\nnodes = ['S{node}']\nlog.leader = 'I lead term {{term}}'\n"
+            )
+        };
+        let own = "program.wasm = 's1.wasm'\nprogram.log.leader = 'I lead term {term}'";
+        let folder = folder(&format!("nodes = 3\nfor = '3s'\n{steps}\n{own}\n{}{}", other(2), other(3)));
+        for (node, wait) in [(1, 1), (2, 2), (3, 99)] {
+            folder.write(&format!("s{node}.wasm"), wat::parse_str(server(wait)).unwrap());
+        }
+        let marked = Vec::from_iter(lines(&folder, "run @c.toml").0.into_iter().filter(|line| line.starts_with('!')));
+        assert!(marked.len() == 1 && marked[0].starts_with(wrong), "{marked:?}");
     }
 }
 

@@ -88,4 +88,19 @@ fn the_new_node_violates_nothing_until_it_gets_a_bug() {
     let only = ["--only", "election-restriction", "--only", "denied-vote"];
     let (text, code) = command(&[&["conformance", path], &only[..]].concat());
     assert!(code == 1 && text.matches("  rule: ").count() == 2, "{text}");
+
+    let module = node.join("target/wasm32-unknown-unknown/release/node.wasm");
+    let account = |guest: &std::path::Path| {
+        let (text, _) =
+            command(&["run", "election-restriction", "--guest", guest.to_str().unwrap(), "--format", "json"]);
+        serde_json::from_str::<serde_json::Value>(&text).unwrap_or_else(|_| panic!("{text}"))["accounts"][0].clone()
+    };
+    let (of_crate, of_module) = (account(&node), account(&module));
+    let wrong = of_crate["chain"].as_array().unwrap().iter().find(|line| line["mark"] == "!").unwrap();
+    assert!(
+        wrong["source"][0]["stack"][0]["file"] == "src/journal.rs" && of_crate["no_source"].is_null(),
+        "{of_crate}"
+    );
+    raftbox_test_support::accounts::check_sources(wrong, &node).unwrap();
+    assert!(of_module["no_source"].as_str().unwrap().contains("has no line tables"), "{of_module}");
 }

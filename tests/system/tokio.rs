@@ -165,6 +165,7 @@ fn the_built_in_client_judges_a_server() {
     assert_eq!(code, 0, "{said}");
     let (said, code) = cluster("[client]", "args = [\"--no-sync\"]\n[client]", &["--seeds", "0..10", "--out", &saved]);
     assert!(code == 1 && said.contains("linearizability by event "), "{said}");
+    assert!(said.contains(" in store::execute (src/main.rs:") || said.contains("rename after "), "{said}");
     let mut optimized = in_own_cache(&["replay", &saved]);
     let (said, _) = run(optimized.env("RAFTBOX_COMPILER", "optimizing"));
     assert!(said.contains("✓ as recorded"), "both compilers give the same run: {said}");

@@ -1,6 +1,7 @@
 //! The Raft lab of a course: each rule and each diagnosis fires on a planted bug, and none on the correct Raft.
 
 use crate::tools::{needs_go, output, raftbox};
+use raftbox_test_support::accounts::true_lab_account;
 use raftbox_test_support::in_checkout;
 use std::fs;
 use std::path::Path;
@@ -80,6 +81,46 @@ fn each_rule_fires_and_names_its_place() {
         let fires = |line: &str| line.contains(&format!(": {rule}: S")) && line.ends_with(&format!(" in {function})"));
         assert!(code == 1 && said.lines().any(fires), "{bug}: {said}");
         assert_ne!(raftbox::check::claim(rule), rule, "the page needs its sentence");
+    }
+}
+
+#[test]
+fn each_line_of_an_account_is_true_and_the_wrong_step_is_marked() {
+    let folder = in_checkout(LAB).join("raft");
+    for (bug, seed, wrong, place) in [
+        ("snapshot-drops-log", "9", "InstallSnapshot in term 6, up to entry 7 of term 6", "in InstallSnapshot\n"),
+        ("snapshot-loses-term", "0", "calls Snapshot for index", "in Snapshot\n"),
+        ("snapshot-in-goroutine", "19", "S3 applies index 18", "in deliver\n"),
+        ("snapshot-beyond-the-log", "0", "the handler panics", "in termAt ← snapshot.go:"),
+        ("snapshot-not-restored", "3", "S2 restarts", "but its service has"),
+        ("own-vote-not-recorded", "5", "granted", "in RequestVote\n"),
+        ("vote-not-restored", "3", "S3 restarts", "in RequestVote\n"),
+        ("always-truncates", "2", "its saved state shrinks", "in AppendEntries\n"),
+        ("commit-old-term", "0", "S1 applies index 11", "in deliver\n"),
+    ] {
+        let words = ["go", "test", "--faults", "--seeds", seed];
+        let (said, _) = output(
+            raftbox(&words)
+                .current_dir(&folder)
+                .env("COURSE_BUG", bug)
+                .env("COURSE_TRACE", "1")
+                .env_remove("RAFTBOX_COMPILER"),
+        );
+        let account = true_lab_account(&said, &folder).unwrap_or_else(|why| panic!("{bug}: {why}"));
+        let marked = account.lines().find(|row| row.contains(" s  ! "));
+        assert!(marked.is_some_and(|row| row.contains(wrong)) && account.contains(place), "{bug}: {account}");
+        // The control.
+        assert!(true_lab_account(&said.replace(" s  ! S", " s  ! S1"), &folder).is_err(), "{bug}: {account}");
+    }
+}
+
+#[test]
+fn a_wrong_answer_of_a_service_names_the_write_that_it_missed() {
+    let (said, code) = run("reads-without-raft", "-run TestStore");
+    let missed =
+        r#"answered C1's Get of "k" with "first" at version 1, but that misses C1's Put "second" of "k" as version 2"#;
+    for fact in [missed, " in Get\n", "leads term 2; its Raft accepted no command"] {
+        assert!(code == 1 && said.contains(fact), "no {fact:?} in {said}");
     }
 }
 

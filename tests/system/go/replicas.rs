@@ -1,6 +1,7 @@
 //! The built-in client judges sets, logs, queues and locks, and raftbox compares the replicas.
 
 use crate::tools::{needs_go, output, raftbox};
+use raftbox_test_support::accounts::check_program_account;
 use raftbox_test_support::in_checkout;
 
 const SET: &str = "workload = 'set'\nwrite = 'POST /add/{value}'\nread = 'GET /all'\n";
@@ -11,6 +12,10 @@ const RULE: &str = "log.applied = 'applied {index} {hash}'";
 
 /// Runs two seeds with more keys for the program and the client. The seeds draw the bug from a list of one.
 fn run(bug: &str, program: &str, client: &str) -> (String, i32) {
+    command(bug, program, client, &["cluster", "c.toml", "--seeds=0..2", "--quiet"])
+}
+
+fn command(bug: &str, program: &str, client: &str, words: &[&str]) -> (String, i32) {
     needs_go();
     let (source, folder) = (in_checkout("tests/programs/replicas"), tempfile::tempdir().unwrap());
     let text = format!(
@@ -18,7 +23,7 @@ fn run(bug: &str, program: &str, client: &str) -> (String, i32) {
          [program]\ngo = {source:?}\nargs = ['{{node}}', '{{bug}}']\n{program}\n[client]\nprotocol = 'http'\n{client}"
     );
     std::fs::write(folder.path().join("c.toml"), text).unwrap();
-    output(raftbox(&["cluster", "c.toml", "--seeds=0..2"]).current_dir(&folder))
+    output(raftbox(words).current_dir(&folder))
 }
 
 #[test]
@@ -38,6 +43,23 @@ fn each_bug_is_found_and_the_correct_servers_pass() {
             let (said, code) = run(bug, program, client);
             assert!(code == 1 && said.contains(fact), "{bug}: {said}");
         }
+    }
+}
+
+#[test]
+fn the_account_of_a_replica_has_the_lines_that_the_checker_has_compared() {
+    for (bug, mark) in [("differs", "!"), ("stops", "·")] {
+        let [said, events] =
+            ["--seed=0", "--events"].map(|flag| command(bug, RULE, SET, &["run", "c.toml", "--format=json", flag]).0);
+        let account = serde_json::from_str::<serde_json::Value>(&said).unwrap()["accounts"][0].clone();
+        check_program_account(&account, &events, &in_checkout("tests/programs/replicas")).unwrap();
+        let own = format!("{}: applied ", account["server"].as_str().unwrap());
+        let line =
+            account["chain"].as_array().unwrap().iter().find(|line| line["text"].as_str().unwrap().starts_with(&own));
+        assert!(
+            line.is_some_and(|line| line["mark"] == mark) && account["unknown"].is_null() == (mark == "!"),
+            "{account}"
+        );
     }
 }
 

@@ -1,19 +1,38 @@
 //! The scoreboard of small stores: the built-in client finds each of their bugs, and accuses no correct store.
 
 use crate::tools::{needs_go, output, raftbox};
+use raftbox_test_support::accounts::check_program_account;
 use raftbox_test_support::in_checkout;
 use serde_json::Value;
 use std::fs;
 
-/// Runs the cluster of the stores after some changes of its file. Returns the output and the exit code.
-fn run(changes: &[(&str, &str)], flags: &[&str]) -> (String, i32) {
+const STORES: &str = "tests/programs/stores";
+
+/// Runs a command on the cluster of the stores, after some changes of its file. Returns the output and the exit code.
+fn command(name: &str, changes: &[(&str, &str)], flags: &[&str]) -> (String, i32) {
     needs_go();
-    let (stores, folder) = (in_checkout("tests/programs/stores"), tempfile::tempdir().unwrap());
+    let (stores, folder) = (in_checkout(STORES), tempfile::tempdir().unwrap());
     let text = fs::read_to_string(stores.join("cluster.toml")).unwrap().replace("\".\"", &format!("{stores:?}"));
     let text = changes.iter().fold(text, |text, (old, new)| text.replace(old, new));
     fs::write(folder.path().join("c.toml"), text).unwrap();
-    output(raftbox(&[&["cluster", "c.toml"], flags].concat()).current_dir(&folder))
+    output(raftbox(&[&[name, "c.toml"], flags].concat()).current_dir(&folder))
 }
+
+fn run(changes: &[(&str, &str)], flags: &[&str]) -> (String, i32) {
+    command("cluster", changes, flags)
+}
+
+/// The wrong step of a bug, and the words of its place.
+const WRONG_STEPS: [(&str, &str, &str); 8] = [
+    ("no-sync", "S2 writes to /tmp/journal", "write in main.(*journal).save (journal.go:"),
+    ("no-sync-of-the-folder", "S2 renames a file to /tmp/journal", "rename in main.(*journal).replace (journal.go:"),
+    ("trusts-the-name-of-a-private-file", "S2 creates /tmp/journal", "create in main.openJournal (journal.go:"),
+    ("rewrites-in-place", "S2 truncates /tmp/journal", "truncate in main.(*journal).rewrite (journal.go:"),
+    ("appends-behind-a-torn-tail", "S2 restarts", ""),
+    ("calls-a-timeout-a-rejection", "S2 gets the request of", "send after main.(*proxy).ask (proxy.go:"),
+    ("reads-from-a-cache", "S1 answers", "answer after main.(*proxy).ServeHTTP (proxy.go:"),
+    ("cas-never-compares", "S2, through S1, answers", "sync in main.(*journal).save (journal.go:"),
+];
 
 /// The fact in the account of a bug that leads to its cause.
 const FACTS: [(&str, &str); 8] = [
@@ -27,22 +46,43 @@ const FACTS: [(&str, &str); 8] = [
     ("leaks-the-lock-of-a-key", "no write succeeds at the end"),
 ];
 
+fn check_account(bug: &str, mut account: Value, events: &str) {
+    check_program_account(&account, events, &in_checkout(STORES)).unwrap_or_else(|why| panic!("{bug}: {why}"));
+    let fact = FACTS.iter().find(|(name, _)| *name == bug).map_or("S", |(_, fact)| fact);
+    assert!(account.to_string().contains(fact), "{bug}: no {fact:?} in {account}");
+    if let Some((_, step, place)) = WRONG_STEPS.iter().find(|(name, ..)| *name == bug) {
+        let wrong = account["chain"].as_array().unwrap().iter().find(|line| line["mark"] == "!").unwrap();
+        assert!(
+            wrong["text"].as_str().unwrap().starts_with(step) && wrong["source"].to_string().contains(place),
+            "{bug}: {wrong}"
+        );
+    }
+    // The control: the first line is about another server.
+    let text = &mut account["chain"][0]["text"];
+    *text = text.as_str().unwrap().replace("S1", "S3").replace("S2", "S3").into();
+    assert!(check_program_account(&account, events, &in_checkout(STORES)).is_err(), "{bug}: {account}");
+}
+
 /// With `--nocapture`, this prints the first failing seed of each bug.
 #[test]
-fn each_bug_is_found_within_20_seeds() {
+fn each_bug_is_found_within_20_seeds_and_has_a_true_account() {
     let read = |file| fs::read_to_string(in_checkout("tests/programs/stores").join(file)).unwrap();
     let sources = ["journal.go", "proxy.go", "store.go"].map(read).concat();
     let bugs: Vec<&str> = sources.split("has(\"").skip(1).map(|rest| rest.split('"').next().unwrap()).collect();
     assert!(bugs.len() >= 15, "{bugs:?}");
     let is_missed = |bug: &&str| {
         let args = format!("\"{{node}}\", {bug:?}");
-        let (said, code) = run(&[("\"{node}\"", &args)], &["--seeds=0..20", "--fail-fast", "--format=json"]);
+        let changes = [("\"{node}\"", &*args)];
+        let (said, code) = run(&changes, &["--seeds=0..20", "--fail-fast", "--format=json"]);
         let first: Value = serde_json::from_str(said.lines().next().unwrap()).unwrap_or_else(|_| panic!("{said}"));
         println!("{bug}: seed {}, {}", first["seed"], first["failures"][0]["property"]);
-        let last = said.lines().filter_map(|line| serde_json::from_str::<Value>(line).ok()).next_back().unwrap();
-        let account = last["accounts"][0].to_string();
-        let fact = FACTS.iter().find(|(name, _)| name == bug).map_or("S", |(_, fact)| fact);
-        assert!(code != 1 || account.contains(fact), "{bug}: no {fact:?} in {account}");
+        if code == 1 {
+            let last = said.lines().filter_map(|line| serde_json::from_str::<Value>(line).ok()).next_back().unwrap();
+            let account = last["accounts"][0].clone();
+            let events =
+                command("run", &changes, &["--seed", &account["seed"].to_string(), "--events", "--format=json"]).0;
+            check_account(bug, account, &events);
+        }
         code != 1
     };
     assert_eq!(bugs.into_iter().filter(is_missed).collect::<Vec<_>>(), [""; 0]);
