@@ -358,7 +358,8 @@ impl Cluster {
         let is_snapshot = [&server.installed, &server.compacted]
             .into_iter()
             .flatten()
-            .any(|last| first.is_some_and(|first| first.number() == last.told.number()));
+            .flat_map(|last| last.origin.iter().chain([&last.told]))
+            .any(|told| first.is_some_and(|first| first.number() == told.number()));
         let lesson = match rule {
             // That lesson is about a crash.
             ONE_VOTE if restart.is_none() => HAS_VOTES.lesson,

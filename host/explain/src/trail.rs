@@ -122,6 +122,18 @@ impl Trail {
             }
         }
         clues.iter().for_each(|clue| follower.follow(*clue));
+        // A wrong log at a restart was written wrongly, or is read wrongly.
+        let is_recovery = |last: &&Action<'_>| {
+            last.moment.event == breach.event && matches!(last.note(), Some(Body::Recovered { .. }))
+        };
+        if let Some(restart) = turns
+            .actions
+            .last()
+            .filter(is_recovery)
+            .filter(|_| follower.steps.values().all(|step| step.part < Part::Takes))
+        {
+            follower.lost_in_restart(restart, follower.steps.first_key_value().map_or(0, |(first, _)| *first));
+        }
         follower.finish(if is_standstill { Part::Takes } else { Part::Shows }, story, describe)
     }
 
@@ -179,10 +191,10 @@ impl<'t> Follower<'t> {
         step
     }
 
-    /// Adds a restart that has lost something, and the turn that has last rewritten a file since `saved`.
-    fn lost_in_restart(&mut self, restart: &'t Action<'t>, saved: &Action<'_>) -> &mut Step<'t> {
+    /// Adds a restart that has lost something, and the turn that has last rewritten a file since the turn `saved`.
+    fn lost_in_restart(&mut self, restart: &'t Action<'t>, saved: usize) -> &mut Step<'t> {
         let between =
-            |action: &&Action<'_>| action.node == restart.node && (saved.turn + 1..restart.turn).contains(&action.turn);
+            |action: &&Action<'_>| action.node == restart.node && (saved + 1..restart.turn).contains(&action.turn);
         let rewrite = self.turns.actions.iter().filter(between).rfind(|action| matches!(action.act, Act::Rewrite(_)));
         if let Some(rewrite) = rewrite {
             self.tell(rewrite, Part::Takes);

@@ -43,6 +43,9 @@ pub struct Restart {
     /// The first change of each such path that was not durable, if it is known.
     #[doc(hidden)]
     pub undone: BTreeMap<String, Change>,
+    /// The last rename that has given a file its path.
+    #[doc(hidden)]
+    pub replaced: Option<Change>,
 }
 
 impl Restart {
@@ -297,6 +300,9 @@ impl Files {
             Some((old.path.clone(), if has_name { file.unsynced()?.0 } else { file.named.as_ref()? }.clone()))
         };
         restart.undone = restart.before.iter().filter_map(undone).collect();
+        let named = restart.after.iter().filter_map(|new| files.get(&new.file)?.named.as_ref());
+        restart.replaced =
+            named.filter(|change| change.kind == ChangeKind::Rename).max_by_key(|change| change.moment).cloned();
         restart
     }
 }

@@ -4,7 +4,7 @@
 
 use super::{Cluster, Saved};
 use crate::fields::{Meaning, Message, Shape};
-use crate::journal::{Known, Weight};
+use crate::journal::{Known, Told, Weight};
 use crate::logs::Tip;
 use crate::rules::{Level, STALE_TERM};
 use crate::watcher::Key;
@@ -58,6 +58,8 @@ pub(super) struct Request {
     pub(super) place: Place,
     /// The last entry of its snapshot, if the fields of that are known.
     pub(super) snapshot: Option<Tip>,
+    /// The step from which its snapshot comes.
+    pub(super) origin: Option<Told>,
     has_bytes: bool,
     pub(super) method: String,
     name: MessageName,
@@ -247,6 +249,7 @@ impl Cluster {
             tip: Tip::default(),
             commit: 0,
             place: call.place,
+            origin: None,
             snapshot: last_of_snapshot(message).filter(|_| kind == RpcKind::Snapshot),
             has_bytes: message.has_bytes,
             method: method.to_owned(),
@@ -262,7 +265,7 @@ impl Cluster {
             RpcKind::Snapshot => self.lead(from, request.term, &request.place),
             RpcKind::Other | RpcKind::Ghost => {}
         }
-        self.send_snapshot(&request);
+        request.origin = self.send_snapshot(&request);
         self.server(from).called_at = Some(request.place.clone());
         self.send(from, request.name, &|| request.words());
         if self.cut.contains(&(from, call.to)) {

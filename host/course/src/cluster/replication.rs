@@ -312,7 +312,7 @@ impl Cluster {
                 if own.index < prev.index { format!("its log {}", own.as_log()) } else { format!("it has {own}") };
             let broken = format!("S{id} accepts a request that follows {prev}, but {own}");
             return match tip == prev {
-                true => self.journal.suspect(id, &broken, &handler.place),
+                true => drop(self.journal.suspect(id, &broken, &handler.place)),
                 false => self.doubt(PREVIOUS, id, place, broken, &[]),
             };
         }

@@ -12,6 +12,8 @@ pub(super) struct Compaction {
     index: u64,
     /// Its line, with the place of the function that got it.
     pub(super) told: Told,
+    /// The step in which its sender has taken it, or has sent it with a wrong term.
+    pub(super) origin: Option<Told>,
 }
 
 impl Cluster {
@@ -19,22 +21,20 @@ impl Cluster {
     pub(crate) fn compact(&mut self, id: NodeId, index: u64, place: &Place) {
         let told =
             self.journal.tell(Weight::Routine, [id, 0], &format!("S{id}'s service calls Snapshot for index {index}"));
-        self.server(id).compacted = Some(Compaction { index, told: told.at(place) });
+        self.server(id).compacted = Some(Compaction { index, told: told.at(place), origin: None });
     }
 
-    /// A server sends a snapshot, whose last entry must be a committed one.
-    pub(super) fn send_snapshot(&mut self, Request { from, snapshot, place, .. }: &Request) {
-        let Some(claimed) = snapshot.filter(|_| self.level == Level::Logs && self.numbering.is_confirmed) else {
-            return;
-        };
+    /// A server sends a snapshot, whose last entry must be a committed one. Returns its origin.
+    pub(super) fn send_snapshot(&mut self, Request { from, snapshot, place, .. }: &Request) -> Option<Told> {
+        let (claimed, server) = ((*snapshot)?, self.get(*from));
         let real = self.logs.up_to(self.decided, claimed.index);
-        if real.index == claimed.index && real != claimed {
-            self.journal.suspect(
-                *from,
-                &format!("S{from} sends a snapshot up to {claimed}, but {real} is committed"),
-                place,
-            );
+        if self.level == Level::Logs && self.numbering.is_confirmed && real.index == claimed.index && real != claimed {
+            let text = format!("S{from} sends a snapshot up to {claimed}, but {real} is committed");
+            return Some(self.journal.suspect(*from, &text, place));
         }
+        let last =
+            [&server.installed, &server.compacted].into_iter().flatten().max_by_key(|last| last.told.number())?;
+        Some(last.origin.as_ref().unwrap_or(&last.told).clone())
     }
 
     /// The handler of a snapshot returns.
@@ -47,7 +47,8 @@ impl Cluster {
         // The service of 2021 decides later whether the Raft installs it.
         let is_new = index > server.log.index.max(server.service.highest);
         if saved != handler.saved || is_new {
-            self.server(id).installed = Some(Compaction { index, told: told.at(&handler.place) });
+            self.server(id).installed =
+                Some(Compaction { index, told: told.at(&handler.place), origin: handler.request.origin.clone() });
         }
     }
 
@@ -61,6 +62,6 @@ impl Cluster {
         let last = installed
             .chain(server.compacted.iter().filter(|one| one.index == index))
             .max_by_key(|one| one.told.number());
-        last.map(|one| one.told.clone().blamed())
+        last.map(|one| one.origin.clone().filter(Told::is_wrong).unwrap_or_else(|| one.told.clone().blamed()))
     }
 }

@@ -26,6 +26,16 @@ pub(crate) struct Message {
     /// Its description, and that of its data if that is readable.
     pub(crate) words: String,
     pub(crate) content: Option<String>,
+    /// The name of a method in binary data.
+    name: Option<String>,
+}
+
+/// Returns the first name such as `Raft.RequestVote` in the start of some bytes.
+fn first_name(bytes: &[u8]) -> Option<String> {
+    let mut words = bytes[..bytes.len().min(200)].split(|byte| !byte.is_ascii_alphabetic() && *byte != b'.');
+    words
+        .find(|word| word.len() >= 12 && word[1..word.len() - 1].contains(&b'.'))
+        .map(|word| String::from_utf8_lossy(word).into())
 }
 
 /// Both ends of a connection, the lower machine first.
@@ -35,6 +45,15 @@ impl Message {
     fn connection(&self) -> Connection {
         let (own, other) = ((self.from, self.ports.0), (self.to, self.ports.1));
         [own.min(other), own.max(other)]
+    }
+
+    /// Describes the readable part of it, to follow the name of a machine.
+    pub(crate) fn gist(&self) -> String {
+        match &self.name {
+            Some(name) => format!(", which names {name}"),
+            None if self.has_data && self.content.is_none() => String::new(),
+            None => format!(": {}", self.words),
+        }
     }
 
     /// Whether its data has arrived in one of these events.
@@ -179,6 +198,7 @@ impl Traffic {
             arrived: None,
             words: packet.words(),
             purpose: packet.purpose(),
+            name: content.is_none().then(|| first_name(packet.bytes)).flatten(),
             content,
         });
     }
@@ -216,8 +236,12 @@ impl Traffic {
     pub(crate) fn input_words(&self, event: u64) -> Option<String> {
         match self.turns[..self.turns.partition_point(|(first, _)| *first < event)].last()?.1 {
             Input::Message(place) => {
-                let Message { from, words, .. } = &self.messages[place];
-                Some(format!("its turn began with a message from {}: {words}", Endpoint::of_node(*from)))
+                let message = &self.messages[place];
+                Some(format!(
+                    "its turn began with a message from {}{}",
+                    Endpoint::of_node(message.from),
+                    message.gist()
+                ))
             }
             Input::Other(words) => Some(words.into()),
             Input::Unknown => None,

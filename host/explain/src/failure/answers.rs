@@ -65,7 +65,7 @@ fn mark(chain: &mut Chain<'_>, culprit: &Asked, missed: &[&Asked], repeats: &[(N
     } else if let Some((node, line)) = repeats.last() {
         chain.mark(*node, line.clone());
     } else if let Some(restart) = promises.into_iter().find_map(|events| recovery_of(chain, &events, server?, end)) {
-        chain.mark(restart.node, restart.line());
+        chain.mark_state(restart.node, restart.line());
     } else if evidence.has_programs {
         server.into_iter().for_each(|server| chain.mark(server, evidence.sentence(culprit, None)));
     } else {

@@ -8,7 +8,7 @@ use crate::view::EventRef;
 use raftbox_check::programs::is_entry;
 use raftbox_check::reasons::last_line;
 use raftbox_event::{Endpoint, Micros, NodeId};
-use raftbox_observe::files::{ChangeKind, Restart};
+use raftbox_observe::files::{Change, ChangeKind, Restart};
 use serde_json::Value;
 use std::ops::Range;
 
@@ -18,6 +18,8 @@ const LINES_MAX: usize = 9;
 const OUTPUT_MAX: usize = 120;
 /// A program's line belongs to its next stop if at most this time lies between them.
 const LAST_WORDS: Micros = 100_000;
+/// The time in which a server opens its files.
+const STARTING: Micros = 100_000;
 /// The words of lines that report a problem, in lower case.
 const PROBLEMS: [&str; 9] = ["warn", "[wrn]", "error", "[err]", "fatal", "panic", "corrupt", "torn", "repair"];
 /// A line with `snapshot` and one of these words says that a server takes its state from a snapshot.
@@ -93,6 +95,11 @@ impl<'a> Chain<'a> {
         self.last(node, &[Category::Restart], before).map_or(0, |told| told.entry.event)
     }
 
+    /// Returns the last restart of a server in some events. Its first start is none.
+    pub(super) fn restart(&self, node: NodeId, events: &Range<u64>) -> Option<&'a Told> {
+        self.story(events.clone()).rfind(|told| told.node == node && matches!(told.topic, Topic::Restarts { .. }))
+    }
+
     /// Returns the lines of a machine in some events, without those of a history.
     pub(super) fn output(
         &self,
@@ -121,18 +128,21 @@ impl<'a> Chain<'a> {
 
     /// Returns the last step in some events that has given a server a new state: a restart, or a snapshot by its log.
     pub(super) fn new_state(&self, node: NodeId, events: &Range<u64>) -> Option<Line> {
-        let restart = self.last(node, &[Category::Restart], events.end).filter(|told| told.entry.event >= events.start);
+        let restart = self.restart(node, events);
         let life = restart.map_or(events.start, |told| told.entry.event)..events.end;
         let install = self.output(node, &life).rfind(|line| has_word(line, &["snapshot"]) && has_word(line, &INSTALLS));
         install.map(|line| self.with_input(quoted(line).by(Action::Log))).or(restart.map(Told::line))
     }
 
-    /// Adds that step, and the server's last restart in these events with its stop.
+    /// Returns the last line of a server about any snapshot in some events.
+    pub(super) fn snapshot(&self, node: NodeId, events: &Range<u64>) -> Option<Line> {
+        self.output(node, events).rfind(|line| has_word(line, &["snapshot"])).map(|line| quoted(line).by(Action::Log))
+    }
+
+    /// Adds the step of [`new_state`](Self::new_state), and the server's last restart in these events with its stop.
     pub(super) fn add_state(&mut self, node: NodeId, events: &Range<u64>) {
         self.add(self.new_state(node, events));
-        if let Some(restart) = self.last(node, &[Category::Restart], events.end)
-            && restart.entry.event >= events.start
-        {
+        if let Some(restart) = self.restart(node, events) {
             self.add([restart.line()].into_iter().chain(self.stop_before(node, restart.entry.event)));
         }
     }
@@ -159,19 +169,45 @@ impl<'a> Chain<'a> {
         self.story(0..before).filter(|told| told.node == node).rfind(is_damage).map(Told::line)
     }
 
+    fn change(&self, node: NodeId, change: &Change) -> Line {
+        let (action, words) = match change.kind {
+            ChangeKind::Write => (Action::Write, "writes to"),
+            ChangeKind::Truncate => (Action::Truncate, "truncates"),
+            ChangeKind::Create => (Action::Create, "creates"),
+            ChangeKind::Rename => (Action::Rename, "renames a file to"),
+        };
+        self.with_input(Line::new(change.moment, '·', &format!("S{node} {words} {}", change.path)).by(action))
+    }
+
+    /// Marks the step that has given a server a wrong state. If that is a restart, also marks the first change that it has lost.
+    pub(super) fn mark_state(&mut self, node: NodeId, line: Line) -> Option<&'a Restart> {
+        let restart = self.evidence.restarts.iter().find(|restart| restart.event.0 == line.event);
+        self.mark(node, line);
+        if let Some(change) = restart?.undone.values().min_by_key(|change| change.moment) {
+            self.mark(node, self.change(node, change));
+        }
+        self.add(self.stop_before(node, restart?.event.0));
+        restart
+    }
+
+    /// Marks the last file that a server has replaced before a restart without a loss, unless it did that right at its start.
+    pub(super) fn mark_replaced(&mut self, Restart { node, replaced, undone, .. }: &Restart) {
+        let started = |change: &Change| {
+            self.last(*node, &[Category::Restart], change.moment.event).map_or(0, |told| told.entry.at)
+        };
+        if let Some(change) =
+            replaced.as_ref().filter(|change| undone.is_empty() && change.moment.at - started(change) > STARTING)
+        {
+            self.mark(*node, self.change(*node, change));
+        }
+    }
+
     /// Marks a restart at which a file has lost something, and the change that the crash has undone.
     pub(super) fn mark_loss(&mut self, restart: &Restart, (path, loss): &(String, String)) {
         let Restart { node, event: (event, at), .. } = *restart;
         self.mark(node, Line::new(EventRef { event, at }, '▲', &format!("S{node} restarts; {path} {loss}")));
         if let Some(change) = restart.undone.get(path) {
-            let (action, words) = match change.kind {
-                ChangeKind::Write => (Action::Write, "writes to"),
-                ChangeKind::Truncate => (Action::Truncate, "truncates"),
-                ChangeKind::Create => (Action::Create, "creates"),
-                ChangeKind::Rename => (Action::Rename, "renames a file to"),
-            };
-            let line = Line::new(change.moment, '·', &format!("S{node} {words} {}", change.path)).by(action);
-            self.mark(node, self.with_input(line));
+            self.mark(node, self.change(node, change));
         }
         self.add(self.stop_before(node, event));
     }

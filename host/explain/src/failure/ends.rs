@@ -37,14 +37,14 @@ pub(super) fn add(chain: &mut Chain<'_>, node: NodeId) {
     }
     let mut lines = chain.output(node, &before).rev().take(LAST_LINES).map(quoted);
     chain.add(own.into_iter().chain(lines.next()));
-    chain.add(chain.last(node, &[Category::Restart], u64::MAX).map(Told::line));
+    chain.add(chain.restart(node, &(0..end)).map(Told::line));
+    chain.add(chain.new_state(node, &(from + 1..end)).into_iter().chain(chain.snapshot(node, &(from..end))));
     let jumps = evidence.jumps.iter().rev().filter(|(moment, of, ..)| *of == node && moment.event < end);
     for (moment, _, jump, ppm) in jumps.take(JUMPS_MAX) {
         chain.add([Line::new(*moment, '✗', &format!("S{node}'s clock {}", clock(*jump, *ppm)))]);
     }
     chain.add(chain.damage(node, end).filter(|_| named_loss(chain, node, &before).is_none()));
     chain.add(chain.stop_before(node, from).into_iter().chain(lines));
-    chain.add(chain.last(node, &[Category::Pause], end).filter(|told| told.entry.event > from).map(Told::line));
 }
 
 /// Returns the last ends of a server that have the code and the last line of its failure, the latest first. Numbers can differ.

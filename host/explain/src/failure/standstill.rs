@@ -107,8 +107,9 @@ fn last_state(chain: &Chain<'_>, node: NodeId) -> Option<Line> {
         waits.push(format!("it has got no data from {} since its last message", node_names(&silent)));
     }
     let sent = traffic.sent(&life).iter().rfind(|one| one.has_data && one.from == node && silent.contains(&one.to));
-    let last_message =
-        sent.map(|one| Line::new(one.sent, '→', &format!("S{node} sends S{} {}", one.to, one.words)).by(Action::Send));
+    let last_message = sent.map(|one| {
+        Line::new(one.sent, '→', &format!("S{node} sends a message to S{}{}", one.to, one.gist())).by(Action::Send)
+    });
     let line = told
         .filter(|told| told.category != Category::Restart)
         .map(Told::line)

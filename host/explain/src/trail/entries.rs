@@ -67,7 +67,7 @@ impl<'t> Follower<'t> {
         let Some((&(action, change, term), earlier)) = changes.split_last() else { return };
         let saved = earlier.last().filter(|(_, change, _)| *change == Change::Durable);
         let step = match (change, action.note(), saved) {
-            (Change::Lost, Some(Body::Recovered { .. }), Some((saved, ..))) => self.lost_in_restart(action, saved),
+            (Change::Lost, Some(Body::Recovered { .. }), Some((saved, ..))) => self.lost_in_restart(action, saved.turn),
             (Change::Lost, ..) => self.tell(action, Part::Takes),
             _ => self.tell(action, part),
         };
@@ -152,12 +152,10 @@ impl<'t> Follower<'t> {
                     && send.before.last.0 >= index
                     && send.before.term == commit.before.term =>
             {
-                let part = if matches!(self.turns.all[send.turn].input, Input::Synced(_)) {
-                    Part::Compared
-                } else {
-                    Part::Contradicts
-                };
-                self.tell(send, part);
+                // After a sync, the message can also be about earlier entries.
+                let is_after_sync = matches!(self.turns.all[send.turn].input, Input::Synced(_));
+                self.tell(send, if is_after_sync { Part::Either } else { Part::Contradicts });
+                self.tell(commit, Part::Either);
             }
             _ => {}
         }

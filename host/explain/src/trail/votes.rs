@@ -48,7 +48,7 @@ impl<'t> Follower<'t> {
         };
         self.tell(saved, Part::Compared);
         let is_restart = matches!(action.note(), Some(Body::Recovered { .. }));
-        let step = if is_restart { self.lost_in_restart(action, saved) } else { self.tell(action, Part::Takes) };
+        let step = if is_restart { self.lost_in_restart(action, saved.turn) } else { self.tell(action, Part::Takes) };
         step.remark(match before {
             (term, 0) => format!("it loses term {term}"),
             (term, vote) => format!("it loses its vote for S{vote} in term {term}"),
@@ -77,24 +77,24 @@ impl<'t> Follower<'t> {
         let Some(elected) = self.role(node, Role::Leader, term) else { return };
         let Some(began) = self.role(node, Role::Candidate, term) else { return };
         self.tell(began, Part::Compared);
+        self.turn(elected.turn, Part::Either);
         let (turns, votes) = (self.turns, self.votes(node, term));
         let own = (began.turn + 1..=elected.turn).rev().filter(|turn| turns.all[*turn].node == node);
         let has_voted = |send: &Action<'_>| votes.iter().any(|vote| vote.node == send.node);
         let odd = own.filter_map(|turn| Some((turn, turns.sender(turn)?)));
         for (turn, send) in odd.filter(|(turn, send)| !has_voted(send) || turns.is_repeated(*turn)).take(MESSAGES_MAX) {
             if has_voted(send) {
-                self.turn(turn, Part::Claims);
+                self.turn(turn, Part::Either);
                 continue;
             }
             // A message from before the campaign is no vote.
-            let step = self.turn(turn, if send.turn < began.turn { Part::Claims } else { Part::Compared });
+            let step = self.turn(turn, if send.turn < began.turn { Part::Either } else { Part::Compared });
             step.remark(format!("S{} had saved no vote for it", send.node));
             if turns.all[send.turn].wrote.is_some()
                 && turns.sender(send.turn).is_some_and(|request| request.node == node)
             {
                 self.tell(send, Part::Contradicts).remark("it writes to its disk in the same turn".into());
             } else if turn == elected.turn && send.turn > began.turn {
-                self.turn(turn, Part::Either);
                 self.tell_in(turns.decider(send.turn, node), send, Part::Either);
             }
         }

@@ -31,6 +31,10 @@ const STANDARD: &str = "archive bufio bytes cmp compress container context crypt
     go hash html image index internal io iter log maps math mime net os path plugin reflect regexp runtime slices sort strconv strings \
     structs sync syscall testing text time unicode unique uuid vendor weak";
 
+/// The libraries whose calls say nothing about a line that they print.
+const LOGGERS: [&str; 5] = ["glog", "go-hclog", "logrus", "zap", "zerolog"];
+const NO_VERSION: &str = "@v0.0.0-00010101000000-000000000000";
+
 #[derive(Clone, Copy)]
 struct Memory<'a>(&'a [u8]);
 
@@ -172,7 +176,12 @@ impl Tables {
             None if is_below(file) => &file[self.module.len() + 1..],
             None => &file[after_slash(file)..],
         };
-        let dependency = (!is_own).then(|| file.split_once('@').map_or(first, |(name, _)| name).into());
+        // A module that is replaced by a folder has no version.
+        let file = &*file.replace(NO_VERSION, "");
+        let dependency = (!is_own).then(|| file.split_once(['@', '/']).map_or(first, |(name, _)| name).into());
+        if dependency.as_deref().is_some_and(|name| LOGGERS.contains(&name)) {
+            return None;
+        }
         Some((dependency, Frame { function: name[after_slash(path)..].into(), file: file.into(), line }))
     }
 

@@ -113,9 +113,11 @@ impl Run<'_> {
                 *operation = self.operation(place, "", text);
                 operation.is_some()
             }
-            () if let Some(parts) = fits(text, "* sends * *") => {
-                is(&format!("{}→{}", parts[0], parts[1]), "sent", parts[2])
-            }
+            () if let Some(parts) = fits(text, "* sends a message to *") => is(
+                &format!("{}→{}", parts[0], &parts[1][..2]),
+                "sent",
+                parts[1][2..].strip_prefix(": ").unwrap_or("bytes"),
+            ),
             () if let Some(parts) = fits(text, "* writes to *") => is(parts[0], "writes", parts[1]),
             () if let Some(parts) = fits(text, "* truncates *") => is(parts[0], "cuts", parts[1]),
             () if let Some(parts) = fits(text, "* creates *") => {
@@ -180,13 +182,18 @@ impl Run<'_> {
         let input = self.events[..=place].iter().rposition(|event| INPUTS.contains(&event.what))?;
         let began = |who: &str, what: &str, detail: &str| self.find(input..input + 1, who, what, detail).is_some();
         Some(match text {
+            "it leads" => self.events[..place]
+                .iter()
+                .any(|event| event.who == own && event.what == "prints" && event.detail.contains("lead")),
             "it has just started" => began(own, "boots", ""),
             "its turn began with a timer" => began(own, "wakes", ""),
             "its turn began with the end of a sync" => began(own, "synced", ""),
             "its turn began with a failed sync" => began(own, "synced", "fail"),
-            _ if let Some(parts) = fits(text, "its turn began with a message from *: *") => {
-                began(&format!("{}→{own}", parts[0]), "arrives", parts[1])
-            }
+            _ if let Some(parts) = fits(text, "its turn began with a message from *") => began(
+                &format!("{}→{own}", &parts[0][..2]),
+                "arrives",
+                parts[0][2..].strip_prefix(": ").unwrap_or("bytes"),
+            ),
             _ if let Some(parts) = fits(text, "in the end it has got no data from * since its last message") => {
                 let peer = &parts[0][..2];
                 let last = |who: String| {
