@@ -349,7 +349,7 @@ impl Cluster {
     /// Returns the account of a violation. Some of the evidence can be marked as wrong already.
     fn account(&self, rule: Rule, id: NodeId, place: &Place, breach: Breach, evidence: Vec<Told>) -> FailureAccount {
         // These rules see only the result of an earlier step.
-        let sign = self.journal.sign(id, &evidence).filter(|_| [KEEPS, APPLYING, LAST_ENTRY].contains(&rule));
+        let sign = self.journal.sign(id, &evidence).filter(|_| [KEEPS, APPLYING].contains(&rule));
         let blamed = evidence.iter().find(|told| told.is_wrong());
         let restart = self.journal.restart(id, &evidence).filter(|_| [KEEPS, ONE_VOTE, DURABLE_TERM].contains(&rule));
         let first = sign.into_iter().chain(blamed).min_by_key(|told| told.number());

@@ -4,6 +4,7 @@ use crate::unsynced::{self, Unsynced};
 use crate::{EventRef, Observed};
 use raftbox_event::units::seconds;
 use raftbox_event::{Cause, DiskFault, Effect, Event, FileName, Micros, NAMES_FILE, NodeId, names, place_of};
+use std::cmp::Ordering;
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
 
@@ -77,6 +78,7 @@ pub struct Change {
 pub enum ChangeKind {
     Write,
     Truncate,
+    Extend,
     Create,
     Rename,
 }
@@ -346,9 +348,12 @@ impl Machine {
             }
             (&Event::Effect(Effect::Truncate { file, len, .. }), _) => {
                 self.replace(file, &(len..u64::MAX));
-                let shrinks = self.files.get(&file).is_some_and(|file| len < file.size);
-                self.change(file, observed.moment(), if shrinks { ChangeKind::Truncate } else { ChangeKind::Write })
-                    .size = len;
+                let kind = match len.cmp(&self.files.get(&file).map_or(0, |file| file.size)) {
+                    Ordering::Less => ChangeKind::Truncate,
+                    Ordering::Greater => ChangeKind::Extend,
+                    Ordering::Equal => return,
+                };
+                self.change(file, observed.moment(), kind).size = len;
             }
             (&Event::Effect(effect @ Effect::SyncFile { sync, .. }), _) if let Some(scope) = effect.sync_scope() => {
                 if let Some(file) = self.files.get_mut(&scope.file()).filter(|_| !scope.is_part()) {

@@ -66,7 +66,7 @@ fn each_rule_fires_and_names_its_place() {
         ("saved-before-reply", "vote-not-saved", "", "RequestVote"),
         ("saved-before-reply", "follower-log-not-saved", "", "AppendEntries"),
         ("election-restriction", "votes-for-any-log", "", "RequestVote"),
-        ("last-log-entry", "snapshot-loses-term", "", "askForVote"),
+        ("last-log-entry", "snapshot-loses-term", "", "Snapshot"),
         ("keeps-acknowledged", "always-truncates", "--faults", "AppendEntries"),
         ("previous-entry", "no-prev-term-check", "--faults", "AppendEntries"),
         ("log-matching", "stamps-entries", "", "sendEntries"),

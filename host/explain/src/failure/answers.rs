@@ -95,7 +95,9 @@ fn loss_of<'a>(chain: &Chain<'a>, events: &Range<u64>, end: u64) -> Option<(&'a 
                 let mut kept = all.iter().filter(|write| write.synced.is_some() == has_synced);
                 // A later write only adds to the file.
                 let is_later = restart.undone.get(path).is_some_and(|change| {
-                    change.moment.event > events.end && matches!(change.kind, ChangeKind::Write) && change.path == *path
+                    change.moment.event > events.end
+                        && matches!(change.kind, ChangeKind::Write | ChangeKind::Extend)
+                        && change.path == *path
                 });
                 kept.any(|write| write.path == *path || Some(write.file) == file) && !is_later
             };

@@ -173,6 +173,7 @@ impl<'a> Chain<'a> {
         let (action, words) = match change.kind {
             ChangeKind::Write => (Action::Write, "writes to"),
             ChangeKind::Truncate => (Action::Truncate, "truncates"),
+            ChangeKind::Extend => (Action::Truncate, "extends"),
             ChangeKind::Create => (Action::Create, "creates"),
             ChangeKind::Rename => (Action::Rename, "renames a file to"),
         };
