@@ -28,9 +28,7 @@ use crate::clerks::Seen;
 use crate::journal::{Journal, Known, Told, Weight};
 use crate::logs::{Logs, Tip};
 use crate::panics::Frame;
-use crate::rules::{
-    self, APPLYING, DURABLE_TERM, HAS_VOTES, KEEPS, LAST_ENTRY, Level, OF_CHECKERS, ONE_VOTE, PANIC, Rule,
-};
+use crate::rules::{self, APPLYING, DURABLE_TERM, HAS_VOTES, KEEPS, Level, OF_CHECKERS, ONE_VOTE, PANIC, Rule};
 use crate::{Film, Options, Report};
 use calls::{Calls, Handler};
 use diagnosis::Calm;
@@ -342,16 +340,17 @@ impl Cluster {
 
     fn record(&mut self, rule: Rule, id: NodeId, place: &Place, breach: Breach, evidence: &[Option<Told>]) {
         if self.finding.is_none() && self.checks(&rule) {
-            self.finding = Some(self.account(rule, id, place, breach, evidence.iter().flatten().cloned().collect()));
+            self.finding =
+                Some(self.account(rule, id, place, breach, &Vec::from_iter(evidence.iter().flatten().cloned())));
         }
     }
 
     /// Returns the account of a violation. Some of the evidence can be marked as wrong already.
-    fn account(&self, rule: Rule, id: NodeId, place: &Place, breach: Breach, evidence: Vec<Told>) -> FailureAccount {
+    fn account(&self, rule: Rule, id: NodeId, place: &Place, breach: Breach, evidence: &[Told]) -> FailureAccount {
         // These rules see only the result of an earlier step.
-        let sign = self.journal.sign(id, &evidence).filter(|_| [KEEPS, APPLYING].contains(&rule));
+        let sign = self.journal.sign(id, evidence).filter(|_| [KEEPS, APPLYING].contains(&rule));
         let blamed = evidence.iter().find(|told| told.is_wrong());
-        let restart = self.journal.restart(id, &evidence).filter(|_| [KEEPS, ONE_VOTE, DURABLE_TERM].contains(&rule));
+        let restart = self.journal.restart(id, evidence).filter(|_| [KEEPS, ONE_VOTE, DURABLE_TERM].contains(&rule));
         let first = sign.into_iter().chain(blamed).min_by_key(|told| told.number());
         let wrong = first.or(restart).or(self.journal.last(id)).cloned().map(Told::blamed);
         let server = self.get(id);
@@ -368,7 +367,7 @@ impl Cluster {
         };
         let suspect = wrong.as_ref().and_then(Told::suspect).filter(|suspect| **suspect != **place || first.is_some());
         let lab = LabHints::new(place, suspect.unwrap_or_default(), lesson);
-        let chain = self.journal.account(id, &Vec::from_iter(wrong.iter().chain(sign).chain(&evidence).cloned()));
+        let chain = self.journal.account(id, &Vec::from_iter(wrong.iter().chain(sign).chain(evidence).cloned()));
         FailureAccount::in_lab(breach.by(id), rule.text, chain.into_iter().map(Into::into).collect(), lab)
     }
 

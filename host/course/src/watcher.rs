@@ -199,7 +199,7 @@ impl Watcher {
             (self.clusters[cluster].seen(now, cluster, id), self.clerks.entry(target.0).or_default());
         match (kind, record.number()?) {
             (RecordKind::ClerkCall, goroutine) => {
-                clerks.call(key, goroutine, &record.text()?, Fields::read(record), &server)
+                clerks.call(key, goroutine, &record.text()?, Fields::read(record), &server);
             }
             (_, has_reply) => clerks.returned(key, (has_reply != 0).then(|| Fields::read(record)), server),
         }

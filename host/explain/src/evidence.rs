@@ -165,7 +165,7 @@ impl Evidence {
                 }
                 (Event::Cause(Cause::Deliver { message, .. }), Some(_)) => sender = replies.get(message).copied(),
                 (Event::Effect(Effect::Received { .. }), Some(_)) => {
-                    all.answerers.extend(sender.map(|sent| (index, sent)))
+                    all.answerers.extend(sender.map(|sent| (index, sent)));
                 }
                 _ => {}
             }

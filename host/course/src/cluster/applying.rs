@@ -83,7 +83,7 @@ impl Cluster {
         let steps = steps.map(|told| if is_wrong { told.blamed() } else { told });
         let evidence = Vec::from_iter(steps.chain(restart).chain(service.last_snapshot.clone()));
         let breach = Breach::new(APPLYING.name, moment, format!("S{id} {words}"));
-        let account = self.account(APPLYING, id, &place, breach, evidence);
+        let account = self.account(APPLYING, id, &place, breach, &evidence);
         self.finding.get_or_insert(account);
     }
 

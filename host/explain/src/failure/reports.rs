@@ -93,7 +93,7 @@ pub(super) fn add(chain: &mut Chain<'_>, breach: &Breach, culprit: NodeId) {
     let election = chain.election(breach.event).filter(|told| told.entry.event > first.1 && breach.entry.is_some());
     match (doubtful.clone().filter(|_| breach.entry.is_some()).find_map(source), election) {
         (Some((node, line)), _) => {
-            chain.mark_state(node, line).into_iter().for_each(|restart| chain.mark_replaced(restart))
+            chain.mark_state(node, line).into_iter().for_each(|restart| chain.mark_replaced(restart));
         }
         // The entry was committed, so a server has lost it, or has voted for a log without it.
         (None, Some(elected)) if confirmed(first.0) >= first.1 => {
