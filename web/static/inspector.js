@@ -88,7 +88,7 @@ async function account(element, state) {
   const lesson = all.lesson ? [make("a", { className: "act go", id: "rule-lesson", href: `#lesson=${all.lesson}`, target: "_blank" }, "Open the lesson on this rule")] : [];
   // The lab of a course has a place in the sources, and no more runs.
   const parts = all.place === undefined
-    ? [chain, facts([["Unknown", all.unknown], ["Needed", needed], ["Certain", certain]])]
+    ? [chain, facts([["Mark", all.unknown ? null : "! is the first step to examine. The mistake can be earlier."], ["Unknown", all.unknown], ["Needed", needed], ["Certain", certain]])]
     : [facts([["Seen at", all.place], ["Suspect", all.suspect], ["Servers", "S1 has me = 0, S2 has me = 1, and so on."]]), ...lesson, chain];
   element.replaceChildren(make("h3", {}, all.broken), promise, ...parts);
   return (events) => void markTime(chain, events);

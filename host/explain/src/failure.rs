@@ -37,6 +37,9 @@ use std::fmt;
 #[doc(hidden)]
 pub const WRONG: char = '!';
 
+/// The meaning of that mark.
+const LEGEND: &str = "! is the first step to examine; the mistake can be earlier";
+
 /// An event of an account.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[non_exhaustive]
@@ -155,7 +158,7 @@ impl FailureAccount {
             _ if !evidence.has_programs => add_trail(&mut chain),
             (_, Some(node)) if property == MEMBER_CATCHES_UP => standstill::add(&mut chain, breach, Some(node)),
             _ if let (ELECTION_SAFETY, Some(term)) = (property, breach.term) => {
-                reports::add_elections(&mut chain, term)
+                reports::add_elections(&mut chain, term);
             }
             (BreachKind::Rule, Some(node)) => reports::add(&mut chain, breach, node),
             _ => standstill::add(&mut chain, breach, None),
@@ -228,7 +231,8 @@ impl FailureAccount {
             let sources = line.source.iter().map(|source| row("", &source.text));
             [(seconds(line.at), line.mark, line.text.clone())].into_iter().chain(sources)
         });
-        let mut rows = Vec::new();
+        let legend = self.chain.iter().any(Line::is_wrong).then(|| row("mark", LEGEND));
+        let (chain, mut rows) = (chain.chain(legend), Vec::new());
         if let Some(LabHints { place, suspect, lesson }) = &self.lab {
             rows.extend([row("rule", &format!("{property}: {promise}")), row("broken", broken)]);
             rows.extend((!place.is_empty()).then(|| row("seen at", place)));
