@@ -4,7 +4,7 @@ use super::chain::{Chain, quoted};
 use super::{Action, Line};
 use crate::evidence::{Category, Told};
 use crate::timeline::Topic;
-use raftbox_check::{Breach, Clue};
+use raftbox_check::{Breach, Clue, assertions};
 use raftbox_event::{Micros, NodeId, SERVERS_MAX};
 use std::ops::Range;
 
@@ -13,7 +13,10 @@ const CAMPAIGN: Micros = 500_000;
 
 /// Returns a line that a checker has read, with the input of its turn.
 fn report(chain: &Chain<'_>, node: NodeId, event: u64) -> Option<Line> {
-    let mut line = quoted(chain.output(node, &(event..event + 1)).next()?).by(Action::Log);
+    let printed = chain.output(node, &(event..event + 1)).next()?;
+    // The story has an assertion in words.
+    let sentence = chain.story(event..event + 1).next().filter(|_| assertions::start(&printed.text).is_some());
+    let mut line = sentence.map_or_else(|| quoted(printed), Told::line).by(Action::Log);
     let role = chain.last(node, &[Category::Leads, Category::State, Category::Restart], event);
     line.text += if role.is_some_and(|told| told.category == Category::Leads) { "; it leads" } else { "" };
     Some(chain.with_input(line))

@@ -32,7 +32,7 @@ const STANDARD: &str = "archive bufio bytes cmp compress container context crypt
     structs sync syscall testing text time unicode unique uuid vendor weak";
 
 /// The libraries whose calls say nothing about a line that they print.
-const LOGGERS: [&str; 5] = ["glog", "go-hclog", "logrus", "zap", "zerolog"];
+const LOGGERS: [&str; 6] = ["antithesis-sdk-go", "glog", "go-hclog", "logrus", "zap", "zerolog"];
 const NO_VERSION: &str = "@v0.0.0-00010101000000-000000000000";
 
 #[derive(Clone, Copy)]
