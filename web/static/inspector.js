@@ -23,6 +23,30 @@ import { shape } from "./studio-svg.js";
  * @typedef {(element: HTMLElement, state: State) => Promise<Follow | void>} View
  */
 
+// The first load of the page has a budget, so these rules come with this module.
+const rules = new CSSStyleSheet();
+rules.replaceSync(`
+#account h3 { font-size: 17px; line-height: 1.35; color: var(--bad); margin: 4px 0; overflow-wrap: anywhere; }
+#account .story, #operation .story { font-size: 14px; margin: 8px -8px; }
+.story .wrong > button span { color: var(--bad); }
+.filters { position: sticky; top: -12px; z-index: 1; display: flex; flex-wrap: wrap; gap: 4px 12px; align-items: center; padding: 8px 0; background: var(--surface); font-size: 14px; }
+.filters label { display: inline-flex; gap: 4px; align-items: center; min-height: 32px; }
+#search, #machine-files select { flex: 1 1 100%; min-height: 36px; padding: 0 10px; border: 1px solid var(--edge); border-radius: 8px; background: var(--surface); }
+#output li { scroll-margin: 110px 0 40px; }
+#output li button { padding: 3px 8px; font: 12.5px/1.6 var(--mono); white-space: pre-wrap; overflow-wrap: anywhere; }
+#machine-files :is(td, th) { padding: 4px 0 4px 8px; vertical-align: top; }
+#machine-files :is(td, th):not(:first-child) { text-align: right; white-space: nowrap; border: 0; }
+#machine-files small { display: block; font: 13px/1.4 var(--sans); color: var(--bad); }
+.story [aria-expanded] span::after { content: " ▸ details"; color: var(--accent); white-space: nowrap; }
+.story [aria-expanded="true"] span::after { content: " ▾ details"; }
+.story .now .detailed button { background: none; box-shadow: none; }
+.facts { display: grid; grid-template-columns: 64px 1fr; gap: 4px 8px; margin: 8px 0 16px; font-size: 14px; overflow-wrap: anywhere; }
+.facts dt, .detailed h4 { color: var(--faint); font-size: 14px; font-weight: 400; }
+.detailed { margin: 4px 0 12px 12px; padding-left: 16px; border-left: 2px solid var(--line); }
+.story .source { display: block; font-size: 12px; overflow-wrap: anywhere; }
+`);
+document.adoptedStyleSheets.push(rules);
+
 /** @type {{ key: string, inquiry: Inquiry } | undefined} */
 let known;
 

@@ -34,8 +34,10 @@ pub enum Clue {
     Sync(NodeId),
     /// The last state of a node that makes no progress, and its last message to another node, or to any if that is 0.
     Progress(NodeId, NodeId),
-    /// The line that a program has printed in an event.
+    /// The line that a program has printed in an event. The page passes only the clues of guests between its modules.
+    #[serde(skip)]
     Printed(NodeId, u64),
     /// The last such line of a program whose state another one has confirmed.
+    #[serde(skip)]
     Confirmed(NodeId, u64),
 }

@@ -43,13 +43,20 @@ pub struct Restart {
     pub losses: Vec<(String, String)>,
     /// The first change of each such path that was not durable, if it is known.
     #[doc(hidden)]
-    pub undone: BTreeMap<String, Change>,
+    pub undone: Vec<(String, Change)>,
     /// The last rename that has given a file its path.
     #[doc(hidden)]
     pub replaced: Option<Change>,
 }
 
 impl Restart {
+    /// Returns the first change of a path that was not durable.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn undone(&self, path: &str) -> Option<&Change> {
+        self.undone.iter().find(|(own, _)| own == path).map(|(_, change)| change)
+    }
+
     /// Describes the losses, as clauses that each begin with `; `.
     #[must_use]
     pub fn words(&self) -> String {
@@ -296,15 +303,22 @@ impl Files {
         let losses = restart.before.iter().filter_map(|old| Some((old.path.clone(), loss(old)?)));
         restart.losses =
             losses.chain(back.map(|new| (new.path.clone(), "is back: its removal was lost".into()))).collect();
-        let undone = |old: &Listed| {
-            let file = files.get(&old.file).filter(|_| replaced.is_none() && loss(old).is_some())?;
+        for old in &restart.before {
+            let Some(file) = files.get(&old.file).filter(|_| replaced.is_none()) else { continue };
             let has_name = by_path.get(&*old.path).is_some_and(|new| new.file == old.file);
-            Some((old.path.clone(), if has_name { file.unsynced()?.0 } else { file.named.as_ref()? }.clone()))
-        };
-        restart.undone = restart.before.iter().filter_map(undone).collect();
-        let named = restart.after.iter().filter_map(|new| files.get(&new.file)?.named.as_ref());
-        restart.replaced =
-            named.filter(|change| change.kind == ChangeKind::Rename).max_by_key(|change| change.moment).cloned();
+            let change = if has_name { file.unsynced().map(|(change, _)| change) } else { file.named.as_ref() };
+            if let Some(change) = change.filter(|_| loss(old).is_some()) {
+                restart.undone.push((old.path.clone(), change.clone()));
+            }
+            let last = restart.replaced.as_ref().map_or(0, |last| last.moment.event);
+            if file
+                .named
+                .as_ref()
+                .is_some_and(|named| has_name && named.kind == ChangeKind::Rename && named.moment.event > last)
+            {
+                restart.replaced.clone_from(&file.named);
+            }
+        }
         restart
     }
 }

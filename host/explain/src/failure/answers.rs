@@ -94,7 +94,7 @@ fn loss_of<'a>(chain: &Chain<'a>, events: &Range<u64>, end: u64) -> Option<(&'a 
                 let file = restart.before.iter().find(|file| file.path == *path).map(|file| file.file);
                 let mut kept = all.iter().filter(|write| write.synced.is_some() == has_synced);
                 // A later write only adds to the file.
-                let is_later = restart.undone.get(path).is_some_and(|change| {
+                let is_later = restart.undone(path).is_some_and(|change| {
                     change.moment.event > events.end
                         && matches!(change.kind, ChangeKind::Write | ChangeKind::Extend)
                         && change.path == *path

@@ -184,7 +184,7 @@ impl<'a> Chain<'a> {
     pub(super) fn mark_state(&mut self, node: NodeId, line: Line) -> Option<&'a Restart> {
         let restart = self.evidence.restarts.iter().find(|restart| restart.event.0 == line.event);
         self.mark(node, line);
-        if let Some(change) = restart?.undone.values().min_by_key(|change| change.moment) {
+        if let Some(change) = restart?.undone.iter().map(|(_, change)| change).min_by_key(|change| change.moment) {
             self.mark(node, self.change(node, change));
         }
         self.add(self.stop_before(node, restart?.event.0));
@@ -207,7 +207,7 @@ impl<'a> Chain<'a> {
     pub(super) fn mark_loss(&mut self, restart: &Restart, (path, loss): &(String, String)) {
         let Restart { node, event: (event, at), .. } = *restart;
         self.mark(node, Line::new(EventRef { event, at }, '▲', &format!("S{node} restarts; {path} {loss}")));
-        if let Some(change) = restart.undone.get(path) {
+        if let Some(change) = restart.undone(path) {
             self.mark(node, self.change(node, change));
         }
         self.add(self.stop_before(node, event));
