@@ -84,9 +84,25 @@ fn each_rule_fires_and_names_its_place() {
     }
 }
 
+/// Returns the output of a seed of `--faults` with the trace of the Raft, and its account, which must be true.
+fn traced(bug: &str, seed: &str) -> (String, String) {
+    let (folder, mut command) = (in_checkout(LAB).join("raft"), raftbox(&["go", "test", "--faults", "--seeds", seed]));
+    command.current_dir(&folder).env("COURSE_BUG", bug).env("COURSE_TRACE", "1").env_remove("RAFTBOX_COMPILER");
+    let (said, _) = output(&mut command);
+    let account = true_lab_account(&said, &folder).unwrap_or_else(|why| panic!("{bug}, seed {seed}: {why}"));
+    (said, account)
+}
+
+/// With `COURSE_ALL`, this also hunts each planted bug, which takes some minutes.
 #[test]
 fn each_line_of_an_account_is_true_and_the_wrong_step_is_marked() {
-    let folder = in_checkout(LAB).join("raft");
+    let (folder, all) = (in_checkout(LAB).join("raft"), fs::read_to_string(in_checkout(LAB).join("bugs.tsv")).unwrap());
+    let bugs = all.lines().skip(1).filter_map(|line| line.split('\t').next());
+    for bug in bugs.filter(|_| std::env::var_os("COURSE_ALL").is_some()) {
+        let (said, _) = run(bug, "--faults --seeds 0..1000 --fail-fast --budget 10s");
+        let seed = said.split_once("✗ seed ").and_then(|(_, rest)| rest.split(':').next());
+        println!("{bug}: {:?}", seed.map(|seed| (seed, traced(bug, seed).1.contains("seen at"))));
+    }
     for (bug, seed, wrong, place) in [
         ("snapshot-drops-log", "9", "InstallSnapshot in term 6, up to entry 7 of term 6", "in InstallSnapshot\n"),
         ("snapshot-loses-term", "0", "calls Snapshot for index", "in Snapshot\n"),
@@ -98,15 +114,7 @@ fn each_line_of_an_account_is_true_and_the_wrong_step_is_marked() {
         ("always-truncates", "2", "its saved state shrinks", "in AppendEntries\n"),
         ("commit-old-term", "0", "S1 applies index 11", "in deliver\n"),
     ] {
-        let words = ["go", "test", "--faults", "--seeds", seed];
-        let (said, _) = output(
-            raftbox(&words)
-                .current_dir(&folder)
-                .env("COURSE_BUG", bug)
-                .env("COURSE_TRACE", "1")
-                .env_remove("RAFTBOX_COMPILER"),
-        );
-        let account = true_lab_account(&said, &folder).unwrap_or_else(|why| panic!("{bug}: {why}"));
+        let (said, account) = traced(bug, seed);
         let marked = account.lines().find(|row| row.contains(" s  ! "));
         assert!(marked.is_some_and(|row| row.contains(wrong)) && account.contains(place), "{bug}: {account}");
         // The control.

@@ -93,8 +93,8 @@ impl Step {
 
 fn is_true(steps: &[Step], at: u64, text: &str) -> bool {
     if let Some(parts) = fits(text, "S* crashes") {
-        let own = steps.iter().filter(|step| step.at > at + 1 && step.id.to_string() == parts[0]);
-        return !own.take_while(|step| step.name != "starts").any(Step::is_handler);
+        let own = steps.iter().filter(|step| step.at >= at && step.id.to_string() == parts[0]);
+        return !own.take_while(|step| step.name != "starts").any(|step| step.at > at + 1 && step.is_handler());
     }
     // A goroutine can stand still before a send on `applyCh`.
     let is_near = |step: &&Step| step.at <= at + 1 && (at <= step.at + 1 || step.name == "applies");

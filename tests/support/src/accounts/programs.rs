@@ -25,7 +25,7 @@ const STORY: [(&str, &str); 17] = [
     ("S* ends in this way for the * time", "exit"),
     ("S* gets SIG*", "SIG"),
     ("S* pauses*", "pause"),
-    ("S* resumes", "resume"),
+    ("S* resumes", "goes on"),
     ("S*'s sync of * fails", "sync"),
     ("S* finds its disk full", "disk"),
     ("S* learns that a disk write failed*", "disk"),
@@ -234,11 +234,10 @@ impl Run<'_> {
 /// If a line is not true.
 pub fn check_program_account(account: &Value, output: &str, folder: &Path) -> Result<(), String> {
     let output: Value = serde_json::from_str(output).map_err(|_| output)?;
-    let events = output["event_list"]
-        .as_array()
-        .into_iter()
-        .flatten()
-        .filter(|event| event["event"].as_u64() <= account["event"].as_u64());
+    // An operation of the account can end after the breach.
+    let lines = account["chain"].as_array().into_iter().flatten();
+    let last = lines.chain([account]).filter_map(|line| line["event"].as_u64()).max();
+    let events = output["event_list"].as_array().into_iter().flatten().filter(|event| event["event"].as_u64() <= last);
     let events = events.map(|event| {
         let [who, what, detail] = ["who", "what", "detail"].map(|key| event[key].as_str().unwrap_or_default());
         Event { at_us: event["at_us"].as_u64().unwrap_or_default(), who, what, detail }
