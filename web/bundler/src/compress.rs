@@ -11,8 +11,8 @@ use std::path::Path;
 
 /// What is text, or packs like text.
 const PACKS: [&str; 6] = ["html", "css", "js", "json", "svg", "wasm"];
-/// Less than this fits into one packet anyway.
-const SMALL: usize = 1000;
+/// A smaller file gains too little.
+const SMALL: usize = 500;
 
 /// Writes `FILE.br` and `FILE.gz` beside each file below a folder that gets smaller by it, and measures all.
 ///
