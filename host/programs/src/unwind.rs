@@ -5,7 +5,7 @@
 //! | `go` | the tables that Go's runtime has in its memory |
 //! | `guest` | the line tables of a Raft guest in Rust |
 //!
-//! A Rust program has its lines in its [`Places`].
+//! A Rust program has its lines in its `Places`.
 
 mod go;
 mod guest;
