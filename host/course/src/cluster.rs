@@ -381,7 +381,7 @@ impl Cluster {
             }
             None => format!("S{id} panics"),
         };
-        self.journal.tell(Weight::Rpc, [id, 0], &text);
+        self.journal.tell_panic(id, &text);
         let Server { installed, compacted, .. } = self.get(id);
         let evidence = [installed, compacted].map(|last| last.as_ref().map(|last| last.told.clone()));
         let callers = String::from_iter(calls.iter().skip(1).take(2).map(|call| format!(" ← {}", call.place)));
