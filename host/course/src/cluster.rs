@@ -357,7 +357,7 @@ impl Cluster {
         let is_snapshot = [&server.installed, &server.compacted]
             .into_iter()
             .flatten()
-            .flat_map(|last| last.origin.iter().chain([&last.told]))
+            .flat_map(snapshots::Compaction::steps)
             .any(|told| first.is_some_and(|first| first.number() == told.number()));
         let lesson = match rule {
             // That lesson is about a crash.

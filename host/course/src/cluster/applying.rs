@@ -1,7 +1,8 @@
 //! The messages on `applyCh`.
 
 use super::partial::{self, Applies};
-use super::{Cluster, Place, Server};
+use super::snapshots::Compaction;
+use super::{Cluster, Place};
 use crate::fields::{Meaning, Message, Shape};
 use crate::journal::{Told, Weight};
 use crate::rules::{APPLYING, Level};
@@ -72,14 +73,13 @@ impl Cluster {
     pub(crate) fn refuse(&mut self, id: NodeId, words: &str) {
         let (service, moment) = (&self.get(id).service, self.journal.moment());
         let place = service.place.clone().unwrap_or("applyCh".into());
-        let Server { installed, compacted, .. } = self.get(id);
-        let last = [installed, compacted].into_iter().flatten().max_by_key(|last| last.told.number());
+        let last = self.get(id).last_compaction();
         let has_new_snapshot =
             last.is_some_and(|last| service.restart.as_ref().is_none_or(|restart| last.told.is_after(restart)));
         let restart = service.restart.clone().filter(|_| service.messages <= 1 && !has_new_snapshot).map(Told::blamed);
         // A snapshot that does not fit its index was taken or installed wrongly.
         let is_wrong = service.has_new_snapshot && service.last_snapshot.as_ref().is_none_or(|last| !last.is_wrong());
-        let steps = last.into_iter().flat_map(|last| last.origin.iter().chain([&last.told])).cloned();
+        let steps = last.into_iter().flat_map(Compaction::steps).cloned();
         let steps = steps.map(|told| if is_wrong { told.blamed() } else { told });
         let evidence = Vec::from_iter(steps.chain(restart).chain(service.last_snapshot.clone()));
         let breach = Breach::new(APPLYING.name, moment, format!("S{id} {words}"));

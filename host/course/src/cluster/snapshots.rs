@@ -1,7 +1,7 @@
 //! The steps in which a snapshot replaces a part of a log. No rule reads them, but they explain what a server has lost.
 
 use super::calls::{Handler, Place, Request};
-use super::{Cluster, Saved};
+use super::{Cluster, Saved, Server};
 use crate::journal::{Told, Weight};
 use crate::rules::Level;
 use raftbox_event::NodeId;
@@ -14,6 +14,20 @@ pub(super) struct Compaction {
     pub(super) told: Told,
     /// The step in which its sender has taken it, or has sent it with a wrong term.
     pub(super) origin: Option<Told>,
+}
+
+impl Compaction {
+    /// Returns the lines of its origin and of itself.
+    pub(super) fn steps(&self) -> impl Iterator<Item = &Told> {
+        self.origin.iter().chain([&self.told])
+    }
+}
+
+impl Server {
+    /// Returns its last snapshot, from a leader or from its service.
+    pub(super) fn last_compaction(&self) -> Option<&Compaction> {
+        [&self.installed, &self.compacted].into_iter().flatten().max_by_key(|last| last.told.number())
+    }
 }
 
 impl Cluster {
@@ -32,8 +46,7 @@ impl Cluster {
             let text = format!("S{from} sends a snapshot up to {claimed}, but {real} is committed");
             return Some(self.journal.suspect(*from, &text, place));
         }
-        let last =
-            [&server.installed, &server.compacted].into_iter().flatten().max_by_key(|last| last.told.number())?;
+        let last = server.last_compaction()?;
         Some(last.origin.as_ref().unwrap_or(&last.told).clone())
     }
 
