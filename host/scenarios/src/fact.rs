@@ -32,6 +32,12 @@ enum Relation {
     More,
     /// The first node has all entries of the second one's log.
     Has,
+    /// The link from the first node to the second one works.
+    Reaches,
+    /// It is cut.
+    Misses,
+    /// The disk of the first node has a vote for the second one, in the node's current term.
+    VotedFor,
     /// The program has printed a line with this text.
     HasPrinted,
     /// It has done so in the last turn of the run.
@@ -49,8 +55,15 @@ const RELATIONS: &[(&str, Relation)] = &[
     ("=", Relation::Equal),
 ];
 
-/// The words of the relations that are no comparisons: between two nodes, and between a program and a text.
-const HAS: &str = " has the log of ";
+/// The words of the relations between two nodes.
+const BETWEEN: [(&str, Relation); 4] = [
+    (" has the log of ", Relation::Has),
+    (" reaches ", Relation::Reaches),
+    (" does not reach ", Relation::Misses),
+    (" has voted for ", Relation::VotedFor),
+];
+
+/// The words of the relations between a program and a text.
 const HAS_PRINTED: &str = " has printed ";
 const PRINTS: &str = " prints ";
 
@@ -122,21 +135,24 @@ impl Fact {
             Relation::AtLeast => is >= *other,
             Relation::Less => is < *other,
             Relation::More => is > *other,
-            Relation::Has => self.has_log(facts),
+            Relation::Has | Relation::Reaches | Relation::Misses | Relation::VotedFor => self.relates(facts),
             Relation::HasPrinted | Relation::Prints => self.has_printed(facts),
         };
         (is, so)
     }
 
-    /// Whether the first node has all entries of the second one's log.
-    fn has_log(&self, facts: &Facts) -> bool {
+    /// Whether the relation between two nodes holds.
+    fn relates(&self, facts: &Facts) -> bool {
         let node = |subject: &Subject| match subject.quantity(facts) {
             Quantity::Node(_, node) => node,
             _ => 0,
         };
-        match &self.value {
-            Operand::Subject(other) => facts.has_log(node(&self.subject), node(other)),
-            _ => false,
+        let Operand::Subject(other) = &self.value else { return false };
+        let (one, other) = (node(&self.subject), node(other));
+        match self.relation {
+            Relation::Has => facts.has_log(one, other),
+            Relation::VotedFor => facts.vote(one) == other,
+            relation => facts.is_cut(one, other) == (relation == Relation::Misses),
         }
     }
 
@@ -162,7 +178,10 @@ impl Fact {
     /// The current values on both sides, for a report of a fact that is not true.
     #[must_use]
     pub fn actual(&self, facts: &Facts) -> String {
-        let (is, _) = self.ask(facts);
+        let (is, so) = self.ask(facts);
+        if matches!(self.relation, Relation::Reaches | Relation::Misses | Relation::VotedFor) {
+            return so.to_string();
+        }
         if self.printed().is_some() {
             return format!("output without this text (lines: {is})");
         }
@@ -201,8 +220,9 @@ impl Fact {
 
 impl fmt::Display for Fact {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        if let (Relation::Has, Operand::Subject(other)) = (self.relation, &self.value) {
-            return write!(f, "{}{HAS}{}", self.subject.node(), other.node());
+        let between = BETWEEN.iter().find(|(_, known)| *known == self.relation);
+        if let (Some((words, _)), Operand::Subject(other)) = (between, &self.value) {
+            return write!(f, "{}{words}{}", self.subject.node(), other.node());
         }
         if let Some(text) = self.printed() {
             let verb = if self.relation == Relation::Prints { PRINTS } else { HAS_PRINTED };
@@ -228,12 +248,13 @@ impl FromStr for Fact {
             return Ok(Self::of(subject, if now.is_some() { Relation::Prints } else { Relation::HasPrinted }, value));
         }
         let at = text.find(['=', '!', '<', '>']);
-        if let (None, Some((one, other))) = (at, text.split_once(HAS)) {
+        let between = BETWEEN.iter().find_map(|(words, relation)| Some((*relation, text.split_once(words)?)));
+        if let (None, Some((relation, (one, other)))) = (at, between) {
             let log = |node: &str| {
                 let target: Result<Target, _> = node.trim().parse();
                 target.map(Subject::log_of).map_err(|_| wrong(format!("{node:?} is not a node such as S1")))
             };
-            return Ok(Self::of(log(one)?, Relation::Has, Operand::Subject(log(other)?)));
+            return Ok(Self::of(log(one)?, relation, Operand::Subject(log(other)?)));
         }
         let found = at.and_then(|at| {
             let (quantity, rest) = text.split_at(at);
@@ -281,6 +302,9 @@ mod tests {
             "leader of S1 = leader of S2",
             "S3 has the log of S1",
             "crashed has the log of leader",
+            "S1 reaches S2",
+            "leader does not reach S2",
+            "S2 has voted for S1",
             "lines printed by C1 >= 2",
             "S2 has printed term=3, I lead",
             "crashed has printed ready",

@@ -11,6 +11,7 @@ use raftbox_event::sorted::Map;
 use raftbox_event::units::Span;
 use raftbox_event::{Cause, ClientId, Effect, Endpoint, Event, Input, Micros, NodeId, place_of};
 use raftbox_observe::Observed;
+use raftbox_observe::links::Cuts;
 use raftbox_observe::logs::{Logs, Meaning, Reported};
 use raftbox_observe::nodes::{Node, Nodes, State};
 
@@ -64,6 +65,7 @@ pub struct Facts {
     terms: Map<NodeId, u64>,
     /// The node that last became the leader.
     elected: Option<NodeId>,
+    cuts: Cuts,
 }
 
 impl Facts {
@@ -88,6 +90,7 @@ impl Facts {
             logs: None,
             terms: Map::default(),
             elected: None,
+            cuts: Cuts::default(),
         }
     }
 
@@ -204,6 +207,7 @@ impl Facts {
             Event::Cause(Cause::ClientTimeout { client, operation, last: true, .. }) => {
                 self.answered(*client, *operation, || Some("unknown".into()));
             }
+            Event::Cause(Cause::Link { from, to, up }) => self.cuts.set(*from, *to, *up),
             Event::Effect(Effect::Received { client, operation, body }) => {
                 let Attempt { operation, .. } = Attempt::unpack(*operation);
                 self.answered(*client, operation, || answer(body));
@@ -335,6 +339,15 @@ impl Facts {
             Target::Leader => self.decided[0],
             Target::Crashed => self.decided[1],
         }
+    }
+
+    pub(super) fn is_cut(&self, from: NodeId, to: NodeId) -> bool {
+        self.cuts.is_cut(Endpoint::Node(from), Endpoint::Node(to))
+    }
+
+    /// The durable vote of a node in its term; 0 for none.
+    pub(super) fn vote(&self, node: NodeId) -> NodeId {
+        self.nodes.get(node).map_or(0, Node::vote)
     }
 
     /// Whether a node has all entries of another node's log. If it has the last one, it has the others too (5.3).
