@@ -28,6 +28,13 @@ pub const LIBRARY: &[(&str, &str)] = &[
     ("rolling-upgrade", include_str!("../library/rolling-upgrade.toml")),
     // The scenario of the challenges.
     ("practice", include_str!("../library/practice.toml")),
+    // The scenarios of the lecture. The nodes of the variant `off` lack one rule.
+    ("lecture-timeouts", include_str!("../library/lecture-timeouts.toml")),
+    ("lecture-votes", include_str!("../library/lecture-votes.toml")),
+    ("lecture-previous", include_str!("../library/lecture-previous.toml")),
+    ("lecture-restriction", include_str!("../library/lecture-restriction.toml")),
+    ("lecture-commits", include_str!("../library/lecture-commits.toml")),
+    ("lecture-reads", include_str!("../library/lecture-reads.toml")),
     // Scenarios that teach, each with the expected result.
     ("log-replication", include_str!("../library/log-replication.toml")),
     ("first-election", include_str!("../library/first-election.toml")),

@@ -1,19 +1,15 @@
 //! The file of a lesson: its text, the scenario that it explains, and the subject and the closing sentence of each step.
 
 use super::{Focus, LESSONS, Lesson, Shown};
-use crate::expectation::Expect;
+use crate::Mistake;
 use crate::fact::Fact;
-use crate::mistake::find;
 use crate::reader::{parse, read_table};
-use crate::{Mistake, Scenario};
+use crate::teaching::{OPTIONS_MAX, Source};
 use raftbox_event::Micros;
 use raftbox_event::units::Span;
 use serde::Deserialize;
 use serde::de::IgnoredAny;
 use toml::de::DeTable;
-
-/// The most options of a question.
-const OPTIONS_MAX: usize = 4;
 
 /// A step as a file has it. [`Shown`] has no fields for the last two keys, and users build it from all its fields.
 #[derive(Deserialize)]
@@ -78,8 +74,7 @@ pub struct LessonFile {
     pub scenario: String,
     /// The picture of each step.
     pub scenes: Vec<Scene>,
-    path: String,
-    text: String,
+    pub(crate) source: Source,
 }
 
 impl LessonFile {
@@ -108,7 +103,7 @@ impl LessonFile {
         DeTable::parse_recoverable(text).0.get_ref().contains_key("title")
     }
 
-    fn with_scenario(path: &str, text: &str, scenario: Option<&str>) -> Result<Self, Mistake> {
+    pub(crate) fn with_scenario(path: &str, text: &str, scenario: Option<&str>) -> Result<Self, Mistake> {
         let mut table = parse(path, text)?;
         if !table.contains_key("title") {
             let what = "a lesson needs a `title`. If this file is a scenario, `raftbox run` runs it";
@@ -125,7 +120,7 @@ impl LessonFile {
             "the lesson needs `scenario`: a built-in one such as \"figure-8\", or a file such as \"mine.toml\"";
         let scenario = added.scenario.or(scenario.map(str::to_owned));
         let scenario = scenario.ok_or_else(|| Mistake::at(path, text, None, missing.into()))?;
-        let mut file = Self { lesson, scenario, scenes: Vec::new(), path: path.into(), text: text.into() };
+        let mut file = Self { lesson, scenario, scenes: Vec::new(), source: Source::new(path, text) };
         let mut ended = 0;
         for (place, (step, AddedToStep { shows, says })) in file.lesson.step.iter().zip(added.step).enumerate() {
             let focus = shows.as_deref().unwrap_or("logs").parse();
@@ -144,8 +139,7 @@ impl LessonFile {
     /// Returns a mistake at a key of the file, such as `step.2.until`. Lists count from 0.
     #[must_use]
     pub fn mistake(&self, key: &str, what: String) -> Mistake {
-        let table = || find(&self.text, key.rsplit_once('.')?.0);
-        Mistake::at(&self.path, &self.text, find(&self.text, key).or_else(table), what)
+        self.source.mistake(key, what)
     }
 
     /// Checks the order of the steps, and their questions.
@@ -223,47 +217,5 @@ impl LessonFile {
             }
         }
         all
-    }
-
-    /// Checks whether the times, nodes and clients in the lesson fit the scenario of a variant.
-    ///
-    /// # Errors
-    /// The first mistake, with its place.
-    #[doc(hidden)]
-    pub fn check_against(&self, variant: Option<&str>, scenario: &Scenario) -> Result<(), Mistake> {
-        let clients = scenario.clients.count;
-        let check =
-            |fact: &Fact, key: String| fact.check(scenario.nodes, clients).map_err(|what| self.mistake(&key, what));
-        if scenario.has_programs() {
-            return Err(self.mistake(
-                "scenario",
-                "a lesson needs a scenario of Raft nodes, and this is a cluster of programs".into(),
-            ));
-        }
-        for (place, (step, scene)) in self.lesson.step.iter().zip(&self.scenes).enumerate() {
-            if self.lesson.variant(step) != variant {
-                continue;
-            }
-            if step.until > scenario.duration {
-                let what = format!("until is {}, but the scenario lasts for {}", step.until, scenario.duration);
-                return Err(self.mistake(&format!("step.{place}.until"), what));
-            }
-            if let Some(client) = scene.focus.clients.iter().find(|client| **client > clients) {
-                return Err(self.mistake(&format!("step.{place}.shows"), format!("there is no client C{client}")));
-            }
-            scene.says.iter().try_for_each(|(_, fact)| check(fact, format!("step.{place}.says")))?;
-        }
-        for (place, question) in
-            self.lesson.question.iter().enumerate().filter(|(_, one)| one.variant.as_deref() == variant)
-        {
-            question.options.iter().try_for_each(|(_, fact)| check(fact, format!("question.{place}.options")))?;
-        }
-        let Some(goal) = self.lesson.goal.as_ref().filter(|goal| goal.variant.as_deref() == variant) else {
-            return Ok(());
-        };
-        goal.fact.iter().try_for_each(|fact| check(fact, "goal.fact".into()))?;
-        let violates = Expect { violates: goal.violates.iter().cloned().collect(), ..Expect::default() };
-        violates.check(scenario.nodes, clients).map_err(|what| self.mistake("goal.violates", what))?;
-        scenario.check_steps("goal.by", &goal.steps()).map_err(|wrong| self.mistake(&wrong.key, wrong.what))
     }
 }

@@ -4,7 +4,7 @@ use crate::Mistake;
 use crate::lesson::LessonFile;
 use crate::release::{self, Release};
 use crate::stored::{Header, Scenario};
-use crate::swarm;
+use crate::{swarm, teaching, whole};
 
 /// The scenario of a seed: as it is, unless each seed is to have its own mix, or its own settings.
 #[must_use]
@@ -30,6 +30,7 @@ impl LessonFile {
     /// # Errors
     /// The first mistake, with its place.
     pub fn check_scenario(&self, variant: Option<&str>, scenario: &Scenario) -> Result<(), Mistake> {
-        self.check_against(variant, &scenario.load())
+        let run = variant.map_or_else(|| self.scenario.clone(), |variant| whole(&self.scenario, variant));
+        teaching::Lesson::from(self.clone()).check_against(&run, &scenario.load())
     }
 }

@@ -1,0 +1,241 @@
+//! Lessons with beats. A beat is one sentence about one moment of a run, with facts that must be true in that moment.
+//!
+//! | file | concept |
+//! |---|---|
+//! | `file` | reads the beats of a file |
+//! | `steps` | makes beats of the steps of a [released lesson](crate::lesson) |
+//! | `subject` | the parts of the figure that a beat shows |
+//! | `library` | the built-in lessons |
+
+mod file;
+mod library;
+mod steps;
+mod subject;
+
+pub use library::{LECTURE, LESSONS};
+pub use subject::{Decision, Detail, Subject};
+
+use crate::expectation::Expect;
+use crate::fact::Fact;
+use crate::keyword::keywords;
+use crate::mistake::find;
+use crate::step::Step;
+use crate::{Mistake, Scenario};
+use raftbox_event::Micros;
+use raftbox_event::units::Span;
+use serde::{Deserialize, Serialize};
+
+/// The most options of a question.
+pub const OPTIONS_MAX: usize = 4;
+
+/// A lesson.
+#[derive(Clone, Debug)]
+pub struct Lesson {
+    /// The texts around its beats.
+    pub about: About,
+    /// The built-in scenario or the scenario file with which it begins.
+    pub scenario: String,
+    /// Its beats. A lesson with a rule has two lists: without the rule, and with it.
+    pub sides: Vec<Vec<Beat>>,
+    /// The question and the answer of its printable exercise, or nothing.
+    pub exercise: Vec<Beat>,
+    /// Its task in the sandbox.
+    pub task: Option<Task>,
+    /// Its file.
+    pub source: Source,
+}
+
+/// The texts around the beats of a lesson.
+#[derive(Clone, Debug, Serialize)]
+pub struct About {
+    /// The title.
+    pub title: String,
+    /// The chapter.
+    pub topic: String,
+    /// The knowledge that it needs.
+    pub level: Level,
+    /// Its length in class.
+    pub minutes: Option<u32>,
+    /// Words for the search.
+    pub keywords: Vec<String>,
+    /// Why it matters.
+    pub why: String,
+    /// The conclusion.
+    pub learnt: String,
+    /// Sections for further reading.
+    pub read: Vec<String>,
+    /// The value that C1 writes. The reader can replace it, and C1 is called "You".
+    pub word: Option<String>,
+    /// The rule that the reader can switch.
+    pub rule: Option<Rule>,
+}
+
+keywords! {
+    /// The knowledge that a lesson needs.
+    Level, "level" {
+        /// None.
+        Beginner = "beginner",
+        /// Elections and log replication.
+        Intermediate = "intermediate",
+        /// The whole Raft paper.
+        Advanced = "advanced",
+    }
+    /// The position of a rule's switch.
+    Switch, "position" {
+        /// The servers lack the rule.
+        Off = "off",
+        /// They follow it.
+        On = "on",
+    }
+}
+
+/// A rule of Raft with a switch.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct Rule {
+    /// Its short name.
+    pub name: String,
+    /// The behaviour of a server with it.
+    pub on: String,
+    /// The behaviour without it.
+    pub off: String,
+    /// The variant of the scenario whose servers lack it.
+    #[serde(skip_serializing)]
+    pub variant: String,
+}
+
+/// A sentence about a moment. From the previous beat, the run goes on to `at`, then until `until` is true, and then for `then`.
+#[derive(Clone, Debug, Default)]
+pub struct Beat {
+    /// Its table in the file, such as `beat.2`.
+    pub key: String,
+    /// The sentence.
+    pub say: String,
+    /// The further text of a released step.
+    pub more: String,
+    /// A word before the sentence, such as "Rewind".
+    pub tag: Option<String>,
+    /// The scenario, with its variant.
+    pub run: String,
+    /// Whether the search for its moment begins at the start of the run.
+    pub restarts: bool,
+    /// A time of the run.
+    pub at: Option<Micros>,
+    /// Facts to wait for.
+    pub until: Vec<Fact>,
+    /// A further span of time.
+    pub then: Option<Micros>,
+    /// More facts that are true in its moment.
+    pub holds: Vec<Fact>,
+    /// The parts of its figure.
+    pub shows: Subject,
+    /// Its question, if the sentence is one.
+    pub question: Option<Question>,
+}
+
+/// The options of a question.
+#[derive(Clone, Debug)]
+pub struct Question {
+    /// The key of the options in the file.
+    pub key: String,
+    /// Each option, with the fact that makes it correct.
+    pub options: Vec<(String, Fact)>,
+    /// The place of the beat that shows the answer.
+    pub answered_by: usize,
+    /// Whether the end of the run decides, and not the moment of that beat.
+    pub is_about_end: bool,
+}
+
+/// A task for the reader, in the sandbox.
+#[derive(Clone, Debug)]
+pub struct Task {
+    /// Its text.
+    pub what: String,
+    /// The scenario, with its variant.
+    pub run: String,
+    /// The property that must be violated.
+    pub violates: Option<String>,
+    /// The fact that must be true at the end.
+    pub fact: Option<Fact>,
+    /// A solution.
+    pub by: Vec<Step>,
+}
+
+/// The path and the text of a lesson's file.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Source {
+    path: String,
+    text: String,
+}
+
+impl Source {
+    pub(crate) fn new(path: &str, text: &str) -> Self {
+        Self { path: path.into(), text: text.into() }
+    }
+
+    /// Returns a mistake at a key of the file, such as `beat.2.until`, or else at its table. Lists count from 0.
+    #[must_use]
+    pub fn mistake(&self, key: &str, what: String) -> Mistake {
+        let table = || find(&self.text, key.rsplit_once('.')?.0);
+        Mistake::at(&self.path, &self.text, find(&self.text, key).or_else(table), what)
+    }
+}
+
+impl Beat {
+    /// Returns its facts, each with its key in the file.
+    pub fn facts(&self) -> impl Iterator<Item = (String, &Fact)> {
+        let holds = if self.key.starts_with("step") { "says" } else { "holds" };
+        let all = self.until.iter().map(|fact| ("until", fact)).chain(self.holds.iter().map(move |fact| (holds, fact)));
+        all.map(|(name, fact)| (format!("{}.{name}", self.key), fact))
+    }
+}
+
+impl Lesson {
+    /// Returns all beats, also those of the exercise.
+    pub fn beats(&self) -> impl Iterator<Item = &Beat> {
+        self.sides.iter().flatten().chain(&self.exercise)
+    }
+
+    /// Returns the scenarios that it needs, each with the first key that names it.
+    #[must_use]
+    pub fn runs(&self) -> Vec<(&str, String)> {
+        let mut all = vec![(self.scenario.as_str(), "scenario".to_owned())];
+        let beats = self.beats().map(|beat| (beat.run.as_str(), format!("{}.variant", beat.key)));
+        for (run, key) in beats.chain(self.task.iter().map(|task| (task.run.as_str(), "goal.variant".into()))) {
+            if all.iter().all(|(known, _)| *known != run) {
+                all.push((run, key));
+            }
+        }
+        all
+    }
+
+    /// Checks whether the times, servers and clients in the lesson fit one of its scenarios.
+    ///
+    /// # Errors
+    /// The first mistake, with its place.
+    pub fn check_against(&self, run: &str, scenario: &Scenario) -> Result<(), Mistake> {
+        let (nodes, clients, source) = (scenario.nodes, scenario.clients.count, &self.source);
+        let check = |key: &str, fact: &Fact| fact.check(nodes, clients).map_err(|what| source.mistake(key, what));
+        if scenario.has_programs() {
+            let what = "a lesson needs a scenario of Raft nodes, and this is a cluster of programs";
+            return Err(source.mistake("scenario", what.into()));
+        }
+        for beat in self.beats().filter(|beat| beat.run == run) {
+            if let Some(at) = beat.at.filter(|at| *at > scenario.duration.0) {
+                let name = if beat.key.starts_with("step") { "until" } else { "at" };
+                let what = format!("{name} is {}, but the scenario lasts for {}", Span(at), scenario.duration);
+                return Err(source.mistake(&format!("{}.{name}", beat.key), what));
+            }
+            beat.shows.check(nodes, clients).map_err(|what| source.mistake(&format!("{}.shows", beat.key), what))?;
+            beat.facts().try_for_each(|(key, fact)| check(&key, fact))?;
+            if let Some(Question { key, options, .. }) = &beat.question {
+                options.iter().try_for_each(|(_, fact)| check(key, fact))?;
+            }
+        }
+        let Some(task) = self.task.as_ref().filter(|task| task.run == run) else { return Ok(()) };
+        task.fact.iter().try_for_each(|fact| check("goal.fact", fact))?;
+        let violates = Expect { violates: task.violates.iter().cloned().collect(), ..Expect::default() };
+        violates.check(nodes, clients).map_err(|what| source.mistake("goal.violates", what))?;
+        scenario.check_steps("goal.by", &task.by).map_err(|wrong| source.mistake(&wrong.key, wrong.what))
+    }
+}

@@ -1,0 +1,243 @@
+//! The file of a lesson with beats.
+
+use super::{About, Beat, Lesson, Level, OPTIONS_MAX, Question, Rule, Source, Subject, Switch, Task};
+use crate::fact::Fact;
+use crate::lesson::LessonFile;
+use crate::reader::{parse, read_table};
+use crate::{Mistake, WrongKey, parted, stored, whole};
+use raftbox_event::units::Span;
+use serde::Deserialize;
+use serde::de::{self, Deserializer, SeqAccess, Visitor};
+use std::fmt;
+
+/// The most words of a beat's sentence, and of one in an exercise.
+const WORDS_MAX: (usize, usize) = (25, 70);
+
+#[derive(Deserialize)]
+#[serde(deny_unknown_fields)]
+struct File {
+    scenario: Option<String>,
+    title: String,
+    topic: String,
+    level: Option<Level>,
+    minutes: Option<u32>,
+    about: Vec<String>,
+    why: String,
+    #[serde(default)]
+    learnt: String,
+    #[serde(default)]
+    read: Vec<String>,
+    word: Option<String>,
+    #[serde(default)]
+    shows: String,
+    rule: Option<Rule>,
+    #[serde(default)]
+    beat: Vec<BeatInFile>,
+    #[serde(default)]
+    exercise: Vec<BeatInFile>,
+    goal: Option<Goal>,
+}
+
+#[derive(Deserialize)]
+#[serde(deny_unknown_fields)]
+struct BeatInFile {
+    say: String,
+    tag: Option<String>,
+    rule: Option<Switch>,
+    scenario: Option<String>,
+    variant: Option<String>,
+    at: Option<Span>,
+    #[serde(default)]
+    until: Facts,
+    then: Option<Span>,
+    #[serde(default)]
+    holds: Facts,
+    #[serde(default)]
+    shows: String,
+    options: Option<Vec<(String, Fact)>>,
+    #[serde(default)]
+    answers: bool,
+}
+
+#[derive(Deserialize)]
+#[serde(deny_unknown_fields)]
+struct Goal {
+    #[serde(rename = "do")]
+    what: String,
+    scenario: Option<String>,
+    variant: Option<String>,
+    violates: Option<String>,
+    fact: Option<Fact>,
+    by: Vec<stored::Step>,
+}
+
+/// One fact, or a list of facts.
+#[derive(Default)]
+struct Facts(Vec<Fact>);
+
+impl<'de> Deserialize<'de> for Facts {
+    fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
+        deserializer.deserialize_any(Self::default())
+    }
+}
+
+impl<'de> Visitor<'de> for Facts {
+    type Value = Self;
+
+    fn expecting(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str("a fact such as \"commit of S1 >= 3\", or a list of facts")
+    }
+
+    fn visit_str<E: de::Error>(self, text: &str) -> Result<Self, E> {
+        Ok(Self(vec![Fact::deserialize(de::value::StrDeserializer::new(text))?]))
+    }
+
+    fn visit_seq<A: SeqAccess<'de>>(self, list: A) -> Result<Self, A::Error> {
+        Vec::deserialize(de::value::SeqAccessDeserializer::new(list)).map(Self)
+    }
+}
+
+fn wrong<T>(key: impl Into<String>, what: impl Into<String>) -> Result<T, WrongKey> {
+    Err(WrongKey { key: key.into(), what: what.into() })
+}
+
+/// Returns the run that the keys `scenario` and `variant` name, after another run.
+fn run_after(before: &str, scenario: Option<&String>, variant: Option<&String>) -> String {
+    let scenario = scenario.map_or_else(|| parted(before).0, String::as_str);
+    variant.map_or_else(|| scenario.to_owned(), |variant| whole(scenario, variant))
+}
+
+impl Lesson {
+    /// Reads a file with beats, or with the steps of release 0.1.3. `scenario` is the default for its key of that name.
+    ///
+    /// # Errors
+    /// The first mistake that needs no run to be found, with its place.
+    pub fn read(path: &str, text: &str, scenario: Option<&str>) -> Result<Self, Mistake> {
+        let table = parse(path, text)?;
+        if !table.contains_key("title") || table.contains_key("step") && !table.contains_key("beat") {
+            return LessonFile::with_scenario(path, text, scenario).map(Self::from);
+        }
+        let source = Source::new(path, text);
+        let file: File = read_table(path, text, table)?;
+        file.resolve(scenario, source.clone()).map_err(|WrongKey { key, what }| source.mistake(&key, what))
+    }
+}
+
+impl File {
+    fn resolve(self, scenario: Option<&str>, source: Source) -> Result<Lesson, WrongKey> {
+        let Some(scenario) = self.scenario.as_deref().or(scenario).map(str::to_owned) else {
+            let what =
+                "the lesson needs `scenario`: a built-in one such as \"figure-8\", or a file such as \"mine.toml\"";
+            return wrong("", what);
+        };
+        let shows = Subject::default().with(&self.shows).or_else(|what| wrong("shows", what))?;
+        let list = |table, beats, run: &str, switch| List { table, shows: &shows, switch }.resolve(beats, run);
+        let sides = match &self.rule {
+            None => vec![list("beat", &self.beat, &scenario, None)?],
+            Some(rule) => vec![
+                list("beat", &self.beat, &whole(&scenario, &rule.variant), Some(Switch::Off))?,
+                list("beat", &self.beat, &scenario, Some(Switch::On))?,
+            ],
+        };
+        if sides.iter().any(Vec::is_empty) {
+            return wrong("", "the lesson needs at least one [[beat]]");
+        }
+        if ![0, 2].contains(&self.exercise.len()) {
+            return wrong("exercise.0", "expected two tables [[exercise]]: the question and the answer");
+        }
+        if self.word.as_ref().is_some_and(|word| word.is_empty() || !word.chars().all(|c| c.is_ascii_lowercase())) {
+            return wrong("word", "expected one word of the letters a to z, for example \"plum\"");
+        }
+        let exercise = list("exercise", &self.exercise, &scenario, None)?;
+        let task = self.goal.map(|goal| goal.resolve(&scenario)).transpose()?;
+        let Self { title, topic, level, minutes, about: keywords, why, learnt, read, word, rule, .. } = self;
+        let level = level.unwrap_or(Level::Beginner);
+        let about = About { title, topic, level, minutes, keywords, why, learnt, read, word, rule };
+        Ok(Lesson { about, scenario, sides, exercise, task, source })
+    }
+}
+
+impl Goal {
+    fn resolve(self, scenario: &str) -> Result<Task, WrongKey> {
+        if self.violates.is_some() == self.fact.is_some() {
+            return wrong("goal", "a goal needs either `violates` or `fact`");
+        }
+        let run = run_after(scenario, self.scenario.as_ref(), self.variant.as_ref());
+        Ok(Task { what: self.what, run, violates: self.violates, fact: self.fact, by: stored::load_steps(&self.by) })
+    }
+}
+
+/// A list of beats, for one position of the switch.
+struct List<'a> {
+    table: &'a str,
+    /// The parts that each figure has.
+    shows: &'a Subject,
+    switch: Option<Switch>,
+}
+
+impl List<'_> {
+    fn resolve(&self, tables: &[BeatInFile], first_run: &str) -> Result<Vec<Beat>, WrongKey> {
+        let (mut beats, mut asked) = (Vec::<Beat>::new(), None::<usize>);
+        for (place, table) in tables.iter().enumerate() {
+            let key = format!("{}.{place}", self.table);
+            match (table.rule, self.switch) {
+                (Some(_), None) => return wrong(key + ".rule", "only the beats of a lesson with a [rule] have `rule`"),
+                (Some(own), Some(switch)) if own != switch => continue,
+                _ => {}
+            }
+            let now = beats.len();
+            if table.answers {
+                let Some(question) = asked.take().and_then(|asked| beats[asked].question.as_mut()) else {
+                    return wrong(key + ".answers", "no question before this beat is open");
+                };
+                question.answered_by = now;
+            }
+            asked = table.options.as_ref().map(|_| now).or(asked);
+            let before = beats.last().map_or(first_run, |beat| &beat.run);
+            beats.push(self.beat(table, &key, before, now).map_err(|wrong| wrong.within(&key))?);
+        }
+        for (place, beat) in beats.iter().enumerate() {
+            let Some(question) = &beat.question else { continue };
+            let until = beats.get(place + 1..=question.answered_by);
+            if until.is_none_or(|until| until.iter().any(|beat| beat.restarts)) {
+                return wrong(&question.key, "a later beat of the same run must answer this question");
+            }
+        }
+        Ok(beats)
+    }
+
+    fn beat(&self, table: &BeatInFile, key: &str, before: &str, place: usize) -> Result<Beat, WrongKey> {
+        let (words, most) =
+            (table.say.split_whitespace().count(), if self.table == "beat" { WORDS_MAX.0 } else { WORDS_MAX.1 });
+        if !(1..=most).contains(&words) {
+            return wrong("say", format!("the sentence has {words} words; expected 1 to {most}"));
+        }
+        if table.until.0.is_empty() && table.holds.0.is_empty() {
+            return wrong("", "a beat needs a fact: `until` to wait for it, or `holds` to check it");
+        }
+        if table.options.as_ref().is_some_and(|options| !(2..=OPTIONS_MAX).contains(&options.len())) {
+            return wrong("options", format!("expected 2 to {OPTIONS_MAX} options"));
+        }
+        let is_other = table.scenario.is_some() || table.variant.is_some();
+        let question =
+            |options| Question { key: format!("{key}.options"), options, answered_by: place + 1, is_about_end: false };
+        Ok(Beat {
+            key: key.into(),
+            say: table.say.clone(),
+            more: String::new(),
+            tag: table.tag.clone().or_else(|| (is_other && place > 0).then(|| "Another run".into())),
+            run: if is_other {
+                run_after(before, table.scenario.as_ref(), table.variant.as_ref())
+            } else {
+                before.into()
+            },
+            restarts: is_other || place == 0,
+            at: table.at.map(|at| at.0),
+            until: table.until.0.clone(),
+            then: table.then.map(|then| then.0),
+            holds: table.holds.0.clone(),
+            shows: self.shows.clone().with(&table.shows).or_else(|what| wrong("shows", what))?,
+            question: table.options.clone().map(question),
+        })
+    }
+}
