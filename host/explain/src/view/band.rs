@@ -120,7 +120,7 @@ impl Bands {
     }
 
     /// Whether a node is down after an event, and its disk was erased since it went down.
-    pub(super) fn is_wiped(&self, node: NodeId, event: u64) -> bool {
+    pub(crate) fn is_wiped(&self, node: NodeId, event: u64) -> bool {
         let wipe = self.wipes.iter().rfind(|(wiped, of)| *of == node && *wiped <= event);
         wipe.is_some_and(|(wiped, _)| {
             self.at(event).any(|band| band.fault == Fault::Down(node) && band.from.event < *wiped)

@@ -1,4 +1,4 @@
-//! The board: the subject of a lesson's step as a table, as in the figures of the Raft paper. Each entry of a log shows its term.
+//! The board: the subject of a released lesson's step as a table. Only users' programs need it; the command and the page show the figure.
 
 use super::band::Fault;
 use super::client::{Operation, Outcome};

@@ -153,7 +153,7 @@ impl Entries {
     }
 
     /// The command of a client's operation.
-    pub(super) fn command(&self, client: ClientId, number: u64) -> Option<client::Operation<'_>> {
+    pub(crate) fn command(&self, client: ClientId, number: u64) -> Option<client::Operation<'_>> {
         Some(client::Request::decode(&self.request_of(client, number)?.body)?.operation)
     }
 

@@ -316,7 +316,7 @@ impl Recording {
         }
     }
 
-    fn seen<T>(&self, moment: EventRef, event: &Event<'_>, then: impl FnOnce(&Seen<'_>) -> T) -> T {
+    pub(crate) fn seen<T>(&self, moment: EventRef, event: &Event<'_>, then: impl FnOnce(&Seen<'_>) -> T) -> T {
         let note = note(event);
         let observed = Observed { index: moment.event, at: moment.at, event, note: note.as_ref() };
         then(&Seen { observed, moot: self.tables.moot(moment.event) })

@@ -1,0 +1,189 @@
+//! The requests in a figure: the last operation of each client, its answer, and the fate of a write.
+
+use super::{Request, Scene, Token};
+use crate::phrases::node_names;
+use crate::view::client::{Operation, Outcome};
+use crate::view::label;
+use raftbox_abi::client::{self, Operation as Command, Reply};
+use raftbox_abi::note::ReadMode;
+use raftbox_event::sorted::SharedSort as _;
+use raftbox_event::{ClientId, Effect, Event, NodeId, printable};
+
+/// The most letters of a word.
+const LETTERS: usize = 10;
+/// The number of last entries of a log in which a write is looked for.
+const SEARCHED: u64 = 1000;
+
+/// Returns a value that is one short word.
+fn word(value: &[u8]) -> Option<&str> {
+    let is_word = (1..=LETTERS).contains(&value.len()) && value.iter().all(u8::is_ascii_alphabetic);
+    str::from_utf8(value).ok().filter(|_| is_word)
+}
+
+/// Returns the label of an entry with this command. A word stands for the write of that word.
+pub(super) fn label(command: &Command<'_>) -> String {
+    match command {
+        Command::Put(_, value) if let Some(word) = word(value) => word.into(),
+        Command::Get(_) | Command::Read(..) => "read".into(),
+        _ => label::label(command),
+    }
+}
+
+fn describe(command: &Command<'_>, to: NodeId) -> String {
+    let names = |ids: &[u8]| node_names(&Vec::from_iter(ids.iter().map(|id| NodeId::from(*id))));
+    match command {
+        Command::Read(mode @ (ReadMode::Local | ReadMode::Lease), _) => format!("{} read from S{to}", mode.word()),
+        Command::Get(_) | Command::Read(..) => format!("read from S{to}"),
+        Command::Members { voters, learners, gone } => {
+            let parts = [("add", voters), ("add learner", learners), ("remove", gone)];
+            let parts =
+                parts.iter().filter(|(_, ids)| !ids.is_empty()).map(|(verb, ids)| format!("{verb} {}", names(ids)));
+            Vec::from_iter(parts).join(", ")
+        }
+        Command::Transfer(node) => format!("let S{node} lead"),
+        Command::Compact => format!("snapshot on S{to}"),
+        _ => format!("write {} to S{to}", label(command)),
+    }
+}
+
+impl<'a> Scene<'a> {
+    pub(super) fn command(&self, operation: &Operation) -> Option<Command<'a>> {
+        self.recording.tables().entries.command(operation.client, operation.number)
+    }
+
+    pub(super) fn is_read(&self, operation: &Operation) -> bool {
+        matches!(self.command(operation), Some(Command::Get(_) | Command::Read(..)))
+    }
+
+    /// Returns the operations that the clients have begun, each client's last one first.
+    pub(super) fn operations(&self) -> impl Iterator<Item = (ClientId, impl Iterator<Item = &'a Operation>)> {
+        self.recording.tables().operations.clients().map(move |(id, all)| {
+            let begun = all[..all.partition_point(|one| one.asked.event < self.events)].iter().rev();
+            (id, begun.filter(move |one| self.command(one).is_some_and(|command| command != Command::Register)))
+        })
+    }
+
+    /// Whether it is a local read that has returned no old value. Scenarios open the session of a client with such a first request.
+    fn is_greeting(&self, operation: &Operation) -> bool {
+        let answered = operation.outcome(self.events.saturating_sub(1)).map(|(moment, _)| moment.event);
+        matches!(self.command(operation), Some(Command::Read(ReadMode::Local, _)))
+            && answered.is_some_and(|event| !self.is_stale(operation, event))
+    }
+
+    /// Whether the log or the snapshot of a server has the entry of a write.
+    fn has_write(&self, id: NodeId, operation: &Operation) -> bool {
+        let (entries, log) = (&self.recording.tables().entries, self.log(id));
+        let is_it = |index: u64| {
+            // A server knows only the last term of a leader's snapshot.
+            let term = Some(log.term(index))
+                .filter(|term| *term > 0)
+                .or_else(|| entries.newest(index, log.term(log.first() - 1)));
+            let request = term.and_then(|term| self.request_at(id, index, term));
+            request.is_some_and(|request| (request.client, request.number) == (operation.client, operation.number))
+                && !self.is_unsaved(id, index)
+        };
+        let newest = entries.request_of(operation.client, operation.number).and_then(|request| Some(request.entry?.0));
+        let last = log.last().saturating_sub(SEARCHED).max(1)..=log.last();
+        !self.is_wiped(id) && newest.into_iter().filter(|index| *index <= log.last()).chain(last).any(is_it)
+    }
+
+    /// Whether a read has returned a value that a completed write had replaced before the read began.
+    fn is_stale(&self, read: &Operation, answered: u64) -> bool {
+        let (Some(Command::Get(key) | Command::Read(_, key)), Some((_, Event::Effect(Effect::Received { body, .. })))) =
+            (self.command(read), self.recording.event(answered))
+        else {
+            return false;
+        };
+        let Some(Reply::Ok(client::Outcome::Value(value))) = Reply::decode(body) else { return false };
+        let puts = self.operations().flat_map(|(_, all)| all).filter_map(|one| match self.command(one)? {
+            Command::Put(own, value) if own == key => Some((one, Some(value))),
+            Command::Delete(own)
+            | Command::Append(own, _)
+            | Command::Increment(own, _)
+            | Command::CompareAndSet(own, ..)
+                if own == key =>
+            {
+                Some((one, None))
+            }
+            _ => None,
+        });
+        let puts = Vec::from_iter(puts);
+        let is_done = |one: &Operation, event| matches!(one.outcome(event), Some((_, Outcome::Done(_))));
+        let newest =
+            puts.iter().filter(|(one, _)| is_done(one, read.asked.event)).map(|(one, _)| one.asked.event).max();
+        // Each write that can have made the value was done before the newest one began.
+        newest
+            .is_some_and(|newest| puts.iter().all(|(one, own)| own.is_some() && *own != value || is_done(one, newest)))
+    }
+
+    fn request(&self, operation: &Operation, name: &str) -> Option<Request> {
+        let (command, event) = (self.command(operation)?, self.events.checked_sub(1)?);
+        let attempt = operation.attempts(event).last()?;
+        let refused = attempt.answers.iter().any(|answer| answer.moment.event <= event);
+        let (answer, done) = match operation.outcome(event) {
+            Some((moment, Outcome::Done(words))) => {
+                // The value of a read is no success in itself.
+                let token = if self.is_read(operation) { Token::Text } else { Token::Good };
+                (token(format!("“{}”", printable(words.trim_matches('"')))), Some(moment.event))
+            }
+            Some((moment, Outcome::Unknown)) if attempt.answers.iter().any(|answer| answer.moment == *moment) => {
+                (Token::Bad("session expired".into()), None)
+            }
+            _ if refused => (Token::Bad("refused".into()), None),
+            Some(_) => (Token::Text("no answer".into()), None),
+            None => (Token::Text("waiting…".into()), None),
+        };
+        let fate = match command {
+            Command::Get(_) | Command::Read(..) => {
+                done.filter(|event| self.is_stale(operation, *event)).map(|_| Token::Bad("an old value".into()))
+            }
+            Command::Members { .. } | Command::Transfer(_) | Command::Compact => None,
+            _ => {
+                let copies = self.view.shown().filter(|(id, _)| self.has_write(*id, operation)).count();
+                let members = self.view.newest_members();
+                let is_member = |id| {
+                    members.is_none_or(|all| {
+                        [&all.voters, &all.outgoing, &all.learners].iter().any(|ids| ids.contains(&id))
+                    })
+                };
+                let servers =
+                    self.view.shown().filter(|(id, _)| is_member(*id) || self.has_write(*id, operation)).count();
+                Some(match (copies, done) {
+                    (0, Some(_)) => Token::Bad("lost: on no server".into()),
+                    _ => Token::Text(format!("on {copies} of {servers} servers")),
+                })
+            }
+        };
+        Some(Request {
+            name: name.into(),
+            asks: describe(&command, attempt.to).into(),
+            answer: answer.into(),
+            fate: fate.into(),
+        })
+    }
+}
+
+/// Returns the last request of each client of the subject. The last write of a client stays beside its later read.
+pub(super) fn of(now: &Scene<'_>, before: &Scene<'_>, has_reader: bool) -> Vec<Request> {
+    let mut shown = Vec::new();
+    for (_, all) in now.operations().filter(|(id, _)| now.subject.all_clients || now.subject.clients.contains(id)) {
+        let mut all = all.peekable();
+        let Some(last) = all.next().filter(|last| all.peek().is_some() || !now.is_greeting(last)) else { continue };
+        shown.extend(all.find(|one| now.is_read(last) && !now.is_read(one)).into_iter().chain([last]));
+    }
+    shown.shared_sort_by_key(|operation| operation.asked.event);
+    let request = |operation: &Operation| {
+        let name = if has_reader && operation.client == 1 { "You".into() } else { format!("C{}", operation.client) };
+        let mut request = now.request(operation, &name)?;
+        match before.request(operation, &name) {
+            Some(old) => {
+                request.asks.compare(&old.asks);
+                request.answer.compare(&old.answer);
+                request.fate.compare(&old.fate);
+            }
+            None => request.asks.new = true,
+        }
+        Some(request)
+    };
+    shown.into_iter().filter_map(request).collect()
+}

@@ -1,0 +1,102 @@
+//! The content of the entries in a figure. Index and term name an entry, except where a broken node has made two.
+
+use super::clients::label;
+use super::{Entry, EntryState, Scene};
+use crate::view::entry::{NOOP, Request};
+use raftbox_abi::client::{self, Operation};
+use raftbox_abi::note::{Body, EntryKind};
+use raftbox_event::NodeId;
+use raftbox_observe::members::{Members, NodeSet};
+use raftbox_scenario::teaching::Detail;
+use std::collections::BTreeMap;
+
+/// The facts about entries that only a pass over all notes finds.
+#[derive(Default)]
+pub(super) struct Appended {
+    /// The hash of each server's last entry at an index, if servers differ there.
+    hashes: BTreeMap<(NodeId, u64), u64>,
+    /// The change that each configuration makes, by the hash of its entry and its index.
+    changes: BTreeMap<(u64, u64), String>,
+}
+
+impl Appended {
+    fn of(scene: &Scene<'_>) -> Self {
+        let (mut all, mut configurations, mut members) = (Self::default(), BTreeMap::new(), BTreeMap::new());
+        for (id, body) in scene.notes(0..scene.events) {
+            match body {
+                Body::Append { index, term, kind, hash } => {
+                    if scene.recording.tables().entries.get(index, term).is_some_and(|entry| entry.differs) {
+                        all.hashes.insert((id, index), hash);
+                    }
+                    configurations.extend((kind == EntryKind::Config).then_some(((id, index), hash)));
+                }
+                Body::Config { index, voters, outgoing, learners } => {
+                    let [voters, outgoing, learners] = [voters, outgoing, learners].map(NodeSet::from_iter);
+                    let new = Members { index, voters, outgoing, learners };
+                    if let (Some(old), Some(hash)) = (members.insert(id, new), configurations.get(&(id, index))) {
+                        all.changes.entry((*hash, index)).or_insert_with(|| change(old, new));
+                    }
+                }
+                _ => {}
+            }
+        }
+        all
+    }
+}
+
+/// Returns the label of a configuration after another one.
+fn change(old: Members, new: Members) -> String {
+    let only = |nodes: NodeSet| nodes.iter().next().filter(|_| nodes.len() == 1);
+    match (only(new.voters - old.voters), only(old.all() - new.all()), only(new.learners - old.learners)) {
+        _ if !new.outgoing.is_empty() => "old+new".into(),
+        _ if !old.outgoing.is_empty() => "new".into(),
+        (Some(id), None, None) => format!("+S{id}"),
+        (None, Some(id), None) => format!("−S{id}"),
+        (None, None, Some(id)) => format!("S{id} learns"),
+        _ => "members".into(),
+    }
+}
+
+impl<'a> Scene<'a> {
+    fn appended(&self) -> &Appended {
+        self.appended.get_or_init(|| Appended::of(self))
+    }
+
+    fn hash(&self, id: NodeId, index: u64, term: u64) -> Option<u64> {
+        let entry = self.recording.tables().entries.get(index, term)?;
+        Some(if entry.differs { *self.appended().hashes.get(&(id, index)).unwrap_or(&entry.hash) } else { entry.hash })
+    }
+
+    /// Returns the request behind a server's entry.
+    pub(super) fn request_at(&self, id: NodeId, index: u64, term: u64) -> Option<&'a Request> {
+        self.recording.tables().entries.request(self.hash(id, index, term)?)
+    }
+
+    /// Returns a server's entry as one that is only stored.
+    pub(super) fn entry(&self, id: NodeId, index: u64, term: u64) -> Entry {
+        let (entries, request) = (&self.recording.tables().entries, self.request_at(id, index, term));
+        let has_sessions = self.subject.has(Detail::Sessions);
+        let label = match request
+            .and_then(|request| Some((request.number, client::Request::decode(&request.body)?.operation)))
+        {
+            _ if self.subject.has(Detail::Terms) => String::new(),
+            Some((_, Operation::Register)) if has_sessions => "session".into(),
+            Some((_, Operation::Register)) => return Entry::folded(term),
+            Some((number, command)) if has_sessions => format!("{} #{number}", label(&command)),
+            Some((_, command)) => label(&command),
+            None if entries.get(index, term).is_some_and(|entry| entry.kind == EntryKind::Config) => {
+                let change = self.hash(id, index, term).and_then(|hash| self.appended().changes.get(&(hash, index)));
+                change.map_or_else(|| "members".into(), Clone::clone)
+            }
+            None => entries.label(index, term).replace(NOOP, "no-op").replace('?', ""),
+        };
+        Entry { term, label, state: EntryState::Stored }
+    }
+}
+
+impl Entry {
+    /// Returns the grey block that ends with an entry of this term.
+    pub(super) fn folded(term: u64) -> Self {
+        Self { term, label: String::new(), state: EntryState::Folded }
+    }
+}

@@ -1,0 +1,160 @@
+//! The evidence of replication: the entry that an append compares, and the copies that a leader counts.
+
+use super::{Evidence, Tally, is_hopeless, text};
+use crate::figure::exchange::Exchange;
+use crate::figure::{Scene, Token};
+use crate::view::message::Shape;
+use raftbox_abi::note::{Body, Role};
+use raftbox_event::NodeId;
+use raftbox_scenario::teaching::Detail;
+use std::collections::BTreeMap;
+
+/// The check of an append that has arrived.
+struct Check {
+    /// The index and the term of the entry before the new ones.
+    previous: (u64, u64),
+    /// The follower's term at that index; 0 if it has no entry there.
+    own: u64,
+    matches: bool,
+    /// Whether the sender's term is over.
+    is_stale: bool,
+    is_accepted: bool,
+    /// The other contents of the message that change something, or that the logs do not show.
+    news: Vec<String>,
+}
+
+/// Returns the number of entries in an append.
+fn count(append: &Exchange<'_>) -> u64 {
+    append.message.number("entries").unwrap_or(0)
+}
+
+/// Returns their indexes in words.
+fn entries(append: &Exchange<'_>) -> String {
+    let previous = append.message.number("prev").unwrap_or(0);
+    match count(append) {
+        0 => "heartbeat".into(),
+        1 => format!("entry {}", previous.saturating_add(1)),
+        count => format!("entries {}–{}", previous.saturating_add(1), previous.saturating_add(count)),
+    }
+}
+
+impl Check {
+    fn new(scene: &Scene<'_>, append: &Exchange<'_>) -> Option<Self> {
+        let (before, previous) = (scene.recording.before(append.arrived?), append.position("prev")?);
+        let follower = &before.node(append.to)?.noted;
+        // A snapshot has only committed entries.
+        let own = if previous.0 < follower.log.first() { previous.1 } else { follower.log.term(previous.0) };
+        let (matches, is_stale) = (own == previous.1, append.term() < follower.term);
+        let is_rejected = scene.refusal(append).is_some()
+            || (is_stale || !matches)
+                && scene.reply(append, Shape::AppendReply).is_none_or(|reply| reply.message.grants != Some(true));
+        let (count, commit) = (count(append), append.message.number("commit").unwrap_or(0));
+        let steps_down = append.term() > follower.term && follower.role == Some(Role::Leader);
+        let tells_commit = commit > follower.commit && (count == 0 || commit > previous.0.saturating_add(count));
+        let news = [
+            steps_down.then(|| format!("newer term {},", append.term())),
+            (count == 1 && !is_rejected && follower.log.last() > previous.0.saturating_add(count))
+                .then(|| format!("brings only {};", entries(append))),
+            (tells_commit && !steps_down && !is_rejected).then(|| format!("commit index {commit},")),
+        ];
+        Some(Self {
+            previous,
+            own,
+            matches,
+            is_stale,
+            is_accepted: !is_rejected,
+            news: news.into_iter().flatten().collect(),
+        })
+    }
+
+    fn note(&self, append: &Exchange<'_>) -> Vec<Token> {
+        let Self { previous: (index, term), own, matches, is_stale, is_accepted, .. } = *self;
+        let reason = match () {
+            () if is_stale => format!("term {} is over", append.term()),
+            () if index == 0 => "accepts".into(),
+            () if own == 0 => "no previous entry".into(),
+            () if matches => "previous entry matches".into(),
+            () => format!("previous entry: term {own}, not {term}"),
+        };
+        let verdict = match (is_accepted, matches && !is_stale) {
+            (true, true) => Token::Good(String::new()),
+            (true, false) => Token::Fault("but accepts".into()),
+            (false, _) => Token::Bad("rejects".into()),
+        };
+        self.news.iter().chain([&reason]).map(text).chain([verdict]).collect()
+    }
+}
+
+/// Adds one append.
+pub(super) fn add_one(evidence: &mut Evidence, scene: &Scene<'_>, append: &Exchange<'_>) {
+    let check = Check::new(scene, append);
+    let on_its_way = || vec![text(format!("{} on the way", entries(append)))];
+    let mut note = check.as_ref().map_or_else(on_its_way, |check| check.note(append));
+    if let Some(index) = append.message.number("prev").filter(|_| scene.subject.has(Detail::Next)) {
+        note.insert(0, text(format!("nextIndex {},", index.saturating_add(1))));
+    } else if check.is_some() && count(append) == 0 {
+        note.insert(0, text("heartbeat,"));
+    }
+    evidence.receive(append, note);
+    if let Some(Check { previous: (index @ 1.., _), matches, is_stale: false, .. }) = check {
+        evidence.compared.insert(append.to, (index, matches));
+        let sender = evidence.compared.entry(append.from).or_insert((index, matches));
+        *sender = if matches { *sender } else { (index, false) };
+    }
+}
+
+/// Adds an append to each follower, from an event on: the last one that has entries or fails its check, or else the last heartbeat.
+pub(super) fn add(evidence: &mut Evidence, scene: &Scene<'_>, since: u64) {
+    let mut chosen = BTreeMap::new();
+    let is_shown = |id| scene.subject.servers.is_empty() || scene.subject.servers.contains(&id);
+    for append in scene.exchanges(since).filter(|one| is_shown(one.to) && !is_hopeless(scene, one)) {
+        let fails = || Check::new(scene, &append).is_some_and(|check| !check.matches || check.is_stale);
+        let matters = match append.message.shape() {
+            Shape::Append(_) => true,
+            Shape::Heartbeat => fails(),
+            _ => continue,
+        };
+        let rank = (matters, append.arrived);
+        if chosen.get(&append.to).is_none_or(|(best, _)| *best <= rank) {
+            chosen.insert(append.to, (rank, append));
+        }
+    }
+    // Heartbeats to the other followers would only distract.
+    let any_matters = chosen.values().any(|((matters, _), _)| *matters);
+    for (_, append) in chosen.values().filter(|((matters, _), _)| *matters == any_matters) {
+        add_one(evidence, scene, append);
+    }
+}
+
+/// Adds the copies of the subject's entry, or of the one that the leader has committed since an event, or of its last one.
+pub(super) fn add_copies(evidence: &mut Evidence, scene: &Scene<'_>, leader: Option<NodeId>, since: u64) {
+    let Some(leader) = leader.or_else(|| scene.view.leader()) else { return };
+    let noted = &scene.node(leader).noted;
+    let has_committed =
+        scene.notes(since..scene.events).any(|(id, body)| id == leader && matches!(body, Body::Commit { .. }));
+    let named = scene.subject.entry.filter(|_| scene.subject.decision.is_some());
+    let index = named.unwrap_or(if has_committed { noted.commit } else { noted.log.last() });
+    let term = noted.log.term(index);
+    let has = |id: &NodeId| {
+        let own = &scene.node(*id).noted;
+        (own.log.term(index) == term && !scene.is_unsaved(*id, index) || index < own.log.first())
+            && !scene.is_wiped(*id)
+    };
+    if term == 0 {
+        return;
+    }
+    let tally = Tally::new(scene, leader, scene.view.nodes().map(|(id, _)| id).filter(has));
+    let (copies, is_own) = (tally.words("copies"), term == noted.term);
+    let token = match (index <= noted.commit, tally.is_quorum()) {
+        (true, true) if is_own => Token::Good(format!("{copies}, own term: commits")),
+        (true, true) => Token::Good(format!("{copies}: commits")),
+        (true, false) => Token::Bad(format!("only {copies}, but commits")),
+        (false, true) if is_own => Token::Text(format!("{copies}, not confirmed yet")),
+        (false, true) => Token::Bad(format!("{copies}, but term {term}, not {}", noted.term)),
+        (false, false) if tally.members.outgoing.is_empty() => Token::Bad(format!("{copies}: no majority")),
+        (false, false) => Token::Bad(format!("{copies}: needs both majorities")),
+    };
+    evidence.notes.insert(leader, vec![token]);
+    evidence.counted = tally.agree.iter().collect();
+    evidence.compared.extend(tally.agree.iter().map(|id| (id, (index, index <= noted.commit))));
+}

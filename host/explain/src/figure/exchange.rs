@@ -1,0 +1,107 @@
+//! The messages between servers as a figure knows them: with their fates and replies up to its moment.
+
+use super::Scene;
+use crate::view::message::{Message, Shape, What};
+use raftbox_abi::Note;
+use raftbox_abi::note::{Body, Refusal};
+use raftbox_event::{Cause, Effect, Endpoint, Event, Moot, NodeId};
+use std::ops::Range;
+
+/// The most messages that are searched for a reply or an election.
+pub(super) const SEARCHED: usize = 5000;
+
+/// A message between two servers.
+#[derive(Clone, Copy)]
+pub(super) struct Exchange<'a> {
+    pub(super) message: &'a Message,
+    pub(super) from: NodeId,
+    pub(super) to: NodeId,
+    /// The event of its last arrival.
+    pub(super) arrived: Option<u64>,
+    pub(super) is_lost: bool,
+}
+
+impl Exchange<'_> {
+    pub(super) fn term(&self) -> u64 {
+        self.message.number("term").unwrap_or(0)
+    }
+
+    /// Returns the index and the term in a field.
+    pub(super) fn position(&self, name: &str) -> Option<(u64, u64)> {
+        let (index, term) = self.message.fields().find(|(field, _)| *field == name)?.1.split_once('@')?;
+        index.parse().ok().zip(term.parse().ok())
+    }
+}
+
+/// Whether an event begins a turn, or another step of the run.
+pub(crate) fn begins_step(event: &Event<'_>) -> bool {
+    matches!(event, Event::Cause(cause) if !matches!(cause, Cause::Decide { .. }))
+}
+
+impl<'a> Scene<'a> {
+    pub(super) fn exchange(&self, message: &'a Message) -> Option<Exchange<'a>> {
+        let (Endpoint::Node(from), Endpoint::Node(to)) = (message.name.from, message.name.to) else { return None };
+        self.view.node(from).and(self.view.node(to))?;
+        let mut fates = message.fates.iter().filter(|fate| fate.moment.event < self.events);
+        let arrived =
+            fates.clone().rfind(|fate| matches!(fate.what, What::Arrives { .. })).map(|fate| fate.moment.event);
+        let is_lost = arrived.is_none() && fates.any(|fate| !fate.keep && fate.what != What::Ignored(Moot::NodePaused));
+        Some(Exchange { message, from, to, arrived, is_lost })
+    }
+
+    /// Returns the messages that have been sent, in order.
+    pub(super) fn sent(&self) -> &'a [Message] {
+        let all = self.recording.tables().messages.all();
+        &all[..all.partition_point(|message| message.sent.event < self.events)]
+    }
+
+    /// Returns the messages that leave, arrive or get lost from an event on, once for each of these events.
+    pub(super) fn exchanges(&self, since: u64) -> impl Iterator<Item = Exchange<'a>> {
+        let events = self.recording.iter(since).take_while(|(moment, _)| moment.event < self.events);
+        events.filter_map(|(_, event)| match event {
+            Event::Effect(Effect::Sent { message, .. })
+            | Event::Cause(Cause::Deliver { message, .. } | Cause::Lose { message, .. }) => {
+                self.exchange(self.recording.tables().messages.get(message)?)
+            }
+            _ => None,
+        })
+    }
+
+    /// Returns the first reply of a shape that the receiver has sent since the message arrived.
+    pub(super) fn reply(&self, request: &Exchange<'_>, shape: Shape) -> Option<Exchange<'a>> {
+        let (sent, arrived, name) = (self.sent(), request.arrived?, request.message.name);
+        let mut later = sent[sent.partition_point(|message| message.sent.event < arrived)..].iter().take(SEARCHED);
+        let is_reply = |message: &&Message| {
+            (message.name.from, message.name.to) == (name.to, name.from) && message.shape() == shape
+        };
+        self.exchange(later.find(is_reply)?)
+    }
+
+    /// Returns the notes in some events, each with its server.
+    pub(super) fn notes(&self, events: Range<u64>) -> impl Iterator<Item = (NodeId, Body)> {
+        let events = self.recording.iter(events.start).take_while(move |(moment, _)| moment.event < events.end);
+        events.filter_map(|(_, event)| match event {
+            Event::Effect(Effect::Note { node, kind, body }) => {
+                self.view.node(node).and(Note::decode(kind, body)).map(|note| (node, note.body))
+            }
+            _ => None,
+        })
+    }
+
+    /// Returns the reason that the receiver has noted for its rejection of a message.
+    pub(super) fn refusal(&self, request: &Exchange<'_>) -> Option<Refusal> {
+        let arrived = request.arrived?;
+        self.notes(arrived..self.recording.step_end(arrived).min(self.events)).find_map(|(_, body)| match body {
+            Body::Refused { peer, refusal } if peer == request.from => Some(refusal),
+            _ => None,
+        })
+    }
+}
+
+impl crate::view::Recording {
+    /// Returns the number of events up to the end of the step that has this event.
+    pub(super) fn step_end(&self, event: u64) -> u64 {
+        let next = self.iter(event.saturating_add(1)).find(|(_, event)| begins_step(event));
+        next.map_or(self.events(), |(moment, _)| moment.event)
+    }
+}

@@ -1,0 +1,291 @@
+//! The rows of a figure: the state of each server and of the network, with the changes since an earlier state.
+
+use super::{Column, Entry, EntryState, Marked, Row, Scene, Snapshot, Token};
+use crate::view::band::Fault;
+use crate::view::message::{Message, Shape};
+use crate::view::node::{Node, Vote};
+use raftbox_abi::note::Role;
+use raftbox_event::{Endpoint, Micros, NodeId, printable};
+use raftbox_observe::nodes::State;
+use raftbox_scenario::teaching::Detail;
+
+/// The most keys of a server that a row shows, and the most letters of a value.
+const DATA: (usize, usize) = (2, 12);
+/// The most replaced entries that a row shows one by one.
+const REPLACED: usize = 2;
+/// A clock that is wrong by fewer parts per million is not worth a note.
+const CLOCK_PPM: i32 = 10_000;
+
+/// Returns a span with two digits at most after the point.
+fn span(micros: Micros) -> String {
+    match micros.saturating_add(500) / 1000 {
+        millis @ ..1000 => format!("{millis} ms"),
+        millis => format!("{}.{:02} s", (millis + 5) / 1000, (millis + 5) % 1000 / 10),
+    }
+}
+
+impl Scene<'_> {
+    pub(super) fn node(&self, id: NodeId) -> &Node {
+        self.view.node(id).expect("a figure has only the servers of its run")
+    }
+
+    pub(super) fn is_cut(&self, from: NodeId, to: NodeId) -> bool {
+        self.view.cuts.is_cut(Endpoint::Node(from), Endpoint::Node(to))
+    }
+
+    pub(super) fn is_wiped(&self, id: NodeId) -> bool {
+        self.recording.tables().bands.is_wiped(id, self.events.saturating_sub(1))
+    }
+
+    /// Whether the figure shows that an entry of a server is not on its disk.
+    pub(super) fn is_unsaved(&self, id: NodeId, index: u64) -> bool {
+        index > self.node(id).noted.durable && self.subject.has(Detail::Disks)
+    }
+
+    fn cell(&self, id: NodeId, Column { first, last, .. }: Column) -> Option<Entry> {
+        let noted = &self.node(id).noted;
+        let index = last.min(noted.log.last());
+        if index < first.max(noted.log.first()) || self.is_wiped(id) {
+            return None;
+        }
+        let term = noted.log.term(index);
+        if first < last || self.subject.from.is_some_and(|from| index < from) {
+            return Some(Entry::folded(term));
+        }
+        let entry = self.entry(id, index, term);
+        let state = match (index <= noted.commit, self.is_unsaved(id, index)) {
+            _ if entry.state == EntryState::Folded => EntryState::Folded,
+            (true, false) => EntryState::Committed,
+            (true, true) => EntryState::Unsaved,
+            (false, false) => EntryState::Stored,
+            (false, true) => EntryState::Memory,
+        };
+        Some(Entry { state, ..entry })
+    }
+
+    /// Whether a row shows the term and the vote on a server's disk, because the server is down.
+    fn shows_disk(&self, id: NodeId) -> bool {
+        !self.view.is_up(id) && self.subject.has(Detail::Disks)
+    }
+
+    fn role(&self, id: NodeId) -> &'static str {
+        let Node { noted, members, .. } = self.node(id);
+        match (noted.state, noted.role) {
+            (State::Up, Some(Role::Learner)) if members.as_ref().is_some_and(|all| !all.learners.contains(&id)) => {
+                "no member"
+            }
+            (State::Up, Some(role)) => role.word(),
+            _ if self.is_wiped(id) => "erased",
+            (State::Down, _) => "crashed",
+            (State::Trapped, _) => "failed",
+            (state, _) => state.word(),
+        }
+    }
+
+    /// Returns the candidate to which a server has granted its vote since its last change of role, whatever its disk says.
+    fn granted(&self, id: NodeId) -> Option<NodeId> {
+        let node = self.node(id);
+        let is_grant = |message: &&Message| {
+            (message.name.from, message.shape(), message.grants) == (Endpoint::Node(id), Shape::VoteReply, Some(true))
+                && message.number("term") == Some(node.noted.term)
+                && message.sent.event < self.events
+        };
+        let sent = self.recording.tables().messages.sent_between(node.changed.role.0, self.at.saturating_add(1));
+        sent.iter().rfind(is_grant).map(|message| message.name.to.program())
+    }
+
+    fn vote(&self, id: NodeId) -> String {
+        let node = self.node(id);
+        let in_memory = match node.vote() {
+            _ if self.is_wiped(id) => None,
+            _ if self.shows_disk(id) && node.noted.hard.1 != 0 => return format!("S{}", node.noted.hard.1),
+            Vote::Durable(voted) => return format!("S{voted}"),
+            Vote::Pending => Some(id),
+            Vote::None => self.granted(id).filter(|_| node.noted.state.is_up()),
+        };
+        match in_memory {
+            Some(voted) if self.subject.has(Detail::Disks) => format!("(S{voted})"),
+            Some(voted) => format!("S{voted}"),
+            None => "–".into(),
+        }
+    }
+
+    /// Returns the time until a server that does not lead starts an election, and its whole timeout.
+    fn timeout(&self, id: NodeId) -> Option<(Micros, Micros)> {
+        let node = self.node(id);
+        let waits = matches!(node.noted.role, Some(Role::Follower | Role::Candidate | Role::PreCandidate));
+        node.alarm.filter(|_| waits)?.left(self.at)
+    }
+
+    fn detail(&self, id: NodeId, detail: Detail) -> Option<Vec<Token>> {
+        let node = self.node(id);
+        Some(match detail {
+            Detail::Timers => {
+                let (left, _) = self.timeout(id)?;
+                let longest = self.view.shown().filter_map(|(id, _)| Some(self.timeout(id)?.1)).max()?;
+                vec![
+                    Token::Timer(left.saturating_mul(100) / longest.max(1)),
+                    Token::Text(format!("timeout in {}", span(left))),
+                ]
+            }
+            Detail::Data => {
+                let short = |bytes| String::from_iter(printable(&String::from_utf8_lossy(bytes)).chars().take(DATA.1));
+                let values = node.machine.values().filter(|_| node.noted.state.is_up())?.take(DATA.0);
+                let pairs = Vec::from_iter(values.map(|(key, value)| format!("{} is {}", short(key), short(value))));
+                vec![Token::Text(if pairs.is_empty() { "no data".into() } else { pairs.join(", ") })]
+            }
+            Detail::Members => {
+                let members = node.members.as_ref().filter(|members| !members.voters.is_empty())?;
+                let new = Token::Members(members.voters.clone(), members.learners.clone());
+                match members.outgoing.is_empty() {
+                    true => vec![new],
+                    false => vec![Token::Members(members.outgoing.clone(), Vec::new()), Token::Text("+".into()), new],
+                }
+            }
+            Detail::Leases if node.noted.role == Some(Role::Leader) => {
+                match node.lease.saturating_sub(node.clock.local(self.at)) {
+                    0 => vec![Token::Text("no lease".into())],
+                    left => vec![Token::Text("lease for".into()), Token::Text(span(left))],
+                }
+            }
+            _ => return None,
+        })
+    }
+
+    fn faults(&self, id: NodeId) -> Vec<Token> {
+        let bands = self.recording.tables().bands.at(self.events.saturating_sub(1));
+        let words = bands.filter(|_| self.view.is_up(id)).filter_map(|band| match band.fault {
+            Fault::Stalled(node) if node == id => Some("disk hangs"),
+            Fault::Lies(node) if node == id => Some("disk lies"),
+            Fault::Clock(node, ppm) if node == id && ppm.abs() >= CLOCK_PPM => {
+                Some(if ppm > 0 { "fast clock" } else { "slow clock" })
+            }
+            _ => None,
+        });
+        words.map(|words| Token::Fault(words.into())).collect()
+    }
+
+    /// Whether all links between the servers up to one and the later ones are cut.
+    fn is_split_below(&self, id: NodeId, ids: &[NodeId]) -> bool {
+        let (above, below) = ids.split_at(ids.partition_point(|one| *one <= id));
+        let is_apart = |one: &NodeId| below.iter().all(|other| self.is_cut(*one, *other) && self.is_cut(*other, *one));
+        !below.is_empty() && above.iter().all(is_apart)
+    }
+
+    /// Describes the cut links of a running server that no line of a split shows.
+    fn cuts(&self, id: NodeId, ids: &[NodeId]) -> Option<Token> {
+        let is_drawn = |to: NodeId| (id.min(to)..id.max(to)).any(|above| self.is_split_below(above, ids));
+        let missed = Vec::from_iter(ids.iter().filter(|to| **to != id && self.is_cut(id, **to) && !is_drawn(**to)));
+        let is_alone = |one: NodeId| ids.iter().all(|to| *to == one || self.is_cut(one, *to) && self.is_cut(*to, one));
+        if missed.is_empty() || !self.view.is_up(id) {
+            return None;
+        }
+        let names = |all: Vec<&NodeId>| Vec::from_iter(all.iter().map(|id| format!("S{id}"))).join(", ");
+        let side = |one: NodeId| Vec::from_iter(ids.iter().filter(move |to| **to == one || !self.is_cut(one, **to)));
+        let is_partition = ids.iter().all(|one| side(*one).into_iter().all(|mate| side(*mate) == side(*one)));
+        // The largest side of a partition says nothing, and neither do those that only miss a server that is cut off.
+        let words = match ids.iter().rev().map(|one| side(*one)).max_by_key(Vec::len) {
+            _ if is_alone(id) => "cut off".into(),
+            Some(largest) if is_partition && largest.contains(&&id) => return None,
+            _ if is_partition => {
+                format!("reaches only {}", names(side(id).into_iter().filter(|to| **to != id).collect()))
+            }
+            _ if missed.iter().all(|to| is_alone(**to)) => return None,
+            _ => format!("can’t reach {}", names(missed)),
+        };
+        Some(Token::Fault(words))
+    }
+
+    fn row(&self, id: NodeId, ids: &[NodeId], columns: &[Column]) -> Row {
+        let (noted, is_wiped) = (&self.node(id).noted, self.is_wiped(id));
+        let index = noted.log.first() - 1;
+        let covered = columns.partition_point(|column| column.last <= index);
+        let snapshot = Snapshot { columns: covered, index, term: noted.log.term(index) };
+        let details = self.subject.details.iter().filter_map(|detail| self.detail(id, *detail));
+        let faults = self.faults(id).into_iter().chain(self.cuts(id, ids));
+        let term = match self.shows_disk(id) {
+            _ if is_wiped => 0,
+            true => noted.hard.0,
+            false => noted.term,
+        };
+        Row {
+            ids: (id, id),
+            role: self.role(id).into(),
+            down: !noted.state.is_up(),
+            term: term.into(),
+            vote: self.vote(id).into(),
+            snapshot: (covered > 0 && !is_wiped).then_some(snapshot).into(),
+            cells: columns.iter().map(|column| self.cell(id, *column).into()).collect(),
+            details: details.chain(faults.map(|fault| vec![fault])).map(Marked::from).collect(),
+            split: self.is_split_below(id, ids).into(),
+            ..Row::default()
+        }
+    }
+}
+
+impl<T: PartialEq> Marked<T> {
+    pub(super) fn compare(&mut self, before: &Self) {
+        self.new = self.is != before.is;
+    }
+}
+
+/// Marks the changes of a row. A deleted entry stays in its column, or moves to the note if another one has its place.
+fn mark(row: &mut Row, before: Row, columns: &[Column]) {
+    row.role.compare(&before.role);
+    row.term.compare(&before.term);
+    row.vote.compare(&before.vote);
+    row.vote.new |= row.term.new && row.vote.is != "–";
+    row.snapshot.compare(&before.snapshot);
+    row.split.compare(&before.split);
+    for detail in &mut row.details {
+        // The time that a timer or a lease has left changes in each beat.
+        let is_same = |old: &Marked<Vec<Token>>| match &detail.is[0] {
+            Token::Text(_) => old.is[0] == detail.is[0],
+            _ => old.is == detail.is,
+        };
+        detail.new = !matches!(detail.is[0], Token::Timer(_)) && !before.details.iter().any(is_same);
+    }
+    let (covered, mut replaced) = (row.snapshot.is.map_or(0, |snapshot| snapshot.columns), Vec::new());
+    for ((cell, old), column) in row.cells.iter_mut().zip(before.cells).zip(columns).skip(covered) {
+        cell.compare(&old);
+        let Some(old) = old.is else { continue };
+        let deleted = Entry { state: EntryState::Deleted, ..old };
+        match &cell.is {
+            None => cell.is = Some(deleted),
+            Some(new) if (new.term, &new.label) != (deleted.term, &deleted.label) && column.first == column.last => {
+                replaced.push(Token::Entry(deleted))
+            }
+            Some(_) => {}
+        }
+    }
+    row.note = match replaced.len() {
+        0 => Vec::new(),
+        1..=REPLACED => replaced.into_iter().chain([Token::Fault("deleted".into())]).collect(),
+        count => {
+            let is_deleted = |cell: &&Marked<Option<Entry>>| {
+                cell.is.as_ref().is_some_and(|entry| entry.state == EntryState::Deleted)
+            };
+            let single = row.cells.iter().zip(columns).filter(|(_, column)| column.first == column.last);
+            let count = count + single.map(|(cell, _)| cell).filter(is_deleted).count();
+            let is_all = columns.iter().skip(1).all(|column| column.first == column.last);
+            vec![Token::Fault(if is_all { format!("{count} entries deleted") } else { "entries deleted".into() })]
+        }
+    };
+}
+
+/// Returns the rows of some servers.
+pub(super) fn of(now: &Scene<'_>, before: &Scene<'_>, ids: &[NodeId], columns: &[Column]) -> Vec<Row> {
+    let row = |id: &NodeId| {
+        let mut row = now.row(*id, ids, columns);
+        mark(&mut row, before.row(*id, ids, columns), columns);
+        row
+    };
+    ids.iter().map(row).collect()
+}
+
+/// Whether all links between servers work again.
+pub(super) fn has_healed(now: &Scene<'_>, before: &Scene<'_>) -> bool {
+    let has_cuts =
+        |scene: &Scene<'_>| scene.view.cuts.iter().any(|link| matches!(link, (Endpoint::Node(_), Endpoint::Node(_))));
+    has_cuts(before) && !has_cuts(now)
+}
