@@ -1,43 +1,41 @@
-//! A lesson with its scenarios. Each of its claims is checked against their runs.
+//! A lesson with the runs of its scenarios. Each of its claims is checked against them.
 
 use crate::Error;
 use crate::cluster::guests::Guests;
 use crate::cluster::{Changes, Recipe};
 use crate::environment::Environment;
 use raftbox_event::trace::Keep;
+use raftbox_explain::lesson::{self, Beats};
 use raftbox_explain::view::Recording;
-use raftbox_explain::view::board::Board;
-use raftbox_scenario::Scenario;
-use raftbox_scenario::fact::{Fact, Facts};
-use raftbox_scenario::lesson::{LessonFile, Question};
+use raftbox_scenario::judgement::Failure;
+use raftbox_scenario::lesson::is_reached;
 use raftbox_scenario::plan::{Header, Plan};
 use raftbox_scenario::step::Step;
+use raftbox_scenario::teaching::Lesson;
+use raftbox_scenario::{Scenario, parted};
 use raftbox_sim::engine::{Engine as _, Node as _};
 use raftbox_sim::simulation::Simulation;
 use raftbox_tools::error::wrong;
 use raftbox_tools::files;
+use raftbox_tools::hunt::judge;
 use std::path::Path;
 
 /// A lesson whose claims are true.
 pub(crate) struct Checked {
     /// Its name in the page: that of a built-in lesson, or one that is made from its title.
     pub(crate) name: String,
-    pub(crate) file: LessonFile,
-    /// The scenario itself, and the variants that the lesson shows.
+    pub(crate) lesson: Lesson,
+    /// Its scenarios. The first is the one that it begins with.
     pub(crate) runs: Vec<Run>,
-    /// The place of the correct option of each question.
-    pub(crate) answers: Vec<Option<usize>>,
-    /// The subject of each step at its end.
-    pub(crate) boards: Vec<Option<Board>>,
-    /// The reason why a variant has no run, if this command lacks its broken nodes. Its steps have no boards and no answers.
+    pub(crate) beats: Beats,
+    /// The reason why a scenario has no run, if this command lacks its broken nodes.
     pub(crate) missing: Option<Error>,
 }
 
-/// The scenario of a lesson, or a variant of it.
+/// A scenario of a lesson.
 pub(crate) struct Run {
-    pub(crate) variant: Option<String>,
-    /// The name by which `raftbox run` finds it.
-    pub(crate) source: String,
+    /// Its name in the lesson.
+    name: String,
     pub(crate) guests: Guests,
     /// Its header, with seed 1.
     pub(crate) header: Header,
@@ -49,6 +47,21 @@ impl Run {
         let plan = Plan { interventions: interventions.to_vec(), ..self.header.plan.clone() };
         Header { plan, ..self.header.clone() }
     }
+
+    fn record(&self, environment: &Environment) -> Result<lesson::Run, Error> {
+        let scenario = self.header.plan.scenario.clone();
+        let engine = self.guests.engine(scenario.arena.0, environment)?;
+        let (mut describer, mut simulation) = (engine.node(0)?, Simulation::start(engine, &self.header, Keep::All)?);
+        simulation.run()?;
+        let mut recording = Recording::of(&scenario);
+        recording.follow(&simulation.record().trace, |datagram| describer.describe(datagram));
+        Ok(lesson::Run { scenario, recording, end: simulation.facts().expect("it expects something").clone() })
+    }
+
+    /// Returns the failures that its scenario does not expect.
+    pub(crate) fn failures(&self, environment: &Environment) -> Result<Vec<Failure>, Error> {
+        Ok(judge(self.guests.engine(self.header.plan.scenario.arena.0, environment)?, &self.header)?.failures)
+    }
 }
 
 impl Checked {
@@ -58,119 +71,72 @@ impl Checked {
         checked.missing.take().map_or(Ok(checked), Err)
     }
 
-    /// Does the same, but leaves out the variants whose nodes are missing.
+    /// Does the same, but leaves out the scenarios of a built-in lesson whose nodes are missing.
     pub(crate) fn read_partly(name: &str, environment: &Environment) -> Result<Self, Error> {
         let (path, is_file) = (Path::new(name), Recipe::is_file(name));
         if is_file && !path.exists() {
             return Err(wrong(format!("{name}: there is no such lesson file")));
         }
-        let file =
-            if is_file { LessonFile::read(name, &files::read_scenario(path)?) } else { LessonFile::built_in(name) };
-        let file = file.map_err(|mistake| wrong(mistake.to_string()))?;
-        let name = if is_file { slug(&file.lesson.title) } else { name.to_owned() };
-        let has_own_scenario = Recipe::is_file(&file.scenario);
-        let source = match path.parent().filter(|_| has_own_scenario) {
-            Some(folder) => folder.join(&file.scenario).to_string_lossy().into_owned(),
-            None => file.scenario.clone(),
+        let read = match is_file {
+            true => Lesson::read(name, &files::read_scenario(path)?, None).map(|one| (slug(&one.about.title), one)),
+            false => Lesson::built_in(name).map(|(name, one)| (name.to_owned(), one)),
         };
-        let (mut runs, mut missing) = (Vec::new(), None);
-        for (variant, key) in file.variants() {
-            let of = |base: &str| variant.map_or_else(|| base.to_owned(), |variant| format!("{base}:{variant}"));
-            let recipe = Recipe::read(&of(&source), has_own_scenario, &Changes::default());
-            let mistake = |error: Error| wrong(file.mistake(&key, error.to_string()).to_string());
-            let mut scenario = Scenario { name: of(&name), ..recipe.map_err(mistake)?.scenario };
-            file.check_against(variant, &scenario).map_err(|mistake| wrong(mistake.to_string()))?;
-            // A run keeps the facts that answer questions only if its scenario expects something.
-            scenario.expect.get_or_insert_default();
-            let guests = match Guests::read(&scenario, None, environment) {
-                Err(error) if variant.is_some() && !is_file => {
-                    missing = Some(error);
-                    continue;
-                }
-                guests => guests?,
-            };
-            let header = Header::by(Plan { scenario, seed: 1, interventions: Vec::new() }, guests.sha256());
-            runs.push(Run { variant: variant.map(str::to_owned), source: of(&source), guests, header });
+        let (name, lesson) = read.map_err(|mistake| wrong(mistake.to_string()))?;
+        let (mut runs, mut missing, mut files) = (Vec::new(), None, Vec::new());
+        for (run, key) in lesson.runs() {
+            let has_file = Recipe::is_file(run);
+            let folder = path.parent().filter(|_| has_file);
+            let source = folder.map_or_else(|| run.to_owned(), |folder| folder.join(run).to_string_lossy().into());
+            let mistake = |error: Error| wrong(lesson.source.mistake(&key, error.to_string()).to_string());
+            let mut scenario = Recipe::read(&source, has_file, &Changes::default()).map_err(mistake)?.scenario;
+            if has_file {
+                scenario.name = own_name(&name, run, &mut files);
+            }
+            lesson.check_against(run, &scenario).map_err(|mistake| wrong(mistake.to_string()))?;
+            match Guests::read(&scenario, None, environment) {
+                Err(error) if !is_file => missing = Some(error),
+                guests => runs.push(Self::run(run, scenario, guests?)),
+            }
         }
-        let (answers, boards) = (vec![None; file.lesson.question.len()], vec![None; file.scenes.len()]);
-        let mut checked = Self { name, file, runs, answers, boards, missing };
-        (0..checked.runs.len()).try_for_each(|run| checked.check_run(run, environment))?;
-        checked.check_goal(environment)?;
+        let shown = runs.iter().filter(|run| lesson.beats().any(|beat| beat.run == run.name));
+        let recorded = shown.map(|run| Ok((&run.name, run.record(environment)?))).collect::<Result<Vec<_>, Error>>()?;
+        let beats = Beats::new(&lesson, &|name| recorded.iter().find(|(known, _)| *known == name).map(|(_, run)| run));
+        let checked = Self { beats: beats.map_err(|mistake| wrong(mistake.to_string()))?, name, lesson, runs, missing };
+        checked.check_task(environment)?;
         Ok(checked)
     }
 
-    pub(crate) fn run_of(&self, variant: Option<&str>) -> &Run {
-        self.runs.iter().find(|run| run.variant.as_deref() == variant).expect("each variant of the lesson has a run")
+    fn run(name: &str, mut scenario: Scenario, guests: Guests) -> Run {
+        // A run keeps its facts only if its scenario expects something.
+        scenario.expect.get_or_insert_default();
+        let header = Header::by(Plan { scenario, seed: 1, interventions: Vec::new() }, guests.sha256());
+        Run { name: name.into(), guests, header }
     }
 
-    fn wrong(&self, key: &str, what: String) -> Error {
-        wrong(self.file.mistake(key, what).to_string())
-    }
-
-    /// Checks the closing sentences and the questions about a run, and keeps their boards and answers.
-    fn check_run(&mut self, run: usize, environment: &Environment) -> Result<(), Error> {
-        let (Run { variant, guests, header, .. }, lesson) = (&self.runs[run], &self.file.lesson);
-        let scenario = &header.plan.scenario;
-        let steps = (0..lesson.step.len()).filter(|place| lesson.variant(&lesson.step[*place]) == variant.as_deref());
-        let facts = Facts::new(scenario.nodes).counting_only_requested(scenario.has_no_own_entries());
-        let mut ends: Vec<(usize, Facts)> = steps.map(|place| (place, facts.clone())).collect();
-        let engine = guests.engine(scenario.arena.0, environment)?;
-        let (mut describer, mut simulation) = (engine.node(0)?, Simulation::start(engine, header, Keep::All)?);
-        while simulation.step(|observed| {
-            for (_, facts) in ends.iter_mut().filter(|(place, _)| observed.at <= lesson.step[*place].until.0) {
-                facts.observe(observed);
-                facts.decide(facts.elected().unwrap_or(1), 1);
-            }
-        })? {}
-        let mut recording = Recording::of(scenario);
-        recording.follow(&simulation.record().trace, |datagram| describer.describe(datagram));
-        for (place, facts) in ends {
-            let (until, scene) = (lesson.step[place].until, &self.file.scenes[place]);
-            if let Some((_, fact)) = scene.says.as_ref().filter(|(_, fact)| !fact.ask(&facts).1) {
-                let what = format!(
-                    "the run does not bear this out: at {until}, \"{fact}\" is false; the value is {}",
-                    fact.actual(&facts)
-                );
-                return Err(self.wrong(&format!("step.{place}.says"), what));
-            }
-            let view = recording.before(recording.events_at(until.0));
-            let last = view.shown().map(|(_, node)| node.noted.log.last()).max().unwrap_or(0);
-            if let Some(index) = scene.focus.entry.filter(|index| *index > last) {
-                let what = format!("at {until}, no log has entry {index}; the longest one has {last}");
-                return Err(self.wrong(&format!("step.{place}.shows"), what));
-            }
-            self.boards[place] = Some(Board::new(&recording, &view, &scene.focus));
-        }
-        let facts = simulation.facts().expect("the scenario expects something");
-        for (place, question) in lesson.question.iter().enumerate().filter(|(_, question)| question.variant == *variant)
-        {
-            let unanswered = || self.wrong(&format!("question.{place}.options"), unanswered(question, facts));
-            self.answers[place] = Some(question.answer(facts).ok_or_else(unanswered)?);
-        }
-        Ok(())
+    pub(crate) fn run_of(&self, name: &str) -> Option<&Run> {
+        self.runs.iter().find(|run| run.name == name)
     }
 
     /// Checks that the solution reaches the goal, and that the run alone does not.
-    fn check_goal(&self, environment: &Environment) -> Result<(), Error> {
-        let Some(goal) = &self.file.lesson.goal else { return Ok(()) };
-        let Some(run) = self.runs.iter().find(|run| run.variant == goal.variant) else { return Ok(()) };
+    fn check_task(&self, environment: &Environment) -> Result<(), Error> {
+        let Some((task, run)) = self.lesson.task.as_ref().and_then(|task| Some((task, self.run_of(&task.run)?))) else {
+            return Ok(());
+        };
         let engine = run.guests.engine(run.header.plan.scenario.arena.0, environment)?;
-        let is_reached = |by: &[Step]| {
+        let reaches = |by: &[Step]| {
             let mut simulation = Simulation::start(engine.clone(), &run.with(by), Keep::Nothing)?;
             simulation.run()?;
-            let facts = simulation.facts().expect("the scenario expects something");
-            let value =
-                goal.fact.as_ref().map(|fact| format!("; at the end of `for`, the value is {}", fact.actual(facts)));
-            Ok::<_, Error>((
-                goal.is_reached(facts, || simulation.record().checkers.verdicts()),
-                value.unwrap_or_default(),
-            ))
+            let (facts, fact) = (simulation.facts().expect("it expects something"), task.fact.as_ref());
+            let value = fact.map(|fact| format!("; at the end of `for`, the value is {}", fact.actual(facts)));
+            let verdicts = || simulation.record().checkers.verdicts();
+            Ok::<_, Error>((is_reached(task.violates.as_deref(), fact, facts, verdicts), value.unwrap_or_default()))
         };
-        match (is_reached(&[])?, is_reached(&goal.steps())?) {
-            ((true, _), _) => Err(self.wrong("goal", "the run reaches this goal by itself".into())),
-            (_, (false, value)) => Err(self.wrong("goal.by", format!("these steps do not reach the goal{value}"))),
-            _ => Ok(()),
-        }
+        let (key, what) = match (reaches(&[])?, reaches(&task.by)?) {
+            ((true, _), _) => ("goal", "the run reaches this goal by itself".into()),
+            (_, (false, value)) => ("goal.by", format!("these steps do not reach the goal{value}")),
+            _ => return Ok(()),
+        };
+        Err(wrong(self.lesson.source.mistake(key, what).to_string()))
     }
 }
 
@@ -181,12 +147,13 @@ fn slug(title: &str) -> String {
     Some(words.join("-")).filter(|slug| slug.is_ascii() && !slug.is_empty()).unwrap_or_else(|| "lesson".into())
 }
 
-/// Explains why a run gives no single answer to a question.
-fn unanswered(question: &Question, facts: &Facts) -> String {
-    let value = |(_, fact): &(String, Fact)| match fact.ask(facts).1 {
-        true => format!("\"{fact}\" is true"),
-        false => format!("\"{fact}\" is false (the value is {})", fact.actual(facts)),
-    };
-    let values: Vec<String> = question.options.iter().map(value).collect();
-    format!("exactly one option must be true at the end of the scenario, but {}", values.join(", and "))
+/// Returns the name in the page for the scenario in a file: that of the lesson, with a number from the second file on.
+fn own_name<'a>(lesson: &str, run: &'a str, files: &mut Vec<&'a str>) -> String {
+    let (file, variant) = if run.contains(".toml:") { parted(run) } else { (run, None) };
+    if !files.contains(&file) {
+        files.push(file);
+    }
+    let number = files.iter().position(|known| *known == file).filter(|place| *place > 0);
+    let number = number.map(|place| format!("-{}", place + 1)).unwrap_or_default();
+    format!("{lesson}{number}{}", variant.map(|variant| format!(":{variant}")).unwrap_or_default())
 }

@@ -38,6 +38,7 @@ macro_rules! pages {
             "[install.md]: crate::manual::install\n",
             "[install.md#prebuilt-binary]: crate::manual::install#prebuilt-binary\n",
             "[lessons.md]: crate::manual::lessons\n",
+            "[lessons.md#the-figure]: crate::manual::lessons#the-figure\n",
             "[linux.md]: crate::manual::linux\n",
             "[linux.md#native-code]: crate::manual::linux#native-code\n",
             "[many-machines.md]: crate::manual::many_machines\n",

@@ -6,6 +6,8 @@
 
 pub(crate) mod html;
 #[cfg(feature = "cli")]
+pub(crate) mod lessons;
+#[cfg(feature = "cli")]
 pub mod page_data;
 
 use crate::Error;

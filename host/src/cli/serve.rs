@@ -55,6 +55,8 @@ pub struct Site {
     lesson: Option<String>,
     /// The files of a lesson or of findings. They hide those of the folder.
     own: BTreeMap<String, Vec<u8>>,
+    /// Runs the built-in lessons whose beats the folder lacks.
+    environment: Option<Environment>,
 }
 
 /// Takes a run file with a plan, and returns the one with all events, or a message for people.
@@ -122,7 +124,7 @@ impl Site {
     /// Creates a site from the files of a folder, and a run.
     #[must_use]
     pub fn new(folder: PathBuf, run: Option<Vec<u8>>) -> Self {
-        Self { folder, run, cluster: None, lesson: None, own: BTreeMap::new() }
+        Self { folder, run, cluster: None, lesson: None, own: BTreeMap::new(), environment: None }
     }
 
     /// Lets the page run the cluster of its run again. `run` takes a run file with a plan, and returns the one with all events,
@@ -172,7 +174,13 @@ impl Site {
         }
         match fs::read(self.folder.join(path)) {
             Ok(body) => Answer { status: 200, kind: kind(path), coded: has_copies.then_some(None), body },
-            Err(error) if matches!(error.kind(), ErrorKind::NotFound | ErrorKind::IsADirectory) => nothing(),
+            Err(error) if matches!(error.kind(), ErrorKind::NotFound | ErrorKind::IsADirectory) => {
+                match self.environment.as_ref().and_then(|environment| site::lessons::built_in(path, environment)) {
+                    Some(Ok(body)) => Answer { status: 200, kind: kind(path), coded: None, body },
+                    Some(Err(error)) => Answer::told(500, &error.to_string()),
+                    None => nothing(),
+                }
+            }
             Err(error) => Answer::told(500, &format!("cannot read this file: {error}")),
         }
     }
@@ -256,7 +264,7 @@ impl Server {
     #[must_use]
     pub fn url(&self) -> String {
         if let Some(name) = &self.site.lesson {
-            return format!("http://{}/sandbox.html#lesson={name}", self.address);
+            return format!("http://{}/lesson.html#lesson={name}", self.address);
         }
         let run = if self.site.run.is_some() { format!("#run={}", self.site.run_path()) } else { String::new() };
         format!("http://{}/{run}", self.address)
@@ -352,7 +360,8 @@ fn site(args: &Serve, environment: &Environment, out: &mut dyn Write) -> Result<
 
 /// Serves the page.
 pub(super) fn serve(args: &Serve, environment: &Environment, out: &mut dyn Write) -> Result<u8, Error> {
-    let server = Server::listen(args.port, site(args, environment, out)?).map(Arc::new).map_err(|error| {
+    let site = Site { environment: Some(environment.clone()), ..site(args, environment, out)? };
+    let server = Server::listen(args.port, site).map(Arc::new).map_err(|error| {
         let port = args.port;
         wrong(match error.kind() {
             ErrorKind::AddrInUse => {

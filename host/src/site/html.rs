@@ -34,7 +34,8 @@ const POLICY: &str = "default-src 'none'; script-src 'unsafe-inline' 'wasm-unsaf
 
 /// The prefixes of the files that `gather` skips. The document contains them directly, or does not need them. Of the
 /// guests, it contains only those of the run.
-const APART: [&str; 19] = [
+const APART: [&str; 20] = [
+    "exercises",
     "index.html",
     "sandbox.html",
     "look.css",
@@ -62,8 +63,18 @@ const RUN: &str = "given.run";
 /// The path of the account that the command has found, with the answers that need more runs.
 pub(crate) const FINDINGS: &str = "findings.json";
 
-/// The scripts that show a lesson.
-const LESSON_SCRIPTS: [&str; 4] = ["lesson.js", "lesson-game.js", "lesson-steps.js", "lessons.js"];
+/// The files that show a lesson, and its task.
+const LESSON_FILES: [&str; 9] = [
+    "look.css",
+    "lesson.js",
+    "lesson-game.js",
+    "lesson-task.js",
+    "lesson-page.js",
+    "lesson-page.css",
+    "lesson-place.js",
+    "lesson-words.js",
+    "lessons.js",
+];
 
 /// The styles of the page, in their order.
 const STYLES: [&str; 3] = ["look.css", "page.css", "panels.css"];
@@ -106,7 +117,7 @@ impl<'a> Page<'a> {
     /// Writes the document with a lesson.
     #[cfg(feature = "cli")]
     pub(crate) fn write_lesson(&self, lesson: &crate::checked_lesson::Checked) -> Result<(), Error> {
-        let text = document(&self.folder, &lesson.file.lesson.title, &["lesson.css"], self.lesson(lesson)?)?;
+        let text = document(&self.folder, &lesson.lesson.about.title, &["lesson.css"], self.lesson(lesson)?)?;
         files::write_new("--html", self.file, text.as_bytes()).map(drop)
     }
 
@@ -128,7 +139,7 @@ impl<'a> Page<'a> {
     #[cfg(feature = "cli")]
     fn lesson(&self, lesson: &crate::checked_lesson::Checked) -> Result<Vec<(String, Vec<u8>)>, Error> {
         let mut all = lesson_files(lesson, self.environment);
-        for name in LESSON_SCRIPTS {
+        for name in LESSON_FILES {
             all.push((name.to_owned(), page_text(&self.folder, name)?.into()));
         }
         Ok(all)
@@ -141,9 +152,7 @@ pub(crate) fn lesson_files(
     lesson: &crate::checked_lesson::Checked,
     environment: &Environment,
 ) -> Vec<(String, Vec<u8>)> {
-    let (name, list) = (&lesson.name, super::page_data::lesson(&lesson.name, &lesson.file));
-    let mut all =
-        vec![("lessons.json".into(), serde_json::json!({ "lessons": [list], "challenges": [] }).to_string().into())];
+    let mut all = Vec::from(super::lessons::alone(lesson));
     let mut add = |path: String, header: &Header, guests: &Guests| {
         let files = run_and_guests(header, &header.bytes(), guests, environment).into_iter();
         all.extend(files.map(|(own, bytes)| (if own == RUN { path.clone() } else { own }, bytes)));
@@ -151,9 +160,8 @@ pub(crate) fn lesson_files(
     for run in &lesson.runs {
         add(format!("scenarios/{}.run", run.header.plan.scenario.name.replace(':', ".")), &run.header, &run.guests);
     }
-    if let Some(goal) = &lesson.file.lesson.goal {
-        let run = lesson.run_of(goal.variant.as_deref());
-        add(format!("lessons/{name}.run"), &run.with(&goal.steps()), &run.guests);
+    if let Some((task, run)) = lesson.lesson.task.as_ref().and_then(|task| Some((task, lesson.run_of(&task.run)?))) {
+        add(format!("lessons/{}.run", lesson.name), &run.with(&task.by), &run.guests);
     }
     all
 }

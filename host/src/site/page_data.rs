@@ -5,14 +5,15 @@
 
 mod opening;
 
+use super::lessons;
+use crate::environment::Environment;
 use anyhow::Result;
 use raftbox_event::trace::{Keep, Trace};
-use raftbox_scenario::lesson::challenge::{CHALLENGES, Challenge};
-use raftbox_scenario::lesson::{Focus, Goal, LESSONS, Lesson, LessonFile, Question, Scene, Shown};
 use raftbox_scenario::plan::{Header, Plan, sha256};
 use raftbox_scenario::release::RELEASES;
 use raftbox_scenario::step::Step;
-use raftbox_scenario::{LIBRARY, Mistake, Scenario, Variant, variants};
+use raftbox_scenario::teaching::{LESSONS, Lesson};
+use raftbox_scenario::{LIBRARY, Mistake, Scenario, Variant, parted, variants};
 use raftbox_tools::run_file::RunFile;
 use serde_json::{Value, json};
 use std::collections::{BTreeMap, BTreeSet};
@@ -35,6 +36,18 @@ pub fn write(
     scenarios(&page.join("scenarios"), &page.join("guests"), broken)?;
     released(&page.join("guests"), gzip)?;
     Ok(fs::write(page.join("opening.json"), opening::opening()?)?)
+}
+
+/// Writes the beats of all lessons into the folder of the page. This compiles each broken node that they show, so an installed command
+/// leaves it out, and its server runs a lesson when a reader opens it.
+///
+/// # Errors
+/// If a claim of a lesson is false, or a file cannot be written.
+pub fn write_beats(page: &Path, environment: &Environment) -> Result<()> {
+    for path in LESSONS.iter().map(|(name, _)| lessons::path(name)) {
+        fs::write(page.join(&path), lessons::built_in(&path, environment).expect("it is built in")?)?;
+    }
+    Ok(())
 }
 
 /// Writes each built-in scenario and each of its variants as a run file that holds its plan alone, under seed 1, a list of them,
@@ -61,6 +74,7 @@ fn scenarios(folder: &Path, guests: &Path, broken: impl FnOnce(&[&str]) -> Resul
     for scenario in all {
         write_plan(&folder.join(scenario.name.replace(':', ".")), &header(scenario, Vec::new()))?;
     }
+    let taught = Vec::from_iter(Lesson::all());
     let list = scenarios.iter().map(|(name, scenario, variants)| {
         let variant = |(Variant { name, about, .. }, scenario): &(Variant, Scenario)| {
             let guests: Vec<&str> = scenario.guests().into_iter().flatten().collect();
@@ -68,13 +82,18 @@ fn scenarios(folder: &Path, guests: &Path, broken: impl FnOnce(&[&str]) -> Resul
             json!({ "name": name, "about": about, "broken": wrong, "guests": guests })
         };
         let variants: Vec<_> = variants.iter().map(variant).collect();
-        let lesson = LESSONS.iter().any(|(known, _)| known == name);
+        let shows = |lesson: &Lesson| lesson.sides.iter().flatten().any(|beat| parted(&beat.run).0 == *name);
+        let lesson = taught.iter().any(|(known, lesson)| known == name || shows(lesson));
         json!({ "name": name, "about": scenario.about, "lesson": lesson, "variants": variants })
     });
     let list: Vec<Value> = list.collect();
     fs::write(folder.join("list.json"), serde_json::to_vec(&list)?)?;
-    fs::write(folder.with_file_name("lessons.json"), serde_json::to_vec(&lessons()?)?)?;
-    goals(&folder.with_file_name("lessons"), &header)?;
+    fs::write(folder.with_file_name("lessons.json"), serde_json::to_vec(&lessons::list()?)?)?;
+    let solutions = folder.with_file_name("lessons");
+    fs::create_dir_all(&solutions)?;
+    for (name, task) in taught.into_iter().filter_map(|(name, lesson)| Some((name, lesson.task?))) {
+        write_plan(&solutions.join(name), &header(&read(&task.run)?, task.by))?;
+    }
     fs::create_dir_all(guests)?;
     Ok(broken.iter().try_for_each(|(name, (_, bytes))| fs::write(guests.join(format!("{name}.wasm")), bytes))?)
 }
@@ -102,62 +121,4 @@ fn write_plan(file: &Path, header: &Header) -> Result<()> {
     // The name may have dots, so none of it is an ending.
     fs::write(format!("{}.run", file.display()), RunFile::of(header.store(), &trace).write())?;
     Ok(())
-}
-
-/// Writes one way to reach each lesson's goal, as a run file.
-fn goals(folder: &Path, header: &impl Fn(&Scenario, Vec<Step>) -> Header) -> Result<()> {
-    fs::create_dir_all(folder)?;
-    for (name, _) in LESSONS {
-        if let Some(goal) = Lesson::built_in(name)?.goal {
-            let scenario = Scenario::built_in(&goal.scenario(name), None)?;
-            write_plan(&folder.join(name), &header(&scenario, goal.steps()))?;
-        }
-    }
-    Ok(())
-}
-
-/// The lessons and challenges, as `lessons.js` reads them.
-fn lessons() -> Result<Value> {
-    let challenge = |(name, _): &(&str, &str)| {
-        let challenge = Challenge::built_in(name)?;
-        let goal = goal(&challenge.goal, &challenge.scenario());
-        let Challenge { title, bug, moves, hint, rule, section, .. } = challenge;
-        Ok(json!({
-            "name": name, "title": title, "bug": bug, "moves": moves, "hints": hint, "rule": rule, "section": section,
-            "goal": goal,
-        }))
-    };
-    let lessons = LESSONS.iter().map(|(name, _)| Ok(lesson(name, &LessonFile::built_in(name)?)));
-    let lessons = lessons.collect::<Result<Vec<_>, Mistake>>()?;
-    let challenges = CHALLENGES.iter().map(challenge).collect::<Result<Vec<_>, Mistake>>()?;
-    Ok(json!({ "lessons": lessons, "challenges": challenges }))
-}
-
-fn goal(Goal { what, violates, fact, .. }: &Goal, scenario: &str) -> Value {
-    let (fact, shows) =
-        (fact.as_ref().map(ToString::to_string), Focus::of_violation(violates.as_deref().unwrap_or_default()));
-    json!({ "what": what, "scenario": scenario, "violates": violates, "fact": fact, "shows": shows.to_string() })
-}
-
-/// A lesson, as `lessons.js` reads it. Times are milliseconds.
-pub(super) fn lesson(name: &str, LessonFile { lesson, scenes, .. }: &LessonFile) -> Value {
-    let ask = |Question { ask, options, told, .. }: &Question| {
-        let options: Vec<_> = options.iter().map(|(option, fact)| (option, fact.to_string())).collect();
-        json!({ "ask": ask, "options": options, "told": told })
-    };
-    let step = |(step, Scene { from, focus, says, .. }): (&Shown, &Scene)| {
-        json!({
-            "title": step.title, "text": step.text, "scenario": lesson.scenario(step, name), "from": from / 1000,
-            "until": step.until.0 / 1000, "asks": step.asks.map(|number| number - 1),
-            "asked": step.asked.map_or(*from, |asked| asked.0) / 1000, "shows": focus.to_string(),
-            "says": says.as_ref().map(|(sentence, _)| sentence),
-        })
-    };
-    let steps: Vec<_> = lesson.step.iter().zip(scenes).map(step).collect();
-    let questions: Vec<_> = lesson.question.iter().map(ask).collect();
-    let Lesson { title, topic, about, why, learnt, read, .. } = lesson;
-    json!({
-        "name": name, "title": title, "topic": topic, "about": about, "why": why, "learnt": learnt, "read": read,
-        "steps": steps, "questions": questions, "goal": lesson.goal.as_ref().map(|one| goal(one, &one.scenario(name))),
-    })
 }

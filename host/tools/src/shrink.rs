@@ -20,7 +20,7 @@
 //! the result would show another problem.
 
 mod asked;
-mod large;
+pub(crate) mod large;
 mod simplify;
 #[doc(hidden)]
 pub mod suspects;

@@ -1,13 +1,15 @@
 //! Follows a row of large steps, and describes each with the logs after it.
 
+use crate::shrink::large::is_row;
 use raftbox_event::trace::Keep;
 use raftbox_event::{Endpoint, NodeId, place_of};
 use raftbox_observe::members::{Members, NodeSet};
 use raftbox_observe::nodes::{Node, Nodes};
+use raftbox_scenario::Scenario;
 use raftbox_scenario::plan::Header;
 use raftbox_scenario::step::{Act, Damage, Step, Syncs};
 use raftbox_sim::engine::{Abort, Engine};
-use raftbox_sim::scheduler::script::Origin;
+use raftbox_sim::scheduler::script::{Miss, Origin};
 use raftbox_sim::simulation::Simulation;
 use raftbox_sim::world::turn::Turn;
 use std::fmt::Write as _;
@@ -63,10 +65,23 @@ pub fn follow<E: Engine<Turn>>(engine: Rc<E>, header: &Header) -> Result<Vec<Row
             break;
         }
     }
-    for miss in simulation.misses().iter().filter(|miss| miss.origin == Origin::Scenario) {
+    add_misses(&mut rows, simulation.misses());
+    Ok(rows)
+}
+
+fn add_misses(rows: &mut [Row], misses: &[Miss]) {
+    for miss in misses.iter().filter(|miss| miss.origin == Origin::Scenario) {
         rows.get_mut(miss.place).into_iter().for_each(|row| row.miss = Some(miss.why.clone()));
     }
-    Ok(rows)
+}
+
+/// Describes each step of a scenario that is a row of large steps. Any other scenario has no sentences.
+#[must_use]
+pub fn sentences(scenario: &Scenario, misses: &[Miss]) -> Vec<String> {
+    let steps = scenario.step.iter().filter(|_| is_row(scenario));
+    let mut rows = Vec::from_iter(steps.map(|step| Row { step: step.clone(), miss: None, nodes: Vec::new() }));
+    add_misses(&mut rows, misses);
+    rows.iter().map(Row::sentence).collect()
 }
 
 impl Row {

@@ -16,7 +16,7 @@ pub mod release;
 
 use anyhow::{Context as _, ensure};
 pub use anyhow::{Error, Result};
-use raftbox::cli::page_data;
+use raftbox::cli::{Environment, page_data};
 use raftbox::scenario::release::gzip;
 use raftbox_web_build::{broken_nodes, workspace};
 use std::fmt::Write as _;
@@ -28,8 +28,9 @@ use std::path::{Path, PathBuf};
 pub const BUDGET: u64 = 803_000;
 
 /// What is loaded later, or only one of it: paths that begin so do not count for the budget.
-const LATER: [&str; 21] = [
-    "board",
+const LATER: [&str; 22] = [
+    "exercises",
+    "figure",
     "inspector",
     "findings",
     "install",
@@ -94,6 +95,7 @@ pub fn build(dist: &Path) -> Result<Vec<File>> {
 fn page(folder: &Path) -> Result<Vec<File>> {
     raftbox_web_build::code(folder)?;
     page_data::write(folder, |names| broken_nodes(Some(names)), gzip::pack)?;
+    page_data::write_beats(folder, &Environment { checkout: Some(workspace()), ..Environment::of_this_process() })?;
     let mut files = Vec::new();
     compress::all(folder, "", &mut files)?;
     files.sort_by(|a, b| a.path.cmp(&b.path));

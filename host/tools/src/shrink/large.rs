@@ -37,7 +37,7 @@ pub(super) fn renumbered(steps: Vec<Numbered>) -> Vec<Step> {
 }
 
 /// Whether a scenario is only a row of large steps, and of others that follow at once.
-pub(super) fn is_row(scenario: &Scenario) -> bool {
+pub(crate) fn is_row(scenario: &Scenario) -> bool {
     scenario.has_large_steps() && !scenario.faults.walk && scenario.step.iter().all(Step::follows_at_once)
 }
 
