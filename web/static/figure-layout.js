@@ -1,0 +1,186 @@
+// The places of a figure's parts. One layout fits all figures of a lesson, so nothing jumps from beat to beat.
+
+import { Pen, SPACE, measure } from "./figure-pen.js";
+
+/** @import { Entry, Token } from "./figure-pen.js" */
+/**
+ * @template T
+ * @typedef {{ is: T, new?: boolean }} Marked
+ */
+/**
+ * These are the types of `host/explain/src/figure.rs`.
+ * @typedef {{ first: number, last: number, marked?: boolean }} Column
+ * @typedef {{ columns: number, index: number, term: number }} Snapshot
+ * @typedef {{ ids: [number, number], role: Marked<string>, down?: boolean, term: Marked<number>, vote: Marked<string>,
+ *   snapshot: Marked<Snapshot | null>, cells: Marked<Entry | null>[], compared: [number, boolean] | null, details: Marked<Token[]>[],
+ *   note: Token[], split: Marked<boolean>, flag: "wrong" | "differs" | null }} Row
+ * @typedef {{ name: string, asks: Marked<string>, answer: Marked<Token>, fate: Marked<Token | null> }} Request
+ * @typedef {{ requests: Request[], columns: Column[], rows: Row[], arrows: { from: number, to: number, lost?: boolean }[], counted: number[],
+ *   healed?: boolean, hidden: number, spoken: string }} Figure
+ * @typedef {Marked<Token[]> & { x: number, line: number }} Placed
+ */
+
+/** The heights of a line of notes, of the titles, of the legend and of a split. */
+export const [LINE, HEAD, LEGEND, SPLIT] = [1.75, 1.4, 1.5, 1.3];
+/** The space between two groups of tokens, and between the trunks of two senders. */
+export const [APART, TRUNKS] = [0.9, 0.5];
+/** The largest and the smallest type, in pixels. */
+const [LARGEST, SMALLEST] = [40, 6];
+
+/** @param {Row} row */
+export const nameOf = ({ ids: [first, last] }) => (first === last ? `S${first}` : `S${first}–S${last}`);
+/** @param {Column} column */
+export const titleOf = ({ first, last }) => (first === last ? `${first}` : `${first}–${last}`);
+/** @param {Figure} figure */
+export const sendersOf = ({ arrows }) => [...new Set(arrows.map(({ from }) => from))];
+/** @param {number[]} all */
+const most = (all) => Math.max(0, ...all);
+/** @param {number[]} all */
+const sum = (all) => all.reduce((total, one) => total + one, 0);
+
+export class Layout {
+  /** The size of the picture. */
+  width = 0;
+  height = 0;
+  /** The height of the requests, in the figure that has most. */
+  above = 0;
+
+  /**
+   * @param {Figure[]} figures
+   * @param {Pen} pen
+   * @param {{ isNarrow: boolean, isStacked: boolean, isEven: boolean }} form a narrow row has its role below its name, and a stacked one
+   *   its notes below its log. Even rows all have room for a note
+   */
+  constructor(figures, pen, { isNarrow, isStacked, isEven }) {
+    this.figures = figures;
+    this.pen = pen;
+    this.isNarrow = isNarrow;
+    this.isStacked = isStacked;
+    const rows = figures.flatMap((figure) => figure.rows);
+    const name = most(rows.map((row) => measure(nameOf(row))));
+    const role = most(rows.map((row) => measure(row.role.is, 500))) * (isNarrow ? pen.small : pen.notes);
+    const [term, vote] = /** @type {const} */ (["term", "vote"]).map((key) => most([measure(key, 500) * pen.small, ...rows.map((row) => measure(row[key].is))]) + (isNarrow ? 0.3 : 0.6));
+    const left = isNarrow ? 0.45 + Math.max(name + 1.5, role) : 2 + name + 0.5 + role + 0.4;
+    /** The places of the name, the role, the term and the vote, and the start of the log. */
+    this.x = { name: isNarrow ? 0.45 : 2, role: isNarrow ? 0.45 : 2.5 + name, term: left + term / 2, vote: left + term + vote / 2, log: left + term + vote + 0.4 };
+    this.gap = isNarrow || !pen.labels ? 0.24 : 0.4;
+    /** The width of each column, by its title. @type {Map<string, number>} */
+    this.columns = new Map();
+    for (const { columns, rows } of figures) {
+      columns.forEach((column, place) => {
+        const snapshot = !place && rows.some((row) => row.snapshot.is) ? measure("snap") * pen.notes + 0.5 : 1.5;
+        const entries = rows.map(({ cells }) => cells[place].is).map((entry) => Math.max(snapshot, entry ? pen.entryWidth(entry) : 0));
+        this.columns.set(titleOf(column), most([this.columns.get(titleOf(column)) ?? 0, measure(titleOf(column), 500) * pen.small, ...entries]));
+      });
+    }
+    this.splits = most(figures.map((figure) => figure.rows.filter((row) => row.split.is).length));
+    this.margin = rows.some((row) => row.flag) && !isStacked ? 1.7 : 0.5;
+    /** The least number of lines below the log of a stacked row. */
+    this.lines = isEven && rows.some((row) => row.note.length || row.details.length) ? 1 : 0;
+  }
+
+  /** Returns the start and the width of each column, and the end of the last one. @param {Figure} figure */
+  logs({ columns }) {
+    const widths = columns.map((column) => this.columns.get(titleOf(column)) ?? 0);
+    const starts = widths.map((_, place) => this.x.log + sum(widths.slice(0, place)) + place * this.gap);
+    return { starts, widths, end: this.x.log + Math.max(1.5, sum(widths) + (widths.length - 1) * this.gap) };
+  }
+
+  /** Places groups of tokens from a start on. In a stacked figure, they wrap at its edge. @type {(groups: Marked<Token[]>[], start: number, again: number) => Placed[]} */
+  flow(groups, start, again) {
+    const edge = this.isStacked ? this.width - 0.5 : Infinity;
+    let [x, line] = [start, 0];
+    return groups.filter((group) => group.is.length).flatMap((group) => {
+      const parts = this.pen.width(group.is) > edge - again ? group.is.map((token) => ({ ...group, is: [token] })) : [group];
+      return parts.map((part, place) => {
+        const width = this.pen.width(part.is);
+        if (x + width > edge && x > again) [x, line] = [again, line + 1];
+        const placed = { ...part, x, line };
+        x += width + (place < parts.length - 1 ? SPACE : APART);
+        return placed;
+      });
+    });
+  }
+
+  /** @param {Placed[]} placed */
+  end(placed) {
+    return most(placed.map(({ x, is }) => x + this.pen.width(is)));
+  }
+
+  /** Returns the parts of a request, after its client's name. @param {Request} request */
+  request({ asks, answer, fate }) {
+    const start = this.x.name + measure("You") + (this.isNarrow ? 0.7 : 1);
+    return this.flow([{ ...asks, is: [{ text: asks.is }] }, { ...answer, is: [answer.is] }, { ...fate, is: fate.is ? [fate.is] : [] }], start, start);
+  }
+
+  /** Returns the place of the first trunk of arrows, and the details and the note of each row. @param {Figure} figure */
+  tails(figure) {
+    const { end } = this.logs(figure);
+    const trunks = Math.max(sendersOf(figure).length, figure.counted.length ? 1 : 0);
+    if (this.isStacked) {
+      const start = this.isNarrow ? 0.45 : this.x.role;
+      const tails = figure.rows.map((row) => this.flow([...row.details, { is: row.note }], start, start));
+      // The trunks pass the notes, or run along the edge.
+      const beyond = Math.min(most(tails.map((placed) => this.end(placed))) + 0.7, this.width - 0.4 - (trunks - 1) * TRUNKS);
+      return { trunk: Math.max(end + 1.1, beyond), tails, right: end + (trunks ? 1 + trunks * TRUNKS : 0.4) };
+    }
+    const details = figure.rows.map((row) => this.flow(row.details, end + APART, 0));
+    const last = most([end, ...details.map((placed) => this.end(placed))]);
+    const notes = last + (trunks ? 1.7 + trunks * TRUNKS : APART);
+    const tails = figure.rows.map((row, place) => [...details[place], ...this.flow([{ is: row.note }], notes, 0)]);
+    return { trunk: last + 1.5, tails, right: trunks ? notes : end };
+  }
+
+  /** Returns the least height of each row. @param {Figure} figure */
+  heights(figure) {
+    const first = this.isNarrow ? 2.5 : 2.05;
+    if (!this.isStacked) return figure.rows.map(() => first);
+    return this.tails(figure).tails.map((tail) => first + LINE * most([this.lines, ...tail.map(({ line }) => line + 1)]));
+  }
+
+  /** Takes a type size, and returns whether all figures fit. @type {(unit: number, width: number, height: number) => boolean} */
+  fits(unit, width, height) {
+    [this.pen.unit, this.width, this.height] = [unit, width / unit, height / unit];
+    this.above = most(this.figures.map(({ requests }) => sum(requests.map((request) => LINE * (1 + (this.request(request).at(-1)?.line ?? 0)) + 0.15))));
+    const room = this.height - this.above - HEAD - LEGEND;
+    return this.width >= 21 && this.figures.every((figure) => {
+      const { tails, right } = this.tails(figure);
+      const ends = [...tails, ...figure.requests.map((request) => this.request(request))].map((placed) => this.end(placed));
+      const splits = figure.rows.filter((row) => row.split.is).length;
+      return right <= this.width && most(ends) + this.margin <= this.width && sum(this.heights(figure)) + splits * SPLIT <= room;
+    });
+  }
+}
+
+/**
+ * Returns the layout with the largest type. It leaves out the labels of entries only if the type would be too small with them.
+ * @param {Figure[]} figures
+ * @param {{ width: number, height: number, least: number }} room in pixels. No text should be smaller than `least`
+ */
+export function plan(figures, { width, height, least }) {
+  const isNarrow = width < 620;
+  const largest = Math.min(LARGEST, width / (isNarrow ? 22 : 40), height / 15);
+  const fitted = (/** @type {boolean} */ labels, /** @type {boolean} */ isStacked, /** @type {number} */ small, isEven = true) => {
+    const layout = new Layout(figures, new Pen(1, small, labels), { isNarrow, isStacked, isEven });
+    let [low, high] = [SMALLEST, Math.max(largest, least / small)];
+    for (let unit = high; high - low > 0.2; unit = (low + high) / 2) {
+      if (layout.fits(unit, width, height)) low = unit;
+      else high = unit;
+    }
+    layout.fits(low, width, height);
+    return layout;
+  };
+  const size = (/** @type {Layout} */ { pen }) => pen.unit * pen.small;
+  /** @type {Layout | undefined} */
+  let best;
+  for (const labels of [true, false]) {
+    for (const [isStacked, isEven] of [[false, true], [true, true], [true, false]]) {
+      for (const small of [0.8, 0.9, 1]) {
+        const layout = fitted(labels, isStacked, small, isEven);
+        if (size(layout) >= least - 0.001) return layout;
+        if (!best || size(layout) > size(best) * 1.05) best = layout;
+      }
+    }
+  }
+  return /** @type {Layout} */ (best);
+}
