@@ -30,8 +30,6 @@ mod time;
 
 use leptos::prelude::*;
 use raftbox_event::Micros;
-use raftbox_explain::view::board::Board;
-use raftbox_scenario::lesson::Focus;
 use state::{Page, address, beside, branches, library, session};
 
 /// The mark of the project: five nodes, each of which knows the others.
@@ -82,7 +80,7 @@ fn Shown() -> impl IntoView {
             <main>
                 <section class="stage" aria-label="The cluster">
                     <menu::Notice />
-                    <div class="runs"><div class="own"><stage::compare::Own /><stage::Stage /></div><stage::compare::Compared /></div>
+                    <div class="runs"><div class="own"><stage::compare::Own /><stage::Stage /></div><stage::compare::Compared /><stage::worlds::Failure /></div>
                     <div class="say">
                         <time::explanation::Caption />
                         <stage::worlds::Question />
@@ -136,7 +134,7 @@ fn run_film(page: Page) {
 }
 
 thread_local! {
-    /// The page, for lessons, which lie beside it.
+    /// The page, for tasks and challenges, which lie beside it.
     static PAGE: std::cell::Cell<Option<Page>> = const { std::cell::Cell::new(None) };
 }
 
@@ -144,11 +142,6 @@ thread_local! {
 /// did something.
 pub(crate) fn reached(scenario: &str, violates: Option<&str>, fact: Option<&str>) -> bool {
     session::with(|session| session.reached(scenario, violates, fact)).unwrap_or(false)
-}
-
-/// Whether a fact is so at the end of the run that is shown, if that is one of the scenario and its end is known.
-pub(crate) fn fact(scenario: &str, fact: &str) -> Option<bool> {
-    session::with(|session| if session.is_of(scenario) { session.fact(fact) } else { None }).flatten()
 }
 
 /// How often somebody has done something to the run that is shown.
@@ -161,21 +154,11 @@ pub(crate) fn violated(scenario: &str, property: &str) -> Option<Micros> {
     session::with(|session| if session.is_of(scenario) { session.violated(property) } else { None }).flatten()
 }
 
-/// Shows a built-in scenario, to which nobody has done anything, and plays it from one time to another.
-pub(crate) fn play(scenario: &str, from: Micros, until: Micros) {
+/// Shows a built-in scenario, to which nobody has done anything, and plays it from a time on.
+pub(crate) fn play(scenario: &str, from: Micros) {
     if let Some(page) = PAGE.get() {
-        library::play(page, scenario, from, until);
+        library::play(page, scenario, from);
     }
-}
-
-/// The board of the state that is shown, as JSON.
-pub(crate) fn board(focus: &Focus) -> Option<String> {
-    let events = PAGE.get()?.cursor.get_untracked();
-    let board = session::with(|session| {
-        let (view, recording) = session.seen(events);
-        Board::new(recording, view, focus)
-    });
-    serde_json::to_string(&board?).ok()
 }
 
 /// Sets the property whose violation stops the film.

@@ -45,14 +45,6 @@ pub fn reached(scenario: &str, violates: Option<String>, fact: Option<String>) -
     crate::page::reached(scenario, violates.as_deref(), fact.as_deref())
 }
 
-/// Whether a fact is so at the end of the run that the page shows; nothing, if that is not one of the scenario, or its end is not
-/// known yet.
-#[wasm_bindgen]
-#[must_use]
-pub fn fact(scenario: &str, fact: &str) -> Option<bool> {
-    crate::page::fact(scenario, fact)
-}
-
 /// How often somebody has done something to the run that the page shows.
 #[wasm_bindgen]
 #[must_use]
@@ -60,17 +52,10 @@ pub fn moves() -> usize {
     crate::page::moves()
 }
 
-/// Shows a built-in scenario, as it is by itself, plays it from one time to another, in milliseconds, and waits there.
+/// Shows a built-in scenario, as it is by itself, and plays it from a time on, in milliseconds.
 #[wasm_bindgen]
-pub fn play(scenario: &str, from: u32, until: u32) {
-    crate::page::play(scenario, u64::from(from) * 1000, u64::from(until) * 1000);
-}
-
-/// The subject of a lesson's step in the state that the page shows, as JSON; nothing if `shows` names no subject.
-#[wasm_bindgen]
-#[must_use]
-pub fn board(shows: &str) -> Option<String> {
-    crate::page::board(&shows.parse().ok()?)
+pub fn play(scenario: &str, from: u32) {
+    crate::page::play(scenario, u64::from(from) * 1000);
 }
 
 /// Lets a run play on until this property is violated, whatever else breaks before. With an empty name, any violation stops it.

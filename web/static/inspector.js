@@ -1,7 +1,8 @@
 // The views that explain a run: the account of its failure, the likelihood of that, an operation, and the files of a machine.
 // `web/gate/src/inquiry.rs` finds what they show, and `findings.json` has what the command has found by more runs.
 
-import { describe, failure, logged, misses, place, shownRun } from "./raftbox.js";
+import { describe, failure, logged, misses, place, shownRun, stepBegins } from "./raftbox.js";
+import { failureView } from "./figure-failure.js";
 import { item, list, make, markTime, seconds } from "./inspector-lines.js";
 import { output } from "./inspector-output.js";
 import { shape } from "./studio-svg.js";
@@ -14,7 +15,7 @@ import { shape } from "./studio-svg.js";
  * @typedef {Account & { seed: number, event: number, likelihood: { samples: number, points: Point[] } | null }} Findings
  * @typedef {{ line: Line, server: string | null, reply: string | null, messages: Line[], missed: Line[] }} Details
  * @typedef {{ path: string, before: number | null, after: number | null, loss: string | null }} File
- * @typedef {{ account(): string, operation(event: bigint): string, output(): string, restarts(node: number): string,
+ * @typedef {{ account(): string, beats(describer: { describe: typeof describe }, begins: BigUint64Array, misses: string): string, operation(event: bigint): string, output(): string, restarts(node: number): string,
  *   files(event: bigint): string, perfetto(describer: { describe: typeof describe }): string, free(): void }} Inquiry
  * @typedef {{ Inquiry: new (file: Uint8Array, failure: string[], logged: string[], describer: { describe: typeof describe }) => Inquiry,
  *   scope(file: Uint8Array, misses: string): { lines: string[], untested: number, free(): void } }} Gate
@@ -109,13 +110,19 @@ async function account(element, state) {
   const needed = found?.needed ?? "Not tried. The command finds the needed faults with --shrink.";
   const certain = found?.certain ?? "Not measured. The command measures it with --likelihood.";
   const promise = make("p", { className: "faint" }, `Promised: ${all.promise} (${all.property})`);
-  const lesson = all.lesson ? [make("a", { className: "act go", id: "rule-lesson", href: `#lesson=${all.lesson}`, target: "_blank" }, "Open the lesson on this rule")] : [];
+  const lesson = all.lesson ? [make("a", { className: "act go", id: "rule-lesson", href: `#lesson=${all.lesson}&beat=1`, target: "_blank" }, "Open the lesson on this rule")] : [];
   // The lab of a course has a place in the sources, and no more runs.
   const parts = all.place === undefined
     ? [chain, facts([["Mark", all.unknown ? null : "! is the first step to examine. The mistake can be earlier."], ["Unknown", all.unknown], ["Needed", needed], ["Certain", certain]])]
     : [facts([["Seen at", all.place], ["Suspect", all.suspect], ["Servers", "S1 has me = 0, S2 has me = 1, and so on."]]), ...lesson, chain];
   element.replaceChildren(make("h3", {}, all.broken), promise, ...parts);
   return (events) => void markTime(chain, events);
+}
+
+/** @type {View} */
+async function figure(element, state) {
+  const [broken, beats] = JSON.parse((await evidence(state, state.subject)).beats({ describe }, stepBegins(), misses())) ?? ["", []];
+  return failureView(element, { event: state.subject, broken }, beats);
 }
 
 /** @type {View} */
@@ -195,6 +202,7 @@ async function scope(element, state) {
 /** @type {Record<string, View>} */
 const VIEWS = {
   account,
+  failure: figure,
   gaps,
   likelihood,
   operation,

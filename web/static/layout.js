@@ -10,18 +10,16 @@ export class Layout {
    * @param {number} width
    * @param {number} height
    * @param {number} count how many nodes there are
-   * @param {boolean} [isBrief] whether a board has the roles and logs, so that the nodes need no room for them
    */
-  constructor(width, height, count, isBrief = false) {
-    this.isBrief = isBrief;
+  constructor(width, height, count) {
     this.width = width;
     this.height = height;
     this.count = count;
-    this.wide = !isBrief && width > 620 && height > 330;
+    this.wide = width > 620 && height > 330;
     // Long blocks have room beside few nodes only.
     this.roomy = this.wide && count <= 5;
-    const beside = this.roomy ? 140 : this.wide ? 90 : isBrief && width > 620 ? 150 : 20;
-    this.radius = clamp(14, Math.min(width * 0.09, height * 0.105), isBrief ? 36 : 60);
+    const beside = this.roomy ? 140 : this.wide ? 90 : 20;
+    this.radius = clamp(14, Math.min(width * 0.09, height * 0.105), 60);
     /** @type {Point} */
     this.middle = [width / 2, height / 2];
     /** @type {Point[]} */
@@ -31,7 +29,7 @@ export class Layout {
       const other = this.nodes[(place + 1) % count];
       // Between one above another there are a role, a log and a crown.
       const isBelow = Math.abs(node[0] - other[0]) < 1.7 * this.radius;
-      const room = isBrief ? 26 : isBelow ? (this.roomy ? 100 : this.wide ? 82 : 60) : 56;
+      const room = isBelow ? (this.roomy ? 100 : this.wide ? 82 : 60) : 56;
       return distance(node, other) < Math.max(2 * this.radius + room, this.roomy ? 168 : 0);
     });
     while (this.radius > 14 && isTight()) {
@@ -58,9 +56,9 @@ export class Layout {
     const { width, height, count, radius } = this;
     if (count === 1) return [this.middle];
     const low = count % 2 ? Math.cos(TURN / 2 / count) : 1;
-    const top = radius + (this.roomy ? 58 : this.isBrief ? 24 + radius * 0.7 : 50);
-    const high = Math.max(30, (height - top - radius - (this.roomy ? 62 : this.isBrief ? 20 : 42)) / (1 + low));
-    const across = Math.max(30, Math.min(width / 2 - radius - beside, high * (this.isBrief ? 2.6 : 1.34)));
+    const top = radius + (this.roomy ? 58 : 50);
+    const high = Math.max(30, (height - top - radius - (this.roomy ? 62 : 42)) / (1 + low));
+    const across = Math.max(30, Math.min(width / 2 - radius - beside, high * 1.34));
     this.middle = [width / 2, top + high];
     return Array.from({ length: count }, (_, place) => {
       const angle = TURN * (place / count - 0.25);
@@ -77,13 +75,11 @@ export class Layout {
     const side = x > this.middle[0] + 9 ? 1 : -1;
     const [row, column] = [place % 2, Math.floor(place / 2)];
     const isLowest = node > 1 && Math.abs(x - this.middle[0]) < 9;
-    if (this.isBrief && this.width > 620) return [x + side * (this.radius + 62 + 48 * place), y];
-    if (this.isBrief && node === 1) return [x + (row ? 1 : -1) * (this.radius + 44 + 48 * column), y - 8];
     if (this.count > 5 || isLowest || (this.count > 1 && !this.wide)) {
       // Labels fill the room around a large ring and beside its lowest node, and a narrow stage has none: there, clients stand within.
       const far = distance([x, y], this.middle) || 1;
       const [ux, uy] = [(this.middle[0] - x) / far, (this.middle[1] - y) / far];
-      const [off, along] = [this.radius + (this.isBrief ? 40 : 72), 42 * (row ? -1 - column : column)];
+      const [off, along] = [this.radius + 72, 42 * (row ? -1 - column : column)];
       return [x + ux * off - uy * along, y + uy * off + ux * along];
     }
     if (this.wide) return [x + side * (this.radius + 66 + column * 46), y + (node === 1 ? [-46, 22] : [-30, 36])[row]];
@@ -98,7 +94,7 @@ export class Layout {
     // A program talks to all nodes, so it stands between them.
     if (!client.node && this.count === 1) return [Math.max(32, this.middle[0] - 300), this.middle[1] + 56 * clients.indexOf(client)];
     if (!client.node) return [this.middle[0] + 46 * clients.indexOf(client), this.middle[1]];
-    const place = clients.filter((other) => other.node === client.node && other.id < client.id).length % (this.isBrief ? 4 : 99);
+    const place = clients.filter((other) => other.node === client.node && other.id < client.id).length;
     const here = this.beside(client.node, place);
     return walked >= 1 ? here : between(this.beside(client.moved[0], place), here, walked);
   }

@@ -1,13 +1,11 @@
-// What the page's module has for lessons and challenges, in `web/src/run.rs`. Times are milliseconds.
+// What the page's module has for tasks and challenges, in `web/src/run.rs`. Times are milliseconds.
 
 export default function init(options?: { module_or_path: unknown }): Promise<unknown>;
 export function mount(): void;
-export function play(scenario: string, from: number, until: number): void;
-export function board(shows: string): string | undefined;
+export function play(scenario: string, from: number): void;
 export function aim(property: string): void;
 export function time(): number;
 export function moves(): number;
-export function fact(scenario: string, fact: string): boolean | undefined;
 export function violated(scenario: string, property: string): number | undefined;
 export function reached(scenario: string, violates?: string, fact?: string): boolean;
 
@@ -15,6 +13,7 @@ export function reached(scenario: string, violates?: string, fact?: string): boo
 
 export function shownRun(): Uint8Array;
 export function misses(): string;
+export function stepBegins(): BigUint64Array;
 export function failure(): string[];
 export function logged(): string[];
 export function describe(message: Uint8Array): string | undefined;

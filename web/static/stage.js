@@ -85,7 +85,7 @@ export class Stage {
     canvas.height = height * scale;
     this.pen = new Pen(this.pen.context);
     this.pen.context.setTransform(scale, 0, 0, scale, 0, 0);
-    this.layout = new Layout(width, height, this.picture.nodes.length, Boolean(canvas.closest(".stage")?.querySelector("#board")));
+    this.layout = new Layout(width, height, this.picture.nodes.length);
     this.marks = new Marks(this.theme, this.layout.wide, scale);
     if (draws) this.draw(this.now);
     this.moved();
@@ -186,8 +186,7 @@ export class Stage {
     this.links();
     this.wall(walls);
     if (this.parted.length) this.preview();
-    // Beside a board, the clients that only made the logs of a figure would hide the nodes.
-    if (!layout.isBrief || picture.clients.length <= 6) for (const client of picture.clients) this.client(client);
+    for (const client of picture.clients) this.client(client);
     for (const node of picture.nodes) this.node(node, run);
     const flights = picture.flights.filter(({ name }) => name !== this.held.message?.name);
     const isSmall = (/** @type {Flight} */ flight) => !flight.text && ["beat", "ack"].includes(flight.shape);
@@ -407,8 +406,8 @@ export class Stage {
   label(node, down, strong) {
     const { pen, theme, layout } = this;
     const [x, y] = layout.labels[node.id - 1];
-    const is = layout.isBrief ? "" : role(node);
-    const words = node.note && !down && !layout.isBrief ? (layout.roomy && is ? `${is}, ${node.note}` : node.note) : is;
+    const is = role(node);
+    const words = node.note && !down ? (layout.roomy && is ? `${is}, ${node.note}` : node.note) : is;
     const color = node.note && !down ? theme.color.bad : strong ? theme.color.ink : theme.color.faint;
     pen.write(words, [x, y], `${strong ? 700 : 500} ${layout.roomy ? 14 : 12}px ${theme.sans}`, color);
     if (this.picture.programs) {
@@ -416,7 +415,6 @@ export class Stage {
       lines.forEach((line, place) => pen.write(line, [x, y + 18 * (place + (words ? 1 : 0))], `500 ${layout.roomy ? 13 : 11}px ${theme.sans}`, theme.color.faint));
       return;
     }
-    if (layout.isBrief) return;
     const below = y + (layout.roomy ? 24 : 15);
     // Four empty boxes would look like an empty log.
     const lacks = behind(node, this.picture.first, this.places);

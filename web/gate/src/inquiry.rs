@@ -6,10 +6,12 @@ use raftbox_event::{Endpoint, SERVERS_MAX, printable};
 use raftbox_explain::evidence::Evidence;
 use raftbox_explain::failure::FailureAccount;
 use raftbox_explain::judged_run::JudgedRun;
-use raftbox_explain::view::EventRef;
-use raftbox_explain::{perfetto, recorded};
+use raftbox_explain::view::{EventRef, Recording};
+use raftbox_explain::{figure, perfetto, recorded};
 use raftbox_observe::files::{Listed, Restart};
+use raftbox_sim::scheduler::script::Miss;
 use raftbox_tools::run_file::RunFile;
+use raftbox_tools::steps;
 use serde_json::{Value, json};
 use std::collections::{BTreeMap, BTreeSet};
 use wasm_bindgen::JsError;
@@ -72,10 +74,22 @@ impl Inquiry {
     /// Returns the account of the failure, or `null`.
     #[must_use]
     pub fn account(&self) -> String {
-        if let Some((_, finding)) = recorded::result(self.file.events()) {
-            return json!(finding).to_string();
-        }
-        json!(self.breach.as_ref().map(|breach| FailureAccount::new(&self.evidence, breach))).to_string()
+        json!(self.failure()).to_string()
+    }
+
+    /// Returns the violation, and the beats that lead to it. `begins` has the first event of each large step, and `misses` the steps
+    /// without an effect as JSON.
+    ///
+    /// # Errors
+    /// If the file is damaged.
+    pub fn beats(&self, describer: &Describer, begins: &[u64], misses: &str) -> Result<String, JsError> {
+        let (scenario, misses) = (self.file.header().plan.scenario, serde_json::from_str::<Option<Vec<Miss>>>(misses)?);
+        let mut recording = Recording::of(&scenario);
+        recording.extend(self.file.body(), |message| describer.describe(message))?;
+        let steps =
+            Vec::from_iter(begins.iter().copied().zip(steps::sentences(&scenario, &misses.unwrap_or_default())));
+        let beats = |account: FailureAccount| json!([account.broken, figure::of_failure(&recording, &account, &steps)]);
+        Ok(json!(self.failure().map(beats)).to_string())
     }
 
     /// Returns the details of the operation that begins or ends in an event, or `null`.
@@ -118,6 +132,15 @@ impl Inquiry {
     #[must_use]
     pub fn perfetto(&self, describer: &Describer) -> String {
         perfetto::write(self.file.events(), &mut |message| describer.describe(message), &self.evidence)
+    }
+}
+
+impl Inquiry {
+    fn failure(&self) -> Option<FailureAccount> {
+        match recorded::result(self.file.events()) {
+            Some((_, finding)) => finding,
+            None => self.breach.as_ref().map(|breach| FailureAccount::new(&self.evidence, breach)),
+        }
     }
 }
 

@@ -243,14 +243,6 @@ export function title(text) {
 const script = async (name) => import(whole ? await whole.script(name) : new URL(name, document.baseURI));
 const studio = () => script("studio.js");
 
-let board;
-
-// Shows the subject of a violation on the board. The script of the board is loaded with the first violation.
-export async function violation(shows) {
-  if (shows) board ??= script("board.js");
-  (await board)?.violation(shows);
-}
-
 let inspector;
 const findings = () => new Promise((done) => load("findings.json", done));
 
@@ -297,7 +289,7 @@ export function still() {
   return matchMedia("(prefers-reduced-motion: reduce)").matches;
 }
 
-// Shows a lesson beside the run, or none; what does that is loaded with the first lesson.
+// Shows a task or a challenge beside the run, or none, or goes to a lesson. The script for that is loaded when it is needed.
 export async function lesson(name, begins) {
   if (!holds("lessons.json") || (!name && !document.body.classList.contains("taught"))) return;
   const { show } = await script("lesson.js");

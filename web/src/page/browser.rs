@@ -35,8 +35,6 @@ mod js {
 
 #[wasm_bindgen(module = "/src/page/browser.js")]
 extern "C" {
-    /// Shows the subject of a violation on the board; none, if the text is empty.
-    pub(crate) fn violation(shows: &str);
     /// Shows the inspector's view that the element names. The view describes a subject after the given number of events.
     pub(crate) fn inspect(element: &web_sys::Element, run: f64, subject: f64, events: f64);
     /// Lets somebody save the run as a trace for Perfetto.
@@ -61,7 +59,7 @@ extern "C" {
     pub(crate) fn store(text: &str) -> bool;
     /// Whether somebody wants nothing to move.
     pub(crate) fn still() -> bool;
-    /// Shows the lesson or challenge of that name beside the run, and whether it is to show a run of its own; none, if it is empty.
+    /// Shows the task or challenge of that name beside the run, or goes to the lesson. It shows a run of its own if it `begins`.
     pub(crate) fn lesson(name: &str, begins: bool);
     /// Tells whoever listens that a run is known to its end.
     pub(crate) fn over();

@@ -59,6 +59,12 @@ pub fn misses() -> String {
     json.flatten().unwrap_or_else(|| "null".into())
 }
 
+/// The number of events before each of its large steps.
+#[wasm_bindgen(js_name = stepBegins)]
+pub fn step_begins() -> Vec<u64> {
+    session::with(|session| session.begins.clone()).unwrap_or_default()
+}
+
 /// The event, the node and the text of each line that its guests have logged.
 #[wasm_bindgen]
 pub fn logged() -> Vec<String> {

@@ -213,9 +213,9 @@ fn About(shown: Shown, item: Memo<Option<(Listed, Option<Variant>)>>) -> impl In
             .map(|what| view! { <strong class="bad-words" id="broken">"✗ A node with a bug: "{what}" "</strong> });
         // A variant says what is otherwise, so what it is otherwise than goes before.
         let text = if variant.is_some() { format!("{} {about}", listed.about) } else { about };
-        let lesson = listed
-            .lesson
-            .then(|| view! { " "<a class="course-link" href=format!("#lesson={}", listed.name)>"Lesson"</a> });
+        let lesson = listed.lesson.then(
+            || view! { " "<a class="course-link" href=format!("lesson.html#lesson={}", listed.name)>"Lesson"</a> },
+        );
         Some(view! { {broken}{text}{lesson} }.into_any())
     };
     view! { <p class="about" id="about">{about}</p> }

@@ -560,16 +560,15 @@ impl Page {
     /// Plays from one time of the run to another, and stops there.
     pub(crate) fn play_between(self, from: Micros, until: Micros) {
         self.seek_time(from);
-        self.stops.set(Some(until));
-        if self.still {
-            self.stops.set(None);
-            // A run that waits nowhere begins where somebody can act.
-            if until <= self.film.read_untracked().pace.run(Micros::MAX) {
-                self.seek_time(until);
-            }
-        } else {
-            self.playing.set(true);
-        }
+        self.stops.set(Some(until).filter(|_| !self.still));
+        if self.still { self.seek_time(until) } else { self.playing.set(true) }
+    }
+
+    /// Plays from a time of the run on, unless the reader prefers still pictures.
+    pub(crate) fn play_from(self, from: Micros) {
+        self.seek_time(from);
+        self.stops.set(None);
+        self.playing.set(!self.still);
     }
 
     /// Shows the film at another speed.

@@ -1,30 +1,34 @@
 //! Two worlds, one rule apart: where a promise is broken, people first decide whether the rule would have kept it. Then both runs play
 //! side by side, with what the client was told between them.
 
-use crate::page::browser;
+use crate::page::inspector;
 use crate::page::state::session::Session;
 use crate::page::state::{Page, library, page, rule, session};
 use leptos::prelude::*;
 use raftbox_explain::view::film::subject::{Evidence, Subject};
-use raftbox_scenario::lesson::Focus;
 
-/// As soon as a promise is broken, shows its subject on the board, and asks whether the rule would have kept it.
+/// Whether the run stands still, and is the only one of Raft nodes on the stage.
+fn is_studied(page: Page) -> bool {
+    !page.playing.get() && page.beside.read().is_none() && !page.has_programs.get()
+}
+
+/// The place of the figure that shows a failure.
+#[component]
+pub(crate) fn Failure() -> impl IntoView {
+    let (page, failed) = (page(), inspector::failed());
+    inspector::inspected("failure", Memo::new(move |_| failed.get().filter(|_| is_studied(page))))
+}
+
+/// As soon as a promise is broken, asks whether the rule would have kept it.
 #[component]
 pub(crate) fn Question() -> impl IntoView {
     let page = page();
     let lacks = rule::lacks_one(page);
-    let subject = Memo::new(move |_| {
+    let asks = Memo::new(move |_| {
         let _ = (page.run.get(), page.known.get());
-        let subject = |session: &mut Session| {
-            let first = session.recording().tables().ticks.violations().first()?;
-            Some((first.at, Focus::of_violation(&first.property).to_string()))
-        };
-        let (at, shows) = session::with(subject).flatten()?;
-        let is_seen = page.time.get() >= at && !page.playing.get() && page.beside.read().is_none();
-        (is_seen && !page.has_programs.get()).then_some(shows)
+        let at = session::with(|session| session.violated("")).flatten();
+        at.is_some_and(|at| page.time.get() >= at) && is_studied(page) && lacks.get()
     });
-    Effect::new(move |_| browser::violation(&subject.get().unwrap_or_default()));
-    let asks = Memo::new(move |_| subject.read().is_some() && lacks.get());
     let library::Known { listed, settings } = expect_context();
     let missing = move || {
         let name = session::with(|session| session.header().plan.scenario.name.clone())?;

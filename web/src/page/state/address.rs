@@ -2,8 +2,8 @@
 //! address lead to the same place.
 //!
 //! A list of `name=value` follows the `#`. The run is named by `scenario` and `seed`, by `run` (a run file beside the page or in the
-//! address), or by `link` (a whole plan). `guest` names a guest beside the page, and `at` the time in seconds. `lesson` shows a lesson or
-//! a challenge, `embed` shows only the cluster, and `crash` crashes the leader. A link can also follow the `#` without a name.
+//! address), or by `link` (a whole plan). `guest` names a guest beside the page, and `at` the time in seconds. `lesson` shows a task or
+//! a challenge, or leads to a lesson, `embed` shows only the cluster, and `crash` crashes the leader. A link can also follow the `#` without a name.
 
 use super::session::{self, Brought, Opened, Session};
 use super::{FIRST, Goal, Page, branches, library};

@@ -109,6 +109,8 @@ pub(crate) struct Session {
     judged: Option<u64>,
     /// Why what clients were answered is not linearizable; known in the end.
     contradiction: Option<Contradiction>,
+    /// The number of events before each step, while large steps follow each other at once.
+    pub(crate) begins: Vec<u64>,
 }
 
 /// A guest that somebody brought, and that the gate has admitted.
@@ -259,6 +261,7 @@ fn begin(Opened { header, identity, recorded }: Opened) -> Result<Session, Strin
         over: false,
         judged: None,
         contradiction: None,
+        begins: Vec::new(),
         header,
     })
 }
@@ -314,9 +317,13 @@ impl Session {
             return Ok(false);
         };
         for _ in 0..steps {
+            let events = simulation.record().trace.events();
             if !simulation.step(|_| ()).map_err(|abort| abort.to_string())? {
                 self.over = true;
                 break;
+            }
+            if let Some(place) = simulation.step_in_chain().filter(|place| *place >= self.begins.len()) {
+                self.begins.resize(place + 1, events);
             }
         }
         let record = simulation.record();
@@ -467,7 +474,7 @@ impl Session {
     }
 
     /// Whether a fact is so at the end of the run; nothing while that is not known.
-    pub(crate) fn fact(&self, fact: &str) -> Option<bool> {
+    fn fact(&self, fact: &str) -> Option<bool> {
         let (fact, facts) = (fact.parse::<Fact>().ok()?, self.simulation()?.facts()?);
         self.over.then(|| fact.ask(facts).1)
     }
