@@ -118,7 +118,7 @@ fn speed_of_both_engines() {
     });
 }
 
-/// How quick the first page is on a slow phone.
+/// How quick the first page and the first beat of a lesson are on a slow phone.
 fn time_until_the_first_picture_moves() {
     with_page(|page| {
         let devtools = |method: &str, params: Value| page.browser.devtools(method, &params).unwrap();
@@ -127,14 +127,17 @@ fn time_until_the_first_picture_moves() {
         devtools("Network.emulateNetworkConditions", speed(500_000));
         devtools("Network.setCacheDisabled", json!({ "cacheDisabled": true }));
         devtools("Emulation.setCPUThrottlingRate", json!({ "rate": 4 }));
-        page.browser.open(&format!("{}index.html", page.address)).unwrap();
         let script = "
             await until('moved', () => performance.getEntriesByName('interactive').length);
             const at = (name) => Math.round(performance.getEntriesByName(name)[0].startTime);
             const bytes = performance.getEntriesByType('resource').reduce((sum, { transferSize }) => sum + transferSize, 0);
             const [text] = performance.getEntriesByName('first-contentful-paint').map(({ startTime }) => Math.round(startTime));
             return { text, drawn: at('drawn'), interactive: at('interactive'), bytes };";
-        println!("4 Mbit/s, CPU slowed 4 times, ms: {}", page.js(script, &json!(null)));
+        for address in ["index.html", "lesson.html#lesson=figure-8"].repeat(5) {
+            page.browser.leave().unwrap();
+            page.browser.open(&format!("{}{address}", page.address)).unwrap();
+            println!("{address} at 4 Mbit/s, CPU slowed 4 times, ms: {}", page.js(script, &json!(null)));
+        }
         devtools("Emulation.setCPUThrottlingRate", json!({ "rate": 1 }));
         devtools("Network.emulateNetworkConditions", speed(-1));
         devtools("Network.setCacheDisabled", json!({ "cacheDisabled": false }));

@@ -67,6 +67,7 @@ function write(element, text) {
 /** @param {string} text */
 function setWord(text) {
   computers.word = text || "hello";
+  find("lecture").hash = new URLSearchParams({ lesson: "split-vote", word: computers.word });
   document.querySelectorAll(".word").forEach((element) => write(element, computers.word));
 }
 

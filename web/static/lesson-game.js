@@ -1,8 +1,7 @@
 // A challenge: nodes with a bug, few moves, and a promise to break. The checkers judge, and the address is the proof.
 
 import { aim, moves, play, time, violated } from "./raftbox.js";
-import { Board } from "./board.js";
-import { FOREVER, challenges, done, element, keep } from "./lessons.js";
+import { challenges, copy, done, element, keep } from "./lessons.js";
 
 /** @import { Challenge } from "./lessons.js" */
 
@@ -22,20 +21,16 @@ export class Game {
     this.given = false;
     this.aside = element("aside", { id: "lesson", className: "challenge", ariaLabel: "Challenge", tabIndex: -1 });
     this.timer = setInterval(() => this.draw(), LOOK);
-    this.board = new Board(() => (this.state.broken ? { shows: challenge.goal.shows, says: "", name: this.name } : undefined));
   }
 
   end() {
     aim("");
-    this.board.end();
     clearInterval(this.timer);
     this.aside.remove();
-    document.body.classList.remove("trying");
   }
 
   /** @param {boolean} begins whether the run is to be shown from its beginning */
   begin(begins) {
-    document.body.classList.add("trying");
     aim(this.challenge.goal.violates ?? "");
     this.given = !begins;
     if (begins) this.again();
@@ -44,7 +39,7 @@ export class Game {
 
   again() {
     this.given = false;
-    play(this.challenge.goal.scenario, OPENS, FOREVER);
+    play(this.challenge.goal.scenario, OPENS);
   }
 
   /** How it stands: how many moves were made, and whether the promise is broken in what was seen. */
@@ -67,9 +62,9 @@ export class Game {
     const help = this.hints ? [element("p", { className: "hint" }, hints[this.hints - 1] ?? "")] : [];
     const place = challenges.indexOf(this.challenge);
     const next = challenges[place + 1];
-    const button = (/** @type {string} */ text, /** @type {() => void} */ onclick, style = "act") => element("button", { type: "button", className: style, onclick }, text);
+    const button = (/** @type {string} */ text, /** @type {(event: Event) => void} */ onclick, style = "act") => element("button", { type: "button", className: style, onclick }, text);
     const acts = [button(this.given ? "Try it yourself" : "Start again", () => this.again())];
-    if (won) acts.unshift(button("Copy the proof", () => this.copy(), "act go"));
+    if (won) acts.unshift(button("Copy the proof", (event) => copy(event.target), "act go"));
     else if (this.hints < hints.length) acts.push(button(this.hints ? "Another hint" : "Hint", () => this.help()));
     if (won && next) acts.push(element("a", { className: "act", href: `#lesson=${next.name}` }, `Next: ${next.title}`));
     const text = won
@@ -89,17 +84,5 @@ export class Game {
   help() {
     this.hints++;
     this.draw();
-  }
-
-  /** The address holds the run and all moves. */
-  async copy() {
-    const button = this.aside.querySelector(".go");
-    let told = "Copied";
-    try {
-      await navigator.clipboard.writeText(location.href);
-    } catch {
-      told = "Copy the address above";
-    }
-    if (button) button.textContent = told;
   }
 }

@@ -1,42 +1,79 @@
-// The list of lessons and challenges, with what was done of them.
+// The list of lessons and challenges, with the reader's progress: the lecture with its times, then the chapters. A search and a level narrow it.
 
-import { challenges, done, element, lessons } from "./lessons.js";
+import { SIX_RULES, address, challenges, done, element, lessons } from "./lessons.js";
 
 /** @import { Challenge, Lesson } from "./lessons.js" */
 
-/** @param {string} name */
-const address = (name) => `sandbox.html#lesson=${name}`;
+/** The length of the lecture in minutes. The sandbox has the time that its lessons leave. */
+const LECTURE = 90;
 
-/**
- * @param {Lesson | Challenge} one
- * @param {string} size
- */
-function item(one, size) {
-  const { step, answered, reached } = done(one.name);
+const search = /** @type {HTMLInputElement} */ (document.querySelector("#search"));
+const level = /** @type {HTMLSelectElement} */ (document.querySelector("#level"));
+
+/** "Pre-Vote" finds "prevote". @param {string} text */
+const searchable = (text) => text.toLowerCase().replace(/[^\p{L}\p{N}]/gu, "");
+
+/** @param {Lesson} lesson */
+function isWanted(lesson) {
+  const texts = [lesson.title, lesson.topic, lesson.rule?.name ?? "", ...lesson.keywords, ...lesson.read, ...lesson.scenarios];
+  return ["", lesson.level].includes(level.value) && texts.some((text) => searchable(text).includes(searchable(search.value)));
+}
+
+/** @type {(name: string, href: string, words: (Node | string)[], size: string) => HTMLElement} */
+function item(name, href, words, size) {
+  const { step, answered, reached } = done(name);
   const isDone = answered || reached;
-  const row = element("a", { href: address(one.name) }, element("i", { ariaHidden: "true" }, isDone ? "✓" : ""), one.title, element("small", {}, isDone ? "done" : size));
+  const row = element("a", { href }, element("i", isDone ? { role: "img", ariaLabel: "done" } : {}, isDone ? "✓" : ""), element("span", {}, ...words), element("small", {}, size));
   return element("li", { className: isDone ? "done" : step ? "begun" : "" }, row);
+}
+
+/** @type {(lesson: Lesson, size: string) => HTMLElement} */
+function lessonItem({ name, title, rule, read }, size) {
+  return item(name, address("lesson", `lesson=${name}`), [rule && rule.name !== title ? `${rule.name}: ${title}` : title, element("em", {}, read.join(" · "))], size);
+}
+
+/** @param {number} minutes */
+const clock = (minutes) => `${Math.floor(minutes / 60)}:${`${minutes % 60}`.padStart(2, "0")}`;
+
+function lecture() {
+  let minute = 0;
+  const items = lessons.filter((lesson) => lesson.lecture).flatMap((lesson) => {
+    const start = minute;
+    minute += lesson.minutes ?? 0;
+    return isWanted(lesson) ? [lessonItem(lesson, `${lesson.level} · ${clock(start)}–${clock(minute)}`)] : [];
+  });
+  const words = ["Break one rule", element("em", {}, "The sandbox with six switches: lose a write, and share the proof")];
+  const end = item(SIX_RULES, address("sandbox", `lesson=${SIX_RULES}:task`), words, `${clock(minute)}–${clock(LECTURE)}`);
+  return search.value || level.value || !items.length ? items : [...items, end];
 }
 
 /** @param {string} topic */
 function chapter(topic) {
-  const all = lessons.filter((lesson) => lesson.topic === topic);
-  const items = all.map((lesson) => item(lesson, `${lesson.steps.length} steps`));
-  return element("section", { className: "chapter" }, element("h2", {}, topic), element("ol", {}, ...items));
+  const items = lessons.filter((lesson) => lesson.topic === topic && isWanted(lesson)).map((lesson) => lessonItem(lesson, `${lesson.level}${lesson.minutes ? ` · ${lesson.minutes} min` : ""}`));
+  return items.length ? [element("section", { className: "chapter" }, element("h2", {}, topic), element("ol", {}, ...items))] : [];
 }
 
-/** The first lesson that is not done. */
+function draw() {
+  const [path, topics] = [lecture(), new Set(lessons.filter((lesson) => !lesson.lecture).map((lesson) => lesson.topic))];
+  document.querySelector("#lecture ol")?.replaceChildren(...path);
+  document.querySelector("#lecture")?.toggleAttribute("hidden", !path.length);
+  document.querySelector(".chapters")?.replaceChildren(...[...topics].flatMap(chapter));
+  const found = lessons.filter(isWanted).length;
+  document.querySelector("#found")?.replaceChildren(found === lessons.length ? "" : `${found || "None"} of ${lessons.length} lessons`);
+}
+
+/** Returns the link to the first lesson that is not done. */
 function next() {
-  const [first] = lessons;
-  const lesson = lessons.find((one) => !done(one.name).answered) ?? first;
+  const lesson = lessons.find((one) => !done(one.name).answered) ?? lessons[0];
   if (!lesson) return [];
-  const isNew = lesson === first && !done(lesson.name).step;
+  const isNew = lesson === lessons[0] && !done(lesson.name).step;
   const words = element("span", {}, element("small", {}, isNew ? "Start here" : "Go on with"), element("b", {}, lesson.title));
-  return [element("a", { className: "next", href: address(lesson.name) }, words, element("span", { className: "act go" }, isNew ? "Start" : "Go on"))];
+  return [element("a", { className: "next", href: address("lesson", `lesson=${lesson.name}`) }, words, element("span", { className: "act go" }, isNew ? "Start" : "Go on"))];
 }
 
-const topics = [...new Set(lessons.map((lesson) => lesson.topic))];
-document.querySelector("#lessons")?.replaceChildren(...next(), element("div", { className: "chapters" }, ...topics.map(chapter)));
-const moves = (/** @type {Challenge} */ { moves: most }) => (most === 1 ? "1 move" : `${most} moves`);
-document.querySelector("#challenges ol")?.replaceChildren(...challenges.map((challenge) => item(challenge, moves(challenge))));
+document.querySelector("#start")?.replaceChildren(...next());
+for (const field of [search, level]) field.addEventListener("input", draw);
+draw();
+const game = (/** @type {Challenge} */ { name, title, moves }) => item(name, address("sandbox", `lesson=${name}`), [title], moves === 1 ? "1 move" : `${moves} moves`);
+document.querySelector("#challenges ol")?.replaceChildren(...challenges.map(game));
 if (location.hash === "#challenges") document.querySelector("#challenges")?.scrollIntoView();

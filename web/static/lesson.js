@@ -1,9 +1,9 @@
-// A lesson or a challenge beside the run that it is about. It is loaded when the address names one, and asks the page's module to
-// show a stretch of a run, and what is so in its end.
+// A lesson's task or a challenge beside its run. It is loaded when the address of the sandbox has `lesson`. The address of a lesson itself
+// leads on to that lesson.
 
-import { Steps } from "./lesson-steps.js";
 import { Game } from "./lesson-game.js";
-import { challenges, element, lessons, whole } from "./lessons.js";
+import { Task } from "./lesson-task.js";
+import { SIX_RULES, address, challenges, element, lessonOf, lessons, whole } from "./lessons.js";
 
 // A document that holds the whole page has the style already.
 if (!whole) {
@@ -13,7 +13,7 @@ if (!whole) {
   await styled;
 }
 
-/** @type {Steps | Game | undefined} */
+/** @type {Task | Game | undefined} */
 let shown;
 
 /** Puts what is shown beside the run, as soon as there is one. */
@@ -23,22 +23,34 @@ function place() {
 document.addEventListener("ready", place);
 
 /**
- * What the address names, if it is a lesson or a challenge.
+ * Returns the task or the challenge that an address names.
  * @param {string} name
  */
 function named(name) {
-  const lesson = lessons.find((one) => one.name === name);
-  if (lesson) return new Steps(lesson);
+  const lesson = lessons.find((one) => `${one.name}:task` === name && one.goal);
+  if (lesson || name === `${SIX_RULES}:task`) return new Task(name, lesson);
   const challenge = challenges.find((one) => one.name === name);
   return challenge && new Game(challenge);
 }
 
 /**
- * Shows a lesson or a challenge beside the run; neither, if there is none of that name.
+ * Goes to a lesson, if it has the run of the address. Any other run stays in the sandbox.
+ * @param {string} name
+ * @param {boolean} begins
+ */
+function leave(name, begins) {
+  const scenario = new URLSearchParams(location.hash.slice(1)).get("scenario") ?? "";
+  const leaves = lessonOf(name) && (begins || lessonOf(name).scenarios.includes(scenario));
+  if (leaves) location.replace(address("lesson", `${location.hash.slice(1)}&beat=1`));
+}
+
+/**
+ * Shows a task or a challenge beside the run; neither, if there is none of that name.
  * @param {string} name
  * @param {boolean} begins whether it chooses the run, as the address names none
  */
 export function show(name, begins) {
+  leave(name, begins);
   if (shown?.name !== name) {
     shown?.end();
     shown = named(name);

@@ -1,22 +1,51 @@
 // The lessons and challenges, in their order, and what somebody has done of them: that is kept in this browser, and nowhere else.
 
 /**
- * @typedef {{ title: string, text: string, scenario: string, from: number, until: number, asks: number | null, asked: number, shows: string, says: string | null }} Step times are milliseconds
- * @typedef {{ ask: string, options: [text: string, fact: string][], told: string }} Question
- * @typedef {{ what: string, scenario: string, violates: string | null, fact: string | null, shows: string }} Goal
- * @typedef {{ name: string, title: string, topic: string, about: string[], why: string, learnt: string, read: string[], steps: Step[], questions: Question[], goal: Goal | null }} Lesson
+ * These are the types of `host/src/site/lessons.rs` and `host/explain/src/lesson.rs`.
+ * @typedef {{ what: string, scenario: string, violates: string | null, fact: string | null }} Goal
+ * @typedef {{ name: string, title: string, topic: string, level: string, minutes: number | null, keywords: string[], why: string, learnt: string,
+ *   read: string[], word: string | null, rule: { name: string, on: string, off: string } | null, beats: number, scenarios: string[],
+ *   goal: Goal | null, exercise: boolean, lecture: boolean }} Lesson
  * @typedef {{ name: string, title: string, bug: string, moves: number, hints: string[], rule: string, section: string, goal: Goal }} Challenge
+ * @typedef {{ say: string, more?: string, tag?: string, scenario: string, at: number, figure: import("./figure-layout.js").Figure, options?: string[],
+ *   answers?: [question: number, option: number], isLast?: boolean }} Beat
+ * @typedef {{ sides: Beat[][], fork: number | null, exercise: Beat[] }} Beats
  */
 
 /** Where the whole page is one document, this finds its files. @type {{ file: (path: string) => Promise<Uint8Array<ArrayBuffer>> } | undefined} */
 export const whole = Reflect.get(globalThis, "raftbox");
 
-const answer = whole ? new Response(await whole.file("lessons.json")) : await fetch(new URL("lessons.json", document.baseURI));
+/** @param {string} path */
+export const load = async (path) => (whole ? new Response(await whole.file(path)) : fetch(new URL(path, document.baseURI)));
+
+const answer = await load("lessons.json");
 /** @type {{ lessons: Lesson[], challenges: Challenge[] }} */
 export const { lessons, challenges } = answer.ok ? await answer.json() : { lessons: [], challenges: [] };
 
-/** A run that waits nowhere. */
-export const FOREVER = 2 ** 32 - 1;
+/** The name of the task with all six switches, which ends the lecture. */
+export const SIX_RULES = "six-rules";
+
+/**
+ * Returns the lesson with a name, or else the one that shows the scenario with this name.
+ * @param {string} name
+ */
+export const lessonOf = (name) => lessons.find((one) => one.name === name) ?? lessons.find((one) => one.scenarios.some((run) => run.split(":")[0] === name));
+
+/**
+ * Returns the address of a lesson's beat, or of the sandbox. A document with the whole page has both.
+ * @param {"lesson" | "sandbox"} page
+ * @param {string} fragment
+ */
+export const address = (page, fragment) => `${whole ? "" : `${page}.html`}#${fragment}`;
+
+/**
+ * Copies the address, which holds the run and all moves, and says so on a button.
+ * @param {EventTarget | null} button
+ */
+export async function copy(button) {
+  const told = await navigator.clipboard?.writeText(location.href).then(() => "Copied", () => undefined);
+  if (button instanceof HTMLElement) button.textContent = told ?? "Copy the address above";
+}
 
 const PLACE = "raftbox lessons";
 

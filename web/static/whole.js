@@ -32,17 +32,32 @@ globalThis.raftbox = { file, script, holds: (path) => Object.hasOwn(packed, path
 // There is no course in the document to lead to.
 document.body.classList.add("whole");
 
+// The address of a lesson names a beat. The lesson and the sandbox never share a document, so the way between them loads it again.
+const isLesson = () => /[#&]beat=/.test(location.hash);
+
 try {
   if (!location.hash && !Object.hasOwn(packed, "given.run")) {
     const [{ name }] = JSON.parse(new TextDecoder().decode(await file("lessons.json"))).lessons;
-    history.replaceState(null, "", `#lesson=${name}`);
+    history.replaceState(null, "", `#lesson=${name}&beat=1`);
   } else if (!location.hash) {
     const guest = Object.hasOwn(packed, "given.wasm") ? "&guest=given.wasm" : "";
     history.replaceState(null, "", `#run=given.run${guest}`);
   }
-  const { default: init, mount } = await import(await script("raftbox.js"));
-  await init({ module_or_path: await file("raftbox_bg.wasm") });
-  mount();
+  const began = isLesson();
+  addEventListener("hashchange", (event) => {
+    if (isLesson() === began) return;
+    event.stopImmediatePropagation();
+    location.reload();
+  });
+  if (began) {
+    const styles = await Promise.all(["look.css", "lesson-page.css"].map(file));
+    document.querySelector("style").textContent = styles.map((style) => new TextDecoder().decode(style)).join("");
+    await import(await script("lesson-page.js"));
+  } else {
+    const { default: init, mount } = await import(await script("raftbox.js"));
+    await init({ module_or_path: await file("raftbox_bg.wasm") });
+    mount();
+  }
 } catch (error) {
   const told = document.createElement("p");
   told.setAttribute("role", "alert");
