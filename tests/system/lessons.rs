@@ -1,27 +1,36 @@
-//! Lessons hold: every situation has one, each question has one right answer, by several seeds, and all answers are told.
+//! The lessons of release 0.1.3 still hold, and their steps are beats. The figure shows the evidence of each decision. The build of the
+//! page checks the beats of today's lessons.
 
 use raftbox::event::trace::Keep;
-use raftbox::event::{Endpoint, Micros};
-use raftbox::explain::view::Recording;
-use raftbox::explain::view::band::Fault;
-use raftbox::explain::view::message::{Message, Shape};
+use raftbox::explain::view::board::Board;
 use raftbox::scenario::lesson::challenge::{CHALLENGES, Challenge};
 use raftbox::scenario::lesson::{LESSONS, Lesson, LessonFile};
 use raftbox::scenario::step::Step;
 use raftbox::scenario::{Scenario, parted};
 use raftbox::sim::simulation::Simulation;
-use raftbox_abi::note::Role;
 use raftbox_test_support::command::complete_command;
 use raftbox_test_support::situations::{Ready, guests, told};
 use raftbox_test_support::{header, recorded};
 use std::collections::BTreeSet;
+use std::fs;
 use std::rc::Rc;
+
+/// Prints a lesson with this text, and returns its words, each after one space.
+fn printed(text: &str) -> String {
+    let folder = tempfile::tempdir().unwrap();
+    let path = folder.path().join("lesson.toml");
+    fs::write(&path, text).unwrap();
+    let (said, code) = complete_command(&["lesson", path.to_str().unwrap()]);
+    assert_eq!(code, 0, "{said}");
+    said.split_whitespace().collect::<Vec<_>>().join(" ")
+}
 
 #[test]
 fn every_situation_has_a_lesson() {
     let told = told();
     let situations = told.iter().map(|(name, _)| parted(name).0);
-    let situations: BTreeSet<&str> = situations.filter(|name| !name.starts_with("lab-")).collect();
+    let situations: BTreeSet<&str> =
+        situations.filter(|name| !name.starts_with("lab-") && !name.starts_with("lecture-")).collect();
     assert_eq!(situations, LESSONS.iter().map(|(name, _)| *name).collect());
     assert!(situations.len() >= 20);
 }
@@ -52,132 +61,61 @@ fn each_question_has_one_answer() {
 }
 
 #[test]
-fn each_step_shows_a_stretch_of_its_run_and_each_question_is_asked_once() {
-    for (name, _) in LESSONS {
-        let lesson = Lesson::built_in(name).unwrap();
-        let mut asked: Vec<usize> = lesson.step.iter().filter_map(|step| step.asks).collect();
-        asked.sort_unstable();
-        assert_eq!(asked, (1..=lesson.question.len()).collect::<Vec<_>>(), "{name}");
-        assert!(!lesson.learnt.is_empty(), "{name}");
-        let mut ended = (lesson.scenario(&lesson.step[0], name), 0);
-        for step in &lesson.step {
-            let shown = lesson.scenario(step, name);
-            let scenario = Scenario::built_in(&shown, None).unwrap();
-            assert!(
-                step.from.is_some() || shown == ended.0,
-                "{name}: {} begins in another run, and says not where",
-                step.title
-            );
-            let from = step.from.map_or(ended.1, |from| from.0);
-            assert!(from < step.until.0 && step.until.0 <= scenario.duration.0, "{name}: {}", step.title);
-            let asked = step.asked.map_or(from, |asked| asked.0);
-            assert!((from..step.until.0).contains(&asked) && (step.asks.is_some() || step.asked.is_none()), "{name}");
-            ended = (shown, step.until.0);
-        }
-    }
-}
-
-/// The number of a node or a client that a word names: `S3` or `S3,`.
-fn number(word: &str, letter: char) -> Option<u32> {
-    word.trim_end_matches([',', '.', ':', ';']).strip_prefix(letter)?.parse().ok()
-}
-
-/// Whether what a text says of nodes and clients is so in a run, at a time; each claim with its sentence.
-fn claims(text: &str, recording: &Recording, at: Micros) -> Vec<(String, bool)> {
-    let (view, tables) = (recording.view(recording.event_at(at).unwrap()), recording.tables());
-    let mut claims = Vec::new();
-    for sentence in text.split_inclusive(". ") {
-        let words: Vec<&str> = sentence.split_whitespace().collect();
-        for (place, word) in words.iter().enumerate() {
-            let after =
-                |count: usize| words.get(place + count).copied().unwrap_or_default().trim_end_matches(['.', ',']);
-            let claim = match (number(word, 'S'), number(word, 'C'), after(1), after(2)) {
-                // It led until it crashed.
-                (Some(node), _, "leads", _) if text.contains(&format!("S{node} crashes")) => None,
-                (Some(node), _, "leads", _) => Some(view.node(node).unwrap().noted.role == Some(Role::Leader)),
-                (Some(node), _, "crashes", _) | (Some(node), _, "has", "crashed") => {
-                    Some(tables.bands.between(0, at).any(|band| band.fault == Fault::Down(node)))
-                }
-                (Some(node), _, "asks", other)
-                    if sentence.contains("for its vote") || sentence.contains("pre-vote") =>
-                {
-                    let asks = |message: &Message| {
-                        let ends = (message.name.from, message.name.to);
-                        let to = number(other, 'S').map_or(ends.1, Endpoint::Node);
-                        ends == (Endpoint::Node(node), to) && matches!(message.shape(), Shape::Vote | Shape::PreVote)
-                    };
-                    Some(tables.messages.sent_between(0, at + 1).iter().any(asks))
-                }
-                (_, Some(client), "writes", what) if what.contains('=') => {
-                    let mut asked = tables.operations.between(client, 0, at).iter();
-                    Some(asked.any(|one| tables.entries.asked(client, one.number).as_deref() == Some(what)))
-                }
-                _ => None,
-            };
-            claims.extend(claim.map(|is_so| (sentence.trim().to_owned(), is_so)));
-        }
-    }
-    claims
-}
-
-/// A question is about what has been shown, so the text before it must be true when it is asked.
-#[test]
-fn what_a_step_says_can_be_seen_when_it_asks_or_ends() {
-    let mut checked = 0;
-    for (name, _) in LESSONS {
-        let lesson = Lesson::built_in(name).unwrap();
-        for step in &lesson.step {
-            let shown = lesson.scenario(step, name);
-            let scenario = Scenario::built_in(&shown, None).unwrap();
-            if scenario.guests().iter().any(Option::is_some) {
-                continue;
-            }
-            let recording = recorded(&header(&shown, 1, |_| ()));
-            let at = step.asked.filter(|_| step.asks.is_some()).unwrap_or(step.until);
-            for (claim, is_so) in claims(&step.text, &recording, at.0) {
-                assert!(is_so, "{shown} at {at}: {claim}");
-                checked += 1;
-            }
-        }
-    }
-    assert!(checked > 40, "{checked}");
-}
-
-#[test]
-fn each_step_has_a_closing_sentence_that_its_run_bears_out() {
+fn each_step_of_a_released_lesson_is_a_beat() {
     for (name, text) in LESSONS {
-        let scenes = LessonFile::built_in(name).unwrap().scenes;
-        assert_eq!(text.matches("\nshows = ").count(), scenes.len(), "{name}");
-        let (said, code) = complete_command(&["lesson", name]);
-        let words = said.split_whitespace().collect::<Vec<_>>().join(" ");
-        assert!(code == 0 && scenes.iter().all(|scene| words.contains(&scene.says.as_ref().unwrap().0)), "{said}");
+        let LessonFile { lesson, scenes, .. } = LessonFile::built_in(name).unwrap();
+        let words = printed(&format!("scenario = '{name}'\n{text}"));
+        let steps =
+            lesson.step.iter().zip(&scenes).flat_map(|(step, scene)| [&step.text, &scene.says.as_ref().unwrap().0]);
+        for text in steps.chain(lesson.question.iter().flat_map(|question| [&question.ask, &question.told])) {
+            assert!(words.contains(text), "{name}: {text}");
+        }
+        assert_eq!(words.matches("The answer is ").count(), lesson.question.len(), "{name}");
     }
 }
 
-/// The terms of the logs in the figures of the Raft paper. The run of figure 8 has three common entries where the paper has one.
+/// Each case is a scenario, the keys of a beat, a text that its figure must have, and one that it must not have.
 #[test]
-fn the_boards_have_the_logs_of_figures_7_and_8() {
-    let boards = |name: &str| -> Vec<String> {
-        let (said, _) = complete_command(&["lesson", name]);
-        let rows = said
-            .split_once("Step by step")
-            .unwrap()
-            .1
-            .lines()
-            .filter(|line| line.starts_with("    S") && !line.ends_with('.'));
-        let term = |word: &str| word.trim_matches(['[', ']']).parse::<u8>().ok().map(|term| term.to_string());
-        rows.map(|row| row.split_whitespace().skip(3).filter_map(term).collect()).collect()
-    };
+fn a_figure_shows_the_evidence_of_its_decision_and_no_other() {
+    #[rustfmt::skip]
+    let cases = [
+        ("lecture-commits", "until = 'winner of term 5 = S5', shows = 'votes'", "S5’s last (3 pear) beats own (2 plum) ✓ yes", "✗"),
+        ("lecture-commits:own-entry", "at = '2010ms', shows = 'votes'", "S5’s last (3 pear) loses to own (4 fig) ✗ no", "✓ 2 of 5"),
+        ("lecture-commits", "at = '1950ms', shows = 'votes'", "already voted for S1 ✗ no", "← S1"),
+        ("lecture-commits", "at = '1615ms', shows = 'copies'", "✗ 3 of 5 copies, but term 2, not 4", "[2 plum]"),
+        ("lecture-commits:off", "at = '1615ms', shows = 'copies, C1'", "✓ “done” on 3 of 5 servers", "lost"),
+        ("lecture-commits:off", "at = '3s', shows = 'C1'", "✓ “done” ✗ lost: on no server", "plum]"),
+        ("figure-7:by-one", "until = 'appends refused by S7 = 2', shows = 'S1 to S7, next, S1, S7'", "nextIndex 10, previous entry: term 3, not 6 ✗ rejects", "S2"),
+        ("heartbeat:not-compared", "until = 'commit of S3 = 3', shows = 'append'", "previous entry: term 1, not 2 but accepts", "rejects"),
+        ("stale-read:unconfirmed", "until = 'answer to C3 = 1', then = '1ms', shows = 'C2, C3'", "C3: read from S1 → “1” ✗ an old value", "C1:"),
+        ("stale-read", "at = '3s', shows = 'read, C3'", "1 of 3 confirm: waits", "old value"),
+        ("joint-consensus", "at = '1500ms', shows = 'members, copies of S3, entry 4'", "1 of 3 old, 3 of 5 new: needs both", "commits"),
+        ("snapshot-sent", "until = 'snapshots installed by S3 = 1', shows = 'snapshot'", "← S1: snapshot up to 6", "on the way"),
+    ];
+    for (scenario, keys, has, lacks) in cases {
+        let words = printed(&format!(
+            "scenario = '{scenario}'\n{HEAD}beat = [{{ say = 'Look.', holds = 'elections > 0', {keys} }}]"
+        ));
+        let figure = words.split_once("Look.").unwrap().1;
+        assert!(figure.contains(has) && !figure.contains(lacks), "{scenario}, {keys}: {figure}");
+    }
+}
+
+const HEAD: &str = "title = 'A'\ntopic = 'B'\nabout = []\nwhy = 'C'\n";
+
+/// The terms of the logs in figure 7 of the Raft paper.
+#[test]
+fn the_figure_and_the_released_board_have_the_logs_of_figure_7() {
     let figure_7 = ["1114455666", "111445566", "1114", "11144556666", "111445566677", "1114444", "11122233333"];
-    assert_eq!(boards("figure-7")[..7], figure_7);
-    let last: Vec<String> = boards("figure-8")
-        .chunks(5)
-        .map(|rows| rows.iter().map(|row| &row[2..]).collect::<Vec<_>>().join(" "))
-        .collect();
-    assert_eq!(
-        last,
-        ["12 12 1 1 1", "12 12 1 1 13", "12 12 12 1 13", "12 12 12 1 13", "12 13 13 13 13", "124 124 124 1 13"]
-    );
+    let (said, _) = complete_command(&["lesson", "figure-7"]);
+    let terms =
+        |row: &str| String::from_iter(row.split_whitespace().skip(4).flat_map(|cell| cell.matches(char::is_numeric)));
+    assert_eq!(Vec::from_iter(said.lines().filter(|line| line.starts_with("      S")).take(7).map(terms)), figure_7);
+    let (file, recording) = (LessonFile::built_in("figure-7").unwrap(), recorded(&header("figure-7", 1, |_| ())));
+    let view = recording.before(recording.events_at(file.lesson.step[0].until.0));
+    let rows = Board::new(&recording, &view, &file.scenes[0].focus).rows;
+    let terms = rows.iter().map(|row| String::from_iter(row.cells.iter().flatten().map(|cell| cell.term.to_string())));
+    assert_eq!(Vec::from_iter(terms), figure_7);
 }
 
 #[test]

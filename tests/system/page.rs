@@ -4,7 +4,6 @@
 
 #![cfg(unix)]
 
-mod boards;
 mod browser;
 mod by_hand;
 mod embedded;
@@ -12,6 +11,7 @@ mod engine;
 mod every_act;
 mod explained;
 mod eyes;
+mod figures;
 mod found;
 mod guests;
 mod inspector;

@@ -30,7 +30,12 @@ pub(super) fn prefer(page: &Page<'_>, feature: &str, value: &str) {
 
 /// Gives somebody a screen of that width.
 pub(super) fn resize(page: &Page<'_>, width: u32) {
-    let size = json!({ "width": width, "height": 800, "deviceScaleFactor": 1, "mobile": width < 500 });
+    set_size(page, width, 800);
+}
+
+/// Gives the window a width and a height.
+pub(super) fn set_size(page: &Page<'_>, width: u32, height: u32) {
+    let size = json!({ "width": width, "height": height, "deviceScaleFactor": 1, "mobile": width < 500 });
     page.browser.devtools("Emulation.setDeviceMetricsOverride", &size).unwrap();
 }
 

@@ -1,133 +1,215 @@
-//! Lessons and challenges: the list, steps that a run plays, questions that it answers, and promises that are broken.
+//! Lessons and challenges: the list, beats and their look, the ways to move between them, tasks, and old addresses.
 
-use super::eyes::{axe, prefer, resize, with_axe};
+use super::eyes::{axe, prefer, resize, set_size, with_axe};
 use super::stage::{Page, with_page};
 use raftbox::scenario::lesson::challenge::CHALLENGES;
-use raftbox::scenario::lesson::{LESSONS, Lesson};
 use serde_json::{Value, json};
 
-/// What scripts in a lesson have at hand.
-const LESSON: &str = "
-    const next = async () => {
-        await until('ended the step', () => $('#next-step'));
-        $('#next-step').click();
-        await turn();
+/// `walk` visits each beat of a lesson with the clicker, and returns the flaws, each with its address.
+const WALK: &str = "
+    const walk = async (name, least) => {
+        await new Promise((resume) => {
+            addEventListener('hashchange', resume, { once: true });
+            location.hash = `lesson=${name}`;
+        });
+        await until('opened the lesson', () => document.title.startsWith(titles[name]));
+        const found = [];
+        for (;; key('PageDown')) {
+            found.push(...flaws(least).map((flaw) => `${name}, ${$('#rule').ariaChecked} ${$('#count').textContent}: ${flaw}`));
+            if ($('#say .tag')?.textContent === 'Remember') return found;
+        }
     };
-    // Chooses an answer, and waits for the verdict.
-    const choose = async (option) => {
-        await until('asked', () => $('.option:not(:disabled)'));
-        document.querySelectorAll('.option')[option].click();
-        await until('answered', () => /^(Correct|Not quite)/.test($('#verdict')?.textContent));
-        return $('#verdict').textContent;
-    };
-    const right = () => $('.option.right').textContent;
-    // Whether the step asks something, once the run has come so far.
-    const asks = async () => {
-        await until('asked or ended the step', () => $('.now .option') || $('#next-step'));
-        return Boolean($('.now .option'));
-    };
+    const titles = Object.fromEntries((await (await fetch('lessons.json')).json()).lessons.map(({ name, title }) => [name, title]));
 ";
 
-/// Opens a lesson or a challenge of which nothing was done yet, and runs a script there.
+/// Opens a task or a challenge of which nothing was done yet, and runs a script there.
 fn taught(page: &Page<'_>, name: &str, body: &str) -> Value {
     page.open(&format!("lesson={name}"));
-    page.js("await until('showed the lesson', () => $('#lesson h1'))", &json!(null));
-    page.js(&[LESSON, body].concat(), &json!(name))
+    page.js("await until('showed the task', () => $('#lesson h1'))", &json!(null));
+    page.js(body, &json!(name))
 }
 
-/// Opens the list of lessons, with what was done of them.
-fn listed(page: &Page<'_>, body: &str) -> Value {
-    page.browser.open(&format!("{}lessons.html", page.address)).unwrap();
-    page.js("await until('listed the lessons', () => $('#lessons li'))", &json!(null));
+/// Opens a page, waits for an element, and runs a script there.
+fn at(page: &Page<'_>, address: &str, element: &str, body: &str) -> Value {
+    page.browser.leave().unwrap();
+    page.browser.open(&format!("{}{address}", page.address)).unwrap();
+    // The sandbox can lead on to another document, which ends the script.
+    let wait = || {
+        page.browser
+            .run("while (!document.querySelector(args)) await new Promise((go) => setTimeout(go, 20))", &json!(element))
+    };
+    wait().or_else(|_| wait()).unwrap();
     page.js(body, &json!(null))
 }
 
-#[test]
-fn lessons_and_challenges_are_listed_with_what_was_done() {
-    with_page(|page| {
-        let names = "return [...document.querySelectorAll('li a')].map((one) => one.hash.slice(8))";
-        let all: Vec<&str> = LESSONS.iter().chain(CHALLENGES).map(|(name, _)| *name).collect();
-        assert_eq!(listed(page, names), json!(all));
-        taught(page, "first-election", "await next(); await choose(0)");
-        let next = "return [$('.next').hash, $('.next .act').textContent, document.querySelectorAll('.begun').length]";
-        assert_eq!(listed(page, next), json!(["#lesson=first-election", "Go on", 1]));
-    });
+fn lesson(page: &Page<'_>, fragment: &str, body: &str) -> Value {
+    at(page, &format!("lesson.html#{fragment}"), ".figure text", body)
 }
 
-#[test]
-fn every_question_is_answered_by_the_run_that_is_shown() {
+fn flaws(page: &Page<'_>, body: &str, args: &Value) -> Value {
+    page.js(&[&include_str!("flaws.js").replace("export ", ""), WALK, body].concat(), args)
+}
+
+/// Walks each beat of each lesson on some screens. Each is a width, a height, and whether it has the lecture view.
+fn walk_all(screens: &[(u32, u32, bool)]) {
     with_page(|page| {
-        for (name, _) in LESSONS {
-            let lesson = Lesson::built_in(name).unwrap();
-            let body = "
-                const told = [];
-                while ($('.now')) {
-                    if (await asks()) told.push([$('.asked').textContent, await choose(0), right()]);
-                    await next();
-                }
-                return [told, $('.end p').textContent, $('#lesson .go').textContent];";
-            let found = taught(page, name, body);
-            let told = found[0].as_array().unwrap();
-            assert_eq!(told.len(), lesson.question.len(), "{name}: {found:#}");
-            for (told, question) in told.iter().zip(&lesson.question) {
-                assert_eq!(told[0], question.ask, "{name}");
-                assert!(told[1].as_str().unwrap().ends_with(&question.told), "{name}: {told}");
-                assert!(question.options.iter().any(|(option, _)| told[2] == option.as_str()), "{name}: {told}");
-            }
-            assert_eq!(found[1], lesson.learnt, "{name}");
+        for (width, height, is_presented) in screens {
+            set_size(page, *width, *height);
+            lesson(page, "lesson=snapshot-race", if *is_presented { "key('f')" } else { "" });
+            let (names, least) =
+                (flaws(page, "return Object.keys(titles)", &json!(null)), if *is_presented { 22 } else { 9 });
+            let found =
+                names.as_array().unwrap().iter().map(|name| flaws(page, "return walk(...args)", &json!([name, least])));
+            let found = Vec::from_iter(found.filter(|flaws| *flaws != json!([])));
+            assert!(found.is_empty() && names[25].is_string(), "{width}x{height}, {least} px: {:#}", json!(found));
         }
     });
 }
 
 #[test]
-fn the_number_of_an_option_answers_a_question() {
+fn each_beat_fits_a_projector_with_large_type() {
+    walk_all(&[(1280, 720, true), (1440, 900, true)]);
+}
+
+#[test]
+fn each_beat_fits_a_laptop_and_a_phone() {
+    walk_all(&[(1280, 720, false), (1440, 900, false), (390, 844, false)]);
+}
+
+/// The control of the two tests above.
+#[test]
+fn planted_flaws_are_found() {
     with_page(|page| {
-        let body = "
-            await next();
-            await until('asked', () => $('.option:not(:disabled)'));
-            key('2');
-            await turn();
-            return document.querySelectorAll('.option')[1].className;";
-        let told = taught(page, "first-election", body);
-        assert!(told.as_str().unwrap().contains("chosen"), "{told}");
+        set_size(page, 1280, 720);
+        for (plant, flaw) in [
+            ("texts.at(-1).setAttribute('x', 90)", "overlaps"),
+            ("texts.at(-1).setAttribute('x', 2000)", "leaves the figure"),
+            ("texts.at(-1).setAttribute('font-size', 21)", "has 21px"),
+            (
+                "$('.wire').setAttribute('d', `M0 ${texts[0].getBoundingClientRect().y - $('.figure').getBoundingClientRect().y + 12} h999`)",
+                "an arrow crosses",
+            ),
+            ("$('#say').style.width = '2000px'", "leaves the screen"),
+        ] {
+            lesson(page, "lesson=figure-8&beat=17", "key('f')");
+            let script = format!(
+                "const texts = [...document.querySelectorAll('.figure text')]; {plant}; return flaws(22).join()"
+            );
+            let found = flaws(page, &script, &json!(null));
+            assert!(found.as_str().unwrap().contains(flaw), "{plant}: {found}");
+        }
     });
 }
 
 #[test]
-fn the_timeline_of_a_lesson_does_not_tell_what_comes() {
+fn a_clicker_loses_the_word_flips_the_switch_and_goes_on_to_the_next_lesson() {
     with_page(|page| {
-        let body = "
-            const told = () => {
-                const now = $('.track .head').getBoundingClientRect().x + 1;
-                const marks = [...document.querySelectorAll('.track .mark')].filter((mark) => getComputedStyle(mark).visibility === 'visible');
-                return marks.map((mark) => [mark.textContent, mark.getBoundingClientRect().x < now]);
+        let place = || {
+            page.js("return [location.hash, $('#say .tag')?.textContent ?? '', $('#rule').ariaChecked]", &json!(null))
+        };
+        lesson(page, "lesson=figure-8&beat=19&word=$%26<b>", "");
+        page.key("PageDown", 34);
+        let lost = page.js("return [$('#say').textContent, $('.figure').getAttribute('aria-label')]", &json!(null));
+        assert_eq!(lost[0], "S1 restarts and loses the last copy: you were told “done”, and $&<b> is gone.");
+        assert!(
+            lost[1]
+                .as_str()
+                .unwrap()
+                .starts_with("You: write $&<b> to S1, “done”, lost: on no server. S1: follower, term 5"),
+            "{lost}"
+        );
+        lesson(page, "lesson=figure-8&beat=20", "");
+        for (key, code, wanted) in [
+            ("PageDown", 34, json!(["#lesson=figure-8&rule=on&beat=11", "Same faults", "true"])),
+            ("PageUp", 33, json!(["#lesson=figure-8&beat=20", "", "false"])),
+            (" ", 32, json!(["#lesson=figure-8&rule=on&beat=11", "Same faults", "true"])),
+            ("ArrowRight", 39, json!(["#lesson=figure-8&rule=on&beat=12", "◆ First difference", "true"])),
+            ("r", 0, json!(["#lesson=figure-8&beat=12", "", "false"])),
+        ] {
+            page.key(key, code);
+            assert_eq!(place(), wanted, "{key}");
+        }
+        let script = "key('r');
+            const rows = document.querySelectorAll('.figure .differs').length;
+            for (const one of ['f', 'End', 'PageDown']) key(one);
+            await until('went on', () => location.hash === '#lesson=stale-read&beat=1' && $('#count').textContent.startsWith('1 of'));
+            key('r');
+            key('End');
+            return [rows, document.body.matches('.presented'), $('#choices a').hash];";
+        assert_eq!(page.js(script, &json!(null)), json!([1, true, "#lesson=six-rules:task"]));
+    });
+}
+
+#[test]
+fn a_prediction_is_judged_in_the_next_beat_by_key_or_by_touch() {
+    with_page(|page| {
+        let verdict = || page.js("return $('#guess')?.textContent ?? $('#count').textContent", &json!(null));
+        lesson(page, "lesson=figure-8&beat=16", "");
+        page.key("1", 0);
+        assert_eq!(verdict(), "✓ You predicted it.");
+        set_size(page, 390, 844);
+        page.browser.devtools("Emulation.setTouchEmulationEnabled", &json!({ "enabled": true })).unwrap();
+        lesson(page, "lesson=figure-8&beat=16", "");
+        page.tap("No");
+        page.wait_for("#say", "✗ You predicted “No”.");
+        for (kind, points) in [
+            ("touchStart", json!([{ "x": 300, "y": 400 }])),
+            ("touchMove", json!([{ "x": 100, "y": 400 }])),
+            ("touchEnd", json!([])),
+        ] {
+            page.browser.devtools("Input.dispatchTouchEvent", &json!({ "type": kind, "touchPoints": points })).unwrap();
+        }
+        page.wait_for("#count", "18 of 20");
+        page.browser.devtools("Emulation.setTouchEmulationEnabled", &json!({ "enabled": false })).unwrap();
+    });
+}
+
+#[test]
+fn the_list_has_the_lecture_with_times_and_finds_lessons() {
+    with_page(|page| {
+        lesson(page, "lesson=first-election&beat=3", "");
+        let script = "const texts = (what) => [...document.querySelectorAll(what)].map((one) => one.hash?.slice(8) ?? one.textContent);
+            const choose = (field, value) => {
+                $(field).value = value;
+                $(field).dispatchEvent(new Event('input'));
+                return texts('#lessons li a');
             };
-            await until('ended the step', () => $('#next-step'));
-            const before = told();
-            await next();
-            await choose(0);
-            return [before, told()];";
-        let told = taught(page, "first-election", body);
-        assert_eq!(told, json!([[], [["S2 leads", true]]]));
+            const start = [$('.next').hash, $('.next .act').textContent, texts('.begun a'), texts('#lecture small').at(-1), texts('#challenges a').length];
+            return [start, choose('#search', 'Figure 8'), choose('#search', 'prevote'), choose('#level', 'beginner'), $('#found').textContent];";
+        let found = at(page, "lessons.html", "#lessons li", script);
+        assert_eq!(
+            found[0],
+            json!(["#lesson=first-election", "Go on", ["first-election"], "1:17–1:30", CHALLENGES.len()])
+        );
+        assert!(found[1][0] == "figure-8" && found[2][0] == "disruptive-rejoin", "{found}");
+        assert!(found[3] == json!([]) && found[4].as_str().unwrap().starts_with("None of"), "{found}");
+        let script = "await until('drew all', () => [...document.querySelectorAll('.figure')].every((one) => one.children.length));
+            return ['#questions', '#answers'].map((part) => $(part).querySelectorAll('section .figure').length)";
+        assert_eq!(at(page, "exercises.html", "#answers .figure", script), json!([8, 8]));
     });
 }
 
 #[test]
-fn an_answer_is_marked_only_when_the_run_has_shown_it() {
+fn old_addresses_open_at_the_same_place() {
     with_page(|page| {
-        prefer(page, "prefers-reduced-motion", "no-preference");
-        let body = "
-            await next();
-            const before = time();
-            await until('asked', () => $('.option'));
-            $('.option').click();
-            await turn();
-            const waits = [$('#verdict').textContent, document.querySelectorAll('.option.right, .option.wrong').length];
-            await until('answered', () => $('.option.right'));
-            return [waits, before, time()];";
-        let told = taught(page, "first-election", body);
-        assert_eq!(told[0], json!(["Let’s see…", 0]));
-        assert!(told[1].as_f64() < Some(0.5) && told[2].as_f64() >= Some(0.7), "{told}");
+        for (old, new) in [
+            ("lesson=two-leaders", "#lesson=two-leaders&beat=1"),
+            ("lesson=commit-beyond", "Another run"),
+            ("embed&scenario=figure-7&seed=1&lesson=figure-7", "#lesson=figure-7&beat=1&embed="),
+            ("lesson=leader-crash&scenario=leader-crash&seed=1&at=1.000000", "crashes"),
+        ] {
+            let script = "const { sides: [beats] } = await (await fetch(`lessons/${new URLSearchParams(location.hash.slice(1)).get('lesson')}.json`)).json();
+                const [beat, before] = [1, 2].map((back) => beats[$('#slider').valueAsNumber + 1 - back]);
+                return `${location.hash} ${before && before.scenario !== beat.scenario ? 'Another run' : beat.say}`";
+            let found = at(page, &format!("sandbox.html#{old}"), "#figure text", script);
+            assert!(found.as_str().unwrap().contains(new), "{old}: {found}");
+        }
+        // No lesson shows this run any more, so its moment opens in the sandbox.
+        page.open("lesson=figure-8&scenario=figure-8:own-entry&seed=1&at=2.500000");
+        assert_eq!(page.js("return [location.pathname, time()]", &json!(null)), json!(["/sandbox.html", 2.5]));
+        let word = "$('#word').value = 'kiwi'; $('#word').dispatchEvent(new Event('input')); return $('#lecture').href";
+        let address = at(page, "index.html", "#lecture[href*=word]", word);
+        assert!(address.as_str().unwrap().ends_with("/lesson.html#lesson=split-vote&word=kiwi"), "{address}");
     });
 }
 
@@ -135,16 +217,36 @@ fn an_answer_is_marked_only_when_the_run_has_shown_it() {
 fn a_goal_is_noticed_when_somebody_reaches_it() {
     with_page(|page| {
         let body = "
-            while ($('.now')) { if (await asks()) await choose(0); await next(); }
-            found('Try it').click();
             await over();
             const before = $('#goal').textContent;
             await go(1.005);
             key('n');
-            await until('noticed it', () => $('#goal').textContent === '✓ Done.');
+            await until('noticed it', () => $('#goal').textContent.startsWith('✓ Done.'));
             return before;";
-        let told = taught(page, "two-leaders", body);
+        let told = taught(page, "two-leaders:task", body);
         assert!(told.as_str().unwrap().starts_with("Use the buttons"), "{told}");
+    });
+}
+
+#[test]
+fn a_switch_opens_the_sandbox_without_its_rule_and_the_address_is_the_proof() {
+    with_page(|page| {
+        let body = "
+            const switches = () => [...document.querySelectorAll('[role=switch]')].map((one) => +(one.ariaChecked === 'true')).join('');
+            const before = switches();
+            $('.switches :nth-child(5)').click();
+            await until('opened the variant', () => location.hash.includes('old-terms-counted'));
+            await over();
+            [...document.querySelectorAll('#lesson a')].find((link) => link.textContent === 'Show one way').click();
+            await until('opened the solution', () => location.hash.includes('link='));
+            await over();
+            key('End');
+            await until('noticed it', () => $('#goal').textContent.startsWith('✓ Done.') && Number(location.hash.split('at=')[1]) > 1);
+            return [before, switches(), $('#release').textContent, location.hash.slice(1)];";
+        let told = taught(page, "six-rules:task", body);
+        assert_eq!(told.as_array().unwrap()[..3], ["111111", "111101", ""]);
+        page.open(told[3].as_str().unwrap());
+        page.wait_for("#goal", "✓ Done.");
     });
 }
 
@@ -185,14 +287,14 @@ fn lessons_fit_a_small_screen_and_keep_nobody_out() {
         for (width, scheme) in [(1600, "light"), (1280, "light"), (360, "dark")] {
             resize(page, width);
             prefer(page, "prefers-color-scheme", scheme);
-            for address in ["index.html", "lessons.html", "guide.html", "install.html"] {
+            for address in ["index.html", "lessons.html", "guide.html", "install.html", "exercises.html"] {
                 page.browser.open(&format!("{}{address}", page.address)).unwrap();
                 look(page, address);
             }
-            taught(page, "figure-8", "for (let step = 0; step < 4; step++) await next(); await choose(0)");
+            lesson(page, "lesson=figure-8&beat=16", "");
             look(page, "a lesson");
-            taught(page, "lose-a-write", "await over()");
-            look(page, "a challenge");
+            taught(page, if width > 1300 { "figure-8:task" } else { "lose-a-write" }, "await over()");
+            look(page, "a task or a challenge");
         }
     });
 }

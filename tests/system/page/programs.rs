@@ -121,6 +121,7 @@ fn the_lab_of_a_course_opens_at_its_wrong_step_with_the_lesson() {
         page.browser.open(&format!("file://{}", document.display())).unwrap();
         let script = "
             await until('showed the account', () => $('#rule-lesson'));
+            await until('marked the wrong step', () => $('#failure .figure .wrong') && $('#failure [aria-current]').matches('.wrong'));
             const [account, lesson] = [$('#account').textContent, $('#rule-lesson').href];
             $('#tab-Clients').click();
             await until('showed the output', () => $('#output')?.textContent.includes('lines'));
@@ -132,7 +133,7 @@ fn the_lab_of_a_course_opens_at_its_wrong_step_with_the_lesson() {
         page.browser.leave().unwrap();
         page.browser.open(lesson).unwrap();
         page.js(
-            "await until('showed the lesson', () => document.body.textContent.includes('Five nodes elect a leader'))",
+            "await until('showed the lesson', () => document.body.textContent.includes('Five servers elect a leader'))",
             &json!(null),
         );
         page.open("");

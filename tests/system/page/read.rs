@@ -339,23 +339,13 @@ fn the_first_second_of_a_run_is_read_as_it_is() {
 }
 
 #[test]
-fn the_sandbox_and_a_lesson_are_read_as_they_are() {
+fn the_sandbox_is_read_as_it_is() {
     with_page(|page| {
         page.open("scenario=tour&seed=1");
         let truth = Truth::of(&header("tour", 1, |_| ()));
         truth.confirm(&read(page));
         confirm_at(page, &truth, &[0.0, 0.17, 1.0, 3.1, 7.2, 9.0]);
         assert_eq!(read(page).title, "Tour");
-        page.open("lesson=first-election");
-        page.js("await until('showed the lesson', () => $('#next-step'))", &json!(null));
-        // In a lesson the board has the roles, and the nodes have only their terms.
-        let rows = "await until('showed the board', () => $('#board .row'));
-            return [...document.querySelectorAll('#board .row')].map((row) => [...row.children].map((one) => one.textContent));";
-        let (rows, read) = (page.js(rows, &json!(null)), read(page));
-        let nodes = Truth::of(&header("first-election", 1, |_| ())).picture(read.events).nodes;
-        let row = |node: &Node| json!([format!("S{}", node.id), role(node), node.term.to_string()]);
-        assert_eq!(rows, nodes.iter().map(row).collect::<Value>());
-        assert!(nodes.iter().all(|node| read.cluster[&format!("S{}", node.id)].contains(&status(node))));
     });
 }
 

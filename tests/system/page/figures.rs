@@ -1,0 +1,163 @@
+//! The figure of a failure in the sandbox, a teacher's own lesson, and files for slides.
+
+use super::eyes::prefer;
+use super::stage::{Page, with_page};
+use raftbox_test_support::command::complete_command;
+use serde_json::{Value, json};
+use std::fs;
+
+/// `spoken` returns the figure's text for a screen reader, and `saved` the words of a saved SVG file.
+const FIGURE: &str = "
+    const spoken = () => $('.figure')?.checkVisibility() && $('.figure').getAttribute('aria-label');
+    const says = (text) => until(`said ${text}`, () => $('#say, #failure .line')?.textContent.includes(text));
+    const caught = async (act) => {
+        let blob;
+        const { createObjectURL } = URL;
+        HTMLAnchorElement.prototype.click = () => {};
+        URL.createObjectURL = (made) => createObjectURL(/^(image|video)/.test(made.type) ? (blob = made) : made);
+        await act();
+        await until('saved a file', () => blob);
+        return blob;
+    };
+    const saved = async (button) => {
+        const file = new DOMParser().parseFromString(await (await caught(() => $(button).click())).text(), 'image/svg+xml');
+        return [...file.querySelectorAll('text, parsererror')].map((text) => text.textContent).join(' ');
+    };
+";
+
+fn run(page: &Page<'_>, script: &str) -> Value {
+    page.js(&[FIGURE, script].concat(), &json!(null))
+}
+
+#[test]
+fn a_failure_has_a_beat_for_each_line_of_its_account_and_marks_the_wrong_step() {
+    with_page(|page| {
+        page.open("scenario=lecture-commits:off&seed=1");
+        let script = "const before = Boolean(spoken());
+            await go(2.004);
+            await says('✗ ');
+            $('#tab-Cause').click();
+            await until('showed the account', () => $('#account .story'));
+            const counts = ['#failure .beat', '#account > .story > li'].map((what) => document.querySelectorAll(what).length);
+            const isMarked = Boolean($('.figure .wrong'));
+            $('#failure .beat.wrong').click();
+            await says('Examine this step');
+            const wrong = [spoken(), $('#account .now').matches('.wrong'), Boolean($('.figure .wrong')), (await saved('#save-figure')).includes('plum')];
+            $('#show-cluster').click();
+            const ring = [Boolean(spoken()), $('#cluster canvas').checkVisibility({ visibilityProperty: true })];
+            return [before, counts[0] === counts[1], isMarked, wrong, ring];";
+        let found = run(page, script);
+        assert_eq!(
+            [&found[0], &found[1], &found[2], &found[4]],
+            [&json!(false), &json!(true), &json!(false), &json!([false, true])]
+        );
+        let leader = "S1: leader, term 4, voted for S1; entries 1 to 3; entry 4 plum from term 2, committed; 3 of 5 copies: commits.";
+        assert!(found[3][0].as_str().unwrap().contains(leader), "{found}");
+        assert_eq!(found[3].as_array().unwrap()[1..], [true, true, true]);
+    });
+}
+
+#[test]
+fn the_steps_of_a_walk_are_beats() {
+    with_page(|page| {
+        let folder = tempfile::tempdir().unwrap();
+        let [walk, document] =
+            ["walk.toml", "walk.html"].map(|name| folder.path().join(name).to_str().unwrap().to_owned());
+        let steps = r#"{ do = "lead", node = "S1" }, { do = "ask", node = "S1", among = ["S1", "S2"] }, { do = "lead", node = "S3", among = ["S2", "S3"] }"#;
+        fs::write(&walk, format!("profile = 'steps'\nnodes = 3\nguest = 'log_not_compared'\nstep = [{steps}]"))
+            .unwrap();
+        let (said, code) = complete_command(&["run", &walk, "--html", &document]);
+        assert_eq!(code, 1, "{said}");
+        page.browser.open(&format!("file://{document}")).unwrap();
+        let script = "await says('✗ ');
+            const lines = [];
+            for (const beat of document.querySelectorAll('#failure .beat')) {
+                beat.click();
+                await until('went to the beat', () => beat.ariaCurrent);
+                lines.push(beat.matches('.wrong') ? spoken() : $('#failure .line').childNodes[1].data);
+            }
+            return lines;";
+        let lines: Vec<String> = serde_json::from_value(run(page, script)).unwrap();
+        let begins = ["S1 times out until it leads.", "S1 gets ", "S1: ", "S3 times out until it leads."];
+        assert!(
+            lines.len() == 4 && lines.iter().zip(begins).all(|(line, begin)| line.starts_with(begin)),
+            "{lines:#?}"
+        );
+        page.open("");
+    });
+}
+
+#[test]
+fn a_challenge_plays_on_to_its_goal_and_shows_its_failure() {
+    with_page(|page| {
+        prefer(page, "prefers-reduced-motion", "no-preference");
+        page.open("lesson=two-truths");
+        let script = "await over();
+            await go(3);
+            key('n');
+            await until('showed the failure', spoken);
+            $('#failure .beat.wrong').click();
+            await says('Examine this step');
+            return [$('#lesson h2').textContent, spoken()];";
+        let found = run(page, script);
+        assert!(found[1].as_str().unwrap().contains("only 2 of 5 copies, but commits"), "{found}");
+    });
+}
+
+#[test]
+fn views_are_saved_as_svg_and_a_film_ends_with_a_pause() {
+    with_page(|page| {
+        let script = "
+            const files = [await saved('#draw-svg')];
+            for (const tab of ['Log', 'Messages', 'Clients']) {
+                $(`#tab-${tab}`).click();
+                await turn();
+                files.push(await saved('#draw-panel'));
+            }
+            const film = await caught(async () => {
+                $('#film').click();
+                await until('filmed', () => document.body.textContent.includes('Filming: 1 s'));
+                if ($('#play').ariaLabel === 'Pause') $('#play').click();
+            });
+            return [files, film.size > 0];";
+        prefer(page, "prefers-reduced-motion", "no-preference");
+        page.open("scenario=two-leaders&seed=1&at=1.2");
+        let found = run(page, script);
+        for (place, word) in ["leader", "x=3", "S5", "C1"].into_iter().enumerate() {
+            assert!(found[0][place].as_str().unwrap().contains(word), "{word}: {found}");
+        }
+        assert_eq!(found[1], true);
+    });
+}
+
+#[test]
+fn a_lesson_of_ones_own_is_one_file_in_which_text_stays_text() {
+    with_page(|page| {
+        let folder = tempfile::tempdir().unwrap();
+        let path = |name: &str| folder.path().join(name).to_str().unwrap().to_owned();
+        let blocks = include_str!("../../../docs/lessons.md").split("```toml\n").skip(1);
+        let [scenario, lesson, goal] =
+            Vec::from_iter(blocks.map(|block| block.split("```").next().unwrap())).try_into().unwrap();
+        fs::write(path("cut.toml"), scenario).unwrap();
+        fs::write(
+            path("my.toml"),
+            [lesson, goal].concat().replace("A leader alone", "</script><b>A").replace("Only S1", "<i>S1"),
+        )
+        .unwrap();
+        let (said, code) = complete_command(&["lesson", &path("my.toml"), "--html", &path("my.html")]);
+        assert_eq!(code, 0, "{said}");
+        page.browser.open(&format!("file://{}", path("my.html"))).unwrap();
+        let script = "await says('All three servers');
+            key('PageDown');
+            key('2');
+            const beat = [$('#title').textContent, $('#say').textContent, (await saved('#save')).includes('x=2')];
+            key('PageDown');
+            return [beat, $('#choices a').href];";
+        let found = run(page, script);
+        assert_eq!(found[0], json!(["</script><b>A", "<i>S1 has x=2, so C1 waits. ✓ You predicted it.", true]));
+        page.browser.leave().unwrap();
+        page.browser.open(found[1].as_str().unwrap()).unwrap();
+        run(page, "await until('showed the task', () => $('#goal')); await over()");
+        page.open("");
+    });
+}
