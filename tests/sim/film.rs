@@ -97,11 +97,11 @@ fn a_split_is_named_by_who_reaches_whom() {
 #[test]
 fn a_refused_vote_is_told_with_its_reason() {
     let denied = said(&recorded(&header("denied-vote", 1, |_| ())));
-    assert!(denied.contains(&"S2 won't vote for S3. S3 lacks entries that S2 has.".to_owned()), "{denied:?}");
+    assert!(denied.contains(&"S2 denies S3 its vote. S3 lacks entries that S2 has.".to_owned()), "{denied:?}");
     let disturbed = said(&recorded(&header("one-link-down", 1, |_| ())));
-    assert!(disturbed.contains(&"S2 won't vote for S1. S2 hears from the leader, S3.".to_owned()), "{disturbed:?}");
+    assert!(disturbed.contains(&"S2 denies S1 its vote. S2 hears from the leader, S3.".to_owned()), "{disturbed:?}");
     let calm = said(&recorded(&header("first-election", 1, |_| ())));
-    assert!(!calm.iter().any(|said| said.contains("won't vote")), "{calm:?}");
+    assert!(!calm.iter().any(|said| said.contains("denies")), "{calm:?}");
 }
 
 #[test]
@@ -139,9 +139,9 @@ fn a_client_without_an_answer_is_told_with_what_it_knows() {
 #[test]
 fn the_write_of_a_cut_off_leader_is_told_and_that_of_the_majority_is_not() {
     let stuck = |name: &str| -> Vec<String> {
-        said(&recorded(&header(name, 1, |_| ()))).into_iter().filter(|said| said.contains("can't commit")).collect()
+        said(&recorded(&header(name, 1, |_| ()))).into_iter().filter(|said| said.contains("hasn't committed")).collect()
     };
-    assert_eq!(stuck("two-leaders"), ["S1 can't commit x=3. It reaches no majority."]);
+    assert_eq!(stuck("two-leaders"), ["S1 hasn't committed x=3. It reaches no majority."]);
     assert_eq!(stuck("snapshot-sent"), [""; 0]);
 }
 

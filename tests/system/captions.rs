@@ -1,9 +1,12 @@
 //! No caption outlives its fact. This test reads each caption as a person does, and compares it with the picture of the same frame.
+//! It counts the voters itself, from the configurations that the nodes have noted.
 
 use raftbox::event::units::Span;
-use raftbox::event::{Endpoint, Micros};
-use raftbox::explain::view::film::script::Told;
+use raftbox::event::{Cause, DiskFault, Endpoint, Event, Micros, NodeId};
+use raftbox::explain::view::film::script::{Told, Weight};
+use raftbox::explain::view::film::subject::Subject;
 use raftbox::explain::view::film::{Film, Speed};
+use raftbox::explain::view::node::Members;
 use raftbox::explain::view::picture::{Node, Picture};
 use raftbox::explain::view::{Recording, View};
 use raftbox::observe::nodes::State;
@@ -14,7 +17,7 @@ use raftbox::scenario::step::{Act, Name, Step, Target, When};
 use raftbox::sim::draw::{Concern, Draw};
 use raftbox_abi::note::Role;
 use raftbox_test_support::situations::{Ready, guests};
-use raftbox_test_support::{on_all_cores, recorded_by};
+use raftbox_test_support::{header, on_all_cores, recorded, recorded_by};
 use std::collections::BTreeSet;
 use std::rc::Rc;
 
@@ -31,8 +34,8 @@ fn is_true(sentence: &str, subject: Option<&Node>, picture: &Picture) -> Option<
         (Some(node), "hears no leader" | "asks again" | "asks for votes at once") => asks(node),
         (Some(node), "is the new leader" | "leads them" | "doesn't know it yet") => node.leads(),
         (Some(node), _) if rest.starts_with("leads term") => node.leads() && rest.ends_with(&format!(" {}", node.term)),
-        (Some(node), _) if rest.starts_with("can't commit") => node.leads() && node.commit < node.last,
-        (Some(_), _) if rest.starts_with("won't vote for ") => asks(named(rest.rsplit(' ').next()?)?),
+        (Some(node), _) if rest.starts_with("hasn't committed") => node.leads() && node.commit < node.last,
+        (Some(_), _) if rest.starts_with("denies ") => asks(named(rest.split(' ').nth(1)?)?),
         (Some(node), "crashes" | "fails") => !node.state.is_up(),
         (Some(node), "pauses") => node.state == State::Paused,
         (Some(node), "is back" | "resumes") => node.state == State::Up,
@@ -48,12 +51,102 @@ fn is_true(sentence: &str, subject: Option<&Node>, picture: &Picture) -> Option<
     })
 }
 
+/// For the old voters, if there are any, and for the new ones: the number of those that count, and of all.
+struct Count(Vec<(usize, usize)>);
+
+impl Count {
+    fn of(members: &Members, counts: impl Fn(NodeId) -> bool) -> Self {
+        let sides = [&members.outgoing, &members.voters].into_iter().filter(|side| !side.is_empty());
+        Self(sides.map(|side| (side.iter().filter(|node| counts(**node)).count(), side.len())).collect())
+    }
+
+    fn is_majority(&self) -> bool {
+        self.0.iter().all(|(some, all)| 2 * some > *all)
+    }
+
+    fn is_none(&self) -> bool {
+        self.0.iter().all(|(some, _)| *some == 0)
+    }
+
+    /// The numbers of a sentence such as "1 of 3 old and 3 of 5 new voters".
+    fn shares(&self) -> Vec<usize> {
+        self.0.iter().flat_map(|(some, all)| [*some, *all]).collect()
+    }
+
+    fn majorities(&self) -> Vec<usize> {
+        self.0.iter().map(|(_, all)| all / 2 + 1).collect()
+    }
+}
+
+fn numbers(text: &str) -> Vec<usize> {
+    text.split([' ', ',']).filter_map(|word| word.parse().ok()).collect()
+}
+
+/// Whether a sentence about the copies or the commit of a write is true.
+fn is_true_of_write(sentence: &str, write: &Subject, recording: &Recording, view: &View) -> Option<bool> {
+    let noted = |node| &view.node(node).unwrap().noted;
+    // Nobody knows the terms in a snapshot that a node has received.
+    if view.nodes().any(|(node, _)| noted(node).log.first() > write.index && noted(node).log.term(write.index) == 0) {
+        return None;
+    }
+    let is_wiped = |node| {
+        let while_down = recording.tables().marks.between(view.node(node).unwrap().changed.role.0, view.at()).iter();
+        let own = while_down.filter(|mark| mark.lane == Endpoint::Node(node) && Some(mark.moment) <= view.after);
+        let wipe = Event::Cause(Cause::Disk { node, fault: DiskFault::Wiped });
+        !view.is_up(node) && own.filter_map(|mark| recording.event(mark.moment.event)).any(|(_, event)| event == wipe)
+    };
+    let has = |node, last| last >= write.index && noted(node).log.term(write.index) == write.term;
+    let copies = Count::of(view.newest_members()?, |node| has(node, noted(node).durable) && !is_wiped(node));
+    let is_committed = view.nodes().any(|(node, _)| has(node, noted(node).commit));
+    Some(match (sentence, sentence.strip_prefix(&format!("{} is on ", write.label))) {
+        (_, Some("no computer" | "no voter")) => copies.is_none(),
+        (_, Some(count)) => numbers(count) == copies.shares(),
+        ("That isn't a majority" | "It needs a majority of each", _) => !copies.is_majority(),
+        ("That is a majority", _) => copies.is_majority(),
+        ("That is a majority, but it isn't committed", _) => copies.is_majority() && !is_committed,
+        ("It is committed", _) => copies.is_majority() && is_committed,
+        _ if sentence.contains(" hasn't committed ") => !is_committed,
+        _ => return None,
+    })
+}
+
+/// Whether a sentence about the voters that are up, or that a node reaches, is true.
+fn is_true_of_voters(sentence: &str, node: NodeId, view: &View) -> Option<bool> {
+    let up = Count::of(view.newest_members()?, |node| view.is_up(node));
+    let is_cut = |from, to| view.cuts.is_cut(Endpoint::Node(from), Endpoint::Node(to));
+    let answers = |other| view.is_up(other) && !view.is_paused(other) && !is_cut(node, other) && !is_cut(other, node);
+    let reached = || Some(Count::of(view.node(node)?.members.as_ref()?, |other| other == node || answers(other)));
+    let lacks =
+        |count: Count| !count.is_majority() && numbers(sentence) == [count.shares(), count.majorities()].concat();
+    Some(match sentence {
+        "All voters are down" => up.is_none(),
+        "A majority is still up" => up.is_majority(),
+        "It reaches no majority" => !reached()?.is_majority(),
+        "It reaches no other voter" => reached()?.0.iter().all(|(some, _)| *some <= 1),
+        _ if sentence.starts_with("That leaves ") => !up.is_none() && lacks(up),
+        _ if sentence.starts_with("It reaches only ") => lacks(reached()?),
+        _ if sentence.starts_with("It asks for votes, and needs ") => numbers(sentence) == reached()?.majorities(),
+        _ => return None,
+    })
+}
+
+/// Whether a sentence says what will or cannot happen. A cut link is a fact of the present.
+fn foretells(sentence: &str) -> bool {
+    sentence.replace("can't reach", "").split(' ').any(|word| ["can", "can't", "will", "won't"].contains(&word))
+}
+
 /// Returns each sentence of a caption that claims something, and whether it is true.
 fn claims(told: &Told, recording: &Recording, view: &View) -> Vec<(String, bool)> {
     let picture = Picture::new(recording, view, view.at());
     let subject = picture.nodes.iter().find(|node| told.text.starts_with(&format!("S{} ", node.id)));
     let sentences = [&told.text, &told.more].map(|text| text.trim_end_matches('.'));
-    sentences.into_iter().filter_map(|text| Some((text.to_owned(), is_true(text, subject, &picture)?))).collect()
+    let judge = |text| {
+        (told.subject.as_ref().and_then(|write| is_true_of_write(text, write, recording, view)))
+            .or_else(|| is_true_of_voters(text, subject?.id, view))
+            .or_else(|| is_true(text, subject, &picture))
+            .or_else(|| (foretells(text) && !text.starts_with("Promised: ")).then_some(false))
+    };
+    sentences.into_iter().filter_map(|text| Some((text.to_owned(), judge(text)?))).collect()
 }
 
 /// Plays a film. Returns the number of claims, the false ones, and those that would be false if each caption stayed until the next.
@@ -148,4 +241,39 @@ fn each_caption_is_true_in_each_frame_also_after_unexpected_acts() {
             "{lesson}"
         );
     }
+}
+
+#[test]
+fn captions_count_the_voters_in_force_and_a_count_of_machines_is_false() {
+    let [joint, lost] = ["joint-consensus", "lost-disk"].map(|name| recorded(&header(name, 1, |_| ())));
+    // Returns the caption at a time, and the false sentences of another caption in its place.
+    let compare = |recording: &Recording, at, text: &str, more: &str| {
+        let (film, view) =
+            (Film::new(recording, Speed::Detail(0), Vec::new()), recording.view(recording.event_at(at).unwrap()));
+        let told = film.said(film.pace.film(at), recording, &view, true).unwrap();
+        let other = Told { subject: told.subject.clone(), ..Told::new(Weight::Must, text, more, "") };
+        let wrong = claims(&other, recording, &view).into_iter().filter(|(_, is_true)| !is_true).count();
+        (format!("{} {}", told.text, told.more), wrong)
+    };
+    assert_eq!(
+        compare(&joint, 1_105_000, "x=1 is on 3 of 5 computers.", "Now it can't get lost."),
+        ("x=1 is on 1 of 3 old and 3 of 5 new voters. It needs a majority of each.".into(), 2)
+    );
+    assert_eq!(
+        compare(&joint, 1_600_000, "S1 can't commit x=2.", "It reaches no majority."),
+        ("x=2 is on 2 of 3 voters. C2 knows that it is saved.".into(), 2)
+    );
+    assert_eq!(
+        compare(&lost, 600_000, "S2 crashes.", "That leaves 2 of 4 voters, and a majority is 3."),
+        ("S2 crashes. That leaves 1 of 3 voters, and a majority is 2.".into(), 1)
+    );
+    let script = |recording: &Recording| Film::new(recording, Speed::Detail(0), Vec::new()).script;
+    assert!(
+        !script(&joint).iter().any(|told| told.text.starts_with("S1 hasn't committed")),
+        "S1 has 2 of its 3 voters"
+    );
+    let all_crash = recorded(&header("lost-disk", 1, |scenario| {
+        scenario.step.push(Step { when: When::At(Span(610_000)), act: Act::Crash(Target::Node(3), None) });
+    }));
+    assert!(script(&all_crash).iter().any(|told| told.more == "All voters are down."), "the spare S4 does not count");
 }

@@ -178,6 +178,12 @@ impl Entries {
         Some((1..).zip(upto).map(move |(index, Applied { command, result })| (index, bytes(*command), *result)))
     }
 
+    /// Whether the nodes have applied another command at the index of this entry.
+    pub(super) fn is_replaced(&self, index: u64, term: u64) -> bool {
+        let applied = usize::try_from(index).ok().and_then(|index| self.applied.get(index.checked_sub(1)?));
+        applied.zip(self.get(index, term)).is_some_and(|(applied, entry)| applied.command != entry.hash)
+    }
+
     /// The increases of the cluster's commit index, in order.
     #[must_use]
     pub fn commits(&self) -> &[Commit] {

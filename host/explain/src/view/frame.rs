@@ -8,8 +8,9 @@ use super::node::{Members, Node};
 use super::program::Program;
 use super::{EventRef, Seen};
 use raftbox_abi::note::{Body, Role};
-use raftbox_event::{Cause, Effect, Event, MessageName, Micros, Moot, NodeId};
+use raftbox_event::{Cause, Effect, Event, MessageName, Micros, Moot, NodeId, SERVERS_MAX};
 use raftbox_observe::links::Cuts;
+use raftbox_observe::members::{self, NodeSet};
 use raftbox_observe::nodes::{self, State};
 use raftbox_observe::unsynced;
 use raftbox_scenario::Scenario;
@@ -30,14 +31,18 @@ pub struct View {
     nodes: Vec<Node>,
     /// The number of nodes that only wait to join, the last ones.
     spares: u32,
+    /// The configuration with the highest index so far. It stays known while all nodes are down.
+    highest: members::Members,
 }
 
 impl View {
     /// The state before the first event, with this number of nodes.
     #[must_use]
     pub fn new(nodes: u32) -> Self {
+        let highest =
+            members::Members { voters: NodeSet::first(nodes.min(SERVERS_MAX)), ..members::Members::default() };
         let nodes = vec![Node::default(); nodes as usize];
-        Self { after: None, cuts: Cuts::default(), mail: BTreeSet::new(), commit: 0, nodes, spares: 0 }
+        Self { after: None, cuts: Cuts::default(), mail: BTreeSet::new(), commit: 0, nodes, spares: 0, highest }
     }
 
     /// The state before the first event of a run of this scenario.
@@ -108,6 +113,24 @@ impl View {
         self.newest_members().map_or_else(|| self.shown().map(|(id, _)| id).collect(), |members| members.voters.clone())
     }
 
+    /// The [newest configuration](Self::newest_members), for counting.
+    pub(super) fn members(&self) -> members::Members {
+        self.counted(self.newest_members())
+    }
+
+    /// The configuration of a node, for counting.
+    pub(super) fn members_of(&self, node: NodeId) -> members::Members {
+        self.counted(self.node(node).and_then(|node| node.members.as_ref()))
+    }
+
+    fn counted(&self, noted: Option<&Members>) -> members::Members {
+        let Some(Members { index, voters, outgoing, learners }) = noted.filter(|noted| !noted.voters.is_empty()) else {
+            return self.highest;
+        };
+        let set = |nodes: &[NodeId]| nodes.iter().copied().collect::<NodeSet>();
+        members::Members { index: *index, voters: set(voters), outgoing: set(outgoing), learners: set(learners) }
+    }
+
     /// Whether a node runs, paused or not.
     #[must_use]
     pub fn is_up(&self, node: NodeId) -> bool {
@@ -164,6 +187,11 @@ impl View {
         let Some(node) = event.node() else { return };
         if let Some(node) = (node as usize).checked_sub(1).and_then(|index| self.nodes.get_mut(index)) {
             node.observe(seen, entries);
+        }
+        if let Some(Body::Config { index, .. }) = seen.observed.note.map(|note| &note.body)
+            && *index >= self.highest.index
+        {
+            self.highest = self.members_of(node);
         }
     }
 }

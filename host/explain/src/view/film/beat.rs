@@ -3,11 +3,13 @@
 //!
 //! Other tables have the [faults](super::super::band) and the [operations of clients](super::super::client).
 
+use super::tally::Tally;
 use crate::turning::Point;
 use crate::view::{EventRef, Seen, View};
-use raftbox_abi::note::Refusal;
+use raftbox_abi::note::{Body, Refusal, Role};
 use raftbox_event::sorted::Map;
 use raftbox_event::{Cause, Event, Micros, NodeId};
+use raftbox_observe::members::NodeSet;
 
 /// A turning point.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -120,6 +122,8 @@ struct Attempt {
 #[derive(Clone, Debug, Default)]
 pub struct Beats {
     all: Vec<Beat>,
+    /// The voters that a caption counts, by its event.
+    tallies: Vec<(u64, Tally)>,
     /// The node whose alarm rang in this turn, and the time when it was set.
     rang: Option<(NodeId, Micros)>,
     /// The last node whose clock was set ahead, and the time.
@@ -144,6 +148,12 @@ impl Beats {
         self.all.get(self.all.binary_search_by_key(&event, |beat| beat.moment.event).ok()?)
     }
 
+    /// The voters that are left after a crash, or those that a node reaches when it asks for votes or wins. An append has them only if
+    /// its leader is cut off from the majority.
+    pub(super) fn tally(&self, event: u64) -> Option<Tally> {
+        Some(self.tallies[self.tallies.binary_search_by_key(&event, |(event, _)| *event).ok()?].1)
+    }
+
     /// Takes the next event into account; `before` is the state before it.
     pub(in crate::view) fn observe(&mut self, seen: &Seen<'_>, turn: Option<&(NodeId, Point<'_>)>, before: &View) {
         let moment = seen.moment();
@@ -158,6 +168,7 @@ impl Beats {
                 _ => {}
             }
         }
+        self.tallies.extend(tally(seen, turn, before).map(|tally| (moment.event, tally)));
         if let Some((node, point)) = turn
             && let Some(what) = self.what(*node, point, moment.at, before)
         {
@@ -185,6 +196,7 @@ impl Beats {
                 let tries = self.attempts.get(&node).map_or(0, |attempt| attempt.tries).saturating_add(1);
                 self.attempts.insert(node, Attempt { since: at, tries });
                 let rang = self.rang.filter(|(whose, _)| *whose == node).map(|(_, set)| set);
+                let Tally { members, nodes } = Tally::reached(node, before);
                 What::Asks {
                     term,
                     since: rang.unwrap_or(at),
@@ -192,12 +204,12 @@ impl Beats {
                     forced: self.is_forced(node, at) && was.leader != 0 && before.is_up(was.leader),
                     told_by: Some(was.leader).filter(|leader| rang.is_none() && *leader != 0 && *leader != node),
                     first: is_pre_vote,
-                    reach: reach(node, before),
+                    reach: (nodes.len() as usize, members.voting().len() as usize),
                 }
             }
             Point::Leads { term } => What::Leads {
                 term,
-                voters: before.voters(node).0.len(),
+                voters: before.members_of(node).voting().len() as usize,
                 since: self.attempts.remove(&node).map_or(at, |attempt| attempt.since),
                 rival: before.leader().filter(|rival| *rival != node),
                 after: self.lost.take().map(|lost| at.saturating_sub(lost)),
@@ -236,13 +248,19 @@ impl Beats {
     }
 }
 
-/// The number of voters that a node reaches, itself included, and of all voters.
-fn reach(node: NodeId, view: &View) -> (usize, usize) {
-    let (voters, _) = view.voters(node);
-    let (here, there) = (raftbox_event::Endpoint::Node(node), raftbox_event::Endpoint::Node);
-    let answers = |other: &&NodeId| {
-        let (up, cuts) = (view.is_up(**other) && !view.is_paused(**other), &view.cuts);
-        **other == node || up && !cuts.is_cut(here, there(**other)) && !cuts.is_cut(there(**other), here)
-    };
-    (voters.iter().filter(answers).count(), voters.len())
+/// The [tally](Beats::tally) of an event, if it has one.
+fn tally(seen: &Seen<'_>, turn: Option<&(NodeId, Point<'_>)>, before: &View) -> Option<Tally> {
+    match turn {
+        Some((node, Point::Stops(_))) => {
+            let up = Tally::up(before);
+            Some(Tally { nodes: up.nodes - NodeSet::only(*node), ..up })
+        }
+        Some((node, Point::Asks { .. } | Point::Leads { .. })) => Some(Tally::reached(*node, before)),
+        _ if matches!(seen.observed.note?.body, Body::Append { .. }) && before.cuts.iter().next().is_some() => {
+            let node = seen.observed.event.node()?;
+            let leads = before.node(node)?.noted.role == Some(Role::Leader);
+            leads.then(|| Tally::reached(node, before)).filter(|reached| !reached.is_quorum())
+        }
+        _ => None,
+    }
 }

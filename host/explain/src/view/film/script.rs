@@ -22,7 +22,7 @@ use super::subject::{Evidence, Subject};
 use crate::view::band::{Band, Fault};
 use crate::view::client::{Attempt, Operation};
 use crate::view::{EventRef, Recording, in_order};
-use leaders::{Election, Reach, asks, asks_again, denies, forced_to_ask, hands_over, members, steps_down};
+use leaders::{Election, asks, asks_again, denies, forced_to_ask, hands_over, members, steps_down};
 use raftbox_check::{Breach, claim};
 use raftbox_event::sorted::Set;
 use raftbox_event::{Endpoint, Micros, NodeId};
@@ -164,7 +164,7 @@ enum Happens<'a> {
     Retries(&'a Operation, &'a Attempt, NodeId),
     /// A node gets what it missed.
     Repairs(Repair),
-    /// A leader on the smaller side of a split appends a write.
+    /// A leader appends a write, while a split cuts it off from the majority.
     Stuck(&'a Operation, NodeId),
     /// A property is violated.
     Violates(&'a Breach),
@@ -173,8 +173,8 @@ enum Happens<'a> {
 /// The state of the script while it is written.
 struct Writer<'a> {
     recording: &'a Recording,
+    /// The number of machines at the start. Not all of them need to be voters.
     nodes: usize,
-    down: Set<NodeId>,
     leader: Option<NodeId>,
     /// The winners of elections, with the starts of their campaigns.
     winners: Set<(NodeId, Micros)>,
@@ -198,8 +198,7 @@ impl Script {
             _ => None,
         };
         let winners = recording.tables().beats.all().iter().filter_map(wins).collect();
-        let (down, script) = (Set::default(), Self::default());
-        let mut writer = Writer { recording, nodes, down, leader: None, winners, denied: 0, script };
+        let mut writer = Writer { recording, nodes, leader: None, winners, denied: 0, script: Self::default() };
         if programs::are_in(recording) {
             writer.programs(detail);
             return writer.script;
@@ -272,10 +271,6 @@ impl Writer<'_> {
         self.script.claims.push(Claim { from, until, lasts });
     }
 
-    fn majority(&self) -> usize {
-        self.nodes / 2 + 1
-    }
-
     fn tell(&mut self, moment: EventRef, happens: Happens<'_>) {
         let usual = match happens {
             Happens::Beat(_) => kind::BEAT,
@@ -291,7 +286,7 @@ impl Writer<'_> {
             Happens::Mends(band) => self.mends(band),
             Happens::Links(links) => self.links(moment, &links),
             Happens::Retries(operation, attempt, to) => Some(self.retries(operation, attempt, moment.at, to)),
-            Happens::Stuck(operation, node) => Some(self.cannot_commit(operation, node, moment)),
+            Happens::Stuck(operation, node) => Some(self.uncommitted(operation, node, moment)),
             Happens::Repairs(repair) => Some(self.repaired(&repair)),
             Happens::Violates(violation) => Some(self.violates(violation)),
         };
@@ -301,10 +296,10 @@ impl Writer<'_> {
     fn beat(&mut self, Beat { moment, node, what }: &Beat) -> Option<Told> {
         let (node, at) = (*node, moment.at);
         match what {
-            What::Asks { since, tries, forced, told_by, first, reach: (reached, voters), .. } => {
-                let reach = Reach { reached: *reached, voters: *voters };
+            What::Asks { since, tries, forced, told_by, first, .. } => {
+                let reach = self.recording.tables().beats.tally(moment.event)?;
                 self.claim(*since, at, lasts::SILENCE / Micros::from(*tries));
-                if *tries == 1 && !reach.is_majority() && at >= self.denied {
+                if *tries == 1 && !reach.is_quorum() && at >= self.denied {
                     self.denied = at + DENIAL_EVERY;
                     self.claim(at, at, 3 * lasts::TURN);
                 }
@@ -316,11 +311,11 @@ impl Writer<'_> {
                     _ => None,
                 }
             }
-            &What::Leads { term, voters, since, rival, after } => {
+            &What::Leads { since, rival, after, .. } => {
                 self.claim(since, at, lasts::VOTES);
                 self.claim(at, at, lasts::TURN);
                 self.leader = Some(node);
-                Some(self.leads(node, moment.event, &Election { term, voters, since, rival, after }))
+                self.leads(node, moment.event, &Election { since, rival, after })
             }
             What::Denies { candidate, since, tries, refusal } => {
                 // A denied vote does not matter if the candidate wins anyway.

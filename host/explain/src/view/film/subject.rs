@@ -1,15 +1,17 @@
 //! The subject of a film: one write, from the client's request to its answer.
 //!
-//! The stage shows its entry in full colour, and the sentence says how many computers have it. Both follow from the state of
+//! The stage shows its entry in full colour, and the sentence says how many voters have it. Both follow from the state of
 //! the cluster, so they agree at every moment.
 
+use super::tally::Tally;
 use crate::view::client::{Operation, Outcome};
 use crate::view::entry::{Entries, Request};
 use crate::view::marker::Kind;
+use crate::view::node::Node;
 use crate::view::{Recording, View, label};
 use raftbox_abi::client::{self, Operation as Command, Reply};
-use raftbox_abi::note::Role;
 use raftbox_event::{ClientId, Effect, Event, NodeId};
+use raftbox_observe::nodes;
 use serde::Serialize;
 
 /// A write that a film follows.
@@ -45,30 +47,31 @@ impl Subject {
         Self { label, index, term, operation: (client, number) }
     }
 
-    /// Whether a node has the entry on its disk.
-    fn is_on(&self, node: NodeId, entries: &Entries, view: &View) -> bool {
-        let cells = view.cells(node, entries, self.index..=self.index);
-        // A snapshot has all entries before it.
-        let folded = view.node(node).is_some_and(|node| node.noted.log.first() > self.index && self.index > 0);
-        folded || cells.iter().any(|cell| cell.term == self.term && cell.durable)
+    /// Whether a node has the entry in its log or in its snapshot, up to an index.
+    fn is_in(&self, noted: &nodes::Node, last: u64, entries: &Entries) -> bool {
+        if self.index < noted.log.first() {
+            return self.index > 0 && !entries.is_replaced(self.index, self.term);
+        }
+        self.index <= last && noted.log.term(self.index) == self.term
+    }
+
+    /// The voters that have the entry on disk.
+    fn tally(&self, recording: &Recording, view: &View) -> Tally {
+        let has = |node: &Node| self.is_in(&node.noted, node.noted.durable, &recording.tables().entries);
+        let is_wiped = |node| view.after.is_some_and(|now| recording.tables().bands.is_wiped(node, now.event));
+        Tally::new(view.members(), &|node| view.node(node).is_some_and(has) && !is_wiped(node))
     }
 
     /// The voters that have the entry on disk, and all voters.
     #[must_use]
     pub fn copies(&self, recording: &Recording, view: &View) -> (Vec<NodeId>, usize) {
-        let voters = view.newest_voters();
-        let entries = &recording.tables().entries;
-        let have = voters.iter().copied().filter(|node| self.index > 0 && self.is_on(*node, entries, view));
-        (have.collect(), voters.len())
+        let Tally { members, nodes } = self.tally(recording, view);
+        (nodes.iter().collect(), members.voting().len() as usize)
     }
 
-    /// Whether a node without the entry leads a later term, or has an entry of one, with which it can win (figure 8).
-    fn is_threatened(&self, have: &[NodeId], view: &View) -> bool {
-        let mut others = view.nodes().filter(|(id, _)| !have.contains(id));
-        others.any(|(_, node)| {
-            let leads = node.noted.role == Some(Role::Leader) && node.noted.term > self.term;
-            leads || node.noted.log.term(node.noted.log.last()) > self.term
-        })
+    /// Whether a node has committed the entry.
+    fn is_committed(&self, recording: &Recording, view: &View) -> bool {
+        view.nodes().any(|(_, node)| self.is_in(&node.noted, node.noted.commit, &recording.tables().entries))
     }
 
     /// Whether its client has an answer, or has given up.
@@ -83,12 +86,10 @@ impl Subject {
         let operation = recording.tables().operations.get(client, number)?;
         let event = view.after?.event;
         let outcome = operation.outcome(event).map(|(_, outcome)| outcome);
-        let (have, voters) = self.copies(recording, view);
-        let label = &self.label;
-        let is_safe = view.commit >= self.index || !self.is_threatened(&have, view);
+        let (have, label) = (self.tally(recording, view), &self.label);
         let node = operation.attempts(event).last().map_or(0, |attempt| attempt.to);
-        let more = match (have.len(), outcome) {
-            (0, None) => {
+        let more = match (have.is_quorum(), outcome) {
+            (_, None) if have.nodes.is_empty() => {
                 let leads = view.leader() == Some(node);
                 let more = if leads {
                     format!("S{node} copies it to the others.")
@@ -97,29 +98,40 @@ impl Subject {
                 };
                 return Some((format!("C{client} writes {label}."), more));
             }
-            (have, Some(Outcome::Done(_))) if have <= voters / 2 => format!("C{client} was told that it is saved."),
-            (_, Some(Outcome::Done(_))) => format!("C{client} knows that it is saved."),
-            (have, Some(Outcome::Unknown)) if have <= voters / 2 => format!("C{client} got no answer."),
+            (false, Some(Outcome::Done(_))) => format!("C{client} was told that it is saved."),
+            (true, Some(Outcome::Done(_))) => format!("C{client} knows that it is saved."),
+            (false, Some(Outcome::Unknown)) => format!("C{client} got no answer."),
             (_, Some(Outcome::Failed)) => format!("C{client} was told that it failed."),
-            (have, _) if have <= voters / 2 => "It can still get lost.".into(),
-            // Nodes with a bug can lose it all the same.
-            _ if recording.tables().has_bugs => "A majority has it.".into(),
-            _ if is_safe => "Now it can't get lost.".into(),
-            _ => "A leader without it can still replace it.".into(),
+            (false, _) if have.is_joint() => "It needs a majority of each.".into(),
+            (false, _) => "That isn't a majority.".into(),
+            _ if self.is_committed(recording, view) => "It is committed.".into(),
+            // Copies alone do not commit the entry of an earlier term (figure 8).
+            _ if view.commit < self.index && leading_term(view) != self.term => {
+                "That is a majority, but it isn't committed.".into()
+            }
+            _ => "That is a majority.".into(),
         };
-        let text = match have.len() {
-            0 => format!("{label} is on no computer."),
-            have => format!("{label} is on {have} of {voters} computers."),
+        let all_vote = !have.is_joint() && view.shown().all(|(node, _)| have.members.voters.has(node));
+        let noun = if all_vote { "computer" } else { "voter" };
+        let text = if have.nodes.is_empty() {
+            format!("{label} is on no {noun}.")
+        } else {
+            format!("{label} is on {} {noun}s.", have.count())
         };
         Some((text, more))
     }
 
-    /// Whether no majority has it, or a later leader lacks it.
+    /// Whether a majority or a later leader lacks it.
     fn is_lost(&self, recording: &Recording, view: &View) -> bool {
-        let (have, voters) = self.copies(recording, view);
-        let leads = view.leader().filter(|leader| !have.contains(leader)).and_then(|leader| view.node(leader));
-        self.index > 0 && (have.len() <= voters / 2 || leads.is_some_and(|leader| leader.noted.term > self.term))
+        let Tally { members, nodes } = self.tally(recording, view);
+        let is_overruled = leading_term(view) > self.term && view.leader().is_some_and(|leader| !nodes.has(leader));
+        self.index > 0 && (members.is_quorum(members.voting() - nodes) || is_overruled)
     }
+}
+
+/// The term of the newest leader; 0 if nobody leads.
+fn leading_term(view: &View) -> u64 {
+    view.leader().and_then(|leader| view.node(leader)).map_or(0, |leader| leader.noted.term)
 }
 
 /// The evidence of a broken promise: a write that a client was told is saved, and the operation that shows that it is lost.

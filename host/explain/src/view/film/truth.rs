@@ -5,6 +5,7 @@
 use super::beat::What;
 use super::script::{Told, Weight, kind};
 use super::subject::Subject;
+use super::tally::Tally;
 use crate::view::band::{Band, Fault};
 use crate::view::client::Operation;
 use crate::view::{Recording, View};
@@ -70,13 +71,19 @@ impl Moment<'_> {
         operations.clients().filter_map(|(client, _)| operations.current(client, self.now)).any(waits)
     }
 
-    /// Whether the node that appended a write still leads, and has not committed it.
+    /// Whether the node that appended a write still leads, reaches no majority, and has not committed it.
     fn is_stuck(&self, write: &Subject) -> bool {
         self.recording.tables().entries.get(write.index, write.term).is_some_and(|entry| {
             let (node, _) = entry.first;
             role(self.view, node) == Some(Role::Leader)
                 && self.view.node(node).is_some_and(|node| node.noted.commit < write.index)
+                && !Tally::reached(node, self.view).is_quorum()
         })
+    }
+
+    /// Whether the voters that the sentence counts, if any, are still the same.
+    fn still_counts(&self, now: Tally) -> bool {
+        self.recording.tables().beats.tally(self.since).is_none_or(|then| then == now)
     }
 
     /// Whether a node has been elected since the sentence.
@@ -93,12 +100,12 @@ impl Moment<'_> {
             .any(|change| change.at > at && self.is_between(change.event))
     }
 
-    fn of_beat(&self, told: &Told) -> Truth {
+    fn of_beat(&self) -> Truth {
         let Some(beat) = self.recording.tables().beats.of(self.since) else { return Truth::Whole };
         let (view, node) = (self.view, beat.node);
         match beat.what {
             What::Asks { .. } => {
-                truth(is_asking(view, node), !self.has_election() && !self.has_other_faults(told.moment.at))
+                truth(is_asking(view, node), !self.has_election() && self.still_counts(Tally::reached(node, view)))
             }
             What::Denies { candidate, .. } => {
                 truth(is_asking(view, candidate) && view.is_up(node), !self.has_election())
@@ -117,12 +124,12 @@ impl Moment<'_> {
         let is_quiet = || !self.has_election() && !self.has_other_faults(told.moment.at);
         match told.kind {
             kind::START => truth(!self.has_election(), true),
-            kind::BEAT | kind::ASKS_AGAIN => self.of_beat(told),
+            kind::BEAT | kind::ASKS_AGAIN => self.of_beat(),
             kind::FAULT | kind::DISK | kind::CLOCK | kind::LATE => {
                 let lasts = |band: &Band| {
                     band.from.event == self.since && band.until.is_none_or(|until| until.event > self.now)
                 };
-                truth(self.bands().any(lasts), is_quiet())
+                truth(self.bands().any(lasts), is_quiet() && self.still_counts(Tally::up(self.view)))
             }
             kind::REPAIR | kind::LEADS_ON => {
                 let ended = self.bands().find(|band| band.until.is_some_and(|until| until.event == self.since));
@@ -132,10 +139,7 @@ impl Moment<'_> {
                 truth(!self.outages().any(is_again), is_quiet() && (leads || told.kind == kind::REPAIR))
             }
             kind::RETRY => truth(self.is_retrying(), true),
-            kind::STUCK => {
-                let waits = told.subject.as_ref().is_some_and(|write| self.is_stuck(write));
-                truth(waits && !self.has_other_faults(told.moment.at), true)
-            }
+            kind::STUCK => truth(told.subject.as_ref().is_some_and(|write| self.is_stuck(write)), true),
             kind::LEADER => truth(true, !self.has_election() && self.view.leader().is_some()),
             _ => Truth::Whole,
         }

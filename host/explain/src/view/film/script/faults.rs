@@ -16,7 +16,7 @@ impl Writer<'_> {
             self.claim(at, at, lasts::TURN);
         }
         Some(match &band.fault {
-            Fault::Down(node) => match (self.crashes(*node), self.recording.event(band.from.event)) {
+            Fault::Down(node) => match (self.crashes(*node, band.from.event), self.recording.event(band.from.event)) {
                 (told, Some((_, Event::Effect(Effect::Trapped { .. } | Effect::Halted { .. })))) => {
                     let because =
                         "Its code found a state that must not be, or its disk failed. It stops rather than do harm.";
@@ -67,61 +67,42 @@ impl Writer<'_> {
         })
     }
 
-    /// A node is down.
-    fn crashes(&mut self, node: NodeId) -> Told {
-        let nodes = count(self.nodes);
+    /// A node goes down in an event.
+    fn crashes(&mut self, node: NodeId, event: u64) -> Told {
         let led = self.leader == Some(node);
-        self.down.insert(node);
         self.leader = self.leader.filter(|_| !led);
-        let up = self.nodes - self.down.len();
-        let more = if up < self.majority() {
-            let left = if up == 1 { "Only one".into() } else { format!("Only {}", count(up)) };
-            format!(
-                "{left} of {nodes} {} left, and it takes {}.",
-                if up == 1 { "is" } else { "are" },
-                count(self.majority())
-            )
-        } else if led {
-            "The others wait for their leader.".into()
-        } else {
-            "The others go on without it.".into()
+        let more = match self.recording.tables().beats.tally(event) {
+            None => String::new(),
+            Some(up) if up.nodes.is_empty() => "All voters are down.".into(),
+            Some(up) if !up.is_quorum() => {
+                format!("That leaves {} voters, and a majority is {}.", up.count(), up.needed())
+            }
+            Some(_) if led => "The others wait for their leader.".into(),
+            Some(_) => "A majority is still up.".into(),
         };
         let because = if led {
             "A leader sends heartbeats all the time. Now none come, and the ring around each node runs out. No \
              message reports the crash: silence is the only sign."
-                .into()
         } else {
-            let (majority, spare) = (self.majority(), self.nodes - self.majority());
-            format!(
-                "Each decision needs {} of {nodes} nodes. So the cluster can lose {} of them and still work.",
-                count(majority),
-                count(spare)
-            )
+            "Each decision needs a majority of the voters, not all of them. So a cluster works while a minority is down."
         };
         Told::new(Weight::Now, format!("S{node} crashes."), more, because).mark(format!("S{node} crashes"))
     }
 
-    pub(super) fn cannot_commit(&mut self, operation: &Operation, node: NodeId, moment: EventRef) -> Told {
+    pub(super) fn uncommitted(&mut self, operation: &Operation, node: NodeId, moment: EventRef) -> Told {
         self.claim(moment.at, moment.at, 2 * lasts::TURN);
         let subject = Subject::of(&self.recording.tables().entries, operation);
-        let because = "A cut-off leader still appends writes to its log. But it commits only what a majority has, so the \
-                       client gets no answer. After the split, the newer leader replaces these entries (paper, 5.3).";
-        let told = Told::new(
-            Weight::Must,
-            format!("S{node} can't commit {}.", subject.label),
-            "It reaches no majority.",
-            because,
-        );
-        Told { subject: Some(subject), ..told }
+        let because = "A cut-off leader still appends writes to its log. But it commits only what a majority has, and its \
+                       client waits until then. A newer leader may replace these entries (paper, 5.3).";
+        let text = format!("S{node} hasn't committed {}.", subject.label);
+        Told { subject: Some(subject), ..Told::new(Weight::Must, text, "It reaches no majority.", because) }
     }
 
     pub(super) fn mends(&mut self, band: &Band) -> Option<Told> {
         let at = band.until?.at;
         let told = match &band.fault {
             Fault::Down(node) => {
-                self.down.remove(node);
-                let more =
-                    if self.leader.is_some() { "The leader sends what it missed." } else { "It kept its log on disk." };
+                let more = "It starts from what is on its disk.";
                 let because = "A node saves its term, its vote and its log before it answers anybody. So a crash costs \
                                time, but no data (paper, figure 2).";
                 Told::new(Weight::Now, format!("S{node} is back."), more, because).mark(format!("S{node} restarts"))
@@ -187,15 +168,10 @@ impl Writer<'_> {
     }
 }
 
-/// Returns the first write that a node on a small side of a split appends, with that node and the event.
+/// Returns the first write that a leader appends while a split cuts it off from the majority, with that node and the event.
 pub(super) fn stuck<'a>(recording: &'a Recording, band: &Band) -> Option<(&'a Operation, (NodeId, EventRef))> {
     let Fault::Split(_) = band.fault else { return None };
-    let (tables, nodes) = (recording.tables(), recording.start().shown().count());
-    let sides = tables.bands.sides(&band.fault);
-    let is_small = |node: NodeId| {
-        let others: usize = sides.iter().filter(|side| !side.contains(&node)).map(Vec::len).sum();
-        sides.iter().any(|side| side.contains(&node)) && 2 * others >= nodes
-    };
+    let tables = recording.tables();
     let until = band.until.unwrap_or(EventRef { event: u64::MAX, at: u64::MAX });
     let asked =
         tables.operations.clients().flat_map(|(client, _)| tables.operations.between(client, band.from.at, until.at));
@@ -203,10 +179,11 @@ pub(super) fn stuck<'a>(recording: &'a Recording, band: &Band) -> Option<(&'a Op
         let (index, term) = tables.entries.request_of(operation.client, operation.number)?.entry?;
         Some((operation, tables.entries.get(index, term)?.first))
     });
-    let is_stuck =
-        |(node, moment): (NodeId, EventRef)| (band.from.event..until.event).contains(&moment.event) && is_small(node);
+    let is_stuck = |event| (band.from.event..until.event).contains(&event) && tables.beats.tally(event).is_some();
     // Nodes with a bug may commit it all the same.
-    appended.filter(|(_, first)| !tables.has_bugs && is_stuck(*first)).min_by_key(|(_, (_, moment))| moment.event)
+    appended
+        .filter(|(_, (_, moment))| !tables.has_bugs && is_stuck(moment.event))
+        .min_by_key(|(_, (_, moment))| moment.event)
 }
 
 /// The network splits into sides. Nodes on none of them reach all others.

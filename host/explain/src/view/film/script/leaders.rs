@@ -1,10 +1,11 @@
 //! Elections, leaders that step down, and membership.
 
-use super::{Told, Weight, Writer, count, kind, upper};
+use super::{Told, Weight, Writer, kind};
 use crate::phrases::{self, names, node_names};
 use crate::refusals;
 use crate::view::entry::NOOP;
 use crate::view::film::beat::Reason;
+use crate::view::film::tally::Tally;
 use crate::view::message::Shape;
 use raftbox_abi::note::Refusal;
 use raftbox_event::sorted::SharedSort as _;
@@ -13,30 +14,17 @@ use raftbox_event::{Micros, NodeId};
 
 /// An election that a node has won. [`What::Leads`](crate::view::film::beat::What::Leads) describes the fields.
 pub(super) struct Election {
-    pub(super) term: u64,
-    pub(super) voters: usize,
     pub(super) since: Micros,
     pub(super) rival: Option<NodeId>,
     pub(super) after: Option<Micros>,
 }
 
-/// The number of voters that a candidate reaches, with itself, and the number of all voters.
-#[derive(Clone, Copy)]
-pub(super) struct Reach {
-    pub(super) reached: usize,
-    pub(super) voters: usize,
-}
-
-impl Reach {
-    pub(super) fn is_majority(self) -> bool {
-        self.reached > self.voters / 2
-    }
-}
-
 impl Writer<'_> {
-    pub(super) fn leads(&self, node: NodeId, event: u64, election: &Election) -> Told {
-        let Election { term, voters, since, rival, after } = *election;
+    pub(super) fn leads(&self, node: NodeId, event: u64, election: &Election) -> Option<Told> {
+        let Election { since, rival, after } = *election;
+        let reach = self.recording.tables().beats.tally(event)?;
         let mut voted = self.recording.tables().messages.granted(node, Shape::VoteReply, since, event);
+        voted.retain(|voter| reach.members.voting().has(*voter));
         voted.shared_sort();
         let more = match (rival, after) {
             (Some(rival), _) => format!("S{rival} doesn't know it yet."),
@@ -48,18 +36,15 @@ impl Writer<'_> {
                 _ => format!("The votes of {} were enough.", node_names(&voted)),
             },
         };
-        let mut because = format!(
-            "{} of {} votes are a majority, and each node votes once in a term. So term {term} can't have a second \
+        let because = format!(
+            "A candidate needs a majority of the votes, here {}. Each node votes once in a term, so a term has at most one \
              leader (paper, 5.2).",
-            upper(&count(voters / 2 + 1)),
-            count(voters)
+            reach.needed()
         );
-        if let Some(rival) = rival {
-            because += &format!(
-                " S{rival} still leads an older term, but it reaches no majority. So it can't commit new entries."
-            );
-        }
-        Told::new(Weight::Must, format!("S{node} is the new leader."), more, because).mark(format!("S{node} leads"))
+        Some(
+            Told::new(Weight::Must, format!("S{node} is the new leader."), more, because)
+                .mark(format!("S{node} leads")),
+        )
     }
 
     pub(super) fn drops(&self, node: NodeId, entries: &[(u64, u64)], dropped: u64, committed: bool) -> Told {
@@ -85,17 +70,16 @@ impl Writer<'_> {
     }
 }
 
-/// The votes that a candidate needs, and whether it can get them.
-fn needs(Reach { reached, voters }: Reach) -> String {
-    let need = voters / 2 + 1;
-    match reached {
-        1 if need > 1 => "It reaches nobody, so it can't win.".into(),
-        _ if reached < need => format!("It reaches only {} of {}, so it can't win.", count(reached), count(voters)),
-        _ => format!("It asks for votes, and needs {}.", count(need)),
+/// The votes that a candidate needs, and the voters that it reaches if they are too few.
+fn needs(node: NodeId, reach: Tally) -> String {
+    match reach.nodes.len() {
+        _ if reach.is_quorum() => format!("It asks for votes, and needs {}.", reach.needed()),
+        1 if reach.nodes.has(node) => "It reaches no other voter.".into(),
+        _ => format!("It reaches only {} voters, and needs {}.", reach.count(), reach.needed()),
     }
 }
 
-pub(super) fn asks(node: NodeId, first: bool, reach: Reach) -> Told {
+pub(super) fn asks(node: NodeId, first: bool, reach: Tally) -> Told {
     let how = if first {
         "First it only asks whether it would win, so it doesn't disturb the others (a pre-vote; thesis, 9.6)."
     } else {
@@ -103,29 +87,29 @@ pub(super) fn asks(node: NodeId, first: bool, reach: Reach) -> Told {
     };
     let because =
         format!("S{node}'s timer ran out first. Each node waits for a random time, so usually only one asks. {how}");
-    Told::new(Weight::Must, format!("S{node} hears no leader."), needs(reach), because)
+    Told::new(Weight::Must, format!("S{node} hears no leader."), needs(node, reach), because)
 }
 
-pub(super) fn asks_again(node: NodeId, reach: Reach) -> Told {
-    let (weight, more) = if reach.is_majority() {
+pub(super) fn asks_again(node: NodeId, reach: Tally) -> Told {
+    let (weight, more) = if reach.is_quorum() {
         (Weight::Must, "Nobody got enough votes.".into())
     } else {
-        (Weight::Once, needs(reach))
+        (Weight::Once, needs(node, reach))
     };
     let because =
         "Each attempt is for a new term. Timeouts are random, so two nodes rarely keep asking at the same time.";
     Told::new(weight, format!("S{node} asks again."), more, because).of(kind::ASKS_AGAIN)
 }
 
-pub(super) fn forced_to_ask(node: NodeId, reach: Reach) -> Told {
+pub(super) fn forced_to_ask(node: NodeId, reach: Tally) -> Told {
     let because = "Any node may ask for votes at any time. It starts a new term, so the others leave their leader. \
                    They vote for it if its log is as complete as their own (paper, 5.4.1).";
-    Told::new(Weight::Now, format!("S{node}'s timer runs out early."), needs(reach), because)
+    Told::new(Weight::Now, format!("S{node}'s timer runs out early."), needs(node, reach), because)
 }
 
 pub(super) fn denies(node: NodeId, candidate: NodeId, refusal: &Refusal) -> Option<Told> {
     let (more, because) = refusals::caption(node, candidate, refusal)?;
-    Some(Told::new(Weight::May, format!("S{node} won't vote for S{candidate}."), more, because))
+    Some(Told::new(Weight::May, format!("S{node} denies S{candidate} its vote."), more, because))
 }
 
 pub(super) fn hands_over(leader: NodeId, node: NodeId) -> Told {
@@ -171,6 +155,8 @@ pub(super) fn members(node: NodeId, voters: &[NodeId], learners: &[NodeId], join
         "One voter changes at a time. So each majority of the old voters shares a node with each majority of the new \
          ones (thesis, 4.1)."
     };
-    let more = format!("The cluster now has {}.", phrases::members(voters, &[], learners));
+    let members = phrases::members(voters, &[], learners);
+    let more =
+        if joint { "Old and new voters both count now.".into() } else { format!("The cluster now has {members}.") };
     Told::new(Weight::Must, format!("S{node} changes the members."), more, because).mark("members")
 }

@@ -10,6 +10,7 @@ use crate::view::message::{Message, Shape};
 use crate::view::{EventRef, in_order, label};
 use raftbox_event::sorted::Set;
 use raftbox_event::{Micros, NodeId};
+use raftbox_observe::members::NodeSet;
 
 /// The first time between two writes that are shown in full. It grows later.
 const WRITE_EVERY: Micros = 1_200_000;
@@ -90,33 +91,36 @@ impl Writer<'_> {
         }
     }
 
-    /// Time nearly stops when another computer has the entry, up to a majority.
+    /// Time nearly stops when another voter has the entry, up to a majority.
     fn copies(&mut self, operation: &Operation, ended: Micros) {
         let tables = self.recording.tables();
         let request = tables.entries.request_of(operation.client, operation.number);
-        let Some((index, _)) = request.and_then(|request| request.entry) else { return };
-        let mut have = Set::default();
-        let confirms = tables.messages.sent_between(operation.asked.at, ended).iter().filter(|message| {
-            message.shape() == Shape::AppendReply && message.number("match").is_some_and(|matched| matched >= index)
-        });
-        let saved: Vec<Micros> =
-            confirms.filter(|message| have.insert(message.name.from)).map(|message| message.sent.at).collect();
-        let majority = self.majority();
-        for (have, at) in (2..=majority).zip(saved) {
-            self.claim(at, at, if have == majority { lasts::MAJORITY } else { lasts::COPY });
+        let Some((index, term)) = request.and_then(|request| request.entry) else { return };
+        let Some((leader, appended)) = tables.entries.get(index, term).map(|entry| entry.first) else { return };
+        let members = self.recording.view(appended.event).members_of(leader);
+        let mut have = NodeSet::only(leader);
+        for message in tables.messages.sent_between(operation.asked.at, ended) {
+            let confirms = message.shape() == Shape::AppendReply
+                && message.number("match").is_some_and(|matched| matched >= index);
+            let more = have | NodeSet::only(message.name.from.program()) & members.voting();
+            if confirms && more != have && !members.is_quorum(have) {
+                have = more;
+                let at = message.sent.at;
+                self.claim(at, at, if members.is_quorum(have) { lasts::MAJORITY } else { lasts::COPY });
+            }
         }
     }
 
     /// The explanation of the picture that comes at this place, before a write.
     fn explanation(&self, place: u32, operation: &Operation) -> Option<Told> {
         let node = operation.attempts.first().map_or(0, |attempt| attempt.to);
-        let (nodes, majority) = (count(self.nodes), count(self.majority()));
+        let members = || self.recording.view(operation.asked.event).members().all().len() as usize;
         let calm = |text: String, more: String, because: &str| {
             Some(Told::new(Weight::Calm, text, more, because).of(kind::LEADER))
         };
         match place {
             1 => calm(
-                format!("{} computers keep the same data.", upper(&nodes)),
+                format!("{} computers keep the same data.", upper(&count(members()))),
                 format!("S{node} leads them."),
                 "If one computer fails, the others still have everything. The hard part is to agree on the order of \
                  the writes, so one of them leads. The rules for that are called Raft.",
@@ -129,7 +133,7 @@ impl Writer<'_> {
             ),
             3 => calm(
                 "The blocks are the log.".into(),
-                format!("Filled ones are safe on {majority} nodes."),
+                "Filled ones are committed.".into(),
                 "Every node keeps the same entries in the same order. Nodes that apply them in this order have the \
                  same data.",
             ),

@@ -1,0 +1,79 @@
+//! Counts voters for the captions: both sides of a joint configuration, and no learners or spare machines.
+//!
+//! [`Members::is_quorum`] decides what a majority is.
+
+use crate::view::View;
+use raftbox_event::{Endpoint, NodeId};
+use raftbox_observe::members::{Members, NodeSet};
+
+/// Some voters of a configuration.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) struct Tally {
+    pub(super) members: Members,
+    pub(super) nodes: NodeSet,
+}
+
+impl Tally {
+    /// The voters that meet a condition.
+    pub(super) fn new(members: Members, counts: &dyn Fn(NodeId) -> bool) -> Self {
+        Self { members, nodes: members.voting().filter(counts) }
+    }
+
+    /// The voters of the cluster that are up.
+    pub(super) fn up(view: &View) -> Self {
+        Self::new(view.members(), &|node| view.is_up(node))
+    }
+
+    /// The voters of a node's own configuration that it reaches, itself included.
+    pub(super) fn reached(node: NodeId, view: &View) -> Self {
+        let is_cut = |from, to| view.cuts.is_cut(Endpoint::Node(from), Endpoint::Node(to));
+        let answers =
+            |other| view.is_up(other) && !view.is_paused(other) && !is_cut(node, other) && !is_cut(other, node);
+        Self::new(view.members_of(node), &|other| other == node || answers(other))
+    }
+
+    pub(super) fn is_quorum(self) -> bool {
+        self.members.is_quorum(self.nodes)
+    }
+
+    pub(super) fn is_joint(self) -> bool {
+        !self.members.outgoing.is_empty()
+    }
+
+    /// The count: `2 of 3`, or `1 of 3 old and 3 of 5 new`.
+    pub(super) fn count(self) -> String {
+        self.of_each_side(&|side| format!("{} of {}", (side & self.nodes).len(), side.len()))
+    }
+
+    /// The size of a majority: `2`, or `2 old and 3 new`.
+    pub(super) fn needed(self) -> String {
+        self.of_each_side(&|side| {
+            let alone = Members { voters: NodeSet::first(side.len()), ..Members::default() };
+            (1..side.len()).find(|count| alone.is_quorum(NodeSet::first(*count))).unwrap_or(side.len()).to_string()
+        })
+    }
+
+    fn of_each_side(self, words: &dyn Fn(NodeSet) -> String) -> String {
+        let new = words(self.members.voters);
+        if self.is_joint() { format!("{} old and {new} new", words(self.members.outgoing)) } else { new }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn both_sides_count_and_learners_do_not() {
+        let words = |voters, outgoing| {
+            let (voters, outgoing, learners) = (NodeSet::first(voters), NodeSet::first(outgoing), NodeSet::only(6));
+            let tally = Tally::new(Members { index: 0, voters, outgoing, learners }, &|node| node >= 3);
+            format!("{}, {}, {}", tally.count(), tally.needed(), tally.is_quorum())
+        };
+        assert_eq!(
+            [words(1, 0), words(4, 0), words(5, 0)],
+            ["0 of 1, 1, false", "2 of 4, 3, false", "3 of 5, 3, true"]
+        );
+        assert_eq!(words(5, 3), "1 of 3 old and 3 of 5 new, 2 old and 3 new, false");
+    }
+}
