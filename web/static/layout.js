@@ -93,7 +93,7 @@ export class Layout {
   client(client, clients, walked) {
     // A program talks to all nodes, so it stands between them.
     if (!client.node && this.count === 1) return [Math.max(32, this.middle[0] - 300), this.middle[1] + 56 * clients.indexOf(client)];
-    if (!client.node) return [this.middle[0] + 46 * clients.indexOf(client), this.middle[1]];
+    if (!client.node) return [this.middle[0] + (clients.length < 4 ? 72 : 46) * clients.indexOf(client), this.middle[1]];
     const place = clients.filter((other) => other.node === client.node && other.id < client.id).length;
     const here = this.beside(client.node, place);
     return walked >= 1 ? here : between(this.beside(client.moved[0], place), here, walked);

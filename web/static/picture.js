@@ -65,6 +65,9 @@ export const EMPTY = { events: 0, at: 0, first: 1, nodes: [], clients: [], sides
 /** What stands for the first entry of a leader. */
 export const NOOP = "♛";
 
+/** The note of the server that the account of a failure blames. */
+export const SUSPECT = "suspect";
+
 /** Some nodes by their names. @param {number[]} nodes */
 export const names = (nodes) => nodes.map((node) => `S${node}`).join(", ").replace(/, (\S+)$/, " and $1");
 
@@ -106,7 +109,7 @@ export function behind(node, first, places = PLACES) {
 /** @type {(node: Node, first: number) => string} */
 function tell(node, first) {
   const entries = (/** @type {string} */ words, /** @type {Entry[]} */ log) => log.length ? `${words} ${log.map(({ text }) => (text === NOOP ? "a new leader's entry" : text)).join(", ")}` : "";
-  const is = [role(node), node.status, isUp(node) ? node.note : "", ...(node.more ?? [])].filter(Boolean).join(", ");
+  const is = [role(node), node.status, isUp(node) || node.note === SUSPECT ? node.note : "", ...(node.more ?? [])].filter(Boolean).join(", ");
   const lacks = behind(node, first);
   const committed = entries("committed", node.log.filter(({ copies }) => !copies));
   return `S${node.id}: ${[is, committed, entries("not yet", node.log.filter(({ copies }) => copies)), lacks && `${lacks} entries behind`].filter(Boolean).join("; ")}.`;

@@ -5,7 +5,7 @@
 import { Layout } from "./layout.js";
 import { block, MARK, Marks, pale } from "./marks.js";
 import { between, clamp, distance, ease, Pen, spring, TURN } from "./pen.js";
-import { asks, behind, describe, EMPTY, isUp, Pace, role } from "./picture.js";
+import { asks, behind, describe, EMPTY, isUp, Pace, role, SUSPECT } from "./picture.js";
 import { hue, readTheme } from "./theme.js";
 
 /** @import { Point } from "./pen.js" */
@@ -300,7 +300,7 @@ export class Stage {
     pen.box([x, y - 3], [34, 23], 5, theme.color.surface, theme.color.ink, 2);
     pen.line([x - 22, y + 13], [x + 22, y + 13], theme.color.ink, 2.5);
     pen.write(`C${client.id}`, [x, y - 2], `700 12px ${theme.sans}`, theme.color.ink);
-    if (layout.roomy && this.picture.clients.length < 4) pen.write(client.node ? "client" : client.words, [x, y + 25], `500 12px ${theme.sans}`, theme.color.faint);
+    if ((layout.roomy || !client.node) && this.picture.clients.length < 4) pen.write(client.node ? "client" : client.words, [x, y + 25], `500 12px ${theme.sans}`, theme.color.faint);
   }
 
   /** @param {Node} node @param {number} run */
@@ -338,6 +338,13 @@ export class Stage {
     const small = Math.max(11, radius * 0.235);
     if (!isSmall) pen.write(node.status, [x, y + radius * 0.34], `500 ${small}px ${node.state === "up" ? theme.mono : theme.sans}`, ink);
     if (node.state === "paused") for (const side of [-5, 5]) pen.box([x + side, y - radius * 0.66], [5, 14], 2, ink);
+    if (node.note === SUSPECT) {
+      // The account has the same sign at its wrong step.
+      const sign = /** @type {Point} */ ([x - (size + 6) * 0.8, y - (size + 6) * 0.6]);
+      pen.disc([x, y], size + 6, null, theme.color.bad, 5);
+      pen.disc(sign, 14, theme.color.bad, theme.color.paper);
+      pen.write("!", sign, `700 19px ${theme.sans}`, theme.color.paper);
+    }
     const [votes, need] = node.votes;
     if (wants) this.crown([x, y - radius - 18], radius * 0.78, votes, need);
     if (leads) {
@@ -346,7 +353,7 @@ export class Stage {
       const points = need || 3;
       this.crown([x, y - size - (layout.roomy ? 9 : 7) - drop], radius * 0.82, points, points);
     }
-    this.label(node, down, wants || leads);
+    this.label(node, down, wants || leads || node.note === SUSPECT);
   }
 
   /** What just changed spreads from a node. @type {(at: Point, radius: number, age: number, what: { down: boolean, leads: boolean, wakes: boolean, color: string }) => void} */
@@ -407,8 +414,9 @@ export class Stage {
     const { pen, theme, layout } = this;
     const [x, y] = layout.labels[node.id - 1];
     const is = role(node);
-    const words = node.note && !down ? (layout.roomy && is ? `${is}, ${node.note}` : node.note) : is;
-    const color = node.note && !down ? theme.color.bad : strong ? theme.color.ink : theme.color.faint;
+    const note = down && node.note !== SUSPECT ? "" : node.note;
+    const words = note ? (layout.roomy && is ? `${is}, ${note}` : note) : is;
+    const color = note ? theme.color.bad : strong ? theme.color.ink : theme.color.faint;
     pen.write(words, [x, y], `${strong ? 700 : 500} ${layout.roomy ? 14 : 12}px ${theme.sans}`, color);
     if (this.picture.programs) {
       const lines = (node.more ?? []).slice(0, words ? 1 : 2);

@@ -213,6 +213,17 @@ impl FailureAccount {
         self.chain.iter().rfind(|line| line.is_wrong()).map_or(self.breach.at, |line| line.at)
     }
 
+    /// Returns the server to examine first, with the event of the wrong step, or else of the violation.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn blamed(&self) -> Option<(NodeId, u64)> {
+        let wrong = self.chain.iter().find(|line| line.is_wrong());
+        // The account of a lab knows only the server that showed the violation. Its wrong step can be that of another one.
+        let shown = self.server.as_ref().filter(|server| wrong.is_none_or(|line| line.text.starts_with(*server)));
+        let server = self.suspect.or(shown.and(self.breach.culprit).map(Endpoint::program))?;
+        Some((server, wrong.map_or(self.breach.event, |line| line.event.min(self.breach.event))))
+    }
+
     /// Returns it as one line, with the place that is most probably wrong.
     #[doc(hidden)]
     #[must_use]

@@ -4,6 +4,7 @@
 //! writes this as a text, a line for each item, with tabs between the fields.
 
 use crate::evidence::Evidence;
+use crate::failure::FailureAccount;
 use crate::recorded;
 use crate::signs::Tone;
 use crate::timeline::{Entry, Timeline};
@@ -31,6 +32,8 @@ pub struct JudgedRun {
     pub history: Vec<Printed>,
     /// Why the history is not linearizable, if it is not.
     pub contradiction: Option<Contradiction>,
+    /// The server that the account of the failure blames, and the event from which it does.
+    pub suspect: Option<(NodeId, u64)>,
 }
 
 /// An operation in a printed history.
@@ -106,10 +109,11 @@ impl JudgedRun {
         story.sort_by_key(|entry| entry.event);
         let held = checked.iter().filter(|name| finding.as_ref().is_none_or(|finding| finding.property != **name));
         let mut rulings = Vec::from_iter(held.map(|name| Ruling::new(property(name), Status::Held)));
+        let suspect = finding.as_ref().and_then(FailureAccount::blamed);
         if let Some(finding) = finding {
             rulings.insert(0, Ruling::new(property(&finding.property), finding.breach.into()));
         }
-        Self { story, rulings, ..Self::default() }
+        Self { story, rulings, suspect, ..Self::default() }
     }
 
     /// Adds the server that answered it to the text of each operation.
@@ -157,6 +161,7 @@ impl JudgedRun {
             conflict.iter().for_each(|event| line('x', &[event]));
             seen.iter().for_each(|event| line('w', &[event]));
         }
+        self.suspect.iter().for_each(|(node, event)| line('b', &[event, node]));
         text + &self.narration.write()
     }
 
@@ -195,6 +200,7 @@ impl JudgedRun {
                 words: text(4).into(),
                 answer: text(5).into(),
             }),
+            "b" => self.suspect = NodeId::try_from(number(2)).ok().map(|node| (node, event)),
             "c" => {
                 let (instead, conflict, seen) = (Vec::new(), Vec::new(), Vec::new());
                 self.contradiction = Some(Contradiction { culprit: event, instead, conflict, seen });

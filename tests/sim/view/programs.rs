@@ -6,8 +6,10 @@ use raftbox::event::{
     Cause, Connection, DATAGRAM, Effect, Encoder, Endpoint, Event, MessageName, Micros, SERVERS_MAX, datagram,
 };
 use raftbox::explain::account::Account;
+use raftbox::explain::view::diagram::{Line, Window};
 use raftbox::explain::view::film::script::Weight;
 use raftbox::explain::view::film::{Film, Speed};
+use raftbox::explain::view::message::Shape;
 use raftbox::explain::view::picture::Picture;
 use raftbox::explain::view::{Recording, diff, program};
 use raftbox::scenario::plan::Plan;
@@ -98,12 +100,9 @@ fn programs_are_shown_with_their_ends_their_output_and_their_disks() {
         let sentences = recording.sentences(0, usize::MAX);
         sentences.iter().rfind(|entry| entry.text.contains(what)).unwrap_or_else(|| panic!("{what}")).event
     };
-    assert_eq!(drawn(&recording, 2), r#"S1 running []; S2 running []; C1 client"#);
+    assert_eq!(drawn(&recording, 2), r#"S1 running []; S2 running []; C1 P0"#);
     let written = at("S1 writes 5 bytes");
-    assert_eq!(
-        drawn(&recording, written),
-        r#"S1 running ["1 write not synced", "listening"]; S2 running []; C1 client"#
-    );
+    assert_eq!(drawn(&recording, written), r#"S1 running ["1 write not synced", "listening"]; S2 running []; C1 P0"#);
     assert!(drawn(&recording, at("S1 crashes")).starts_with("S1 crashed "));
     let last = recording.events() - 1;
     assert_eq!(drawn(&recording, last), r#"S1 running ["started 2 times"]; S2 exit code 3 []; C1 ended"#);
@@ -118,6 +117,13 @@ fn data_stands_out_from_acknowledgements() {
     let picture = Picture::new(&recording, &recording.view(6), 0);
     let labels: Vec<&str> = picture.flights.iter().map(|flight| flight.text.as_str()).collect();
     assert_eq!(labels, ["", "5 B"], "the acknowledgement is left out");
+    let diagram = recording.diagram(&Window { from: 0, to: recording.view(6).at(), most: 9, clients: true });
+    let shape = |line: &Line| recording.tables().messages.shape(recording.tables().messages.get(line.message).unwrap());
+    assert_eq!(
+        Vec::from_iter(diagram.lines.iter().map(shape)),
+        [Shape::Data],
+        "a diagram also leaves out the connection"
+    );
     let sentence = |event| recording.sentence(event).unwrap().text;
     assert_eq!(sentence(2), "C1 starts");
     assert_eq!(sentence(6), "C1 sends to S1: 5 bytes: \"seven\" (#2)");
@@ -144,5 +150,8 @@ fn the_film_stops_where_an_old_value_is_read() {
     assert!(told.iter().any(|told| told.starts_with("S1 crashes. ")), "{told:?}");
     let back = film.script.iter().find(|told| told.text == "S1 restarts.").map(|told| told.weight);
     assert_eq!(back, Some(Weight::Now), "it is said while it is seen: {told:?}");
-    assert!(told.contains(&r#"Wrong answer: get → "3". No order of the operations explains it."#.into()), "{told:?}");
+    assert!(
+        told.contains(&r#"Wrong answer: P0's get → "3". No order of the operations explains it."#.into()),
+        "{told:?}"
+    );
 }

@@ -83,17 +83,33 @@ fn a_wrong_answer_shows_its_server_its_messages_and_the_write_that_it_missed() {
             const before = wrong.querySelector('.detailed').checkVisibility();
             wrong.querySelector('button').click();
             const told = wrong.querySelector('.detailed').innerText;
+            const [, server, process] = /^(S\\d).* (P\\d+)'s/.exec($('#account h3').textContent);
+            const ring = $('#cluster canvas').ariaLabel;
+            const picture = {
+                suspects: ring.match(/S\\d(?=:[^.]*suspect)/g).join() === server,
+                named: new RegExp(`C1: (.*${process}|P0 to)`).test(ring) && $('#caption').textContent.includes(`${process}'s`),
+            };
             $('#tab-Clients').click();
             await until('showed the lanes', () => $('.span.culprit') && $('.span.conflict'));
             const label = $('.span.culprit').title;
+            const labels = [...document.querySelectorAll('.row:not(.faults) .short span')].map((one) => one.getBoundingClientRect());
+            const meet = (one, other) => one.left < other.right && other.left < one.right && one.top === other.top;
+            picture.labels = labels.length > 1 && labels.every((one) => one.width > 20 && labels.every((other) => one === other || !meet(one, other)));
             $('.span.culprit').click();
             await until('showed the operation', () => $('#operation .detailed'));
-            return [before, told, $('#operation .detailed').innerText === told, label];";
+            const same = $('#operation .detailed').innerText === told;
+            $('#tab-Messages').click();
+            await until('showed the diagram', () => $('#diagram .letter'));
+            const lines = [...document.querySelectorAll('#diagram .letter')].map((one) => one.ariaLabel);
+            picture.lines = lines.length <= 40 && !lines.some((line) => /: (ok|end|accept :\\d+); it arrives/.test(line)) || lines;
+            picture.marks = $('#diagram').textContent.includes(`C1 ${process} `);
+            return [before, told, same, label, picture];";
         let seen = page.js(script, &json!(null));
         for fact in ["Server\nS1", "It contradicts", "begun no sync", "C1→S1 ", "S1→S2 ", " /k"] {
             assert!(seen[1].as_str().unwrap().contains(fact), "no {fact:?} in {seen}");
         }
         assert!(seen[0] == false && seen[2] == true && seen[3].as_str().unwrap().contains(" at S1"), "{seen}");
+        assert_eq!(seen[4], json!({ "suspects": true, "named": true, "labels": true, "lines": true, "marks": true }));
         page.open("");
     });
 }

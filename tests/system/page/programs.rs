@@ -3,7 +3,7 @@
 use super::stage::{Page, with_page};
 use crate::go::course;
 use raftbox::cli::{Environment, main_with};
-use raftbox_test_support::wasi::HEAD;
+use raftbox_test_support::wasi::{HEAD, ONE_CRASH, fails_after_a_restart};
 use raftbox_test_support::{cache, in_checkout};
 use serde_json::json;
 use std::fs;
@@ -66,6 +66,7 @@ fn a_server_crashes_in_the_page_and_the_command_runs_the_cluster_again() {
         served
             .js("await until('showed the output', () => $('#output').textContent.includes('S1 ready'))", &json!(null));
         let before = served.text("#digest");
+        assert_eq!(served.text("#first-offer.primary"), "Crash S1");
         // The command makes the next run, so the page waits for it.
         let changed = "
             const before = time();
@@ -79,6 +80,30 @@ fn a_server_crashes_in_the_page_and_the_command_runs_the_cluster_again() {
         assert!(told[3].as_f64().unwrap() > 1.0 && told[3] == told[4], "it goes on from the same time: {told}");
         served.js("$('#undo').click(); await until('went back', () => !$('#undo')); await over()", &json!(null));
         assert_eq!(served.text("#digest"), before);
+        page.open("");
+    });
+}
+
+#[test]
+fn at_a_failure_the_ring_marks_the_suspect_and_no_button_stands_out() {
+    with_page(|page| {
+        let folder = tempfile::tempdir().unwrap();
+        fs::write(folder.path().join("server.wasm"), wat::parse_str(fails_after_a_restart()).unwrap()).unwrap();
+        let cluster = folder.path().join("cluster.toml");
+        fs::write(&cluster, ONE_CRASH).unwrap();
+        let url = serve(&cluster);
+        let (address, fragment) = url.split_once('#').unwrap();
+        let served = Page { browser: page.browser, address: address.to_owned() };
+        served.open(fragment);
+        let script = "
+            const marked = () => Object.entries(readCluster($('#cluster canvas')))
+                .filter(([, words]) => words.includes('!') && words.includes('suspect')).map(([name]) => name);
+            await over();
+            await go(0.7);
+            const before = marked();
+            await go(2.5);
+            return [before, marked(), $('#first-offer').className];";
+        assert_eq!(served.js(script, &json!(null)), json!([[], ["S2"], "act"]));
         page.open("");
     });
 }

@@ -1,6 +1,8 @@
 //! Runs of programs: the page shows what was recorded, and this judges and tells it.
 
+use raftbox_check::Ruling;
 use raftbox_explain::evidence::Evidence;
+use raftbox_explain::failure::FailureAccount;
 use raftbox_explain::judged_run::JudgedRun;
 use raftbox_explain::recorded;
 use raftbox_tools::run_file::RunFile;
@@ -18,7 +20,9 @@ pub fn account(file: &[u8]) -> Result<String, JsError> {
     if recorded::is_one(&file.header()) {
         return Ok(JudgedRun::of_recorded(plan, file.events()).write());
     }
-    Ok(JudgedRun::of(plan, file.events())
-        .with_servers(&Evidence::collect(plan, file.events(), None, &mut |_| None))
-        .write())
+    let mut run = JudgedRun::of(plan, file.events());
+    let breach = run.rulings.iter().filter_map(Ruling::breach).min_by_key(|breach| breach.event);
+    let evidence = Evidence::collect(plan, file.events(), breach, &mut |_| None);
+    run.suspect = breach.and_then(|breach| FailureAccount::new(&evidence, breach).blamed());
+    Ok(run.with_servers(&evidence).write())
 }

@@ -78,6 +78,8 @@ pub(crate) const SPANS: [(Micros, &str); 13] = [
     (8_000_000, "8 s"),
     (20_000_000, "20 s"),
 ];
+/// The one of them that the page opens with.
+pub(crate) const USUAL_ZOOM: usize = 4;
 
 /// What is to happen when the run that somebody waits for is there.
 pub(crate) type Then = Box<dyn FnOnce()>;
@@ -228,7 +230,7 @@ impl Page {
             parted: RwSignal::new(Vec::new()),
             more: RwSignal::new(false),
             pointed: RwSignal::new(None),
-            zoom: RwSignal::new(4),
+            zoom: RwSignal::new(USUAL_ZOOM),
             request: RwSignal::new(Request::default()),
             beside: RwSignal::new(None),
             branched: RwSignal::new(0),

@@ -41,6 +41,7 @@ impl Account {
             rulings: Ruling::from_released(&verdicts),
             history,
             contradiction,
+            suspect: None,
         }
     }
 

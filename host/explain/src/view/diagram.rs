@@ -2,10 +2,11 @@
 //!
 //! Each node and each client has a lane, along which time passes. Only events that change something visible have a
 //! mark. Messages are lines. Both are limited, and the diagram has the number of those that it leaves out.
+//! It has no lines for the routine packets of TCP.
 
 use super::band::Band;
 use super::client::Operation;
-use super::message::{Message, What};
+use super::message::{Message, Shape, What};
 use super::{EventRef, Seen, Tables, View, in_order, lane};
 use crate::signs::{Tone, sign};
 use raftbox_abi::note::Body;
@@ -153,7 +154,7 @@ impl Diagram {
         let since = before.after.map_or(0, |moment| moment.at.saturating_add(1)).max(from);
         let mut messages: Vec<&Message> =
             under_way.chain(tables.messages.sent_between(since, to.saturating_add(1))).collect();
-        messages.retain(|message| shown(message.name.from) && shown(message.name.to));
+        messages.retain(|message| shown(message.name.from) && shown(message.name.to) && !is_routine(tables, message));
         let messages = in_order(messages, |message| message.sent.event);
         let lines: Vec<Line> = messages.into_iter().flat_map(|message| lines(message, from)).collect();
         let (lines, no_line) = thin(lines, most);
@@ -170,6 +171,17 @@ impl Diagram {
             operations: operations.into_iter().map(|(client, operation)| (client, operation.clone())).collect(),
             left_out: [no_mark, no_line, no_operation],
         }
+    }
+}
+
+/// Whether a packet only acknowledges data, or opens or closes a connection without a problem.
+fn is_routine(tables: &Tables, message: &Message) -> bool {
+    match tables.messages.shape(message) {
+        Shape::Quiet => true,
+        Shape::Connection => {
+            message.grants.is_none() && message.fates.iter().all(|fate| matches!(fate.what, What::Arrives { .. }))
+        }
+        _ => false,
     }
 }
 

@@ -29,6 +29,8 @@ const SLOW: Micros = 20_000;
 /// The drift of a clock that a picture mentions, in parts per million. Scenarios with faults give every clock a small
 /// one.
 const WRONG: u32 = 50_000;
+/// The note of the server that the account of a failure blames. `picture.js` knows it too, and the stage marks that server.
+const SUSPECT: &str = "suspect";
 
 /// A picture of the cluster after an event.
 #[derive(Clone, Debug, Default, PartialEq, Serialize)]
@@ -317,6 +319,7 @@ fn node(recording: &Recording, view: &View, id: NodeId, first: u64, members: Opt
     };
     let event = view.after.map_or(0, |moment| moment.event);
     let need = view.voters(id).0.len() / 2 + 1;
+    let is_suspect = tables.suspect.is_some_and(|(suspect, since)| suspect == id && since <= event);
     let votes = tables.messages.votes(id, node, event).min(need);
     Node {
         id,
@@ -329,7 +332,7 @@ fn node(recording: &Recording, view: &View, id: NodeId, first: u64, members: Opt
         timer: node.alarm.and_then(|alarm| Some((alarm.set, alarm.rings?))),
         log: log(recording, view, id, first, need),
         changed: node.changed,
-        note: remarkable(node, view.at()),
+        note: if is_suspect { SUSPECT.into() } else { remarkable(node, view.at()) },
         more: Vec::new(),
         vote: match node.vote() {
             Vote::None => String::new(),

@@ -146,6 +146,11 @@ impl Programs {
         &self.printed
     }
 
+    /// The machine that prints a line in an event.
+    pub(super) fn printer(&self, event: u64) -> Option<NodeId> {
+        Some(self.printed[self.printed.binary_search_by_key(&event, |(_, moment)| moment.event).ok()?].0)
+    }
+
     /// The clients that have started up to an event, each with its exit code if it has ended.
     pub fn clients(&self, event: u64) -> impl Iterator<Item = (NodeId, Option<u32>)> {
         let known = move || self.clients.iter().filter(move |change| change.event <= event);

@@ -193,6 +193,7 @@ impl Recording {
         let mut operations = std::mem::take(&mut self.tables.operations);
         operations.add_printed(&run.history, |event| EventRef { event, at: self.event(event).map_or(0, |(at, _)| at) });
         self.tables.operations = operations;
+        self.tables.suspect = run.suspect;
         self.mark_violations(&run.rulings);
     }
 

@@ -45,6 +45,8 @@ pub struct Tables {
     pub programs: Option<Programs>,
     /// Whether nodes run a guest that the scenario names, such as one with a bug.
     pub has_bugs: bool,
+    /// The server that the account of a failure blames, and the event from which it does.
+    pub(super) suspect: Option<(NodeId, u64)>,
     /// The ignored causes, with the reasons.
     moots: Map<u64, Moot>,
     /// The events in which a node noted a rejection, by the node and the rejected one.

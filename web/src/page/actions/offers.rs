@@ -1,5 +1,6 @@
 //! The three buttons below the cluster: what makes sense now. The large one is the most telling.
 
+use crate::page::inspector::failed;
 use crate::page::stage::split;
 use crate::page::state::{Page, branches, is_untouched, page};
 use leptos::prelude::*;
@@ -100,7 +101,10 @@ pub(crate) fn Offers() -> impl IntoView {
         page.run.track();
         is_untouched()
     });
-    let button = move |place: usize, id: &'static str, class: &'static str| {
+    // In a failing run of programs, the failure is the subject.
+    let failed = failed();
+    let invites = move || !page.has_programs.get() || failed.get().is_none();
+    let button = move |place: usize, id: &'static str| {
         let offer = Memo::new(move |_| offers.read()[place].clone());
         let go = move |_| {
             if let Some(act) = offer.get_untracked().act {
@@ -108,18 +112,19 @@ pub(crate) fn Offers() -> impl IntoView {
                 branches::act(page, act);
             }
         };
-        let helps = move || matches!(offer.read().act, Some(Act::Restart(..))) && place == 0;
+        let is_large = move || place == 0 && invites();
+        let helps = move || matches!(offer.read().act, Some(Act::Restart(..))) && is_large();
         view! {
-            <button type="button" class=class id=id class:go=helps class:inviting=move || place == 0 && untouched.get() disabled=move || offer.read().act.is_none() on:click=go
+            <button type="button" class="act" id=id class:primary=is_large class:go=helps class:inviting=move || is_large() && untouched.get() disabled=move || offer.read().act.is_none() on:click=go
                 on:pointerenter=move |_| page.parted.set(offer.read_untracked().parts.clone())
                 on:pointerleave=move |_| page.parted.set(Vec::new())>{move || offer.get().words}</button>
         }
     };
     view! {
         <div class="offers">
-            {button(0, "first-offer", "act primary")}
-            {button(1, "second-offer", "act")}
-            {button(2, "third-offer", "act")}
+            {button(0, "first-offer")}
+            {button(1, "second-offer")}
+            {button(2, "third-offer")}
             <button type="button" class="act" id="open-more" aria-expanded=move || page.more.get().to_string()
                 on:click=move |_| page.more.update(|more| *more = !*more)>"More…"</button>
         </div>

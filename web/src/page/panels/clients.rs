@@ -29,6 +29,8 @@ struct Bar {
     /// Where later attempts began.
     attempts: Vec<u64>,
     event: u64,
+    /// The part of its row that it needs for itself, with its label.
+    room: (u64, u64),
     /// Which row of its lane it is in, from 0.
     row: usize,
 }
@@ -36,18 +38,22 @@ struct Bar {
 /// How many rows a lane has at the most.
 const ROWS_MAX: usize = 8;
 
-/// Puts spans into rows in which none overlap; those that find no room are left out.
-fn packed(bars: Vec<Bar>) -> Vec<Bar> {
-    let mut ends = Vec::new();
-    let place = |mut bar: Bar| {
-        bar.row = ends.iter().position(|end| *end <= bar.from).unwrap_or(ends.len());
-        if bar.row == ends.len() {
-            ends.push(0);
+/// The width of a letter in the lane of a phone, in thousandths, and the most letters of a label. `panels.css` cuts a longer one.
+const LETTER: u64 = 22;
+const LETTERS_MAX: usize = 18;
+
+/// Puts spans into rows in which none overlap. The name of the lane counts those that find no room.
+fn packed(name: String, bars: Vec<Bar>) -> (String, Vec<Bar>) {
+    let (all, mut placed) = (bars.len(), Vec::<Bar>::new());
+    for bar in bars {
+        let is_free = |row: &usize| {
+            placed.iter().all(|other| other.row != *row || other.room.1 <= bar.room.0 || bar.room.1 <= other.room.0)
+        };
+        if let Some(row) = (0..ROWS_MAX).find(is_free) {
+            placed.push(Bar { row, ..bar });
         }
-        ends[bar.row] = bar.to;
-        (bar.row < ROWS_MAX).then_some(bar)
-    };
-    bars.into_iter().filter_map(place).collect()
+    }
+    (if placed.len() < all { format!("{name} +{}", all - placed.len()) } else { name }, placed)
 }
 
 /// An operation as a row of the table: words, attempts and outcome, and the events at which it began and ended.
@@ -175,8 +181,34 @@ fn bar(operation: &Operation, window: Window, found: Option<&Contradiction>) -> 
         ),
         attempts: later.map(|attempt| place(window, attempt.asked.at)).collect(),
         event: operation.asked.event,
+        room: (0, 0),
         row: 0,
     }
+}
+
+/// The text of a printed operation, without the server that answered it. The number of a server has one digit.
+pub(super) fn without_server(words: &str) -> &str {
+    words.get(..words.len().saturating_sub(1)).and_then(|rest| rest.strip_suffix(" at S")).unwrap_or(words)
+}
+
+/// Gives the span of a printed operation a short label with its answer. If the span is too short for the label, that stands beside it.
+fn labelled(operation: &Operation, mut bar: Bar) -> Bar {
+    bar.words.truncate(without_server(&bar.words).len());
+    if let Some((_, Outcome::Done(answer))) = &operation.ended {
+        // The green edge says that it is done.
+        bar.sign.pop();
+        if &**answer != "done" {
+            bar.words = format!("{} {answer}", bar.words);
+        }
+    }
+    bar.room = (bar.from, bar.to);
+    let needs = LETTER * (2 + bar.sign.len() + bar.words.len()).min(LETTERS_MAX) as u64;
+    if bar.to - bar.from < needs {
+        let is_last = bar.to + needs > 1000;
+        bar.class += if is_last { " short last" } else { " short" };
+        bar.room = if is_last { (bar.from.saturating_sub(needs), bar.to + LETTER) } else { (bar.from, bar.to + needs) };
+    }
+    bar
 }
 
 fn row(operation: &Operation) -> Row {
@@ -208,21 +240,25 @@ fn shown(session: &Session, window: Window) -> Shown {
             words,
             attempts: Vec::new(),
             event,
+            room: (from, to),
             row: 0,
         }
     };
     let faults: Vec<Bar> = tables.bands.between(window.from, window.to).take(MOST).map(fault).collect();
-    let all = faults.len();
-    let faults = packed(faults);
-    let name = if faults.len() < all { format!("faults +{}", all - faults.len()) } else { "faults".to_owned() };
-    let mut lanes = vec![(name, faults)];
+    let mut lanes = vec![packed("faults".into(), faults)];
     let mut rows = Vec::new();
     let found = session.contradiction();
     for (client, _) in tables.operations.clients() {
         let operations = tables.operations.between(client, window.from, window.to);
         let is_shown = |(place, one): &(usize, &Operation)| *place < MOST || stands(found, one.asked.event).is_some();
-        let bars = operations.iter().enumerate().filter(is_shown).map(|(_, one)| bar(one, window, found));
-        lanes.push((format!("{letter}{client}"), bars.collect()));
+        let mut bars = Vec::new();
+        for (_, one) in operations.iter().enumerate().filter(is_shown) {
+            // The operations of the contradiction get their rows first.
+            let place = if stands(found, one.asked.event).is_some() { 0 } else { bars.len() };
+            let bar = bar(one, window, found);
+            bars.insert(place, if session.has_programs() { labelled(one, bar) } else { bar });
+        }
+        lanes.push(packed(format!("{letter}{client}"), bars));
         rows.extend(operations);
     }
     let left_out = rows.len().saturating_sub(MOST);
@@ -246,7 +282,7 @@ fn bar_view(page: Page, chosen: RwSignal<Option<u64>>, bar: Bar) -> impl IntoVie
         <button type="button" class=bar.class title=bar.title.clone() aria-label=bar.title style:left=percent(from) style:width=percent(width)
             style:top=format!("{}px", 5 + bar.row * ROW_PX)
             on:click=move |_| { chosen.set(Some(bar.event)); go(page, bar.event); }>
-            {bar.sign}" "{bar.words}{ticks.map(tick).collect_view()}
+            <span>{format!("{} {}", bar.sign, bar.words)}</span>{ticks.map(tick).collect_view()}
         </button>
     }
 }
@@ -332,7 +368,7 @@ pub(crate) fn Lanes() -> impl IntoView {
         <div class="pager"><Zoom longer=LONGER />
             <span class="legend">"✓ done · ✗ refused, without effect · ? nobody knows · | asks again"</span>
         </div>
-        {move || page.has_programs.get().then(|| view! { <p class="faint">"The history that the programs print. P0, P1 and so on are its processes."</p> })}
+        {move || page.has_programs.get().then(|| view! { <p class="faint">"The history that the programs print. P0, P1 and so on are the processes of the client."</p> })}
         {move || shown.get().impossible.map(|found| impossible_view(page, found))}
         <div class="lanes" id="lanes">
             <div class="lane axis" aria-hidden="true"><span></span><div class="ends">

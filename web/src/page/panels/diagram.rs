@@ -8,9 +8,10 @@
 mod message;
 mod shapes;
 
+use super::clients::without_server;
 use crate::page::stage::svg::{Px, moved_to, px};
 use crate::page::state::session::{self, Session};
-use crate::page::state::{Page, Selected, page};
+use crate::page::state::{Page, SPANS, Selected, USUAL_ZOOM, page};
 use crate::page::time::window::{Window, Zoom, window};
 use leptos::prelude::*;
 use message::{Letter, letter_view};
@@ -18,7 +19,8 @@ use raftbox_event::{Endpoint, Micros};
 use raftbox_explain::event_lines::Tone;
 use raftbox_explain::view::band::Band;
 use raftbox_explain::view::causality::Cone;
-use raftbox_explain::view::{diagram, lane};
+use raftbox_explain::view::client::Outcome;
+use raftbox_explain::view::{EventRef, Recording, diagram, lane};
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
@@ -30,6 +32,8 @@ const HEIGHT: f64 = 300.0;
 const HEAD: f64 = 22.0;
 /// At the most so many marks, and so many lines.
 const MOST: usize = 220;
+/// The most lines that a reader can tell apart. The diagram of programs opens with no more than that.
+const READABLE: usize = 24;
 /// Words of a mark need so much room below the words before.
 const LINE: f64 = 12.0;
 
@@ -52,10 +56,11 @@ impl Scale {
     }
 }
 
-/// A mark as it is drawn: with its words, if there is room for them.
+/// A mark as it is drawn: with its words, which are shown if there is room for them.
 #[derive(Clone, Debug, PartialEq)]
 struct Marked {
     mark: diagram::Mark,
+    words: String,
     worded: bool,
 }
 
@@ -80,25 +85,27 @@ impl Drawn {
         let wanted = diagram::Window { from: window.from, to: window.to, most: MOST, clients };
         let drawn = recording.diagram(&wanted);
         let scale = Scale::of(window);
-        let mut last = Vec::<(Endpoint, f64)>::new();
-        let word = |mark: diagram::Mark| {
+        let mut marks = Vec::<Marked>::new();
+        let mut add = |mark: diagram::Mark, words: String| {
             let y = scale.y(mark.moment.at);
-            let before = last.iter().position(|(lane, _)| *lane == mark.lane);
-            let worded = before.is_none_or(|place| y - last[place].1 >= LINE);
-            match before {
-                Some(place) if worded => last[place].1 = y,
-                None => last.push((mark.lane, y)),
-                Some(_) => {}
-            }
-            Marked { mark, worded }
+            let is_near = |other: &Marked| (scale.y(other.mark.moment.at) - y).abs() < LINE;
+            let worded = !marks.iter().any(|other| other.worded && other.mark.lane == mark.lane && is_near(other));
+            marks.push(Marked { mark, words, worded });
         };
+        for mark in drawn.marks {
+            let words = mark.what.into();
+            add(mark, words);
+        }
+        if session.has_programs() {
+            operations(recording, window, &mut add);
+        }
         let letter = |line: diagram::Line| Letter::of(&line, &recording.tables().messages);
         Self {
             run,
             window,
             scale,
             lanes: drawn.lanes,
-            marks: drawn.marks.into_iter().map(word).collect(),
+            marks,
             letters: drawn.lines.into_iter().filter_map(letter).collect(),
             bands: drawn.bands,
             left_out: drawn.left_out[0] + drawn.left_out[1],
@@ -113,6 +120,35 @@ impl Drawn {
     fn x(&self, lane: Endpoint) -> Option<f64> {
         self.lanes.iter().position(|one| *one == lane).map(|place| LEFT + 16.0 + place as f64 * LANE)
     }
+}
+
+/// Adds the marks of the printed history in a window: the start and the answer of each operation, with the name of its process.
+fn operations(recording: &Recording, window: Window, add: &mut dyn FnMut(diagram::Mark, String)) {
+    let all = &recording.tables().operations;
+    for (process, _) in all.clients() {
+        let mut mark = |moment: EventRef, words: &str| {
+            if let Some(lane) = recording.event(moment.event).and_then(|(_, event)| lane(&event)) {
+                let mark = diagram::Mark { lane, moment, mark: '·', what: "", tone: Tone::Plain, weighty: false };
+                add(mark, format!("P{process} {words}"));
+            }
+        };
+        for operation in all.between(process, window.from, window.to).iter().take(READABLE) {
+            mark(operation.asked, without_server(&operation.words));
+            if let Some((moment, Outcome::Done(answer))) = &operation.ended {
+                mark(*moment, &format!("→ {answer}"));
+            }
+        }
+    }
+}
+
+/// Returns the longest span, up to the usual one, in which single messages can be seen.
+fn readable_zoom(session: &Session, now: Micros) -> usize {
+    let lines = |span: Micros| {
+        let window =
+            diagram::Window { from: now.saturating_sub(span / 2), to: now + span / 2, most: MOST, clients: true };
+        session.recording().diagram(&window).lines.len()
+    };
+    SPANS[..=USUAL_ZOOM].iter().rposition(|(span, _)| lines(*span) <= READABLE).unwrap_or(0)
 }
 
 /// The event that is shown: where it stands, what it comes after, and what comes after it.
@@ -193,7 +229,7 @@ fn band_name(band: &Band, drawn: &Drawn) -> impl IntoView + use<> {
 }
 
 fn mark(page: Page, marked: Marked, drawn: &Drawn) -> impl IntoView + use<> {
-    let Marked { mark, worded } = marked;
+    let Marked { mark, words: what, worded } = marked;
     let x = drawn.x(mark.lane).unwrap_or(0.0);
     let y = drawn.scale.y(mark.moment.at);
     let event = mark.moment.event;
@@ -203,7 +239,7 @@ fn mark(page: Page, marked: Marked, drawn: &Drawn) -> impl IntoView + use<> {
         _ if mark.weighty => "event weighty",
         _ => "event",
     };
-    let words = format!("{} {}, event {event}", mark.lane, mark.what);
+    let words = format!("{} {what}, event {event}", mark.lane);
     let label = words.clone();
     view! {
         <g class=class role="button" tabindex="-1" aria-label=label
@@ -212,7 +248,7 @@ fn mark(page: Page, marked: Marked, drawn: &Drawn) -> impl IntoView + use<> {
             <title>{words}</title>
             <circle class="target" r="9" />
             <text class="sign" y="4">{mark.mark.to_string()}</text>
-            {worded.then(|| view! { <text class="what" x="9" y="3.5">{mark.what}</text> })}
+            {worded.then(|| view! { <text class="what" x="9" y="-2">{what}</text> })}
         </g>
     }
 }
@@ -255,6 +291,10 @@ fn ground(page: Page, drawn: &Drawn) -> impl IntoView + use<> {
 pub(crate) fn Diagram() -> impl IntoView {
     let page = page();
     let clients = RwSignal::new(false);
+    let has_programs = page.has_programs.get_untracked();
+    if has_programs {
+        page.zoom.set(session::with(|session| readable_zoom(session, page.time.get_untracked())).unwrap_or(USUAL_ZOOM));
+    }
     let window = window(0);
     let drawn = Memo::new(move |_| {
         let (run, window) = window.get();
@@ -276,7 +316,7 @@ pub(crate) fn Diagram() -> impl IntoView {
             })}
         </div>
         <Frame drawn=drawn current=current />
-        <p class="legend">"Solid bar: events that may have caused the one shown. Dashed bar: events that it may cause. ✗: no node receives it. Click a mark to go there."</p>
+        <p class="legend">{if has_programs { "Without acknowledgements and working connections. " } else { "" }}"Solid bar: events that may have caused the one shown. Dashed bar: events that it may cause. ✗: no node receives it. Click a mark to go there."</p>
         {move || (drawn.read().left_out > 0).then(|| view! {
             <p class="faint">{format!("{} more marks and lines have no room here.", drawn.read().left_out)}</p>
         })}

@@ -19,11 +19,24 @@ pub(super) fn draw(picture: &mut Picture, programs: &Programs, recording: &Recor
     }
     let client = |(node, end): (NodeId, Option<u32>)| {
         let Endpoint::Client(id) = Endpoint::of_node(node) else { return None };
-        let words = end.map_or_else(|| "client".to_owned(), Program::end);
+        let words = end.map_or_else(|| processes(node, programs, recording), Program::end);
         Some(Client { id, node: 0, moved: (0, 0), waits: end.is_none(), words })
     };
     let now = view.after.map(|moment| moment.event);
     picture.clients = now.into_iter().flat_map(|event| programs.clients(event)).filter_map(client).collect();
+}
+
+/// The processes whose history a client prints, by their names in the account of a failure.
+fn processes(client: NodeId, programs: &Programs, recording: &Recording) -> String {
+    let own = recording.tables().operations.clients().filter(|(_, all)| {
+        all.first().is_some_and(|operation| programs.printer(operation.asked.event) == Some(client))
+    });
+    let names: Vec<String> = own.map(|(process, _)| format!("P{process}")).collect();
+    match &names[..] {
+        [] => "client".into(),
+        [first, _, _, .., last] => format!("{first} to {last}"),
+        _ => names.join(", "),
+    }
 }
 
 fn server(node: &mut Node, programs: &Programs, recording: &Recording, view: &View) {

@@ -57,7 +57,7 @@ impl Writer<'_> {
         let operation = all.find(|operation| operation.ended.as_ref().is_some_and(is_it))?;
         let Some((_, Outcome::Done(answer))) = &operation.ended else { return None };
         self.claim(moment.at, moment.at, 2 * lasts::TURN);
-        let told = format!("Wrong answer: {} → {answer}.", operation.words);
+        let told = format!("Wrong answer: P{}'s {} → {answer}.", operation.client, operation.words);
         Some(Told::new(Weight::Now, told, "No order of the operations explains it.", text).mark("✗ wrong answer"))
     }
 
