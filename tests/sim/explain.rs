@@ -6,6 +6,7 @@ use raftbox::sim::engine::wasmtime::Wasmtime;
 use raftbox::sim::world::turn::Turn;
 use raftbox_test_support::wasmtime_by;
 use raftbox_web_explain::cluster::ARENA;
+use raftbox_web_explain::picture::Picture;
 use raftbox_web_explain::scene::{BROKEN, Chapter};
 use raftbox_web_explain::tale::Tale;
 use std::path::Path;
@@ -153,4 +154,11 @@ fn a_lost_write_is_replaced_on_the_nodes_that_run() {
     let copies: Vec<bool> = broken.nodes.iter().map(|node| broken.has_word(node)).collect();
     assert_eq!(copies, [true, false, false, false, false], "S1 is down and keeps its copy");
     assert!(broken.nodes[1..].iter().all(|node| node.is_up), "a node that gave up runs again");
+    let picture = serde_json::to_value(Picture::of(&tale)).unwrap();
+    let kept = &picture["worlds"][0]["nodes"][1]["log"][0];
+    assert_eq!(
+        *kept,
+        serde_json::json!({ "write": "here", "term": 1, "committed": true }),
+        "the correct S2 shows its entry"
+    );
 }

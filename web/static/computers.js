@@ -15,7 +15,7 @@ import { readTheme } from "./theme.js";
  * @property {number} term
  * @property {number} votes
  * @property {number} left how much of its timeout is left, in thousandths
- * @property {("here" | "replaced" | "other")[]} log
+ * @property {{ write: "here" | "replaced" | "other", term: number, committed: boolean }[]} log
  *
  * @typedef {object} Message
  * @property {string} name
@@ -33,7 +33,6 @@ import { readTheme } from "./theme.js";
  * @property {number} copies
  * @property {"hand" | "asked" | "done"} receipt
  * @property {string} other the word of the other client
- * @property {[boolean, boolean]} committed whether the two writes are committed
  * @property {boolean} lost
  * @property {boolean} kept
  * @property {boolean} numbered whether crowns show their terms
@@ -134,7 +133,7 @@ export class Computers {
     this.hand = /** @type {Point} */ ([word.x + word.w / 2, word.y + word.h / 2]);
     /** The place of the other client. @type {Point} */
     this.stranger = [room.x + Math.min(90, width * 0.12), room.y + (width < 500 ? 26 : 70)];
-    if (picture.worlds[0].other === "world" && picture.worlds[0].receipt === "hand") this.block(this.stranger, [74, 30], "world", theme.color.faint, false);
+    if (picture.worlds[0].other === "world" && picture.worlds[0].receipt === "hand") pen.entry(theme, this.stranger, [74, 30], { text: "world", term: 0 }, "sent");
     if (count === 2) pen.line([width / 2, room.y + 8], [width / 2, places.receipt.y - 14], theme.color.line, 1.5, [2, 8]);
     picture.worlds.forEach((world, n) => {
       const seen = (this.seen[n] ??= new Map());
@@ -177,7 +176,7 @@ export class Computers {
     const { radius, places } = stand(world.nodes.length, box, (this.width ?? 0) < 500, box.w < (this.width ?? 0));
     const part = still.matches ? 1 : 1 - Math.exp(-7 * seconds);
     world.nodes.forEach((node, n) => {
-      const word = node.log.join();
+      const word = node.log.map(({ write }) => write).join();
       const one = seen.get(node.id) ?? { at: places[n], radius, word, since: -9 };
       one.at = between(one.at, places[n], part);
       one.radius += (radius - one.radius) * part;
@@ -265,17 +264,16 @@ export class Computers {
   }
 
   /** The log of a computer: its writes, one below the other, or an empty place. @type {(node: Computer, one: Seen, world: World) => void} */
-  place({ log, up }, { at: [x, y], radius: r, since }, { lost, other, committed }) {
+  place({ log, up }, { at: [x, y], radius: r, since }, { lost, other }) {
     const { pen, theme: { color } } = this;
     const [w, h] = log.length > 1 ? [r * 1.42, r * 0.48] : r < 40 ? [r * 1.76, r * 0.66] : [r * 1.58, r * 0.56];
     const age = this.clock - since;
     const pops = still.matches || age > 0.7 ? 1 : 1 + 0.28 * Math.exp(-6 * age) * Math.cos(16 * age);
     const at = (/** @type {number} */ n) => /** @type {Point} */ ([x, y + (log.length > 1 ? r * (0.55 * n - 0.16) : r * (r < 40 ? 0.14 : 0.1))]);
     pen.faint(up ? 1 : 0.5, () => {
-      log.forEach((write, n) => {
-        const text = `${log.length > 1 || other === "world" ? `${n + 1} ` : ""}${write === "other" ? other : this.word}`;
-        if (write === "here") this.block(at(n), [w * pops, h * pops], text, color.accent, committed[0]);
-        else this.block(at(n), [w, h], text, color.faint, write === "other" && committed[1]);
+      log.forEach(({ write, term, committed }, n) => {
+        const size = write === "here" ? pops : 1;
+        pen.entry(this.theme, at(n), [w * size, h * size], { text: write === "other" ? other : this.word, term }, committed ? "committed" : "stored");
         // The disk still has this copy, but the log of the leader has replaced it.
         if (write === "replaced") pen.line([x - w * 0.42, at(n)[1]], [x + w * 0.42, at(n)[1]], color.faint, 1.5);
       });
@@ -284,15 +282,6 @@ export class Computers {
       pen.box(at(0), [w, h], h * 0.26, null, lost ? color.bad : color.edge, lost ? 2.2 : 1.5);
       pen.context.setLineDash([]);
     });
-  }
-
-  /** A word in a block, which is filled if it is committed. @type {(at: Point, size: Point, text: string, color: string, committed: boolean) => void} */
-  block(at, [w, h], text, color, committed) {
-    const { pen, theme } = this;
-    pen.box(at, [w, h], h * 0.26, committed ? color : theme.color.surface, color, h < 22 ? 1.5 : 2.5);
-    pen.context.font = `700 ${h * 0.56}px ${theme.sans}`;
-    const size = Math.min(h * (h < 22 ? 0.7 : 0.56), (h * 0.56 * w * 0.86) / pen.context.measureText(text).width);
-    if (size >= 5.5) pen.write(text, [at[0], at[1] + size * 0.06], `700 ${size}px ${theme.sans}`, committed ? theme.color.paper : color);
   }
 
   /** Each vote lights a point of the crown. @type {(at: Point, w: number, votes: number, number: string) => void} */
@@ -342,7 +331,9 @@ export class Computers {
       const ink = message.other ? color.faint : color.accent;
       if (!still.matches) pen.faint(0.25, () => pen.line(between(from, to, Math.max(0, moved - 0.18)), spot, ink, h * 0.5));
       pen.box(spot, [w + 5, h + 5], h * 0.32, color.paper);
-      this.block(spot, [w, h], message.other ? world.other : this.word, ink, world.committed[Number(message.other)]);
+      // A request has no term yet, so it has the colour of its client.
+      const copied = world.nodes[message.from - 1]?.log.find(({ write }) => (write === "other") === message.other);
+      pen.entry(theme, spot, [w, h], { text: message.other ? world.other : this.word, term: copied?.term ?? Number(!message.other) }, "sent");
     } else if (message.what === "done") pill("done ✓", color.paper, color.good, color.paper);
     else if (message.what === "vote") pill("vote?", color.ink, color.surface, color.faint);
     else if (message.what === "yes") pill("yes", color.paper, color.faint, color.paper);

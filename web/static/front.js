@@ -15,7 +15,7 @@ function find(id) {
 
 /** What is seen before the engine is there. @type {Picture} */
 const FIRST = {
-  worlds: [{ nodes: [{ id: 1, up: true, role: "leader", term: 1, votes: 0, left: 0, log: [] }], messages: [], side: [], copies: 0, receipt: "hand", other: "", committed: [false, false], lost: false, kept: false, numbered: false, name: null }],
+  worlds: [{ nodes: [{ id: 1, up: true, role: "leader", term: 1, votes: 0, left: 0, log: [] }], messages: [], side: [], copies: 0, receipt: "hand", other: "", lost: false, kept: false, numbered: false, name: null }],
   say: ["Still in your hand.", ""],
   acts: [],
   answer: null,
@@ -212,7 +212,7 @@ function place() {
     button.hidden = !(picture.free && node && seen);
     if (button.hidden || !seen) continue;
     const does = votes && node.up ? "Ask for votes" : node.up ? "Crash" : "Start";
-    const title = `S${id}, ${node.up ? node.role : "down"}${node.log.includes("here") ? ", has your word" : ""}. ${does}`;
+    const title = `S${id}, ${node.up ? node.role : "down"}${node.log.some(({ write }) => write === "here") ? ", has your word" : ""}. ${does}`;
     if (button.title !== title) {
       button.title = title;
       button.setAttribute("aria-label", title);

@@ -36,13 +36,15 @@ export class Layout {
       this.radius -= 2;
       this.nodes = this.ring(beside);
     }
-    const half = this.roomy ? 77 : 40;
+    /** The width of an entry on a roomy stage. The logs of the two lowest nodes must fit side by side. */
+    this.entry = count > 1 ? clamp(36, distance(this.nodes[count >> 1], this.nodes[((count >> 1) + 1) % count]) / 5, 54) : 54;
+    const half = this.roomy ? 2 * this.entry + 5 : 40;
     /** @type {Point[]} */
     this.labels = this.nodes.map(([x, y], place) => {
       if (place === 0 && count > 1) return [x + this.radius + 18 + half, y - (this.roomy ? 20 : 14)];
       const side = Math.sign(Math.round(x - this.middle[0]));
       // Links to the nodes below leave on the inner side.
-      const out = y < this.middle[1] + this.radius && count > 2 ? side * (this.roomy ? 48 : 14) : 0;
+      const out = y < this.middle[1] + this.radius && count > 2 ? side * (this.roomy ? half - 29 : 14) : 0;
       return [clamp(half + 8, x + out, width - half - 8), y + this.radius + (this.roomy ? 26 : 20)];
     });
   }
@@ -53,7 +55,9 @@ export class Layout {
    * @returns {Point[]}
    */
   ring(beside) {
-    const { width, height, count, radius } = this;
+    const { width, count, radius } = this;
+    // The lowest logs need room for the line below an entry.
+    const height = this.height - 6;
     if (count === 1) return [this.middle];
     const low = count % 2 ? Math.cos(TURN / 2 / count) : 1;
     const top = radius + (this.roomy ? 58 : 50);

@@ -1,48 +1,11 @@
-// What messages and entries of logs look like.
+// What messages look like.
 
 import { Pen } from "./pen.js";
-import { label, NOOP } from "./picture.js";
-import { hue } from "./theme.js";
+import { label } from "./picture.js";
 
 /** @import { Point } from "./pen.js" */
 /** @import { Theme } from "./theme.js" */
 /** @import { Flight } from "./picture.js" */
-
-/** A small crown. @type {Point[]} */
-const CROWN = [[-5.6, 4], [-7, -4], [-2.8, 0], [0, -5.5], [2.8, 0], [7, -4], [5.6, 4]];
-
-/**
- * An entry of a log. `full` goes from 0 to 1, as copies are made; at 1 it is committed.
- * @type {(pen: Pen, theme: Theme, at: Point, size: Point, entry: { text: string, term: number }, full: number, edge?: string) => void}
- */
-export function block(pen, theme, [x, y], [w, h], { text, term }, full, edge) {
-  const color = theme.term[hue(term)];
-  if (full >= 1) pen.box([x, y], [w, h], h * 0.24, color, edge);
-  else {
-    pen.box([x, y], [w, h], h * 0.24, theme.color.surface);
-    pen.context.save();
-    pen.context.clip();
-    pen.faint(0.32, () => {
-      pen.context.fillStyle = color;
-      pen.context.fillRect(x - w / 2, y + h / 2 - h * full, w, h * full);
-    });
-    pen.context.restore();
-    pen.box([x, y], [w - 1.8, h - 1.8], h * 0.22, null, color, 1.8);
-  }
-  if (h < 18) return;
-  const ink = full >= 1 ? theme.color["on-term"] : theme.color.ink;
-  const size = text.length > 5 ? 8 : text.length > 4 ? 10 : 12;
-  if (text === NOOP) pen.polygon(CROWN.map(([dx, dy]) => [x + dx, y + dy]), ink);
-  else pen.write(text, [x, y + 1], `700 ${size}px ${theme.mono}`, ink);
-}
-
-/** An entry that the sentence is not about. @type {(pen: Pen, theme: Theme, size: Point, entry: { text: string, term: number }, isCommitted: boolean) => void} */
-export function pale(pen, theme, [w, h], { text, term }, isCommitted) {
-  pen.box([0, 0], [w - 1.5, h - 1.5], h * 0.22, isCommitted ? theme.soft[hue(term)] : theme.color.surface, theme.color.line, 1.5);
-  if (h < 18) return;
-  if (text === NOOP) pen.polygon(CROWN, theme.color.faint);
-  else pen.write(text, [0, 1], `500 ${text.length > 4 ? 10 : 12}px ${theme.mono}`, theme.color.faint);
-}
 
 /** How large a painted mark is. */
 export const MARK = 84;
@@ -121,7 +84,7 @@ export class Marks {
     /** @type {(fill: string, ink: string, edge: string) => void} */
     const pill = (fill, ink, edge) => pen.pill(words, at, words.length > 6 ? size - 2 : size, sans, { fill, ink, edge });
     if (shape === "append" && text) {
-      block(pen, this.theme, at, this.wide ? [38, 24] : [32, 20], { text, term }, 1, colors.paper);
+      pen.entry(this.theme, at, this.wide ? [42, 24] : [34, 20], { text, term }, "sent");
     } else if (shape === "ask") pill(colors.ink, colors.paper, colors.paper);
     else if (shape === "reply" && text === "done") pill(colors.good, colors.paper, colors.paper);
     else if (shape === "reply") pill(colors.surface, colors.ink, colors.faint);

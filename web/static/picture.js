@@ -1,6 +1,8 @@
 // The cluster after an event, as the engine describes it, and the map between the time of a run and the time on the screen.
 // All times in a picture are microseconds of the run.
 
+import { NOOP } from "./pen.js";
+
 /**
  * @typedef {object} Entry
  * @property {number} index
@@ -61,9 +63,6 @@
 
 /** @type {Picture} */
 export const EMPTY = { events: 0, at: 0, first: 1, nodes: [], clients: [], sides: [], cuts: [], flights: [] };
-
-/** What stands for the first entry of a leader. */
-export const NOOP = "♛";
 
 /** The note of the server that the account of a failure blames. */
 export const SUSPECT = "suspect";

@@ -3,7 +3,7 @@
 // All that is drawn follows from these two, so playing, scrubbing and stepping show the same. Only the pointer adds to it; see hands.js.
 
 import { Layout } from "./layout.js";
-import { block, MARK, Marks, pale } from "./marks.js";
+import { MARK, Marks } from "./marks.js";
 import { between, clamp, distance, ease, Pen, spring, TURN } from "./pen.js";
 import { asks, behind, describe, EMPTY, isUp, Pace, role, SUSPECT } from "./picture.js";
 import { hue, readTheme } from "./theme.js";
@@ -52,7 +52,7 @@ export class Stage {
     this.parted = [];
     /** The message that is chosen. */
     this.chosen = "";
-    /** The write that the sentence is about. All others are grey and small. */
+    /** The write that the sentence is about. Its entries are underlined, and other writes travel as grey dots. */
     this.subject = NOBODY;
     /** Calls whoever wants to know that nodes stand elsewhere. @type {() => void} */
     this.moved = () => {};
@@ -438,18 +438,21 @@ export class Stage {
   /** The last entries. All nodes show the same places, so that a gap can be seen. @type {(node: Node, at: Point) => void} */
   log(node, [x, y]) {
     const { pen, theme, layout, picture } = this;
-    const [count, [w, h]] = [this.places, layout.roomy ? [36, 23] : [13, 13]];
+    const [count, [w, h]] = [this.places, layout.roomy ? [layout.entry, 23] : [13, 13]];
     const first = picture.first + 5 - count;
     const [, [grew, had], [rose, safe]] = node.changed;
     const [grown, risen] = this.stands ? [99, 99] : [this.now - this.map.film(grew), this.now - this.map.film(rose)];
-    for (let index = first; index < first + count; index++) {
+    // The places that a snapshot holds are one block.
+    const folded = clamp(0, Math.min(node.commit, node.last, (node.log[0]?.index ?? Infinity) - 1) + 1 - first, count);
+    const middle = x + ((folded - count) * (w + 3)) / 2;
+    if (folded) pen.box([middle, y], [folded * (w + 3) - 3, h], h * 0.22, theme.soft[0], theme.color.edge, 1);
+    if (folded && layout.roomy) pen.write(folded > 1 ? "snapshot" : "snap", [middle, y + 1], `500 12px ${theme.sans}`, theme.color.faint);
+    for (let index = first + folded; index < first + count; index++) {
       const entry = node.log.find((entry) => entry.index === index);
       /** @type {Point} */
       const at = [x + (index - first - (count - 1) / 2) * (w + 3), y];
       if (!entry) {
-        // What a snapshot holds is there, too.
-        const folded = index <= node.commit && index <= node.last;
-        pen.faint(0.6, () => pen.box(at, [w - 1, h - 1], h * 0.24, folded ? theme.color.line : null, theme.color.line, 1.5));
+        pen.faint(0.6, () => pen.box(at, [w - 1, h - 1], h * 0.24, null, theme.color.line, 1.5));
         continue;
       }
       const pops = !entry.copies && index > safe && risen >= 0 && risen < 0.5;
@@ -458,10 +461,8 @@ export class Stage {
       pen.context.translate(...at);
       pen.context.scale(size, size);
       const { followed } = this;
-      if (followed === NOBODY) block(pen, theme, [0, 0], [w, h], entry, entry.copies ? Math.min(entry.copies / node.votes[1], 0.999) : 1);
-      // The write is half full wherever it is saved, so that its copies can be counted. Only a committed entry is filled.
-      else if (entry.index === followed.index && entry.term === followed.term) block(pen, theme, [0, 0], [w, h], entry, entry.copies ? (index <= node.durable ? 0.5 : 0) : 1);
-      else pale(pen, theme, [w, h], entry, !entry.copies);
+      pen.entry(theme, [0, 0], [w, h], entry, !entry.copies ? "committed" : index <= node.durable ? "stored" : "memory");
+      if (index === followed.index && entry.term === followed.term) pen.box([0, h / 2 + 4], [w - 4, 3], 1.5, theme.color.ink);
       pen.context.restore();
     }
   }

@@ -185,10 +185,17 @@ fn words(picture: &Picture) -> Words {
     let node = |node: &Node| {
         let notes = [role(node), if node.state.is_up() { node.note.clone() } else { String::new() }];
         let notes: Vec<String> = notes.into_iter().filter(|note| !note.is_empty()).collect();
-        let entries = node.log.iter().filter(|entry| entry.index > picture.first && entry.text != NOOP);
+        let entries = node.log.iter().filter(|entry| entry.index > picture.first);
+        let entries =
+            entries.flat_map(|entry| [entry.term.to_string(), entry.text.clone()]).filter(|text| text != NOOP);
+        let snapshot = match node.log.first().map_or(node.last, |entry| entry.index - 1).saturating_sub(picture.first) {
+            0 => "",
+            1 => "snap",
+            _ => "snapshot",
+        };
         let lacks = (picture.first > 1 && node.last <= picture.first).then(|| picture.first + 3 - node.last);
         let behind = lacks.map_or_else(String::new, |lacks| format!("{lacks} entries behind"));
-        let all = [status(node), notes.join(", "), behind].into_iter().chain(entries.map(|entry| entry.text.clone()));
+        let all = [status(node), notes.join(", "), behind, snapshot.into()].into_iter().chain(entries);
         (format!("S{}", node.id), all.filter(|words| !words.is_empty()).collect())
     };
     let named = if picture.clients.len() < 4 { vec!["client".to_owned()] } else { Vec::new() };
@@ -391,5 +398,28 @@ fn the_page_and_the_terminal_number_events_alike() {
         page.open(&link.encode());
         assert!(page.text("#event").starts_with("Event 1000 at "), "{}", page.text("#event"));
         assert!(page.text("#event").ends_with(&recorded(&header).sentence(1000).unwrap().text));
+    });
+}
+
+#[test]
+fn an_entry_shows_its_term_first_and_is_solid_once_its_node_has_committed_it() {
+    with_page(|page| {
+        page.open("scenario=joint-consensus&seed=1");
+        page.go(1.2);
+        let script = "
+            const colours = Object.fromEntries(['term-1', 'on-term'].map((name) => {
+                document.body.style.outlineColor = `var(--${name})`;
+                return [getComputedStyle(document.body).outlineColor, name];
+            }));
+            return [3, 5].map((index) => {
+                const cell = $(`#logs tbody tr:nth-child(${index}) td:nth-of-type(3)`);
+                const { backgroundColor, borderTopColor, color } = getComputedStyle(cell);
+                const words = [...cell.querySelectorAll('b, span')].map((one) => one.textContent);
+                return [...words, ...[backgroundColor, borderTopColor, color].map((one) => colours[one] ?? 'none')].join(' ');
+            });";
+        assert_eq!(
+            page.js(script, &json!(null)),
+            json!(["1 session term-1 term-1 on-term", "1 x=1 none term-1 term-1"])
+        );
     });
 }

@@ -101,8 +101,6 @@ pub struct Cluster<E: Engine<Turn>> {
     accepted: BTreeMap<(u64, u64), BTreeSet<NodeId>>,
     /// Whether no later leader can be without the write.
     pub is_safe: bool,
-    /// Whether the write of the other client is committed.
-    pub is_other_safe: bool,
     /// Whether the vote request for the reader is about to arrive.
     pub has_question: bool,
     /// The number of elections since the scene began.
@@ -152,7 +150,6 @@ impl<E: Engine<Turn>> Cluster<E> {
             attempts: 0,
             word: 0,
             other: 0,
-            is_other_safe: false,
             request: Vec::new(),
             sessions: BTreeMap::new(),
             accepted: BTreeMap::new(),
@@ -388,9 +385,6 @@ impl<E: Engine<Turn>> Cluster<E> {
                 self.scene.after_election.clear();
             }
             Body::Durable { .. } => self.accept(node),
-            Body::Commit { index } => {
-                self.is_other_safe |= self.other_of(self.computer(node)).is_some_and(|other| other <= *index);
-            }
             _ => {}
         }
     }

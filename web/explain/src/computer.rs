@@ -86,6 +86,12 @@ impl Computer {
         (1..).zip(on_disk).find(|(_, entry)| entry.hash == command).map(|(index, entry)| (index, entry.term))
     }
 
+    /// The term of an entry; 0 if there is none.
+    #[must_use]
+    pub fn term_of(&self, index: u64) -> u64 {
+        self.log.get(place(index.wrapping_sub(1))).map_or(0, |entry| entry.term)
+    }
+
     /// Processes a note of the node.
     pub fn note(&mut self, body: &Body) {
         match *body {
@@ -121,7 +127,7 @@ impl Computer {
 
     /// The node crashes. Its log stays, as far as it is on the disk.
     pub fn crash(&mut self) {
-        (self.is_up, self.role, self.ring, self.commit, self.campaigns) = (false, Role::Follower, None, 0, 0);
+        (self.is_up, self.role, self.ring, self.campaigns) = (false, Role::Follower, None, 0);
         self.votes.clear();
     }
 }

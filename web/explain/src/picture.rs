@@ -19,8 +19,18 @@ pub struct Node {
     votes: usize,
     /// How much of its timeout is left, in thousandths.
     left: u64,
-    /// The writes in its log, in order: the reader's is `here`, or `replaced` by the leader's log. The third is `other`.
-    log: Vec<&'static str>,
+    /// The writes on its disk, in order.
+    log: Vec<Entry>,
+}
+
+/// A write in the log of a node.
+#[derive(Clone, Debug, Serialize)]
+pub struct Entry {
+    /// The reader's write is `here`, or `replaced` by the leader's log. The third is `other`.
+    write: &'static str,
+    term: u64,
+    /// Whether this node has committed it.
+    committed: bool,
 }
 
 /// A message.
@@ -49,8 +59,6 @@ pub struct World {
     receipt: &'static str,
     /// The word of the other client.
     other: &'static str,
-    /// Whether the reader's write is committed, and that of the other client.
-    committed: [bool; 2],
     lost: bool,
     kept: bool,
     /// Whether the crowns show their terms, because the network was cut.
@@ -87,7 +95,8 @@ impl Node {
             cluster.word_of(node).map(|(index, _)| (index, if cluster.has_word(node) { "here" } else { "replaced" }));
         let mut writes = [word, cluster.other_of(node).map(|index| (index, "other"))];
         writes.sort_unstable();
-        let log = writes.into_iter().flatten().map(|(_, write)| write).collect();
+        let entry = |(index, write)| Entry { write, term: node.term_of(index), committed: index <= node.commit };
+        let log = writes.into_iter().flatten().map(entry).collect();
         let role = match node.role {
             _ if !node.is_up => "",
             Role::Leader => "leader",
@@ -143,7 +152,6 @@ impl World {
             copies: cluster.copies(),
             receipt,
             other: cluster.other_word(),
-            committed: [cluster.is_safe && !lost, cluster.is_other_safe],
             lost,
             numbered: cluster.cuts > 0,
             kept: !lost && cluster.receipt == Receipt::Done && cluster.is_safe && cluster.leader().is_some(),

@@ -21,8 +21,8 @@ const ROWS: u64 = 14;
 enum Held {
     Nothing,
     Entry(Cell, String),
-    /// A snapshot took its place, and that of all up to this index.
-    Folded(u64),
+    /// A snapshot took its place, and that of all up to this index. The first row has the label of the block.
+    Folded(u64, &'static str),
 }
 
 /// What a leader goes by at an index of a follower's log.
@@ -87,12 +87,12 @@ fn filling(session: &mut Session, (run, events): (u64, u64), nodes: NodeId, rang
     let (view, recording) = session.seen(events);
     let tables = recording.tables();
     let columns: Vec<Vec<Cell>> = (1..=nodes).map(|id| view.cells(id, &tables.entries, range.clone())).collect();
-    let known = tables.replications.at(view);
+    let (known, first) = (tables.replications.at(view), *range.start());
     let base = |id: NodeId| view.node(id).map_or(0, |node| node.noted.log.first() - 1);
     let cell = |id: NodeId, column: &[Cell], index: u64| {
         let held = match column.iter().find(|cell| cell.index == index) {
             Some(cell) => Held::Entry(*cell, tables.entries.label(index, cell.term)),
-            None if index <= base(id) => Held::Folded(base(id)),
+            None if index <= base(id) => Held::Folded(base(id), if index == first { "snapshot" } else { "" }),
             None => Held::Nothing,
         };
         (held, marks(&known, id, index))
@@ -120,16 +120,16 @@ fn cell_view((held, marks): &Filled, id: NodeId, index: u64) -> AnyView {
     let marks = marks.iter().map(|mark| mark_view(*mark, id, index)).collect_view();
     match held {
         Held::Nothing => view! { <td>{marks}</td> }.into_any(),
-        Held::Folded(base) => {
+        Held::Folded(base, label) => {
             let words = format!("in the snapshot up to {base}, which replaced the log");
-            view! { <td class="cell folded" title=words>"▤"{marks}</td> }.into_any()
+            view! { <td class="folded" title=words>{marks}{*label}</td> }.into_any()
         }
         Held::Entry(cell, label) => {
             let (class, said) = shown(cell);
             let carries = session::with(|session| session.recording().tables().entries.words(index, cell.term));
             let words = format!("entry {index}, term {}: {}; {said}", cell.term, carries.unwrap_or_default());
             let crown = label == NOOP;
-            view! { <td class=class class:crown=crown title=words>{label.clone()}{marks}</td> }.into_any()
+            view! { <td class=class class:crown=crown title=words><b>{cell.term}</b>{marks}<span>{label.clone()}</span></td> }.into_any()
         }
     }
 }
@@ -202,9 +202,9 @@ pub(super) fn Logs() -> impl IntoView {
             <label><input type="checkbox" id="log-details" on:change=move |event| details.set(event_target_checked(&event)) />" Details"</label>
         </div>
         <p class="note">{move || if details.get() {
-            "Dashed: in memory only. ▤: in a snapshot. m1, n1: S1's matchIndex and nextIndex for this follower."
+            "Underlined: applied. m1, n1: S1's matchIndex and nextIndex for this follower."
         } else {
-            "Filled: committed. Outlined: not yet. Each term has its colour. The crown is the first entry of a new leader."
+            "An entry shows its term first. Filled: committed. Outlined: on disk. Dashed: in memory only. The crown is the first entry of a new leader."
         }}</p>
     }
 }
