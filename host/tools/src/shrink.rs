@@ -20,7 +20,7 @@
 //! the result would show another problem.
 
 mod asked;
-pub(crate) mod large;
+mod large;
 mod simplify;
 #[doc(hidden)]
 pub mod suspects;
@@ -81,7 +81,7 @@ impl Shrunk {
     #[doc(hidden)]
     #[must_use]
     pub fn is_row(&self) -> bool {
-        large::is_row(&self.plan.scenario)
+        crate::steps::is_row(&self.plan.scenario)
     }
 
     /// Whether the result has no steps. Then the clients and the network are enough to violate the property.
@@ -288,7 +288,7 @@ const PATIENCE: Micros = 2_000_000;
 
 impl<E: Engine<Turn>> Shrinker<'_, '_, E> {
     fn run(&mut self) -> Result<(), Abort> {
-        if large::is_row(self.scenario()) {
+        if crate::steps::is_row(self.scenario()) {
             return self.reduce_row();
         }
         self.end_early()?;

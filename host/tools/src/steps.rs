@@ -1,6 +1,5 @@
 //! Follows a row of large steps, and describes each with the logs after it.
 
-use crate::shrink::large::is_row;
 use raftbox_event::trace::Keep;
 use raftbox_event::{Endpoint, NodeId, place_of};
 use raftbox_observe::members::{Members, NodeSet};
@@ -73,6 +72,11 @@ fn add_misses(rows: &mut [Row], misses: &[Miss]) {
     for miss in misses.iter().filter(|miss| miss.origin == Origin::Scenario) {
         rows.get_mut(miss.place).into_iter().for_each(|row| row.miss = Some(miss.why.clone()));
     }
+}
+
+/// Whether a scenario is only a row of large steps, and of others that follow at once.
+pub(crate) fn is_row(scenario: &Scenario) -> bool {
+    scenario.has_large_steps() && !scenario.faults.walk && scenario.step.iter().all(Step::follows_at_once)
 }
 
 /// Describes each step of a scenario that is a row of large steps. Any other scenario has no sentences.

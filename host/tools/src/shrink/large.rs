@@ -36,11 +36,6 @@ pub(super) fn renumbered(steps: Vec<Numbered>) -> Vec<Step> {
     kept
 }
 
-/// Whether a scenario is only a row of large steps, and of others that follow at once.
-pub(crate) fn is_row(scenario: &Scenario) -> bool {
-    scenario.has_large_steps() && !scenario.faults.walk && scenario.step.iter().all(Step::follows_at_once)
-}
-
 /// Gives the nodes of a scenario other numbers, and removes the steps of a node that gets none.
 fn rename(scenario: &mut Scenario, new: &mut dyn FnMut(NodeId) -> Option<NodeId>) {
     let steps = numbered(scenario).into_iter().filter_map(|(number, mut step)| {

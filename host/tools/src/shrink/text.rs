@@ -20,7 +20,7 @@ const FIRST: [&str; 8] = ["name", "about", "profile", "seed", "nodes", "voters",
 #[must_use]
 pub fn told(shrunk: &Shrunk, title: &str) -> String {
     let Plan { scenario, seed, .. } = &shrunk.plan;
-    let is_row = super::large::is_row(scenario);
+    let is_row = crate::steps::is_row(scenario);
     let profile = if is_row { "steps" } else { "calm" };
     let own = Scenario { profile: profile.into(), about: title.to_owned(), ..scenario.clone().with_units() };
     let usual =
