@@ -75,6 +75,18 @@ function drawFigure() {
   if (place) view.show(place.beat.figure, place.figures, least);
 }
 
+/** The changes of the address in the last ten seconds, and the timer of one that waits. */
+let [changes, waiting] = [0, 0];
+setInterval(() => (changes = 0), 10_000);
+
+/** Puts the place into the address. Browsers refuse all navigation after many changes, so those of a held key wait. @param {string} text */
+function remember(text) {
+  const write = () => history.replaceState(null, "", `#${text}`);
+  clearTimeout(waiting);
+  if (changes++ < 40) write();
+  else waiting = setTimeout(write, 300);
+}
+
 /** Changes the place, and shows it. @param {(now: Place) => unknown} change */
 function move(change) {
   if (!place) return;
@@ -90,7 +102,7 @@ function move(change) {
   sandbox.setAttribute("href", address("sandbox", `scenario=${beat.scenario}&seed=1&at=${(beat.at / 1e6).toFixed(6)}`));
   drawWords(place);
   drawFigure();
-  history.replaceState(null, "", `#${named(place.address)}`);
+  remember(named(place.address));
   return moved;
 }
 
@@ -122,6 +134,7 @@ function present(is = !isPresented()) {
 }
 
 async function open() {
+  clearTimeout(waiting);
   const [wanted, hash] = [fragment(), location.hash];
   const lesson = wanted.has("lesson") ? lessonOf(wanted.get("lesson") ?? "") : lessons[0];
   try {
