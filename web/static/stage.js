@@ -446,7 +446,7 @@ export class Stage {
     const folded = clamp(0, Math.min(node.commit, node.last, (node.log[0]?.index ?? Infinity) - 1) + 1 - first, count);
     const middle = x + ((folded - count) * (w + 3)) / 2;
     if (folded) pen.box([middle, y], [folded * (w + 3) - 3, h], h * 0.22, theme.soft[0], theme.color.edge, 1);
-    if (folded && layout.roomy) pen.write(folded > 1 ? "snapshot" : "snap", [middle, y + 1], `500 12px ${theme.sans}`, theme.color.faint);
+    if (folded > 1 && layout.roomy) pen.write("snapshot", [middle, y + 1], `500 12px ${theme.sans}`, theme.color.faint);
     for (let index = first + folded; index < first + count; index++) {
       const entry = node.log.find((entry) => entry.index === index);
       /** @type {Point} */

@@ -188,11 +188,8 @@ fn words(picture: &Picture) -> Words {
         let entries = node.log.iter().filter(|entry| entry.index > picture.first);
         let entries =
             entries.flat_map(|entry| [entry.term.to_string(), entry.text.clone()]).filter(|text| text != NOOP);
-        let snapshot = match node.log.first().map_or(node.last, |entry| entry.index - 1).saturating_sub(picture.first) {
-            0 => "",
-            1 => "snap",
-            _ => "snapshot",
-        };
+        let folded = node.log.first().map_or(node.last, |entry| entry.index - 1).saturating_sub(picture.first);
+        let snapshot = if folded > 1 { "snapshot" } else { "" };
         let lacks = (picture.first > 1 && node.last <= picture.first).then(|| picture.first + 3 - node.last);
         let behind = lacks.map_or_else(String::new, |lacks| format!("{lacks} entries behind"));
         let all = [status(node), notes.join(", "), behind, snapshot.into()].into_iter().chain(entries);

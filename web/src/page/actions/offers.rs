@@ -101,9 +101,7 @@ pub(crate) fn Offers() -> impl IntoView {
         page.run.track();
         is_untouched()
     });
-    // In a failing run of programs, the failure is the subject.
     let failed = failed();
-    let invites = move || !page.has_programs.get() || failed.get().is_none();
     let button = move |place: usize, id: &'static str| {
         let offer = Memo::new(move |_| offers.read()[place].clone());
         let go = move |_| {
@@ -112,10 +110,15 @@ pub(crate) fn Offers() -> impl IntoView {
                 branches::act(page, act);
             }
         };
-        let is_large = move || place == 0 && invites();
-        let helps = move || matches!(offer.read().act, Some(Act::Restart(..))) && is_large();
+        let class = move || match offer.read().act {
+            // In a failing run of programs, the failure is the subject.
+            _ if place > 0 || page.has_programs.get() && failed.get().is_some() => "act",
+            Some(Act::Restart(..)) => "act primary go",
+            _ if untouched.get() => "act primary inviting",
+            _ => "act primary",
+        };
         view! {
-            <button type="button" class="act" id=id class:primary=is_large class:go=helps class:inviting=move || is_large() && untouched.get() disabled=move || offer.read().act.is_none() on:click=go
+            <button type="button" class=class id=id disabled=move || offer.read().act.is_none() on:click=go
                 on:pointerenter=move |_| page.parted.set(offer.read_untracked().parts.clone())
                 on:pointerleave=move |_| page.parted.set(Vec::new())>{move || offer.get().words}</button>
         }

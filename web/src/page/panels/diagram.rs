@@ -308,6 +308,13 @@ pub(crate) fn Diagram() -> impl IntoView {
         let cursor = page.cursor.get();
         if page.playing.get() { None } else { session::with(|session| Current::of(session, cursor)).flatten() }
     });
+    let left_out = move || {
+        let routine = if has_programs { "Acknowledgements and working connections are left out. " } else { "" };
+        match drawn.read().left_out {
+            0 => routine.to_owned(),
+            more => format!("{routine}{more} more marks and lines have no room here."),
+        }
+    };
     view! {
         <div class="pager">
             <Zoom longer=0 />
@@ -316,10 +323,8 @@ pub(crate) fn Diagram() -> impl IntoView {
             })}
         </div>
         <Frame drawn=drawn current=current />
-        <p class="legend">{if has_programs { "Without acknowledgements and working connections. " } else { "" }}"Solid bar: events that may have caused the one shown. Dashed bar: events that it may cause. ✗: no node receives it. Click a mark to go there."</p>
-        {move || (drawn.read().left_out > 0).then(|| view! {
-            <p class="faint">{format!("{} more marks and lines have no room here.", drawn.read().left_out)}</p>
-        })}
+        <p class="legend">"Solid bar: events that may have caused the one shown. Dashed bar: events that it may cause. ✗: no node receives it. Click a mark to go there."</p>
+        <p class="faint">{left_out}</p>
     }
 }
 

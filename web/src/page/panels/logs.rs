@@ -8,7 +8,7 @@ use crate::page::state::{Selected, page};
 use crate::page::time::explanation::explained;
 use leptos::prelude::*;
 use raftbox_event::NodeId;
-use raftbox_explain::view::entry::{Cell, NOOP};
+use raftbox_explain::view::entry::Cell;
 use raftbox_explain::view::picture::Node;
 use raftbox_explain::view::replication::Progress;
 use std::ops::RangeInclusive;
@@ -21,8 +21,8 @@ const ROWS: u64 = 14;
 enum Held {
     Nothing,
     Entry(Cell, String),
-    /// A snapshot took its place, and that of all up to this index. The first row has the label of the block.
-    Folded(u64, &'static str),
+    /// A snapshot took its place, and that of all up to this index.
+    Folded(u64),
 }
 
 /// What a leader goes by at an index of a follower's log.
@@ -87,12 +87,12 @@ fn filling(session: &mut Session, (run, events): (u64, u64), nodes: NodeId, rang
     let (view, recording) = session.seen(events);
     let tables = recording.tables();
     let columns: Vec<Vec<Cell>> = (1..=nodes).map(|id| view.cells(id, &tables.entries, range.clone())).collect();
-    let (known, first) = (tables.replications.at(view), *range.start());
+    let known = tables.replications.at(view);
     let base = |id: NodeId| view.node(id).map_or(0, |node| node.noted.log.first() - 1);
     let cell = |id: NodeId, column: &[Cell], index: u64| {
         let held = match column.iter().find(|cell| cell.index == index) {
             Some(cell) => Held::Entry(*cell, tables.entries.label(index, cell.term)),
-            None if index <= base(id) => Held::Folded(base(id), if index == first { "snapshot" } else { "" }),
+            None if index <= base(id) => Held::Folded(base(id)),
             None => Held::Nothing,
         };
         (held, marks(&known, id, index))
@@ -120,16 +120,15 @@ fn cell_view((held, marks): &Filled, id: NodeId, index: u64) -> AnyView {
     let marks = marks.iter().map(|mark| mark_view(*mark, id, index)).collect_view();
     match held {
         Held::Nothing => view! { <td>{marks}</td> }.into_any(),
-        Held::Folded(base, label) => {
+        Held::Folded(base) => {
             let words = format!("in the snapshot up to {base}, which replaced the log");
-            view! { <td class="folded" title=words>{marks}{*label}</td> }.into_any()
+            view! { <td class="folded" title=words>{marks}</td> }.into_any()
         }
         Held::Entry(cell, label) => {
             let (class, said) = shown(cell);
             let carries = session::with(|session| session.recording().tables().entries.words(index, cell.term));
             let words = format!("entry {index}, term {}: {}; {said}", cell.term, carries.unwrap_or_default());
-            let crown = label == NOOP;
-            view! { <td class=class class:crown=crown title=words><b>{cell.term}</b>{marks}<span>{label.clone()}</span></td> }.into_any()
+            view! { <td class=class title=words><b>{cell.term}</b>{marks}<span>{label.clone()}</span></td> }.into_any()
         }
     }
 }

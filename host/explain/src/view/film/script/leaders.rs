@@ -36,11 +36,8 @@ impl Writer<'_> {
                 _ => format!("The votes of {} were enough.", node_names(&voted)),
             },
         };
-        let because = format!(
-            "A candidate needs a majority of the votes, here {}. Each node votes once in a term, so a term has at most one \
-             leader (paper, 5.2).",
-            reach.needed()
-        );
+        let because = "A candidate needs the votes of a majority, and each node votes once in a term. So a term has at most \
+                       one leader (paper, 5.2).";
         Some(
             Told::new(Weight::Must, format!("S{node} is the new leader."), more, because)
                 .mark(format!("S{node} leads")),

@@ -9,9 +9,9 @@ use crate::view::{Recording, View};
 pub(super) fn caption(recording: &Recording, operation: &Operation) -> Told {
     let subject = Subject::of(&recording.tables().entries, operation);
     let (client, node) = (operation.client, operation.attempts.first().map_or(0, |attempt| attempt.to));
-    let because = "The leader puts the request into its log, sends it to all others, and commits it when a majority has it. A new \
-                   leader needs the votes of a majority, too, so one of its voters has each committed entry. A node votes only for \
-                   a log that is at least as complete as its own. So each later leader has these entries (paper, 5.4).";
+    let because = "The leader commits an entry when a majority has it. A new leader needs the votes of a majority, too. A node \
+                   votes only for a log that is at least as complete as its own. So each later leader has every committed entry \
+                   (paper, 5.4).";
     let text = format!("C{client} writes {}.", subject.label);
     let told = Told::new(Weight::Calm, text, format!("S{node} copies it to the others."), because);
     Told { moment: operation.asked, subject: Some(subject), ..told }
