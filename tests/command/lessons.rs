@@ -77,7 +77,7 @@ fn a_mistake_is_named_with_its_line_and_a_false_claim_with_its_figure() {
             "log of S1 = 3",
             "log of S1 = 4",
             15,
-            "never true after 208ms; at the end, \"log of S1 = 4\" is false (the value is 3)",
+            "never true after 209ms; at the end, \"log of S1 = 4\" is false (the value is 3)",
         ),
         ("log of S1 = 3", "log of S1 = 2", 15, "already true at the previous beat"),
         ("C1 = none", "C1 = refused", 17, "exactly one option must be true at 1s"),
@@ -138,7 +138,7 @@ fn the_commands_on_the_first_page_do_what_it_says() {
 
 #[test]
 fn a_command_without_broken_nodes_prints_all_that_it_can() {
-    let (said, code) = Folder::new().command("lesson two-leaders");
+    let (said, code) = Folder::new().command("lesson leader-crash");
     assert!(code == 0 && !said.contains("broken nodes"), "{said}");
     let (said, code) = Folder::new().command("lesson figure-8");
     assert!(

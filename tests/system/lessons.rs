@@ -70,7 +70,8 @@ fn each_step_of_a_released_lesson_is_a_beat() {
         for text in steps.chain(lesson.question.iter().flat_map(|question| [&question.ask, &question.told])) {
             assert!(words.contains(text), "{name}: {text}");
         }
-        assert_eq!(words.matches("The answer is ").count(), lesson.question.len(), "{name}");
+        let answers = ["a", "b", "c", "d"].map(|letter| words.matches(&format!("The answer is {letter}: ")).count());
+        assert_eq!(answers.iter().sum::<usize>(), lesson.question.len(), "{name}");
     }
 }
 
@@ -86,11 +87,12 @@ fn a_figure_shows_the_evidence_of_its_decision_and_no_other() {
         ("lecture-commits:off", "at = '1615ms', shows = 'copies, C1'", "✓ “done” on 3 of 5 servers", "lost"),
         ("lecture-commits:off", "at = '3s', shows = 'C1'", "✓ “done” ✗ lost: on no server", "plum]"),
         ("figure-7:by-one", "until = 'appends refused by S7 = 2', shows = 'S1 to S7, next, S1, S7'", "nextIndex 10, previous entry: term 3, not 6 ✗ rejects", "S2"),
-        ("heartbeat:not-compared", "until = 'commit of S3 = 3', shows = 'append'", "previous entry: term 1, not 2 but accepts", "rejects"),
+        ("heartbeat:not-compared", "until = 'commit of S3 = 3', shows = 'append'", "previous entry: term 1, not 2 but accepts", "matches"),
+        ("lecture-restriction:off", "until = 'winner of term 2 = S5', shows = 'votes'", "S5’s log is shorter: ·1· vs own (1 plum) but says yes", "✗"),
         ("stale-read:unconfirmed", "until = 'answer to C3 = 1', then = '1ms', shows = 'C2, C3'", "C3: read from S1 → “1” ✗ an old value", "C1:"),
         ("stale-read", "at = '3s', shows = 'read, C3'", "1 of 3 confirm: waits", "old value"),
         ("joint-consensus", "at = '1500ms', shows = 'members, copies of S3, entry 4'", "1 of 3 old, 3 of 5 new: needs both", "commits"),
-        ("snapshot-sent", "until = 'snapshots installed by S3 = 1', shows = 'snapshot'", "← S1: snapshot up to 6", "on the way"),
+        ("snapshot-sent", "until = 'snapshots installed by S3 = 1', shows = 'snapshot'", "← S1: snapshot up to 6 ✓ installed", "not installed"),
     ];
     for (scenario, keys, has, lacks) in cases {
         let words = printed(&format!(

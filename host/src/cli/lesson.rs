@@ -101,7 +101,8 @@ fn about(word: &str, out: &mut dyn Write) -> Result<u8, Error> {
     if !found.is_empty() {
         return Ok(code::WELL);
     }
-    let known = all.iter().flat_map(|(name, one)| one.about.keywords.iter().map(String::as_str).chain([*name]));
+    let keywords = all.iter().flat_map(|(_, one)| one.about.keywords.iter().map(String::as_str));
+    let known = all.iter().map(|(name, _)| *name).chain(keywords);
     let hint = nearest(word, known)
         .map_or_else(|| "`raftbox lesson` lists them".into(), |near| format!("did you mean {near}?"));
     Err(wrong(format!("there is no lesson or topic {word:?}; {hint}")))

@@ -36,7 +36,7 @@ fn a_failure_has_a_beat_for_each_line_of_its_account_and_marks_the_wrong_step() 
         let script = "const before = Boolean(spoken());
             await go(2.004);
             await says('✗ ');
-            $('#tab-Cause').click();
+            $('#tab-Checks').click();
             await until('showed the account', () => $('#account .story'));
             const counts = ['#failure .beat', '#account > .story > li'].map((what) => document.querySelectorAll(what).length);
             const isMarked = Boolean($('.figure .wrong'));
@@ -95,12 +95,12 @@ fn a_challenge_plays_on_to_its_goal_and_shows_its_failure() {
         let script = "await over();
             await go(3);
             key('n');
-            await until('showed the failure', spoken);
+            await until('showed the failure', () => spoken() && $('#lesson h2'));
             $('#failure .beat.wrong').click();
             await says('Examine this step');
-            return [$('#lesson h2').textContent, spoken()];";
+            return spoken();";
         let found = run(page, script);
-        assert!(found[1].as_str().unwrap().contains("only 2 of 5 copies, but commits"), "{found}");
+        assert!(found.as_str().unwrap().contains("only 2 of 5 copies, but commits"), "{found}");
     });
 }
 

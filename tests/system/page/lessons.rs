@@ -82,7 +82,8 @@ fn planted_flaws_are_found() {
     with_page(|page| {
         set_size(page, 1280, 720);
         for (plant, flaw) in [
-            ("texts.at(-1).setAttribute('x', 90)", "overlaps"),
+            ("texts[0].after(texts[0].cloneNode(true))", "overlaps"),
+            ("texts.at(-1).setAttribute('x', 90)", "wider than its entry"),
             ("texts.at(-1).setAttribute('x', 2000)", "leaves the figure"),
             ("texts.at(-1).setAttribute('font-size', 21)", "has 21px"),
             (

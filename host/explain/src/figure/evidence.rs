@@ -112,7 +112,9 @@ pub(super) fn of(scene: &Scene<'_>, since: u64) -> Evidence {
             let parts =
                 scene.exchanges(since).filter(|one| one.message.kind() == "snapshot" && !is_hopeless(scene, one));
             for part in BTreeMap::from_iter(parts.map(|one| (one.to, one))).values() {
-                evidence.receive(part, vec![text(words(part))]);
+                let has_it = part.message.number("last").is_some_and(|last| last < scene.log(part.to).first());
+                let fate = if has_it { Token::Good("installed".into()) } else { text("– not installed") };
+                evidence.receive(part, [text(words(part))].into_iter().chain(part.arrived.map(|_| fate)).collect());
             }
         }
         Decision::Message(from, to) => {

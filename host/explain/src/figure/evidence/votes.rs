@@ -44,19 +44,23 @@ impl<'a> Ballot<'a> {
         let Some(voter) = before.node(request.to).map(|node| &node.noted) else { return Vec::new() };
         let own = (voter.log.last(), voter.log.term(voter.log.last()));
         let theirs = request.position("last").unwrap_or(own);
+        let has_voted = voter.term == request.term() && ![0, request.from].contains(&voter.vote());
         let mut note = match scene.refusal(request) {
             Some(Refusal::VoteLeaderAlive { leader, .. }) if leader == request.to => vec![text("still leads")],
             Some(Refusal::VoteLeaderAlive { leader, .. }) => vec![text(format!("still hears S{leader}"))],
             Some(Refusal::VotePromised { .. }) => vec![text("a lease may last")],
             Some(Refusal::VoteTaken { by, .. }) => vec![text(format!("already voted for S{by}"))],
             _ if voter.term > request.term() => vec![text(format!("term {} is over", request.term()))],
-            _ if voter.term == request.term() && ![0, request.from].contains(&voter.vote()) => {
-                vec![text(format!("already voted for S{}", voter.vote()))]
-            }
+            _ if has_voted => vec![text(format!("already voted for S{}", voter.vote()))],
             _ if own != theirs || compares && own.0 > 0 => comparison(scene, request, theirs, own),
             _ => vec![text(format!("for S{}", request.from))],
         };
-        note.push(if granted { Token::Good("yes".into()) } else { Token::Bad("no".into()) });
+        let is_wrong = has_voted && request.message.shape() == Shape::Vote || (theirs.1, theirs.0) < (own.1, own.0);
+        note.push(match granted {
+            true if is_wrong => Token::Fault("but says yes".into()),
+            true => Token::Good("yes".into()),
+            false => Token::Bad("no".into()),
+        });
         note
     }
 }
@@ -80,9 +84,8 @@ fn comparison(scene: &Scene<'_>, request: &Exchange<'_>, theirs: (u64, u64), own
         (Ordering::Less, _) => "loses to",
         (_, Ordering::Equal) => "equals",
         (_, order) => {
-            let (word, sign) = if order == Ordering::Less { ("shorter", '<') } else { ("longer", '>') };
-            let lengths = text(format!("same term, {word}: {} {sign} {}", theirs.0, own.0));
-            return vec![text(format!("{name} last")), first, text("own"), second, lengths];
+            let word = if order == Ordering::Less { "shorter" } else { "longer" };
+            return vec![text(format!("{name} log is {word}:")), first, text("vs own"), second];
         }
     };
     vec![text(format!("{name} last")), first, text(format!("{verb} own")), second]
