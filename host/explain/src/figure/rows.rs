@@ -253,7 +253,7 @@ fn mark(row: &mut Row, before: Row, columns: &[Column]) {
         match &cell.is {
             None => cell.is = Some(deleted),
             Some(new) if (new.term, &new.label) != (deleted.term, &deleted.label) && column.first == column.last => {
-                replaced.push(Token::Entry(deleted))
+                replaced.push(Token::Entry(deleted));
             }
             Some(_) => {}
         }

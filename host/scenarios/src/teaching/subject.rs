@@ -107,7 +107,7 @@ impl Subject {
             match part {
                 "clients" => self.all_clients = true,
                 _ if let Some((_, one)) = DECISIONS.iter().find(|(word, _)| *word == part) => {
-                    self.decision = Some(*one)
+                    self.decision = Some(*one);
                 }
                 _ if let Some((_, one)) = DETAILS.iter().find(|(word, _)| *word == part) => self.details.push(*one),
                 _ if let Some(index) = number("entry ") => self.entry = Some(index),
