@@ -17,6 +17,7 @@ import { Pen, SPACE, measure } from "./figure-pen.js";
  * @typedef {{ name: string, asks: Marked<string>, answer: Marked<Token>, fate: Marked<Token | null> }} Request
  * @typedef {{ requests: Request[], columns: Column[], rows: Row[], arrows: { from: number, to: number, lost?: boolean }[], counted: number[],
  *   healed?: boolean, hidden: number, spoken: string }} Figure
+ * @typedef {{ width: number, height: number, least: number }} Room in pixels. No text should be smaller than `least`
  * @typedef {Marked<Token[]> & { x: number, line: number }} Placed
  */
 
@@ -24,6 +25,8 @@ import { Pen, SPACE, measure } from "./figure-pen.js";
 export const [LINE, HEAD, LEGEND, SPLIT] = [1.75, 1.4, 1.5, 1.3];
 /** The space between two groups of tokens, and between the trunks of two senders. */
 export const [APART, TRUNKS] = [0.9, 0.5];
+/** A picture below this width in pixels is narrow. */
+export const NARROW = 620;
 /** The largest and the smallest type, in pixels. */
 const [LARGEST, SMALLEST] = [40, 6];
 
@@ -153,12 +156,24 @@ export class Layout {
 }
 
 /**
+ * Returns the figures that share their layout with one. Those whose notes fit beside the logs keep them there, if they are the majority.
+ * @param {Figure} figure
+ * @param {Figure[]} figures
+ * @param {Room} room
+ */
+export function matesOf(figure, figures, { width, height, least }) {
+  const layout = new Layout(figures, new Pen(1, 1, true), { isNarrow: width < NARROW, isStacked: false, isEven: true });
+  const beside = figures.filter((one) => Object.assign(layout, { figures: [one] }).fits(least, width, height));
+  return 2 * beside.length < figures.length ? figures : figures.filter((one) => beside.includes(one) === beside.includes(figure));
+}
+
+/**
  * Returns the layout with the largest type. It leaves out the labels of entries only if the type would be too small with them.
  * @param {Figure[]} figures
- * @param {{ width: number, height: number, least: number }} room in pixels. No text should be smaller than `least`
+ * @param {Room} room
  */
 export function plan(figures, { width, height, least }) {
-  const isNarrow = width < 620;
+  const isNarrow = width < NARROW;
   const largest = Math.min(LARGEST, width / (isNarrow ? 22 : 40), height / 15);
   const fitted = (/** @type {boolean} */ labels, /** @type {boolean} */ isStacked, /** @type {number} */ small, isEven = true) => {
     const layout = new Layout(figures, new Pen(1, small, labels), { isNarrow, isStacked, isEven });

@@ -1,7 +1,7 @@
 // The figure: a row for each server, with its role, term, vote and log. `host/explain/src/figure.rs` says what it shows.
 // It is one SVG picture. Parts that keep their key slide to their new places.
 
-import { HEAD, LEGEND, LINE, SPLIT, TRUNKS, nameOf, plan, sendersOf, titleOf } from "./figure-layout.js";
+import { HEAD, LEGEND, LINE, NARROW, SPLIT, TRUNKS, matesOf, nameOf, plan, sendersOf, titleOf } from "./figure-layout.js";
 import { measure } from "./figure-pen.js";
 import { shape } from "./studio-svg.js";
 
@@ -227,7 +227,7 @@ export class FigureView {
   svg = shape("svg", { class: "figure", role: "img" });
   /** @type {Map<string, { group: SVGElement, layer: number }>} */
   #drawn = new Map();
-  /** @type {{ key: string, figures: Figure[], layout: Layout } | undefined} */
+  /** @type {{ key: string, figures: Figure[], layouts: Layout[] } | undefined} */
   #planned;
 
   /**
@@ -239,10 +239,12 @@ export class FigureView {
   show(figure, figures, least = undefined) {
     const { width, height } = this.svg.getBoundingClientRect();
     if (!width || !height) return;
-    const room = { width, height, least: least ?? (width < 620 ? 11.5 : 15) };
+    const room = { width, height, least: least ?? (width < NARROW ? 11.5 : 15) };
     const key = JSON.stringify(room);
-    if (this.#planned?.key !== key || this.#planned.figures !== figures) this.#planned = { key, figures, layout: plan(figures, room) };
-    const { layout } = this.#planned;
+    if (this.#planned?.key !== key || this.#planned.figures !== figures) this.#planned = { key, figures, layouts: [] };
+    const { layouts } = this.#planned;
+    const layout = layouts.find((one) => one.figures.includes(figure)) ?? plan(matesOf(figure, figures, room), room);
+    if (!layouts.includes(layout)) layouts.push(layout);
     const isLegible = layout.pen.unit * layout.pen.small >= room.least - 0.001;
     this.svg.setAttribute("aria-label", figure.spoken);
     this.svg.setAttribute("viewBox", `0 0 ${width} ${height}`);
