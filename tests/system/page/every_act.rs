@@ -239,7 +239,12 @@ fn to_a_node() {
             case(s3, "Disconnect", Act::Isolate(target, 0)),
             case(s3, "Cut incoming links", Act::Cut(others(), one())),
             case(s3, "Cut outgoing links", Act::Cut(one(), others())),
-            after(s3, ("Cut outgoing links", Act::Cut(one(), others())), "Reconnect", Act::Heal(one(), others())),
+            after(
+                s3,
+                ("Cut incoming links", Act::Cut(others(), one())),
+                "Reconnect",
+                Act::Heal(Vec::new(), Vec::new()),
+            ),
             case(s3, "Stall the disk", Act::Stall(Syncs::Of(target))),
             after(
                 s3,

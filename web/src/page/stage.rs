@@ -58,6 +58,23 @@ pub(crate) fn split(page: Page, off: &[NodeId]) -> Act {
     Act::Partition(vec![names(off.iter().copied()), names(others)])
 }
 
+/// A node reaches the others again, in both directions. If these are split, it joins those around the first of them.
+pub(crate) fn reconnect(page: Page, node: NodeId) -> Act {
+    let (picture, mut joined) = (page.picture.read_untracked(), Vec::new());
+    for other in (1..).take(picture.nodes.len()).filter(|other| *other != node) {
+        let is_cut = |(from, to): &(NodeId, NodeId)| {
+            *from == other && joined.contains(to) || *to == other && joined.contains(from)
+        };
+        if !picture.cuts.iter().any(is_cut) {
+            joined.push(other);
+        }
+    }
+    joined.push(node);
+    // Without names, the links of clients heal too.
+    joined.truncate(if joined.len() == picture.nodes.len() { 0 } else { joined.len() });
+    Act::Heal(names(joined.iter().copied()), names(joined))
+}
+
 /// What the pointer does on the stage, as `hands.js` tells it.
 fn hand(page: Page, what: &str) {
     let (word, about) = what.split_once(' ').unwrap_or((what, ""));

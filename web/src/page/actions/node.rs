@@ -1,6 +1,7 @@
 //! All that can be done to a node.
 
 use super::{button, group, names, number};
+use crate::page::stage::reconnect;
 use crate::page::state::{Page, branches};
 use leptos::prelude::*;
 use raftbox_event::NodeId;
@@ -68,7 +69,7 @@ pub(super) fn node(page: Page, id: NodeId, nodes: u32) -> AnyView {
             {act("Disconnect", Act::Isolate(target, 0))}
             {act("Cut incoming links", Act::Cut(others(), names([id])))}
             {act("Cut outgoing links", Act::Cut(names([id]), others()))}
-            {act("Reconnect", Act::Heal(names([id]), others()))}
+            <button type="button" class="act" on:click=move |_| branches::act(page, reconnect(page, id))>"Reconnect"</button>
         })}
         {group("Disk", view! {
             {act("Stall the disk", Act::Stall(Syncs::Of(target)))}

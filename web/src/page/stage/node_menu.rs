@@ -1,7 +1,7 @@
 //! Each node can be pressed: what is done most often to it opens beside it, the rest under "More…".
 
 use super::svg::Px;
-use super::{SLOW, Spot, Spots, names, split};
+use super::{SLOW, Spot, Spots, reconnect, split};
 use crate::page::browser;
 use crate::page::state::{Page, Selected, branches, page};
 use leptos::prelude::*;
@@ -77,9 +77,8 @@ fn common(page: Page, node: NodeId) -> Vec<(&'static str, Option<Act>, &'static 
     if !state.is_up() {
         return vec![("Restart", Some(Act::Restart(target, None)), ""), ("More…", None, "")];
     }
-    let others = (1..).take(picture.nodes.len()).filter(|other| *other != node);
     let network = if is_alone(&picture, node) {
-        ("Reconnect", Some(Act::Heal(names([node]), names(others))), "")
+        ("Reconnect", Some(reconnect(page, node)), "")
     } else {
         ("Disconnect", Some(split(page, &[node])), "")
     };
