@@ -11,7 +11,7 @@ import { save } from "./studio-svg.js";
 const rules = new CSSStyleSheet();
 rules.replaceSync(`
 #failure > .act { position: absolute; top: 8px; right: 12px; min-height: 36px; color: var(--bad); }
-#failure section { position: absolute; inset: 0; z-index: 2; display: grid; grid-template-rows: auto minmax(0, 1fr) auto; gap: 6px; padding: 12px 20px 8px; background: var(--paper); }
+#failure section { position: absolute; inset: 0; z-index: 2; display: grid; grid-template: auto minmax(0, 1fr) auto / minmax(0, 1fr); gap: 6px; padding: 12px 20px 8px; background: var(--paper); }
 #failure .line { min-height: 2.7em; font-size: 19px; line-height: 1.35; font-weight: 600; overflow-wrap: anywhere; }
 #failure .line b { margin-right: .4em; padding: .1em .5em; border-radius: .35em; background: var(--bad); color: var(--on-bad); font-size: .8em; white-space: nowrap; }
 #failure .line small { display: block; color: var(--bad); font-size: .82em; font-weight: 500; }

@@ -118,6 +118,9 @@ function copied(svg) {
   svg.querySelectorAll("*").forEach((part, place) => {
     const style = getComputedStyle(part);
     for (const key of STYLES) parts[place].setAttribute(key, style.getPropertyValue(key));
+    // The page's policy forbids inline styles in a file that it opens.
+    if (part.hasAttribute("style") && style.transform !== "none") parts[place].setAttribute("transform", style.transform);
+    parts[place].removeAttribute("style");
     if (style.display === "none") parts[place].setAttribute("display", "none");
   });
   const { x, y, width, height } = svg.getBoundingClientRect();

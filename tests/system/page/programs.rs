@@ -146,7 +146,7 @@ fn the_lab_of_a_course_opens_at_its_wrong_step_with_the_lesson() {
         page.browser.open(&format!("file://{}", document.display())).unwrap();
         let script = "
             await until('showed the account', () => $('#rule-lesson'));
-            await until('marked the wrong step', () => $('#failure .figure .wrong') && $('#failure [aria-current]').matches('.wrong'));
+            await until('marked the wrong step', () => $('#failure .figure .wrong') && $('.figure').getAttribute('aria-label').includes('but says yes'));
             const [account, lesson] = [$('#account').textContent, $('#rule-lesson').href];
             $('#tab-Clients').click();
             await until('showed the output', () => $('#output')?.textContent.includes('lines'));

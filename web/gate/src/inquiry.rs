@@ -85,7 +85,10 @@ impl Inquiry {
     pub fn beats(&self, describer: &Describer, begins: &[u64], misses: &str) -> Result<String, JsError> {
         let (scenario, misses) = (self.file.header().plan.scenario, serde_json::from_str::<Option<Vec<Miss>>>(misses)?);
         let mut recording = Recording::of(&scenario);
-        recording.extend(self.file.body(), |message| describer.describe(message))?;
+        let is_lab = recorded::is_one(&self.file.header());
+        let describe =
+            |bytes: &[u8]| if is_lab { Some(String::from_utf8_lossy(bytes).into()) } else { describer.describe(bytes) };
+        recording.extend(self.file.body(), describe)?;
         let steps =
             Vec::from_iter(begins.iter().copied().zip(steps::sentences(&scenario, &misses.unwrap_or_default())));
         let beats = |account: FailureAccount| json!([account.broken, figure::of_failure(&recording, &account, &steps)]);

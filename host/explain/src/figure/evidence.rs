@@ -181,6 +181,8 @@ fn words(exchange: &Exchange<'_>) -> String {
         }
         _ if message.kind() == "read-index" => "your commit index?".into(),
         _ if message.kind() == "read-index-reply" => format!("readIndex {}", number("index")),
+        // Without a description, a message has only its size.
+        _ if message.kind().parse::<u64>().is_ok() => return format!("a message from S{}{way}", exchange.from),
         _ => message.kind().chars().take(20).collect(),
     };
     format!("S{} says “{words}”{way}", exchange.from)

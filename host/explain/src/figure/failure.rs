@@ -2,7 +2,7 @@
 
 use super::{Figure, Flag, Moment, begins_step};
 use crate::failure::{FailureAccount, Line};
-use crate::view::{Recording, View, lane};
+use crate::view::{EventRef, Recording, View, lane};
 use raftbox_event::sorted::SharedSort as _;
 use raftbox_event::{Cause, Endpoint, Event};
 use raftbox_scenario::teaching::{Decision, Detail, Subject};
@@ -96,5 +96,13 @@ pub fn of_failure(recording: &Recording, account: &FailureAccount, steps: &[(u64
         });
     }
     beats.shared_sort_by_key(|beat| beat.line.event);
+    // A standstill is noticed some time after the last line.
+    if beats.last().is_none_or(|last| recording.step_end(last.line.event) < end) {
+        beats.push(of_line(
+            recording,
+            &subject,
+            &Line::new(EventRef { event: account.breach.event, at: account.breach.at }, ' ', "The check fails."),
+        ));
+    }
     beats
 }

@@ -7,16 +7,21 @@ use crate::page::state::{Page, library, page, rule, session};
 use leptos::prelude::*;
 use raftbox_explain::view::film::subject::{Evidence, Subject};
 
-/// Whether the run stands still, and is the only one of Raft nodes on the stage.
+/// Whether the run stands still, and is the only one on the stage, and its servers have logs.
 fn is_studied(page: Page) -> bool {
-    !page.playing.get() && page.beside.read().is_none() && !page.has_programs.get()
+    let has_logs = || !page.has_programs.get() || session::with(|session| session.is_watched()) == Some(true);
+    !page.playing.get() && page.beside.read().is_none() && has_logs()
 }
 
 /// The place of the figure that shows a failure.
 #[component]
 pub(crate) fn Failure() -> impl IntoView {
     let (page, failed) = (page(), inspector::failed());
-    inspector::inspected("failure", Memo::new(move |_| failed.get().filter(|_| is_studied(page))))
+    // A run at its start does not need the module of the inspector yet.
+    inspector::inspected(
+        "failure",
+        Memo::new(move |_| failed.get().filter(|_| is_studied(page) && page.time.get() > 0)),
+    )
 }
 
 /// As soon as a promise is broken, asks whether the rule would have kept it.
@@ -27,7 +32,7 @@ pub(crate) fn Question() -> impl IntoView {
     let asks = Memo::new(move |_| {
         let _ = (page.run.get(), page.known.get());
         let at = session::with(|session| session.violated("")).flatten();
-        at.is_some_and(|at| page.time.get() >= at) && is_studied(page) && lacks.get()
+        at.is_some_and(|at| page.time.get() >= at) && is_studied(page) && !page.has_programs.get() && lacks.get()
     });
     let library::Known { listed, settings } = expect_context();
     let missing = move || {
