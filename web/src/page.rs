@@ -154,10 +154,10 @@ pub(crate) fn violated(scenario: &str, property: &str) -> Option<Micros> {
     session::with(|session| if session.is_of(scenario) { session.violated(property) } else { None }).flatten()
 }
 
-/// Shows a built-in scenario, to which nobody has done anything, and plays it from a time on.
-pub(crate) fn play(scenario: &str, from: Micros) {
+/// Shows a built-in scenario, to which nobody has done anything, at a time. It plays from there, or waits.
+pub(crate) fn play(scenario: &str, from: Micros, waits: bool) {
     if let Some(page) = PAGE.get() {
-        library::play(page, scenario, from);
+        library::play(page, scenario, from, waits);
     }
 }
 

@@ -52,10 +52,10 @@ pub fn moves() -> usize {
     crate::page::moves()
 }
 
-/// Shows a built-in scenario, as it is by itself, and plays it from a time on, in milliseconds.
+/// Shows a built-in scenario, as it is by itself, at a time in milliseconds. It plays from there, or waits.
 #[wasm_bindgen]
-pub fn play(scenario: &str, from: u32) {
-    crate::page::play(scenario, u64::from(from) * 1000);
+pub fn play(scenario: &str, from: u32, waits: bool) {
+    crate::page::play(scenario, u64::from(from) * 1000, waits);
 }
 
 /// Lets a run play on until this property is violated, whatever else breaks before. With an empty name, any violation stops it.

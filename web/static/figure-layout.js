@@ -131,7 +131,7 @@ export class Layout {
     const last = most([end, ...details.map((placed) => this.end(placed))]);
     const notes = last + (trunks ? 1.7 + trunks * TRUNKS : APART);
     const tails = figure.rows.map((row, place) => [...details[place], ...this.flow([{ is: row.note }], notes, 0)]);
-    return { trunk: last + 1.5, tails, right: trunks ? notes : end };
+    return { trunk: last + 1.5, tails, right: trunks ? notes : end + 0.4 };
   }
 
   /** Returns the least height of each row. @param {Figure} figure */

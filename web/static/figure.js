@@ -181,8 +181,8 @@ class Drawing {
     const first = this.tails.trunk;
     const shapes = figure.arrows.flatMap(({ from, to, lost }) => {
       const [trunk, a, b] = [first + senders.indexOf(from) * TRUNKS, this.middle(from), this.middle(to)];
-      const [bend, tip] = [0.35 * Math.sign(b - a), lost ? trunk - 0.7 : this.end(to)];
-      const wire = pen.path(`M${this.end(from)} ${a} H${trunk - 0.35} q.35 0 .35 ${bend} V${b - bend} q0 ${bend} -.35 ${bend} H${tip + 0.1}`, lost ? "edge" : "ink");
+      const [bend, tip] = [0.35 * Math.sign(b - a), lost ? trunk - 0.15 : this.end(to)];
+      const wire = pen.path(`M${this.end(from)} ${a} H${trunk - 0.35} q.35 0 .35 ${bend} V${b - bend} ${lost ? "" : `q0 ${bend} -.35 ${bend} H${tip + 0.1}`}`, lost ? "edge" : "ink");
       wire.classList.add("wire");
       return [wire, ...(lost ? pen.verdict(tip, b, false, 0.42) : [pen.path(`M${tip} ${b} l.42 -.22 v.44z`, "ink", 0.06, "ink")])];
     });

@@ -39,7 +39,7 @@ export class Game {
 
   again() {
     this.given = false;
-    play(this.challenge.goal.scenario, OPENS);
+    play(this.challenge.goal.scenario, OPENS, false);
   }
 
   /** How it stands: how many moves were made, and whether the promise is broken in what was seen. */

@@ -10,8 +10,8 @@ const LECTURE = 90;
 const search = /** @type {HTMLInputElement} */ (document.querySelector("#search"));
 const level = /** @type {HTMLSelectElement} */ (document.querySelector("#level"));
 
-/** "Pre-Vote" finds "prevote". @param {string} text */
-const searchable = (text) => text.toLowerCase().replace(/[^\p{L}\p{N}]/gu, "");
+/** "Pre-Vote" finds "prevote", and "Fig. 8" finds "figure 8". @param {string} text */
+const searchable = (text) => text.toLowerCase().replace(/\bfig\b/, "figure").replace(/[^\p{L}\p{N}]/gu, "");
 
 /** @param {Lesson} lesson */
 function isWanted(lesson) {
@@ -28,8 +28,8 @@ function item(name, href, words, size) {
 }
 
 /** @type {(lesson: Lesson, size: string) => HTMLElement} */
-function lessonItem({ name, title, rule, read }, size) {
-  return item(name, address("lesson", `lesson=${name}`), [rule && rule.name !== title ? `${rule.name}: ${title}` : title, element("em", {}, read.join(" · "))], size);
+function lessonItem({ name, title, rule, read, keywords }, size) {
+  return item(name, address("lesson", `lesson=${name}`), [rule && rule.name !== title ? `${rule.name}: ${title}` : title, element("em", {}, (search.value ? [keywords.join(", "), ...read] : read).join(" · "))], size);
 }
 
 /** @param {number} minutes */

@@ -55,7 +55,7 @@ function onward(lesson) {
 /** @param {Place} now */
 function drawWords(now) {
   const { beat, beats, lesson, side, at } = now;
-  const tag = now.hasRewound ? "Same faults" : side > 0 && at === now.fork ? "◆ First difference" : beat.tag;
+  const tag = now.hasRewound ? "Same faults" : side > 0 && at === now.fork ? "◆ First difference" : beat.tag ?? (isPresented() && !at ? lesson.title : undefined);
   const [asked = -1, right = -1] = beat.answers ?? [];
   const guess = guesses.get(`${side} ${asked}`);
   const verdict = guess === undefined ? [] : [" ", element("span", { id: "guess" }, guess === right ? "✓ You predicted it." : `✗ You predicted “${beats[asked].options?.[guess]}”.`)];
@@ -130,7 +130,7 @@ function reword() {
 
 function present(is = !isPresented()) {
   document.body.classList.toggle("presented", is);
-  drawFigure();
+  move(() => {});
 }
 
 async function open() {

@@ -59,7 +59,7 @@ export class Place {
   /** Goes back by one beat. Returns whether there was one. */
   back() {
     const isFirst = this.side === 0 && this.at === 0;
-    if (this.side > 0 && (this.hasRewound || this.at === 0)) this.go(0, Infinity);
+    if (this.side > 0 && this.at < Math.max(this.fork ?? 0, 1)) this.go(0, Infinity);
     else this.go(this.side, this.at - 1);
     return !isFirst;
   }

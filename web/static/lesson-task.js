@@ -40,7 +40,7 @@ export class Task {
 
   again() {
     this.isSolution = false;
-    play(this.lesson?.goal?.scenario ?? SOUND, 0);
+    play(this.lesson?.goal?.scenario ?? SOUND, this.lesson?.opens ?? 0, Boolean(this.lesson?.opens));
   }
 
   /** A violation counts as soon as the reader has seen it. */
@@ -72,7 +72,7 @@ export class Task {
     const button = (/** @type {string} */ text, /** @type {(event: Event) => void} */ onclick, className = "act") => element("button", { type: "button", className, onclick }, text);
     const solution = lesson && element("a", { className: "act", href: `#lesson=${this.name}&run=lessons/${lesson.name}.run`, onclick: () => (this.opens = true) }, "Show one way");
     const back = lesson ? element("a", { href: address("lesson", `lesson=${lesson.name}&beat=1`) }, "Back to the lesson") : element("a", { href: "lessons.html" }, "All lessons");
-    const status = isReached ? "✓ Done. The address of this page is your proof." : "Use the buttons below the cluster, or click a server.";
+    const status = isReached ? "✓ Done. The address of this page is your proof." : "Use the buttons below the cluster, or click a server. Pause between moves.";
     this.aside.replaceChildren(
       element("p", { className: "where" }, back),
       element("h1", {}, isRule ? "Break one rule" : lesson?.title ?? ""),

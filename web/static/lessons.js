@@ -5,7 +5,7 @@
  * @typedef {{ what: string, scenario: string, violates: string | null, fact: string | null }} Goal
  * @typedef {{ name: string, title: string, topic: string, level: string, minutes: number | null, keywords: string[], why: string, learnt: string,
  *   read: string[], word: string | null, rule: { name: string, on: string, off: string } | null, beats: number, scenarios: string[],
- *   goal: Goal | null, exercise: boolean, lecture: boolean }} Lesson
+ *   goal: Goal | null, opens: number, exercise: boolean, lecture: boolean }} Lesson
  * @typedef {{ name: string, title: string, bug: string, moves: number, hints: string[], rule: string, section: string, goal: Goal }} Challenge
  * @typedef {{ say: string, more?: string, tag?: string, scenario: string, at: number, figure: import("./figure-layout.js").Figure, options?: string[],
  *   answers?: [question: number, option: number], isLast?: boolean }} Beat

@@ -2,7 +2,7 @@
 
 export default function init(options?: { module_or_path: unknown }): Promise<unknown>;
 export function mount(): void;
-export function play(scenario: string, from: number): void;
+export function play(scenario: string, from: number, waits: boolean): void;
 export function aim(property: string): void;
 export function time(): number;
 export function moves(): number;

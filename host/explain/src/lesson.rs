@@ -5,7 +5,7 @@
 use crate::figure::{Figure, Moment, begins_step};
 use crate::view::{EventRef, Recording};
 use raftbox_event::units::Span;
-use raftbox_event::{Event, Micros};
+use raftbox_event::{Cause, Event, Micros};
 use raftbox_scenario::fact::{Fact, Facts};
 use raftbox_scenario::teaching::{Beat, Lesson, Question};
 use raftbox_scenario::{Mistake, Scenario};
@@ -152,7 +152,11 @@ impl<'a> Cursor<'a> {
             self.run.recording.seen(moment, &event, |seen| self.facts.observe(&seen.observed));
             self.facts.decide(self.facts.elected().unwrap_or(1), 1);
             (self.moment.events.end, self.moment.at) = (moment.event + 1, moment.at);
-            next = self.events.next_if(|(_, event)| !begins_step(event));
+            // The links of one partition change together.
+            let is_link = |event: &Event<'_>| matches!(event, Event::Cause(Cause::Link { .. }));
+            next = self
+                .events
+                .next_if(|(then, next)| !begins_step(next) || then.at == moment.at && is_link(next) && is_link(&event));
         }
         has_passed
     }

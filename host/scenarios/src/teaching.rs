@@ -153,6 +153,8 @@ pub struct Task {
     pub what: String,
     /// The scenario, with its variant.
     pub run: String,
+    /// The time at which the sandbox opens it.
+    pub from: Micros,
     /// The property that must be violated.
     pub violates: Option<String>,
     /// The fact that must be true at the end.

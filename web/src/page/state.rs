@@ -566,11 +566,11 @@ impl Page {
         if self.still { self.seek_time(until) } else { self.playing.set(true) }
     }
 
-    /// Plays from a time of the run on, unless the reader prefers still pictures.
-    pub(crate) fn play_from(self, from: Micros) {
+    /// Plays from a time of the run on, unless it waits there or the reader prefers still pictures.
+    pub(crate) fn play_from(self, from: Micros, waits: bool) {
         self.seek_time(from);
         self.stops.set(None);
-        self.playing.set(!self.still);
+        self.playing.set(!self.still && !waits);
     }
 
     /// Shows the film at another speed.

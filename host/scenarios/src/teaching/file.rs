@@ -66,6 +66,7 @@ struct Goal {
     what: String,
     scenario: Option<String>,
     variant: Option<String>,
+    from: Option<Span>,
     violates: Option<String>,
     fact: Option<Fact>,
     by: Vec<stored::Step>,
@@ -163,7 +164,14 @@ impl Goal {
             return wrong("goal", "a goal needs either `violates` or `fact`");
         }
         let run = run_after(scenario, self.scenario.as_ref(), self.variant.as_ref());
-        Ok(Task { what: self.what, run, violates: self.violates, fact: self.fact, by: stored::load_steps(&self.by) })
+        Ok(Task {
+            what: self.what,
+            run,
+            from: self.from.map_or(0, |from| from.0),
+            violates: self.violates,
+            fact: self.fact,
+            by: stored::load_steps(&self.by),
+        })
     }
 }
 

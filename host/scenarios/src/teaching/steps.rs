@@ -9,6 +9,7 @@ impl From<LessonFile> for Lesson {
         let LessonFile { lesson, scenario, source, .. } = file;
         let task = |goal: Goal| Task {
             run: goal.scenario(&scenario),
+            from: 0,
             by: goal.steps(),
             what: goal.what,
             violates: goal.violates,

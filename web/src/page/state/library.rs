@@ -108,16 +108,16 @@ pub(crate) fn open_first_if_none(page: Page) -> RwSignal<bool> {
     is_lost
 }
 
-/// Shows a scenario under seed 1, to which nobody has done anything, and plays it from a time on.
-pub(crate) fn play(page: Page, name: &str, from: Micros) {
+/// Shows a scenario under seed 1, to which nobody has done anything, at a time. It plays from there, or waits.
+pub(crate) fn play(page: Page, name: &str, from: Micros, waits: bool) {
     let is_shown = session::with(|session| {
         let plan = &session.header().plan;
         plan.scenario.name == name && plan.seed == 1 && plan.interventions.is_empty()
     });
     if is_shown == Some(true) && !page.waits.get_untracked() {
-        return page.play_from(from);
+        return page.play_from(from, waits);
     }
-    open_then(page, name, 1, Goal::At(from), move || page.play_from(from));
+    open_then(page, name, 1, Goal::At(from), move || page.play_from(from, waits));
 }
 
 /// The settings of the run that differ from its built-in scenario. A run of somebody's own scenario has none.
