@@ -179,13 +179,15 @@ class Drawing {
     const { pen, figure, tall, logs } = this;
     const senders = sendersOf(figure);
     const first = this.tails.trunk;
-    const shapes = figure.arrows.flatMap(({ from, to, lost }) => {
+    // The pale wires of lost messages lie below the others.
+    const arrows = figure.arrows.toSorted((one, other) => Number(!one.lost) - Number(!other.lost)).map(({ from, to, lost }) => {
       const [trunk, a, b] = [first + senders.indexOf(from) * TRUNKS, this.middle(from), this.middle(to)];
       const [bend, tip] = [0.35 * Math.sign(b - a), lost ? trunk - 0.15 : this.end(to)];
       const wire = pen.path(`M${this.end(from)} ${a} H${trunk - 0.35} q.35 0 .35 ${bend} V${b - bend} ${lost ? "" : `q0 ${bend} -.35 ${bend} H${tip + 0.1}`}`, lost ? "edge" : "ink");
       wire.classList.add("wire");
       return [wire, ...(lost ? pen.verdict(tip, b, false, 0.42) : [pen.path(`M${tip} ${b} l.42 -.22 v.44z`, "ink", 0.06, "ink")])];
     });
+    const shapes = [...arrows.map(([wire]) => wire), ...arrows.flatMap(([, ...tip]) => tip)];
     for (const id of figure.counted) {
       const [y, [place] = [0]] = [this.middle(id), figure.rows[this.place(id)].compared ?? undefined];
       // The bracket begins at the end of a log, so an earlier entry needs a frame.
