@@ -13,9 +13,12 @@ if (document.documentElement.dataset.page === "front" && /=|^#(crash|embed)$|.{2
 // The film that plays first is on its way before the script that shows it. Of a run that the address names nothing is known yet.
 const plain = !location.hash || location.hash === "#crash";
 if (!plain) document.documentElement.dataset.named = "";
-if (document.documentElement.dataset.page === "sandbox" && plain) {
-  document.head.append(Object.assign(document.createElement("link"), { rel: "preload", as: "fetch", crossOrigin: "anonymous", href: "opening.json" }));
-}
+const preload = (href) => document.head.append(Object.assign(document.createElement("link"), { rel: "preload", as: "fetch", crossOrigin: "anonymous", href }));
+if (document.documentElement.dataset.page === "sandbox" && plain) preload("opening.json");
+
+// So are the beats of a lesson. An old address has more parts, and can have a name that no file has.
+const lesson = /^#lesson=([\w-]+)(&word=[^&]*)?$/.exec(location.hash);
+if (document.documentElement.dataset.page === "lesson" && lesson) preload(`lessons/${lesson[1]}.json`);
 
 if (location.protocol === "file:") {
   addEventListener("DOMContentLoaded", () => {

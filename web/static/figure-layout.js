@@ -175,27 +175,21 @@ export function matesOf(figure, figures, { width, height, least }) {
 export function plan(figures, { width, height, least }) {
   const isNarrow = width < NARROW;
   const largest = Math.min(LARGEST, width / (isNarrow ? 22 : 40), height / 15);
-  const fitted = (/** @type {boolean} */ labels, /** @type {boolean} */ isStacked, /** @type {number} */ small, isEven = true) => {
-    const layout = new Layout(figures, new Pen(1, small, labels), { isNarrow, isStacked, isEven });
-    let [low, high] = [SMALLEST, Math.max(largest, least / small)];
-    for (let unit = high; high - low > 0.2; unit = (low + high) / 2) {
+  const forms = [true, false].flatMap((labels) => [[false, true], [true, true], [true, false]].map(([isStacked, isEven]) => ({ labels, isNarrow, isStacked, isEven })));
+  const choices = forms.flatMap((form) => [0.8, 0.9, 1].map((small) => () => new Layout(figures, new Pen(1, small, form.labels), form)));
+  const enlarge = (/** @type {Layout} */ layout, /** @type {number} */ low) => {
+    for (let high = Math.max(largest, low); high - low > 0.2;) {
+      const unit = (low + high) / 2;
       if (layout.fits(unit, width, height)) low = unit;
       else high = unit;
     }
     layout.fits(low, width, height);
     return layout;
   };
-  const size = (/** @type {Layout} */ { pen }) => pen.unit * pen.small;
-  /** @type {Layout | undefined} */
-  let best;
-  for (const labels of [true, false]) {
-    for (const [isStacked, isEven] of [[false, true], [true, true], [true, false]]) {
-      for (const small of [0.8, 0.9, 1]) {
-        const layout = fitted(labels, isStacked, small, isEven);
-        if (size(layout) >= least - 0.001) return layout;
-        if (!best || size(layout) > size(best) * 1.05) best = layout;
-      }
-    }
+  for (const make of choices) {
+    const layout = make();
+    if (layout.fits(least / layout.pen.small, width, height)) return enlarge(layout, layout.pen.unit);
   }
-  return /** @type {Layout} */ (best);
+  const size = (/** @type {Layout} */ { pen }) => pen.unit * pen.small;
+  return choices.map((make) => enlarge(make(), SMALLEST)).reduce((best, layout) => (size(layout) > size(best) * 1.05 ? layout : best));
 }
