@@ -1,7 +1,7 @@
 // A challenge: nodes with a bug, few moves, and a promise to break. The checkers judge, and the address is the proof.
 
 import { aim, moves, play, time, violated } from "./raftbox.js";
-import { challenges, copy, done, element, keep } from "./lessons.js";
+import { button, challenges, copy, done, element, keep } from "./lessons.js";
 
 /** @import { Challenge } from "./lessons.js" */
 
@@ -62,7 +62,6 @@ export class Game {
     const help = this.hints ? [element("p", { className: "hint" }, hints[this.hints - 1] ?? "")] : [];
     const place = challenges.indexOf(this.challenge);
     const next = challenges[place + 1];
-    const button = (/** @type {string} */ text, /** @type {(event: Event) => void} */ onclick, style = "act") => element("button", { type: "button", className: style, onclick }, text);
     const acts = [button(this.given ? "Try it yourself" : "Start again", () => this.again())];
     if (won) acts.unshift(button("Copy the proof", (event) => copy(event.target), "act go"));
     else if (this.hints < hints.length) acts.push(button(this.hints ? "Another hint" : "Hint", () => this.help()));

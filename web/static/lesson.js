@@ -40,7 +40,8 @@ function named(name) {
  */
 function leave(name, begins) {
   const scenario = new URLSearchParams(location.hash.slice(1)).get("scenario") ?? "";
-  const leaves = lessonOf(name) && (begins || lessonOf(name).scenarios.includes(scenario));
+  const lesson = lessonOf(name);
+  const leaves = lesson && (begins || lesson.scenarios.includes(scenario));
   if (leaves) location.replace(address("lesson", `${location.hash.slice(1)}&beat=1`));
 }
 

@@ -61,6 +61,9 @@ export function element(tag, props = {}, ...children) {
   return made;
 }
 
+/** @type {(text: string, onclick: (event: Event) => void, className?: string) => HTMLElement} */
+export const button = (text, onclick, className = "act") => element("button", { type: "button", className, onclick }, text);
+
 /** @typedef {{ step?: number, answered?: boolean, reached?: boolean }} Done how many steps, and whether all, or the goal */
 
 /** @returns {Record<string, Done>} */

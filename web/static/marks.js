@@ -1,4 +1,4 @@
-// What messages look like.
+// How each kind of message is drawn.
 
 import { Pen } from "./pen.js";
 import { label } from "./picture.js";
