@@ -12,6 +12,7 @@ mod votes;
 
 use super::exchange::{Exchange, SEARCHED};
 use super::{Arrow, Scene, Token};
+use crate::view::film::tally::Tally;
 use crate::view::message::Shape;
 use raftbox_abi::note::{Body, Refusal, Role};
 use raftbox_event::NodeId;
@@ -43,30 +44,11 @@ fn text(words: impl Into<String>) -> Token {
 }
 
 /// The servers that agree, among the voters that a server knows.
-struct Tally {
-    members: Members,
-    agree: NodeSet,
-}
-
-impl Tally {
-    fn new(scene: &Scene<'_>, id: NodeId, agree: impl IntoIterator<Item = NodeId>) -> Self {
-        let (voters, outgoing) = scene.view.voters(id);
-        let [voters, outgoing] = [voters, outgoing].map(NodeSet::from_iter);
-        let members = Members { voters, outgoing, ..Members::default() };
-        Self { members, agree: NodeSet::from_iter(agree) & members.voting() }
-    }
-
-    fn is_quorum(&self) -> bool {
-        self.members.is_quorum(self.agree)
-    }
-
-    fn words(&self, noun: &str) -> String {
-        let share = |side: NodeSet| format!("{} of {}", (side & self.agree).len(), side.len());
-        match self.members.outgoing.is_empty() {
-            true => format!("{} {noun}", share(self.members.voters)),
-            false => format!("{} old, {} new", share(self.members.outgoing), share(self.members.voters)),
-        }
-    }
+fn tally(scene: &Scene<'_>, id: NodeId, agree: impl IntoIterator<Item = NodeId>) -> Tally {
+    let (voters, outgoing) = scene.view.voters(id);
+    let [voters, outgoing] = [voters, outgoing].map(NodeSet::from_iter);
+    let members = Members { voters, outgoing, ..Members::default() };
+    Tally { members, nodes: NodeSet::from_iter(agree) & members.voting() }
 }
 
 /// Whether the figure explains without an arrow that a message does not arrive.

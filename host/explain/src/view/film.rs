@@ -9,7 +9,7 @@
 //! | [`script`] | what happens, in order: a caption for each turning point, and its time on the screen |
 //! | [`narration`] | the captions of a cluster of programs, from its story |
 //! | [`pace`] | the map between the time of the run and the time on the screen |
-//! | `tally` | the voters that a caption counts |
+//! | `tally` | the voters that a caption or a figure counts |
 //! | `truth` | the fact that a caption needs |
 //! | [`subject`] | the write that the film follows |
 //! | [`reel`] | a part of a film as data, for a page that has no engine yet |
@@ -20,7 +20,7 @@ pub mod pace;
 pub mod reel;
 pub mod script;
 pub mod subject;
-mod tally;
+pub(crate) mod tally;
 mod truth;
 
 use super::{Recording, View, in_order};

@@ -1,6 +1,6 @@
 //! The evidence of replication: the entry that an append compares, and the copies that a leader counts.
 
-use super::{Evidence, Tally, is_hopeless, text};
+use super::{Evidence, is_hopeless, tally, text};
 use crate::figure::exchange::Exchange;
 use crate::figure::{Scene, Token};
 use crate::view::message::Shape;
@@ -143,7 +143,7 @@ pub(super) fn add_copies(evidence: &mut Evidence, scene: &Scene<'_>, leader: Opt
     if term == 0 {
         return;
     }
-    let tally = Tally::new(scene, leader, scene.view.nodes().map(|(id, _)| id).filter(has));
+    let tally = tally(scene, leader, scene.view.nodes().map(|(id, _)| id).filter(has));
     let (copies, is_own) = (tally.words("copies"), term == noted.term);
     let token = match (index <= noted.commit, tally.is_quorum()) {
         (true, true) if is_own => Token::Good(format!("{copies}, own term: commits")),
@@ -151,10 +151,10 @@ pub(super) fn add_copies(evidence: &mut Evidence, scene: &Scene<'_>, leader: Opt
         (true, false) => Token::Bad(format!("only {copies}, but commits")),
         (false, true) if is_own => Token::Text(format!("{copies}, not confirmed yet")),
         (false, true) => Token::Bad(format!("{copies}, but term {term}, not {}", noted.term)),
-        (false, false) if tally.members.outgoing.is_empty() => Token::Bad(format!("{copies}: no majority")),
+        (false, false) if !tally.is_joint() => Token::Bad(format!("{copies}: no majority")),
         (false, false) => Token::Bad(format!("{copies}: needs both majorities")),
     };
     evidence.notes.insert(leader, vec![token]);
-    evidence.counted = tally.agree.iter().collect();
-    evidence.compared.extend(tally.agree.iter().map(|id| (id, (index, index <= noted.commit))));
+    evidence.counted = tally.nodes.iter().collect();
+    evidence.compared.extend(tally.nodes.iter().map(|id| (id, (index, index <= noted.commit))));
 }

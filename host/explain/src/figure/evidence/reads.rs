@@ -1,6 +1,6 @@
 //! The evidence of a read: its index, and the servers that confirm the leader.
 
-use super::{Evidence, Tally, text};
+use super::{Evidence, tally, text};
 use crate::figure::exchange::Exchange;
 use crate::figure::{Scene, Token};
 use crate::view::client::Read;
@@ -75,7 +75,7 @@ fn confirmations(
         );
     }
     let confirmed = asked.iter().filter(|(_, (_, confirms))| *confirms).map(|(id, _)| *id);
-    let tally = Tally::new(scene, leader, confirmed.chain([leader]));
+    let tally = tally(scene, leader, confirmed.chain([leader]));
     let (index, words) = (answer.map_or(noted.commit, |read| read.index), tally.words("confirm"));
     evidence.compared.extend(answer.map(|_| (leader, (index, tally.is_quorum()))));
     let verdict = match (answer, tally.is_quorum()) {

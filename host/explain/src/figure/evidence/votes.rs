@@ -1,6 +1,6 @@
 //! The evidence of an election: the two last entries that each voter compares, and the count of each candidate.
 
-use super::{Evidence, Tally, is_hopeless, text};
+use super::{Evidence, is_hopeless, tally, text};
 use crate::figure::exchange::{Exchange, SEARCHED};
 use crate::figure::{Entry, EntryState, Scene, Token};
 use crate::view::message::Shape;
@@ -123,7 +123,7 @@ pub(super) fn add(evidence: &mut Evidence, scene: &Scene<'_>, term: Option<u64>,
         let has_won = noted.term == term && (shape == Shape::PreVote || noted.role == Some(Role::Leader));
         // A winner has stopped counting, so its number is that of the answers in the figure.
         let votes = own().filter(|one| if has_won { one.counts } else { one.has_arrived });
-        let tally = Tally::new(scene, candidate, votes.map(|one| one.request.to).chain([candidate]));
+        let tally = tally(scene, candidate, votes.map(|one| one.request.to).chain([candidate]));
         let words = tally.words(if shape == Shape::Vote { "votes" } else { "pre-votes" });
         let is_open = own().any(|one| {
             one.counts != one.has_arrived

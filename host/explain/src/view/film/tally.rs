@@ -1,4 +1,4 @@
-//! Counts voters for the captions: both sides of a joint configuration, and no learners or spare machines.
+//! Counts voters for captions and figures: both sides of a joint configuration, and no learners or spare machines.
 //!
 //! [`Members::is_quorum`] decides what a majority is.
 
@@ -8,9 +8,9 @@ use raftbox_observe::members::{Members, NodeSet};
 
 /// Some voters of a configuration.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) struct Tally {
-    pub(super) members: Members,
-    pub(super) nodes: NodeSet,
+pub(crate) struct Tally {
+    pub(crate) members: Members,
+    pub(crate) nodes: NodeSet,
 }
 
 impl Tally {
@@ -32,17 +32,30 @@ impl Tally {
         Self::new(view.members_of(node), &|other| other == node || answers(other))
     }
 
-    pub(super) fn is_quorum(self) -> bool {
+    pub(crate) fn is_quorum(self) -> bool {
         self.members.is_quorum(self.nodes)
     }
 
-    pub(super) fn is_joint(self) -> bool {
+    pub(crate) fn is_joint(self) -> bool {
         !self.members.outgoing.is_empty()
     }
 
     /// The count: `2 of 3`, or `1 of 3 old and 3 of 5 new`.
     pub(super) fn count(self) -> String {
-        self.of_each_side(&|side| format!("{} of {}", (side & self.nodes).len(), side.len()))
+        self.of_each_side(&|side| self.share(side))
+    }
+
+    /// The count in a figure: `2 of 3 votes`, or `1 of 3 old, 3 of 5 new`.
+    pub(crate) fn words(self, noun: &str) -> String {
+        let new = self.share(self.members.voters);
+        match self.is_joint() {
+            true => format!("{} old, {new} new", self.share(self.members.outgoing)),
+            false => format!("{new} {noun}"),
+        }
+    }
+
+    fn share(self, side: NodeSet) -> String {
+        format!("{} of {}", (side & self.nodes).len(), side.len())
     }
 
     /// The size of a majority: `2`, or `2 old and 3 new`.
