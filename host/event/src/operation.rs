@@ -97,6 +97,8 @@ pub enum Operation<'a> {
     Requests(Change),
     /// The cluster has confirmed that change.
     Confirms(Change),
+    /// The operator stops asking for it, and makes no other one. Its result stays unknown.
+    GivesUp(Change),
     /// The machine stays off from now on.
     ShutsDown,
     /// It may run again.
@@ -164,6 +166,7 @@ impl<'a> Operation<'a> {
                 ([13, wrong.map_or(0, |(number, _)| number), place(wrong.map(|(_, has)| has)), 0], "")
             }
             Self::FaultsBegin => ([14, 0, 0, 0], ""),
+            Self::GivesUp(change) => ([15, change as u8, 0, 0], ""),
         };
         [&head, text.as_bytes()].concat()
     }
@@ -192,6 +195,7 @@ impl<'a> Operation<'a> {
             12 => Self::Answers(first != 0, text),
             13 => Self::Lists(standing(second).map(|standing| (first, standing))),
             14 => Self::FaultsBegin,
+            15 => Self::GivesUp(change?),
             _ => return None,
         })
     }
@@ -207,6 +211,7 @@ impl<'a> Operation<'a> {
             Self::IsBusy(true) => ("the operator begins its work on ", String::new()),
             Self::IsBusy(false) => ("the operator is done with ", String::new()),
             Self::Requests(change) => return format!("the operator asks to {}", change.words(name)),
+            Self::GivesUp(change) => return format!("the operator gives up its attempt to {}", change.words(name)),
             Self::Confirms(change) => ("", format!(" is {} now", change.result().words())),
             Self::ShutsDown => ("the operator shuts ", " down".into()),
             Self::SwitchesOn => ("the operator switches ", " on".into()),
@@ -241,6 +246,7 @@ mod tests {
             Operation::IsBusy(true),
             Operation::Requests(Change::Demote),
             Operation::Confirms(Change::Remove),
+            Operation::GivesUp(Change::Promote),
             installs(None, None),
             installs(Some(Standing::Learner), Some(0)),
             Operation::Upgrades(2),

@@ -20,6 +20,15 @@ const MEMBERS_STAY: Ratio = Ratio { times: 3, of: 4 };
 /// The same share for programs with an operator, whose file asks for changes.
 const OPERATOR_RESTS: Ratio = Ratio { times: 1, of: 5 };
 
+/// The share of their seeds that is quiet, and that of the other kinds which such a seed leaves out. Some bugs need many changes under one leader.
+const QUIET: Ratio = Ratio { times: 1, of: 4 };
+const LEFT_OUT_IF_QUIET: Ratio = Ratio { times: 15, of: 16 };
+/// Its changes come this many times as often, because they end sooner.
+const CHANGES_IF_QUIET: u64 = 4;
+
+/// The share of the quiet seeds in which the operator gives up a change. A restart or a snapshot would wipe out the traces of that.
+const GIVES_UP: Ratio = Ratio { times: 1, of: 2 };
+
 /// The setting that says how long a log gets before a node takes a snapshot.
 const SNAPSHOT_BYTES: &str = "snapshot_bytes";
 
@@ -77,6 +86,27 @@ fn fit_walk(mixed: &mut Scenario, scenario: &Scenario, seed: u64) {
     }
 }
 
+/// Draws whether a seed with an operator is quiet, which requests of `admin` it has, and whether the operator gives up. Returns whether it is quiet.
+fn swarm_operator(mixed: &mut Scenario, seed: u64) -> bool {
+    let happens = |name: &str, ratio| Draw::new(seed, Concern::Swarm, [hash(name.as_bytes()), 4, 0]).happens(ratio);
+    let is_quiet = happens("quiet", QUIET);
+    let left_out = if is_quiet { LEFT_OUT_IF_QUIET } else { LEFT_OUT };
+    mixed.client.iter_mut().for_each(|client| client.admin.retain(|admin| !happens(&admin.request, left_out)));
+    let Some(operator) = mixed.operator.as_mut().filter(|_| is_quiet) else { return false };
+    operator.gives_up = operator.gives_up.or(happens("gives_up", GIVES_UP).then_some(true));
+    let stays = |kind: &&str| match *kind {
+        "members" | "replace" | "upgrade" => true,
+        "leader" if operator.gives_up == Some(true) => true,
+        _ => !happens(kind, left_out),
+    };
+    let gone = Vec::from_iter(mixed.faults.every().into_iter().map(|(kind, _)| kind).filter(|kind| !stays(kind)));
+    gone.into_iter().for_each(|kind| mixed.faults.leave_out(kind));
+    for (_, every) in mixed.faults.every().into_iter().filter(|(kind, _)| matches!(*kind, "members" | "replace")) {
+        every.0 = (every.0 / CHANGES_IF_QUIET).next_multiple_of(1_000);
+    }
+    true
+}
+
 /// Leaves out some kinds of faults, and changes how often the others come.
 fn swarm(mixed: &mut Scenario, seed: u64) {
     let mut kinds = 0;
@@ -100,10 +130,12 @@ fn swarm(mixed: &mut Scenario, seed: u64) {
         let times = draw.within(Range { low: 3, high: 18 });
         *every = Span((every.0 * times / 6 / 1_000).max(1) * 1_000);
     }
-    for kind in gone {
+    // A browser runs no programs.
+    let is_quiet = !cfg!(target_family = "wasm") && mixed.is_operated() && swarm_operator(mixed, seed);
+    for kind in gone.into_iter().filter(|_| !is_quiet) {
         mixed.faults.leave_out(kind);
     }
-    let network = &mut mixed.network;
+    let (network, left_out) = (&mut mixed.network, if is_quiet { LEFT_OUT_IF_QUIET } else { LEFT_OUT });
     for ratio in [
         &mut network.loss,
         &mut network.duplicate,
@@ -113,7 +145,7 @@ fn swarm(mixed: &mut Scenario, seed: u64) {
         &mut network.spike,
     ] {
         let mut draw = next();
-        let gone = draw.happens(LEFT_OUT);
+        let gone = draw.happens(left_out);
         // From a quarter as many to twice as many.
         let times =
             ratio.times.saturating_mul(u32::try_from(draw.within(Range { low: 1, high: 8 })).expect("it is small"));
@@ -127,7 +159,7 @@ fn swarm(mixed: &mut Scenario, seed: u64) {
         _ => {}
     }
     if let Some(sites) = &mut mixed.faults.sites
-        && next().happens(LEFT_OUT)
+        && next().happens(left_out)
     {
         sites.active = Ratio::NEVER;
     }
@@ -152,6 +184,12 @@ pub fn told(scenario: &Scenario, seed: u64) -> String {
         told.extend(ratios.iter().filter(|(_, ratio)| ratio.times > 0).map(|(name, ratio)| format!("{name} {ratio}")));
         let kinds = mixed.faults.every().into_iter();
         told.extend(kinds.map(|(kind, every)| format!("{kind} every {every}")));
+    }
+    if !cfg!(target_family = "wasm") && scenario.faults.swarm && scenario.is_operated() {
+        told.extend(
+            mixed.client.iter().flat_map(|client| &client.admin).map(|admin| format!("admin {}", admin.request)),
+        );
+        told.extend((mixed.operator != scenario.operator).then(|| "the operator gives up".to_owned()));
     }
     told.extend(mixed.voters.filter(|_| scenario.voters.is_none()).map(|voters| format!("{voters} voters")));
     let drawn = mixed.node.into_iter().filter(|(key, setting)| scenario.node.get(key) != Some(setting));
@@ -224,6 +262,27 @@ mod tests {
         let set = read("[node]\nbatch = 5\n[draw]\nbatch = [1, 8, 64]\n");
         assert!(batches(&set).iter().all(|batch| *batch == Setting::Number(5)));
         assert_eq!(told(&set, 0), "");
+    }
+
+    #[test]
+    fn some_seeds_with_an_operator_are_quiet_and_only_those_give_up() {
+        let file = "profile = 'chaos'\nprogram.go = '.'\nclient = { protocol = 'http', admin = [{ request = 'POST /a', every = '1s' }] }\n";
+        let seeds = |more: &str, is: fn(&mut Scenario) -> bool| {
+            let scenario = Scenario::read("a", &format!("{file}{more}"), None).unwrap();
+            Vec::from_iter((0..200).filter(|seed| is(&mut mix(&scenario, *seed))))
+        };
+        let is_quiet = |mixed: &mut Scenario| mixed.faults.every().len() < 8;
+        let lacks_admin = |mixed: &mut Scenario| mixed.client.iter().all(|client| client.admin.is_empty());
+        let gives_up = |mixed: &mut Scenario| mixed.operator.iter().any(|operator| operator.gives_up == Some(true));
+        assert!(seeds("", is_quiet).len() < 3 && seeds("", lacks_admin).is_empty());
+        let table = "[operator]\nremove = 'DELETE /{node}'\n";
+        let (quiet, impatient) = (seeds(table, is_quiet), seeds(table, gives_up));
+        assert!((35..65).contains(&quiet.len()) && (70..120).contains(&seeds(table, lacks_admin).len()), "{quiet:?}");
+        assert!(
+            (15..35).contains(&impatient.len()) && impatient.iter().all(|seed| quiet.contains(seed)),
+            "{impatient:?}"
+        );
+        assert_eq!(seeds(&format!("{table}gives_up = false"), gives_up), [0; 0]);
     }
 
     #[test]

@@ -57,7 +57,7 @@ fn of_programs(plan: &Plan, file: &RunFile) -> ScopeText {
     }
     programs.finish();
     let mut scope = Scope::of_run(plan, &programs.rulings(programs.judge_history().as_ref()), &programs.excuses());
-    scope.add_programs(&plan.scenario, &programs);
+    scope.add_programs(plan, &programs);
     let mut text = ScopeText::of(&scope);
     text.lines.push("faults: only the command counts them; the story lists them".into());
     text

@@ -50,6 +50,7 @@ impl Members {
                 self.confirmed.insert(change);
                 self.touched.insert(node, observed.at);
             }
+            Operation::GivesUp(_) => (self.pending, self.refusals) = Default::default(),
             Operation::SwitchesOn | Operation::Stands(..) => drop(self.touched.insert(node, observed.at)),
             Operation::Refuses(why) => drop(self.refusals.insert(node, printable(why).into_owned())),
             Operation::Lists(wrong) => drop(self.lists.insert(node, wrong)),
@@ -153,6 +154,16 @@ impl Members {
             _ if NodeId::from(number) == machine => (format!("S{machine}"), server.standing),
             _ => (format!("S{machine} (number {number})"), server.standing),
         };
+        if server.or.is_some() && server.number == number {
+            let what = match listed {
+                Standing::Spare => format!("S{node} does not list {name}, but other members do"),
+                _ => format!("S{node} lists {name} as {}, but other members do not", listed.words()),
+            };
+            return breach(MEMBERS_AGREE, what + "; the operator has given up that change")
+                .by(node)
+                .with([machine])
+                .into();
+        }
         let what = match listed {
             Standing::Spare => format!("S{node} does not list {name}, which is {}", standing.words()),
             _ => format!("S{node} lists {name} as {}, although that server is {}", listed.words(), standing.words()),

@@ -62,7 +62,7 @@ impl Reached {
             Operation::Confirms(change) => self.add(name(change), true),
             Operation::Installs { .. } if self.started.remove(&node) => {
                 self.leaders.remove(&node);
-                self.add("disks replaced", true);
+                self.add("machines reinstalled", true);
             }
             Operation::Moves => self.add("addresses changed", true),
             Operation::Upgrades(_) => self.add("servers upgraded", true),

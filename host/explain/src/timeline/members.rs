@@ -3,11 +3,11 @@
 use super::{Entry, Sentence, Story, Topic};
 use crate::signs::Tone;
 use raftbox_event::sorted::Map;
-use raftbox_event::{Cause, Event, NodeId, Operation, printable};
+use raftbox_event::{Cause, Change, Event, NodeId, Operation, printable};
 use raftbox_observe::Observed;
 use raftbox_observe::members::NodeSet;
 use raftbox_observe::roster::Roster;
-use raftbox_scenario::Scenario;
+use raftbox_scenario::{Operator, Scenario};
 
 #[derive(Clone, Debug, Default)]
 pub(super) struct Members {
@@ -20,8 +20,12 @@ pub(super) struct Members {
     boots: Map<NodeId, u32>,
     /// The machines whose new server has not started yet.
     fresh: NodeSet,
-    /// The number of refusals of the current change.
+    /// Whether new servers ask for their place by themselves.
+    have_to_ask: bool,
+    /// The current change until its first refusal, the number of its refusals, and the last one.
+    change: Option<(NodeId, Change)>,
     refusals: u32,
+    last_refusal: String,
 }
 
 impl Members {
@@ -31,7 +35,9 @@ impl Members {
         }
         let versions = Some(scenario.version_names()).filter(|names| !names.is_empty());
         let versions = versions.map(|names| (Box::new(scenario.clone()), names));
-        Self { group: scenario.main_group(), machine: scenario.operator_machine(), versions, ..Self::default() }
+        let have_to_ask = scenario.operator.as_ref().is_some_and(Operator::joins_by_itself);
+        let (group, machine) = (scenario.main_group(), scenario.operator_machine());
+        Self { group, machine, versions, have_to_ask, ..Self::default() }
     }
 
     /// Processes an event. It also edits the sentences that others have made of it, from the place `first` on.
@@ -88,7 +94,8 @@ impl Members {
                 ('◇', Tone::Plain, String::new())
             }
             Operation::Confirms(_) => {
-                let tries = match std::mem::take(&mut self.refusals) {
+                self.change = None;
+                let tries = match self.refusals {
                     0 => String::new(),
                     refusals => format!("; that took {} requests", refusals + 1),
                 };
@@ -105,16 +112,31 @@ impl Members {
                 words.extend(self.version(node).map(|name| format!(" to {}", printable(name))));
                 ('◇', Tone::Plain, String::new())
             }
-            Operation::Requests(_) | Operation::ShutsDown => ('◇', Tone::Plain, String::new()),
+            Operation::Requests(change) => {
+                (self.change, self.refusals) = (Some((node, change)), 0);
+                if self.have_to_ask && change == Change::Add {
+                    words = format!("the operator waits for S{node} to join");
+                }
+                ('◇', Tone::Plain, String::new())
+            }
+            Operation::GivesUp(_) => ('◇', Tone::Plain, std::mem::take(&mut self.last_refusal)),
+            Operation::ShutsDown => ('◇', Tone::Plain, String::new()),
             Operation::Answers(accepts, _) => ('◇', if accepts { Tone::Plain } else { Tone::Faint }, String::new()),
-            Operation::Refuses(_) => {
+            // The first refusal explains why the request comes again.
+            Operation::Refuses(why) => {
                 self.refusals += 1;
-                return;
+                self.last_refusal = format!("; last request at S{node}: {}", printable(why));
+                let Some((of, change)) = self.change.take() else { return };
+                words = format!("S{node} does not confirm the request to {}", change.words(&format!("S{of}")));
+                ('◇', Tone::Faint, format!(": {}", printable(why)))
             }
             _ => return,
         };
-        let names_all = matches!(operation, Operation::Confirms(_));
-        let topic = if operation == Operation::ShutsDown { Topic::ShutDown } else { Topic::Members { names_all } };
+        let topic = match operation {
+            Operation::ShutsDown => Topic::ShutDown,
+            Operation::Moves => Topic::Moves,
+            _ => Topic::Members { names_all: matches!(operation, Operation::Confirms(_)) },
+        };
         story.tell(mark, tone, words).about(node, topic).append(&clauses);
     }
 }

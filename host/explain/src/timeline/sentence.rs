@@ -38,6 +38,8 @@ pub(crate) enum Topic {
         /// Whether the sentence names all members.
         names_all: bool,
     },
+    /// A server gets a new address.
+    Moves,
     /// A node reports another change of its state.
     State,
     /// Output, connections, clients and totals.

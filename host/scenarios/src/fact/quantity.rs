@@ -79,7 +79,7 @@ pub(super) const ROLES: &[&str] =
     &["leader", "follower", "candidate", "pre-candidate", "learner", "down", "paused", "unknown"];
 
 /// The possible places of a node in a configuration.
-pub(super) const MEMBERSHIPS: &[&str] = &["voter", "learner", "none"];
+pub(super) const MEMBERSHIPS: &[&str] = &["voter", "learner", "none", "unknown"];
 
 /// The kinds of values that are nodes, and those that have an order.
 pub(super) const NODE: &str = "a node";

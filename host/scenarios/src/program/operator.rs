@@ -46,6 +46,9 @@ pub struct Operator {
     /// Whether a new server starts only after it has been added.
     #[serde(skip_serializing_if = "Not::not")]
     pub add_first: bool,
+    /// Whether it gives up the first change that the leader does not confirm. Without a value, some seeds of a swarm do that.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub gives_up: Option<bool>,
     /// The kinds of replacements that the server allows.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub replace: Option<Vec<Replacement>>,
@@ -67,7 +70,7 @@ pub struct Operator {
     /// For the key of a request, the text of a refusal which means that the change has happened.
     #[serde(skip_serializing_if = "BTreeMap::is_empty")]
     pub already: BTreeMap<String, String>,
-    /// The command, or the protocol of the requests. Reading a file fills in that of its client.
+    /// The command, or the protocol of the requests. Reading a file fills in that of its client. Without one, its machine runs `[client]`.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub program: Option<Program>,
 }

@@ -159,7 +159,9 @@ pub fn onsets(plan: &Plan) -> Onsets {
         }
         // The earlier steps only prepare these faults.
         let onset = match kind {
-            FaultKind::Replace if mixed.has_programs() => steps.last(),
+            FaultKind::Replace if mixed.has_programs() => {
+                steps.rfind(|place| matches!(all[*place].act, Act::Operate(_)))
+            }
             FaultKind::After | FaultKind::Replace => steps.nth(1),
             FaultKind::Wipe | FaultKind::Swap => steps.last(),
             _ => steps.next(),

@@ -32,7 +32,7 @@ use raftbox_observe::roster::Roster;
 use raftbox_scenario::step::{Act, Ask, Question, Task};
 use raftbox_scenario::{Scenario, Window};
 use reports::Reports;
-use std::collections::VecDeque;
+use std::collections::{BTreeMap, VecDeque};
 
 /// The time between two looks of a busy operator.
 const LOOK: Micros = 10_000;
@@ -72,6 +72,8 @@ pub(super) struct Operator {
     next_call: Micros,
     /// The servers that have listed the right members after the faults.
     agreeing: NodeSet,
+    /// If it has given up its last change: the place that each member has last listed for that server.
+    abandoned: Option<BTreeMap<NodeId, Standing>>,
     /// The time of its next look.
     next_look: Option<Micros>,
 }
@@ -111,6 +113,7 @@ impl Operator {
                 asked_leader: None,
                 next_call: 0,
                 agreeing: NodeSet::EMPTY,
+                abandoned: None,
                 next_look: None,
             })
         })

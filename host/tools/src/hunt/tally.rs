@@ -348,7 +348,7 @@ impl Tally {
     pub fn conclude(&mut self, plan: &Plan, checkers: &Checkers, rulings: &[Ruling], script: Option<&ScriptResults>) {
         self.recorded = Scope::of_run(plan, rulings, &checkers.excuses());
         if let Some(programs) = checkers.programs() {
-            self.recorded.add_programs(&plan.scenario, programs);
+            self.recorded.add_programs(plan, programs);
             self.count_programs(&plan.scenario, programs);
         }
         let Some(script) = script else { return self.count_run(&[]) };

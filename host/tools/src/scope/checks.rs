@@ -12,6 +12,7 @@ use raftbox_scenario::fact::{OfNode, Quantity};
 use raftbox_scenario::judgement::EXPECTATION;
 use raftbox_scenario::plan::Plan;
 use raftbox_scenario::step::Step;
+use raftbox_scenario::swarm::mix;
 use raftbox_scenario::{Admin, Program, Scenario};
 
 const SNAPSHOTS: &str = "snapshots installed";
@@ -62,8 +63,24 @@ impl Scope {
         self.add(Topic::Property, EXPECTATION, item);
     }
 
+    /// Adds the requests of `admin` that the run has not sent.
+    fn add_unsent(&mut self, scenario: &Scenario, seed: u64, programs: &Programs) {
+        for (_, Program { admin, .. }) in scenario.programs() {
+            for one in admin {
+                let name = Admin::name(&one.request, admin.iter().map(|other| other.request.as_str()));
+                if programs.reached().contains_key(&name) {
+                    continue;
+                }
+                let is_drawn = mix(scenario, seed).programs().any(|(_, mixed)| mixed.admin.contains(one));
+                let why = format_args!("`admin` never sent {name}; use a shorter `every`, or a longer `for`");
+                let demand = if is_drawn { Demand::InFew } else { Demand::Optional };
+                self.add(Topic::Reached, &name, Item::counted(0).or_else(demand, why));
+            }
+        }
+    }
+
     /// Adds the rules for logs, and the operations and requests of clients.
-    pub fn add_programs(&mut self, scenario: &Scenario, programs: &Programs) {
+    pub fn add_programs(&mut self, Plan { scenario, seed, .. }: &Plan, programs: &Programs) {
         for (key, rule, has_matched) in programs.rule_matches() {
             // The properties of these three keys are off without a line. With two programs, one of them may never lead.
             let is_needed = matches!(key, "term" | APPLIED) || key == "leader" && !programs.has_matched(key);
@@ -81,24 +98,13 @@ impl Scope {
             let why = format!("S{node} applied nothing in the group {}, so it counts as no member", printable(group));
             self.add(Topic::LeftOut, "replicas without a line", Item::counted(all.len() as u64).because(why));
         }
-        if let Some(node) = programs.unjudged_members().iter().next() {
+        let unjudged = programs.unjudged_members();
+        if let Some(node) = unjudged.iter().next() {
             let why = format_args!("the place of S{node} was unknown until late, so it did not have to catch up");
-            self.add(
-                Topic::LeftOut,
-                "changing members",
-                Item::counted(programs.unjudged_members().len().into()).because(why),
-            );
+            self.add(Topic::LeftOut, "changing members", Item::counted(unjudged.len().into()).because(why));
         }
+        self.add_unsent(scenario, *seed, programs);
         let has_built_in_client = scenario.built_in_clients().next().is_some();
-        for (_, Program { admin, .. }) in scenario.programs() {
-            for Admin { request, .. } in admin {
-                let name = Admin::name(request, admin.iter().map(|other| other.request.as_str()));
-                let why = format_args!("`admin` never sent {name}; use a shorter `every`, or a longer `for`");
-                if !programs.reached().contains_key(&name) {
-                    self.add(Topic::Reached, &name, Item::counted(0).or_else(Demand::InFew, why));
-                }
-            }
-        }
         for (name, count) in programs.reached() {
             let item = if has_built_in_client && !UNASKED.contains(&name.as_str()) {
                 let why = format_args!(

@@ -170,7 +170,9 @@ impl Scope {
         for line in &after.lines {
             let waits = Vec::from_iter((1..=scenario.nodes).filter_map(|node| fault_schedule::after_line(node, line)));
             let count = struck.iter().filter(|place| waits.contains(&steps[**place].when)).count() as u64;
-            let why = format_args!("the fault `after` never followed the line {line:?}; check its text");
+            let why = format_args!(
+                "the fault `after` never followed the line {line:?}: no server printed it while the fault waited; check its text, or run more seeds"
+            );
             self.add(Topic::Reached, &format!("after {line}"), Item::counted(count).or_else(Demand::Warning, why));
         }
     }

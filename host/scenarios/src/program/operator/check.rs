@@ -31,7 +31,7 @@ impl Scenario {
             _ => {}
         }
         let Some(operator) = &self.operator else { return Ok(()) };
-        if operator.program.is_none() {
+        if operator.program.is_none() && self.client.as_ref().is_none_or(|client| client.protocol.is_none()) {
             let what =
                 "without a built-in client, the operator needs `program`, such as { protocol = \"http\", port = 7000 }";
             return wrong("operator", what);

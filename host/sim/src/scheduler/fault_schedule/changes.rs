@@ -5,11 +5,18 @@
 use super::{FaultKind, Schedule};
 use raftbox_event::draw::Draw;
 use raftbox_event::sorted::SharedSort as _;
-use raftbox_event::units::Span;
+use raftbox_event::units::{Ratio, Span};
 use raftbox_event::{Change, NodeId, Standing};
 use raftbox_observe::members::NodeSet;
-use raftbox_scenario::step::{Act, Ask, Question, Target, Task};
+use raftbox_scenario::fact::Fact;
+use raftbox_scenario::step::{Act, Ask, Question, Step, Target, Task, When};
 use raftbox_scenario::{Operator, Replacement, Scenario};
+
+/// The share of the changes that begin with a cut.
+const CUT_IN_CHANGE: Ratio = Ratio { times: 1, of: 3 };
+
+/// The share of the replacements that concern all voters.
+const REPLACES_ALL: Ratio = Ratio { times: 1, of: 4 };
 
 /// The members after the tasks so far.
 struct Members {
@@ -103,6 +110,9 @@ impl Members {
         else {
             return Vec::new();
         };
+        if !keeps_disk && has_voters && draw.happens(REPLACES_ALL) {
+            return self.replace_all(how, lasts, draw);
+        }
         if !keeps_disk && !self.upgraded.is_empty() {
             self.upgraded = self.upgraded | NodeSet::only(node);
         }
@@ -110,6 +120,19 @@ impl Members {
         let is_dead = !keeps_disk && self.voters.has(node) && draw.below(3) == 0;
         let tasks = is_dead.then_some(Task::Retire(Target::Node(node))).into_iter();
         tasks.chain([Task::Replace(Target::Node(node), how, lasts)]).map(Act::Operate).collect()
+    }
+
+    /// Replaces one voter after the other, as a move to new machines does.
+    fn replace_all(&mut self, how: Replacement, lasts: Span, draw: &mut Draw) -> Vec<Act> {
+        let (mut rest, mut all) = (self.voters, Vec::new());
+        while let Some(node) = pick(rest.iter(), draw) {
+            rest = rest - NodeSet::only(node);
+            all.push(Act::Operate(Task::Replace(Target::Node(node), how, lasts)));
+        }
+        if !self.upgraded.is_empty() {
+            self.upgraded = self.upgraded | self.voters;
+        }
+        all
     }
 
     fn upgrade(&mut self, lasts: Span, draw: &mut Draw) -> Vec<Act> {
@@ -140,7 +163,30 @@ impl Schedule<'_> {
                 FaultKind::Replace => members.replace(lasts, &mut draw),
                 _ => members.upgrade(lasts, &mut draw),
             };
-            self.add(kind, &mut |schedule| acts.iter().for_each(|act| schedule.step(at, act.clone())));
+            let cut = acts.last().and_then(|act| self.cut_in_change(act, &mut draw));
+            self.add(kind, &mut |schedule| {
+                acts.iter().for_each(|act| schedule.step(at, act.clone()));
+                schedule.steps.extend(cut.iter().flatten().cloned());
+            });
         }
+    }
+
+    /// With the fault `leader`, some changes cut the leader off at their start. It gets the request, and cannot commit it.
+    fn cut_in_change(&self, act: &Act, draw: &mut Draw) -> Option<[Step; 2]> {
+        let node = match act {
+            Act::Request(_, Ask { what: Question::Members { voters, learners, gone }, .. }, _) => {
+                *voters.iter().chain(learners).chain(gone).next()?
+            }
+            Act::Operate(Task::Retire(Target::Node(node))) => *node,
+            Act::Operate(Task::Replace(Target::Node(node), how, _)) if *how != Replacement::NewAddress => *node,
+            _ => return None,
+        };
+        let lasts = self.scenario.faults.leader.as_ref().filter(|_| draw.happens(CUT_IN_CHANGE))?.lasts;
+        // In half of the cuts, one follower stays with it.
+        let cut = Act::Isolate(Target::Leader, draw.below(2).try_into().expect("it is small"));
+        Some([
+            Step { when: When::Once(Fact::of_membership(node, "unknown")), act: cut },
+            Step { when: When::Then(Span(draw.within(lasts.range()))), act: Act::Heal(Vec::new(), Vec::new()) },
+        ])
     }
 }

@@ -7,6 +7,7 @@ use crate::scheduler::script::Number;
 use raftbox_event::{Change, Effect, Event, LINE_BYTES_MAX, Micros, NodeId, Operation, Signal};
 use raftbox_observe::members::NodeSet;
 use raftbox_observe::roster::Server;
+use std::collections::BTreeMap;
 
 /// The most bytes of a reply that count.
 const REPLY_BYTES_MAX: usize = 1 << 20;
@@ -47,6 +48,8 @@ pub(super) struct Call {
     /// Its server, and the boot of that.
     server: NodeId,
     boot: u32,
+    /// Whether that server was the leader at the start.
+    is_at_leader: bool,
     /// The time at which the operator gives it up, until it has done that.
     until: Option<Micros>,
     output: Vec<u8>,
@@ -83,14 +86,15 @@ impl Scheduler {
     pub(super) fn call(&mut self, operator: &mut Operator, purpose: Purpose, server: NodeId, request: &str) {
         let Some(machine) = operator.machine else { return };
         let [number, peer] = [operator.node, server].map(|node| operator.roster.server(node).number);
-        let words = match operator.table.program.as_ref().is_some_and(|program| program.protocol.is_some()) {
+        let words = match operator.table.program.as_ref().is_none_or(|program| program.protocol.is_some()) {
             true => vec![format!("S{server}"), fill(request, number, peer)],
             false => arguments(request).iter().map(|word| fill(word, number, peer)).collect(),
         };
         self.apply(Operation::Runs(&words.join("\0")).on(machine));
         self.start(machine);
         let until = Some(self.now + operator.timeouts[usize::from(self.healed)]);
-        operator.call = Some(Call { purpose, server, boot: self.node(server).boot, until, output: Vec::new() });
+        let (boot, is_at_leader) = (self.node(server).boot, self.leader() == Some(server));
+        operator.call = Some(Call { purpose, server, boot, is_at_leader, until, output: Vec::new() });
     }
 
     pub(super) fn may_call(&self, operator: &Operator) -> bool {
@@ -137,6 +141,17 @@ impl Scheduler {
         until.take_if(|until| *until <= self.now).inspect(|_| self.apply(Signal::Kill.to(machine))).is_some()
     }
 
+    /// Gives up a change whose result is unknown, if the file says so. The others could wait for ever for a new voter that has not started.
+    fn consider_giving_up(&mut self, operator: &mut Operator, change: Change) {
+        let is_safe = change == Change::Remove || !operator.roster.server(operator.node).is_off;
+        if operator.table.gives_up == Some(true) && is_safe && !self.healed {
+            self.apply(Operation::GivesUp(change).on(operator.node));
+            operator.abandoned = Some(BTreeMap::new());
+            operator.moves.clear();
+            operator.end_move();
+        }
+    }
+
     /// Collects the output of the operator's program, and handles its end.
     pub(super) fn follow_call(&mut self, operator: &mut Operator, event: &Event<'_>) {
         let (Event::Effect(effect), Some(call)) = (event, &mut operator.call) else { return };
@@ -149,7 +164,7 @@ impl Scheduler {
             Effect::Trapped { .. } => false,
             _ => return,
         };
-        let Call { purpose, server, until, output, .. } = operator.call.take().expect("it is there");
+        let Call { purpose, server, is_at_leader, until, output, .. } = operator.call.take().expect("it is there");
         let reply = if until.is_some() { String::from_utf8_lossy(&output) } else { "no reply".into() };
         operator.next_call = self.now + operator.timeouts[usize::from(self.healed)] / PAUSES_IN_TIMEOUT;
         let has_happened =
@@ -162,7 +177,14 @@ impl Scheduler {
                 operator.end_move();
             }
             Purpose::List if succeeds => self.take_list(operator, server, &reply),
-            Purpose::Change(_) | Purpose::List => self.apply(Operation::Refuses(&excerpt(&reply)).on(server)),
+            Purpose::Change(_) | Purpose::List => {
+                self.apply(Operation::Refuses(&excerpt(&reply)).on(server));
+                if let Purpose::Change(change) = purpose
+                    && (is_at_leader || until.is_none())
+                {
+                    self.consider_giving_up(operator, change);
+                }
+            }
             Purpose::Errand(errand) => {
                 let text = format!("{}: {}", excerpt(&errand.request), excerpt(&reply));
                 self.apply(Operation::Answers(succeeds, text.trim_end_matches([':', ' '])).on(server));

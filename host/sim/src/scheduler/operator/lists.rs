@@ -17,20 +17,34 @@ fn has(reply: &str, text: &str) -> bool {
 }
 
 impl Operator {
+    /// Returns the place that a reply gives the server with a number.
+    fn listed(&self, reply: &str, number: u8) -> Standing {
+        let texts = [(&self.table.voter, Standing::Voter), (&self.table.learner, Standing::Learner)];
+        let found = texts.iter().find(|(text, _)| text.as_ref().is_some_and(|text| has(reply, &fill(text, number, 0))));
+        found.map_or(Standing::Spare, |(_, standing)| *standing)
+    }
+
+    /// Notes the place that a member lists for the server of an abandoned change. Either result is right, but all must have the same.
+    /// Returns whether they do, and the number and that place if most of them have another one.
+    fn compare(&mut self, member: NodeId, reply: &str) -> (bool, Option<(u8, Standing)>) {
+        let number = self.roster.server(self.node).number;
+        let place = self.listed(reply, number);
+        let Some(places) = &mut self.abandoned else { return (true, None) };
+        places.insert(member, place);
+        let alike = places.values().filter(|other| **other == place).count();
+        (alike == places.len(), (2 * alike <= places.len()).then_some((number, place)))
+    }
+
     /// Returns the number of a server that a reply gives a wrong place, with that place. It looks at the earlier servers of each machine too.
     fn wrong_in(&self, reply: &str) -> Option<(u8, Standing)> {
-        let texts = [(&self.table.voter, Standing::Voter), (&self.table.learner, Standing::Learner)];
-        let listed = |number: u8| {
-            let found =
-                texts.iter().find(|(text, _)| text.as_ref().is_some_and(|text| has(reply, &fill(text, number, 0))));
-            found.map_or(Standing::Spare, |(_, standing)| *standing)
-        };
         self.group.iter().map(|node| self.roster.server(node)).find_map(
             |Server { number: newest, standing, or, .. }| {
                 let numbers = (newest % NUMBER_STEP..=newest).step_by(NUMBER_STEP.into());
-                numbers.map(|number| (number, listed(number))).find(|(number, listed)| match *number == newest {
-                    true => or.is_none() && *listed != standing.min(Standing::Spare),
-                    false => listed.is_member(),
+                numbers.map(|number| (number, self.listed(reply, number))).find(|(number, listed)| {
+                    match *number == newest {
+                        true => or.is_none() && *listed != standing.min(Standing::Spare),
+                        false => listed.is_member(),
+                    }
                 })
             },
         )
@@ -52,8 +66,11 @@ impl Scheduler {
     }
 
     pub(super) fn take_list(&mut self, operator: &mut Operator, server: NodeId, reply: &str) {
-        let wrong = operator.wrong_in(reply);
-        if wrong.is_none() {
+        let (are_alike, outvoted) = operator.compare(server, reply);
+        let wrong = operator.wrong_in(reply).or(outvoted);
+        if !are_alike {
+            operator.agreeing = NodeSet::EMPTY;
+        } else if wrong.is_none() {
             (operator.agreeing, operator.next_call) = (operator.agreeing | NodeSet::only(server), self.now);
         }
         self.apply(Operation::Lists(wrong).on(server));

@@ -39,6 +39,9 @@ impl Operator {
     pub(super) fn plan(&self, node: NodeId, job: Job, is_used: bool) -> Planned {
         let Server { standing, is_off, program, .. } = self.roster.server(node);
         match job {
+            _ if self.abandoned.is_some() => {
+                Err("the operator has given up a change, so it does not know the members".into())
+            }
             _ if !self.group.has(node) => Err(format!("S{node} is not in the Raft group of [program]")),
             Job::Place(wanted) if wanted == standing || !wanted.is_member() && !standing.is_member() => {
                 Err(format!("S{node} is {} already", standing.words()))
