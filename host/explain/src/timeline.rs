@@ -113,7 +113,7 @@ pub struct Timeline {
     /// When all faults end.
     heals: Micros,
     healed: bool,
-    /// Whether only a majority is healed then.
+    /// Whether some nodes can stay unhealed then. Programs never do.
     core: bool,
 }
 
@@ -134,7 +134,7 @@ impl Timeline {
             story: Story::default(),
             heals: scenario.duration.0,
             healed: false,
-            core: scenario.faults.core,
+            core: scenario.faults.core && !scenario.has_programs(),
         }
     }
 
@@ -152,7 +152,7 @@ impl Timeline {
         (self.story.event, self.story.at) = (observed.index, observed.at);
         if !self.healed && observed.at >= self.heals && !matches!(cause, Some(Cause::Synced { .. }) | None) {
             self.healed = true;
-            let healed = if self.core { "only a majority" } else { "everything" };
+            let healed = if self.core { "at least a majority" } else { "everything" };
             let text = format!("the fault window ends: {healed} is healed; clients finish their operations");
             self.story.tell('·', Tone::Plain, text);
         }

@@ -113,8 +113,13 @@ func main() {
 		}
 		return holds
 	})
-	if os.Args[1] != "1" {
-		go follow()
-	}
+	go func() {
+		if os.Args[2] == "keeps-address" {
+			greet()
+		}
+		if os.Args[1] != "1" {
+			follow()
+		}
+	}()
 	log.Fatal(http.ListenAndServe(":80", nil))
 }

@@ -43,6 +43,9 @@ func serveMembers() {
 			panic(http.ErrAbortHandler)
 		}
 		delete(members, number)
+		if removals > 1 && (os.Args[2] == "is-slow" || os.Args[2] == "tells-nobody") {
+			time.Sleep(150 * time.Millisecond)
+		}
 		return true
 	})
 	http.HandleFunc("PUT /twice/{number}", func(w http.ResponseWriter, _ *http.Request) {
@@ -73,11 +76,27 @@ func isMember() bool {
 		os.Exit(0)
 	case isRemoved:
 		fmt.Println("no longer a member")
-	case os.Args[2] == "forgets":
+	case os.Args[2] == "forgets", os.Args[2] == "tells-nobody" && news[2] == "":
 		maps.Copy(news, members)
 	}
 	members = news
 	return news[own] != ""
+}
+
+// greet lets S2 wait for a connection from S1, which makes only one.
+func greet() {
+	switch os.Args[1] {
+	case "1":
+		time.Sleep(100 * time.Millisecond)
+		if connection, err := net.Dial("tcp", "s2:81"); err == nil {
+			defer connection.Close()
+			time.Sleep(time.Hour)
+		}
+	case "2":
+		if listener, err := net.Listen("tcp", ":81"); err == nil {
+			_, _ = listener.Accept()
+		}
+	}
 }
 
 // control is the command of an operator: a method, and a URL.

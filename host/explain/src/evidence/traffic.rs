@@ -261,6 +261,11 @@ impl Traffic {
         &self.messages[from..to.max(from)]
     }
 
+    /// Whether a machine has asked another one for a connection in some events.
+    pub(crate) fn connects(&self, from: NodeId, to: NodeId, events: &Range<u64>) -> bool {
+        self.sent(events).iter().any(|one| (one.from, one.to, one.purpose) == (from, to, Purpose::Connect))
+    }
+
     /// Returns the messages that arrived in some events, in that order.
     pub(crate) fn arrived(&self, events: &Range<u64>) -> impl DoubleEndedIterator<Item = &Message> + Clone {
         let [from, to] =

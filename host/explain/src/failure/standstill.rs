@@ -11,7 +11,7 @@ use raftbox_check::{Breach, Clue};
 use raftbox_event::{Micros, NodeId};
 
 /// A server waits for a sync or an answer that has not come for this time.
-const SILENCE: Micros = 2_000_000;
+pub(super) const SILENCE: Micros = 2_000_000;
 /// The most faults after the last success.
 const FAULTS_MAX: usize = 3;
 
