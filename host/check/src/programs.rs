@@ -242,8 +242,8 @@ impl Programs {
                     self.client_checks.reported(self.last, property, holds, &text);
                 }
                 ClientLine::Undecided { property, why } => self.client_checks.undecided(property, &why),
-                // The replicas have read it as a line of that server.
-                ClientLine::State { .. } => {}
+                // The replicas have read a state as a line of that server.
+                ClientLine::State { .. } | ClientLine::Sends { .. } => {}
             }
         } else if resembles_entry(line) {
             let advice = "print one JSON object with \"process\", \"type\" and \"f\" on a line of its own";

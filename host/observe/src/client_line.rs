@@ -4,7 +4,7 @@
 
 pub mod etcd;
 
-use raftbox_event::{Endpoint, NodeId};
+use raftbox_event::{Endpoint, NodeId, SERVERS_MAX};
 use std::fmt;
 use std::str::FromStr;
 
@@ -15,6 +15,7 @@ pub const CHECKS: &[(&str, &str)] =
     &[etcd::CLAIMS[0], etcd::CLAIMS[1], etcd::CLAIMS[2], (REPLIES, "The built-in client understands each reply")];
 
 const MISTAKE: &str = "mistake in [client]: ";
+const SENDS: &str = "admin sends to ";
 const REQUEST: &str = "request ";
 const SUCCEEDS: &str = " succeeds at ";
 const FAILS: &str = " fails at ";
@@ -29,6 +30,8 @@ const IS_UNDECIDED: &str = " is undecided: ";
 pub enum ClientLine {
     /// The client cannot use the servers as the cluster file describes, for this reason.
     Mistake(String),
+    /// An administrative request goes to a server, with its placeholders filled.
+    Sends { server: NodeId, request: String },
     /// A server has replied to an administrative request.
     Request { name: String, succeeds: bool, server: NodeId, reply: String },
     /// A server has replied to the request for its state.
@@ -47,6 +50,7 @@ impl fmt::Display for ClientLine {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
             Self::Mistake(why) => write!(f, "{MISTAKE}{why}"),
+            Self::Sends { server, request } => write!(f, "{SENDS}S{server}: {request}"),
             Self::Request { name, succeeds, server, reply } => {
                 write!(f, "{REQUEST}{name}{}S{server}: {reply}", if *succeeds { SUCCEEDS } else { FAILS })
             }
@@ -64,8 +68,21 @@ impl FromStr for ClientLine {
 
     fn from_str(line: &str) -> Result<Self, OtherLine> {
         let mistake = line.strip_prefix(MISTAKE).map(|why| Self::Mistake(why.into()));
-        mistake.or_else(|| request(line)).or_else(|| state(line)).or_else(|| check(line)).ok_or(OtherLine)
+        let sends =
+            || server_and_reply(line.strip_prefix(SENDS)?).map(|(server, request)| Self::Sends { server, request });
+        mistake
+            .or_else(sends)
+            .or_else(|| request(line))
+            .or_else(|| state(line))
+            .or_else(|| check(line))
+            .ok_or(OtherLine)
     }
+}
+
+/// Whether a line of a machine is a [`ClientLine::Sends`].
+#[must_use]
+pub fn is_sending(node: NodeId, line: &str) -> bool {
+    node > SERVERS_MAX && line.starts_with(SENDS)
 }
 
 fn request(line: &str) -> Option<ClientLine> {
@@ -112,6 +129,7 @@ mod tests {
         let check = |holds| ClientLine::Check { property: etcd::WATCH, holds, text: "a: b".into() };
         for (line, text) in [
             (ClientLine::Mistake("no port".into()), "mistake in [client]: no port"),
+            (ClientLine::Sends { server: 1, request: "PUT /a: b".into() }, "admin sends to S1: PUT /a: b"),
             (request(true, ""), "request POST /a succeeds at S2: "),
             (request(false, "it succeeds at S1: go"), "request POST /a fails at S2: it succeeds at S1: go"),
             (ClientLine::State { server: 3, state: "index: 7".into() }, "state of S3: index: 7"),

@@ -219,7 +219,6 @@ struct Client<'a> {
 /// Starts a client.
 pub(crate) fn start(mut config: Config, mut plan: Plan, mut process: Process) -> Execution {
     Box::pin(async move {
-        plan.servers.retain(|server| config.servers.is_empty() || config.servers.contains(&server.node));
         let mut seed = [0; 8];
         process.choices.fill(&mut seed);
         let seed = u64::from_le_bytes(seed);
@@ -228,6 +227,7 @@ pub(crate) fn start(mut config: Config, mut plan: Plan, mut process: Process) ->
             let result = operator::send(&mut process, config, &plan, words).await;
             return Ok(Ended::new(ending(result), process.kernel));
         }
+        plan.servers.retain(|server| config.servers.is_empty() || config.servers.contains(&server.node));
         config.admin.retain(|(request, _)| plan.admin.as_ref().is_none_or(|kept| kept.contains(request)));
         let is_plain = !process.kernel.version.has(Addition::HarderClient);
         let mut client = Client {

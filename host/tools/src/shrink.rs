@@ -8,7 +8,7 @@
 //! - It removes nodes and clients, and makes the network, the disks and the clocks reliable.
 //! - It replaces the random requests of clients with steps, and removes those that are not needed.
 //!
-//! A walk becomes the row of its large steps, for which `large` has changes of its own.
+//! A walk becomes the row of its large steps, for which `large` has changes of its own. `programs` has those for clusters of programs.
 //!
 //! If many steps are left, it also tries each change with other seeds. Busy clients send thousands of messages, and each
 //! removed step changes the random delays of all later ones. So even a step without a use can seem necessary.
@@ -21,6 +21,7 @@
 
 mod asked;
 mod large;
+mod programs;
 mod simplify;
 #[doc(hidden)]
 pub mod suspects;
@@ -299,11 +300,13 @@ impl<E: Engine<Turn>> Shrinker<'_, '_, E> {
             return self.reduce_row();
         }
         self.end_early()?;
+        self.remove_parts()?;
         self.simplify()?;
         self.reduce()?;
         self.shorten()?;
         self.reduce_with_other_seeds()?;
         if self.ask()? {
+            self.remove_parts()?;
             self.reduce()?;
             self.shorten()?;
             self.reduce_with_other_seeds()?;
@@ -416,8 +419,11 @@ impl<E: Engine<Turn>> Shrinker<'_, '_, E> {
 
     /// Replaces random requests with steps. Returns whether the violation stays.
     fn ask(&mut self) -> Result<bool, Abort> {
-        if self.ends.load(Ordering::Relaxed) || self.scenario().has_programs() {
+        if self.ends.load(Ordering::Relaxed) {
             return Ok(false);
+        }
+        if self.scenario().has_programs() {
+            return self.send();
         }
         let header = Header { plan: self.best.plan.clone(), ..self.header.clone() };
         let explicit = asked::asked(Rc::clone(&self.engine), &header)?;

@@ -115,6 +115,41 @@ fn a_change_that_never_completes_fails_unless_the_file_can_be_wrong() {
 }
 
 #[test]
+fn either_result_of_an_abandoned_change_is_right_if_all_members_have_it() {
+    let (steps, tables) =
+        ([REMOVE, "do = 'members', gone = ['S2']"], format!("{OPERATOR}gives_up = true\ntimeout = '100ms'"));
+    let story = [
+        "does not confirm the request to remove S2",
+        "gives up its attempt to remove S2; last request at S1: no reply",
+    ];
+    File { bug: "is-slow", tables: &tables, ..operated(&steps) }.gives(0, &[story[0], story[1], "members-agree"]);
+    File { bug: "tells-nobody", tables: &tables, ..operated(&[ADD, REMOVE, steps[1]]) }
+        .gives(1, &[story[1], "S1 does not list S2, but other members do"]);
+}
+
+#[test]
+fn an_account_names_the_servers_that_keep_to_an_old_address() {
+    let steps = ["do = 'replace', node = 'S2', how = 'new-address'"];
+    let file = File { tables: "[operator]\nreplace = ['new-address']", ..operated(&steps) };
+    let file = File { top: "nodes = 3\nfor = '2s'", bug: "keeps-address", ..file };
+    file.gives(1, &["Account", "10.1.0.2; no connection to it comes from S1, only to the old one"]);
+    let said = File { bug: "stops", ..file }.gives(1, &["Account", "10.1.0.2"]);
+    assert!(!said.contains("only to the old one"), "{said}");
+}
+
+#[test]
+fn a_needed_request_of_admin_shrinks_to_a_step() {
+    let client =
+        "admin = [{ request = 'DELETE /member/3', every = '300ms' }, { request = 'POST /ping/{node}', every = '1s' }]";
+    let folder = File { top: "nodes = 3\nfor = '1s'", bug: "panics", client, ..File::default() }.write();
+    check(&folder, &["cluster", "c.toml", "--shrink=small.toml"], 1, &["needed", "DELETE /member/3"]);
+    let small = std::fs::read_to_string(folder.path().join("small.toml")).unwrap();
+    let has_step = small.matches("[[step]]").count() == 1 && small.contains("do = \"send\"");
+    assert!(has_step && !small.contains("admin"), "{small}");
+    check(&folder, &["cluster", "small.toml"], 1, &["S1 accepts DELETE /member/3", "programs-end-well"]);
+}
+
+#[test]
 fn the_operator_keeps_a_server_while_the_others_lag_behind() {
     let said = File { bug: "stops", ..operated(&["at = '1800ms', do = 'retire', node = 'S3'"]) }
         .gives(1, &["the others lag behind, so the operator keeps S3"]);
@@ -184,8 +219,14 @@ fn each_kind_of_replacement_has_its_name_address_and_arguments() {
 fn a_command_removes_a_server_and_another_one_joins_by_itself() {
     let tables = "[operator]\njoin = ['-join']\nprogram = { go = SOURCE, args = ['control'] }\nremove = 'DELETE http://s{peer}/member/{node}'";
     let steps = [ADD, "once = 'membership of S4 = voter', do = 'members', gone = ['S3']"];
-    let story =
-        ["asks to add S4", "S4 starts", "S4 is a voter now", "shuts S3 down", "asks to remove S3", "S3 is removed now"];
+    let story = [
+        "waits for S4 to join",
+        "S4 starts",
+        "S4 is a voter now",
+        "shuts S3 down",
+        "asks to remove S3",
+        "S3 is removed now",
+    ];
     File { tables, program: "log.voter = 'joined'", ..operated(&steps) }.gives(0, &story);
 }
 

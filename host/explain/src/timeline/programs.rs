@@ -7,6 +7,7 @@ use raftbox_check::assertions::{self, Assertion};
 use raftbox_check::programs::is_entry;
 use raftbox_event::sorted::{Map, Set};
 use raftbox_event::{Cause, Connection, Effect, Endpoint, Event, Micros, NodeId, printable};
+use raftbox_observe::client_line::is_sending;
 use raftbox_observe::logs::progress::{Progress, Report};
 use raftbox_observe::logs::{Logs, Meaning, Reported, Server};
 use raftbox_scenario::Scenario;
@@ -68,7 +69,11 @@ impl Programs {
                 let line = String::from_utf8_lossy(line);
                 if let Some(what) = Assertion::of(&line).and_then(|assertion| assertion.violation()) {
                     story.tell('✗', Tone::Bad, format!("{name} {what}")).about(node, Topic::State);
-                } else if !is_entry(&line) && assertions::start(&line) != Some(0) && !self.is_progress(event) {
+                } else if !(is_entry(&line)
+                    || assertions::start(&line) == Some(0)
+                    || self.is_progress(event)
+                    || is_sending(node, &line))
+                {
                     story.tell('·', Tone::Plain, format!("{name}: {}", printable(&line)));
                 }
             }

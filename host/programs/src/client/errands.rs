@@ -164,10 +164,14 @@ impl Errands {
                     true => fill_node(request, node),
                     false => request.replace("{node}", &node.to_string()),
                 };
-                request.replace(
-                    "{revision}",
-                    &revision.saturating_sub(self.chance.below(REVISIONS_BACK)).max(1).to_string(),
-                )
+                let revision = revision.saturating_sub(self.chance.below(REVISIONS_BACK)).max(1);
+                let request = request.replace("{revision}", &revision.to_string());
+                // Shrinking makes a step of this line.
+                if config.dialect.version.has(Addition::AdminWindow) && !request.contains('\n') {
+                    let server = plan.servers[errand.server].node;
+                    super::report(process, &ClientLine::Sends { server, request: request.clone() })?;
+                }
+                request
             }
             // Replies without an index can be compared only when nothing changes any more.
             Job::State if !is_idle && config.applied.is_none() || !plan.places().contains(&errand.server) => {

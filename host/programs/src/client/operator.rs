@@ -1,8 +1,8 @@
 //! The built-in client on the operator's machine: it sends one request, prints the reply, and exits with 0 if that is a success.
 
 use super::rpc::Rpc;
-use super::{Config, Plan};
-use crate::errno::{Answer, Stop};
+use super::{Config, Plan, describe};
+use crate::errno::{Answer, Errno, Stop};
 use crate::process::Process;
 
 /// Sends the request in the arguments, which follows the name of its machine. The scheduler ends the process if it takes too long.
@@ -15,6 +15,8 @@ pub(super) async fn send(process: &mut Process, mut config: Config, plan: &Plan,
         if let Some(usual) = call.reply(process, &config)? {
             let strict = usual.0.then(|| config.protocol.decode_strictly(&call.received, &config.dialect));
             let (succeeds, reply) = strict.flatten().unwrap_or(usual);
+            // The advice of the client does not fit: the operator also asks servers that are still starting.
+            let reply = if reply == describe(Errno::Refused) { "connection refused" } else { &reply };
             process.print(format!("{}\n", reply.trim_end()).as_bytes())?;
             return if succeeds { Ok(()) } else { Err(Stop::Exit(1)) };
         }

@@ -76,6 +76,7 @@ fn cluster() -> Vec<Change> {
         Box::new(|scenario| scenario.faults.budget = None),
         Box::new(|scenario| (scenario.faults.from, scenario.faults.until) = (Span(0), Span(0))),
         Box::new(|scenario| scenario.version.clear()),
+        Box::new(|scenario| scenario.operator.iter_mut().for_each(|operator| operator.gives_up = None)),
         Box::new(|scenario| scenario.voters = scenario.voters.filter(|_| scenario.has_programs())),
         Box::new(|scenario| scenario.nodes = (scenario.nodes - 1).max(1)),
         Box::new(|scenario| scenario.arena = Scenario::default().arena),

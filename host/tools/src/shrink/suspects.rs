@@ -10,8 +10,9 @@ use crate::trials::{Runner, on_threads};
 use raftbox_check::Breach;
 use raftbox_event::units::seconds;
 use raftbox_event::{Micros, NodeId, names};
+use raftbox_scenario::Scenario;
 use raftbox_scenario::plan::{Header, Plan};
-use raftbox_scenario::step::{Act, Damage, Step, Target, When};
+use raftbox_scenario::step::{Act, Ask, Damage, Question, Step, Target, When};
 use raftbox_sim::engine::{Abort, Engine};
 use raftbox_sim::world::turn::Turn;
 use std::fmt;
@@ -81,18 +82,30 @@ fn is_fault(act: &Act) -> bool {
     }
 }
 
+/// Whether a step lets the operator work on a machine.
+fn is_task_on(act: &Act, node: NodeId) -> bool {
+    match act {
+        Act::Operate(task) => task.target() == Some(Target::Node(node)),
+        Act::Request(_, Ask { what: Question::Members { voters, learners, gone }, .. }, _) => {
+            [voters, learners, gone].iter().any(|nodes| nodes.contains(&node))
+        }
+        _ => false,
+    }
+}
+
 /// Returns the times and the places of the suspect steps: first those that the account shows, and of those the latest.
-fn suspects(steps: &[Step], scene: &Scene) -> Vec<(Micros, usize)> {
+fn suspects(scenario: &Scenario, scene: &Scene) -> Vec<(Micros, usize)> {
     let (mut all, mut time) = (Vec::new(), Some(0));
-    for (place, Step { when, act }) in steps.iter().enumerate() {
+    for (place, Step { when, act }) in scenario.step.iter().enumerate() {
         time = match when {
             When::At(at) => Some(at.0),
             When::Then(delay) => time.map(|time| time + delay.0),
             When::After(_) | When::Once(_) => None,
         };
-        let Some(at) = time.filter(|at| *at <= scene.at && is_fault(act)) else { continue };
+        let Some(at) = time.filter(|at| *at <= scene.at) else { continue };
         let is_shown = scene.shown.iter().any(|line| (at..=at + NEAR).contains(line));
-        if act.target() == Some(Target::Node(scene.node)) || act.target() == Some(Target::Leader) && is_shown {
+        let is_hit = act.target() == Some(Target::Node(scene.node)) || act.target() == Some(Target::Leader) && is_shown;
+        if is_hit && is_fault(act) || scenario.has_programs() && is_task_on(act, scene.node) {
             all.push((is_shown, at, place));
         }
     }
@@ -127,7 +140,7 @@ pub fn try_out<E: Engine<Turn> + 'static>(
     }
     let plan = &materialized_after(&header.plan, fault_delay(engine()?, header)?);
     let is_valid = |(_, place): &(_, usize)| variants(plan, *place).iter().all(|plan| plan.scenario.check().is_ok());
-    let places = suspects(&plan.scenario.step, scene).into_iter().filter(is_valid);
+    let places = suspects(&plan.scenario, scene).into_iter().filter(is_valid);
     let places = Vec::from_iter(places.zip(0..count).map(|(place, _)| place));
     let (wanted, is_ended) =
         (&Wanted { until: Some(breach.at + PATIENCE), ..Wanted::like(breach) }, &|| ends.load(Ordering::Relaxed));

@@ -25,15 +25,12 @@ fn times(scenario: &Scenario) -> Option<Vec<u64>> {
     times.filter(|times| !times.is_empty())
 }
 
-/// Sorts steps by their time. If a step waits for the step before it, the order is correct already.
+/// Sorts steps by their time. A step that waits for the one before it stays behind that.
 pub(super) fn in_time(scenario: &mut Scenario) {
-    if scenario.step.iter().any(|step| matches!(step.when, When::Then(_) | When::Once(_))) {
-        return;
-    }
-    scenario.step.sort_by_key(|step| match step.when {
-        When::At(at) => at.0,
-        _ => 0,
-    });
+    let mut chains =
+        Vec::from_iter(scenario.step.chunk_by(|_, next| matches!(next.when, When::Then(_) | When::Once(_))));
+    chains.sort_by_key(|chain| if let When::At(at) = chain[0].when { at.0 } else { 0 });
+    scenario.step = chains.concat();
 }
 
 /// Moves all steps and the end of the scenario to an earlier time, so that the first step is at `first`.

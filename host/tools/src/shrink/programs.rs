@@ -1,0 +1,124 @@
+//! The changes that only a cluster of programs needs. Its runs are slow, and each removed fault changes the timing of all that follows.
+
+use super::{Shrinker, large, minimize, without};
+use raftbox_event::trace::Keep;
+use raftbox_event::units::Span;
+use raftbox_event::{Effect, Event, Micros, SERVERS_MAX};
+use raftbox_observe::Observed;
+use raftbox_observe::client_line::ClientLine;
+use raftbox_scenario::Scenario;
+use raftbox_scenario::plan::Header;
+use raftbox_scenario::step::{Act, Step, Target, Task, When};
+use raftbox_sim::engine::{Abort, Engine};
+use raftbox_sim::scheduler::script::{Miss, Origin};
+use raftbox_sim::simulation::Simulation;
+use raftbox_sim::world::turn::Turn;
+use std::collections::BTreeSet;
+use std::rc::Rc;
+use std::sync::atomic::Ordering;
+
+/// The most steps for which single ones are tried at once.
+const MANY: usize = 12;
+/// The smallest part that is tried before that is this share of the steps. Each part gets some other seeds.
+const PARTS: usize = 8;
+const OTHER_SEEDS: usize = 3;
+/// The most requests of `admin` that become steps.
+const REQUESTS_MAX: usize = 256;
+
+/// Returns the steps without the idle ones. A step stays if the next one that stays waits for it.
+fn without_idle(steps: &[Step], misses: &[Miss]) -> Vec<Step> {
+    let idle = BTreeSet::from_iter(misses.iter().filter(|miss| miss.origin == Origin::Scenario).map(|miss| miss.place));
+    let (mut kept, mut is_awaited) = (Vec::new(), false);
+    for (place, step) in steps.iter().enumerate().rev() {
+        if is_awaited || !idle.contains(&place) {
+            is_awaited = matches!(step.when, When::Then(_) | When::Once(_));
+            kept.push(step.clone());
+        }
+    }
+    kept.reverse();
+    kept
+}
+
+/// Whether the operator can send a request as the built-in client does.
+fn can_send(scenario: &Scenario) -> bool {
+    let own = scenario.operator.as_ref().and_then(|operator| operator.program.as_ref());
+    let is_alike = |client: &raftbox_scenario::Program| {
+        !client.admin.is_empty() && own.is_none_or(|own| (own.protocol, own.port) == (client.protocol, client.port))
+    };
+    scenario.client.as_ref().is_some_and(is_alike)
+}
+
+/// Returns the step for a line of the built-in client.
+fn sent(Observed { at, event, .. }: &Observed<'_>) -> Option<Step> {
+    let Event::Effect(Effect::Printed { node, line }) = event else { return None };
+    let line = str::from_utf8(line).ok().filter(|_| *node > SERVERS_MAX)?;
+    let ClientLine::Sends { server, request } = line.parse().ok()? else { return None };
+    Some(Step { when: When::At(Span(*at)), act: Act::Operate(Task::Send(request, Some(Target::Node(server)))) })
+}
+
+impl<E: Engine<Turn>> Shrinker<'_, '_, E> {
+    /// Runs the best plan up to a time, or until the search ends.
+    fn watch(&self, until: Micros, mut look: impl FnMut(&Observed<'_>)) -> Result<Simulation<E>, Abort> {
+        let header = Header { plan: self.best.plan.clone(), ..self.header.clone() };
+        let mut simulation = Simulation::start(Rc::clone(&self.engine), &header, Keep::Nothing)?;
+        while !self.ends.load(Ordering::Relaxed)
+            && simulation.record().trace.at() <= until
+            && simulation.step(&mut look)?
+        {}
+        Ok(simulation)
+    }
+
+    /// Removes all steps that had no effect, such as the crash of a machine that is off. That leaves the run as it is.
+    fn remove_idle(&mut self) -> Result<(), Abort> {
+        let steps = without_idle(&self.scenario().step, self.watch(Micros::MAX, |_| ())?.misses());
+        self.try_each(1, &|_, scenario| scenario.step.clone_from(&steps)).map(drop)
+    }
+
+    /// Removes large parts of the steps, with several seeds for each. Any removal can hide a race, so trying each step alone gains little.
+    pub(super) fn remove_parts(&mut self) -> Result<(), Abort> {
+        let mut before = usize::MAX;
+        while self.scenario().has_programs() && (MANY + 1..before).contains(&self.best.len()) {
+            self.remove_idle()?;
+            (before, self.other_seeds) = (self.best.len(), OTHER_SEEDS);
+            minimize(&mut large::numbered(self.scenario()), |steps, gaps| {
+                let is_small = gaps.first().is_none_or(|gap| gap.len() < before / PARTS || steps.len() <= MANY);
+                let remove =
+                    |number, scenario: &mut Scenario| scenario.step = large::renumbered(without(steps, &gaps[number]));
+                if is_small { Ok(None) } else { self.try_each(gaps.len(), &remove) }
+            })?;
+            self.other_seeds = 0;
+        }
+        Ok(())
+    }
+
+    /// Replaces `admin` with a step for each request before the violation. Returns whether the violation stays.
+    pub(super) fn send(&mut self) -> Result<bool, Abort> {
+        if !can_send(self.scenario()) {
+            return Ok(false);
+        }
+        let mut steps = Vec::new();
+        self.watch(self.at, |observed| steps.extend(sent(observed)))?;
+        self.other_seeds = super::OTHER_SEEDS;
+        let is_kept = self.try_each(usize::from(steps.len() <= REQUESTS_MAX), &|_, scenario| {
+            scenario.client.iter_mut().for_each(|client| client.admin.clear());
+            scenario.operator.get_or_insert_default();
+            scenario.step.extend(steps.iter().cloned());
+        });
+        self.other_seeds = 0;
+        Ok(is_kept?.is_some())
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn an_idle_step_stays_only_for_one_that_waits_for_it() {
+        let steps = ["at = '1s'", "at = '2s'", "then = '1s'", "at = '4s'", "then = '2s'", "at = '7s'"];
+        let text = String::from_iter(steps.map(|when| format!("[[step]]\n{when}\ndo = 'heal'\n")));
+        let steps = Scenario::read("a", &text, None).unwrap().step;
+        let miss = |place| Miss { origin: Origin::Scenario, place, was_tried: true, why: String::new() };
+        assert_eq!(without_idle(&steps, &[0, 1, 3, 4].map(miss)), [1, 2, 5].map(|place| steps[place].clone()));
+    }
+}
