@@ -30,7 +30,7 @@ const IS_UNDECIDED: &str = " is undecided: ";
 pub enum ClientLine {
     /// The client cannot use the servers as the cluster file describes, for this reason.
     Mistake(String),
-    /// An administrative request goes to a server, with its placeholders filled.
+    /// An administrative request goes to a server, with its placeholders filled. Only a cluster with an operator has this line.
     Sends { server: NodeId, request: String },
     /// A server has replied to an administrative request.
     Request { name: String, succeeds: bool, server: NodeId, reply: String },

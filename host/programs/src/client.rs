@@ -129,6 +129,8 @@ pub struct Plan {
     /// The requests of `admin` that the run has.
     pub(crate) admin: Option<Vec<String>>,
     pub(crate) roster: Roster,
+    /// Whether the cluster has an operator, which could send these requests instead.
+    pub(crate) has_operator: bool,
     /// The arguments of the operator, if this is its machine.
     pub(crate) command: Option<Vec<String>>,
 }

@@ -63,7 +63,7 @@ pub(crate) enum Addition {
     /// one, a sync of a range leaves the rest unsynced, `pwrite` obeys `O_APPEND`, and `flock` gives up its old lock. Files have times of access,
     /// paths a limit, and the machine more folders. Saved runs keep the wrong results, so that they repeat.
     LinuxFiles,
-    /// The built-in client sends the requests of `admin` only during the random faults, and prints each one.
+    /// The built-in client sends the requests of `admin` only during the random faults.
     AdminWindow,
 }
 

@@ -140,6 +140,7 @@ impl ProgramNode {
             settle: boot.settle.saturating_mul(1_000),
             window: boot.window,
             admin: Some(boot.admin),
+            has_operator: boot.operator.is_some(),
             roster,
             command,
         };

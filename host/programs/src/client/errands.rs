@@ -167,7 +167,7 @@ impl Errands {
                 let revision = revision.saturating_sub(self.chance.below(REVISIONS_BACK)).max(1);
                 let request = request.replace("{revision}", &revision.to_string());
                 // Shrinking makes a step of this line.
-                if config.dialect.version.has(Addition::AdminWindow) && !request.contains('\n') {
+                if plan.has_operator && !request.contains('\n') {
                     let server = plan.servers[errand.server].node;
                     super::report(process, &ClientLine::Sends { server, request: request.clone() })?;
                 }

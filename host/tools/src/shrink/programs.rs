@@ -7,7 +7,7 @@ use raftbox_event::{Effect, Event, Micros, SERVERS_MAX};
 use raftbox_observe::Observed;
 use raftbox_observe::client_line::ClientLine;
 use raftbox_scenario::Scenario;
-use raftbox_scenario::plan::Header;
+use raftbox_scenario::plan::{Header, Plan};
 use raftbox_scenario::step::{Act, Step, Target, Task, When};
 use raftbox_sim::engine::{Abort, Engine};
 use raftbox_sim::scheduler::script::{Miss, Origin};
@@ -57,9 +57,9 @@ fn sent(Observed { at, event, .. }: &Observed<'_>) -> Option<Step> {
 }
 
 impl<E: Engine<Turn>> Shrinker<'_, '_, E> {
-    /// Runs the best plan up to a time, or until the search ends.
-    fn watch(&self, until: Micros, mut look: impl FnMut(&Observed<'_>)) -> Result<Simulation<E>, Abort> {
-        let header = Header { plan: self.best.plan.clone(), ..self.header.clone() };
+    /// Runs a plan up to a time, or until the search ends.
+    fn watch(&self, plan: Plan, until: Micros, mut look: impl FnMut(&Observed<'_>)) -> Result<Simulation<E>, Abort> {
+        let header = Header { plan, ..self.header.clone() };
         let mut simulation = Simulation::start(Rc::clone(&self.engine), &header, Keep::Nothing)?;
         while !self.ends.load(Ordering::Relaxed)
             && simulation.record().trace.at() <= until
@@ -70,7 +70,8 @@ impl<E: Engine<Turn>> Shrinker<'_, '_, E> {
 
     /// Removes all steps that had no effect, such as the crash of a machine that is off. That leaves the run as it is.
     fn remove_idle(&mut self) -> Result<(), Abort> {
-        let steps = without_idle(&self.scenario().step, self.watch(Micros::MAX, |_| ())?.misses());
+        let steps =
+            without_idle(&self.scenario().step, self.watch(self.best.plan.clone(), Micros::MAX, |_| ())?.misses());
         self.try_each(1, &|_, scenario| scenario.step.clone_from(&steps)).map(drop)
     }
 
@@ -96,8 +97,9 @@ impl<E: Engine<Turn>> Shrinker<'_, '_, E> {
         if !can_send(self.scenario()) {
             return Ok(false);
         }
-        let mut steps = Vec::new();
-        self.watch(self.at, |observed| steps.extend(sent(observed)))?;
+        let (mut plan, mut steps) = (self.best.plan.clone(), Vec::new());
+        plan.scenario.operator.get_or_insert_default();
+        self.watch(plan, self.at, |observed| steps.extend(sent(observed)))?;
         self.other_seeds = super::OTHER_SEEDS;
         let is_kept = self.try_each(usize::from(steps.len() <= REQUESTS_MAX), &|_, scenario| {
             scenario.client.iter_mut().for_each(|client| client.admin.clear());
