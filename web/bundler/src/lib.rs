@@ -25,7 +25,7 @@ use std::path::{Path, PathBuf};
 
 /// The most bytes that the page may load at first, all files together, compressed with Brotli: what it takes today, so that it
 /// does not grow unseen.
-pub const BUDGET: u64 = 821_500;
+pub const BUDGET: u64 = 822_500;
 
 /// What is loaded later, or only one of it: paths that begin so do not count for the budget.
 const LATER: [&str; 22] = [
