@@ -117,7 +117,7 @@ func main() {
 		if os.Args[2] == "keeps-address" {
 			greet()
 		}
-		if os.Args[1] != "1" {
+		if os.Args[1] != "1" && (os.Args[1] != "4" || os.Args[2] != "never-joins") {
 			follow()
 		}
 	}()

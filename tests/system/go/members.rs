@@ -157,6 +157,14 @@ fn the_operator_keeps_a_server_while_the_others_lag_behind() {
 }
 
 #[test]
+fn the_operator_makes_no_change_whose_majority_needs_a_server_that_has_not_joined() {
+    let file = operated(&["at = '1s', do = 'members', voters = ['S4'], gone = ['S3', 'S2']"]);
+    let texts = ["S3 is removed now", "S4 has applied nothing yet, and a majority would need it"];
+    assert!(!File { bug: "never-joins", ..file }.gives(1, &texts).contains("asks to remove S2"));
+    file.gives(0, &["S2 is removed now"]);
+}
+
+#[test]
 fn a_majority_is_one_of_the_voters() {
     let crashes = ["at = '1s', do = 'crash', node = 'S1'", "at = '1s', do = 'crash', node = 'S2'"];
     for (top, is_accused) in

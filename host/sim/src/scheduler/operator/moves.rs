@@ -2,7 +2,7 @@
 
 use super::Operator;
 use crate::scheduler::Scheduler;
-use raftbox_event::{Cause, Change, DiskFault, Micros, NodeId, Operation, Signal};
+use raftbox_event::{Cause, Change, DiskFault, Micros, NodeId, Operation, Signal, Standing};
 use raftbox_observe::logs::progress::{APPLIED, Goal};
 use raftbox_observe::members::NodeSet;
 use raftbox_observe::roster::Server;
@@ -55,6 +55,18 @@ impl Operator {
         self.group - self.progress.lags(&goal).map(|lag| lag.node).collect()
     }
 
+    /// Returns an earlier new voter that has applied nothing yet, if the others would be no majority after a change.
+    fn awaited_voter(&self, change: Change) -> Option<NodeId> {
+        let (own, goal) = (NodeSet::only(self.node), self.progress.goal());
+        let others = self.roster.those(self.group, Server::votes) - own;
+        let blank: NodeSet =
+            self.progress.lags(&goal).filter(|lag| lag.has.unwrap_or(0) == 0).map(|lag| lag.node).collect();
+        let awaited = self.roster.those(others & blank, |server| server.installs > 0);
+        let voters = others.len() + u32::from(change.result() == Standing::Voter);
+        let ready = (others - awaited).len() + u32::from(change == Change::Promote && !blank.has(self.node));
+        awaited.iter().next().filter(|_| 2 * ready <= voters)
+    }
+
     /// Whether most voters, or all members, have done so, apart from the server of the current task.
     fn have_others_reached(&self, goal: &Goal, more: u64, needs_all: bool) -> bool {
         let (others, reached) = (self.group - NodeSet::only(self.node), self.reached(goal, more));
@@ -70,6 +82,18 @@ impl Scheduler {
     pub(super) fn make_move(&mut self, operator: &mut Operator, next: Move) -> bool {
         let (node, now, patience) = (operator.node, self.now, 2 * operator.timeouts[0]);
         let (is_new, boot) = (operator.wait.is_none(), self.node(node).boot);
+        // Some servers need a leader for their first start. Too many of them would wait for each other for ever.
+        if let (Move::Change(change), true) = (next, is_new)
+            && let Some(awaited) = operator.awaited_voter(change)
+        {
+            let is_late = now >= operator.healed + patience;
+            if is_late {
+                self.script
+                    .skip(operator.step, &format!("S{awaited} has applied nothing yet, and a majority would need it"));
+                operator.moves.clear();
+            }
+            return is_late;
+        }
         let wait = operator.wait.take().unwrap_or_else(|| Wait {
             since: now,
             goal: operator.progress.goal(),
