@@ -151,9 +151,12 @@ fn a_needed_request_of_admin_shrinks_to_a_step() {
 
 #[test]
 fn the_operator_keeps_a_server_while_the_others_lag_behind() {
-    let said = File { bug: "stops", ..operated(&["at = '1800ms', do = 'retire', node = 'S3'"]) }
-        .gives(1, &["the others lag behind, so the operator keeps S3"]);
-    assert!(!said.contains("shuts S3 down"), "{said}");
+    // S2 and S3 stop at index 9, which is the newest one when the second task begins.
+    for (when, node) in [("at = '1800ms'", "S3"), ("once = 'S1 has printed applied 9 '", "S1")] {
+        let said = File { bug: "stops", ..operated(&[&format!("{when}, do = 'retire', node = '{node}'")]) }
+            .gives(1, &[&format!("the others lag behind, so the operator keeps {node}")]);
+        assert!(!said.contains("operator shuts"), "{said}");
+    }
 }
 
 #[test]

@@ -15,7 +15,7 @@ pub(super) enum Move {
     /// Wait for the line which says that the server has joined.
     AwaitJoin,
     /// Wait until most other voters, or all other members, have applied a new entry. Then they know each earlier change.
-    /// After the faults the old entries are enough. If they lack those too, the task ends here.
+    /// After the faults the old entries are enough, unless there are newer ones. If they still lag behind, the task ends here.
     Settle {
         needs_all: bool,
     },
@@ -122,7 +122,8 @@ impl Scheduler {
                 if !has_progress {
                     return is_late;
                 }
-                let has_settled = operator.have_others_reached(goal, u64::from(!is_late), needs_all);
+                let needs_newer = !is_late || operator.progress.goal() != *goal;
+                let has_settled = operator.have_others_reached(goal, needs_newer.into(), needs_all);
                 if is_late && !has_settled {
                     self.script.skip(operator.step, &format!("the others lag behind, so the operator keeps S{node}"));
                     operator.moves.clear();
