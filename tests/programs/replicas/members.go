@@ -60,6 +60,9 @@ func serveMembers() {
 // isMember copies the members of S1, and tells whether this server is among them.
 func isMember() bool {
 	own, _ := strconv.Atoi(os.Args[1])
+	if tenths := time.Now().UnixMilli() % 60_000 / 100; os.Args[2] == "flaps" && own == 2 && tenths >= 15 && tenths < 23 {
+		log.Fatal("not yet")
+	}
 	var news map[int]string
 	if !send("GET", "http://s1/members", &news) {
 		return false

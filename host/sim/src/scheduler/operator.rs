@@ -24,7 +24,7 @@ use super::script::Number;
 use calls::{Call, Errand};
 use moves::{Move, Wait};
 use plan::Job;
-use raftbox_event::{Change, Micros, NodeId, Operation, SERVERS_MAX, Standing};
+use raftbox_event::{Cause, Change, Event, Micros, NodeId, Operation, SERVERS_MAX, Standing};
 use raftbox_observe::Observed;
 use raftbox_observe::logs::progress::{Progress, Report, STANDINGS};
 use raftbox_observe::members::NodeSet;
@@ -275,6 +275,13 @@ impl Scheduler {
                 && let Some(node) = name.map_or(Some(printer), |name| reports::named(&operator.roster, &name))
             {
                 scheduler.take_report(operator, printer, node, standing);
+            }
+            // A member can be between two starts while the others list the members.
+            if scheduler.healed
+                && operator.table.list.is_some()
+                && matches!(observed.event, Event::Cause(Cause::Boot { node, .. }) if operator.group.has(*node))
+            {
+                scheduler.look_at(operator, scheduler.now + LOOK);
             }
             scheduler.follow_call(operator, observed.event);
         });
