@@ -88,13 +88,8 @@ func pipes() {
 	show("wrong end", err)
 	_, err = writer.Seek(0, 0)
 	show("seek", err)
-	go func() {
-		time.Sleep(time.Millisecond)
-		reader.Close()
-	}()
 	_, err = reader.Read(make([]byte, 1))
-	show("no deadline left", err != nil)
-	time.Sleep(5 * time.Millisecond)
+	show("still too late", err, reader.Close())
 	_, err = writer.Write([]byte("x"))
 	show("no reader", err)
 }
@@ -160,8 +155,8 @@ func signals() {
 			return "nothing"
 		}
 	}
-	show("terminate", self.Signal(syscall.SIGTERM), wait())
-	show("interrupt", syscall.Kill(os.Getpid(), syscall.SIGINT), wait())
+	show("terminate", self.Signal(syscall.SIGTERM), <-got)
+	show("interrupt", syscall.Kill(os.Getpid(), syscall.SIGINT), <-got)
 	show("exists", self.Signal(syscall.Signal(0)), wait())
 	signal.Ignore(syscall.SIGHUP)
 	show("ignored", signal.Ignored(syscall.SIGHUP), self.Signal(syscall.SIGHUP), wait())

@@ -53,7 +53,8 @@ impl Both {
         let mut command = Command::new(&self.plain);
         command.args(args).current_dir("/tmp").stdin(Stdio::null()).env_clear();
         command.envs([("HOME", "/home/user"), ("PATH", "/usr/bin:/bin"), ("PWD", "/tmp"), ("USER", "user")]);
-        command.env("TZ", "UTC");
+        // On a busy machine, the signal that preempts a goroutine would cut a system call short.
+        command.envs([("TZ", "UTC"), ("GODEBUG", "asyncpreemptoff=1")]);
         if fs::metadata("/proc/self").unwrap().uid() == 0 {
             command.uid(USER).gid(USER);
         }
