@@ -309,6 +309,8 @@ fn nothing_moves_while_it_is_paused() {
         // A page that waits for no timer and no frame has no later change to make.
         let script = "
             await over();
+            // The list and the inspector load late. The inspector removes the placeholder, since the tour has no gaps.
+            await until('loaded its late parts', () => $('#scenario').length > 2 && !$('#gaps').firstChild);
             key('ArrowRight', { shiftKey: true });
             await turn();
             await until('came to rest', () => pending.size === 0);
