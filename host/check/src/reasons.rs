@@ -107,7 +107,10 @@ pub fn crash(output: &str) -> Option<String> {
     let line = short(line.split(" [recovered").next().unwrap_or(line));
     let stack = lines.skip_while(|line| !line.starts_with("goroutine ")).skip(1).take_while(|line| !line.is_empty());
     let stack: Vec<&str> = stack.collect();
-    Some(match stack.windows(2).find_map(|frame| own_place(frame[0], frame[1])) {
+    // The message is that of the first panic. The frames above it are deferred functions, which can panic again.
+    let first = stack.iter().rposition(|line| line.starts_with("panic(")).unwrap_or(0);
+    let place = |frames: &[&str]| frames.windows(2).find_map(|frame| own_place(frame[0], frame[1]).map(str::to_owned));
+    Some(match place(&stack[first..]).or_else(|| place(&stack)) {
         Some(place) => format!("{line}; at {place}"),
         None => line,
     })
@@ -274,6 +277,8 @@ mod tests {
                      kv/log.(*Log).Cut(0x1)\n\tkv/log/cut.go:41 +0x2f\nmain.main()\n\tkv/main.go:9\n";
         assert_eq!(crash(stack).unwrap(), "panic: no; at cut.go:41");
         assert_eq!(crash(&stack.replace("go.uber.org/zap", "k8s.io/klog/v2")), crash(stack));
+        let again = stack.replace("[running]:\n", "[running]:\nkv.job.func1()\n\tkv/job.go:5\n");
+        assert_eq!(crash(&again), crash(stack));
         let rust = "thread 'main' (1) panicked at src/main.rs:3:5:\nno quorum\nnote";
         assert_eq!(crash(rust).unwrap(), "panicked at src/main.rs:3:5: no quorum");
         assert_eq!(crash("http: panic serving 10.0.1.1"), None);
