@@ -111,6 +111,14 @@ impl Programs {
         self.versions.0.get(*program).map(String::as_str)
     }
 
+    /// How often the present server of a machine has started up to an event.
+    pub(super) fn start_count(&self, node: NodeId, event: u64) -> usize {
+        let installs = |event| self.roster(event).server(node).installs;
+        let (own, present) =
+            (self.starts.iter().filter(|(of, from, _)| *of == node && *from <= event), installs(event));
+        own.rev().take_while(|(_, from, _)| installs(*from) == present).count()
+    }
+
     fn add_start(&mut self, node: NodeId, event: u64) {
         let boot = self.starts.iter().filter(|(of, ..)| *of == node).count() + 1;
         let own =
@@ -255,5 +263,19 @@ pub fn line(recording: &Recording, event: u64) -> String {
             printable(&String::from_utf8_lossy(line)).into_owned()
         }
         _ => String::new(),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_starts_of_an_earlier_server_do_not_count() {
+        let mut roster = Roster::default();
+        roster.apply(1, 1, Operation::Installs { number: 11, joins_as: None, program: None });
+        let starts = vec![(1, 0, 0), (1, 2, 0), (1, 6, 0), (2, 7, 0), (1, 8, 0)];
+        let programs = Programs { rosters: vec![(5, roster)], starts, ..Programs::default() };
+        assert_eq!([4, 5, 7, 8].map(|event| programs.start_count(1, event)), [2, 0, 1, 2]);
     }
 }

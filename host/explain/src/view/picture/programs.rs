@@ -60,10 +60,8 @@ fn server(node: &mut Node, programs: &Programs, recording: &Recording, view: &Vi
         1 => Some("1 write not synced".to_owned()),
         writes => Some(format!("{writes} writes not synced")),
     };
-    // The count would include the starts of the earlier servers on the machine.
-    let is_first =
-        view.after.and_then(|now| programs.server(node.id, now.event)).is_none_or(|server| server.installs == 0);
-    let starts = (shown.noted.boots > 1 && is_first).then(|| format!("started {} times", shown.noted.boots));
+    let starts = view.after.map_or(0, |now| programs.start_count(node.id, now.event));
+    let starts = (starts > 1).then(|| format!("started {starts} times"));
     // The start of a line in the log of a Raft server is rarely more than its time and level.
     let said = program.printed.filter(|_| !programs.is_member(node.id)).map(|event| {
         let line = program
