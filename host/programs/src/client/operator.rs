@@ -1,7 +1,7 @@
 //! The built-in client on the operator's machine: it sends one request, prints the reply, and exits with 0 if that is a success.
 
 use super::rpc::Rpc;
-use super::{Config, Plan, describe};
+use super::{Config, Plan};
 use crate::errno::{Answer, Errno, Stop};
 use crate::process::Process;
 
@@ -16,7 +16,7 @@ pub(super) async fn send(process: &mut Process, mut config: Config, plan: &Plan,
             let strict = usual.0.then(|| config.protocol.decode_strictly(&call.received, &config.dialect));
             let (succeeds, reply) = strict.flatten().unwrap_or(usual);
             // The advice of the client does not fit: the operator also asks servers that are still starting.
-            let reply = if reply == describe(Errno::Refused) { "connection refused" } else { &reply };
+            let reply = if call.end == Some(Errno::Refused) { "connection refused" } else { &reply };
             process.print(format!("{}\n", reply.trim_end()).as_bytes())?;
             return if succeeds { Ok(()) } else { Err(Stop::Exit(1)) };
         }

@@ -14,6 +14,8 @@ pub(super) struct Rpc {
     pub(super) until: u64,
     /// The bytes of the reply so far.
     pub(super) received: Vec<u8>,
+    /// Why the connection has ended.
+    pub(super) end: Option<Errno>,
     socket: SocketId,
     unsent: Vec<u8>,
 }
@@ -30,17 +32,19 @@ impl Rpc {
         let socket = network.dial(Address::default(), Address { ip, port: config.port }, clock.now)?;
         let host = &format!("s{server}:{}", config.port);
         let unsent = config.protocol.encode(request, Envelope { host, ids: None, dialect: &config.dialect });
-        Ok(Self { server, until: clock.now.saturating_add(config.timeout), received: Vec::new(), socket, unsent })
+        let until = clock.now.saturating_add(config.timeout);
+        Ok(Self { server, until, received: Vec::new(), end: None, socket, unsent })
     }
 
-    /// Sends and receives until the connection ends, or its time. Returns the reason then.
-    pub(super) fn advance(&mut self, process: &mut Process) -> Answer<Option<&'static str>> {
-        match self.transfer(process) {
-            Ok(()) => Ok(Some(describe(Errno::Reset))),
-            Err(Stop::Failed(Errno::Again)) if process.kernel.clock.now < self.until => Ok(None),
-            Err(Stop::Failed(errno)) => Ok(Some(describe(errno))),
-            Err(stop) => Err(stop),
-        }
+    /// Sends and receives until the connection ends, or its time. Returns whether it has ended.
+    pub(super) fn advance(&mut self, process: &mut Process) -> Answer<bool> {
+        self.end = match self.transfer(process) {
+            Ok(()) => Some(Errno::Reset),
+            Err(Stop::Failed(Errno::Again)) if process.kernel.clock.now < self.until => None,
+            Err(Stop::Failed(errno)) => Some(errno),
+            Err(stop) => return Err(stop),
+        };
+        Ok(self.end.is_some())
     }
 
     fn transfer(&mut self, process: &mut Process) -> Answer {
@@ -62,9 +66,10 @@ impl Rpc {
 
     /// Returns whether the request has succeeded, and the reply or the error. Returns `None` if it must wait.
     pub(super) fn reply(&mut self, process: &mut Process, config: &Config) -> Answer<Option<(bool, String)>> {
-        let end = self.advance(process)?;
-        let reply = config.protocol.decode(&self.received, end == Some(describe(Errno::Reset)));
-        Ok(reply.or(end.map(|why| (false, why.to_owned()))))
+        self.advance(process)?;
+        let is_closed = !matches!(self.end, None | Some(Errno::Refused | Errno::Again | Errno::TimedOut));
+        let reply = config.protocol.decode(&self.received, is_closed);
+        Ok(reply.or(self.end.map(|why| (false, describe(why).to_owned()))))
     }
 
     pub(super) fn close(self, process: &mut Process) {

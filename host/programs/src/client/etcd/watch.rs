@@ -78,7 +78,7 @@ impl Watch {
             (self.call, self.due) = (Some((call, None)), now);
         }
         let Some((mut call, mut text)) = self.call.take() else { return Ok(()) };
-        let has_ended = call.advance(process)?.is_some();
+        let has_ended = call.advance(process)?;
         if text.is_none() && matches!(call.received.get(9..12), Some(b"404" | b"405" | b"501")) {
             self.unsupported = Some(call.server);
         }
