@@ -272,7 +272,7 @@ impl FromStr for Size {
 
 impl fmt::Display for Size {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        shortest(self.0, SIZES.units, f)
+        if self.is_zero() { f.write_str("0B") } else { shortest(self.0, SIZES.units, f) }
     }
 }
 

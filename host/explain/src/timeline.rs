@@ -134,7 +134,7 @@ impl Timeline {
             story: Story::default(),
             heals: scenario.duration.0,
             healed: false,
-            core: scenario.faults.core && !scenario.has_programs(),
+            core: scenario.heals_a_majority(),
         }
     }
 

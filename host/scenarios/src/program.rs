@@ -248,6 +248,13 @@ impl Scenario {
         self.program.is_some()
     }
 
+    /// Whether it asks that only a majority is healed after the faults. Programs are all healed.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn heals_a_majority(&self) -> bool {
+        self.faults.core && !self.has_programs()
+    }
+
     /// The number of clients that are programs.
     #[must_use]
     pub fn client_programs(&self) -> u32 {

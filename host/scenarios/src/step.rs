@@ -62,6 +62,15 @@ pub enum When {
     Once(Fact),
 }
 
+impl When {
+    /// Whether the step waits for the one before it.
+    #[doc(hidden)]
+    #[must_use]
+    pub const fn follows(&self) -> bool {
+        matches!(self, Self::Then(_) | Self::Once(_))
+    }
+}
+
 impl fmt::Display for When {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {

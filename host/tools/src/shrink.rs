@@ -378,18 +378,20 @@ impl<E: Engine<Turn>> Shrinker<'_, '_, E> {
     /// Removes steps and simplifies the scenario in turn, because each can make more of the other possible.
     fn reduce(&mut self) -> Result<(), Abort> {
         loop {
-            self.remove_steps()?;
+            self.remove_steps(|_, _| false)?;
             if !self.simplify()? {
                 return Ok(());
             }
         }
     }
 
-    fn remove_steps(&mut self) -> Result<(), Abort> {
+    /// Removes steps, in parts that become smaller until `is_enough` says so for the number of all steps, and the length of a part.
+    fn remove_steps(&mut self, is_enough: impl Fn(usize, usize) -> bool) -> Result<(), Abort> {
         minimize(&mut large::numbered(self.scenario()), |steps, gaps| {
             let remove =
                 |number, scenario: &mut Scenario| scenario.step = large::renumbered(without(steps, &gaps[number]));
-            self.try_each(gaps.len(), &remove)
+            let ends = gaps.first().is_some_and(|gap| is_enough(steps.len(), gap.len()));
+            if ends { Ok(None) } else { self.try_each(gaps.len(), &remove) }
         })
     }
 

@@ -25,7 +25,8 @@ pub(super) fn add(chain: &mut Chain<'_>, machines: &[NodeId]) {
 /// Returns the last new address of a server, if running servers had a connection to the old one and have made none since.
 /// Packets to the old address are lost without an event or an error.
 fn unnoticed_move(chain: &Chain<'_>, node: NodeId) -> Option<Line> {
-    let told = chain.story(0..u64::MAX).rfind(|told| told.node == node && told.topic == Topic::Moves)?;
+    let told = chain.story(0..u64::MAX).rfind(|told| told.node == node && told.topic == Topic::Moves);
+    let told = told.filter(|told| chain.end.at - told.entry.at > SILENCE)?;
     let (traffic, moved) = (&chain.evidence.traffic, told.entry.event);
     let is_unaware = |peer: &NodeId| {
         let life = chain.life_start(*peer, u64::MAX);
@@ -35,7 +36,7 @@ fn unnoticed_move(chain: &Chain<'_>, node: NodeId) -> Option<Line> {
     };
     let (peers, line) = (Vec::from_iter((1..=chain.evidence.servers).filter(is_unaware)), told.line());
     let text = format!("{}; no connection to it comes from {}, only to the old one", line.text, node_names(&peers));
-    (!peers.is_empty() && chain.end.at - told.entry.at > SILENCE).then_some(Line { text, ..line })
+    (!peers.is_empty()).then_some(Line { text, ..line })
 }
 
 /// Adds the steps that can have given a server a wrong list of members: its last snapshot and its last restart, and a cut and

@@ -1,7 +1,7 @@
 //! Finds the values of a scenario that do not fit together.
 
 use crate::mistake::{Checked, wrong};
-use crate::step::{Step, When};
+use crate::step::Step;
 use crate::{CLIENTS_MAX, NODES_MAX, Scenario, version};
 
 impl Scenario {
@@ -72,7 +72,7 @@ impl Scenario {
     pub fn check_steps(&self, key: &str, steps: &[Step]) -> Checked {
         let check = |(number, step): (usize, &Step)| {
             let refuse = |what: String| wrong(format!("{key}.{number}"), format!("step {}: {what}", number + 1));
-            if key != "step" && matches!(step.when, When::Then(_) | When::Once(_)) {
+            if key != "step" && step.when.follows() {
                 return refuse("only steps of a scenario take \"then\" or \"once\"; use \"at\" or \"after\"".into());
             }
             step.check(self).or_else(refuse)

@@ -315,6 +315,19 @@ impl Act {
         }
     }
 
+    /// The servers that a task of the operator, or a request for other members, names by their machines.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn operated(&self) -> Vec<NodeId> {
+        match self {
+            Self::Operate(task) if let Some(Target::Node(node)) = task.target() => vec![node],
+            Self::Request(_, Ask { what: Question::Members { voters, learners, gone }, .. }, _) => {
+                [&voters[..], learners, gone].concat()
+            }
+            _ => Vec::new(),
+        }
+    }
+
     /// Why programs cannot have this step, if only Raft guests have it.
     pub(crate) fn needs_guests(&self) -> Option<&'static str> {
         match self {

@@ -65,13 +65,14 @@ impl Scope {
 
     /// Adds the requests of `admin` that the run has not sent.
     fn add_unsent(&mut self, scenario: &Scenario, seed: u64, programs: &Programs) {
+        let mixed = std::cell::LazyCell::new(|| mix(scenario, seed));
         for (_, Program { admin, .. }) in scenario.programs() {
             for one in admin {
                 let name = Admin::name(&one.request, admin.iter().map(|other| other.request.as_str()));
                 if programs.reached().contains_key(&name) {
                     continue;
                 }
-                let is_drawn = mix(scenario, seed).programs().any(|(_, mixed)| mixed.admin.contains(one));
+                let is_drawn = mixed.programs().any(|(_, mixed)| mixed.admin.contains(one));
                 let why = format_args!("`admin` never sent {name}; use a shorter `every`, or a longer `for`");
                 let demand = if is_drawn { Demand::InFew } else { Demand::Optional };
                 self.add(Topic::Reached, &name, Item::counted(0).or_else(demand, why));

@@ -108,7 +108,7 @@ impl<E: Engine<Turn>> Shrinker<'_, '_, E> {
 
     fn reduce_steps(&mut self) -> Result<(), Abort> {
         loop {
-            self.remove_steps()?;
+            self.remove_steps(|_, _| false)?;
             let mut is_simpler = self.simplify_with(&simplify::settings(self.scenario()))?;
             is_simpler |=
                 self.remove_nodes()? | self.replace_start()? | self.replace_flood()? | self.simplify_steps()?;

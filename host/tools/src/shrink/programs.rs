@@ -1,6 +1,7 @@
 //! The changes that only a cluster of programs needs. Its runs are slow, and each removed fault changes the timing of all that follows.
 
-use super::{Shrinker, large, minimize, without};
+use super::Shrinker;
+use super::times::in_time;
 use raftbox_event::trace::Keep;
 use raftbox_event::units::Span;
 use raftbox_event::{Effect, Event, Micros, SERVERS_MAX};
@@ -31,7 +32,7 @@ fn without_idle(steps: &[Step], misses: &[Miss]) -> Vec<Step> {
     let (mut kept, mut is_awaited) = (Vec::new(), false);
     for (place, step) in steps.iter().enumerate().rev() {
         if is_awaited || !idle.contains(&place) {
-            is_awaited = matches!(step.when, When::Then(_) | When::Once(_));
+            is_awaited = step.when.follows();
             kept.push(step.clone());
         }
     }
@@ -78,15 +79,12 @@ impl<E: Engine<Turn>> Shrinker<'_, '_, E> {
     /// Removes large parts of the steps, with several seeds for each. Any removal can hide a race, so trying each step alone gains little.
     pub(super) fn remove_parts(&mut self) -> Result<(), Abort> {
         let mut before = usize::MAX;
+        // Somebody who interrupts the search reads these steps.
+        self.try_each(self.scenario().has_programs().into(), &|_, scenario| in_time(scenario))?;
         while self.scenario().has_programs() && (MANY + 1..before).contains(&self.best.len()) {
             self.remove_idle()?;
             (before, self.other_seeds) = (self.best.len(), OTHER_SEEDS);
-            minimize(&mut large::numbered(self.scenario()), |steps, gaps| {
-                let is_small = gaps.first().is_none_or(|gap| gap.len() < before / PARTS || steps.len() <= MANY);
-                let remove =
-                    |number, scenario: &mut Scenario| scenario.step = large::renumbered(without(steps, &gaps[number]));
-                if is_small { Ok(None) } else { self.try_each(gaps.len(), &remove) }
-            })?;
+            self.remove_steps(|steps, part| part < before / PARTS || steps <= MANY)?;
             self.other_seeds = 0;
         }
         Ok(())
@@ -105,6 +103,7 @@ impl<E: Engine<Turn>> Shrinker<'_, '_, E> {
             scenario.client.iter_mut().for_each(|client| client.admin.clear());
             scenario.operator.get_or_insert_default();
             scenario.step.extend(steps.iter().cloned());
+            in_time(scenario);
         });
         self.other_seeds = 0;
         Ok(is_kept?.is_some())

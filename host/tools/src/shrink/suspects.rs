@@ -12,7 +12,7 @@ use raftbox_event::units::seconds;
 use raftbox_event::{Micros, NodeId, names};
 use raftbox_scenario::Scenario;
 use raftbox_scenario::plan::{Header, Plan};
-use raftbox_scenario::step::{Act, Ask, Damage, Question, Step, Target, When};
+use raftbox_scenario::step::{Act, Damage, Step, Target, When};
 use raftbox_sim::engine::{Abort, Engine};
 use raftbox_sim::world::turn::Turn;
 use std::fmt;
@@ -82,17 +82,6 @@ fn is_fault(act: &Act) -> bool {
     }
 }
 
-/// Whether a step lets the operator work on a machine.
-fn is_task_on(act: &Act, node: NodeId) -> bool {
-    match act {
-        Act::Operate(task) => task.target() == Some(Target::Node(node)),
-        Act::Request(_, Ask { what: Question::Members { voters, learners, gone }, .. }, _) => {
-            [voters, learners, gone].iter().any(|nodes| nodes.contains(&node))
-        }
-        _ => false,
-    }
-}
-
 /// Returns the times and the places of the suspect steps: first those that the account shows, and of those the latest.
 fn suspects(scenario: &Scenario, scene: &Scene) -> Vec<(Micros, usize)> {
     let (mut all, mut time) = (Vec::new(), Some(0));
@@ -105,7 +94,7 @@ fn suspects(scenario: &Scenario, scene: &Scene) -> Vec<(Micros, usize)> {
         let Some(at) = time.filter(|at| *at <= scene.at) else { continue };
         let is_shown = scene.shown.iter().any(|line| (at..=at + NEAR).contains(line));
         let is_hit = act.target() == Some(Target::Node(scene.node)) || act.target() == Some(Target::Leader) && is_shown;
-        if is_hit && is_fault(act) || scenario.has_programs() && is_task_on(act, scene.node) {
+        if is_hit && is_fault(act) || scenario.has_programs() && act.operated().contains(&scene.node) {
             all.push((is_shown, at, place));
         }
     }

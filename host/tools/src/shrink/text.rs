@@ -48,7 +48,7 @@ pub fn told(shrunk: &Shrunk, title: &str) -> String {
             text.extend(row.take());
             text.push('\n');
         }
-        if key == "faults" && scenario.faults.core && !scenario.has_programs() {
+        if key == "faults" && scenario.heals_a_majority() {
             text += &healed(&shrunk.plan);
         }
         text += &toml::to_string(&Table::from_iter([(key, value)])).expect("a value has a TOML form");

@@ -27,8 +27,7 @@ fn times(scenario: &Scenario) -> Option<Vec<u64>> {
 
 /// Sorts steps by their time. A step that waits for the one before it stays behind that.
 pub(super) fn in_time(scenario: &mut Scenario) {
-    let mut chains =
-        Vec::from_iter(scenario.step.chunk_by(|_, next| matches!(next.when, When::Then(_) | When::Once(_))));
+    let mut chains = Vec::from_iter(scenario.step.chunk_by(|_, next| next.when.follows()));
     chains.sort_by_key(|chain| if let When::At(at) = chain[0].when { at.0 } else { 0 });
     scenario.step = chains.concat();
 }

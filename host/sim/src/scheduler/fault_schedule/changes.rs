@@ -55,12 +55,17 @@ impl Members {
         }
     }
 
-    /// Gives a server a place. A new one runs the new program, once any server does.
+    /// Puts new servers on machines. They run the new program, once any server does.
+    fn install(&mut self, nodes: NodeSet) {
+        if !self.upgraded.is_empty() {
+            self.upgraded = self.upgraded | nodes;
+        }
+    }
+
+    /// Gives a server a place.
     fn place(&mut self, node: NodeId, standing: Standing) {
         let one = NodeSet::only(node);
-        if self.others.has(node) && !self.upgraded.is_empty() {
-            self.upgraded = self.upgraded | one;
-        }
+        self.install(self.others & one);
         let all = [
             (&mut self.voters, Standing::Voter),
             (&mut self.learners, Standing::Learner),
@@ -113,8 +118,8 @@ impl Members {
         if !keeps_disk && has_voters && draw.happens(REPLACES_ALL) {
             return self.replace_all(how, lasts, draw);
         }
-        if !keeps_disk && !self.upgraded.is_empty() {
-            self.upgraded = self.upgraded | NodeSet::only(node);
+        if !keeps_disk {
+            self.install(NodeSet::only(node));
         }
         // Often a server is replaced because it is dead.
         let is_dead = !keeps_disk && self.voters.has(node) && draw.below(3) == 0;
@@ -129,9 +134,7 @@ impl Members {
             rest = rest - NodeSet::only(node);
             all.push(Act::Operate(Task::Replace(Target::Node(node), how, lasts)));
         }
-        if !self.upgraded.is_empty() {
-            self.upgraded = self.upgraded | self.voters;
-        }
+        self.install(self.voters);
         all
     }
 
@@ -173,14 +176,9 @@ impl Schedule<'_> {
 
     /// With the fault `leader`, some changes cut the leader off at their start. It gets the request, and cannot commit it.
     fn cut_in_change(&self, act: &Act, draw: &mut Draw) -> Option<[Step; 2]> {
-        let node = match act {
-            Act::Request(_, Ask { what: Question::Members { voters, learners, gone }, .. }, _) => {
-                *voters.iter().chain(learners).chain(gone).next()?
-            }
-            Act::Operate(Task::Retire(Target::Node(node))) => *node,
-            Act::Operate(Task::Replace(Target::Node(node), how, _)) if *how != Replacement::NewAddress => *node,
-            _ => return None,
-        };
+        let keeps_members =
+            matches!(act, Act::Operate(Task::Upgrade(..) | Task::Replace(_, Replacement::NewAddress, _)));
+        let node = *act.operated().first().filter(|_| !keeps_members)?;
         let lasts = self.scenario.faults.leader.as_ref().filter(|_| draw.happens(CUT_IN_CHANGE))?.lasts;
         // In half of the cuts, one follower stays with it.
         let cut = Act::Isolate(Target::Leader, draw.below(2).try_into().expect("it is small"));

@@ -27,9 +27,9 @@ impl Operator {
     /// Notes the place that a member lists for the server of an abandoned change. Either result is right, but all must have the same.
     /// Returns whether they do, and the number and that place if most of them have another one.
     fn compare(&mut self, member: NodeId, reply: &str) -> (bool, Option<(u8, Standing)>) {
+        let Some(places) = self.abandoned.take() else { return (true, None) };
         let number = self.roster.server(self.node).number;
-        let place = self.listed(reply, number);
-        let Some(places) = &mut self.abandoned else { return (true, None) };
+        let (place, places) = (self.listed(reply, number), self.abandoned.insert(places));
         places.insert(member, place);
         let alike = places.values().filter(|other| **other == place).count();
         (alike == places.len(), (2 * alike <= places.len()).then_some((number, place)))

@@ -88,9 +88,7 @@ impl Scheduler {
         {
             let is_late = now >= operator.healed + patience;
             if is_late {
-                self.script
-                    .skip(operator.step, &format!("S{awaited} has applied nothing yet, and a majority would need it"));
-                operator.moves.clear();
+                self.end_task(operator, &format!("S{awaited} has applied nothing yet, and a majority would need it"));
             }
             return is_late;
         }
@@ -125,8 +123,7 @@ impl Scheduler {
                 let needs_newer = !is_late || operator.progress.goal() != *goal;
                 let has_settled = operator.have_others_reached(goal, needs_newer.into(), needs_all);
                 if is_late && !has_settled {
-                    self.script.skip(operator.step, &format!("the others lag behind, so the operator keeps S{node}"));
-                    operator.moves.clear();
+                    self.end_task(operator, &format!("the others lag behind, so the operator keeps S{node}"));
                 }
                 return has_settled || is_late;
             }
@@ -148,6 +145,12 @@ impl Scheduler {
             Move::Record(operation) => self.apply(operation.on(node)),
         }
         true
+    }
+
+    /// Gives up the rest of the current task, for a reason.
+    fn end_task(&mut self, operator: &mut Operator, why: &str) {
+        self.script.skip(operator.step, why);
+        operator.moves.clear();
     }
 
     /// Starts a machine that is down, or whose program has exited.
