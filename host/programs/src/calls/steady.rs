@@ -48,7 +48,7 @@ pub(super) fn define(linker: &mut Linker<Process>) -> wasmtime::Result<()> {
     linker.func_wrap(RAFTBOX, "next_object", |mut caller: Caller<'_>, object: u64, is_alive: u32| {
         let process = caller.data_mut();
         let mark = process.mark();
-        let next = process.kernel.interrupter.next_object(mark | object, is_alive != 0) ^ mark;
+        let next = process.kernel.interrupter.next_object(mark | object, object == 0, is_alive != 0) ^ mark;
         if next >> 40 == 0 { next } else { 0 }
     })?;
     Ok(())

@@ -103,6 +103,9 @@ impl Table {
 
     /// Replaces the sockets of TCP by their owners.
     pub(super) fn owners_of(&self, sockets: BTreeSet<SocketId>) -> BTreeSet<SocketId> {
+        if self.owners.is_empty() {
+            return sockets;
+        }
         sockets.into_iter().map(|id| self.owners.get(&id).copied().unwrap_or(id)).collect()
     }
 }

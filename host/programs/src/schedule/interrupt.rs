@@ -8,10 +8,12 @@
 //! | `late` | interruptions during which time passes |
 //! | `sites` | call sites by their place in the source |
 //! | `story` | the steps around each interruption |
+//! | `table` | a hash table without an order |
 
 mod late;
 mod sites;
 mod story;
+mod table;
 
 pub use raftbox_scenario::schedule::{Choice, PointId, Strategy};
 pub use story::{Step, StepKind};
@@ -20,8 +22,9 @@ use crate::chance::{Chance, Purpose};
 use late::Late;
 use raftbox_event::covered::Covered;
 use sites::Sites;
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 use story::Story;
+use table::Table;
 
 /// The number of groups of call sites in [`Strategy::Sites`].
 const GROUPS: u64 = 4;
@@ -128,18 +131,20 @@ pub(crate) struct Interrupter {
     at_calls: bool,
     /// The number of points so far.
     points: u64,
-    tasks: BTreeMap<u64, Task>,
+    tasks: Table<Task>,
     /// The interrupted goroutines.
     held: BTreeSet<u64>,
     /// Whether each known call site is ignored.
-    ignored: BTreeMap<u64, bool>,
+    ignored: Table<bool>,
     pub(crate) sites: Sites,
     /// The last use of each object.
-    objects: BTreeMap<u64, Access>,
+    objects: Table<Option<Access>>,
+    /// The objects at the start of the last garbage collection, in order.
+    collected: Vec<u64>,
     /// Whether the report has the coverage.
     pub(crate) covers: bool,
     /// The number of visits of each call site, or pair of them.
-    visits: BTreeMap<(u64, u64), u64>,
+    visits: Table<u64>,
     described: Option<Description>,
     late: Late,
     /// The nanoseconds for which the last interrupted goroutine stands still.
@@ -163,13 +168,14 @@ impl Interrupter {
             lists: plan.lists,
             at_calls: plan.at_calls,
             points: 0,
-            tasks: BTreeMap::new(),
+            tasks: Table::default(),
             held: BTreeSet::new(),
-            ignored: BTreeMap::new(),
+            ignored: Table::default(),
             sites: Sites::default(),
-            objects: BTreeMap::new(),
+            objects: Table::default(),
+            collected: Vec::new(),
             covers: true,
-            visits: BTreeMap::new(),
+            visits: Table::default(),
             described: None,
             late: Late::new(late, seed),
             delay: 0,
@@ -201,7 +207,7 @@ impl Interrupter {
 
     /// A goroutine has reached a point.
     pub(crate) fn reach(&mut self, point: Point<'_>) -> Decision {
-        let place = match (self.ignored.get(&point.site), self.described.take()) {
+        let place = match (self.ignored.get(point.site), self.described.take()) {
             (Some(true), _) => return Decision::Ignore,
             (_, Some(Description { place, .. })) => place,
             (Some(false), None) if !self.tells() => String::new(),
@@ -220,7 +226,7 @@ impl Interrupter {
         let (package, is_quiet) = (sites::package(function), sites::is_quiet(function));
         let is_named_quiet = self.sites.is_quiet(*site);
         let is_ignored =
-            *self.ignored.entry(*site).or_insert(is_named_quiet || is_quiet || package == "context" && !*is_context);
+            *self.ignored.or_insert(*site, || is_named_quiet || is_quiet || package == "context" && !*is_context);
         if !is_quiet && self.story.is_some() {
             *place = format!("{}:{line}", file.rsplit('/').next().unwrap_or(file));
         }
@@ -231,12 +237,13 @@ impl Interrupter {
     pub(crate) fn decide(&mut self, point: Point<'_>, place: String) -> Decision {
         let Point { task, site, object, .. } = point;
         self.held.remove(&task);
-        let state = self.tasks.entry(task).or_default();
+        let state = self.tasks.or_insert(task, Task::default);
         (state.points, self.points) = (state.points + 1, self.points + 1);
         let id = (task, state.points);
         let keyed = Point { site: self.sites.key(site), ..point };
-        let before =
-            (object != 0).then(|| self.objects.insert(object, Access { task, site, key: keyed.site })).flatten();
+        let before = (object != 0)
+            .then(|| self.objects.or_insert(object, || None).replace(Access { task, site, key: keyed.site }))
+            .flatten();
         let last = before.map(|before| before.key);
         let is_wanted = self.wanted.contains(&id);
         let now = point.now.filter(|_| is_wanted || self.wanted.is_empty());
@@ -267,12 +274,16 @@ impl Interrupter {
     /// The chances fall with each visit. So the first rounds of a loop get most interruptions, and the length of the run need
     /// not be known.
     fn draw(&mut self, point: &Point<'_>, before: Option<u64>) -> bool {
-        let mut visit = |key| *self.visits.entry(key).and_modify(|count| *count += 1).or_insert(1);
+        let mut visit = |(before, site): (u64, u64)| {
+            let count = self.visits.or_insert(u128::from(before) << 64 | u128::from(site), || 0);
+            *count += 1;
+            *count
+        };
         match self.strategy {
             Strategy::None => false,
             Strategy::OneIn(count) => self.chance.below(count.into()) == 0,
             Strategy::Priorities => {
-                let task = self.tasks.entry(point.task).or_default();
+                let task = self.tasks.or_insert(point.task, Task::default);
                 task.contended += 1;
                 let changes = self.chance.below(2 * task.contended + 2) == 0;
                 if changes {
@@ -290,11 +301,13 @@ impl Interrupter {
     }
 
     /// Returns the next object with a point after this one, or 0. A new object can get the address of one that is not alive.
-    pub(crate) fn next_object(&mut self, object: u64, is_alive: bool) -> u64 {
-        if !is_alive {
-            self.objects.remove(&object);
+    pub(crate) fn next_object(&mut self, object: u64, is_first: bool, is_alive: bool) -> u64 {
+        if is_first {
+            self.collected = self.objects.keys();
+        } else if !is_alive {
+            self.objects.remove(object);
         }
-        self.objects.range(object.saturating_add(1)..).next().map_or(0, |(next, _)| *next)
+        self.collected.get(self.collected.partition_point(|other| *other <= object)).copied().unwrap_or(0)
     }
 
     /// Makes the remaining choices with another seed.

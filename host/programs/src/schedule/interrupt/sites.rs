@@ -1,5 +1,6 @@
 //! Call sites by their place in the source. An added line moves addresses, and must not change which points a seed interrupts.
 
+use super::table::Table;
 use std::collections::BTreeMap;
 use xxhash_rust::xxh3::xxh3_64_with_seed;
 
@@ -29,7 +30,7 @@ struct Site {
 /// The call sites that a program has named.
 #[derive(Debug, Default)]
 pub(crate) struct Sites {
-    by_address: BTreeMap<u64, Site>,
+    by_address: Table<Site>,
     /// The lines with points in each function, in the order of their first visits.
     lines: BTreeMap<u64, Vec<u32>>,
     /// The function and the line of each site that has no key yet.
@@ -39,7 +40,7 @@ pub(crate) struct Sites {
 impl Sites {
     /// Takes the function and the line of a call site.
     pub(crate) fn name(&mut self, address: u64, function: &str, line: u32) {
-        self.by_address.entry(address).or_insert_with(|| {
+        self.by_address.or_insert(address, || {
             self.places.insert(address, (xxh3_64_with_seed(function.as_bytes(), 0), line));
             // The locks of a logger are no points, and its reads of the clock leave no trace.
             let is_logger = raftbox_check::reasons::is_logger(function);
@@ -49,17 +50,17 @@ impl Sites {
 
     /// Whether a call site is in a logger, if it has a name.
     pub(crate) fn is_logger(&self, address: u64) -> Option<bool> {
-        self.by_address.get(&address).map(|site| site.is_logger)
+        self.by_address.get(address).map(|site| site.is_logger)
     }
 
     /// Whether its name says that the points at a call site are ignored.
     pub(super) fn is_quiet(&self, address: u64) -> bool {
-        self.by_address.get(&address).is_some_and(|site| site.is_quiet)
+        self.by_address.get(address).is_some_and(|site| site.is_quiet)
     }
 
     /// Returns the key of a point's call site. Without a name, that is its address.
     pub(super) fn key(&mut self, address: u64) -> u64 {
-        let Some(site) = self.by_address.get_mut(&address) else { return address };
+        let Some(site) = self.by_address.get_mut(address) else { return address };
         if site.key == 0
             && let Some((function, line)) = self.places.remove(&address)
         {
