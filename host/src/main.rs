@@ -14,7 +14,9 @@ fn handle(received: Signal) {
 #[cfg(unix)]
 #[allow(clippy::disallowed_methods, reason = "a signal can only stop the command")]
 fn handle_signals() {
-    use signal_hook::consts::{SIGINT, SIGTERM};
+    use signal_hook::consts::{SIGABRT, SIGINT, SIGTERM};
+    // When memory ends, Rust says so and aborts. That is no result, which has the exit code 3.
+    drop(signal_hook::flag::register_conditional_shutdown(SIGABRT, 3, std::sync::Arc::new(true.into())));
     let Ok(mut signals) = signal_hook::iterator::Signals::new([SIGINT, SIGTERM]) else { return };
     std::thread::spawn(move || {
         for received in signals.forever() {

@@ -103,3 +103,16 @@ fn a_failure_counts_more_than_an_interrupt() {
     let (text, code) = hunt.end();
     assert!(code == 1 && text.contains("failed; interrupted after "), "{code}: {text}");
 }
+
+#[test]
+#[cfg(target_os = "linux")]
+fn the_end_of_memory_is_no_result() {
+    let folder = tempfile::tempdir().unwrap();
+    let file = folder.path().join("large.jsonl");
+    let entry = |kind| format!(r#"{{"process":0,"type":"{kind}","f":"write","value":[{}0]}}"#, "0,".repeat(5_000_000));
+    fs::write(&file, ["invoke", "ok"].map(entry).join("\n")).unwrap();
+    let script = r#"ulimit -v 200000; exec "$0" check "$1""#;
+    let output = Command::new("sh").args(["-c", script, env!("CARGO_BIN_EXE_raftbox")]).arg(file).output().unwrap();
+    let errors = String::from_utf8_lossy(&output.stderr);
+    assert!(output.status.code() == Some(3) && errors.contains("memory allocation"), "{}: {errors}", output.status);
+}
