@@ -4,6 +4,7 @@
 //! the story, the page and the checkers all use this fold. It sees only events: the world has the
 //! real content of the disks, and `tests/sim/disks.rs` compares the two.
 
+use crate::backlog::{Backlog, OnFile};
 use raftbox_abi::boundary::SECTOR;
 use raftbox_event::sorted::Map;
 use raftbox_event::{
@@ -24,6 +25,12 @@ struct Operation {
     /// The durable length of the file when the operation was issued, and the number of its durable truncates then.
     durable: u64,
     cuts: u32,
+}
+
+impl OnFile for Operation {
+    fn file(&self) -> u32 {
+        self.file
+    }
 }
 
 /// The durable part of a file.
@@ -89,7 +96,7 @@ pub struct Fate {
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Unsynced {
     run: Power,
-    operations: VecDeque<Operation>,
+    operations: Backlog<Operation>,
     /// The number of operations since the boot that are no longer in doubt.
     settled: u64,
     /// The number of operations since the boot that the disk has confirmed, truly or not.
@@ -291,9 +298,9 @@ impl Unsynced {
     #[doc(hidden)]
     pub fn answer(&mut self, succeeds: bool) {
         let Some(sync @ Pending { covers, .. }) = self.pending.pop_front() else { return };
-        if sync.scope.is_some() {
+        if let Some(scope) = sync.scope {
             if !(succeeds && self.lies) {
-                self.answer_file(&sync, succeeds);
+                self.answer_file(scope, &sync, succeeds);
             }
             return;
         }
@@ -310,9 +317,9 @@ impl Unsynced {
     }
 
     /// The disk answers a sync of one file. Operations on other files stay in doubt.
-    fn answer_file(&mut self, sync: &Pending, succeeds: bool) {
+    fn answer_file(&mut self, scope: SyncScope, sync: &Pending, succeeds: bool) {
         let issued = usize::try_from(sync.covers.saturating_sub(self.settled)).unwrap_or(usize::MAX);
-        for (place, operation) in std::mem::take(&mut self.operations).into_iter().enumerate() {
+        for (place, operation) in self.operations.take_for(scope) {
             if place < issued && sync.settles(&operation, succeeds) {
                 self.settle(operation, succeeds);
             } else {
@@ -411,13 +418,14 @@ impl Unsynced {
 
     /// How much of an operation in doubt survives: nothing, a part or all of it.
     fn each<'a>(&'a self, survivors: &'a [Survivor]) -> impl Iterator<Item = Fate> + 'a {
-        (0..).zip(&self.operations).map(|(number, operation)| {
-            let mine = survivors.iter().filter(|survivor| survivor.operation == number);
-            match mine.map(|survivor| u64::from(survivor.count)).sum::<u64>() {
-                0 => Fate { lost: 1, ..Fate::default() },
-                some if some >= u64::from(operation.sectors) => Fate { saved: 1, ..Fate::default() },
-                _ => Fate { torn: 1, ..Fate::default() },
-            }
+        let mut sectors = vec![0; self.operations.len()];
+        for survivor in survivors {
+            sectors.get_mut(survivor.operation as usize).into_iter().for_each(|sum| *sum += u64::from(survivor.count));
+        }
+        sectors.into_iter().zip(self.operations.iter()).map(|(sectors, operation)| match sectors {
+            0 => Fate { lost: 1, ..Fate::default() },
+            some if some >= u64::from(operation.sectors) => Fate { saved: 1, ..Fate::default() },
+            _ => Fate { torn: 1, ..Fate::default() },
         })
     }
 
@@ -452,7 +460,7 @@ impl Unsynced {
     /// The bytes of each file that a crash loses, if these survive it.
     pub(crate) fn lost(&self, survivors: &[Survivor]) -> Vec<(u32, Range<u64>)> {
         let mut lost = Vec::new();
-        for (number, write) in (0..).zip(&self.operations).filter(|(_, operation)| !operation.truncates) {
+        for (number, write) in (0..).zip(self.operations.iter()).filter(|(_, operation)| !operation.truncates) {
             let (mut from, base) = (write.end - write.bytes, (write.end - write.bytes) / SECTOR);
             let first = survivors.partition_point(|survivor| survivor.operation < number);
             for survivor in survivors[first..].iter().take_while(|survivor| survivor.operation == number) {

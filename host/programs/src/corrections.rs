@@ -65,6 +65,8 @@ pub(crate) enum Addition {
     LinuxFiles,
     /// The built-in client sends the requests of `admin` only during the random faults.
     AdminWindow,
+    /// An old unsynced write that later ones have overwritten survives no crash.
+    ForgottenVersions,
 }
 
 impl Addition {
@@ -83,7 +85,8 @@ impl Addition {
             | Self::MorePlaceholders
             | Self::UnsyncedRights
             | Self::LinuxFiles
-            | Self::AdminWindow => Version::V0_1_4,
+            | Self::AdminWindow
+            | Self::ForgottenVersions => Version::V0_1_4,
         }
     }
 }

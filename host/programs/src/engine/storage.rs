@@ -57,6 +57,7 @@ impl Storage {
             turn.retry_failed_writes(&|_, _| true);
         }
         turn.save_whole_pages(version.has(Addition::LinuxFiles));
+        turn.forget_overwritten(version.has(Addition::ForgottenVersions));
         let journal = Journal::read(turn.boot(), &turn.read_file(NAMES_FILE), &turn.metadata().rights, files, START);
         turn.metadata().rights.split_off(&journal.next_line());
         // An earlier program on this machine can have left changes that are not durable.

@@ -11,6 +11,8 @@ mod blocks;
 mod crash;
 mod given_up;
 mod queue;
+#[cfg(any(test, feature = "wasmtime"))]
+mod superseded;
 mod syncs;
 #[cfg(test)]
 mod tests;
@@ -19,6 +21,7 @@ use blocks::Files;
 use given_up::Extent;
 use queue::{Operation, Waiting};
 pub use raftbox_event::sectors_of;
+use raftbox_observe::backlog::Backlog;
 use raftbox_observe::unsynced::Fate;
 use std::collections::VecDeque;
 use syncs::PendingSync;
@@ -31,7 +34,7 @@ pub struct Disk {
     current: Option<Files>,
     /// Whether a sync failed in this boot. The node then reads data that may never be durable.
     failed: bool,
-    operations: VecDeque<Operation>,
+    operations: Backlog<Operation>,
     /// The bytes of the writes among `operations`.
     waiting: Waiting,
     /// How many operations of this boot are not in `operations` any more.
@@ -51,6 +54,9 @@ pub struct Disk {
     pub(super) saves_whole_pages: bool,
     /// Whether a write of a program has landed elsewhere since the last crash. Events do not have its place, so no sync is partial then.
     pub(super) has_misdirected: bool,
+    /// The unsynced bytes that stayed when overwritten ones were last freed. `None` if the disk keeps each version, as earlier machines did.
+    #[cfg(any(test, feature = "wasmtime"))]
+    pub(super) kept_bytes: Option<u64>,
     fate: Fate,
     #[cfg(any(test, feature = "wasmtime"))]
     pub(super) metadata: super::metadata::Metadata,
@@ -121,7 +127,7 @@ impl Disk {
         }
         if self.current.is_none() {
             let mut files = self.durable.clone();
-            for operation in &self.operations {
+            for operation in self.operations.iter() {
                 files.apply(*operation, self.waiting.of(*operation));
             }
             self.current = Some(files);
@@ -169,6 +175,7 @@ impl Disk {
         }
         self.operations.push_back(operation);
         self.waiting.bytes.extend_from_slice(bytes);
+        self.waiting.needed += bytes.len();
     }
 
     /// The number of operations in this boot.
@@ -191,27 +198,6 @@ impl Disk {
     pub(super) fn restart_program(&mut self) {
         self.syncs.clear();
         self.syncs_asked = 0;
-    }
-
-    /// Frees the unsynced data of a removed file, which never reaches the disk. The operations keep their places for a crash.
-    #[cfg(any(test, feature = "wasmtime"))]
-    pub(super) fn drop_unsynced(&mut self, file: u32) {
-        for operation in self.operations.iter_mut().filter(|operation| operation.file == file) {
-            (operation.offset, operation.truncates, operation.len) = (0, false, 0);
-        }
-        if let Some(current) = &mut self.current {
-            *current.get_mut(file) = blocks::File::default();
-        }
-        if self.operations.iter().map(|operation| operation.len).sum::<usize>() < self.waiting.bytes.len() / 2 {
-            let mut kept = Waiting::default();
-            for operation in &mut self.operations {
-                let start = kept.end();
-                kept.bytes.extend_from_slice(self.waiting.of(*operation));
-                operation.start = start;
-            }
-            self.waiting = kept;
-        }
-        self.check();
     }
 
     /// Frees the durable data of files that have no name, also after a crash.

@@ -44,6 +44,7 @@ impl Turn {
     fn write(&mut self, file: u32, offset: u64, at: u64, bytes: &[u8]) -> Result<(), Stop> {
         let node = self.node();
         self.context().disk.write(file, at, bytes);
+        self.context().disk.drop_overwritten();
         self.context().disk.has_misdirected |= at != offset;
         let len = u32::try_from(bytes.len()).map_err(|_| Stop::Forbidden("a write has more than 4 GiB".into()))?;
         let hash = raftbox_abi::hash(bytes);
@@ -129,6 +130,11 @@ impl Turn {
     /// Sets whether a sync saves all of each page that was written, also if the file was truncated before a failed sync.
     pub fn save_whole_pages(&mut self, saves: bool) {
         self.context().disk.saves_whole_pages = saves;
+    }
+
+    /// Sets whether the disk forgets old versions of bytes that are written again and again without a sync.
+    pub fn forget_overwritten(&mut self, forgets: bool) {
+        self.context().disk.kept_bytes = forgets.then_some(0);
     }
 
     /// Returns the metadata on the disk.

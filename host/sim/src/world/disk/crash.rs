@@ -4,17 +4,21 @@ use super::Disk;
 use super::queue::{Operation, Waiting};
 use raftbox_abi::boundary::SECTOR;
 use raftbox_event::Survivor;
+use raftbox_event::sorted::SharedSort as _;
 use raftbox_observe::unsynced::Fate;
 
 impl Disk {
     /// Recovers from a crash. The surviving sectors of the unsynced operations become durable, in order of issue, and the rest is
     /// lost. The node then reads only the durable data.
     pub fn recover(&mut self, survivors: &[Survivor]) {
-        let mut operation = 0;
+        let (mut operation, mut sorted) = (0, survivors.to_vec());
+        sorted.shared_sort_by_key(|survivor| survivor.operation);
+        let mut rest = &sorted[..];
         let mut fate = Fate { lost: std::mem::take(&mut self.lost), ..Fate::default() };
         while let Some(next) = self.operations.pop_front() {
-            let mine = survivors.iter().filter(|survivor| survivor.operation == operation);
-            let (survives, mut saved) = (mine.clone().count() > 0, 0);
+            let mine;
+            (mine, rest) = rest.split_at(rest.iter().take_while(|survivor| survivor.operation == operation).count());
+            let (survives, mut saved) = (!mine.is_empty(), 0);
             let Operation { file, offset, truncates, len, .. } = next;
             if truncates && survives {
                 self.durable.get_mut(file).truncate(offset);

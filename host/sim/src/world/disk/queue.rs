@@ -1,5 +1,7 @@
 //! The operations that are not durable yet, and their bytes.
 
+use raftbox_observe::backlog::OnFile;
+
 /// An operation that is not durable yet.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Operation {
@@ -13,12 +15,20 @@ pub(super) struct Operation {
     pub(super) len: usize,
 }
 
+impl OnFile for Operation {
+    fn file(&self) -> u32 {
+        self.file
+    }
+}
+
 /// The bytes of the writes that are not durable yet.
 #[derive(Clone, Debug, Default)]
 pub(super) struct Waiting {
     pub(super) bytes: Vec<u8>,
     /// The number of bytes that were written in this boot before them.
     pub(super) start: u64,
+    /// The number of those in `bytes` that an operation still needs.
+    pub(super) needed: usize,
 }
 
 impl Waiting {

@@ -10,7 +10,7 @@ pub(super) struct PendingSync {
     number: u64,
     ticket: u64,
     /// The total number of operations that were issued before this sync.
-    covers: u64,
+    pub(super) covers: u64,
     /// The files that it covers; `None` for all files.
     file: Option<SyncScope>,
     bytes: SyncedBytes,
@@ -115,6 +115,7 @@ impl Disk {
     /// Makes an operation that has left the queue durable if `ok`, and counts it as lost if not.
     fn finish(&mut self, operation: Operation, ok: bool) {
         self.settled += 1;
+        self.waiting.needed -= operation.len;
         if ok {
             self.durable.apply(operation, self.waiting.of(operation));
         } else {
@@ -129,7 +130,9 @@ impl Disk {
         };
         let issued = usize::try_from(covers - self.settled).expect("they are in memory");
         let later = self.operations.len() - issued;
-        for (place, operation) in std::mem::take(&mut self.operations).into_iter().enumerate() {
+        let taken = self.operations.take_for(scope);
+        let untouched = self.operations.len();
+        for (place, operation) in taken {
             if place < issued && settles(&operation) {
                 self.follow_pages(operation, ok);
                 self.finish(operation, ok);
@@ -139,7 +142,7 @@ impl Disk {
         }
         self.waiting.trim(self.operations.front());
         assert!(self.operations.len() >= later, "a sync settles no later operation");
-        let mut earlier = self.operations.iter().rev().skip(later);
+        let mut earlier = self.operations.range(untouched..).rev().skip(later);
         assert!(!earlier.any(settles), "a sync leaves nothing that it covers in doubt");
         if ok {
             self.save_retried(scope);

@@ -53,6 +53,45 @@ fn removed_files_need_no_memory() {
     assert_eq!((contents(&mut disk, 1), contents(&mut disk, 3)), (b"kept".to_vec(), Vec::new()));
 }
 
+#[test]
+fn old_versions_of_overwritten_bytes_are_freed_unless_a_sync_needs_them() {
+    const MIB: usize = 1 << 20;
+    let mut disk = Disk { kept_bytes: Some(0), ..Disk::default() };
+    disk.write(1, 0, &vec![200; MIB]);
+    let sync = disk.sync_file(1);
+    disk.write(1, MIB as u64 - 1, &[201; 2]);
+    disk.write(2, 0, &[202]);
+    for version in 0..100 {
+        disk.write(1, 0, &vec![version; MIB]);
+        disk.truncate(3, 0);
+        disk.write(3, MIB as u64 * u64::from(version % 2), &vec![version; MIB / 2]);
+        disk.drop_overwritten();
+        assert!(disk.size() < 40 << 20, "{} bytes after version {version}", disk.size());
+    }
+    disk.synced(sync, true);
+    let after = |operation| {
+        let (mut disk, mut bytes) = (disk.clone(), [[0]; 3]);
+        disk.recover(&[Survivor { operation, sector: 0, count: 4096 }]);
+        let places = [(1, 0), (1, MIB as u64), (2, 0)];
+        places.into_iter().zip(&mut bytes).for_each(|((file, at), byte)| drop(disk.read(file, at, byte)));
+        bytes.map(|[byte]| byte)
+    };
+    assert_eq!([0, 1, 2, 2 + 3 * 98].map(after), [[200, 201, 0], [200, 0, 202], [200, 0, 0], [98, 0, 0]]);
+}
+
+#[test]
+fn an_old_unsynced_write_keeps_no_later_synced_ones_in_memory() {
+    let mut disk = Disk { kept_bytes: Some(0), ..Disk::default() };
+    disk.write(1, 0, b"unsynced");
+    for _ in 0..40 {
+        disk.write(2, 0, &vec![7; 1 << 20]);
+        disk.drop_overwritten();
+        let sync = disk.sync_file(2);
+        disk.synced(sync, true);
+    }
+    assert!(disk.size() < 20 << 20 && contents(&mut disk, 1) == b"unsynced", "{} bytes", disk.size());
+}
+
 fn contents(disk: &mut Disk, file: u32) -> Vec<u8> {
     let mut bytes = vec![0xee; 10_000];
     let read = disk.read(file, 0, &mut bytes);

@@ -1,0 +1,112 @@
+//! The unsynced operations of a disk, in the order of their issue. A sync of one file takes no time for older operations on others.
+
+use raftbox_event::sorted::Map;
+use raftbox_event::{NAMES_FILE, SyncScope};
+use std::collections::VecDeque;
+use std::ops::Deref;
+
+/// An operation on a file.
+pub trait OnFile {
+    /// Returns the number of that file.
+    fn file(&self) -> u32;
+}
+
+/// A queue of operations.
+#[derive(Clone, Debug)]
+pub struct Backlog<T> {
+    all: VecDeque<T>,
+    /// The place of the first operation on each file, among the first `indexed` ones. Only a search adds to it, so guests pay nothing.
+    first: Map<u32, usize>,
+    indexed: usize,
+}
+
+impl<T> Default for Backlog<T> {
+    fn default() -> Self {
+        Self { all: VecDeque::new(), first: Map::default(), indexed: 0 }
+    }
+}
+
+impl<T: PartialEq> PartialEq for Backlog<T> {
+    fn eq(&self, other: &Self) -> bool {
+        self.all == other.all
+    }
+}
+
+impl<T: Eq> Eq for Backlog<T> {}
+
+impl<T> Deref for Backlog<T> {
+    type Target = VecDeque<T>;
+
+    fn deref(&self) -> &VecDeque<T> {
+        &self.all
+    }
+}
+
+impl<T: OnFile> Backlog<T> {
+    /// Adds the newest operation.
+    #[inline]
+    pub fn push_back(&mut self, operation: T) {
+        self.all.push_back(operation);
+    }
+
+    /// Removes the oldest operation.
+    #[inline]
+    pub fn pop_front(&mut self) -> Option<T> {
+        if self.indexed > 0 {
+            self.first.clear();
+            self.indexed = 0;
+        }
+        self.all.pop_front()
+    }
+
+    /// Returns the operations from a place on. Their files must stay.
+    pub fn from_mut(&mut self, start: usize) -> impl DoubleEndedIterator<Item = &mut T> {
+        self.all.range_mut(start..)
+    }
+
+    /// Returns the place of the first operation on a file, or the number of all.
+    pub fn first_on(&mut self, file: u32) -> usize {
+        while let Some(operation) = self.all.get(self.indexed) {
+            if !self.first.contains_key(&operation.file()) {
+                self.first.insert(operation.file(), self.indexed);
+            }
+            self.indexed += 1;
+        }
+        self.first.get(&file).copied().unwrap_or(self.all.len())
+    }
+
+    /// Removes the first operation that a sync can settle, and all later ones. Returns them with their places.
+    pub fn take_for(&mut self, scope: SyncScope) -> impl Iterator<Item = (usize, T)> + use<T> {
+        let names = if scope.settles(NAMES_FILE, false, true) { NAMES_FILE } else { scope.file() };
+        let start = self.first_on(scope.file()).min(self.first_on(names));
+        let taken = self.all.split_off(start);
+        for operation in &taken {
+            if self.first.get(&operation.file()).is_some_and(|first| *first >= start) {
+                self.first.remove(&operation.file());
+            }
+        }
+        self.indexed = start;
+        (start..).zip(taken)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    impl OnFile for u32 {
+        fn file(&self) -> u32 {
+            *self
+        }
+    }
+
+    #[test]
+    fn a_sync_takes_no_operation_before_its_first_one() {
+        let mut backlog = Backlog::default();
+        [7, 8, NAMES_FILE, 7, 9, 8].into_iter().for_each(|file| backlog.push_back(file));
+        assert_eq!(Vec::from_iter(backlog.take_for(SyncScope::alone(9, false))), [(4, 9), (5, 8)]);
+        assert_eq!([7, 8, 9].map(|file| backlog.first_on(file)), [0, 1, 4]);
+        assert_eq!(Vec::from_iter(backlog.take_for(SyncScope::of(9))), [(2, NAMES_FILE), (3, 7)]);
+        assert_eq!((backlog.pop_front(), backlog.first_on(8), backlog.first_on(7)), (Some(7), 0, 1));
+    }
+}

@@ -1,0 +1,66 @@
+//! Frees the bytes of unsynced writes that never reach the disk. The operations keep their places, which a crash names.
+
+use super::Disk;
+use super::blocks::File;
+use super::queue::Waiting;
+use crate::world::metadata::Holes;
+use std::collections::BTreeMap;
+
+/// The writes within this many of the newest bytes can always survive a crash.
+const RECENT: u64 = 8 << 20;
+
+impl Disk {
+    /// Frees the unsynced data of a removed file.
+    pub(in crate::world) fn drop_unsynced(&mut self, file: u32) {
+        let first = self.operations.first_on(file);
+        for operation in self.operations.from_mut(first).filter(|operation| operation.file == file) {
+            self.waiting.needed -= operation.len;
+            (operation.offset, operation.truncates, operation.len) = (0, false, 0);
+        }
+        if let Some(current) = &mut self.current {
+            *current.get_mut(file) = File::default();
+        }
+        self.compact();
+    }
+
+    /// Frees older writes whose bytes were all written again or cut off, as a page cache does. It looks each time that the unsynced bytes have doubled.
+    pub(in crate::world) fn drop_overwritten(&mut self) {
+        let Some(kept) = self.kept_bytes.map(|kept| kept.min(self.waiting.bytes.len() as u64)) else { return };
+        self.kept_bytes = Some(kept);
+        if (self.waiting.bytes.len() as u64) < 2 * kept.max(RECENT) {
+            return;
+        }
+        // A sync that has begun must save its own versions.
+        let in_sync = self.syncs.back().map_or(0, |sync| sync.covers - self.settled);
+        let (end, mut unwritten) = (self.waiting.end(), BTreeMap::<u32, Holes>::new());
+        for operation in self.operations.from_mut(in_sync.try_into().expect("they are in memory")).rev() {
+            let rest = unwritten.entry(operation.file).or_insert_with(|| {
+                let mut all = Holes::default();
+                all.push(0..u64::MAX);
+                all
+            });
+            let bytes =
+                operation.offset..if operation.truncates { u64::MAX } else { operation.offset + operation.len as u64 };
+            if end - operation.start > RECENT && rest.within(&bytes) == 0 {
+                self.waiting.needed -= std::mem::take(&mut operation.len);
+            }
+            rest.remove(&bytes);
+        }
+        self.compact();
+        self.kept_bytes = Some(self.waiting.bytes.len() as u64);
+    }
+
+    /// Copies the bytes that operations still have, if most are obsolete.
+    fn compact(&mut self) {
+        if self.waiting.bytes.len() > 2 * self.waiting.needed + self.operations.len() {
+            let mut kept = Waiting { needed: self.waiting.needed, ..Waiting::default() };
+            for operation in self.operations.from_mut(0) {
+                let start = kept.end();
+                kept.bytes.extend_from_slice(self.waiting.of(*operation));
+                operation.start = start;
+            }
+            self.waiting = kept;
+        }
+        self.check();
+    }
+}
