@@ -118,13 +118,14 @@ fn code_for_unix_runs_or_is_named() {
 #[test]
 fn stuck_threads_are_named_with_their_lines() {
     let (said, code) = raftbox(&["cargo", "test", "--test=stuck"]);
-    assert!(code == 1 && said.contains("1 passed; 4 failed"), "{said}");
+    assert!(code == 1 && said.contains("2 passed; 4 failed"), "{said}");
     for text in [
         "thread 3 of 'two_of_many_threads_deadlock' waits in Mutex::lock for a lock held by thread 4\n      tests/stuck.rs:18",
         "thread 2 'nobody_sends' waits in Receiver::recv\n      tests/stuck.rs:32 in stuck::nobody_sends\n\n",
         "thread 3 of 'a_writer_comes_between_two_reads' waits in RwLock::write for a lock held by thread 2",
         "      tests/stuck.rs:21 in stuck::two_of_many_threads_deadlock",
         "thread 2 'recursion_never_ends' has overflowed its stack",
+        " never waits, so raftbox pauses it",
     ] {
         assert!(said.contains(text), "{text}: {said}");
     }

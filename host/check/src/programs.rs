@@ -113,6 +113,8 @@ pub struct Programs {
     history: PrintedHistory,
     client_checks: ClientChecks,
     reached: Reached,
+    /// The places of the loops that raftbox has paused.
+    loops: std::collections::BTreeSet<String>,
     /// The list that [`failures`](Self::failures) lends, until the next event.
     released: OnceLock<Vec<Failure>>,
 }
@@ -226,6 +228,10 @@ impl Programs {
 
     /// Passes a line to the checkers that read its kind.
     fn printed(&mut self, node: NodeId, line: &str) {
+        if let Some(place) = raftbox_observe::loops::place(line) {
+            self.loops.insert(place.to_owned());
+            return;
+        }
         self.assertions.printed(self.last, node, line, &self.disks, &mut self.excuses);
         let line = &line[..assertions::start(line).unwrap_or(line.len())];
         if is_entry(line) {
@@ -367,6 +373,12 @@ impl Programs {
     #[must_use]
     pub fn unjudged_standstill(&self) -> Option<&Breach> {
         self.majority.as_ref()?.breach().filter(|_| !self.leaders.has_roles)
+    }
+
+    /// The places of the loops that raftbox has paused, because they never wait.
+    #[doc(hidden)]
+    pub fn loops(&self) -> impl Iterator<Item = &str> {
+        self.loops.iter().map(String::as_str)
     }
 
     /// The servers that have applied nothing in a Raft group of their peers, each with that group.

@@ -10,6 +10,7 @@
 //! | `points` | interruptions of goroutines, and of tasks in saved runs without threads |
 //! | `threads`, `io_points` | the threads of Rust, and their interruptions at files and sockets |
 //! | `steady` | a clock and random numbers that a logger does not disturb |
+//! | `loops` | pauses for goroutines that never wait |
 //! | `waiting` | waiting for clocks, files and connections |
 //! | `poller` | the same for Go, with many connections |
 //! | `sockets`, `socket_calls` | TCP, UDP and Unix sockets: in single steps, and as the system calls of Linux |
@@ -24,6 +25,7 @@ mod children;
 mod files;
 mod io_points;
 mod linux;
+pub(crate) mod loops;
 pub(crate) mod monitor;
 mod paths;
 mod points;
@@ -144,6 +146,7 @@ pub(crate) fn define(linker: &mut Linker<Process>, in_cluster: bool) -> wasmtime
     streams::define(linker)?;
     points::define(linker)?;
     steady::define(linker)?;
+    loops::define(linker)?;
     poller::define(linker)?;
     children::define(linker)?;
     monitor::define(linker)?;

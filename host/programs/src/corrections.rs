@@ -67,6 +67,8 @@ pub(crate) enum Addition {
     AdminWindow,
     /// An old unsynced write that later ones have overwritten survives no crash.
     ForgottenVersions,
+    /// A thread that never waits gets growing pauses. Go programs that were built earlier never ask for them.
+    LoopPauses,
 }
 
 impl Addition {
@@ -86,7 +88,8 @@ impl Addition {
             | Self::UnsyncedRights
             | Self::LinuxFiles
             | Self::AdminWindow
-            | Self::ForgottenVersions => Version::V0_1_4,
+            | Self::ForgottenVersions
+            | Self::LoopPauses => Version::V0_1_4,
         }
     }
 }

@@ -37,7 +37,7 @@ use console::Console;
 use family::Family;
 use machine::Machine;
 use std::any::Any;
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::atomic::{AtomicBool, Ordering};
 
 /// The time by which `sched_yield` moves the clock, in nanoseconds. A program that waits in a loop needs few rounds then.
@@ -53,6 +53,8 @@ pub(crate) struct Kernel {
     /// The files that the programs have written, if they are wanted.
     pub(crate) kept: Option<Kept>,
     pub(crate) console: Console,
+    /// The places of the paused loops of a test.
+    pub(crate) loops: BTreeSet<String>,
     pub(crate) family: Family,
     pub(crate) executables: executables::Executables,
     /// The disk and the network, in a cluster.
@@ -80,6 +82,7 @@ impl Kernel {
             files: settings.files()?,
             kept: settings.keeps_files.map(Kept::new),
             console: Console::new(settings.listener.clone()),
+            loops: BTreeSet::new(),
             family: Family::new(),
             executables: executables::Executables::default(),
             machine: None,
@@ -135,6 +138,20 @@ impl Kernel {
     /// Returns the date that the clock of the program shows, and does not move the clock. Files have this time.
     pub(crate) fn date(&self) -> u64 {
         if self.is_released_0_1_1 { self.clock.now } else { self.clock.skew.shown(WALL, self.clock.now) }
+    }
+
+    /// Returns the longest pause of a loop that never waits.
+    pub(crate) fn loop_pause(&self) -> u64 {
+        self.schedule.loop_pause
+    }
+
+    /// Reports the place of a loop that is paused. In a cluster that is a line of the machine, so a replay has it too.
+    pub(crate) fn warn_of_loop(&mut self, place: String) -> Answer {
+        match &mut self.machine {
+            Some(machine) => machine.say(&raftbox_observe::loops::line(&place))?,
+            None => drop(self.loops.insert(place)),
+        }
+        Ok(())
     }
 
     /// Lets the time of a `sched_yield` pass.

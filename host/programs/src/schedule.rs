@@ -6,6 +6,7 @@
 
 pub(crate) mod choices;
 pub mod interrupt;
+pub(crate) mod loops;
 pub(crate) mod threads;
 pub(crate) mod work;
 
@@ -35,6 +36,9 @@ pub struct Schedule {
     /// The most nanoseconds for which a goroutine stands still while time goes on. Only schedule 3 has this.
     #[serde(skip)]
     pub late: u64,
+    /// The most nanoseconds for which a goroutine or thread that never waits is paused at a time.
+    #[serde(skip)]
+    pub loop_pause: u64,
 }
 
 /// The steps of a clock on an idle machine.
@@ -42,7 +46,14 @@ const LOOK: u64 = 2 * MICROSECOND;
 
 impl Schedule {
     /// The usual schedule.
-    pub const USUAL: Self = Self { look: LOOK, oversleep: 0, order: Order::Queue, interrupt: Strategy::None, late: 0 };
+    pub const USUAL: Self = Self {
+        look: LOOK,
+        oversleep: 0,
+        order: Order::Queue,
+        interrupt: Strategy::None,
+        late: 0,
+        loop_pause: 10_000 * MICROSECOND,
+    };
 
     /// Returns the schedule that a seed draws.
     #[must_use]
@@ -60,7 +71,7 @@ impl Schedule {
         let oversleep = one_of(&[0, 50 * MICROSECOND, 1_000 * MICROSECOND]);
         let order = if one_of(&[0, 1, 2, 3]) == 0 { Order::Queue } else { Order::Shuffled };
         let late = one_of(&[0, 0, 20_000 * MICROSECOND]);
-        Self { look, oversleep, order, interrupt: Strategy::of(seed), late }
+        Self { look, oversleep, order, interrupt: Strategy::of(seed), late, ..Self::USUAL }
     }
 
     /// Replaces the parts that a user has fixed. A list of points is no strategy: the settings of the run have it.
@@ -71,6 +82,7 @@ impl Schedule {
             look: time(fixed.look, self.look),
             oversleep: time(fixed.oversleep, self.oversleep),
             late: time(fixed.late, self.late),
+            loop_pause: time(fixed.loop_pause, self.loop_pause),
             order: fixed.order.unwrap_or(self.order),
             interrupt: if let Some(Choice::Drawn(strategy)) = fixed.interrupt { strategy } else { self.interrupt },
         }

@@ -7,7 +7,7 @@
 //!
 //! A Rust program has its lines in its `Places`.
 
-mod go;
+pub(crate) mod go;
 mod guest;
 
 use crate::rewrite::places::Places;

@@ -11,7 +11,7 @@ use raftbox_event::units::Span;
 use serde::{Deserialize, Serialize};
 
 /// The names of the parts, as settings and as flags.
-pub(crate) const KEYS: [&str; 5] = ["interrupt", "late", "look", "order", "oversleep"];
+pub(crate) const KEYS: [&str; 6] = ["interrupt", "late", "look", "loop_pause", "order", "oversleep"];
 
 keywords! {
     /// The order in which ready goroutines run.
@@ -32,6 +32,9 @@ pub struct Overrides {
     pub oversleep: Option<Span>,
     /// The longest time for which an interrupted goroutine stands still.
     pub late: Option<Span>,
+    /// The longest pause of a goroutine or thread that never waits.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub loop_pause: Option<Span>,
     /// The order of ready goroutines.
     pub order: Option<Order>,
     /// The interruptions.
@@ -42,12 +45,18 @@ impl Overrides {
     /// Returns the name and the value of each fixed part.
     #[must_use]
     pub fn settings(&self) -> Vec<(&'static str, String)> {
-        let [look, oversleep, late] =
-            [self.look, self.oversleep, self.late].map(|span| span.map(|span| span.to_string()));
+        let [look, oversleep, late, pause] =
+            [self.look, self.oversleep, self.late, self.loop_pause].map(|span| span.map(|span| span.to_string()));
         let order = self.order.as_ref().map(Order::to_string);
         let interrupt = self.interrupt.as_ref().map(Choice::to_string);
-        let all =
-            [("look", look), ("oversleep", oversleep), ("late", late), ("order", order), ("interrupt", interrupt)];
+        let all = [
+            ("look", look),
+            ("oversleep", oversleep),
+            ("late", late),
+            ("loop_pause", pause),
+            ("order", order),
+            ("interrupt", interrupt),
+        ];
         all.into_iter().filter_map(|(name, value)| Some((name, value?))).collect()
     }
 
@@ -64,6 +73,7 @@ impl Overrides {
             "look" => self.look = Some(time()?),
             "oversleep" => self.oversleep = Some(time()?),
             "late" => self.late = Some(time()?),
+            "loop_pause" => self.loop_pause = Some(time()?),
             "order" => self.order = Some(value.parse()?),
             "interrupt" if let Ok(drawn @ Choice::Drawn(_)) = value.parse() => self.interrupt = Some(drawn),
             "interrupt" => {
@@ -115,9 +125,13 @@ mod tests {
 
     #[test]
     fn each_part_is_read() {
-        let keys = "node = { look = 7, oversleep = '1ms', late = '2s', order = 'queue', interrupt = '1/5' }";
+        let keys =
+            "node = { look = 7, oversleep = '1ms', late = '2s', loop_pause = 0, order = 'queue', interrupt = '1/5' }";
         let parts = read(keys).unwrap().schedule().settings().into_iter().map(|(key, value)| format!("{key}={value}"));
-        assert_eq!(Vec::from_iter(parts).join(" "), "look=7us oversleep=1ms late=2s order=queue interrupt=1/5");
+        assert_eq!(
+            Vec::from_iter(parts).join(" "),
+            "look=7us oversleep=1ms late=2s loop_pause=0s order=queue interrupt=1/5"
+        );
     }
 
     #[test]

@@ -85,6 +85,9 @@ pub(super) struct Options {
     /// Longest time for which a goroutine or thread stands still while time goes on [default: from the seed]
     #[arg(long, value_name = "DURATION", value_parser = quantity::<Span>, help_heading = "Schedule")]
     late: Option<Span>,
+    /// Longest pause of a goroutine or thread in a loop that never waits; 0s switches these pauses off [default: 10ms]
+    #[arg(long, value_name = "DURATION", value_parser = quantity::<Span>, help_heading = "Schedule")]
+    loop_pause: Option<Span>,
     /// Order in which ready goroutines or threads run [default: from the seed]
     #[arg(long, value_enum, value_name = "ORDER", help_heading = "Schedule")]
     order: Option<GoroutineOrder>,
@@ -125,6 +128,7 @@ impl Options {
                 look: self.look,
                 oversleep: self.oversleep,
                 late: self.late,
+                loop_pause: self.loop_pause,
                 order,
                 interrupt: self.interrupt.clone(),
             },

@@ -286,10 +286,12 @@ impl Report<'_> {
         // The lines above have the other warnings that concern a single run.
         let tells_gaps = self.is_test && self.failures().is_empty();
         let lacks = |gap: &Gap| {
-            tells_gaps
-                && (gap.prevents_pass
-                    || matches!(gap.topic, Topic::Fault | Topic::Rate | Topic::Reached) && gap.demand > Demand::Warning
-                    || gap.topic == Topic::Step && gap.demand == Demand::InFew)
+            gap.topic == Topic::Loop
+                || tells_gaps
+                    && (gap.prevents_pass
+                        || matches!(gap.topic, Topic::Fault | Topic::Rate | Topic::Reached)
+                            && gap.demand > Demand::Warning
+                        || gap.topic == Topic::Step && gap.demand == Demand::InFew)
         };
         scope::tell(&self.scope, &lacks, environment, out)?;
         for error in &self.errors {

@@ -61,7 +61,8 @@ impl Scheduling {
 
     /// Returns them as flags, each with a leading space.
     pub(crate) fn flags(&self) -> String {
-        let chosen = self.fixed.settings().into_iter().map(|(name, value)| format!(" --{name} {value}"));
+        let chosen =
+            self.fixed.settings().into_iter().map(|(name, value)| format!(" --{} {value}", name.replace('_', "-")));
         chosen.chain(self.steps.as_ref().map(Steps::flags)).collect()
     }
 }
@@ -400,6 +401,7 @@ impl Runner {
             for (rules, why) in watched.left_out() {
                 outcome.tally.recorded.add(Topic::LeftOut, rules, Item::counted(1).because(why));
             }
+            run.loops.iter().for_each(|place| outcome.tally.recorded.add_loop(place, "--loop-pause 0s"));
             see(run, watched);
         }
         outcome.failures.sort_by_key(|failure| failure.property != DETERMINISM);

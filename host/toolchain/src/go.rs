@@ -242,8 +242,7 @@ impl Toolchain {
         let (root, workspace) = (PathBuf::from(root), workspace(file, own));
         let link = if !modules.is_empty() && root.starts_with(modules) { Some(link(&root, folder)?) } else { None };
         let root = link.clone().unwrap_or(root);
-        let Overlay { file, missing } =
-            overlay::write(&root, folder, flags.overlay.as_deref(), flags.schedule.unwrap_or(SCHEDULE))?;
+        let Overlay { file, missing } = overlay::write(&root, folder, flags)?;
         file.parent().into_iter().for_each(cache::mark_used);
         Ok(Self {
             root,

@@ -46,6 +46,8 @@ pub enum Topic {
     Excused,
     /// A part of the input that did not run. Each run leaves out the same parts, so their counts do not add up.
     LeftOut,
+    /// A loop that raftbox has paused. It counts the loop's waits, so it is always a gap.
+    Loop,
 }
 
 /// The name of the item that counts tests.

@@ -11,7 +11,7 @@ import (
 )
 
 // roles are the programs for a cluster, where the host has the sockets.
-var roles = map[string]func(){"datagrams": datagrams, "echo": echo, "fairness": func() { topic, folder = "fairness", "none"; fairness() }, "ping": ping}
+var roles = map[string]func(){"datagrams": datagrams, "echo": echo, "fairness": func() { topic, folder = "fairness", "none"; fairness() }, "ping": ping, "spin": spin}
 
 // datagrams shows the UDP of one machine.
 func datagrams() {
@@ -70,4 +70,10 @@ func ping() {
 		last, isReordered = bytes[0], isReordered || bytes[0] < last
 	}
 	fmt.Println("lost", count < 100, "reordered", isReordered)
+}
+
+// spin watches the clock for a second.
+func spin() {
+	for start := time.Now(); time.Since(start) < time.Second; {
+	}
 }

@@ -64,6 +64,17 @@ fn a_timer_overtakes_a_late_goroutine() {
 }
 
 #[test]
+fn only_a_loop_that_waits_for_the_time_is_paused() {
+    let (said, code) = test(&["-run=TestLoop", "--late=0s", "--seeds=0..2"]);
+    let places = ["loops_test.go:15 never waits", "← loops_test.go:53 never waits"];
+    assert!(code == 0 && places.iter().all(|place| said.contains(place)), "{said}");
+    let (said, code) = test(&["-run=TestLoopCalls", "--loop-pause=0s"]);
+    assert!(code == 1 && said.contains("a second has not passed") && !said.contains("never waits"), "{said}");
+    let (said, code) = test(&["-run=TestCalculation"]);
+    assert!(code == 0 && !said.contains("never waits"), "{said}");
+}
+
+#[test]
 fn tests_overlap_and_share_a_process_as_in_go_test() {
     for (words, expected, text) in [
         ("-run=OfSubtests", 1, "two at once"),

@@ -57,7 +57,8 @@ pub(super) fn define(linker: &mut Linker<Process>) -> wasmtime::Result<()> {
             let (memory, process) = parts(&mut caller);
             let [name, file] =
                 [memory.text(name, name_len), memory.text(file, file_len)].map(Result::unwrap_or_default);
-            u32::from(process.kernel.interrupter.frame(name, file, line))
+            let of_loop = process.loops.frame(name, file, line);
+            u32::from(of_loop.unwrap_or_else(|| process.kernel.interrupter.frame(name, file, line)))
         },
     )?;
     linker.func_wrap(RAFTBOX, "resumed", |mut caller: Caller<'_>, task: u64| {

@@ -1,14 +1,17 @@
 //! The functions by which the [threads](crate::schedule::threads) of a Rust program start, wait and reach their points.
 
 use super::abi::{Caller, RAFTBOX, WASI, finish, parts, record_stack};
+use super::loops;
 use super::yielding::wait_until;
 use crate::clock::{MONOTONIC, NEVER};
+use crate::corrections::Addition;
 use crate::ending::Ending;
 use crate::errno::{Answer, Stop};
 use crate::process::Process;
 use crate::process::fibers;
 use crate::rewrite::places::AFTER;
 use crate::schedule::interrupt::{Decision, Point, RETURN};
+use crate::schedule::loops::{Pause, place};
 use crate::schedule::threads::WaitFor;
 use raftbox_sim::stacks::CallKind;
 use wasmtime::{Linker, Result, WasmBacktrace};
@@ -78,10 +81,38 @@ async fn pause(caller: &mut Caller<'_>, time: u64) -> Result<u32> {
     if time == 0 {
         process.threads.hold();
     } else {
-        process.threads.park(WaitFor::Time, process.kernel.clock.now.saturating_add(time));
+        process.threads.pause(process.kernel.clock.now.saturating_add(time));
     }
     let answer = give_way(caller).await?;
     finish(answer, caller.data_mut())
+}
+
+/// Ends a [round](crate::schedule::loops) of the running thread. It stands still for at least the time `least`.
+async fn end_round(caller: &mut Caller<'_>, least: u64) -> Result<()> {
+    let process = caller.data_mut();
+    let (alarm, mut time) = (process.threads.own_alarm(), least);
+    // Without an alarm, a test that pauses would only get older.
+    if process.threads.count_round()
+        && process.kernel.has(Addition::LoopPauses)
+        && (alarm != NEVER || process.kernel.machine.is_some())
+    {
+        let until_alarm = alarm.saturating_sub(process.kernel.clock.now);
+        let Pause { nanos, wants_place } = loops::pause(caller, until_alarm, false)?;
+        if wants_place {
+            let (stack, process) = (WasmBacktrace::force_capture(&*caller), caller.data_mut());
+            let lines = process.threads.places.iter().flat_map(|places| places.lines(&stack));
+            let warned = process.kernel.warn_of_loop(place(lines.collect()));
+            finish(warned, process)?;
+        }
+        time = time.max(nanos);
+    }
+    if time > 0 {
+        caller.data_mut().loops.start_anew();
+        pause(caller, time).await?;
+        caller.data_mut().threads.end_pause();
+        loops::resume(caller)?;
+    }
+    Ok(())
 }
 
 /// Interrupts the running thread, as its last point has decided.
@@ -126,7 +157,8 @@ fn define_waiting(linker: &mut Linker<Process>) -> Result<()> {
                 u64::try_from(time).map_or(NEVER, |time| caller.data().kernel.clock.alarm(MONOTONIC, time, false));
             let answer = block(&mut caller, WaitFor::Futex(address), until).await?;
             finish(answer, caller.data_mut())?;
-            Ok(u32::from(caller.data_mut().threads.own().is_timed_out))
+            let is_timed_out = caller.data_mut().threads.own().is_timed_out;
+            end_round(&mut caller, 0).await.map(|()| u32::from(is_timed_out))
         })
     })?;
     linker.func_wrap_async(RAFTBOX, "interrupted", |mut caller: Caller<'_>, (): ()| {
@@ -134,7 +166,7 @@ fn define_waiting(linker: &mut Linker<Process>) -> Result<()> {
     })?;
     linker.func_wrap_async(RAFTBOX, "slice", |mut caller: Caller<'_>, (): ()| {
         Box::new(async move {
-            if caller.data_mut().threads.own().end_slice() { pause(&mut caller, SLICE).await.map(drop) } else { Ok(()) }
+            if caller.data_mut().threads.own().end_slice() { end_round(&mut caller, SLICE).await } else { Ok(()) }
         })
     })?;
     linker.func_wrap_async(WASI, "sched_yield", |mut caller: Caller<'_>, (): ()| {

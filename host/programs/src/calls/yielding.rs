@@ -32,6 +32,7 @@ pub(super) async fn wait_until(
     assert!(caller.data().kernel.clock.now >= before, "the clock does not run backward in a wait");
     caller.data_mut().kernel.family.note_progress();
     if caller.data().kernel.clock.now > before {
+        caller.data_mut().threads.waits += 1;
         let work = caller.data_mut().work.renew();
         caller.set_fuel(work)?;
     }

@@ -272,6 +272,10 @@ impl Machine for Simulated {
         Ok(true)
     }
 
+    fn say(&mut self, line: &str) -> Answer {
+        Ok(self.turn().print(line.as_bytes())?)
+    }
+
     fn write(&mut self, files: &mut Files, inode: InodeId, at: u64, bytes: &[u8], _: &mut Clock) -> Answer<usize> {
         let (storage, turn) = self.storage();
         storage.write(turn, files, inode, at, bytes)

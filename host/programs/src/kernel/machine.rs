@@ -33,6 +33,10 @@ pub(crate) trait Machine: Any + Send {
     fn print(&mut self, _bytes: &[u8]) -> Answer<bool> {
         Ok(false)
     }
+    /// Prints a line of raftbox, also while the program is in the middle of one.
+    fn say(&mut self, _line: &str) -> Answer {
+        Ok(())
+    }
 
     /// Writes to a file, before it changes in memory. Returns the number of bytes that had room.
     fn write(&mut self, files: &mut Files, inode: InodeId, at: u64, bytes: &[u8], clock: &mut Clock) -> Answer<usize>;

@@ -22,6 +22,8 @@ pub struct Outcome {
     pub memory_bytes: u64,
     /// Its interruptions.
     pub interruptions: interrupt::Report,
+    /// The places of the loops that were paused, because they never wait.
+    pub loops: std::collections::BTreeSet<String>,
     /// The files that it wrote, if the settings ask for them.
     pub files: Vec<WrittenFile>,
     /// The reports of its own assertions, once they are taken out of its output.
@@ -32,8 +34,8 @@ impl Outcome {
     /// Creates a result without memory and interruptions.
     #[must_use]
     pub fn new(ending: Ending, output: Vec<u8>, time: u64, clock_reads: u64) -> Self {
-        let (interruptions, files, assertions) = Default::default();
-        Self { ending, output, time, clock_reads, memory: 0, memory_bytes: 0, interruptions, files, assertions }
+        let (interruptions, loops, files, assertions) = Default::default();
+        Self { ending, output, time, clock_reads, memory: 0, memory_bytes: 0, interruptions, loops, files, assertions }
     }
 
     /// Returns a hash of the ending, the time and the output.

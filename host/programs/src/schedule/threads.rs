@@ -16,6 +16,8 @@ const OVERTAKEN_MAX: u32 = 200;
 /// After this many slices in a row, only every [`RARE`]th point of a thread counts.
 const BUSY: u32 = 25;
 const RARE: u32 = 64;
+/// The [rounds](super::loops) of a thread that cost no time. `host/toolchain/go/loops.go` has the same number.
+const FREE_ROUNDS: u32 = 64;
 
 /// The event for which a thread waits, besides a time.
 #[derive(Debug, PartialEq, Eq)]
@@ -60,6 +62,11 @@ pub(crate) struct Thread {
     /// The number of slices of time that it has ended since it last waited for something else.
     slices: u32,
     points: u32,
+    /// Its rounds since it last waited while time passed, and the number of such waits of all threads at its last one.
+    rounds: u32,
+    waits: u64,
+    /// Whether raftbox has chosen its last wait, and not the program.
+    is_paused: bool,
 }
 
 impl Thread {
@@ -98,6 +105,8 @@ pub(crate) struct Threads {
     polling: BTreeSet<u32>,
     /// Whether a descriptor can have become ready since the last check.
     pub(crate) is_stale: bool,
+    /// The number of times that time has passed while all threads waited.
+    pub(crate) waits: u64,
     /// The size of the stack of the next thread.
     pub(crate) next_stack: u32,
     /// The first thread that has reached a point, and whether another one has too.
@@ -147,6 +156,23 @@ impl Threads {
         self.alarms.first().map_or(NEVER, |(until, _)| *until)
     }
 
+    /// Returns the time of the next alarm that the program has set.
+    pub(crate) fn own_alarm(&self) -> u64 {
+        self.alarms.iter().find(|(_, thread)| !self.all[thread].is_paused).map_or(NEVER, |(until, _)| *until)
+    }
+
+    /// Counts a round of the running thread. Returns whether it costs time.
+    pub(crate) fn count_round(&mut self) -> bool {
+        let (waits, own) = (self.waits, self.own());
+        own.rounds = if std::mem::replace(&mut own.waits, waits) == waits { own.rounds.saturating_add(1) } else { 1 };
+        own.rounds > FREE_ROUNDS
+    }
+
+    /// The running thread continues after a pause, which is no wait of its own.
+    pub(crate) fn end_pause(&mut self) {
+        self.own().waits = self.waits;
+    }
+
     /// Adds a thread, and returns its number.
     pub(crate) fn spawn(&mut self, argument: u32, choices: &mut Choices) -> u32 {
         self.newest += 1;
@@ -160,12 +186,17 @@ impl Threads {
 
     /// Lets the running thread wait, because it asks for that.
     pub(crate) fn block(&mut self, event: WaitFor, until: u64) {
-        self.own().slices = 0;
+        (self.own().slices, self.own().is_paused) = (0, false);
         self.park(event, until);
     }
 
-    /// Lets the running thread wait.
-    pub(crate) fn park(&mut self, event: WaitFor, until: u64) {
+    /// Lets the running thread stand still until a time.
+    pub(crate) fn pause(&mut self, until: u64) {
+        self.own().is_paused = true;
+        self.park(WaitFor::Time, until);
+    }
+
+    fn park(&mut self, event: WaitFor, until: u64) {
         match event {
             WaitFor::Time => {}
             WaitFor::Futex(address) => self.futexes.entry(address).or_default().push(self.running),

@@ -14,11 +14,13 @@ pub(crate) struct Work {
     /// The fuel that the engine has.
     part: u64,
     is_exhausted: bool,
+    /// The instructions that were left at the last lap, unless the program has waited since.
+    lap: Option<u64>,
 }
 
 impl Work {
     pub(crate) fn new(most: u64) -> Self {
-        Self { most, left: most, part: 0, is_exhausted: false }
+        Self { most, left: most, part: 0, is_exhausted: false, lap: None }
     }
 
     fn next_part(&mut self) -> u64 {
@@ -28,7 +30,7 @@ impl Work {
 
     /// Starts anew, because the program has waited. Returns the fuel for the engine.
     pub(crate) fn renew(&mut self) -> u64 {
-        self.left = self.most;
+        (self.left, self.lap) = (self.most, None);
         self.next_part()
     }
 
@@ -37,6 +39,12 @@ impl Work {
         self.left -= self.part.saturating_sub(unused);
         self.is_exhausted |= self.left < self.most / RESERVE;
         self.next_part()
+    }
+
+    /// Returns the instructions since the last call, or 0 after a wait.
+    pub(crate) fn lap(&mut self, unused: u64) -> u64 {
+        let left = self.left - self.part.saturating_sub(unused);
+        self.lap.replace(left).map_or(0, |before| before - left)
     }
 
     /// Whether the program has reached the reserve. Its clock fails from then on, so that it ends itself and prints its stacks.

@@ -31,6 +31,17 @@ const STANDARD: &str = "archive bufio bytes cmp compress container context crypt
     go hash html image index internal io iter log maps math mime net os path plugin reflect regexp runtime slices sort strconv strings \
     structs sync syscall testing text time unicode unique uuid vendor weak";
 
+/// Whether a function belongs to the standard library, by its full name.
+pub(crate) fn is_standard(name: &str) -> bool {
+    let (path, _) = name.split_at(name.find(['[', '(']).unwrap_or(name.len()));
+    STANDARD.split(' ').any(|known| known == first_part(path)) || !path.contains('.')
+}
+
+/// Returns the first part of the path of a function's package.
+fn first_part(path: &str) -> &str {
+    path.split(if path.contains('/') { '/' } else { '.' }).next().unwrap_or(path)
+}
+
 /// The libraries whose calls say nothing about a line that they print.
 const LOGGERS: [&str; 6] = ["antithesis-sdk-go", "glog", "go-hclog", "logrus", "zap", "zerolog"];
 const NO_VERSION: &str = "@v0.0.0-00010101000000-000000000000";
@@ -165,9 +176,7 @@ impl Tables {
         let is_below = |path: &str| path.strip_prefix(&self.module).is_some_and(|rest| rest.starts_with(['/', '.']));
         let (path, _) = name.split_at(name.find(['[', '(']).unwrap_or(name.len()));
         let is_own = !self.module.is_empty() && is_below(path) || path.starts_with("main.");
-        let first = path.split('/').next().filter(|_| path.contains('/')).or(path.split('.').next())?;
-        if !file.ends_with(".go") || !is_own && (STANDARD.split(' ').any(|known| known == first) || !path.contains('.'))
-        {
+        if !file.ends_with(".go") || !is_own && is_standard(path) {
             return None;
         }
         let after_slash = |text: &str| text.rfind('/').map_or(0, |slash| slash + 1);
@@ -178,7 +187,8 @@ impl Tables {
         };
         // A module that is replaced by a folder has no version.
         let file = &*file.replace(NO_VERSION, "");
-        let dependency = (!is_own).then(|| file.split_once(['@', '/']).map_or(first, |(name, _)| name).into());
+        let dependency =
+            (!is_own).then(|| file.split_once(['@', '/']).map_or(first_part(path), |(name, _)| name).into());
         if dependency.as_deref().is_some_and(|name| LOGGERS.contains(&name)) {
             return None;
         }

@@ -42,6 +42,7 @@ pub(super) const NETWORK_0_1_3: (&str, &str) = (text!("v0_1_3/network.edits"), N
 pub(super) const ZONES: (&str, &str) = (text!("zones.edits"), "the variable TZ has no effect");
 pub(super) const POINTS: (&str, &str) = (text!("points.edits"), "goroutines cannot be interrupted");
 pub(super) const STEADY: (&str, &str) = (text!("steady.edits"), "printing can change a run");
+pub(super) const LOOPS: (&str, &str) = (text!("loops.edits"), "a loop that never waits makes a run slow");
 pub(super) const WATCH: (&str, &str) = (text!("watch.edits"), "the Raft of a course is not watched");
 pub(super) const GOB: (&str, &str) = (text!("gob.edits"), "encoding/gob is slower");
 pub(super) const SEED: (&str, &str) = (text!("seed.edits"), "there is no runtime.ResetDsimSeed");
@@ -76,7 +77,7 @@ pub(super) const COURSE: [(&str, &str); 5] = [
     ("raftbox_watch.go", text!("course/watch.go")),
 ];
 
-const OURS: [(&str, &str); 30] = [
+const OURS: [(&str, &str); 31] = [
     ("antithesis.go", text!("antithesis.go")),
     ("calls.go", text!("calls.go")),
     ("calls_events.go", text!("calls_events.go")),
@@ -91,6 +92,7 @@ const OURS: [(&str, &str); 30] = [
     ("fcntl.go", text!("fcntl.go")),
     ("gob.go", text!("gob.go")),
     ("gob_lists.go", text!("gob_lists.go")),
+    ("loops.go", text!("loops.go")),
     ("messages.go", text!("messages.go")),
     ("netpoll.go", text!("netpoll.go")),
     ("network.go", text!("network.go")),

@@ -89,6 +89,8 @@ pub struct Flags {
     pub has_benchmarks: bool,
     /// The version of the schedule for which the program is built, if it is not the newest one.
     pub schedule: Option<u8>,
+    /// Whether the program runs in a cluster.
+    pub is_for_cluster: bool,
     /// Whether the lab of a course is built without the watcher.
     pub is_unwatched: bool,
 }

@@ -1,9 +1,10 @@
 //! Writes an *overlay*: the changed copies of files, and the list that shows them to Go's compiler.
 
 use super::edits::{
-    self, COPIES, GOB, LIBRARY, NETWORK, NETWORK_0_1_3, OS, POINTS, SEED, STEADY, SYSTEM, WATCH, ZONES,
+    self, COPIES, GOB, LIBRARY, LOOPS, NETWORK, NETWORK_0_1_3, OS, POINTS, SEED, STEADY, SYSTEM, WATCH, ZONES,
 };
-use super::linux_library;
+use super::flags::Flags;
+use super::{SCHEDULE, linux_library};
 use crate::edit::{self, Sources};
 use raftbox_programs::Failure;
 use serde_json::{Map, Value, json};
@@ -19,9 +20,10 @@ pub(super) struct Overlay {
     pub(super) missing: Vec<&'static str>,
 }
 
-/// Writes the changed copies for the Go in `root` to `folder`. `other` is an overlay of the user, which has priority.
-pub(super) fn write(root: &Path, folder: &Path, other: Option<&Path>, schedule: u8) -> Result<Overlay, Failure> {
-    let mut replace = match other {
+/// Writes the changed copies for the Go in `root` to `folder`. An overlay of the user has priority.
+pub(super) fn write(root: &Path, folder: &Path, flags: &Flags) -> Result<Overlay, Failure> {
+    let schedule = flags.schedule.unwrap_or(SCHEDULE);
+    let mut replace = match &flags.overlay {
         Some(file) => replaced(file)?,
         None => Map::new(),
     };
@@ -35,6 +37,7 @@ pub(super) fn write(root: &Path, folder: &Path, other: Option<&Path>, schedule: 
         (POINTS, schedule > 1),
         (STEADY, schedule > 2),
         (WATCH, schedule > 2),
+        (LOOPS, schedule > 3 || flags.is_for_cluster),
         (GOB, schedule > 2),
         (OS, schedule > 3),
         // Earlier versions of Go have other files for that.

@@ -312,6 +312,7 @@ impl Tests {
                 sum.interruptions = Report { covered: BTreeSet::new(), ..one.interruptions };
             }
             (sum.time, sum.clock_reads) = (sum.time + one.time, sum.clock_reads + one.clock_reads);
+            sum.loops.extend(one.loops);
             sum.memory = sum.memory.rotate_left(1) ^ one.memory;
             sum.memory_bytes = sum.memory_bytes.max(one.memory_bytes);
             if one.ending == Ending::Interrupted {

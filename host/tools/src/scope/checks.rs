@@ -63,6 +63,15 @@ impl Scope {
         self.add(Topic::Property, EXPECTATION, item);
     }
 
+    /// Adds the warning about a loop that never waits. `switch` has the flags that end its pauses.
+    pub fn add_loop(&mut self, place: &str, switch: &str) {
+        let why = format_args!(
+            "the loop at {} never waits, so raftbox pauses it to let time pass; make it wait or sleep, or turn the pauses off with {switch}",
+            printable(place)
+        );
+        self.add(Topic::Loop, place, Item::counted(0).or_else(Demand::Warning, why));
+    }
+
     /// Adds the requests of `admin` that the run has not sent.
     fn add_unsent(&mut self, scenario: &Scenario, seed: u64, programs: &Programs) {
         let mixed = std::cell::LazyCell::new(|| mix(scenario, seed));
@@ -105,6 +114,7 @@ impl Scope {
             self.add(Topic::LeftOut, "changing members", Item::counted(unjudged.len().into()).because(why));
         }
         self.add_unsent(scenario, *seed, programs);
+        programs.loops().for_each(|place| self.add_loop(place, "--set loop_pause=0s"));
         let has_built_in_client = scenario.built_in_clients().next().is_some();
         for (name, count) in programs.reached() {
             let item = if has_built_in_client && !UNASKED.contains(&name.as_str()) {

@@ -1,0 +1,50 @@
+//! Decides the [pauses](crate::schedule::loops) of a goroutine or thread that never waits. Go calls the functions here.
+
+use super::abi::{Caller, RAFTBOX, finish};
+use crate::process::Process;
+use crate::schedule::loops::{Pause, Round};
+use wasmtime::Linker;
+
+/// The answer that asks for the stack, and then for the same question. `host/toolchain/go/loops.go` has the same number.
+const DESCRIBE: i64 = -1;
+
+/// Whether a module imports these functions.
+pub(crate) fn is_used_by(module: &[u8]) -> bool {
+    memchr::memmem::find(module, b"\x07raftbox\x0aloop_round").is_some()
+}
+
+/// Returns the pause after a round.
+pub(super) fn pause(caller: &mut Caller<'_>, until_timer: u64, reads_clock: bool) -> wasmtime::Result<Pause> {
+    let unused = caller.get_fuel()?;
+    let Process { kernel, loops, work, .. } = caller.data_mut();
+    // In a cluster, a message can arrive at any time.
+    let until_event = if kernel.machine.is_some() { 0 } else { until_timer };
+    let round = Round { now: kernel.clock.now, work: work.lap(unused), until_event, reads_clock };
+    Ok(loops.pause(round, kernel.loop_pause()))
+}
+
+/// Begins the next round after a pause.
+pub(super) fn resume(caller: &mut Caller<'_>) -> wasmtime::Result<()> {
+    let unused = caller.get_fuel()?;
+    let Process { loops, work, .. } = caller.data_mut();
+    work.lap(unused);
+    loops.start_anew();
+    Ok(())
+}
+
+/// Defines the functions.
+pub(super) fn define(linker: &mut Linker<Process>) -> wasmtime::Result<()> {
+    linker.func_wrap(RAFTBOX, "loop_round", |mut caller: Caller<'_>, until_timer: u64, reads_clock: u32| {
+        let Pause { nanos, wants_place } = pause(&mut caller, until_timer, reads_clock != 0)?;
+        let process = caller.data_mut();
+        let warned = process.loops.take_place().map_or(Ok(()), |place| process.kernel.warn_of_loop(place));
+        if wants_place {
+            process.loops.expect_frames();
+        } else if nanos > 0 {
+            process.loops.start_anew();
+        }
+        finish(warned, process).map(|_| if wants_place { DESCRIBE } else { nanos.cast_signed() })
+    })?;
+    linker.func_wrap(RAFTBOX, "loop_resumed", |mut caller: Caller<'_>| resume(&mut caller))?;
+    Ok(())
+}

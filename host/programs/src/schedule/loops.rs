@@ -1,0 +1,137 @@
+//! Pauses for the goroutines and threads of a program that never waits, so that its time moves on.
+//!
+//! Other work takes no time. But the instructions between the *rounds* of a loop cost some, and the process owes that time until it
+//! has passed. Beyond a limit, the loop pauses for the rest of the debt. So the pauses grow until they fit the work, and other
+//! goroutines go on meanwhile. `host/toolchain/go/loops.go` defines the rounds of Go. Those of a thread are its slices of time,
+//! and its waits for a futex.
+
+use crate::unwind::go::is_standard;
+
+/// The nanoseconds that [`PER`] instructions cost if the loop probably waits for the time to pass. That is about 30 times their real time.
+const COST: u64 = 32;
+/// The same for other loops. A long calculation must not run into a distant timeout, so this is about their real time.
+const COST_OF_CALCULATION: u64 = 1;
+const PER: u64 = 4;
+/// A loop probably waits for a timer that is due within this time.
+const SOON: u64 = 2_000_000_000;
+/// So does one that reads the clock after fewer instructions.
+const TIGHT: u64 = 2_000;
+/// The debt that has no consequence, in nanoseconds.
+const FREE: u64 = 300_000_000;
+/// The most instructions that count for one round. Those of a single long call are no loop.
+const ROUND_MAX: u64 = 4_000_000;
+/// The fewest instructions between two pauses. So an event loop can handle several events.
+const QUANTUM: u64 = 300_000;
+/// The most calls in the place of a loop.
+const CALLS_MAX: usize = 3;
+
+/// A round of a loop.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct Round {
+    pub(crate) now: u64,
+    /// The instructions since the last round, or 0 after a wait.
+    pub(crate) work: u64,
+    /// The time until something can happen without the loop.
+    pub(crate) until_event: u64,
+    pub(crate) reads_clock: bool,
+}
+
+/// The consequence of a round.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct Pause {
+    pub(crate) nanos: u64,
+    /// Whether users must learn the place of the loop. That holds once, and never for a calculation.
+    pub(crate) wants_place: bool,
+}
+
+/// Returns the place of a loop from its calls, the innermost first.
+pub(crate) fn place(calls: Vec<String>) -> String {
+    calls
+        .into_iter()
+        .take(CALLS_MAX)
+        .reduce(|inner, outer| format!("{inner} ← {outer}"))
+        .unwrap_or("an unknown line".into())
+}
+
+/// The loops of a process.
+#[derive(Debug, Default)]
+pub(crate) struct Loops {
+    /// The time that it owes, and when it did.
+    debt: u64,
+    at: u64,
+    /// The instructions since the last pause.
+    work: u64,
+    /// The lines of the first paused goroutine, while it describes them.
+    calls: Option<Vec<String>>,
+    is_named: bool,
+}
+
+impl Loops {
+    /// Returns the pause after a round. It has at most `longest` nanoseconds.
+    pub(crate) fn pause(&mut self, Round { now, work, until_event, reads_clock }: Round, longest: u64) -> Pause {
+        let cost = if until_event <= SOON || reads_clock && work < TIGHT { COST } else { COST_OF_CALCULATION };
+        let rest = self.debt.saturating_sub(now - self.at);
+        (self.debt, self.at) = ((rest + work.min(ROUND_MAX) * cost / PER).min(2 * FREE), now);
+        self.work += work;
+        let nanos = if self.work < QUANTUM { 0 } else { self.debt.saturating_sub(FREE).min(longest) };
+        Pause { nanos, wants_place: nanos > 0 && cost == COST && !std::mem::replace(&mut self.is_named, true) }
+    }
+
+    /// A pause begins or ends.
+    pub(crate) fn start_anew(&mut self) {
+        self.work = 0;
+    }
+
+    /// A goroutine is about to describe its stack.
+    pub(crate) fn expect_frames(&mut self) {
+        self.calls = Some(Vec::new());
+    }
+
+    /// Takes a call on that stack, and returns whether its caller is wanted too. Returns `None` if no stack is wanted.
+    pub(crate) fn frame(&mut self, function: &str, file: &str, line: u32) -> Option<bool> {
+        let calls = self.calls.as_mut()?;
+        if file.ends_with(".go") && !is_standard(function) {
+            calls.push(format!("{}:{line}", file.rsplit('/').next().unwrap_or(file)));
+        }
+        Some(calls.len() < CALLS_MAX)
+    }
+
+    /// Returns the place of the loop, once its stack is described.
+    pub(crate) fn take_place(&mut self) -> Option<String> {
+        self.calls.take().map(place)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    const LONGEST: u64 = 10_000_000;
+
+    /// Returns the pauses of a loop with this many instructions in all, and in each round.
+    fn pauses(all: u64, work: u64, until_event: u64, reads_clock: bool) -> Vec<u64> {
+        let (mut loops, mut now) = (Loops::default(), 0);
+        let round = |_| {
+            let pause = loops.pause(Round { now, work, until_event, reads_clock }, LONGEST).nanos;
+            now += pause;
+            (pause > 0).then(|| loops.start_anew()).map(|()| pause)
+        };
+        (0..all / work).filter_map(round).collect()
+    }
+
+    #[test]
+    fn pauses_grow_until_they_pay_for_the_work() {
+        let all = pauses(200_000_000, 10_000, SOON, false);
+        assert!(all[0] < all[1] && all.iter().all(|pause| *pause <= LONGEST), "{all:?}");
+        assert!(all.iter().sum::<u64>().abs_diff(200_000_000 * COST / PER - FREE) < LONGEST);
+        assert!(pauses(200_000_000, ROUND_MAX, SOON, false).ends_with(&[LONGEST]));
+    }
+
+    #[test]
+    fn short_loops_and_calculations_have_no_pause() {
+        assert_eq!(pauses(30_000_000, 10_000, 0, true), [0_u64; 0]);
+        assert_eq!(pauses(1_000_000_000, 10_000, SOON + 1, true), [0_u64; 0]);
+        assert_eq!(pauses(1_000_000_000, 200_000_000, 0, false), [0_u64; 0], "five long calls are no loop");
+        assert_ne!(pauses(100_000_000, 1_000, u64::MAX, true), [0_u64; 0], "this loop watches the clock");
+    }
+}
