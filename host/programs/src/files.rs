@@ -18,7 +18,7 @@ mod undo;
 mod watches;
 
 pub(crate) use descriptors::{CURRENT, Descriptor, Descriptors, Interest, Open, Syncer};
-pub use disk::{Disk, Recording};
+pub use disk::{Disk, Questions, Recording};
 pub(crate) use kept::Kept;
 pub use kept::WrittenFile;
 pub(crate) use locks::{Lock, Owner};

@@ -46,7 +46,7 @@ pub mod v0_1_1;
 
 pub use calls::monitor::has_reports;
 pub use ending::{Ending, Failure};
-pub use files::{Disk, Recording, WrittenFile};
+pub use files::{Disk, Questions, Recording, WrittenFile};
 pub use kernel::{Monitor, has_failpoints};
 pub use program::{Compiler, Outcome, Program};
 pub use rewrite::bundle::add_program;

@@ -3,6 +3,7 @@
 //! | path | contents |
 //! |---|---|
 //! | `*.cwasm` | compiled modules: compiling one takes much longer than running it |
+//! | `*.memo` | Go programs with the state of their sources, and the measured paces of servers |
 //! | `go/tests/*` | programs that Go built, so that it can reuse them |
 //! | `go/overlay-*` | changed copies of files of Go's standard library |
 //! | `rust-*` | the build of a Rust workspace |
@@ -18,7 +19,7 @@ use std::fs::{self, File, TryLockError};
 use std::hash::{DefaultHasher, Hash as _, Hasher as _};
 use std::io;
 use std::path::{Path, PathBuf};
-use std::time::SystemTime;
+use std::time::{Duration, SystemTime};
 use wasmtime::{Engine, Module};
 
 /// Compiles a module, or loads it from the cache. The name of a file is a hash of the module and of the settings of the
@@ -48,17 +49,25 @@ pub fn changed_module(engine: &Engine, bytes: &[u8], cache: Option<&Path>, chang
     }
     let module = compile()?;
     if let Ok(code) = module.serialize() {
-        // Other processes must never read an incomplete file, so it gets its name last.
-        let aside = file.with_extension(format!("{}.tmp", std::process::id()));
-        let sum = xxhash_rust::xxh3::xxh3_128(&code).to_le_bytes();
-        let kept = fs::create_dir_all(folder)
-            .and_then(|()| fs::write(&aside, [&sum, code.as_slice()].concat()))
-            .and_then(|()| fs::rename(&aside, &file));
-        if kept.is_err() {
-            drop(fs::remove_file(&aside));
-        }
+        keep(&file, &code);
     }
     Ok(module)
+}
+
+/// Writes a file of the cache: a hash of some bytes, and these bytes. A failure leaves no file.
+#[doc(hidden)]
+pub fn keep(file: &Path, bytes: &[u8]) {
+    // Other processes must never read an incomplete file, so it gets its name last.
+    let aside = file.with_extension(format!("{}.tmp", std::process::id()));
+    let sum = xxhash_rust::xxh3::xxh3_128(bytes).to_le_bytes();
+    let kept = file
+        .parent()
+        .map_or(Ok(()), fs::create_dir_all)
+        .and_then(|()| fs::write(&aside, [&sum, bytes].concat()))
+        .and_then(|()| fs::rename(&aside, file));
+    if kept.is_err() {
+        drop(fs::remove_file(&aside));
+    }
 }
 
 #[allow(unsafe_code, reason = "compiled code is trusted as far as the user's own cache folder is")]
@@ -141,7 +150,7 @@ pub fn entries(cache: &Path) -> Vec<Entry> {
     let list = |folder: &Path| fs::read_dir(folder).into_iter().flatten().flatten().map(|entry| entry.path());
     let kind = |path: &Path| {
         let name = path.file_name().unwrap_or_default().to_string_lossy();
-        let is_module = name.ends_with(".cwasm") || name.ends_with(".tmp");
+        let is_module = [".cwasm", ".memo", ".tmp"].iter().any(|end| name.ends_with(end));
         let is_site = name.starts_with("site-") || name.starts_with(".site.");
         let kinds = [(is_module, Kind::Module), (is_site, Kind::Site), (name.starts_with("rust-"), Kind::Rust)];
         kinds.into_iter().find_map(|(is, kind)| is.then_some(kind))
@@ -191,6 +200,15 @@ pub fn trim(cache: &Path, limit: u64) -> u64 {
     before - left
 }
 
+/// Whether it is time for the next [`trim`]. That reads the sizes of all files, which takes longer than a small run.
+#[doc(hidden)]
+#[must_use]
+pub fn is_due(cache: &Path) -> bool {
+    const PAUSE: Duration = Duration::from_secs(60);
+    let age = lock(cache).and_then(|file| file.metadata()?.modified()).ok().and_then(|time| time.elapsed().ok());
+    age.is_none_or(|age| age > PAUSE).then(|| mark_used(&cache.join(LOCK))).is_some()
+}
+
 /// Removes a file or folder. Returns `false` if it is still there.
 fn remove(path: &Path) -> bool {
     let removed = if path.is_dir() { fs::remove_dir_all(path) } else { fs::remove_file(path) };
@@ -200,7 +218,6 @@ fn remove(path: &Path) -> bool {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use std::time::Duration;
 
     /// A cache with entries of 100 bytes each, the first one used most recently.
     fn cache(names: &[&str]) -> tempfile::TempDir {
@@ -243,6 +260,12 @@ mod tests {
         assert_eq!(trim(folder.path(), 0), 0);
         drop(also);
         assert_eq!(trim(folder.path(), 0), 200);
+    }
+
+    #[test]
+    fn a_trim_is_due_once_after_a_pause() {
+        let folder = cache(&[LOCK]);
+        assert!(is_due(folder.path()) && !is_due(folder.path()));
     }
 
     #[test]

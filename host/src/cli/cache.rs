@@ -38,6 +38,7 @@ fn limit() -> Result<Size, String> {
 pub(super) fn keep_small(environment: &Environment) -> Option<String> {
     let cache = environment.cache.as_deref().filter(|cache| cache.is_dir())?;
     match limit() {
+        Ok(LIMIT) if !raftbox_sim::cache::is_due(cache) => None,
         Ok(limit) => {
             trim(cache, limit.0);
             None

@@ -1,17 +1,23 @@
 //! Measures how quickly servers elect a leader, so that the profile `chaos` can fit its faults to that.
 
+use super::built::Nodes;
 use super::{Built, Engine};
 use crate::Error;
+use crate::environment::{ENDS_SEEDS, Environment};
 use raftbox_abi::note::Role;
 use raftbox_event::trace::Keep;
 use raftbox_event::units::{Span, seconds};
 use raftbox_event::{Cause, Event, Micros};
+use raftbox_programs::{Disk, Questions};
 use raftbox_scenario::plan::Plan;
 use raftbox_scenario::step::{Act, Step, Target, When};
 use raftbox_scenario::{Faults, Network, Pace, Scenario};
 use raftbox_sim::simulation::Simulation;
+use raftbox_toolchain::memo::Memo;
 use raftbox_tools::scope::{Demand, Item, Topic};
+use serde::{Deserialize, Serialize};
 use std::io::Write;
+use std::sync::atomic::Ordering;
 
 /// The number of runs. Timeouts are random, so the median counts.
 const RUNS: u64 = 3;
@@ -37,17 +43,19 @@ fn probe(scenario: &Scenario, reign: Micros) -> Result<Scenario, Error> {
 }
 
 /// The result of a crash of the first leader.
+#[derive(Serialize, Deserialize)]
 enum Succession {
-    Measured(Pace),
+    /// The time of the first leader, and the time from its crash to the next one.
+    Measured { start: Micros, election: Micros },
     /// The logs show no leader, or the run ends too early.
     Unseen,
     /// No other server led within [`PATIENCE`].
     Missing,
 }
 
-/// Measures the time of the first leader, and the time from its crash to the next one.
-fn elections(built: &Built, reign: Micros, seed: u64) -> Result<Succession, Error> {
-    let Engine::Programs(engine) = built.nodes.engine()? else { return Ok(Succession::Unseen) };
+/// Measures one succession.
+fn elections(built: &Built, disk: &Disk, reign: Micros, seed: u64) -> Result<Succession, Error> {
+    let Engine::Programs(engine) = built.nodes.engine_on(disk)? else { return Ok(Succession::Unseen) };
     let scenario = probe(&built.scenario, reign)?;
     let header = built.nodes.header(Plan { scenario: scenario.clone(), seed, interventions: Vec::new() });
     let (mut run, mut logs) = (Simulation::start(engine, &header, Keep::Nothing)?, scenario.logs());
@@ -63,7 +71,7 @@ fn elections(built: &Built, reign: Micros, seed: u64) -> Result<Succession, Erro
         })?
     {}
     Ok(match (first, crash, second) {
-        (Some(start), _, Some(election)) => Succession::Measured(Pace { start, election }),
+        (Some(start), _, Some(election)) => Succession::Measured { start, election },
         // A cluster without events and clients has waited to its end.
         (_, Some(crash), None) if run.record().trace.at() >= crash + PATIENCE || scenario.client_programs() == 0 => {
             Succession::Missing
@@ -72,34 +80,59 @@ fn elections(built: &Built, reign: Micros, seed: u64) -> Result<Succession, Erro
     })
 }
 
+/// Measures successions, up to the first one that fails. The cache has them if the programs, their files and the scenario are the same.
+fn successions(built: &Built, needs_successor: bool, environment: &Environment) -> Result<Vec<Succession>, Error> {
+    let Nodes::Programs(servers) = &built.nodes else { return Ok(Vec::new()) };
+    let memo = Memo::new(
+        &environment.builds(),
+        &format!("{} {:?} {needs_successor}", servers.key(), probe(&built.scenario, 0)?),
+    );
+    if let Some(((all, questions, known), _)) = memo.as_ref().and_then(Memo::read::<(_, Questions, u64)>)
+        && servers.disk.answers_to(&questions).hash() == known
+    {
+        return Ok(all);
+    }
+    let (disk, mut all) = (servers.disk.recorder(), Vec::new());
+    for seed in 0..RUNS {
+        all.push(match elections(built, &disk, REIGN, seed)? {
+            Succession::Missing if needs_successor => elections(built, &disk, LONG_REIGN, seed)?,
+            found => found,
+        });
+        if !matches!(all.last(), Some(Succession::Measured { .. })) {
+            break;
+        }
+    }
+    if let Some(memo) = memo.filter(|_| !ENDS_SEEDS.load(Ordering::Relaxed) && disk.check().is_ok()) {
+        let answers = disk.take_recording();
+        memo.write(&(&all, answers.questions(), answers.hash()), &[]);
+    }
+    Ok(all)
+}
+
 /// Replaces the scenario by the one that `paced` reads for its servers. A leader without a successor prevents a pass.
 pub(super) fn fit(
     built: &mut Built,
     paced: &dyn Fn(Pace) -> Result<Scenario, Error>,
+    environment: &Environment,
     notes: &mut dyn Write,
 ) -> Result<(), Error> {
     let (assumed, mut all) = (paced(ASSUMED)?, Vec::new());
     let members = assumed.groups().iter().filter(|group| group.is_empty()).count();
     let needs_successor = members >= 3 && !assumed.faults.without.iter().any(|kind| kind == "leader");
-    for seed in 0..RUNS {
-        let found = match elections(built, REIGN, seed)? {
-            Succession::Missing if needs_successor => elections(built, LONG_REIGN, seed)?,
-            found => found,
-        };
-        if let (Succession::Missing, true) = (&found, needs_successor) {
-            let why = format!(
-                "raftbox crashed the leader, and no log showed a new one for {}. Repair the elections or `log.leader`, \
-             or set `faults.leader = false` if these servers need not replace their leader",
-                Span(PATIENCE)
-            );
-            built.scope.add(
-                Topic::Reached,
-                "a successor of a crashed leader",
-                Item::counted(0).or_else(Demand::Always, why),
-            );
+    for found in successions(built, needs_successor, environment)? {
+        match found {
+            Succession::Measured { start, election } => all.push(Pace { start, election }),
+            Succession::Missing if needs_successor => {
+                let why = format!(
+                    "raftbox crashed the leader, and no log showed a new one for {}. Repair the elections or `log.leader`, \
+                     or set `faults.leader = false` if these servers need not replace their leader",
+                    Span(PATIENCE)
+                );
+                let item = Item::counted(0).or_else(Demand::Always, why);
+                built.scope.add(Topic::Reached, "a successor of a crashed leader", item);
+            }
+            Succession::Missing | Succession::Unseen => {}
         }
-        let Succession::Measured(pace) = found else { break };
-        all.push(pace);
     }
     let median = |time: fn(&Pace) -> Micros| {
         let mut times = Vec::from_iter(all.iter().map(time));

@@ -279,7 +279,7 @@ impl Recipe {
                 };
                 recipe.change().map(|()| recipe.scenario)
             };
-            pace::fit(&mut built, &paced, warnings)?;
+            pace::fit(&mut built, &paced, environment, warnings)?;
         }
         let lacks_sites = matches!(&built.nodes, Nodes::Programs(servers) if !servers.has_failpoints());
         let file = OwnFile { text: &text, variant: variant.as_deref() };

@@ -159,6 +159,11 @@ impl Servers {
         serde_json::json!(Vec::from_iter(self.kinds.iter().map(|kind| &kind.settings.environment))).to_string()
     }
 
+    /// Returns all that determines a run besides its plan and the files of the machine, as a text.
+    pub(super) fn key(&self) -> String {
+        serde_json::json!((&self.sha256, Vec::from_iter(self.kinds.iter().map(|kind| &kind.settings)))).to_string()
+    }
+
     /// Returns the files and folders that any machine can see.
     pub(crate) fn sources<'a>(&'a self, scenario: &'a Scenario) -> impl Iterator<Item = PathBuf> {
         let mounts = self.kinds.iter().flat_map(|kind| &kind.settings.mounts);

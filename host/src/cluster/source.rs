@@ -3,13 +3,13 @@
 use crate::Error;
 use crate::environment::Environment;
 use crate::environment::variables;
-use crate::test::build::{COMMAND, cargo, toolchain};
+use crate::test::build::{COMMAND, cargo};
 use raftbox_observe::logs::progress::APPLIED;
 use raftbox_programs::Settings;
 use raftbox_programs::client::{Config, Dialect, Protocol};
 use raftbox_scenario::{self as scenario, Scenario, Setting, Source};
 use raftbox_toolchain::go::flags::Flags;
-use raftbox_toolchain::go::{Package, Toolchain, harness};
+use raftbox_toolchain::go::{Program, Toolchain, Unbuilt, harness};
 use raftbox_toolchain::surroundings::{describes_machine, move_sources, passed_on};
 use raftbox_tools::error::wrong;
 use raftbox_tools::files;
@@ -162,13 +162,20 @@ fn go(
         )));
     }
     (flags.folder, flags.packages) = (Some(std::path::absolute(path)?), vec![".".into()]);
-    let go = toolchain(&flags, environment, warnings)?;
-    let package: Package = go.packages(&flags).map_err(failed)?.remove(0);
-    let build = if is_test { Toolchain::build } else { Toolchain::build_program };
-    let module = build(&go, &package, &flags);
-    crate::test::build::warn_of_builds(&go, warnings)?;
-    let module = module.map_err(failed)?;
-    let mut settings = go.settings(&package, &module, &flags, shell);
+    let mut warn = |all: &[String]| all.iter().try_for_each(|warning| writeln!(warnings, "warning: {warning}"));
+    let (module, layout) = if is_test {
+        let go = Toolchain::find(&environment.builds().join("go"), &flags).map_err(|failure| wrong(failure.0))?;
+        let built = go.packages(&flags).and_then(|all| Ok((go.build(&all[0], &flags)?, go.layout(&all[0]))));
+        warn(&go.take_warnings())?;
+        built.map_err(failed)?
+    } else {
+        match Program::build(&environment.builds(), &flags, &variables()) {
+            Ok(Program { module, layout, warnings }) => warn(&warnings).map(|()| (module, layout))?,
+            Err(Unbuilt::NoGo(failure)) => return Err(wrong(failure.0)),
+            Err(Unbuilt::Errors(failure, warnings)) => return Err(warn(&warnings).map(|()| failed(failure))?),
+        }
+    };
+    let mut settings = layout.settings(&module, &flags, shell);
     if is_test && flags.has_overlap() {
         harness::allow_overlap(&mut settings, &module);
     }

@@ -126,9 +126,6 @@ pub(crate) fn toolchain(
     warnings: &mut dyn Write,
 ) -> Result<Toolchain, Error> {
     let go = Toolchain::find(&environment.builds().join("go"), flags).map_err(|failure| wrong(failure.0))?;
-    for missing in &go.missing {
-        writeln!(warnings, "warning: with this version of Go {missing}")?;
-    }
     warn_of_builds(&go, warnings)?;
     Ok(go)
 }
@@ -159,7 +156,7 @@ pub(crate) fn go_package(
         )?;
     }
     let module = module.unwrap_or_default();
-    let (name, mut settings) = (package.path.clone(), go.settings(package, &module, flags, &variables()));
+    let (name, mut settings) = (package.path.clone(), go.layout(package).settings(&module, flags, &variables()));
     let (is_verbose, runs_apart, also_together) = (flags.is_verbose, flags.is_steady(), flags.has_overlap());
     if flags.has_overlap() {
         harness::install(&mut settings);

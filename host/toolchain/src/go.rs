@@ -11,6 +11,7 @@
 //! | `assertions` | switches on the SDK of Antithesis |
 //! | `failpoints` | turns the comments of gofail into calls |
 //! | `build` | the steps of one build |
+//! | `program` | takes an unchanged program from the cache |
 //! | `packages` | the packages that the user names |
 //! | `listing` | the packages and files that Go has for a system |
 //! | `linux_files` | gives packages their files for Linux |
@@ -42,16 +43,19 @@ mod native;
 mod overlay;
 mod packages;
 mod points;
+mod program;
 mod signature;
 
 pub use linux_tests::{Tests, Uncompiled};
 pub use packages::Package;
+pub use program::{Program, Unbuilt};
 
 use crate::{surroundings, tested};
 use flags::Flags;
 use overlay::Overlay;
 use raftbox_programs::{Failure, Settings};
 use raftbox_sim::cache;
+use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
 use std::fs::File;
 use std::path::{Path, PathBuf};
@@ -82,6 +86,11 @@ pub struct Toolchain {
     pub missing: Vec<&'static str>,
     /// Each warning of a build, and whether it was taken.
     warnings: Arc<Mutex<BTreeMap<String, bool>>>,
+    /// The file of `go env -w`, and the value of `GOFLAGS`.
+    settings_file: PathBuf,
+    default_flags: String,
+    /// The places that the builds have read.
+    inputs: Arc<Mutex<program::Inputs>>,
     /// Keeps the files in the cache.
     _held: Arc<Option<File>>,
 }
@@ -231,10 +240,11 @@ impl Toolchain {
         let folder = &std::path::absolute(folder).map_err(|error| Failure(format!("{}: {error}", folder.display())))?;
         let held = folder.parent().and_then(cache::hold);
         let own = Place { folder: flags.folder.as_deref(), ..Place::default() };
-        let known =
-            printed(&["env", "GOROOT", "GOWORK", "GOMODCACHE", "GOMOD", "GOVERSION"].map(str::to_owned), own, WASI)?;
+        let names = ["env", "GOROOT", "GOWORK", "GOMODCACHE", "GOMOD", "GOVERSION", "GOENV", "GOFLAGS"];
+        let known = printed(&names.map(str::to_owned), own, WASI)?;
         let mut known = known.lines().map(str::trim);
-        let [root, file, modules, module, version] = [(); 5].map(|()| known.next().unwrap_or_default());
+        let [root, file, modules, module, version, settings_file, default_flags] =
+            [(); 7].map(|()| known.next().unwrap_or_default());
         let has_module = !["/dev/null", "NUL"].contains(&module) || !["", "off"].contains(&file);
         let gopath = (!has_module && !needs_no_module(flags, Path::new(root)))
             .then(|| gopath(flags).unwrap_or_else(|| folder.join("no-gopath")));
@@ -244,6 +254,9 @@ impl Toolchain {
         let root = link.clone().unwrap_or(root);
         let Overlay { file, missing } = overlay::write(&root, folder, flags)?;
         file.parent().into_iter().for_each(cache::mark_used);
+        let warnings =
+            missing.iter().map(|missing| format!("with this version of Go {missing}")).chain(untested(version));
+        let warnings = Arc::new(Mutex::new(warnings.map(|warning| (warning, false)).collect()));
         Ok(Self {
             root,
             link,
@@ -255,7 +268,10 @@ impl Toolchain {
             overlay: file,
             binaries: folder.join("tests"),
             missing,
-            warnings: Arc::new(Mutex::new(untested(version).map(|warning| (warning, false)).into_iter().collect())),
+            warnings,
+            settings_file: settings_file.into(),
+            default_flags: default_flags.into(),
+            inputs: Arc::default(),
             _held: Arc::new(held),
         })
     }
@@ -314,31 +330,44 @@ impl Toolchain {
         std::fs::read(&file).map_err(|error| Failure(format!("{}: cannot read this program: {error}", file.display())))
     }
 
+    /// Returns the folders that a test or program of a package sees.
+    #[must_use]
+    pub fn layout(&self, Package { path, folder, module, .. }: &Package) -> Layout {
+        let (root, workspace) = (self.root.clone(), self.workspace.clone());
+        Layout { path: path.clone(), folder: folder.clone(), module: module.clone(), root, workspace }
+    }
+}
+
+/// The import path of a package, and the folders of itself, its module, its Go and its workspace.
+#[derive(Debug, Serialize, Deserialize)]
+pub struct Layout {
+    path: String,
+    folder: PathBuf,
+    module: PathBuf,
+    root: PathBuf,
+    workspace: Vec<PathBuf>,
+}
+
+impl Layout {
     /// Returns the settings of a test or program: its arguments and files, and the part of the environment that it can
     /// read.
     #[must_use]
-    pub fn settings(
-        &self,
-        package: &Package,
-        module: &[u8],
-        flags: &Flags,
-        environment: &[(String, String)],
-    ) -> Settings {
-        let name = package.path.rsplit('/').next().unwrap_or(&package.path);
+    pub fn settings(&self, module: &[u8], flags: &Flags, environment: &[(String, String)]) -> Settings {
+        let name = self.path.rsplit('/').next().unwrap_or(&self.path);
         let text = |path: &Path| path.to_string_lossy().into_owned();
         let zones = (ZONES.to_owned(), self.root.join("lib/time/zoneinfo.zip"));
         // The test has a timeout of its own, which prints the stacks.
         let mut settings = Settings { timeout: u64::MAX, work: WORK_MAX, ..Settings::new(format!("{name}.test")) };
         settings.args.extend(flags.test.iter().cloned());
-        settings.mounts = vec![(text(&package.module), package.module.clone()), zones];
+        settings.mounts = vec![(text(&self.module), self.module.clone()), zones];
         settings.mounts.extend(self.workspace.iter().map(|path| (text(path), path.clone())));
         // Go's own tests read these folders.
         let shared = ["lib/time", "src/testdata"].map(|name| self.root.join(name)).map(|path| (text(&path), path));
-        settings.mounts.extend(shared.into_iter().filter(|_| package.folder.starts_with(&self.root)));
+        settings.mounts.extend(shared.into_iter().filter(|_| self.folder.starts_with(&self.root)));
         settings.mounts.retain(|(_, source)| source.exists());
         let debug = environment.iter().find(|(name, _)| name == "GODEBUG").map(|(_, value)| format!("{value},"));
         settings.environment.extend([
-            ("PWD".into(), text(&package.folder)),
+            ("PWD".into(), text(&self.folder)),
             ("ZONEINFO".into(), ZONES.into()),
             // With more memory the garbage collector runs less often. That saves a quarter of the time of large tests.
             ("GOGC".into(), "400".into()),

@@ -43,7 +43,7 @@ impl Both {
         assert_eq!(go.missing, [""; 0]);
         let package = go.packages(&flags).unwrap().remove(0);
         let module = go.build_program(&package, &flags).unwrap();
-        let settings = go.settings(&package, &module, &flags, &[]);
+        let settings = go.layout(&package).settings(&module, &flags, &[]);
         let program = Program::with_compiler(&module, Some(&cache), Compiler::Baseline).unwrap();
         Self { plain, program, settings, _folder: folder }
     }

@@ -19,7 +19,7 @@ fn go_tests_run_under_a_seed() {
     let package = go.packages(&flags).unwrap().remove(0);
     assert!(package.has_tests && package.path == "example.com/bugs");
     let module = go.build(&package, &flags).unwrap();
-    let settings = Settings { hashes: true, ..go.settings(&package, &module, &flags, &[]) };
+    let settings = Settings { hashes: true, ..go.layout(&package).settings(&module, &flags, &[]) };
     let program = Program::new(&module, Some(&cache)).unwrap();
     let run = |seed| program.run(&settings, seed, Schedule::of(seed)).unwrap();
     assert_eq!(run(0).ending, Ending::Exit(0));
@@ -63,4 +63,29 @@ fn interruptions_find_reported_bugs_and_explain_them() {
     assert_eq!(lock_order(&[again[0], again[1], "--schedule=1"]).1, 0, "a seed of release 0.1.1 has no interruptions");
     let (said, code) = lock_order(&["--seeds=0..100", "--schedule=2"]);
     assert!(code == 1 && said.contains("--schedule 2"), "{said}");
+}
+
+#[test]
+#[allow(
+    clippy::disallowed_methods,
+    reason = "the cache trusts only files that are older than the resolution of their times"
+)]
+fn go_is_asked_again_only_after_a_change() {
+    needs_go();
+    let [folder, cache] = [(); 2].map(|()| tempfile::tempdir().unwrap());
+    let write = |name: &str, text: &str| std::fs::write(folder.path().join(name), text).unwrap();
+    write("go.mod", "module a\ngo 1.25");
+    write("a.go", "package main\nfunc main() { println(`first word`) }");
+    std::thread::sleep(std::time::Duration::from_millis(2_100));
+    let flags = Flags::split(&["-trimpath", "-buildvcs=false", "."].map(String::from)).unwrap();
+    let flags = Flags { folder: Some(folder.path().into()), schedule: Some(3), is_for_cluster: true, ..flags };
+    let variables = Vec::from_iter(std::env::vars());
+    // Returns whether the program has a text, and whether Go was asked.
+    let build = |text: &str| {
+        let module = raftbox_toolchain::go::Program::build(cache.path(), &flags, &variables).unwrap().module;
+        (String::from_utf8_lossy(&module).contains(text), std::fs::remove_dir_all(cache.path().join("go")).is_ok())
+    };
+    assert_eq!([build("first word"), build("first word")], [(true, true), (true, false)]);
+    write("b.go", "package main\nfunc init() { println(`other word`) }");
+    assert_eq!(build("other word"), (true, true));
 }

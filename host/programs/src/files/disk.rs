@@ -30,6 +30,29 @@ pub struct Recording {
     pub files: BTreeMap<PathBuf, Vec<u8>>,
 }
 
+impl Recording {
+    /// Returns the paths that it has answers for.
+    #[must_use]
+    pub fn questions(&self) -> Questions {
+        Questions([
+            self.entries.keys().cloned().collect(),
+            self.folders.keys().cloned().collect(),
+            self.files.keys().cloned().collect(),
+        ])
+    }
+
+    /// Returns a hash of all answers.
+    #[must_use]
+    pub fn hash(&self) -> u64 {
+        let files = Vec::from_iter(self.files.iter().map(|(path, bytes)| (path, xxhash_rust::xxh3::xxh3_128(bytes))));
+        xxhash_rust::xxh3::xxh3_64(format!("{:?}", (&self.entries, &self.folders, files)).as_bytes())
+    }
+}
+
+/// The paths that programs have looked up, those that they have listed, and those that they have read.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub struct Questions([Vec<PathBuf>; 3]);
+
 /// The source of the files that programs see: the machine, or a recording.
 #[derive(Clone, Debug, Default)]
 pub struct Disk {
@@ -65,6 +88,16 @@ impl Disk {
     #[must_use]
     pub fn recorder(&self) -> Self {
         Self { source: self.source.clone(), answers: Some(Arc::default()), ..Self::default() }
+    }
+
+    /// Returns its present answers to some questions.
+    #[must_use]
+    pub fn answers_to(&self, Questions([entries, folders, files]): &Questions) -> Recording {
+        let recorder = self.recorder();
+        entries.iter().for_each(|path| drop(recorder.entry(path)));
+        folders.iter().for_each(|path| drop(recorder.names(path)));
+        files.iter().for_each(|path| drop(recorder.read(path)));
+        recorder.take_recording()
     }
 
     /// Creates a disk from a recording.
@@ -194,6 +227,21 @@ fn names(folder: &Path) -> io::Result<Vec<String>> {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn the_answers_change_with_each_file_that_was_asked_for() {
+        let (folder, disk) = (tempfile::tempdir().unwrap(), Disk::default().recorder());
+        let path = |name| folder.path().join(name);
+        fs::write(path("read"), "a").unwrap();
+        assert!(disk.read(&path("read")) == b"a" && disk.entry(&path("missing")).is_none());
+        let first = disk.take_recording();
+        let is_same_with = |name, text| {
+            fs::write(path(name), text).unwrap();
+            Disk::default().answers_to(&first.questions()).hash() == first.hash()
+        };
+        let changes = [("other", ""), ("read", "b"), ("read", "a"), ("missing", "")];
+        assert_eq!(changes.map(|(name, text)| is_same_with(name, text)), [true, false, true, false]);
+    }
 
     #[test]
     fn a_path_that_cannot_be_read_is_an_error() {

@@ -1,7 +1,7 @@
 //! Switches on the SDK of Antithesis, so that a program reports its assertions, and declares those that it may never reach.
 
 use super::flags::Flags;
-use super::{Package, Toolchain, WASI, code, printed};
+use super::{Package, Toolchain, code};
 use serde_json::json;
 
 const MODULE: &str = "github.com/antithesishq/antithesis-sdk-go";
@@ -76,8 +76,8 @@ impl Toolchain {
         let mut flags = flags.clone();
         let uses = std::fs::read_to_string(package.module.join("go.mod")).is_ok_and(|text| text.contains(MODULE));
         if uses && flags.is_steady() {
-            let usual = printed(&["env".into(), "GOFLAGS".into()], self.place(&flags), WASI).unwrap_or_default();
-            let own = tags(usual.split_whitespace().chain(flags.build.iter().map(String::as_str))).unwrap_or_default();
+            let own = tags(self.default_flags.split_whitespace().chain(flags.build.iter().map(String::as_str)))
+                .unwrap_or_default();
             let all = Vec::from_iter(own.split([',', ' ']).filter(|tag| !tag.is_empty()).chain([TAGS[0]])).join(",");
             flags.build.extend((!own.contains(TAGS[1])).then(|| format!("-tags={all}")));
         }

@@ -51,7 +51,7 @@ pub(super) type Listing = BTreeMap<String, Listed>;
 const FORMAT: &str = "{{if and .Dir (not .Standard)}}{{.ImportPath}}\t{{.Dir}}\t{{.DepOnly}}\t\
     {{with .Module}}{{.Path}}\t{{.Version}}\t{{.Dir}}\t{{.GoMod}}{{else}}\t\t\t{{end}}\t\
     {{join .GoFiles \"|\"}}\t{{join .IgnoredGoFiles \"|\"}}\t{{join .SFiles \"|\"}}\t\
-    {{join .EmbedFiles \"|\"}}|{{join .HFiles \"|\"}}\t{{join .Imports \"|\"}}{{end}}";
+    {{join .EmbedFiles \"|\"}}|{{join .HFiles \"|\"}}\t{{join .Imports \"|\"}}{{else}}{{.Dir}}{{end}}";
 
 /// Adds the lines of `go list`. The variants of a package for a test are in the same folder, and join it.
 fn read(lines: &str, listing: &mut Listing) {
@@ -88,7 +88,18 @@ impl Toolchain {
     ) -> Result<(), Failure> {
         let build = flags.build.iter().filter(|flag| !flag.starts_with("-vet=")).cloned().collect();
         let list = ["list", "-e", "-deps", &format!("-test={with_tests}"), "-f", FORMAT].map(str::to_owned).to_vec();
-        read(&printed(&[list, build, patterns.to_vec()].concat(), self.place(flags), system)?, listing);
+        let lines = printed(&[list, build, patterns.to_vec()].concat(), self.place(flags), system)?;
+        read(&lines, listing);
+        let mut inputs = self.inputs.lock().unwrap_or_else(std::sync::PoisonError::into_inner);
+        // A package of the standard library has only its folder.
+        inputs
+            .packages
+            .extend(lines.lines().filter(|line| !line.is_empty() && !line.contains('\t')).map(PathBuf::from));
+        for package in listing.values().filter(|package| !package.folder.starts_with(&self.modules)) {
+            inputs.packages.insert(package.folder.clone());
+            inputs.files.insert(package.module.folder.join("go.mod"));
+            inputs.is_open |= !package.others.is_empty();
+        }
         Ok(())
     }
 }

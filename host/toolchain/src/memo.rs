@@ -1,0 +1,104 @@
+//! Keeps the result of a slow step in the cache. A cache that cannot be read or written costs only time.
+
+#![allow(
+    clippy::disallowed_types,
+    clippy::disallowed_methods,
+    reason = "the times of files only say whether they have changed"
+)]
+
+use raftbox_sim::cache;
+use serde::de::DeserializeOwned;
+use serde::{Deserialize, Serialize};
+use std::fs;
+use std::path::{Path, PathBuf};
+use std::time::{Duration, SystemTime};
+use xxhash_rust::xxh3::xxh3_128;
+
+/// The coarsest resolution of the times of files. A second change within it can leave the same time.
+const RESOLUTION: Duration = Duration::from_secs(2);
+
+/// The state of a file: its size, its number, and the times of its last changes.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub(crate) struct Stamp {
+    size: u64,
+    inode: u64,
+    modified: SystemTime,
+    /// Tools such as `cp -p` and `tar` set the other time. They cannot set this one.
+    changed: SystemTime,
+}
+
+impl Stamp {
+    /// Returns the state of a file, if it is there.
+    pub(crate) fn of(file: &Path) -> Option<Self> {
+        let about = fs::metadata(file).ok()?;
+        let modified = about.modified().ok()?;
+        #[cfg(unix)]
+        let (inode, changed) = {
+            use std::os::unix::fs::MetadataExt as _;
+            let since = Duration::new(about.ctime().try_into().ok()?, about.ctime_nsec().try_into().ok()?);
+            (about.ino(), SystemTime::UNIX_EPOCH + since)
+        };
+        #[cfg(not(unix))]
+        let (inode, changed) = (0, modified);
+        Some(Self { size: about.len(), inode, modified, changed })
+    }
+}
+
+/// The place of one result.
+pub struct Memo {
+    file: PathBuf,
+    /// The time before the step began.
+    began: SystemTime,
+}
+
+impl Memo {
+    /// Returns the place for a key. Each build of raftbox has its own.
+    #[must_use]
+    pub fn new(cache: &Path, key: &str) -> Option<Self> {
+        let own = Stamp::of(&std::env::current_exe().ok()?)?;
+        let name = format!("{:032x}.memo", xxh3_128(format!("{own:?}{key}").as_bytes()));
+        Some(Self { file: cache.join(name), began: SystemTime::now() })
+    }
+
+    /// Whether the step has certainly seen this state of a file, and any later change gives another one.
+    pub(crate) fn has_seen(&self, stamp: &Stamp) -> bool {
+        stamp.changed + RESOLUTION < self.began
+    }
+
+    /// Returns the result and its bytes, if they are there and whole.
+    #[must_use]
+    pub fn read<T: DeserializeOwned>(&self) -> Option<(T, Vec<u8>)> {
+        let mut all = fs::read(&self.file).ok()?;
+        let (sum, rest) = all.split_first_chunk::<16>()?;
+        let end = memchr::memchr(b'\n', rest).filter(|_| xxh3_128(rest).to_le_bytes() == *sum)?;
+        let result = serde_json::from_slice(&rest[..end]).ok()?;
+        all.drain(..=16 + end);
+        cache::mark_used(&self.file);
+        Some((result, all))
+    }
+
+    /// Keeps a result, with some bytes.
+    pub fn write(&self, result: &impl Serialize, bytes: &[u8]) {
+        if let Ok(line) = serde_json::to_vec(result) {
+            cache::keep(&self.file, &[&line, &b"\n"[..], bytes].concat());
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_result_is_read_only_with_its_key_and_whole() {
+        let folder = tempfile::tempdir().unwrap();
+        let [memo, other] = ["a", "b"].map(|key| Memo::new(folder.path(), key).unwrap());
+        memo.write(&"two\nlines", b"\nbytes");
+        assert_eq!(memo.read(), Some(("two\nlines".to_owned(), b"\nbytes".to_vec())));
+        assert_eq!(other.read::<String>(), None);
+        assert!(!other.has_seen(&Stamp::of(&memo.file).unwrap()), "it has only just changed");
+        let bytes = fs::read(&memo.file).unwrap();
+        fs::write(&memo.file, &bytes[..bytes.len() - 1]).unwrap();
+        assert_eq!(memo.read::<String>(), None);
+    }
+}
