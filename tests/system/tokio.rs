@@ -125,7 +125,7 @@ fn stuck_threads_are_named_with_their_lines() {
         "thread 3 of 'a_writer_comes_between_two_reads' waits in RwLock::write for a lock held by thread 2",
         "      tests/stuck.rs:21 in stuck::two_of_many_threads_deadlock",
         "thread 2 'recursion_never_ends' has overflowed its stack",
-        " never waits, so raftbox pauses it",
+        " lets no time pass, so raftbox pauses it",
     ] {
         assert!(said.contains(text), "{text}: {said}");
     }

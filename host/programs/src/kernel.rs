@@ -140,9 +140,8 @@ impl Kernel {
         if self.is_released_0_1_1 { self.clock.now } else { self.clock.skew.shown(WALL, self.clock.now) }
     }
 
-    /// Returns the longest pause of a loop that never waits.
-    pub(crate) fn loop_pause(&self) -> u64 {
-        self.schedule.loop_pause
+    pub(crate) fn schedule(&self) -> &Schedule {
+        &self.schedule
     }
 
     /// Reports the place of a loop that is paused. In a cluster that is a line of the machine, so a replay has it too.

@@ -39,6 +39,9 @@ pub struct Schedule {
     /// The most nanoseconds for which a goroutine or thread that never waits is paused at a time.
     #[serde(skip)]
     pub loop_pause: u64,
+    /// The first instructions in such loops that cost no time.
+    #[serde(skip)]
+    pub free_work: u64,
 }
 
 /// The steps of a clock on an idle machine.
@@ -53,6 +56,7 @@ impl Schedule {
         interrupt: Strategy::None,
         late: 0,
         loop_pause: 10_000 * MICROSECOND,
+        free_work: 0,
     };
 
     /// Returns the schedule that a seed draws.
@@ -83,6 +87,7 @@ impl Schedule {
             oversleep: time(fixed.oversleep, self.oversleep),
             late: time(fixed.late, self.late),
             loop_pause: time(fixed.loop_pause, self.loop_pause),
+            free_work: self.free_work,
             order: fixed.order.unwrap_or(self.order),
             interrupt: if let Some(Choice::Drawn(strategy)) = fixed.interrupt { strategy } else { self.interrupt },
         }

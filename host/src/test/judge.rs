@@ -29,6 +29,32 @@ pub(super) trait Judge {
     }
 }
 
+/// The instructions in loops that cost no time in a second run. They take some seconds.
+const FREE_WORK: u64 = 20_000_000_000;
+
+/// Runs one instance. The pauses of a loop can make a finite piece of work miss its timeout. So an instance that fails after pauses
+/// runs again with much later ones, and that run counts if it passes.
+pub(super) fn run_fairly<J: Judge>(
+    judge: &J,
+    program: &Program,
+    settings: &Settings,
+    seed: u64,
+    schedule: Schedule,
+) -> Result<(Run, J::Notes), Failure> {
+    const NOTE: &[u8] = b"note: only the pauses of a loop caused that failure; the next run counts\n";
+    let first = judge.run(program, settings, seed, schedule)?;
+    if first.0.loops.is_empty() || matches!(first.0.ending, Ending::Exit(0) | Ending::WrongStep) {
+        return Ok(first);
+    }
+    let quiet = Settings { listener: None, ..settings.clone() };
+    let second = judge.run(program, &quiet, seed, Schedule { free_work: FREE_WORK, ..schedule })?;
+    if second.0.ending != Ending::Exit(0) {
+        return Ok(first);
+    }
+    settings.listener.iter().for_each(|listener| drop(listener.send([NOTE, &second.0.output].concat())));
+    Ok(second)
+}
+
 /// The judge of ordinary tests, for which only the output counts.
 pub(super) struct ByOutput;
 

@@ -3,7 +3,7 @@
 use super::build::{Binary, Language};
 use super::count::{self, GoCounter};
 use super::go::{self, Start};
-use super::judge::{ByOutput, Failed, Judge, PROGRAM, ended};
+use super::judge::{self, ByOutput, Failed, Judge, PROGRAM, ended};
 use super::lab::{self, Lab, Steps};
 use crate::Error;
 use crate::environment::{ENDS_SEEDS, Environment, Optimized, quoted};
@@ -255,7 +255,8 @@ impl Runner {
         let stepped = self.scheduling.steps.as_ref().map(|steps| steps.settings(settings, seed));
         let settings = stepped.as_ref().unwrap_or(settings);
         let start = |judge: &J, settings: &Settings| {
-            let run = judge.run(self.optimized.get().unwrap_or(&self.program), settings, seed, schedule);
+            let program = self.optimized.get().unwrap_or(&self.program);
+            let run = judge::run_fairly(judge, program, settings, seed, schedule);
             // An empty piece tells the listener that an instance has ended.
             settings.listener.iter().for_each(|listener| drop(listener.send(Vec::new())));
             run

@@ -18,6 +18,8 @@ const raftboxDescribeLoop = -1
 type raftboxLoop struct {
 	// waits and switches have the values of raftboxWaits and raftboxSwitches at its last round.
 	rounds, waits, switches uint32
+	// wasPaused keeps its count. It may wait only because another paused goroutine has a lock.
+	wasPaused bool
 }
 
 var (
@@ -47,7 +49,7 @@ func raftboxCountPoint() {
 func raftboxRound(readsClock bool) {
 	gp := getg()
 	own := &gp.raftboxLoop
-	if own.waits != raftboxWaits {
+	if own.waits != raftboxWaits && !own.wasPaused {
 		own.rounds, own.waits = 0, raftboxWaits
 	}
 	own.switches = uint32(raftboxSwitches)
@@ -74,7 +76,7 @@ func raftboxRound(readsClock bool) {
 		raftboxPaused++
 		timeSleep(pause)
 		raftboxPaused--
-		own.waits, own.switches = raftboxWaits, uint32(raftboxSwitches)
+		own.wasPaused, own.switches = true, uint32(raftboxSwitches)
 		raftboxLoopResumed()
 	}
 }

@@ -60,3 +60,9 @@ func TestCalculationEndsBeforeItsTimeout(t *testing.T) {
 		t.Error("timeout")
 	}
 }
+
+func TestCalculationMeetsAShortTimeout(t *testing.T) {
+	if call(1_000, time.Second) < 1_000 {
+		t.Error("timeout")
+	}
+}

@@ -154,7 +154,7 @@ fn in_a_cluster(both: &Both) {
     let said = run("datagrams", "");
     let printed: String = said.split_inclusive('\n').filter_map(|line| Some(line.split_once(" C1: ")?.1)).collect();
     assert_eq!(printed, both.on_linux(&["datagrams"]).1);
-    assert!(!said.contains("never waits") && run("fairness", "").contains("a loop with Gosched ends: true"));
+    assert!(!said.contains("raftbox pauses") && run("fairness", "").contains("a loop with Gosched ends: true"));
     let said = run("spin", "");
     assert!(said.contains("warning: the loop at cluster.go:77 ← main.go:"), "{said}");
     let said = run("ping", "step = [{ at = '3s', do = 'terminate', node = 'S1' }]");

@@ -66,12 +66,13 @@ fn a_timer_overtakes_a_late_goroutine() {
 #[test]
 fn only_a_loop_that_waits_for_the_time_is_paused() {
     let (said, code) = test(&["-run=TestLoop", "--late=0s", "--seeds=0..2"]);
-    let places = ["loops_test.go:15 never waits", "← loops_test.go:53 never waits"];
+    let places = ["loops_test.go:15 lets no time pass", "← loops_test.go:53 lets no time pass"];
     assert!(code == 0 && places.iter().all(|place| said.contains(place)), "{said}");
     let (said, code) = test(&["-run=TestLoopCalls", "--loop-pause=0s"]);
-    assert!(code == 1 && said.contains("a second has not passed") && !said.contains("never waits"), "{said}");
+    assert!(code == 1 && said.contains("a second has not passed") && !said.contains("lets no time pass"), "{said}");
+    // The first run of the second test misses its timeout.
     let (said, code) = test(&["-run=TestCalculation"]);
-    assert!(code == 0 && !said.contains("never waits"), "{said}");
+    assert!(code == 0 && !said.contains("lets no time pass"), "{said}");
 }
 
 #[test]

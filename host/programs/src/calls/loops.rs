@@ -20,7 +20,7 @@ pub(super) fn pause(caller: &mut Caller<'_>, until_timer: u64, reads_clock: bool
     // In a cluster, a message can arrive at any time.
     let until_event = if kernel.machine.is_some() { 0 } else { until_timer };
     let round = Round { now: kernel.clock.now, work: work.lap(unused), until_event, reads_clock };
-    Ok(loops.pause(round, kernel.loop_pause()))
+    Ok(loops.pause(round, kernel.schedule()))
 }
 
 /// Begins the next round after a pause.

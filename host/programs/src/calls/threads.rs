@@ -104,6 +104,7 @@ async fn end_round(caller: &mut Caller<'_>, least: u64) -> Result<()> {
             let warned = process.kernel.warn_of_loop(place(lines.collect()));
             finish(warned, process)?;
         }
+        caller.data_mut().threads.own().is_looping |= nanos > 0;
         time = time.max(nanos);
     }
     if time > 0 {

@@ -5,6 +5,7 @@
 //! goroutines go on meanwhile. `host/toolchain/go/loops.go` defines the rounds of Go. Those of a thread are its slices of time,
 //! and its waits for a futex.
 
+use super::Schedule;
 use crate::unwind::go::is_standard;
 
 /// The nanoseconds that [`PER`] instructions cost if the loop probably waits for the time to pass. That is about 30 times their real time.
@@ -15,7 +16,7 @@ const PER: u64 = 4;
 /// A loop probably waits for a timer that is due within this time.
 const SOON: u64 = 2_000_000_000;
 /// So does one that reads the clock after fewer instructions.
-const TIGHT: u64 = 2_000;
+const TIGHT: u64 = 10_000;
 /// The debt that has no consequence, in nanoseconds.
 const FREE: u64 = 300_000_000;
 /// The most instructions that count for one round. Those of a single long call are no loop.
@@ -59,21 +60,28 @@ pub(crate) struct Loops {
     /// The time that it owes, and when it did.
     debt: u64,
     at: u64,
-    /// The instructions since the last pause.
+    /// The instructions since the last pause, and those of all rounds.
     work: u64,
+    all_work: u64,
     /// The lines of the first paused goroutine, while it describes them.
     calls: Option<Vec<String>>,
+    /// Its outermost function, which stands for the lines if all are in Go's library.
+    outermost: String,
     is_named: bool,
 }
 
 impl Loops {
-    /// Returns the pause after a round. It has at most `longest` nanoseconds.
-    pub(crate) fn pause(&mut self, Round { now, work, until_event, reads_clock }: Round, longest: u64) -> Pause {
+    /// Returns the pause after a round.
+    pub(crate) fn pause(&mut self, Round { now, work, until_event, reads_clock }: Round, schedule: &Schedule) -> Pause {
+        self.all_work += work;
+        if self.all_work < schedule.free_work {
+            return Pause { nanos: 0, wants_place: false };
+        }
         let cost = if until_event <= SOON || reads_clock && work < TIGHT { COST } else { COST_OF_CALCULATION };
         let rest = self.debt.saturating_sub(now - self.at);
         (self.debt, self.at) = ((rest + work.min(ROUND_MAX) * cost / PER).min(2 * FREE), now);
         self.work += work;
-        let nanos = if self.work < QUANTUM { 0 } else { self.debt.saturating_sub(FREE).min(longest) };
+        let nanos = if self.work < QUANTUM { 0 } else { self.debt.saturating_sub(FREE).min(schedule.loop_pause) };
         Pause { nanos, wants_place: nanos > 0 && cost == COST && !std::mem::replace(&mut self.is_named, true) }
     }
 
@@ -90,15 +98,18 @@ impl Loops {
     /// Takes a call on that stack, and returns whether its caller is wanted too. Returns `None` if no stack is wanted.
     pub(crate) fn frame(&mut self, function: &str, file: &str, line: u32) -> Option<bool> {
         let calls = self.calls.as_mut()?;
-        if file.ends_with(".go") && !is_standard(function) {
+        if !is_standard(function) && file.ends_with(".go") {
             calls.push(format!("{}:{line}", file.rsplit('/').next().unwrap_or(file)));
+            calls.dedup();
+        } else if !function.starts_with("runtime.") && !function.contains(".gowrap") {
+            function.clone_into(&mut self.outermost);
         }
         Some(calls.len() < CALLS_MAX)
     }
 
     /// Returns the place of the loop, once its stack is described.
     pub(crate) fn take_place(&mut self) -> Option<String> {
-        self.calls.take().map(place)
+        self.calls.take().map(|calls| if calls.is_empty() { std::mem::take(&mut self.outermost) } else { place(calls) })
     }
 }
 
@@ -106,13 +117,13 @@ impl Loops {
 mod tests {
     use super::*;
 
-    const LONGEST: u64 = 10_000_000;
+    const LONGEST: u64 = Schedule::USUAL.loop_pause;
 
     /// Returns the pauses of a loop with this many instructions in all, and in each round.
     fn pauses(all: u64, work: u64, until_event: u64, reads_clock: bool) -> Vec<u64> {
         let (mut loops, mut now) = (Loops::default(), 0);
         let round = |_| {
-            let pause = loops.pause(Round { now, work, until_event, reads_clock }, LONGEST).nanos;
+            let pause = loops.pause(Round { now, work, until_event, reads_clock }, &Schedule::USUAL).nanos;
             now += pause;
             (pause > 0).then(|| loops.start_anew()).map(|()| pause)
         };
@@ -130,7 +141,7 @@ mod tests {
     #[test]
     fn short_loops_and_calculations_have_no_pause() {
         assert_eq!(pauses(30_000_000, 10_000, 0, true), [0_u64; 0]);
-        assert_eq!(pauses(1_000_000_000, 10_000, SOON + 1, true), [0_u64; 0]);
+        assert_eq!(pauses(1_000_000_000, TIGHT, SOON + 1, true), [0_u64; 0]);
         assert_eq!(pauses(1_000_000_000, 200_000_000, 0, false), [0_u64; 0], "five long calls are no loop");
         assert_ne!(pauses(100_000_000, 1_000, u64::MAX, true), [0_u64; 0], "this loop watches the clock");
     }

@@ -65,6 +65,8 @@ pub(crate) struct Thread {
     /// Its rounds since it last waited while time passed, and the number of such waits of all threads at its last one.
     rounds: u32,
     waits: u64,
+    /// Whether it keeps that count, because its loop was paused. It may wait only because another paused thread has a lock.
+    pub(crate) is_looping: bool,
     /// Whether raftbox has chosen its last wait, and not the program.
     is_paused: bool,
 }
@@ -164,7 +166,8 @@ impl Threads {
     /// Counts a round of the running thread. Returns whether it costs time.
     pub(crate) fn count_round(&mut self) -> bool {
         let (waits, own) = (self.waits, self.own());
-        own.rounds = if std::mem::replace(&mut own.waits, waits) == waits { own.rounds.saturating_add(1) } else { 1 };
+        let goes_on = std::mem::replace(&mut own.waits, waits) == waits || own.is_looping;
+        own.rounds = if goes_on { own.rounds.saturating_add(1) } else { 1 };
         own.rounds > FREE_ROUNDS
     }
 

@@ -66,7 +66,7 @@ impl Scope {
     /// Adds the warning about a loop that never waits. `switch` has the flags that end its pauses.
     pub fn add_loop(&mut self, place: &str, switch: &str) {
         let why = format_args!(
-            "the loop at {} never waits, so raftbox pauses it to let time pass; make it wait or sleep, or turn the pauses off with {switch}",
+            "the loop at {} lets no time pass, so raftbox pauses it; let it or its caller sleep, or turn the pauses off with {switch}",
             printable(place)
         );
         self.add(Topic::Loop, place, Item::counted(0).or_else(Demand::Warning, why));
