@@ -5,6 +5,9 @@ use raftbox_event::{NAMES_FILE, SyncScope};
 use std::collections::VecDeque;
 use std::ops::Deref;
 
+/// The page runs no programs, and each of its bytes counts.
+const HAS_INDEX: bool = !cfg!(target_family = "wasm");
+
 /// An operation on a file.
 pub trait OnFile {
     /// Returns the number of that file.
@@ -52,7 +55,7 @@ impl<T: OnFile> Backlog<T> {
     /// Removes the oldest operation.
     #[inline]
     pub fn pop_front(&mut self) -> Option<T> {
-        if self.indexed > 0 {
+        if HAS_INDEX && self.indexed > 0 {
             self.first.clear();
             self.indexed = 0;
         }
@@ -77,6 +80,9 @@ impl<T: OnFile> Backlog<T> {
 
     /// Removes the first operation that a sync can settle, and all later ones. Returns them with their places.
     pub fn take_for(&mut self, scope: SyncScope) -> impl Iterator<Item = (usize, T)> + use<T> {
+        if !HAS_INDEX {
+            return (0..).zip(std::mem::take(&mut self.all));
+        }
         let names = if scope.settles(NAMES_FILE, false, true) { NAMES_FILE } else { scope.file() };
         let start = self.first_on(scope.file()).min(self.first_on(names));
         let taken = self.all.split_off(start);

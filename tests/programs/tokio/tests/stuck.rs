@@ -52,6 +52,7 @@ fn a_writer_comes_between_two_reads() {
 }
 
 #[test]
+#[allow(clippy::disallowed_methods, reason = "raftbox orders these threads")]
 fn calls_without_a_pause_let_time_pass() {
     let ((requests, asked), (reply, replies)) = (mpsc::channel::<String>(), mpsc::channel());
     thread::spawn(move || asked.iter().try_for_each(|text| reply.send(text.split(',').count())));

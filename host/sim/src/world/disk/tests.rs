@@ -73,7 +73,7 @@ fn old_versions_of_overwritten_bytes_are_freed_unless_a_sync_needs_them() {
         let (mut disk, mut bytes) = (disk.clone(), [[0]; 3]);
         disk.recover(&[Survivor { operation, sector: 0, count: 4096 }]);
         let places = [(1, 0), (1, MIB as u64), (2, 0)];
-        places.into_iter().zip(&mut bytes).for_each(|((file, at), byte)| drop(disk.read(file, at, byte)));
+        places.into_iter().zip(&mut bytes).for_each(|((file, at), byte)| _ = disk.read(file, at, byte));
         bytes.map(|[byte]| byte)
     };
     assert_eq!([0, 1, 2, 2 + 3 * 98].map(after), [[200, 201, 0], [200, 0, 202], [200, 0, 0], [98, 0, 0]]);
