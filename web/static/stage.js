@@ -420,7 +420,12 @@ export class Stage {
     pen.write(words, [x, y], `${strong ? 700 : 500} ${layout.roomy ? 14 : 12}px ${theme.sans}`, color);
     if (this.picture.programs) {
       const lines = (node.more ?? []).slice(0, words ? 1 : 2);
-      lines.forEach((line, place) => pen.write(line, [x, y + 18 * (place + (words ? 1 : 0))], `500 ${layout.roomy ? 13 : 11}px ${theme.sans}`, theme.color.faint));
+      const font = (pen.context.font = `500 ${layout.roomy ? 13 : 11}px ${theme.sans}`);
+      lines.forEach((line, place) => {
+        // On a phone, the outer servers stand close to the edges.
+        const half = pen.context.measureText(line).width / 2 + 2;
+        pen.write(line, [Math.min(Math.max(x, half), layout.width - half), y + 18 * (place + (words ? 1 : 0))], font, theme.color.faint);
+      });
       return;
     }
     const below = y + (layout.roomy ? 24 : 15);
