@@ -10,6 +10,8 @@ scratch=$(mktemp -d)
 trap 'rm -rf "$scratch"' EXIT
 # The JSON of the last search: an object for each failed seed, and a summary.
 report=$scratch/report.json
+# The folder for the clusters of real servers. It stays, to repeat a failure there.
+there=${XDG_CACHE_HOME:-$HOME/.cache}/raftbox-servers
 # The exit code of the script.
 status=0
 
