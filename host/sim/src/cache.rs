@@ -70,13 +70,17 @@ pub fn keep(file: &Path, bytes: &[u8]) {
     }
 }
 
+/// Returns the bytes that [`keep`] has written to a file with this content, unless the file is damaged.
+#[must_use]
+pub fn intact(kept: &[u8]) -> Option<&[u8]> {
+    let (sum, bytes) = kept.split_first_chunk::<16>()?;
+    (xxhash_rust::xxh3::xxh3_128(bytes).to_le_bytes() == *sum).then_some(bytes)
+}
+
 #[allow(unsafe_code, reason = "compiled code is trusted as far as the user's own cache folder is")]
 fn load(engine: &Engine, file: &Path) -> Option<Module> {
     let kept = fs::read(file).ok()?;
-    let (sum, code) = kept.split_first_chunk::<16>()?;
-    if xxhash_rust::xxh3::xxh3_128(code).to_le_bytes() != *sum {
-        return None;
-    }
+    let code = intact(&kept)?;
     // SAFETY: `module` wrote these bytes from the output of wasmtime's own `serialize`, and the sum shows that they are
     // complete. The folder belongs to the user. wasmtime checks that its version and settings are the same.
     unsafe { Module::deserialize(engine, code) }.ok()

@@ -69,10 +69,11 @@ impl Memo {
     #[must_use]
     pub fn read<T: DeserializeOwned>(&self) -> Option<(T, Vec<u8>)> {
         let mut all = fs::read(&self.file).ok()?;
-        let (sum, rest) = all.split_first_chunk::<16>()?;
-        let end = memchr::memchr(b'\n', rest).filter(|_| xxh3_128(rest).to_le_bytes() == *sum)?;
+        let rest = cache::intact(&all)?;
+        let end = memchr::memchr(b'\n', rest)?;
         let result = serde_json::from_slice(&rest[..end]).ok()?;
-        all.drain(..=16 + end);
+        let start = all.len() - rest.len() + end;
+        all.drain(..=start);
         cache::mark_used(&self.file);
         Some((result, all))
     }
