@@ -30,7 +30,7 @@ fn named(header: &Header) -> Option<String> {
 
 /// Returns the scenario in the manual.
 fn example() -> &'static str {
-    let section = include_str!("../../docs/faults.md").split("## A number that is used again").nth(1).unwrap();
+    let section = include_str!("../../docs/scenarios.md").split("## Reusing the number of a node").nth(1).unwrap();
     section.split("```toml").nth(1).unwrap().split("```").next().unwrap()
 }
 

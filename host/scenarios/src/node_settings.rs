@@ -203,8 +203,9 @@ mod tests {
 
     #[test]
     fn the_manual_has_the_same_kinds() {
-        let path = concat!(env!("CARGO_MANIFEST_DIR"), "/../../docs/settings.md");
-        let manual = std::fs::read_to_string(path).unwrap();
+        let path = concat!(env!("CARGO_MANIFEST_DIR"), "/../../docs/scenarios.md");
+        let page = std::fs::read_to_string(path).unwrap();
+        let manual = page.split("\n## ").find(|section| section.starts_with("Settings of the built-in node")).unwrap();
         for (name, kind) in SETTINGS {
             let word = match kind {
                 Kind::Time => "time",
@@ -212,10 +213,10 @@ mod tests {
                 Kind::Number(words) => words,
                 Kind::Switch => "switch",
             };
-            assert!(manual.contains(&format!("| `{name}` | {word} |")), "{name} is no {word} in docs/settings.md");
+            assert!(manual.contains(&format!("| `{name}` | {word} |")), "{name} is no {word} in docs/scenarios.md");
         }
-        let rows = manual.lines().filter(|line| line.starts_with("| `") && !line.starts_with("| `arena`")).count();
-        assert_eq!(rows, SETTINGS.len(), "docs/settings.md has other settings");
+        let rows = manual.lines().filter(|line| line.starts_with("| `")).count();
+        assert_eq!(rows, SETTINGS.len(), "docs/scenarios.md has other settings");
         assert!(manual.contains("| `election_max` | time | 300 ms |"));
     }
 
