@@ -1,5 +1,5 @@
 //! Go programs see the same machine in raftbox as on Linux. One program prints all that it can see, in plain Go and in raftbox.
-//! The differences that remain stand in a table of docs/go.md.
+//! The differences that remain stand in a table of docs/machine.md.
 
 #![cfg(target_os = "linux")]
 
@@ -73,7 +73,7 @@ impl Both {
 
 /// Returns the rows of the table of differences in the manual.
 fn known() -> BTreeSet<String> {
-    let manual = fs::read_to_string(in_checkout("docs/go.md")).unwrap();
+    let manual = fs::read_to_string(in_checkout("docs/machine.md")).unwrap();
     let table =
         manual.split("| a program prints | on Linux | in raftbox |\n").nth(1).expect("the manual has the table");
     table.lines().skip(1).take_while(|line| line.starts_with('|')).map(str::to_owned).collect()
@@ -101,7 +101,7 @@ fn a_program_sees_linux() {
     let (new, mended) = (list(found.difference(&known).collect()), list(known.difference(&found).collect()));
     assert!(
         new.is_empty() && mended.is_empty(),
-        "new differences:\n{new}differences in docs/go.md that are gone:\n{mended}"
+        "new differences:\n{new}differences in docs/machine.md that are gone:\n{mended}"
     );
 
     for way in ["five", "large", "panic", "terminate", "kill", "deadlock", "pipe"] {
