@@ -2,9 +2,10 @@
 
 use crate::folder::Folder;
 
-/// Returns an example of the manual: the scenario, the lesson, or its goal.
+/// Returns an example of the manual: the scenario, the lesson without the comment that names its file, or its goal.
 fn block(place: usize) -> &'static str {
-    include_str!("../../docs/lessons.md").split("```toml\n").nth(place + 1).unwrap().split("```").next().unwrap()
+    let rest = include_str!("../../docs/page.md").split("```toml\n").nth(place + 1).unwrap();
+    rest.split("```").next().unwrap().trim_start_matches("# my.toml\n")
 }
 
 /// Runs the example of the manual, with a change of the lesson.
