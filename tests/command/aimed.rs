@@ -73,7 +73,7 @@ fn a_fault_hits_the_leader_if_there_is_one() {
 
 #[test]
 fn the_cluster_file_of_the_manual_is_valid() {
-    let text = include_str!("../../docs/hunting.md").split("```toml\n").nth(1).unwrap().split("```").next().unwrap();
+    let text = include_str!("../../docs/clusters.md").split("```toml\n").nth(1).unwrap().split("```").next().unwrap();
     let scenario = raftbox::scenario::Scenario::read("a", text, None).unwrap();
     assert!(scenario.added().faults.has("after") && scenario.added().client.admin.len() == 1);
     let unused = raftbox::scenario::Scenario::read("a", &text.replace("={trailing}", ""), None).unwrap_err();
