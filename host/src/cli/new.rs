@@ -55,7 +55,8 @@ enum Servers {
 /// The files of a cluster in `host/servers`.
 macro_rules! cluster {
     ($folder:literal: $($file:literal)*) => {
-        &[("cluster.toml", include_str!(concat!("../../servers/", $folder, "/cluster.toml"))),
+        &[("README.md", include_str!(concat!("../../servers/", $folder, "/README.md"))),
+            ("cluster.toml", include_str!(concat!("../../servers/", $folder, "/cluster.toml"))),
             ("members.toml", include_str!(concat!("../../servers/", $folder, "/members.toml"))),
             $(($file, include_str!(concat!("../../servers/", $folder, "/", $file)))),*]
     };
