@@ -14,25 +14,63 @@ concurrency:
 
 jobs:
   ci:
+    name: ${{ matrix.job }}
+    strategy:
+      fail-fast: false
+      matrix:
+        # `script_lints` checks that each part of .ci/run is in exactly one of these lists.
+        include:
+          - job: first-build
+            parts: readme_tests examples benchmarks hunts suites same_guest
+          - job: installation
+            parts: installation
+          - job: system
+            parts: system_tests
+          - job: page
+            parts: page_tests page_lints
+          - job: lints
+            parts: format_and_licences script_lints program_lints rust_lints features documentation
     runs-on: ubuntu-24.04
-    timeout-minutes: 90
+    timeout-minutes: 60
     steps:
-      - uses: actions/checkout@v5
+      - uses: actions/checkout@v7
         with:
           # `cargo install --git` fetches from this clone.
           fetch-depth: 0
-      - uses: actions/setup-go@v6
+      - uses: actions/setup-go@v7
         with:
           go-version: "1.26"
           cache: false
-      - uses: actions/setup-node@v5
+      - uses: actions/setup-node@v7
         with:
           node-version: 22
       # The hash of the built-in guest depends on the version of the compiler.
       - run: rustup default 1.95.0
-      - run: bash .ci/run
-      - if: failure()
-        uses: actions/upload-artifact@v4
+      - name: Cache the downloads, and the builds of Go
+        uses: actions/cache@v6
         with:
-          name: logs
+          path: |
+            ~/.cargo/registry/index
+            ~/.cargo/registry/cache
+            ~/go/pkg/mod
+            ~/.cache/go-build
+          key: downloads-${{ matrix.job }}-${{ hashFiles('**/Cargo.lock', '**/go.sum', '.github/workflows/ci.yml') }}
+          restore-keys: downloads-${{ matrix.job }}-
+      # The job `first-build` compiles everything, as a new user does. The key has all files that decide how wasmtime is built, and
+      # there are no `restore-keys`: `one_wasmtime` would count the build of an older key as a second one.
+      - name: Cache the builds of cargo
+        if: matrix.job != 'first-build'
+        uses: actions/cache@v6
+        with:
+          path: |
+            target/release/.fingerprint
+            target/release/build
+            target/release/deps
+          key: builds-${{ matrix.job }}-${{ hashFiles('Cargo.lock', '**/Cargo.toml', '.cargo/config.toml', '.ci/run', '.github/workflows/ci.yml') }}
+      # Each job begins with `first_build`, so `one_wasmtime` compares the builds of all parts with that one.
+      - run: bash .ci/run tools ${{ matrix.parts }} one_wasmtime
+      - if: failure()
+        uses: actions/upload-artifact@v7
+        with:
+          name: logs-${{ matrix.job }}
           path: target/ci/*.log

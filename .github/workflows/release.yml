@@ -1,4 +1,5 @@
 # A tag such as v0.1.3 builds the optimised command for each platform, tests each archive, and drafts a release with them.
+# It uses no cache, so that the archives depend only on the tag.
 name: Release
 
 on:
@@ -12,13 +13,20 @@ jobs:
   build:
     strategy:
       matrix:
-        # A command that is built on an older Linux also runs on newer ones.
-        os: [ubuntu-22.04, ubuntu-22.04-arm, macos-15]
+        # A command that is built on an older Linux also runs on newer ones. This container is Debian 11, with glibc 2.31.
+        include:
+          - os: ubuntu-24.04
+            container: rust:1.95.0-bullseye
+          - os: ubuntu-24.04-arm
+            container: rust:1.95.0-bullseye
+          - os: macos-15
+            container: ""
     runs-on: ${{ matrix.os }}
+    container: ${{ matrix.container }}
     timeout-minutes: 120
     steps:
-      - uses: actions/checkout@v5
-      - uses: actions/setup-go@v6
+      - uses: actions/checkout@v7
+      - uses: actions/setup-go@v7
         with:
           go-version: "1.26"
           cache: false
@@ -31,10 +39,10 @@ jobs:
           test -d "host/scenarios/releases/$version"
       - run: cargo dist
       - run: bash .ci/install target/dist/*.tar.gz
-      - if: matrix.os == 'ubuntu-22.04'
+      - if: matrix.os == 'ubuntu-24.04'
         name: Pack the source packages
         run: cd target/package && tar czf "../dist/raftbox-${GITHUB_REF_NAME#v}-packages.tar.gz" ./*.crate Cargo.toml Cargo.lock
-      - uses: actions/upload-artifact@v4
+      - uses: actions/upload-artifact@v7
         with:
           name: ${{ matrix.os }}
           path: target/dist/*.tar.gz
@@ -46,7 +54,7 @@ jobs:
     permissions:
       contents: write
     steps:
-      - uses: actions/download-artifact@v5
+      - uses: actions/download-artifact@v8
         with:
           merge-multiple: true
       - run: sha256sum ./*.tar.gz > SHA256SUMS
