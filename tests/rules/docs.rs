@@ -6,21 +6,56 @@ use raftbox_mutants::here as root;
 use std::collections::BTreeSet;
 use std::fs;
 
-fn read(path: &str) -> String {
+pub(crate) fn read(path: &str) -> String {
     fs::read_to_string(root().join(path)).unwrap_or_else(|error| panic!("{path}: {error}"))
 }
 
-/// The names in the first column of all tables of a page.
-fn rows(page: &str) -> BTreeSet<String> {
-    let names = |line: &str| {
-        let cell = line.strip_prefix("| ")?.split(" |").next()?.to_owned();
-        Some(cell.split('`').skip(1).step_by(2).map(str::to_owned).collect::<Vec<_>>())
-    };
-    read(page).lines().filter_map(names).flatten().collect()
+/// A heading, and the lines up to the next one. Blocks of code are left out.
+pub(crate) struct Section<'a> {
+    pub(crate) heading: &'a str,
+    lines: Vec<&'a str>,
+}
+
+impl Section<'_> {
+    /// Returns the names in the first column of its tables, if the column has one of these titles.
+    pub(crate) fn rows(&self, titles: &[&str]) -> Vec<String> {
+        let tables = self.lines.split(|line| !line.starts_with('|'));
+        let tables = tables.filter(|table| table.first().is_some_and(|line| titles.contains(&first_cell(line))));
+        tables.flatten().flat_map(|line| names(first_cell(line))).collect()
+    }
+}
+
+pub(crate) fn sections(text: &str) -> Vec<Section<'_>> {
+    let (mut sections, mut is_code) = (vec![Section { heading: "", lines: Vec::new() }], false);
+    for line in text.lines() {
+        match line {
+            _ if line.trim_start().starts_with("```") => is_code = !is_code,
+            _ if is_code => {}
+            _ if line.starts_with('#') => {
+                sections.push(Section { heading: line.trim_start_matches('#').trim(), lines: Vec::new() });
+            }
+            _ => sections.last_mut().unwrap().lines.push(line),
+        }
+    }
+    sections
+}
+
+fn first_cell(row: &str) -> &str {
+    row.split('|').nth(1).unwrap_or_default().trim()
+}
+
+/// The words in backticks.
+fn names(text: &str) -> impl Iterator<Item = String> {
+    text.split('`').skip(1).step_by(2).map(str::to_owned)
+}
+
+/// The names in the first column of all tables of a text.
+fn rows(text: &str) -> BTreeSet<String> {
+    text.lines().filter(|line| line.starts_with('|')).flat_map(|line| names(first_cell(line))).collect()
 }
 
 fn assert_complete(page: &str, expected: &BTreeSet<String>) {
-    let rows = rows(page);
+    let rows = rows(&read(page));
     let missing: Vec<_> = expected.difference(&rows).collect();
     assert!(missing.is_empty(), "{page} lacks rows for {missing:?}");
 }
@@ -29,11 +64,16 @@ fn assert_complete(page: &str, expected: &BTreeSet<String>) {
 fn every_setting_of_a_node_is_in_the_manual() {
     let source = read("node-guest/src/settings.rs");
     let arms = source.split("match key {").nth(1).and_then(|rest| rest.split("_ =>").next()).unwrap();
-    let settings: BTreeSet<String> = arms.split('"').skip(1).step_by(2).map(str::to_owned).collect();
+    // A node gets `arena` as a setting, but a file has it at its top level.
+    let settings = arms.split('"').skip(1).step_by(2).filter(|name| *name != "arena");
+    let settings: BTreeSet<String> = settings.map(str::to_owned).collect();
     assert!(settings.len() >= 20, "{settings:?}");
-    assert_complete("docs/settings.md", &settings);
-    let unknown: Vec<_> = rows("docs/settings.md").into_iter().filter(|name| !settings.contains(name)).collect();
-    assert!(unknown.is_empty(), "docs/settings.md has rows for {unknown:?}, which no node knows");
+    let page = read("docs/scenarios.md");
+    let (_, section) = page.split_once("\n## Settings of the built-in node\n").unwrap();
+    let rows = rows(section.split("\n## ").next().unwrap());
+    let (missing, unknown) = (Vec::from_iter(settings.difference(&rows)), Vec::from_iter(rows.difference(&settings)));
+    assert!(missing.is_empty(), "docs/scenarios.md lacks rows for the settings {missing:?}");
+    assert!(unknown.is_empty(), "docs/scenarios.md has rows for {unknown:?}, which no node knows");
 }
 
 #[test]
@@ -42,7 +82,7 @@ fn every_random_fault_is_in_the_manual() {
         Faults::KINDS.iter().chain(AddedFaults::KINDS).map(ToString::to_string).collect();
     assert!(faults.len() >= 26, "{faults:?}");
     faults.extend(["from", "until", "once", "swarm", "core", "budget"].map(str::to_owned));
-    assert_complete("docs/faults.md", &faults);
+    assert_complete("docs/scenarios.md", &faults);
 }
 
 #[test]
@@ -64,13 +104,23 @@ fn every_built_in_scenario_is_in_the_manual() {
     assert!(missing.is_empty(), "docs/scenarios.md lacks {missing:?}");
 }
 
-/// The pages of the manual, as paths from the root.
-fn pages() -> Vec<String> {
+/// The pages in the folder `docs`, as paths from the root.
+fn docs() -> Vec<String> {
     let docs = fs::read_dir(root().join("docs")).unwrap();
     let docs = docs.map(|entry| format!("docs/{}", entry.unwrap().file_name().to_string_lossy()));
+    docs.filter(|path| path.ends_with(".md")).collect()
+}
+
+/// All pages that have links.
+fn pages() -> Vec<String> {
     let others =
         ["README.md", "ARCHITECTURE.md", "CONTRIBUTING.md", "host/scenarios/README.md", "node-guest/mutants/README.md"];
-    docs.filter(|path| path.ends_with(".md")).chain(others.map(str::to_owned)).collect()
+    [docs(), others.map(str::to_owned).into()].concat()
+}
+
+/// The definitions of links in a page, as labels and targets.
+fn definitions(text: &str) -> impl Iterator<Item = (&str, &str)> {
+    text.lines().filter_map(|line| line.strip_prefix('[')?.split_once("]: "))
 }
 
 /// The anchors of a page: its headings, as GitHub links them.
@@ -79,7 +129,7 @@ fn anchors(text: &str) -> BTreeSet<String> {
         let is_kept = |c: &char| c.is_alphanumeric() || matches!(c, ' ' | '-' | '_');
         heading.to_lowercase().chars().filter(is_kept).collect::<String>().replace(' ', "-")
     };
-    text.lines().filter(|line| line.starts_with('#')).map(|line| plain(line.trim_start_matches('#').trim())).collect()
+    sections(text).iter().map(|section| plain(section.heading)).collect()
 }
 
 #[test]
@@ -89,9 +139,7 @@ fn every_link_in_the_manual_leads_somewhere() {
         let text = read(&page);
         let folder = root().join(&page).parent().unwrap().to_owned();
         let inline = text.split("](").skip(1).filter_map(|rest| rest.split(')').next());
-        let defined =
-            text.lines().filter(|line| line.starts_with('[')).filter_map(|line| Some(line.split_once("]: ")?.1));
-        for link in inline.chain(defined) {
+        for link in inline.chain(definitions(&text).map(|(_, target)| target)) {
             if link.starts_with("http") || link.contains([' ', '\n']) {
                 continue;
             }
@@ -105,6 +153,79 @@ fn every_link_in_the_manual_leads_somewhere() {
         }
     }
     assert!(dead.is_empty(), "these links lead nowhere:\n{}", dead.join("\n"));
+}
+
+#[test]
+fn every_label_of_a_link_has_a_definition() {
+    let mut undefined = Vec::new();
+    for page in pages() {
+        let text = read(&page);
+        let prose = Vec::from_iter(sections(&text).into_iter().flat_map(|section| section.lines)).join("\n");
+        let prose: String = prose.split('`').step_by(2).collect();
+        let labels = prose.split("][").skip(1).filter_map(|rest| rest.split(']').next());
+        let labels = labels.filter(|label| definitions(&text).all(|(defined, _)| defined != *label));
+        undefined.extend(labels.map(|label| format!("{page}: [{label}]")));
+    }
+    assert!(undefined.is_empty(), "these labels have no definition:\n{}", undefined.join("\n"));
+}
+
+#[test]
+fn rustdoc_has_every_page_and_every_link_between_pages() {
+    let source = read("host/src/manual.rs");
+    let (mut listed, mut files) = (BTreeSet::new(), Vec::new());
+    for word in source.split_once("\npages! {").unwrap().1.split('"').skip(1).step_by(2) {
+        if word.ends_with(".md") {
+            files.push(word);
+            listed.insert(word.to_owned());
+        } else {
+            listed.insert(format!("{}#{word}", files.last().unwrap()));
+        }
+    }
+    let mut needed = BTreeSet::from_iter(docs().iter().map(|page| page.replacen("docs/", "", 1)));
+    for file in files {
+        let text = read(&format!("docs/{file}"));
+        let links = definitions(&text).filter(|(_, target)| target.contains(".md") && !target.starts_with("http"));
+        needed.extend(links.map(|(label, _)| label.to_owned()));
+    }
+    let missing = Vec::from_iter(needed.difference(&listed).map(|label| match label.split_once('#') {
+        Some((file, anchor)) => format!("\"{anchor}\" // below \"{file}\""),
+        None => format!("{} \"{label}\" []", label.trim_end_matches(".md").replace('-', "_")),
+    }));
+    assert!(missing.is_empty(), "host/src/manual.rs lacks these lines:\n{}", missing.join("\n"));
+}
+
+#[test]
+fn the_readme_lists_every_page() {
+    let readme = read("README.md");
+    let is_listed = |page: &str| readme.lines().any(|row| row.starts_with('|') && row.contains(&format!("]({page})")));
+    let missing = Vec::from_iter(docs().into_iter().filter(|page| !is_listed(page)));
+    assert!(missing.is_empty(), "the table in README.md lacks {missing:?}");
+}
+
+#[test]
+fn the_manual_names_no_commit_of_raftbox() {
+    // A commit is the only version that some software of others has.
+    let is_about_others = |page: &str, heading: &str| {
+        page == "docs/findings.md" || (page, heading) == ("docs/figures.md", "Public projects")
+    };
+    // Digests are longer than a short hash, and shorter than a whole one.
+    let is_hash = |word: &&str| {
+        let has_both = word.contains(|c: char| c.is_ascii_digit()) && word.contains(char::is_alphabetic);
+        matches!(word.len(), 7..=12 | 40) && has_both && word.chars().all(|c| c.is_ascii_hexdigit())
+    };
+    let mut found = Vec::new();
+    for page in docs().iter().map(String::as_str).chain(["README.md"]) {
+        let text = read(page);
+        let mut heading = "";
+        for line in text.lines() {
+            heading = line.strip_prefix("## ").unwrap_or(heading);
+            if !is_about_others(page, heading) {
+                let hashes = line.split(|c: char| !c.is_alphanumeric()).filter(is_hash);
+                found.extend(hashes.map(|hash| format!("{page}: {hash}")));
+            }
+        }
+    }
+    assert!(found.is_empty(), "name a release instead of these commits:\n{}", found.join("\n"));
 }
 
 #[test]

@@ -3,6 +3,7 @@
 mod boundary;
 mod docs;
 mod exports;
+mod keys;
 mod machine;
 mod outline;
 mod tidy;
