@@ -2,6 +2,7 @@
 
 use crate::folder::Folder;
 use raftbox_test_support::in_checkout;
+use raftbox_test_support::shown::missing_line;
 use std::fs;
 
 /// Returns a folder with the node of `raftbox new`, after one change of a file.
@@ -21,10 +22,7 @@ fn the_counterexample_of_the_readme_is_found_and_repeats() {
     assert_eq!(code, 1, "{text}");
     let readme = fs::read_to_string(in_checkout("README.md")).unwrap();
     let block = readme.split("```").find(|block| block.contains(", shrunk from ")).unwrap();
-    let mut rest = text.as_str();
-    for part in block.lines().skip(1).flat_map(|line| line.split("...")).map(str::trim_end) {
-        rest = rest.split_once(part).unwrap_or_else(|| panic!("{part:?} is not in {rest}")).1;
-    }
+    assert_eq!(missing_line(block.split_once('\n').unwrap().1, &text), None, "{text}");
 
     let shrunk = folder.command(&format!("{hunt} --format json")).0;
     let shrunk = shrunk.lines().find(|line| line.contains("\"shrunk\"")).unwrap();

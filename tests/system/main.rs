@@ -7,6 +7,7 @@ mod data;
 mod endings;
 mod go;
 mod guests;
+mod guides;
 mod lessons;
 mod mutants;
 mod page;

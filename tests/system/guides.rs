@@ -1,0 +1,227 @@
+//! Each guide of the manual is a session. These tests follow it block by block, as a reader does.
+//!
+//! | a block | does |
+//! |---|---|
+//! | `console` | runs each command behind `$ `. Its output must have the lines below it, in which `...` skips text |
+//! | `go`, `rust,ignore` or `toml`, whose first line is a comment with only a path | is written to that file, with the comment |
+//! | `diff`, whose first line is `--- PATH` | edits that file; it has one hunk, without `@@` |
+//!
+//! Other blocks are only for the reader.
+
+use crate::tools::{needs_go, raftbox, with_caches};
+use raftbox_test_support::in_checkout;
+use raftbox_test_support::shown::missing_line;
+use std::fs;
+use std::io::{self, Read};
+use std::path::{Path, PathBuf};
+use std::process::Command;
+use tempfile::TempDir;
+
+/// The Go that made the output in the guides. With any other release a seed gives another run, so Go downloads this one if necessary.
+const GO: &str = "go1.26.8";
+
+/// A reader's terminal. Its folder is outside the checkout, or cargo would take each crate for a member of our workspace.
+struct Session {
+    _root: TempDir,
+    folder: PathBuf,
+}
+
+impl Session {
+    fn new() -> Self {
+        let root = tempfile::tempdir().unwrap();
+        Self { folder: root.path().to_owned(), _root: root }
+    }
+
+    /// Follows a page of the manual.
+    fn follow_page(self, page: &str) {
+        self.follow(&fs::read_to_string(in_checkout("docs").join(page)).unwrap());
+    }
+
+    fn follow(mut self, guide: &str) {
+        let blocks = blocks(guide);
+        assert!(blocks.iter().any(|(language, _)| *language == "console"), "the guide has no session");
+        for (language, text) in &blocks {
+            match *language {
+                "console" => self.console(text),
+                "diff" => self.edit(text),
+                "go" | "rust,ignore" => self.write(text, "// "),
+                "toml" => self.write(text, "# "),
+                _ => {}
+            }
+        }
+    }
+
+    fn write(&self, text: &str, comment: &str) {
+        let path = text.lines().next().and_then(|line| line.strip_prefix(comment));
+        if let Some(path) = path.filter(|path| !path.contains(' ')) {
+            fs::write(self.folder.join(path), text).unwrap_or_else(|error| panic!("{path}: {error}"));
+        }
+    }
+
+    fn edit(&self, diff: &str) {
+        let (path, hunk) =
+            diff.strip_prefix("--- ").and_then(|rest| rest.split_once('\n')).expect("a diff names its file");
+        let without = |mark: char| {
+            let lines = hunk.lines().filter(|line| !line.starts_with(mark));
+            lines.flat_map(|line| [line.get(1..).unwrap_or_default(), "\n"]).collect::<String>()
+        };
+        let (file, old, new) = (self.folder.join(path), without('+'), without('-'));
+        let text = fs::read_to_string(&file).unwrap_or_else(|error| panic!("{path}: {error}"));
+        assert_eq!(text.matches(&old).count(), 1, "{path} must have these lines once:\n{old}");
+        fs::write(file, text.replace(&old, &new)).unwrap();
+    }
+
+    fn console(&mut self, text: &str) {
+        for part in text.strip_prefix("$ ").expect("a console begins with a command").split("\n$ ") {
+            let (line, shown) = part.split_once('\n').unwrap_or((part, ""));
+            let (output, code) = self.run(&words(line));
+            if let Some(missing) = missing_line(shown, &output) {
+                panic!("the output lacks this line:\n{missing}\n\n$ {line}\n{output}");
+            }
+            let is_expected = code == 0 || code == 1 && shown.lines().any(is_failure);
+            assert!(is_expected, "the guide gives no reason for the exit code {code}:\n$ {line}\n{output}");
+        }
+    }
+
+    /// Runs a command, and returns its output with its exit code.
+    fn run(&mut self, words: &[&str]) -> (String, i32) {
+        let mut command = match *words {
+            ["cd", folder] => {
+                self.folder = self.folder.join(folder);
+                assert!(self.folder.is_dir(), "there is no folder {folder}");
+                return (String::new(), 0);
+            }
+            ["mkdir", folder] => {
+                fs::create_dir(self.folder.join(folder)).unwrap();
+                return (String::new(), 0);
+            }
+            ["mkdir", "-p", folder] => {
+                fs::create_dir_all(self.folder.join(folder)).unwrap();
+                return (String::new(), 0);
+            }
+            ["go", ..] => with_caches(Command::new("go")),
+            ["raftbox", ..] => raftbox(&[]),
+            _ => panic!("a session cannot run {words:?}"),
+        };
+        command.args(&words[1..]).current_dir(&self.folder).env("GOTOOLCHAIN", GO);
+        merged_output(command)
+    }
+}
+
+/// Returns the language and the text of each block of code. A block in a list loses its indentation.
+fn blocks(guide: &str) -> Vec<(&str, String)> {
+    let (mut blocks, mut lines) = (Vec::new(), guide.lines());
+    while let Some(line) = lines.next() {
+        let Some(language) = line.trim_start().strip_prefix("```") else { continue };
+        let indentation = line.len() - line.trim_start().len();
+        let text = lines.by_ref().take_while(|line| line.trim_start() != "```");
+        blocks.push((language, text.flat_map(|line| [line.get(indentation..).unwrap_or_default(), "\n"]).collect()));
+    }
+    blocks
+}
+
+/// Splits a command into words. A word in quotation marks can have spaces.
+fn words(line: &str) -> Vec<&str> {
+    let (mut words, mut rest) = (Vec::new(), line);
+    while !rest.is_empty() {
+        let (word, after) = match rest.chars().next() {
+            Some(quote @ ('\'' | '"')) => rest[1..].split_once(quote).expect("a quotation ends"),
+            _ => rest.split_once(' ').unwrap_or((rest, "")),
+        };
+        words.push(word);
+        rest = after.trim_start();
+    }
+    words
+}
+
+/// Whether a line reports a failure, or is from the account of one. A shrunk scenario has its account in comments.
+fn is_failure(line: &str) -> bool {
+    let first = line.trim_start_matches(['#', '-', ' ']).split([' ', '\t', ':']).next();
+    matches!(first, Some("✗" | "FAIL" | "broken" | "needed"))
+}
+
+/// Runs a program, and returns its output and its errors in the order of a terminal, with its exit code.
+fn merged_output(mut command: Command) -> (String, i32) {
+    let (mut reader, writer) = io::pipe().unwrap();
+    let mut child = command.stdout(writer.try_clone().unwrap()).stderr(writer).spawn().unwrap();
+    // The pipe ends only when the command's own copies are closed too.
+    drop(command);
+    let mut output = String::new();
+    let (read, status) = (reader.read_to_string(&mut output), child.wait().unwrap());
+    read.unwrap();
+    let code = status.code().unwrap_or_else(|| panic!("{status}: {output}"));
+    (output, code)
+}
+
+fn copy_folder(from: &Path, to: &Path) {
+    fs::create_dir_all(to).unwrap();
+    for entry in fs::read_dir(from).unwrap() {
+        let entry = entry.unwrap();
+        let (from, to) = (entry.path(), to.join(entry.file_name()));
+        if from.is_dir() {
+            copy_folder(&from, &to);
+        } else {
+            fs::copy(from, to).unwrap();
+        }
+    }
+}
+
+#[test]
+fn your_raft() {
+    Session::new().follow_page("your-raft.md");
+}
+
+#[test]
+fn your_servers() {
+    needs_go();
+    Session::new().follow_page("your-servers.md");
+}
+
+#[test]
+#[cfg(target_os = "linux")]
+fn your_tests() {
+    needs_go();
+    Session::new().follow_page("your-tests.md");
+}
+
+#[test]
+fn lab() {
+    needs_go();
+    let session = Session::new();
+    copy_folder(&in_checkout("tests/programs/course"), &session.folder);
+    session.follow_page("lab.md");
+}
+
+#[test]
+fn page() {
+    Session::new().follow_page("page.md");
+}
+
+#[test]
+fn many_machines() {
+    Session::new().follow_page("many-machines.md");
+}
+
+#[test]
+#[should_panic(expected = "lacks this line:\nraftbox 0.0.0")]
+fn a_wrong_line_fails_a_guide() {
+    Session::new().follow("\n```console\n$ raftbox --version\nraftbox 0.0.0\n```");
+}
+
+#[test]
+#[should_panic(expected = "no reason for the exit code 1")]
+fn a_failure_that_is_not_shown_fails_a_guide() {
+    let files = "\n```toml\n# a.toml\nfor = '1ms'\nexpect.facts = ['term of S1 = 1']\n```\n";
+    let edit = "\n```diff\n--- a.toml\n-expect.facts = ['term of S1 = 1']\n+expect.facts = ['term of S1 = 99']\n```\n";
+    Session::new().follow(&format!("{files}{edit}\n```console\n$ raftbox run './a.toml'\n ...\n```"));
+}
+
+#[test]
+fn shown_lines_are_whole_and_in_order() {
+    let output = "one\n2 of 40 seeds failed\nthree\n";
+    assert_eq!(missing_line("one\n ...\n\n2 of ... seeds ...\n...ee", output), None);
+    assert_eq!(missing_line("three\none", output), Some("one"));
+    for wrong in ["2 of 4", "of 40 ...", "... seeds", "2 ... tests ...", "on...ne"] {
+        assert_eq!(missing_line(wrong, output), Some(wrong));
+    }
+}
