@@ -44,7 +44,7 @@ pub(super) fn next_note(lacking: &[Need], unjudged: Option<usize>) -> Option<Str
 fn native_hint(seed: u64) -> String {
     format!(
         "a node in Rust can run this seed as native code, also in a debugger: Campaign::<Native<MyNode>>::native() in a test, \
-         with RAFTBOX_SEED={seed}; see docs/your-raft.md"
+         with RAFTBOX_SEED={seed}; see docs/guests.md"
     )
 }
 
