@@ -64,10 +64,10 @@ fn assert_complete(page: &str, expected: &BTreeSet<String>) {
 fn every_setting_of_a_node_is_in_the_manual() {
     let source = read("node-guest/src/settings.rs");
     let arms = source.split("match key {").nth(1).and_then(|rest| rest.split("_ =>").next()).unwrap();
-    // A node gets `arena` as a setting, but a file has it at its top level.
-    let settings = arms.split('"').skip(1).step_by(2).filter(|name| *name != "arena");
-    let settings: BTreeSet<String> = settings.map(str::to_owned).collect();
+    let mut settings: BTreeSet<String> = arms.split('"').skip(1).step_by(2).map(str::to_owned).collect();
     assert!(settings.len() >= 20, "{settings:?}");
+    // A node gets `arena` as a setting, but a file has it at its top level.
+    settings.remove("arena");
     let page = read("docs/scenarios.md");
     let (_, section) = page.split_once("\n## Settings of the built-in node\n").unwrap();
     let rows = rows(section.split("\n## ").next().unwrap());
