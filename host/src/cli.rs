@@ -102,20 +102,38 @@ Exit codes:
   3  no result: a fault or a check never happened, a property could not be judged, seeds are missing, memory or time ran out, or a file could not be written
   130, 143  interrupted by Ctrl-C or by a signal to terminate, before anything failed";
 
+/// The first commands of each guide. `--help` prints them before the list of commands.
 const USES: &str = "\
-Your Raft:
+Your Raft (docs/your-raft.md):
   raftbox new my-raft                           create a crate with a Raft node, and its test
   raftbox hunt chaos --guest my-raft            check Raft's properties under random faults
   raftbox hunt deep --guest my-raft             search for bugs that need an exact schedule
-Your servers, in Go or Rust:
+Your servers, in Go or Rust (docs/your-servers.md):
   raftbox new my-etcd --servers etcd            create an example of a cluster file
   raftbox cluster cluster.toml --seeds 0..200   check exits, leaders and linearizability
-Your tests:
-  raftbox go test ./... --seeds 0..1000         run them under 1000 schedules
-  raftbox cargo test --seeds 0..1000            the same for tests on tokio
-The page:
+Your tests (docs/your-tests.md):
+  raftbox go test ./... --seeds 0..1000         run Go tests under 1000 schedules
+  raftbox cargo test --seeds 0..1000            the same for Rust tests, with threads or tokio
+The Raft lab of a course (docs/lab.md):
+  raftbox go test                               run its tests, and show the first wrong step
+The page (docs/page.md):
   raftbox serve                                 watch a cluster in the browser, and break it
-  raftbox lesson figure-8                       explain a situation in the terminal, and run it";
+  raftbox lesson figure-8                       print a lesson of the lecture in the terminal";
+
+/// The same guides in a line each, for the end of `raftbox` without arguments.
+const NEXT: &str = "\
+Where to go next, with the guides in raftbox's repository:
+  test your Raft      raftbox new my-raft                    docs/your-raft.md
+  test your servers   raftbox new my-etcd --servers etcd     docs/your-servers.md
+  run your tests      raftbox go test, raftbox cargo test    docs/your-tests.md
+  check a Raft lab    raftbox go test                        docs/lab.md
+  open the page       raftbox serve                          docs/page.md
+`raftbox --help` lists all commands.";
+
+/// Returns the layout of `raftbox --help`. It is that of clap, with [`USES`] after the usage.
+fn help_template() -> String {
+    ["{about-with-newline}\n{usage-heading} {usage}", USES, "{all-args}{after-help}"].join("\n\n")
+}
 
 const EXAMPLES: &str = "\
 Examples:
@@ -150,7 +168,7 @@ Examples:
 /// Without a command, raftbox runs the scenario `tour`.
 #[derive(Parser, Debug)]
 #[command(name = "raftbox", version, styles = STYLES, max_term_width = 100)]
-#[command(after_help = format!("{USES}\n\n{EXIT_CODES}"))]
+#[command(help_template = help_template(), after_help = EXIT_CODES)]
 struct Cli {
     #[command(subcommand)]
     command: Option<Command>,
@@ -267,7 +285,7 @@ struct What {
     /// Virtual time in which faults happen and clients send requests: 500ms, 20s, 5m
     #[arg(long = "for", value_name = "DURATION", value_parser = quantity::<Span>, help_heading = "Run options")]
     duration: Option<Span>,
-    /// Setting for every node, such as election_min=300ms or pre_vote=false; can be repeated
+    /// Setting for every node, such as election_min=300ms or pre_vote=false, or the value of {NAME} in a cluster file; can be repeated
     #[arg(long, value_name = "NAME=VALUE", value_parser = setting, help_heading = "Run options")]
     set: Vec<(String, String)>,
     /// Random faults that do not happen, such as replace,rot; the others stay the same
@@ -484,7 +502,13 @@ impl Cli {
     ) -> Result<u8, Error> {
         match self.command {
             None => match Self::parse_from(["raftbox", "run"]).command {
-                Some(Command::Run(run)) => run::run(&run, environment, out, err),
+                Some(Command::Run(run)) => {
+                    let ended = run::run(&run, environment, out, err)?;
+                    if ended == code::WELL {
+                        writeln!(out, "\n{NEXT}")?;
+                    }
+                    Ok(ended)
+                }
                 _ => unreachable!("`raftbox run` is the command run"),
             },
             Some(Command::Run(run)) => run::run(&run, environment, out, err),
@@ -522,5 +546,22 @@ mod tests {
     fn the_arguments_are_well_formed() {
         use clap::CommandFactory as _;
         Cli::command().debug_assert();
+    }
+
+    #[test]
+    fn the_help_names_the_guides_of_the_tour_before_its_commands() {
+        let help = Cli::try_parse_from(["raftbox", "--help"]).unwrap_err().to_string();
+        let (uses, _) = help.split_once("Commands:").unwrap();
+        let guides = NEXT.split_whitespace().filter(|word| word.starts_with("docs/"));
+        assert_eq!(guides.filter(|guide| uses.contains(*guide)).count(), 5, "{help}");
+    }
+
+    #[test]
+    fn a_cluster_parses_the_flags_of_guests_and_does_not_list_them() {
+        let help = Cli::try_parse_from(["raftbox", "cluster", "--help"]).unwrap_err().to_string();
+        for flag in ["--guest", "--old", "--arena"] {
+            assert!(!help.contains(flag), "{help}");
+            Cli::try_parse_from(["raftbox", "cluster", "cluster.toml", flag, "4MiB"]).unwrap();
+        }
     }
 }

@@ -9,7 +9,7 @@ use super::search::{ClusterSearch, Layout};
 use super::shrink::Destination;
 use super::{EXIT_CODES, Environment, Error, Show, What, wrong};
 use crate::cluster::{Changes, Recipe};
-use clap::ValueHint;
+use clap::{Arg, ValueHint};
 use std::io::Write;
 use std::path::PathBuf;
 
@@ -40,7 +40,7 @@ A file has the keys of a scenario, and says what the nodes run:
   crash = { every = \"8s\", lasts = [\"0s\", \"2s\"] }";
 
 #[derive(clap::Args, Debug)]
-#[command(after_help = format!("{EXAMPLES}\n\n{EXIT_CODES}"))]
+#[command(after_help = format!("{EXAMPLES}\n\n{EXIT_CODES}"), mut_args = hide_guest_flag)]
 pub(super) struct Args {
     /// File that describes the cluster, or its pack
     #[arg(value_name = "FILE", value_hint = ValueHint::FilePath)]
@@ -77,6 +77,11 @@ pub(super) struct Args {
     what: What,
     #[command(flatten)]
     options: Options,
+}
+
+/// Hides a flag that only Raft guests take. It still parses, so that the error can say what to use instead.
+fn hide_guest_flag(flag: Arg) -> Arg {
+    if matches!(flag.get_id().as_str(), "guest" | "old" | "arena") { flag.hide(true) } else { flag }
 }
 
 /// Runs a cluster.

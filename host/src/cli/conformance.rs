@@ -32,6 +32,7 @@ use std::time::Duration;
 const EXAMPLES: &str = "\
 Examples:
   raftbox conformance my-node.wasm                    run everything
+  raftbox conformance my-raft                         build the crate in this folder first
   raftbox conformance my-node.wasm --only reports     run one group: reports, situations, course or random
   raftbox conformance my-node.wasm --only figure-8    run one scenario
   raftbox conformance my-node.wasm --seeds 0..100     run more seeds with random faults";
@@ -39,7 +40,7 @@ Examples:
 #[derive(clap::Args, Debug)]
 #[command(after_help = format!("{EXAMPLES}\n\n{EXIT_CODES}"))]
 pub(super) struct Args {
-    /// Your own Raft node, compiled to WebAssembly [default: the built-in node]
+    /// Your own Raft node: a WebAssembly module, or the folder of its crate, which raftbox builds [default: the built-in node]
     #[arg(value_name = "GUEST", value_hint = ValueHint::FilePath)]
     guest: Option<PathBuf>,
     /// The same as GUEST, as other commands have it

@@ -9,8 +9,8 @@
 //! Campaign::wasm(&guest()).scenario("chaos").nodes(5).run_for("20s").seeds(0..50).check();
 //! ```
 //!
-//! A guest in Rust can also run as native code, without a build for WebAssembly: `Campaign::native::<MyNode>()`. Native
-//! code can read its environment, so the campaign runs each seed twice and compares the runs.
+//! A guest in Rust can also run as native code, without a build for WebAssembly: `Campaign::<Native<MyNode>>::native()`.
+//! Native code can read its environment, so the campaign runs each seed twice and compares the runs.
 //!
 //! `Campaign::wasm(&new).old(&old).scenario("rolling-upgrade")` runs two builds of a guest in one cluster.
 //!
