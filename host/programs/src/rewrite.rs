@@ -4,7 +4,7 @@
 //! |---|---|
 //! | `bundle` | stores the programs that a test can start in its module |
 //! | `go_stacks` | lets the host read the stacks of Go programs |
-//! | `jumps` | makes the jumps of Go programs direct |
+//! | `jumps` | makes the jumps of Go programs direct, and marks their rare branches |
 //! | `line_tables` | reads the line tables of a Rust module |
 //! | `lower` | rewrites a Rust program, so that one of its threads can run at a time |
 //! | `origins` | tells the user's code from libraries, and names their functions |

@@ -86,6 +86,14 @@ fn load(engine: &Engine, file: &Path) -> Option<Module> {
     unsafe { Module::deserialize(engine, code) }.ok()
 }
 
+/// Copies a compiled module to another engine with the same settings for its compiler.
+#[doc(hidden)]
+#[allow(unsafe_code, reason = "wasmtime has just written this code")]
+pub fn copy(module: &Module, engine: &Engine) -> wasmtime::Result<Module> {
+    // SAFETY: the bytes are the unchanged output of `serialize`. wasmtime checks that the settings are the same.
+    unsafe { Module::deserialize(engine, module.serialize()?) }
+}
+
 /// The kind of an entry.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Kind {

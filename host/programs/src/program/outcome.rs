@@ -24,6 +24,8 @@ pub struct Outcome {
     pub interruptions: interrupt::Report,
     /// The places of the loops that were paused, because they never wait.
     pub loops: std::collections::BTreeSet<String>,
+    /// The number of earlier runs that failed after such pauses, and that this one replaces.
+    pub excused: u64,
     /// The files that it wrote, if the settings ask for them.
     pub files: Vec<WrittenFile>,
     /// The reports of its own assertions, once they are taken out of its output.
@@ -34,8 +36,29 @@ impl Outcome {
     /// Creates a result without memory and interruptions.
     #[must_use]
     pub fn new(ending: Ending, output: Vec<u8>, time: u64, clock_reads: u64) -> Self {
-        let (interruptions, loops, files, assertions) = Default::default();
-        Self { ending, output, time, clock_reads, memory: 0, memory_bytes: 0, interruptions, loops, files, assertions }
+        let (memory, memory_bytes, interruptions, loops, excused, files, assertions) = Default::default();
+        Self {
+            ending,
+            output,
+            time,
+            clock_reads,
+            memory,
+            memory_bytes,
+            interruptions,
+            loops,
+            excused,
+            files,
+            assertions,
+        }
+    }
+
+    /// Adds the time, the memory and the loops of another instance of the same program.
+    pub fn add(&mut self, other: &Self) {
+        (self.time, self.clock_reads) = (self.time + other.time, self.clock_reads + other.clock_reads);
+        self.memory = self.memory.rotate_left(1) ^ other.memory;
+        self.memory_bytes = self.memory_bytes.max(other.memory_bytes);
+        self.loops.extend(other.loops.iter().cloned());
+        self.excused += other.excused;
     }
 
     /// Returns a hash of the ending, the time and the output.

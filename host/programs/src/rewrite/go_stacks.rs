@@ -35,9 +35,9 @@ pub(crate) fn is_go(module: &[u8]) -> bool {
     })
 }
 
-/// Returns the changed module. Another module than one of Go stays as it is.
-pub(crate) fn expose(module: Vec<u8>) -> Vec<u8> {
-    is_go(&module).then(|| change(&module)).flatten().unwrap_or(module)
+/// Returns the changed module. An invalid one stays as it is, for the compiler to report.
+pub(crate) fn expose(module: &[u8]) -> Vec<u8> {
+    change(module).unwrap_or_else(|| module.to_vec())
 }
 
 /// Returns the numbers of the functions that take a message.
