@@ -85,7 +85,9 @@ pub(super) struct Options {
     /// Longest time for which a goroutine or thread stands still while time goes on [default: from the seed]
     #[arg(long, value_name = "DURATION", value_parser = quantity::<Span>, help_heading = "Schedule")]
     late: Option<Span>,
-    /// Longest pause of a goroutine or thread in a loop that never waits; 0s switches these pauses off [default: 10ms]
+    /// Longest pause of a goroutine or thread in a loop that never waits; 0s switches these pauses off
+    ///
+    /// Without this flag, pauses last up to 10ms, and a test that fails after them runs again almost without them.
     #[arg(long, value_name = "DURATION", value_parser = quantity::<Span>, help_heading = "Schedule")]
     loop_pause: Option<Span>,
     /// Order in which ready goroutines or threads run [default: from the seed]

@@ -166,10 +166,7 @@ impl Tests {
             if !account.is_empty() {
                 tell(&mut sum, &account);
             }
-            (sum.time, sum.clock_reads) = (sum.time + run.time, sum.clock_reads + run.clock_reads);
-            (sum.memory, sum.memory_bytes) =
-                (sum.memory.rotate_left(1) ^ run.memory, sum.memory_bytes.max(run.memory_bytes));
-            sum.loops.append(&mut run.loops);
+            sum.add(&run);
             let mut covered = std::mem::take(&mut sum.interruptions.covered);
             covered.append(&mut run.interruptions.covered);
             if !failed.is_empty() && failures.is_empty() {

@@ -33,7 +33,8 @@ pub(super) trait Judge {
 const FREE_WORK: u64 = 20_000_000_000;
 
 /// Runs one instance. The pauses of a loop can make a finite piece of work miss its timeout. So an instance that fails after pauses
-/// runs again with much later ones, and that run counts if it passes.
+/// runs again with much later ones, and that run counts if it passes. It has another schedule, so it can also hide a race: the
+/// result counts the excuse.
 pub(super) fn run_fairly<J: Judge>(
     judge: &J,
     program: &Program,
@@ -41,7 +42,7 @@ pub(super) fn run_fairly<J: Judge>(
     seed: u64,
     schedule: Schedule,
 ) -> Result<(Run, J::Notes), Failure> {
-    const NOTE: &[u8] = b"note: only the pauses of a loop caused that failure; the next run counts\n";
+    const NOTE: &[u8] = b"note: that failure does not recur without the pauses of a loop; the next run counts\n";
     let first = judge.run(program, settings, seed, schedule)?;
     if first.0.loops.is_empty() || matches!(first.0.ending, Ending::Exit(0) | Ending::WrongStep) {
         return Ok(first);
@@ -52,7 +53,7 @@ pub(super) fn run_fairly<J: Judge>(
         return Ok(first);
     }
     settings.listener.iter().for_each(|listener| drop(listener.send([NOTE, &second.0.output].concat())));
-    Ok(second)
+    Ok((Run { excused: 1, ..second.0 }, second.1))
 }
 
 /// The judge of ordinary tests, for which only the output counts.

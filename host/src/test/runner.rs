@@ -256,7 +256,10 @@ impl Runner {
         let settings = stepped.as_ref().unwrap_or(settings);
         let start = |judge: &J, settings: &Settings| {
             let program = self.optimized.get().unwrap_or(&self.program);
-            let run = judge::run_fairly(judge, program, settings, seed, schedule);
+            let run = match self.scheduling.fixed.loop_pause {
+                Some(_) => judge.run(program, settings, seed, schedule),
+                None => judge::run_fairly(judge, program, settings, seed, schedule),
+            };
             // An empty piece tells the listener that an instance has ended.
             settings.listener.iter().for_each(|listener| drop(listener.send(Vec::new())));
             run
@@ -403,6 +406,10 @@ impl Runner {
                 outcome.tally.recorded.add(Topic::LeftOut, rules, Item::counted(1).because(why));
             }
             run.loops.iter().for_each(|place| outcome.tally.recorded.add_loop(place, "--loop-pause 0s"));
+            if run.excused > 0 {
+                let item = Item { seed: Some(seed), ..Item::counted(run.excused).because("--loop-pause 10ms") };
+                outcome.tally.recorded.add(Topic::Excused, "passed again without the pauses of a loop", item);
+            }
             see(run, watched);
         }
         outcome.failures.sort_by_key(|failure| failure.property != DETERMINISM);

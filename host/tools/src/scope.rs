@@ -42,7 +42,7 @@ pub enum Topic {
     Reached,
     /// The tests that ran.
     Test,
-    /// A ground for excuses. It counts the excused failures.
+    /// A ground for excuses. It counts the excused failures. Its reason is the flag that reports them, unless a key does.
     Excused,
     /// A part of the input that did not run. Each run leaves out the same parts, so their counts do not add up.
     LeftOut,

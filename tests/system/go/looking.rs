@@ -72,7 +72,8 @@ fn only_a_loop_that_waits_for_the_time_is_paused() {
     assert!(code == 1 && said.contains("a second has not passed") && !said.contains("lets no time pass"), "{said}");
     // The first run of the second test misses its timeout.
     let (said, code) = test(&["-run=TestCalculation"]);
-    assert!(code == 0 && !said.contains("lets no time pass"), "{said}");
+    assert!(code == 0 && !said.contains("lets no time pass") && said.contains("excused: 1 failure (passed"), "{said}");
+    assert_eq!(test(&["-run=TestCalculation", "--loop-pause=10ms"]).1, 1);
 }
 
 #[test]

@@ -308,13 +308,10 @@ impl Tests {
                     outputs += &format!("\n---- {name} stdout ----\n{}\n", output.trim());
                 }
             }
+            sum.add(&one);
             if failed_before == 0 && !failures.is_empty() {
                 sum.interruptions = Report { covered: BTreeSet::new(), ..one.interruptions };
             }
-            (sum.time, sum.clock_reads) = (sum.time + one.time, sum.clock_reads + one.clock_reads);
-            sum.loops.extend(one.loops);
-            sum.memory = sum.memory.rotate_left(1) ^ one.memory;
-            sum.memory_bytes = sum.memory_bytes.max(one.memory_bytes);
             if one.ending == Ending::Interrupted {
                 break;
             }

@@ -32,11 +32,12 @@ impl Scope {
     /// Returns a sentence for each ground of excuses, and for each part that was left out.
     #[must_use]
     pub fn exceptions(&self) -> Vec<String> {
-        let excused = self.of(Topic::Excused).map(|(ground, Item { count, seed, .. })| {
+        let excused = self.of(Topic::Excused).map(|(ground, Item { count, seed, why, .. })| {
             let example =
-                seed.filter(|_| self.runs > 1).map_or(String::new(), |seed| format!(", first in seed {seed}"));
+                seed.filter(|_| self.runs != 1).map_or(String::new(), |seed| format!(", first in seed {seed}"));
             let (noun, pronoun) = if *count == 1 { ("failure", "it") } else { ("failures", "them") };
-            format!("excused: {count} {noun} ({ground}){example}; `excuses = false` reports {pronoun}")
+            let switch = if why.is_empty() { "excuses = false" } else { why };
+            format!("excused: {count} {noun} ({ground}){example}; `{switch}` reports {pronoun}")
         });
         let left_out =
             self.of(Topic::LeftOut).map(|(name, Item { count, why, .. })| format!("left out: {name} ({count}): {why}"));
