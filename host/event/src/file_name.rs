@@ -63,7 +63,7 @@ impl<'a> FileName<'a> {
     #[must_use]
     pub fn label(file: u32, path: Option<&str>) -> String {
         match (file, path) {
-            (NAMES_FILE, _) => "the list of names".into(),
+            (NAMES_FILE, _) => "the directory entries".into(),
             (_, Some(path)) => path.into(),
             (_, None) => Self::numbered(file),
         }
@@ -97,6 +97,6 @@ mod tests {
     #[test]
     fn a_known_number_becomes_its_path() {
         let labels = [FileName::label(12, Some("/a")), FileName::label(0, None), FileName::label(1, None)];
-        assert_eq!(labels, ["/a", "the list of names", "file 1"]);
+        assert_eq!(labels, ["/a", "the directory entries", "file 1"]);
     }
 }
