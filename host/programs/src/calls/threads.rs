@@ -101,7 +101,7 @@ async fn end_round(caller: &mut Caller<'_>, least: u64) -> Result<()> {
         if wants_place {
             let (stack, process) = (WasmBacktrace::force_capture(&*caller), caller.data_mut());
             let lines = process.threads.places.iter().flat_map(|places| places.lines(&stack));
-            let warned = process.kernel.warn_of_loop(place(lines.collect()));
+            let warned = process.kernel.warn_of_loop(place(&Vec::from_iter(lines)));
             finish(warned, process)?;
         }
         caller.data_mut().threads.own().is_looping |= nanos > 0;

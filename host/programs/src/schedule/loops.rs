@@ -17,14 +17,19 @@ const PER: u64 = 4;
 const SOON: u64 = 2_000_000_000;
 /// So does one that reads the clock after fewer instructions.
 const TIGHT: u64 = 10_000;
+/// So does one that has run this many instructions, if it reads the clock or a timer is due within this time. That never holds in a
+/// run with free work.
+const LONG: u64 = 300_000_000;
+const LATER: u64 = 60_000_000_000;
 /// The debt that has no consequence, in nanoseconds.
 const FREE: u64 = 300_000_000;
 /// The most instructions that count for one round. Those of a single long call are no loop.
 const ROUND_MAX: u64 = 4_000_000;
 /// The fewest instructions between two pauses. So an event loop can handle several events.
 const QUANTUM: u64 = 300_000;
-/// The most calls in the place of a loop.
-const CALLS_MAX: usize = 3;
+/// The most calls in the place of a loop, and the most that they are chosen from.
+const SHOWN_MAX: usize = 4;
+const CALLS_MAX: usize = 32;
 
 /// A round of a loop.
 #[derive(Clone, Copy, Debug)]
@@ -45,13 +50,16 @@ pub(crate) struct Pause {
     pub(crate) wants_place: bool,
 }
 
-/// Returns the place of a loop from its calls, the innermost first.
-pub(crate) fn place(calls: Vec<String>) -> String {
-    calls
-        .into_iter()
-        .take(CALLS_MAX)
-        .reduce(|inner, outer| format!("{inner} ← {outer}"))
-        .unwrap_or("an unknown line".into())
+/// Returns the place of a loop from its calls, the innermost first. A loop often calls a library, so each file gets a call before any
+/// file gets a second one.
+pub(crate) fn place(calls: &[String]) -> String {
+    let file = |place: usize| calls[place].rsplit_once(':').map(|(file, _)| file);
+    let mut shown = Vec::from_iter(0..calls.len().min(CALLS_MAX));
+    shown.sort_by_key(|place| *place > 0 && file(*place) == file(place - 1));
+    shown.truncate(SHOWN_MAX);
+    shown.sort_unstable();
+    let shown = shown.into_iter().map(|place| calls[place].clone());
+    shown.reduce(|inner, outer| format!("{inner} ← {outer}")).unwrap_or("an unknown line".into())
 }
 
 /// The loops of a process.
@@ -77,7 +85,9 @@ impl Loops {
         if self.all_work < schedule.free_work {
             return Pause { nanos: 0, wants_place: false };
         }
-        let cost = if until_event <= SOON || reads_clock && work < TIGHT { COST } else { COST_OF_CALCULATION };
+        let is_long = self.all_work > LONG && schedule.free_work == 0;
+        let (soon, tight) = if is_long { (LATER, u64::MAX) } else { (SOON, TIGHT) };
+        let cost = if until_event <= soon || reads_clock && work < tight { COST } else { COST_OF_CALCULATION };
         let rest = self.debt.saturating_sub(now - self.at);
         (self.debt, self.at) = ((rest + work.min(ROUND_MAX) * cost / PER).min(2 * FREE), now);
         self.work += work;
@@ -109,7 +119,9 @@ impl Loops {
 
     /// Returns the place of the loop, once its stack is described.
     pub(crate) fn take_place(&mut self) -> Option<String> {
-        self.calls.take().map(|calls| if calls.is_empty() { std::mem::take(&mut self.outermost) } else { place(calls) })
+        self.calls
+            .take()
+            .map(|calls| if calls.is_empty() { std::mem::take(&mut self.outermost) } else { place(&calls) })
     }
 }
 
@@ -139,9 +151,17 @@ mod tests {
     }
 
     #[test]
+    fn a_library_does_not_hide_its_caller() {
+        let calls = ["rpc.go:1", "rpc.go:2", "rpc.go:3", "rpc.go:4", "clerk.go:5", "clerk.go:6", "a_test.go:7"];
+        assert_eq!(place(&calls.map(String::from)), "rpc.go:1 ← rpc.go:2 ← clerk.go:5 ← a_test.go:7");
+    }
+
+    #[test]
     fn short_loops_and_calculations_have_no_pause() {
         assert_eq!(pauses(30_000_000, 10_000, 0, true), [0_u64; 0]);
-        assert_eq!(pauses(1_000_000_000, TIGHT, SOON + 1, true), [0_u64; 0]);
+        assert_eq!(pauses(1_000_000_000, TIGHT, LATER + 1, false), [0_u64; 0]);
+        assert_eq!(pauses(LONG, TIGHT, SOON + 1, true), [0_u64; 0]);
+        assert_ne!(pauses(2 * LONG, TIGHT, LATER, false), [0_u64; 0], "this loop probably waits");
         assert_eq!(pauses(1_000_000_000, 200_000_000, 0, false), [0_u64; 0], "five long calls are no loop");
         assert_ne!(pauses(100_000_000, 1_000, u64::MAX, true), [0_u64; 0], "this loop watches the clock");
     }
