@@ -136,8 +136,7 @@ impl Guest for Node {
     }
 
     fn describe(datagram: &[u8]) -> String {
-        let message = Message::decode(datagram);
-        message.map_or("damaged".into(), |Message { kind, term, .. }| format!("{kind:?} in term {term}"))
+        Message::decode(datagram).map_or("damaged".into(), |message| message.describe())
     }
 }
 

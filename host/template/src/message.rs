@@ -49,6 +49,18 @@ impl Message {
         out
     }
 
+    /// Returns the message for people. `3@1` is the entry with index 3 and term 1.
+    pub fn describe(&self) -> String {
+        let Self { kind, term, previous: (previous_term, index), last, entries } = self;
+        let details = match kind {
+            Kind::RequestVote => format!(", last {index}@{previous_term}"),
+            Kind::Append => format!(", {} entries after {index}@{previous_term}, commit {last}", entries.len()),
+            Kind::Accepted => format!(", up to {last}"),
+            Kind::Vote | Kind::Rejected => String::new(),
+        };
+        format!("{kind:?} in term {term}{details}")
+    }
+
     /// Reads a message. Returns `None` if its bytes changed on the way.
     pub fn decode(bytes: &[u8]) -> Option<Self> {
         let (body, check) = bytes.split_last_chunk()?;

@@ -1,5 +1,7 @@
 //! Runs the node in raftbox: clusters of five nodes, each with another seed, and many checks.
 //!
+//! They are a quick check. Rarer bugs need about 1,000 seeds of `chaos` and of `deep`.
+//!
 //! The tests need the command `raftbox` on the path, or its path in the variable `RAFTBOX`. It builds this crate.
 
 use std::env;
