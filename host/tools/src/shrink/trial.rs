@@ -53,7 +53,7 @@ impl Wanted {
             .iter()
             .filter_map(Ruling::breach)
             .filter(|breach| self.matches(breach))
-            .min_by_key(|breach| breach.at)
+            .min_by_key(|breach| (breach.at, breach.event))
             .cloned()
     }
 
