@@ -116,7 +116,7 @@ impl File {
     fn reason(&self) -> String {
         let Some((change, why)) = self.unsynced() else { return String::new() };
         let name = if change.path == self.path { String::new() } else { format!(" as {}", change.path) };
-        let how = if change.kind == ChangeKind::Truncate { "truncated" } else { "written" };
+        let how = if change.kind == ChangeKind::Truncate { "truncated" } else { "first unsynced write" };
         format!(" ({how}{name} at {}; {why})", seconds(change.moment.at))
     }
 }
@@ -456,18 +456,18 @@ mod tests {
         assert_eq!(losses(&[], &[], &[(1, 1_000, "/a")]), "; its files lost nothing");
         assert_eq!(
             losses(&[write(1, 1_000, 158), sync], &[], &[(1, 1_000, "/a")]),
-            "; /a lost its last 158 bytes (written at 2.000 s; its sync had not ended)"
+            "; /a lost its last 158 bytes (first unsynced write at 2.000 s; its sync had not ended)"
         );
         assert_eq!(losses_with(Some(DiskFault::Wiped), &[], &[], &[]), "; /a is gone: the disk was wiped");
         let second_sector = [Survivor { operation: 0, sector: 1, count: 1 }];
         assert_eq!(
             losses(&[write(1, 500, 100)], &second_sector, &[(1, 1_000, "/a")]),
-            "; /a lost 12 bytes from offset 500 on (written at 2.000 s; no sync of it followed)"
+            "; /a lost 12 bytes from offset 500 on (first unsynced write at 2.000 s; no sync of it followed)"
         );
         let (fails, whole) =
             (Effect::SyncFile { node: 1, sync: FAILS, file: 1 }, [Survivor { operation: 0, sector: 0, count: 1 }]);
         let hole = losses(&[write(1, 1_000, 9), fails, write(1, 1_009, 5)], &whole, &[(1, 1_014, "/a")]);
-        assert_eq!(hole, "; /a lost 9 bytes from offset 1000 on (written at 2.000 s; its sync failed)");
+        assert_eq!(hole, "; /a lost 9 bytes from offset 1000 on (first unsynced write at 2.000 s; its sync failed)");
         let rewritten = losses(&[write(1, 1_000, 9), fails, write(1, 1_000, 9)], &whole, &[(1, 1_009, "/a")]);
         assert_eq!(rewritten, "; its files lost nothing");
         let (file, size) = (2, 9);
@@ -478,7 +478,10 @@ mod tests {
         ];
         let names = names.map(|name| name.encode());
         let replaces = [note(&names[0]), write(file, 0, 9), note(&names[1]), note(&names[2])];
-        assert!(losses(&replaces, &[], &[(2, 0, "/a")]).starts_with("; /a lost all its 9 bytes (written as /b at"));
+        assert!(
+            losses(&replaces, &[], &[(2, 0, "/a")])
+                .starts_with("; /a lost all its 9 bytes (first unsynced write as /b at")
+        );
         assert!(losses(&replaces, &[], &[(1, 1_000, "/a"), (2, 9, "/b")]).ends_with("the rename onto it was lost"));
         assert_eq!(
             losses(&[], &[], &[(3, 0, "/c")]),

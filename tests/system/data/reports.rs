@@ -52,7 +52,7 @@ fn each_cluster_does_what_its_first_lines_say() {
         ("verdicts/rot", "0", 0, "the log is damaged"),
         ("verdicts/rot-in-chaos", "0..20", 0, ""),
         ("servers/json-answer", "0", 3, "cannot read the value in the reply"),
-        ("servers/one-cause", "0..12", 1, "They have one cause"),
+        ("servers/one-cause", "0..12", 1, "They fail in the same way"),
         ("servers/second-panic", "0", 1, "S2 ends with exit code 2: panic: second bug"),
         ("servers/step-line", "0", 2, "step-line.toml:13:1"),
     ] {

@@ -60,7 +60,7 @@ fn mark(chain: &mut Chain<'_>, culprit: &Asked, missed: &[&Asked], repeats: &[(N
         write.writes().map(|_| write.began.event..last.last().event)
     };
     let (server, promises) = (evidence.answerers(culprit).last().copied(), missed.iter().rev().filter_map(promised));
-    if let Some((restart, loss)) = promises.clone().find_map(|events| loss_of(chain, &events, end)) {
+    if let Some((restart, loss)) = promises.clone().find_map(|events| loss_of(chain, &events, server, end)) {
         chain.mark_loss(restart, loss);
     } else if let Some((node, line)) = repeats.last() {
         chain.mark(*node, line.clone());
@@ -81,10 +81,16 @@ fn recovery_of<'a>(chain: &Chain<'a>, events: &Range<u64>, server: NodeId, end: 
     restart(server).filter(|_| has_copy(&server) && copies.all(|node| restart(node).is_some()))
 }
 
-/// Returns the last loss of a write before the event `end`, if it leaves the write on at most half of the disks that had it.
+/// Returns a loss of a write before the event `end`, if the write stays on at most half of the disks that had it. That is the loss of the
+/// server that has answered, or else the last one.
 ///
 /// A server's copy is in the files that it has written during the `events` of the write. If it has synced some of them, only those count.
-fn loss_of<'a>(chain: &Chain<'a>, events: &Range<u64>, end: u64) -> Option<(&'a Restart, &'a (String, String))> {
+fn loss_of<'a>(
+    chain: &Chain<'a>,
+    events: &Range<u64>,
+    server: Option<NodeId>,
+    end: u64,
+) -> Option<(&'a Restart, &'a (String, String))> {
     let (evidence, mut copies, mut losses) = (chain.evidence, 0, Vec::new());
     for node in 1..=evidence.servers {
         let all = Vec::from_iter(evidence.traffic.writes(node, events));
@@ -101,14 +107,19 @@ fn loss_of<'a>(chain: &Chain<'a>, events: &Range<u64>, end: u64) -> Option<(&'a 
                 });
                 kept.any(|write| write.path == *path || Some(write.file) == file) && !is_later
             };
-            Some((restart, restart.losses.iter().find(is_lost)?))
+            let loss = restart.losses.iter().find(is_lost)?;
+            // If the lost file has no change to blame, the undone rename of a temporary file has taken the write away.
+            let is_renamed =
+                |(path, _): &&(String, String)| restart.undone(path).is_some_and(|one| one.kind == ChangeKind::Rename);
+            let renamed = restart.losses.iter().find(is_renamed).filter(|_| restart.undone(&loss.0).is_none());
+            Some((restart, renamed.unwrap_or(loss)))
         };
         let own = evidence.restarts.iter().filter(|one| one.node == node && (events.start..end).contains(&one.event.0));
         copies += usize::from(!all.is_empty());
         losses.extend(own.rev().find_map(lost));
     }
     let is_gone = 2 * (copies - losses.len()) <= copies;
-    losses.into_iter().max_by_key(|(restart, _)| restart.event).filter(|_| is_gone)
+    losses.into_iter().max_by_key(|(restart, _)| (Some(restart.node) == server, restart.event)).filter(|_| is_gone)
 }
 
 /// Adds the role of the server that has answered, the source of its state since an event, and the reasons why it can have missed operations.
