@@ -315,7 +315,7 @@ struct Show {
     /// Print every event with its number, one per line, instead of the timeline
     #[arg(long, conflicts_with = "quiet", help_heading = "Output")]
     events: bool,
-    /// Omit the timeline and the table of nodes
+    /// Omit the timeline, the table of nodes and the account of a failure
     #[arg(long, short, help_heading = "Output")]
     quiet: bool,
     /// Output format: text, or one JSON object

@@ -143,7 +143,7 @@ fn a_command_without_broken_nodes_prints_all_that_it_can() {
     assert!(code == 0 && !said.contains("broken nodes"), "{said}");
     let (said, code) = Folder::new().command("lesson figure-8");
     assert!(
-        code == 2 && said.contains("1 This needs the broken nodes.") && said.contains(" 26 S2 and S3 deny"),
+        code == 2 && said.contains("1 This needs the broken nodes,") && said.contains(" 26 S2 and S3 deny"),
         "{said}"
     );
 }

@@ -212,7 +212,7 @@ fn the_command_runs_seeds_and_prints_how_to_repeat_a_failure() {
     let repeat = text.lines().find_map(|line| line.strip_prefix("  raftbox ")).unwrap().to_owned();
     let (single, code) = command(&repeat.split(' ').collect::<Vec<_>>());
     assert!(code == 1 && single.starts_with("exit status 1\nFAIL\t") && single.contains(&repeat), "{single}");
-    assert!(text.contains("They have one cause"), "{text}");
+    assert!(text.contains("They fail in the same way"), "{text}");
     let failed = text.split(" of 20 seeds failed").next().and_then(|rest| rest.rsplit('\t').next());
     let failed: usize = failed.unwrap().parse().unwrap();
     assert!((1..20).contains(&failed), "{text}");

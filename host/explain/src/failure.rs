@@ -42,6 +42,13 @@ pub const WRONG: char = '!';
 /// The meaning of that mark.
 const LEGEND: &str = "! is the first step to examine; the mistake can be earlier";
 
+/// Returns the command that shrinks a failure.
+#[doc(hidden)]
+#[must_use]
+pub fn shrink_command(has_programs: bool) -> &'static str {
+    if has_programs { "raftbox cluster --shrink FILE" } else { "raftbox shrink" }
+}
+
 /// An event of an account.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[non_exhaustive]
@@ -120,6 +127,8 @@ pub struct FailureAccount {
     #[doc(hidden)]
     #[serde(skip)]
     pub suspect: Option<NodeId>,
+    #[serde(skip)]
+    has_programs: bool,
 }
 
 /// The hints for a student, whose failure cannot be tried with other faults. A hint that is not known is empty.
@@ -187,6 +196,7 @@ impl FailureAccount {
             lab: None,
             breach: breach.clone(),
             suspect: suspect.or(server),
+            has_programs: evidence.has_programs,
         }
     }
 
@@ -207,6 +217,7 @@ impl FailureAccount {
             lab: Some(lab),
             breach,
             suspect: None,
+            has_programs: false,
         }
     }
 
@@ -256,12 +267,13 @@ impl FailureAccount {
             rows.push(row("servers", "S1 has me = 0, S2 has me = 1, and so on"));
             rows.extend((!lesson.is_empty()).then(|| row("lesson", &format!("raftbox lesson {lesson}"))));
         } else {
-            let untried = "not tried; `raftbox shrink` finds the faults that this failure needs";
+            let untried =
+                format!("not tried; `{}` finds the faults that this failure needs", shrink_command(self.has_programs));
             rows.extend([row("promise", &format!("{promise} ({property})")), row("broken", broken)]);
             rows.extend(chain);
             rows.extend(self.unknown.as_deref().map(|unknown| row("unknown", unknown)));
             rows.extend(self.no_source.as_deref().map(|reason| row("source", reason)));
-            rows.push(row("needed", self.needed.as_deref().unwrap_or(untried)));
+            rows.push(row("needed", self.needed.as_deref().unwrap_or(&untried)));
             rows.extend(self.certain.as_deref().map(|certain| row("certain", certain)));
         }
         rows

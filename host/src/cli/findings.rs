@@ -366,9 +366,9 @@ impl<'a> Printer<'a> {
         match causes.as_slice() {
             causes if causes.iter().all(|cause| cause.seeds == 1) => return Ok(()),
             [one] if Some(one.seed) == summary.first() => {
-                return writeln!(out, "  They have one cause, and seed {} has the shortest run.", one.seed);
+                return writeln!(out, "  They fail in the same way, and seed {} has the shortest run.", one.seed);
             }
-            [_] => writeln!(out, "\nThey have one cause. This is its shortest run:")?,
+            [_] => writeln!(out, "\nThey fail in the same way. This is the shortest run:")?,
             causes => writeln!(out, "\nThey have {} causes. These are their shortest runs:", causes.len())?,
         }
         for Cause { seed, first, seeds, later } in causes {

@@ -36,7 +36,7 @@ pub(super) struct Args {
     html: Option<PathBuf>,
 }
 
-const NEEDS_BROKEN: &str = "This needs the broken nodes.";
+const NEEDS_BROKEN: &str = "This needs the broken nodes, which a full installation has.";
 
 /// The letters for the options of a question.
 const LETTERS: [char; OPTIONS_MAX] = ['a', 'b', 'c', 'd'];

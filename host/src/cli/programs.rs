@@ -363,7 +363,8 @@ fn tell_lateness(runner: &Runner, summary: &Summary, out: &mut dyn Write) -> Res
         if runner.needs_lateness(seed)? {
             writeln!(
                 out,
-                "note: a {task} was late in seed {seed}, as on a busy machine; with --late 0s this seed passes"
+                "note: a {task} was late in seed {seed}, which can happen on a busy machine; --shrink shows where. With --late 0s this seed \
+                 passes, but that can hide a real bug"
             )?;
         }
     }

@@ -168,7 +168,10 @@ impl Guests {
                 given.map_or_else(Guest::built_in, |(file, bytes)| Guest::new(bytes, Some(file.display().to_string())));
             let remedy = match file {
                 None => "pass the guest that made the run with --guest FILE",
-                Some(_) => "pass the guest that made the run with --guest FILE, or omit --guest for the built-in one",
+                Some(_) => {
+                    "pass the guest that made the run with --guest FILE, or omit --guest for the built-in one\n  \
+                     if you have changed the guest, save its seed again with `raftbox run --out`"
+                }
             };
             wrong(format!(
                 "another guest made this run, so raftbox cannot run it again\n  made by    sha256 {}\n  \

@@ -55,7 +55,7 @@ fn a_failure_stays_with_more_output_and_in_a_test_alone() {
 fn a_timer_overtakes_a_late_goroutine() {
     let (said, code) = test(&["-run=TestLate", "--seeds=0..600", "--shrink"]);
     assert!(
-        code == 1 && said.contains(" ms late for send") && said.contains("with --late 0s this seed passes"),
+        code == 1 && said.contains(" ms late for send") && said.contains("With --late 0s this seed passes"),
         "{said}"
     );
     let command = said.lines().rfind(|line| line.contains("--interrupt")).unwrap();

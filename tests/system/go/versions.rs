@@ -21,7 +21,7 @@ fn finds_a_bug_with(version: &str) {
     // raftbox warns about each patch of Go's library that does not fit.
     assert!(code == 0 && said.contains("ok ") && !said.contains("warning"), "{said}");
     let (said, code) = test(&["--seeds=0..100", "--twice"]);
-    assert!(code == 1 && said.contains("TestLostUpdate: ") && said.contains("They have one cause"), "{said}");
+    assert!(code == 1 && said.contains("TestLostUpdate: ") && said.contains("They fail in the same way"), "{said}");
 }
 
 #[test]

@@ -10,6 +10,7 @@ use crate::trials::{Runner, on_threads};
 use raftbox_check::Breach;
 use raftbox_event::units::seconds;
 use raftbox_event::{Micros, NodeId, names};
+use raftbox_explain::failure::shrink_command;
 use raftbox_scenario::Scenario;
 use raftbox_scenario::plan::{Header, Plan};
 use raftbox_scenario::step::{Act, Damage, Step, Target, When};
@@ -48,25 +49,32 @@ enum Effect {
 
 /// The faults that were tried, each in words. It prints as the row `needed` of an account.
 #[derive(Clone, Debug)]
-pub struct Tried(Vec<(String, Effect)>);
+pub struct Tried {
+    faults: Vec<(String, Effect)>,
+    has_programs: bool,
+}
 
 impl fmt::Display for Tried {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let those = |wanted| {
-            let all =
-                Vec::from_iter(self.0.iter().rev().filter(|(_, is)| *is == wanted).map(|(words, _)| words.as_str()));
+            let all = Vec::from_iter(
+                self.faults.iter().rev().filter(|(_, is)| *is == wanted).map(|(words, _)| words.as_str()),
+            );
             (!all.is_empty()).then(|| names(all))
         };
         let text = match [Effect::Needed, Effect::Unknown, Effect::Harmless].map(those) {
             [Some(needed), ..] => {
-                let it =
-                    if self.0.iter().filter(|(_, is)| *is == Effect::Needed).count() == 1 { "it" } else { "any one" };
+                let it = if self.faults.iter().filter(|(_, is)| *is == Effect::Needed).count() == 1 {
+                    "it"
+                } else {
+                    "any one"
+                };
                 return write!(f, "{needed} (the failure disappears without {it}, and stays if that comes 1 ms later)");
             }
             [None, Some(unknown), _] => format!("even a delay of 1 ms for {unknown} hides the failure"),
             [None, None, harmless] => format!("the failure stays without {}", harmless.unwrap_or_default()),
         };
-        write!(f, "not known: {text}; `raftbox shrink` tries all faults")
+        write!(f, "not known: {text}; `{}` tries all faults", shrink_command(self.has_programs))
     }
 }
 
@@ -158,5 +166,6 @@ pub fn try_out<E: Engine<Turn> + 'static>(
         })
     });
     let tried: Vec<_> = tried.into_iter().collect::<Result<_, _>>()?;
-    Ok((!tried.is_empty() && !is_ended()).then_some(Tried(tried)))
+    Ok((!tried.is_empty() && !is_ended())
+        .then_some(Tried { faults: tried, has_programs: plan.scenario.has_programs() }))
 }
