@@ -7,12 +7,14 @@
 //! |---|---|
 //! | [`archive`] | the page and the broken nodes as one file, for the command |
 //! | `guide` | the scenario guide and the installation as pages |
+//! | `imports` | shorter names for a module's imports |
 //! | `order` | a module that packs well |
 //!
 //! Left out: `wasm-opt`. It takes an eighth off the module, but the result compresses worse, so more bytes are sent.
 
 pub mod archive;
 mod guide;
+mod imports;
 mod order;
 
 use anyhow::{Context as _, Error, Result, bail, ensure};
@@ -77,8 +79,10 @@ pub fn code(folder: &Path) -> Result<()> {
             .out_name(name)
             .generate(folder)
             .with_context(|| format!("wasm-bindgen cannot make the JavaScript of {package}"))?;
-        let module = folder.join(format!("{name}_bg.wasm"));
-        fs::write(&module, order::ordered(&fs::read(&module)?)?)?;
+        let [module, script] = ["_bg.wasm", ".js"].map(|end| folder.join([name, end].concat()));
+        let (bytes, text) = imports::shortened(&order::ordered(&fs::read(&module)?)?, fs::read_to_string(&script)?)?;
+        fs::write(module, bytes)?;
+        fs::write(script, text)?;
     }
     strip_scripts(folder)?;
     copy(&workspace().join("web").join("static"), folder)?;
