@@ -119,9 +119,10 @@ impl Loops {
 
     /// Returns the place of the loop, once its stack is described.
     pub(crate) fn take_place(&mut self) -> Option<String> {
-        self.calls
-            .take()
-            .map(|calls| if calls.is_empty() { std::mem::take(&mut self.outermost) } else { place(&calls) })
+        let (calls, outermost) = (self.calls.take()?, std::mem::take(&mut self.outermost));
+        // A test can return before its loop's debt is paid. Then the pause hits the package `testing`, which has no loop.
+        self.is_named = !calls.is_empty() || !outermost.starts_with("testing.");
+        self.is_named.then(|| if calls.is_empty() { outermost } else { place(&calls) })
     }
 }
 
@@ -154,6 +155,18 @@ mod tests {
     fn a_library_does_not_hide_its_caller() {
         let calls = ["rpc.go:1", "rpc.go:2", "rpc.go:3", "rpc.go:4", "clerk.go:5", "clerk.go:6", "a_test.go:7"];
         assert_eq!(place(&calls.map(String::from)), "rpc.go:1 ← rpc.go:2 ← clerk.go:5 ← a_test.go:7");
+    }
+
+    #[test]
+    fn the_end_of_a_test_is_no_loop() {
+        let named = |function| {
+            let mut loops = Loops::default();
+            loops.expect_frames();
+            loops.frame(function, "any.go", 1);
+            loops.take_place()
+        };
+        assert_eq!(named("testing.tRunner"), None);
+        assert_eq!(named("net/http.(*conn).serve").as_deref(), Some("net/http.(*conn).serve"));
     }
 
     #[test]
