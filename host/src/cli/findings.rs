@@ -369,7 +369,7 @@ impl<'a> Printer<'a> {
                 return writeln!(out, "  They fail in the same way, and seed {} has the shortest run.", one.seed);
             }
             [_] => writeln!(out, "\nThey fail in the same way. This is the shortest run:")?,
-            causes => writeln!(out, "\nThey have {} causes. These are their shortest runs:", causes.len())?,
+            causes => writeln!(out, "\nThey fail in {} ways. These are their shortest runs:", causes.len())?,
         }
         for Cause { seed, first, seeds, later } in causes {
             self.failures(&counted(*seeds), *seed, std::slice::from_ref(first), out)?;

@@ -307,6 +307,10 @@ impl Traffic {
         while let Some((request, reply)) =
             last.and_then(|last| self.pair(last, began)).filter(|(_, reply)| reply.from <= SERVERS_MAX)
         {
+            let outer = exchange.hops.last().map(|(outer, _)| outer.content.as_deref());
+            if outer.is_some_and(|outer| !can_forward(request.content.as_deref(), outer)) {
+                break;
+            }
             exchange.hops.push((request, reply));
             let is_passed_on = |inner: &&Message| {
                 inner.from <= SERVERS_MAX && inner.content.is_some() && inner.content == reply.content
@@ -340,5 +344,24 @@ impl Traffic {
         let events = request.sent.event..until;
         let copies = self.arrived(&events).filter(is_copy);
         copies.filter(|one| one.sequence.is_none() || known.insert((one.connection(), one.sequence))).collect()
+    }
+}
+
+/// Whether a request between servers can be a forwarded one: it must have the verb of the original, if both are text.
+/// Equal replies alone prove little, because a bare `200 OK` also acknowledges a replication.
+fn can_forward(request: Option<&str>, original: Option<&str>) -> bool {
+    let verb = original.and_then(|original| original.split(' ').next());
+    request.zip(verb).is_none_or(|(request, verb)| request.contains(verb))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_replication_is_no_forwarded_read() {
+        assert!(can_forward(Some("GET /inner/value"), Some("GET /value")));
+        assert!(can_forward(None, Some("GET /value")));
+        assert!(!can_forward(Some("POST /peer"), Some("GET /value")));
     }
 }
