@@ -347,6 +347,9 @@ fn what_was_there_before_is_offered_and_what_did_nothing_is_told() {
         page.click("Let the disk answer");
         page.wait_for("#told", "no sync of S2 stalls");
         page.key("Escape", 27);
+        let keys = page.js("key('?'); await turn(); return $('#help dt').checkVisibility()", &json!(null));
+        assert_eq!(keys, true, "`?` shows the keys");
+        page.key("Escape", 27);
         page.key("1", 0);
         page.key("c", 0);
         let crashed = page.other_digest(&first);

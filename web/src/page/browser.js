@@ -230,6 +230,12 @@ export function press(id) {
   document.getElementById(id)?.click();
 }
 
+export function unfold(id) {
+  const details = document.getElementById(id);
+  details?.setAttribute("open", "");
+  requestAnimationFrame(() => details?.scrollIntoView({ block: "nearest" }));
+}
+
 // The first picture gives way to the page, which has a run to show.
 export function ready() {
   document.getElementById("first")?.remove();

@@ -80,6 +80,8 @@ extern "C" {
     pub(crate) fn focus_in(element: &web_sys::Element);
     /// Presses the element of that id.
     pub(crate) fn press(id: &str);
+    /// Opens a `details` element, and scrolls to it once it is drawn.
+    pub(crate) fn unfold(id: &str);
     /// The first picture gives way to the page, which has a run to show.
     pub(crate) fn ready();
     /// Gives the document a title.

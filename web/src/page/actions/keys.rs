@@ -91,7 +91,10 @@ fn press(page: Page, event: &KeyboardEvent) -> bool {
         "n" | "N" => offers::take(page, 1),
         "w" | "W" => branches::act(page, offers::write(page)),
         "s" | "S" => browser::press("share"),
-        "?" => browser::press("menu"),
+        "?" => {
+            browser::press("menu");
+            browser::unfold("help");
+        }
         "b" => branches::turn(page, true),
         "B" => branches::turn(page, false),
         "v" | "V" => beside::compare(page),
