@@ -71,7 +71,7 @@ impl Test {
         Self::new(Language::Go, folder.as_ref())
     }
 
-    /// Returns the tests of the Rust package in a folder. They can use tokio, but no threads. raftbox builds them for WASI, so keep
+    /// Returns the tests of the Rust package in a folder. They can use threads and tokio. raftbox builds them for WASI, so keep
     /// them in another package than the test that calls this.
     ///
     /// # Errors

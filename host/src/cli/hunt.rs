@@ -20,7 +20,7 @@ Examples:
   raftbox hunt chaos --seeds 0..100000 --budget 10m    run as many of them as possible in ten minutes
   raftbox hunt chaos --seeds 0..5000 --ledger a.jsonl  run failed seeds first, and skip seeds that passed
   raftbox hunt chaos --seeds 0..5000 --shard 2/4       run every fourth seed, on the second of four machines
-  raftbox hunt chaos --guest my-node.wasm --shrink     reduce each failure to a small scenario
+  raftbox hunt chaos --guest my-node.wasm --shrink     reduce a failure to a small scenario
   raftbox hunt chaos --guest my-node.wasm --html a.html --fail-fast
                                                        stop at the first failure, and save it as a page
   raftbox hunt chaos --guest my-node.wasm --twice      check whether your node is deterministic

@@ -15,14 +15,13 @@ use std::sync::OnceLock;
 /// The number of seeds that must agree before a test counts as dependent on earlier ones.
 const SAMPLES: u64 = 4;
 /// Texts of errors that come from a limit, each with that limit. Each error has all of its texts.
-const LIMITS: [(&[&str], &str); 9] = [
+const LIMITS: [(&[&str], &str); 8] = [
     (&["fork/exec", "function not implemented"], CHILDREN),
     (&["executable file not found in"], CHILDREN),
     (&["function not implemented"], CALL),
     (&["which raftbox does not support"], CALL),
     (&["fatal error: ", "out of memory"], MEMORY),
     (&["cannot allocate memory"], MEMORY),
-    (&["stat ", ".sock", "no such file"], "Unix sockets have no files"),
     (&["CGO_ENABLED=0"], "Go has no cgo"),
     (&["lookup ", "no such host"], "a test cannot reach other machines"),
 ];
