@@ -94,6 +94,7 @@ pages! {
         "native-code"
         "notes"
         "properties-of-your-own"
+        "settings-and-the-declaration"
     ]
     histories "histories.md" []
     install "install.md" [
