@@ -1,6 +1,7 @@
 //! Faults of programs that are aimed hit their target, and nothing else.
 
 use crate::folder::Folder;
+use raftbox_test_support::manual::toml_blocks;
 use raftbox_test_support::wasi::{HEAD, with_file};
 
 /// Returns the stories of six seeds. Each server syncs the file `a.blk`, and prints "ready". Then it prints "tick" each second.
@@ -73,7 +74,7 @@ fn a_fault_hits_the_leader_if_there_is_one() {
 
 #[test]
 fn the_cluster_file_of_the_manual_is_valid() {
-    let text = include_str!("../../docs/clusters.md").split("```toml\n").nth(1).unwrap().split("```").next().unwrap();
+    let text = &toml_blocks(include_str!("../../docs/clusters.md"))[0];
     let scenario = raftbox::scenario::Scenario::read("a", text, None).unwrap();
     assert!(scenario.added().faults.has("after") && scenario.added().client.admin.len() == 1);
     let unused = raftbox::scenario::Scenario::read("a", &text.replace("={trailing}", ""), None).unwrap_err();

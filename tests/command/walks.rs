@@ -2,6 +2,7 @@
 
 use crate::folder::Folder;
 use raftbox_test_support::in_checkout;
+use raftbox_test_support::manual::block_with;
 use raftbox_test_support::shown::missing_line;
 use std::fs;
 
@@ -21,8 +22,7 @@ fn the_counterexample_of_the_readme_is_found_and_repeats() {
     let (text, code) = folder.command(&format!("{hunt} --out @short.run"));
     assert_eq!(code, 1, "{text}");
     let readme = fs::read_to_string(in_checkout("README.md")).unwrap();
-    let block = readme.split("```").find(|block| block.contains(", shrunk from ")).unwrap();
-    assert_eq!(missing_line(block.split_once('\n').unwrap().1, &text), None, "{text}");
+    assert_eq!(missing_line(&block_with(&readme, ", shrunk from "), &text), None, "{text}");
 
     let shrunk = folder.command(&format!("{hunt} --format json")).0;
     let shrunk = shrunk.lines().find(|line| line.contains("\"shrunk\"")).unwrap();

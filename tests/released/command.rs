@@ -5,6 +5,7 @@ use raftbox::cli::{Surroundings, main_with};
 use raftbox::link::Written;
 use raftbox::scenario::Scenario;
 use raftbox_test_support::json::fields;
+use raftbox_test_support::manual::toml_blocks;
 use std::fs;
 use std::io::{self, Write};
 
@@ -99,13 +100,12 @@ fn program(path: &str, code: u32) -> String {
 
 /// The scenarios in a guide.
 fn examples(guide: &str) -> Vec<Scenario> {
-    let examples = guide.split("```toml\n").skip(1).map(|rest| rest.split("```").next().unwrap());
-    let read = |example: &str| {
+    let read = |example: &String| {
         let is_whole = example.contains("nodes = 5") || example.contains("name = ");
-        let text = if is_whole { example.to_owned() } else { format!("nodes = 5\n{example}") };
+        let text = if is_whole { example.clone() } else { format!("nodes = 5\n{example}") };
         Scenario::read("guide", &text, None).unwrap_or_else(|mistake| panic!("{mistake}\n{example}"))
     };
-    examples.map(read).collect()
+    toml_blocks(guide).iter().map(read).collect()
 }
 
 #[test]

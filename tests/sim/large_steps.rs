@@ -5,6 +5,7 @@ use raftbox_event::{Effect, Event};
 use raftbox_scenario::Scenario;
 use raftbox_scenario::plan::{Header, Plan};
 use raftbox_sim::simulation::Simulation;
+use raftbox_test_support::manual::toml_blocks;
 use raftbox_test_support::wasmtime;
 use raftbox_tools::hunt::judge;
 use raftbox_tools::shrink::materialized;
@@ -115,9 +116,9 @@ fn the_time_in_which_nodes_wait_is_no_time_without_faults() {
 #[test]
 fn the_examples_of_the_guide_do_what_it_says() {
     let section = raftbox_scenario::GUIDE.split("## Large steps").nth(1).unwrap();
-    let mut examples = section.split("```toml").skip(1).map(|rest| rest.split("```").next().unwrap());
+    let mut examples = toml_blocks(section).into_iter();
     let mut rows = || {
-        let header = header(Scenario::read("a.toml", examples.next().unwrap(), Some("steps")).unwrap(), 1);
+        let header = header(Scenario::read("a.toml", &examples.next().unwrap(), Some("steps")).unwrap(), 1);
         assert_eq!(judge(wasmtime(), &header).unwrap().failures, []);
         let rows = follow(wasmtime(), &header).unwrap();
         assert_eq!(Vec::from_iter(rows.iter().filter_map(|row| row.miss.as_deref())), [""; 0]);

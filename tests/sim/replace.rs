@@ -5,6 +5,7 @@ use raftbox_event::trace::Keep;
 use raftbox_scenario::Scenario;
 use raftbox_scenario::plan::{Header, Plan};
 use raftbox_sim::simulation::Simulation;
+use raftbox_test_support::manual::block_with;
 use raftbox_test_support::wasmtime;
 use raftbox_tools::shrink::shrink_until;
 use std::sync::atomic::AtomicBool;
@@ -29,9 +30,8 @@ fn named(header: &Header) -> Option<String> {
 }
 
 /// Returns the scenario in the manual.
-fn example() -> &'static str {
-    let section = include_str!("../../docs/scenarios.md").split("## Reusing the number of a node").nth(1).unwrap();
-    section.split("```toml").nth(1).unwrap().split("```").next().unwrap()
+fn example() -> String {
+    block_with(include_str!("../../docs/scenarios.md"), "unsafe_replace = true")
 }
 
 #[test]
@@ -53,7 +53,7 @@ fn a_node_that_was_the_only_voter_elects_itself_with_a_part_of_the_log() {
 
 #[test]
 fn random_faults_reach_the_case_only_with_unsafe_replace() {
-    for text in [example(), WALK] {
+    for text in [example().as_str(), WALK] {
         let faults = Vec::from_iter((0..40).filter_map(|seed| Some((seed, named(&header(text, seed))?))));
         assert!(faults.iter().any(|(_, fault)| fault.contains("outdated configuration")), "{text}");
         let safe = text.replace("unsafe_replace = true", "unsafe_replace = false");

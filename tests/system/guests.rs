@@ -2,6 +2,7 @@
 
 use crate::tools::{command, needs_go, output};
 use raftbox_test_support::in_checkout;
+use raftbox_test_support::manual::block_with;
 use std::path::{Path, PathBuf};
 use std::process::Command;
 
@@ -25,7 +26,7 @@ fn passes(guest: &Path, arena: &str) {
     // The manual has the steps of a stale read.
     let manual = std::fs::read_to_string(in_checkout("docs/findings.md")).unwrap();
     let file = tempfile::Builder::new().suffix(".toml").tempfile().unwrap();
-    std::fs::write(&file, manual.split("```").find_map(|block| block.strip_prefix("toml")).unwrap()).unwrap();
+    std::fs::write(&file, block_with(&manual, "redeliver")).unwrap();
     let (text, code) = command(&["run", file.path().to_str().unwrap(), "--guest", guest, "--arena", arena]);
     assert!(code == 1 && text.contains("✗ read-safety"), "{text}");
     assert_eq!(command(&["run", file.path().to_str().unwrap()]).1, 0);

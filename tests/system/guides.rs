@@ -10,6 +10,7 @@
 
 use crate::tools::{needs_go, raftbox, with_caches};
 use raftbox_test_support::in_checkout;
+use raftbox_test_support::manual::blocks;
 use raftbox_test_support::shown::missing_line;
 use std::fs;
 use std::io::{self, Read};
@@ -91,11 +92,7 @@ impl Session {
                 assert!(self.folder.is_dir(), "there is no folder {folder}");
                 return (String::new(), 0);
             }
-            ["mkdir", folder] => {
-                fs::create_dir(self.folder.join(folder)).unwrap();
-                return (String::new(), 0);
-            }
-            ["mkdir", "-p", folder] => {
+            ["mkdir", folder] | ["mkdir", "-p", folder] => {
                 fs::create_dir_all(self.folder.join(folder)).unwrap();
                 return (String::new(), 0);
             }
@@ -106,18 +103,6 @@ impl Session {
         command.args(&words[1..]).current_dir(&self.folder).env("GOTOOLCHAIN", GO);
         merged_output(command)
     }
-}
-
-/// Returns the language and the text of each block of code. A block in a list loses its indentation.
-fn blocks(guide: &str) -> Vec<(&str, String)> {
-    let (mut blocks, mut lines) = (Vec::new(), guide.lines());
-    while let Some(line) = lines.next() {
-        let Some(language) = line.trim_start().strip_prefix("```") else { continue };
-        let indentation = line.len() - line.trim_start().len();
-        let text = lines.by_ref().take_while(|line| line.trim_start() != "```");
-        blocks.push((language, text.flat_map(|line| [line.get(indentation..).unwrap_or_default(), "\n"]).collect()));
-    }
-    blocks
 }
 
 /// Splits a command into words. A word in quotation marks can have spaces.

@@ -3,6 +3,7 @@
 use super::eyes::prefer;
 use super::stage::{Page, with_page};
 use raftbox_test_support::command::complete_command;
+use raftbox_test_support::manual::toml_blocks;
 use serde_json::{Value, json};
 use std::fs;
 
@@ -135,9 +136,7 @@ fn a_lesson_of_ones_own_is_one_file_in_which_text_stays_text() {
     with_page(|page| {
         let folder = tempfile::tempdir().unwrap();
         let path = |name: &str| folder.path().join(name).to_str().unwrap().to_owned();
-        let blocks = include_str!("../../../docs/page.md").split("```toml\n").skip(1);
-        let [scenario, lesson, goal] =
-            Vec::from_iter(blocks.map(|block| block.split("```").next().unwrap())).try_into().unwrap();
+        let [scenario, lesson, goal] = toml_blocks(include_str!("../../../docs/page.md")).try_into().unwrap();
         fs::write(path("cut.toml"), scenario).unwrap();
         fs::write(
             path("my.toml"),
