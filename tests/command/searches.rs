@@ -112,6 +112,34 @@ fn merged_shards_give_the_report_of_one_machine() {
 }
 
 #[test]
+fn merge_excuses_missing_seeds_only_if_the_budget_of_their_shard_has_ended() {
+    let folder = Folder::new();
+    folder.server(&[""]);
+    let hunt = |shard: u32| {
+        let flags = format!("--seeds 0..1000000000 --budget 100ms --shard {shard}/2 --ledger @{shard}.jsonl");
+        assert_eq!(folder.command(&format!("hunt @servers.toml {flags}")).1, 0);
+        folder.read(&format!("{shard}.jsonl"))
+    };
+    let (first, second) = (hunt(1), hunt(2));
+    let merge = |ledgers: [&str; 2]| {
+        folder.write("joined.jsonl", ledgers.concat());
+        ledgers.iter().zip(["a.jsonl", "b.jsonl"]).for_each(|(text, name)| folder.write(name, text));
+        let (said, code) = folder.command("merge @a.jsonl @b.jsonl");
+        assert_eq!(folder.command("merge @joined.jsonl").1, code);
+        (said, code)
+    };
+    let (said, code) = merge([&first, &second]);
+    assert!(code == 0 && said.contains("the budget ended"), "{said}");
+
+    // A process that is killed does not write its last line.
+    let killed = |ledger: &str| ledger[..=ledger.trim_end().rfind('\n').unwrap()].to_owned();
+    for ledger in [killed(&second), killed(&hunt(2))] {
+        let (said, code) = merge([&first, &ledger]);
+        assert!(code == 3 && said.contains("again for --shard 2/2\n"), "{said}");
+    }
+}
+
+#[test]
 fn merge_wants_the_seeds_of_all_ledgers_in_any_order_and_only_their_last_version() {
     let folder = Folder::new();
     folder.server(&[""]);

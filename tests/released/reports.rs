@@ -60,6 +60,7 @@ fn continue_ledgers(release: &Release) {
             []
         );
         assert_eq!(continued(&command, &format!("{kind}.ledger")), failed + 1, "failed seeds and the new one run");
+        assert_eq!(continued(&format!("{command} --twice"), &format!("{kind}.ledger")), 7, "no seed ran twice");
     }
     // The runs of Go and Rust tests have other names in each folder. Their ledgers still open.
     for ledger in ["go-test.ledger", "cargo-test.ledger"] {

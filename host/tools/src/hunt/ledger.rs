@@ -15,7 +15,7 @@
 //! | 1 | a hash of plan and guests together, 16 digits | 0.1.0 |
 //! | 2 | a hash of the plan, `-`, and a hash of the guests | 0.1.1 and 0.1.2. For programs: one hash of 32 digits |
 //! | 3 | the same for guests, programs and tests. A line also has counts, for `raftbox merge` | 0.1.3 |
-//! | 4 | the same. A line also has the key of the cause of each failure, and the scope. A search without a seed has a line too | since 0.1.4 |
+//! | 4 | the same. A line also has the key of the cause of each failure, and the scope. A search without a seed has a line too, and so has the end of a budget | since 0.1.4 |
 
 use crate::scope::Scope;
 use raftbox_scenario::plan::{Header, Plan, sha256};
@@ -84,7 +84,7 @@ impl Entry {
     }
 }
 
-/// The digest in a line that has no result, and only describes a search in which no seed ran.
+/// The digest in a line that has no result, and only describes a search.
 pub(crate) const NO_RUN: &str = "none";
 
 /// The start of every ledger.

@@ -1,6 +1,6 @@
 //! Writes the ledger of a search.
 
-use super::{About, Inputs, Subject, Summary};
+use super::{About, Inputs, Stop, Subject, Summary};
 use crate::error::{Error, wrong};
 use crate::files;
 use crate::hunt::Outcome;
@@ -37,9 +37,12 @@ pub(super) struct Line {
     /// The hashes of the files that its search has read since its last line.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     files: BTreeMap<String, String>,
-    /// Only the first line that a search writes describes it.
+    /// The first line that a search writes describes it, and so does a line without a result.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(super) search: Option<About>,
+    /// Whether the search has ended because of its budget. An interrupted search has no such line.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub(super) used_budget: bool,
 }
 
 /// The fields of a failure that a merge needs beside its text.
@@ -113,14 +116,16 @@ impl Book {
         let has_changed = |(path, then): (&String, &String)| {
             subject.inputs.as_deref().is_some_and(|inputs| hash(inputs, Path::new(path)) != *then)
         };
+        // Formats 1 and 2 do not describe their searches, and can have other names for this run.
+        let accepts_undescribed = subject.about.accepts(&About::default());
         // The last line of each seed, unless its files or its checks have changed.
-        let (mut last, mut is_outdated) = (BTreeMap::new(), false);
+        let (mut last, mut is_outdated) = (BTreeMap::new(), !accepts_undescribed);
         for (text, line) in ledger::lines::<Line>(&text).flatten().filter(|(_, line)| line.entry.run == book.run) {
             is_outdated = line.search.as_ref().map_or(is_outdated, |then| !subject.about.accepts(then))
                 || line.files.iter().any(has_changed);
             last.insert(line.entry.seed, (!is_outdated).then_some(text));
         }
-        before.held.retain(|seed| last.get(seed) != Some(&None));
+        before.held.retain(|seed| last.get(seed).map_or(accepts_undescribed, Option::is_some));
         for text in before.held.iter().filter(|seed| subject.about.has(**seed)).filter_map(|seed| *last.get(seed)?) {
             book.skipped.merge(&serde_json::from_str::<Line>(text).expect("it was read before").outcome().tally);
         }
@@ -180,13 +185,16 @@ impl Book {
             counts: outcome.tally.saved(),
             covered: outcome.tally.coverage.beyond(&summary.tally.coverage),
             search: (summary.seeds == 0).then(|| summary.about.clone()),
+            used_budget: false,
         };
         self.append(&line);
     }
 
-    /// Describes a search in which no seed ran. Otherwise a merge would report the search before it.
-    pub(super) fn finish(&mut self, Summary { seeds, about, .. }: &Summary) {
-        if *seeds == 0 {
+    /// Describes a search in which no seed ran, because a merge would otherwise report the search before it. Also records the end
+    /// of a budget, which excuses the missing seeds.
+    pub(super) fn finish(&mut self, Summary { seeds, about, stopped, .. }: &Summary) {
+        let used_budget = *stopped == Some(Stop::Budget);
+        if *seeds == 0 || used_budget {
             // No range has this seed, so an older release cannot take the line for a pass.
             let entry =
                 Entry { run: self.run.clone(), seed: u64::MAX, digest: ledger::NO_RUN.into(), broken: Vec::new() };
@@ -198,6 +206,7 @@ impl Book {
                 covered: None,
                 files: BTreeMap::new(),
                 search: Some(about.clone()),
+                used_budget,
             });
         }
     }

@@ -11,13 +11,22 @@ use std::collections::{BTreeMap, BTreeSet};
 /// The name of a run, and the variant of its scenario.
 type Run = (String, Option<String>);
 
+/// The first seed of a search, the end of its seeds, and its number of shards.
+type Split = (u64, u64, u64);
+
+fn split_of(About { seeds, shard, .. }: &About) -> Split {
+    (seeds.start, seeds.end.max(seeds.start), shard.1.max(1))
+}
+
 /// The lines of one cluster or test in all ledgers.
 #[derive(Default)]
 pub struct Merged<'a> {
     /// The description of its searches, as if one machine had run them.
     pub about: About,
-    /// The first seed, the end of the seeds and the number of shards in the last search of each ledger.
-    searches: BTreeSet<(u64, u64, u64)>,
+    /// The last search of each ledger.
+    searches: BTreeSet<Split>,
+    /// The searches that have used up their budget, each with the number of its shard.
+    timed_out: BTreeSet<(Split, u64)>,
     /// The last line of each seed.
     lines: BTreeMap<u64, &'a str>,
     /// A line has only what its machine had not covered before, so all lines count.
@@ -37,8 +46,10 @@ fn add_ledger<'a>(
     let mut last = Searches::new();
     // The variant of the last search of each run, and the last line of each seed with whether it has failed.
     let (mut variants, mut own) = (BTreeMap::new(), BTreeMap::new());
+    // Whether the last search of each shard has used up its budget.
+    let mut budgets = BTreeMap::new();
     for line in lines::<Line>(text) {
-        let (text, Line { entry, search, covered, .. }) =
+        let (text, Line { entry, search, covered, used_budget, .. }) =
             line.map_err(|line| match lines::<Line>(text).any(|line| line.is_ok()) {
                 true => wrong(format!("{file}:{line}: this line is not a ledger entry; remove it")),
                 false => wrong(format!("{file}: this is not a ledger; expected a file that --ledger wrote")),
@@ -54,6 +65,9 @@ fn add_ledger<'a>(
         }
         covered.into_iter().for_each(|covered| merged.coverage.merge(&Coverage::of(entry.seed, covered)));
         let Some(about) = search else { continue };
+        // Format 3, which has no `twice`, does not record how a search ends.
+        let used_budget = used_budget || about.has_budget && about.twice.is_none();
+        budgets.insert((run.clone(), (split_of(&about), about.shard.0)), used_budget);
         let command = about.command.as_ref().map_or_else(|| about.name.clone(), |words| words.concat());
         // One command can run several test programs. A failed build stands for all of them.
         last.retain(|(other, _), (_, earlier)| *other != command || earlier.build.is_none() && about.build.is_none());
@@ -64,6 +78,9 @@ fn add_ledger<'a>(
         // Two machines can have different files, so the pass of one does not undo the failure of the other.
         let known = runs.entry(run).or_default().lines.entry(seed).or_insert(text);
         *known = if has_failed { text } else { known };
+    }
+    for ((run, shard), used_budget) in budgets {
+        runs.entry(run).or_default().timed_out.extend(used_budget.then_some(shard));
     }
     Ok(last)
 }
@@ -94,7 +111,7 @@ pub fn read<'a>(ledgers: &'a [(String, String)]) -> Result<Vec<Merged<'a>>, Erro
                 }
             }
             let merged = runs.entry(run).or_default();
-            merged.searches.insert((about.seeds.start, about.seeds.end.max(about.seeds.start), about.shard.1.max(1)));
+            merged.searches.insert(split_of(&about));
             let (starts, ends) =
                 (merged.searches.iter().map(|search| search.0), merged.searches.iter().map(|search| search.1));
             let seeds = starts.min().unwrap_or_default()..ends.max().unwrap_or_default();
@@ -142,7 +159,8 @@ impl Merged<'_> {
                 *counts.entry((seed - start) % shards + 1).or_default() += 1;
             }
             counts.retain(|shard, count| {
-                *count == 0 || !self.about.has_budget && *count < (all - (shard - 1)).div_ceil(shards)
+                let is_excused = self.timed_out.contains(&((start, end, shards), *shard));
+                *count == 0 || !is_excused && *count < (all - (shard - 1)).div_ceil(shards)
             });
             let seeds = if self.searches.len() > 1 { format!("--seeds {start}..{end} ") } else { String::new() };
             flags.extend(counts.into_keys().map(|shard| format!("{seeds}--shard {shard}/{shards}")));

@@ -120,7 +120,7 @@ pub struct About {
 impl About {
     /// Whether the passes of an earlier search with the same run count for this one.
     pub(super) fn accepts(&self, earlier: &Self) -> bool {
-        (earlier.twice, self.twice) != (Some(false), Some(true))
+        (earlier.twice == Some(true) || self.twice != Some(true))
             && (earlier.variant.is_none() || earlier.variant == self.variant && earlier.folder() == self.folder())
     }
 
