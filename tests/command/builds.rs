@@ -76,6 +76,26 @@ fn every_second_node_runs_the_old_build() {
     assert!(code == 0 && text.contains("no violations"), "{text}");
 }
 
+/// The built-in node, without the declaration that it survives `replace`.
+fn undeclared() -> Vec<u8> {
+    let (mut module, claim) = (BYTES.to_vec(), br#"survives = ["replace"]"#);
+    let place = BYTES.windows(claim.len()).rposition(|text| text == claim).unwrap();
+    module[place] = b'#';
+    module
+}
+
+#[test]
+fn members_are_replaced_only_if_the_old_build_declares_that_too() {
+    for (old, is_declared) in [(rebuilt(), true), (undeclared(), false)] {
+        let folder = builds(&old);
+        let (text, code) =
+            command(&["hunt", "deep", "--seeds", "0..10", "--old", &path(&folder, "old.wasm"), "--format", "json"]);
+        assert_eq!((code, text.contains(r#""disks wiped":"#)), (0, is_declared), "{text}");
+        let report = Campaign::wasm(BYTES).old(&old).scenario("deep").seeds(0..10).run().unwrap();
+        assert_eq!(report.tally.befell.get("disks wiped").is_some_and(|count| *count > 0), is_declared);
+    }
+}
+
 /// S2 runs the old build from its second boot on, with a path that is relative to the file.
 const BACK: &str = r#"
     nodes = 3

@@ -42,6 +42,11 @@ pub struct Declaration {
 }
 
 impl Declaration {
+    /// Whether the guest survives this kind of fault.
+    fn has(&self, kind: &str) -> bool {
+        self.survives.iter().any(|survived| survived == kind)
+    }
+
     /// Reads a declaration.
     ///
     /// # Errors
@@ -127,16 +132,28 @@ impl Scenario {
             let declared = declaration.draw.iter().filter(|(key, _)| !is_written(key));
             self.draw.extend(declared.map(|(key, values)| (key.clone(), values.clone())));
         }
-        for kind in DECLARED {
-            if has(&format!("faults.{kind}")) || self.faults.unsafe_replace {
-                continue;
-            }
-            if declaration.survives.iter().any(|survived| survived == kind) {
-                self.faults.without.retain(|off| off != kind);
-            } else {
-                self.faults.switch_off(kind).expect("it is a kind");
-            }
+        for kind in self.left_to_declarations(has) {
+            self.faults.without.retain(|off| off != kind || !declaration.has(kind));
         }
+        self.spare_except(declaration, has);
+    }
+
+    /// Switches off the faults that another build in the cluster does not survive, unless a user's own file asks for them.
+    #[doc(hidden)]
+    pub fn spare(&mut self, declaration: &Declaration, written: OwnFile<'_>) {
+        self.spare_except(declaration, &|key| written.has(key));
+    }
+
+    fn spare_except(&mut self, declaration: &Declaration, has: &dyn Fn(&str) -> bool) {
+        for kind in self.left_to_declarations(has).filter(|kind| !declaration.has(kind)) {
+            self.faults.switch_off(kind).expect("it is a kind");
+        }
+    }
+
+    /// Returns the faults that happen only if the guests declare them.
+    fn left_to_declarations<'a>(&self, has: &'a dyn Fn(&str) -> bool) -> impl Iterator<Item = &'static str> + use<'a> {
+        let is_forced = self.faults.unsafe_replace;
+        DECLARED.iter().copied().filter(move |kind| !is_forced && !has(&format!("faults.{kind}")))
     }
 }
 

@@ -11,6 +11,7 @@ use crate::test::Scheduling;
 use raftbox_event::SERVERS_MAX;
 use raftbox_event::units::{Size, Span};
 use raftbox_scenario::Program;
+use raftbox_scenario::builds::is_module;
 use raftbox_scenario::lesson::LessonFile;
 use raftbox_scenario::mistake::{Mistake, find};
 use raftbox_scenario::placeholder::fill_node;
@@ -151,7 +152,22 @@ impl Recipe {
             recipe.fit_guest()?;
         }
         recipe.change()?;
+        recipe.spare_other_builds()?;
         Ok(recipe)
+    }
+
+    /// Leaves out the faults that a module of `--old` or of the file does not declare.
+    fn spare_other_builds(&mut self) -> Result<(), Error> {
+        let own = match &self.origin {
+            Origin::Pack(_) => return Ok(()),
+            Origin::File(_, text, variant) => OwnFile { text, variant: variant.as_deref() },
+            _ => OwnFile::default(),
+        };
+        let modules = self.scenario.guests().into_iter().flatten().filter(|name| is_module(name));
+        for declared in Vec::from_iter(modules.map(|module| declaration(Path::new(module)))) {
+            self.scenario.spare(&declared?, own);
+        }
+        Ok(())
     }
 
     /// Fits the scenario to what its guest declares.

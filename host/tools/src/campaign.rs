@@ -62,6 +62,8 @@ pub struct Campaign<E> {
     /// The guest, and its older build. Native guests have no modules.
     modules: Vec<Module>,
     scenario: Scenario,
+    /// The text of the scenario. It is empty for a built-in one.
+    text: String,
     /// The seed in the text of the scenario.
     own: Option<u64>,
     /// The seeds that the caller set.
@@ -137,8 +139,8 @@ impl<G: raftbox_abi::Guest + Clone> Campaign<raftbox_sim::engine::native::Native
 
 impl<E: Engine<Turn>> Campaign<E> {
     fn of(ready: Ready<E>, sha256: String, declaration: Declaration, twice: bool) -> Self {
-        let (scenario, modules) = (Scenario::default(), Vec::new());
-        let campaign = Self { ready, sha256, declaration, modules, scenario, own: None, seeds: None, twice };
+        let (scenario, text, modules) = (Scenario::default(), String::new(), Vec::new());
+        let campaign = Self { ready, sha256, declaration, modules, scenario, text, own: None, seeds: None, twice };
         campaign.scenario("chaos")
     }
 
@@ -149,7 +151,7 @@ impl<E: Engine<Turn>> Campaign<E> {
     pub fn scenario(mut self, name: &str) -> Self {
         self.scenario = Scenario::built_in(name, None).unwrap_or_else(|mistake| panic!("{mistake}"));
         self.scenario.fit_guest(&self.declaration);
-        self.own = None;
+        (self.own, self.text) = (None, String::new());
         self
     }
 
@@ -164,6 +166,7 @@ impl<E: Engine<Turn>> Campaign<E> {
         let written = OwnFile { text, variant: None };
         self.scenario.prefer(written);
         self.scenario.fit(&self.declaration, written);
+        text.clone_into(&mut self.text);
         self
     }
 
@@ -235,6 +238,7 @@ impl<E: Engine<Turn>> Campaign<E> {
         let mut scenario = self.scenario.clone();
         if let [new, old] = self.modules.as_slice() {
             scenario.set_builds(Some(Path::new(new.name)), Some(Path::new(old.name)));
+            scenario.spare(&raftbox_gate::declaration(&old.bytes), OwnFile { text: &self.text, variant: None });
         }
         scenario
     }
