@@ -113,6 +113,10 @@ impl Scenario {
             };
             let mut over = over.clone();
             let key = format!("variant.{variant}.");
+            if over.get("profile").is_some_and(|own| own.as_str() != Some(&alone.profile)) {
+                let what = "this has no effect: a variant has the profile of its file; use --profile for another one";
+                return Err(mistake(find(text, &format!("{key}profile")), what.into()));
+            }
             switches::apply(&mut whole, &mut over).map_err(|kind| switched(key, &kind))?;
             variant::lay(&mut whole, &over);
             whole.insert("name".into(), variant::whole(&alone.name, variant).into());

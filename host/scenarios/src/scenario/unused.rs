@@ -95,6 +95,10 @@ impl Scenario {
         let ([_, _, gets, ..], [_, modes @ ..]) = (self.clients.mix, self.clients.reads);
         let why = "clients never read, because the 3rd weight of `mix` is 0";
         unused.add(gets == 0 && modes != [0; 3] && !self.clients.simple, "clients.reads", why);
+        let is_silent = self.faults.walk && self.clients.think.low >= self.duration && self.clients.operations == 1;
+        for key in ["value", "mix", "reads"] {
+            unused.add(is_silent, &format!("clients.{key}"), "a walk chooses the requests of its clients itself");
+        }
     }
 
     fn unused_by_programs(&self, unused: &mut Unused) {
@@ -164,6 +168,15 @@ mod tests {
     use super::*;
 
     #[test]
+    fn a_variant_with_another_profile_is_refused() {
+        let text = "profile = 'lossy'\nvariant.same.profile = 'lossy'\nvariant.other.profile = 'calm'";
+        let read = |variant| Scenario::read_seeded("a", text, variant, None);
+        assert!(read(None).is_ok() && read(Some("same")).is_ok());
+        let mistake = read(Some("other")).unwrap_err();
+        assert!(mistake.place.starts_with(":3:") && mistake.what.contains("no effect"), "{mistake}");
+    }
+
+    #[test]
     fn a_key_without_effect_is_refused_and_its_twin_is_not() {
         let other =
             |node| format!("program.other = [{{ go = 'a', nodes = ['S1'] }}, {{ go = 'b', nodes = ['{node}'] }}]");
@@ -185,6 +198,7 @@ mod tests {
             ("network.late = '1/2'", "network = { late = '1/2', loss = '1/9' }"),
             ("faults.unsafe_replace = true", "faults.unsafe_replace = true\nprofile = 'chaos'"),
             ("faults.unsafe_replace = true\nprofile = 'lossy'", "faults.unsafe_replace = true\nprofile = 'deep'"),
+            ("clients.value = '1KiB'\nprofile = 'deep'", "clients.value = '1KiB'\nprofile = 'chaos'"),
             ("node.profile = 'chaos'", "node.profile = 'fast'"),
             ("draw.no_op = [true]\nprofile = 'scripted'", "draw.no_op = [true]\nnode.no_op = false"),
             ("version = [{ nodes = [] }]", "version = [{ nodes = ['S1'] }]"),
