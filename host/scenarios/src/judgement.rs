@@ -119,8 +119,9 @@ pub fn failures(
 ) -> Vec<Failure> {
     let expect = scenario.expect.as_ref().filter(|_| expectations.is_none_or(|all| !all.is_empty()));
     let expected = |property: &str| expect.is_some_and(|expect| expect.violates.iter().any(|one| one == property));
-    // Programs that print a history without any result have shown nothing, whatever the scenario expects.
-    let needs_all = expect.is_none() || scenario.has_programs() && !expected(PROGRAMS);
+    // An expected violation can leave other properties undecided. But programs that print a history without any result have shown nothing.
+    let needs_all =
+        expect.is_none_or(|expect| expect.violates.is_empty()) || scenario.has_programs() && !expected(PROGRAMS);
     let failure = |Ruling { property, status }: &Ruling| match status {
         Status::Violated(breach) if !expected(property) => Some(Breach::clone(breach).into()),
         Status::Held if expected(property) && expectations.is_none() => {
@@ -172,5 +173,10 @@ mod tests {
             ("linearizability", Status::Unknown("too many orders".into())),
         ];
         assert_eq!(names(&Scenario::default(), Some(&[]), &verdicts), ["linearizability"]);
+        let met = [Expectation { what: "commit of S1 = 1".into(), is: None }];
+        for (violates, undecided) in [(vec![], 1), (vec!["log-matching".into()], 0)] {
+            let expecting = Scenario { expect: Some(Expect { violates, ..Expect::default() }), ..Scenario::default() };
+            assert_eq!(names(&expecting, Some(&met), &verdicts).len(), undecided);
+        }
     }
 }
