@@ -122,6 +122,11 @@ impl Checked {
         let Some((task, run)) = self.lesson.task.as_ref().and_then(|task| Some((task, self.run_of(&task.run)?))) else {
             return Ok(());
         };
+        let end = run.header.plan.scenario.duration;
+        if task.from > end.0 {
+            let what = format!("this is after the end of the scenario's `for`, which is {end}");
+            return Err(wrong(self.lesson.source.mistake("goal.from", what).to_string()));
+        }
         let engine = run.guests.engine(run.header.plan.scenario.arena.0, environment)?;
         let reaches = |by: &[Step]| {
             let mut simulation = Simulation::start(engine.clone(), &run.with(by), Keep::Nothing)?;

@@ -1,18 +1,18 @@
 //! A teacher's own lesson: the example of the manual, and its mistakes.
 
 use crate::folder::Folder;
+use raftbox_test_support::manual::toml_blocks;
 
 /// Returns an example of the manual: the scenario, the lesson without the comment that names its file, or its goal.
-fn block(place: usize) -> &'static str {
-    let rest = include_str!("../../docs/page.md").split("```toml\n").nth(place + 1).unwrap();
-    rest.split("```").next().unwrap().trim_start_matches("# my.toml\n")
+fn block(place: usize) -> String {
+    toml_blocks(include_str!("../../docs/page.md"))[place].trim_start_matches("# my.toml\n").to_owned()
 }
 
 /// Runs the example of the manual, with a change of the lesson.
 fn run(change: impl Fn(&str) -> Vec<u8>) -> (String, u8) {
     let folder = Folder::new();
     folder.write("cut.toml", block(0));
-    folder.write("my.toml", change(block(1)));
+    folder.write("my.toml", change(&block(1)));
     folder.command("lesson @my.toml")
 }
 
@@ -105,6 +105,19 @@ fn a_mistake_is_named_with_its_line_and_a_false_claim_with_its_figure() {
     {
         let (said, code) = run(|text| format!("{text}{}", goal(&format!("answer to {fact}"))).into());
         assert!(code == wanted && said.contains(why), "{fact}: {said}");
+    }
+    let (said, code) = run(|text| format!("{text}{}from = '1h'", block(2)).into());
+    assert!(code == 2 && said.contains("after the end"), "{said}");
+}
+
+#[test]
+fn a_goal_has_the_variant_of_its_lesson() {
+    let folder = Folder::new();
+    folder.write("cut.toml", block(0) + "[variant.healed]\nstep = [{ at = '1100ms', do = 'heal' }]");
+    for (scenario, wanted, why) in [("cut.toml", 0, "◆ Let the second"), ("cut.toml:healed", 2, "by itself")] {
+        folder.write("my.toml", block(1).replace("cut.toml", scenario) + &block(2));
+        let (said, code) = folder.command("lesson @my.toml");
+        assert!(code == wanted && said.contains(why), "{scenario}: {said}");
     }
 }
 

@@ -104,8 +104,10 @@ fn wrong<T>(key: impl Into<String>, what: impl Into<String>) -> Result<T, WrongK
 
 /// Returns the run that the keys `scenario` and `variant` name, after another run.
 fn run_after(before: &str, scenario: Option<&String>, variant: Option<&String>) -> String {
-    let scenario = scenario.map_or_else(|| parted(before).0, String::as_str);
-    variant.map_or_else(|| scenario.to_owned(), |variant| whole(scenario, variant))
+    match (scenario, variant) {
+        (scenario, None) => scenario.map_or(before, String::as_str).to_owned(),
+        (scenario, Some(variant)) => whole(scenario.map_or_else(|| parted(before).0, String::as_str), variant),
+    }
 }
 
 impl Lesson {
@@ -234,11 +236,7 @@ impl List<'_> {
             say: table.say.clone(),
             more: String::new(),
             tag: table.tag.clone().or_else(|| (is_other && place > 0).then(|| "Another run".into())),
-            run: if is_other {
-                run_after(before, table.scenario.as_ref(), table.variant.as_ref())
-            } else {
-                before.into()
-            },
+            run: run_after(before, table.scenario.as_ref(), table.variant.as_ref()),
             restarts: is_other || place == 0,
             at: table.at.map(|at| at.0),
             until: table.until.0.clone(),
