@@ -13,6 +13,7 @@ mod hunt;
 mod kinds;
 mod lessons;
 mod library;
+mod links;
 mod odd_calls;
 mod programs;
 mod real_logs;

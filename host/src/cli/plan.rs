@@ -9,7 +9,7 @@ use raftbox_event::trace::Digest;
 use raftbox_scenario::Scenario;
 use raftbox_scenario::plan::{Header, Plan};
 use raftbox_scenario::release::{self, Release};
-use raftbox_tools::share_link::{Broken, RECORDED, ShareLink, Written};
+use raftbox_tools::share_link::{self, Broken, RECORDED, ShareLink, Written};
 use serde_json::{Value, json};
 use std::io::Write;
 
@@ -78,11 +78,12 @@ impl Source {
 
 /// Returns a link to a run. If a link opened the run, the new link has the same event as its cursor, and the same
 /// format, because the digest depends on the format.
-pub(super) fn share(header: &Header, digest: Digest, opened: Option<&Written>) -> String {
+pub(super) fn share(header: &Header, digest: Digest, opened: Option<&Written>) -> Result<String, Broken> {
     let guest = header.guests.first().map_or("", String::as_str);
     let link = ShareLink::new(header.plan.store(), guest).with_digest(digest);
     let link = ShareLink { cursor: opened.and_then(|opened| opened.link.cursor), ..link };
-    Written { link, format: opened.map_or(raftbox_tools::share_link::FORMAT, |opened| opened.format) }.encode()
+    let format = opened.map_or(share_link::FORMAT, |opened| opened.format);
+    share_link::within_limit(Written { link, format }.encode())
 }
 
 /// Returns the version of the release that recorded a run, unless its node is still the current one.

@@ -5,7 +5,7 @@ use super::paint::{BAD, BOLD, FAINT, GOOD, cut, grouped};
 use super::programs::status;
 use super::run::tell;
 use super::watch::{Watch, describer};
-use super::{Diff, Environment, Error, Format, Replay, code, files, notes, plan, wrong};
+use super::{Diff, Environment, Error, Format, Replay, code, files, notes, plan, scope, wrong};
 use crate::cluster::guests::Guests;
 use crate::cluster::{self, Nodes, Servers, with_engine};
 use crate::environment::quoted;
@@ -79,16 +79,15 @@ fn of_run_file(file: &RunFile, args: &Replay, environment: &Environment, out: &m
         None if same => None,
         None => Some(first_difference(file, &record, &engine)?),
     };
-    let code = report.code(same || args.current);
+    let conclusion = report.compared(same || args.current);
     if args.show.format == Format::Json {
         let correction = diverged.and_then(|diverged| diverged.correction);
-        let mut json = report.json(accounts);
+        let mut json = report.json(accounts, conclusion);
         json.insert("recorded_digest".into(), recorded.map(|digest| digest.to_string()).into());
         json.insert("recorded_release".into(), release.into());
         json.insert("corrections".into(), correction.iter().map(Correction::to_string).collect());
         json.insert("same".into(), same.into());
         json.insert("first_difference".into(), difference.as_ref().map(Parting::json).into());
-        json.insert("ok".into(), (code == code::WELL).into());
         if header.plan.scenario.has_programs() {
             json.insert("program".into(), header.plan.scenario.name.clone().into());
         }
@@ -115,7 +114,7 @@ fn of_run_file(file: &RunFile, args: &Replay, environment: &Environment, out: &m
             None => {}
         }
     }
-    Ok(code)
+    Ok(scope::exit_code(conclusion))
 }
 
 /// Returns the account of a replay's failure. If it `is_shown`, the replay has only shown the events of the file.

@@ -4,7 +4,7 @@ use super::account::Explained;
 use super::findings::failure_json;
 use super::paint::{BAD, BOLD, DOUBT, FAINT, GOOD, grouped, term, wrap};
 use super::state::State;
-use super::{Environment, Error, code, scope};
+use super::{Environment, Error, scope};
 use crate::cluster::Built;
 use anstyle::Style;
 use raftbox_check::needs::{Need, NoteKinds};
@@ -158,10 +158,9 @@ impl Report<'_> {
         Outcome { seed, digest, events, failures: self.failures(), tally: self.counts.clone() }
     }
 
-    /// Returns the exit code. A run that differs from its recording counts as a violation. An inconclusive property is
-    /// none.
-    pub(super) fn code(&self, as_recorded: bool) -> u8 {
-        if as_recorded { scope::exit_code(self.conclusion()) } else { code::VIOLATED }
+    /// Returns the end of the command. A run that differs from its recording is a failure.
+    pub(super) fn compared(&self, as_recorded: bool) -> Conclusion {
+        if as_recorded { self.conclusion() } else { Conclusion::Failure }
     }
 
     /// Returns a count per second of wall time.
@@ -169,15 +168,15 @@ impl Report<'_> {
         u64::try_from(u128::from(count) * 1_000_000 / u128::from(self.wall_us.max(1))).unwrap_or(u64::MAX)
     }
 
-    pub(super) fn json(&self, accounts: &[Explained]) -> Map<String, Value> {
+    pub(super) fn json(&self, accounts: &[Explained], conclusion: Conclusion) -> Map<String, Value> {
         // Of several violations of a property, the map gets the first one.
         let verdicts =
             self.rulings.iter().rev().map(Ruling::verdict).map(|(name, verdict)| (name.to_owned(), json!(verdict)));
         let tested = if self.header.plan.scenario.has_programs() { Tested::Programs } else { Tested::Guests };
         let Tally { acknowledged, failed, unknown } = self.tally;
         let whole = json!({
-            "ok": self.is_well(),
-            "result": self.conclusion(),
+            "ok": conclusion == Conclusion::Pass,
+            "result": conclusion,
             "scope": scope::json(&self.scope),
             "scenario": self.header.plan.scenario.name,
             "seed": self.header.plan.seed,

@@ -8,7 +8,7 @@ use super::plan::{self, Opened, Source, reproduce};
 use super::replay::{Parting, SAME, compared_with_link};
 use super::report::Report;
 use super::watch::{Watch, Watched};
-use super::{Environment, Error, Format, Run, Show, code, files, notes, wrong};
+use super::{Environment, Error, Format, Run, Show, files, notes, scope, wrong};
 use crate::Summary;
 use crate::cluster::guests::Guests;
 use crate::cluster::{Built, Nodes};
@@ -25,6 +25,7 @@ use raftbox_tools::hunt::{Outcome, cores};
 use raftbox_tools::run_file::RunFile;
 use raftbox_tools::share_link;
 use serde_json::{Map, Value};
+use std::fmt::Display;
 use std::io::Write;
 use std::path::{Path, PathBuf};
 
@@ -51,26 +52,25 @@ pub(super) fn run(
     // A link asks only for the run that it was made of.
     let report = if link.is_none() { report.asked_by(&built) } else { report };
     let opened = link.as_ref().map(|link| Opened::of(link, &header, report.digest, args.current));
-    let code = report.code(opened.as_ref().is_none_or(Opened::is_well));
+    let conclusion = report.compared(opened.as_ref().is_none_or(Opened::is_well));
     let compare = |written| compared_with_link(written, &record, nodes, environment);
     let difference = link.as_ref().filter(|_| args.current).map(compare).transpose()?.flatten();
     let accounts =
         &explain(&report, &args.show, &args.questions, &mut Inquirer { nodes, threads: cores(), environment, err })?;
     let (private, written) = (files.private_parts(nodes, &disk), files.write(&header, accounts, &record, nodes, &disk));
     let share = || match nodes.guests() {
-        Some(_) => Ok(plan::share(&header, report.digest, recorded)),
+        Some(_) => plan::share(&header, report.digest, recorded).map_err(too_long),
         None => link_of_programs(nodes, &header),
     };
     let shared = args.share.then(share).transpose()?;
     if args.show.format == Format::Json {
-        let mut json = report.json(accounts);
+        let mut json = report.json(accounts, conclusion);
         json.insert("reproduce".into(), reproduce(args, header.plan.seed).into());
         json.extend(private.map(|private| ("saved_contains".into(), private.into())));
         json.extend(shared.map(|link| ("link".into(), link.into())));
         if let Some(opened) = opened {
             json.insert("opened".into(), opened.json());
             json.insert("first_difference".into(), difference.as_ref().map(Parting::json).into());
-            json.insert("ok".into(), (code == code::WELL).into());
         }
         match nodes.guests().is_some() || args.show.lists_events() {
             true => seen.write_json(&json.into(), out)?,
@@ -95,7 +95,7 @@ pub(super) fn run(
         shared.map_or(Ok(()), |link| writeln!(out, "{FAINT}link        {FAINT:#}{link}"))?;
     }
     files::all_written([written.map(drop), out.finish()])?;
-    Ok(code)
+    Ok(scope::exit_code(conclusion))
 }
 
 /// The only seed of a search, after the user has seen its run.
@@ -126,7 +126,7 @@ pub(super) fn show_seed(
     }
     let accounts = explain(&report, show, questions, inquirer)?;
     if show.format == Format::Json {
-        seen.write_json(&report.json(&accounts).into(), out)?;
+        seen.write_json(&report.json(&accounts, report.compared(true)).into(), out)?;
     } else {
         tell(&report, &accounts, show, environment, out)?;
         writeln!(out, "{FAINT}digest      {FAINT:#}{}", report.digest)?;
@@ -171,9 +171,11 @@ fn as_search(mut json: Map<String, Value>, built: &Built, report: &Report<'_>) -
 /// Returns a link with the events of a run of programs.
 pub(super) fn link_of_programs(nodes: &Nodes, header: &Header) -> Result<String, Error> {
     let record = nodes.run(header, &header.bytes(), &nodes.disk(), Keep::All)?;
-    share_link::recorded(&RunFile::of(header.store(), &record.trace)).map_err(|too_long| {
-        wrong(format!("--share: {too_long}; use a shorter run, or share a page or a run file (--html or --out)"))
-    })
+    share_link::recorded(&RunFile::of(header.store(), &record.trace)).map_err(too_long)
+}
+
+fn too_long(why: impl Display) -> Error {
+    wrong(format!("--share: {why}; use a shorter run, or share a page or a run file (--html or --out)"))
 }
 
 /// The values of the flags that write files of a run.

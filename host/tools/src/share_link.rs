@@ -43,7 +43,15 @@ pub const RECORDED: &str = "run=events:";
 /// # Errors
 /// If the link would be longer than [`LETTERS_MAX`].
 pub fn recorded(run: &RunFile) -> Result<String, Broken> {
-    let link = format!("{RECORDED}{}", URL_SAFE_NO_PAD.encode(release::gzip::pack(&run.write())));
+    within_limit(format!("{RECORDED}{}", URL_SAFE_NO_PAD.encode(release::gzip::pack(&run.write()))))
+}
+
+/// Returns a link, unless it is too long to be opened.
+///
+/// # Errors
+/// If it is longer than [`LETTERS_MAX`].
+#[doc(hidden)]
+pub fn within_limit(link: String) -> Result<String, Broken> {
     if link.len() > LETTERS_MAX { Err(Broken::TooLong(link.len())) } else { Ok(link) }
 }
 
