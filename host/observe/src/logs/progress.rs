@@ -25,6 +25,8 @@ pub const ALL_KEYS: [&str; 6] = [APPLIED, SNAPSHOT, TERM, STANDINGS[0].0, STANDI
 
 /// The lines with which etcd, raft-rs and hashicorp/raft report a snapshot from the leader.
 const INSTALLS: [&str; 2] = ["restored snapshot", "Installed remote snapshot"];
+/// etcd and raft-rs print two such lines for each snapshot. Only the first has one of these fields.
+const REPEATS: [&str; 2] = ["lastterm", "last_term"];
 
 /// The highest applied index of each group.
 pub type Goal = BTreeMap<String, u64>;
@@ -165,7 +167,8 @@ impl Progress {
         let Event::Effect(Effect::Printed { node, line }) = *event else { return None };
         let line = String::from_utf8_lossy(line);
         if node <= SERVERS_MAX {
-            let installs = self.has_built_in_rules && INSTALLS.iter().any(|text| line.contains(text));
+            let has = |texts: [&str; 2]| texts.iter().any(|text| line.contains(text));
+            let installs = self.has_built_in_rules && has(INSTALLS) && !has(REPEATS);
             return Some((node, self.read(node, &line, &ALL_KEYS).or(installs.then_some(Report::Snapshot))?));
         }
         let Ok(ClientLine::State { server, state }) = line.parse() else { return None };
@@ -286,6 +289,10 @@ mod tests {
         assert_eq!(read("revision={index} *hash={hash}", SERVERS_MAX + 1, &reply), applied(2));
         assert_eq!(read("applied {index}", SERVERS_MAX + 1, "applied 7"), None, "a client is no replica");
         assert_eq!(read("x", 1, "[INFO] raft: Installed remote snapshot"), Some((1, Report::Snapshot)));
+        for fields in ["[commit: 7, lastindex: 7, lastterm: 2] restored snapshot", "restored snapshot, last_term: 2"] {
+            let lines = [fields, "[commit: 7] restored snapshot [index: 7, term: 2]"];
+            assert_eq!(lines.map(|line| read("x", 1, line)), [None, Some((1, Report::Snapshot))], "one snapshot");
+        }
     }
 
     #[test]
