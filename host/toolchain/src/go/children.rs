@@ -7,7 +7,7 @@ use std::path::{Path, PathBuf};
 
 /// Returns the last names of all paths in the strings of a file.
 fn names(text: &str) -> Vec<&str> {
-    let quotes = Vec::from_iter(code::masked(text).match_indices('"').map(|(place, _)| place));
+    let quotes = Vec::from_iter(code::masked(text).match_indices(['"', '`']).map(|(place, _)| place));
     quotes.as_chunks().0.iter().filter_map(|[start, end]| text[start + 1..*end].rsplit('/').next()).collect()
 }
 
@@ -61,7 +61,7 @@ mod tests {
             let all = programs(module.path(), &[("a_test.go".into(), text.into())]);
             Vec::from_iter(all.values().map(|path| path.strip_prefix(module.path()).unwrap().to_owned()))
         };
-        let uses = "f(\"../bin/server\", \"raftd\", \"library\", \"src/main\") // \"comment\"";
+        let uses = "f(\"../bin/server\", `raftd`, '`', \"library\", \"src/main\") // \"comment\"";
         assert_eq!(found(&format!("import \"os/exec\"\n{uses}")), ["main/raftd.go", "cmd/server"].map(PathBuf::from));
         assert!(found(uses).is_empty());
     }
