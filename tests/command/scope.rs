@@ -179,6 +179,21 @@ fn a_ledger_skips_no_seed_whose_checks_have_changed() {
 }
 
 #[test]
+#[cfg(unix)]
+fn a_ledger_skips_no_seed_of_a_cluster_in_another_folder() {
+    let (ledger, [one, other]) = (Folder::new(), [Folder::new(), Folder::new()]);
+    // The command has the same path each time, as a relative one would in two working directories.
+    let skips = |folder: &Folder| {
+        folder.server(&[""]);
+        std::os::unix::fs::symlink(folder.path(""), ledger.path("here")).unwrap();
+        let (said, _) = ledger.command("hunt @here/servers.toml --seeds 0..2 --ledger @a.jsonl");
+        std::fs::remove_file(ledger.path("here")).unwrap();
+        said.contains("2 seeds passed before")
+    };
+    assert_eq!([&one, &one, &other].map(skips), [false, true, false]);
+}
+
+#[test]
 fn a_ledger_skips_no_seed_whose_files_have_changed() {
     let folder = Folder::new();
     // The program ends with an error unless it finds the file.

@@ -103,6 +103,9 @@ pub struct About {
     /// A hash of the keys of a scenario that decide its result, and are no part of the name of its run.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub variant: Option<String>,
+    /// A hash of the absolute folder of a cluster file. Its programs see its neighbours, which can differ in another folder.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub folder: Option<String>,
     /// The part of its scope that is known before the first seed.
     #[serde(skip_serializing_if = "Scope::is_empty")]
     pub scope: Scope,
@@ -121,12 +124,7 @@ impl About {
     /// Whether the passes of an earlier search with the same run count for this one.
     pub(super) fn accepts(&self, earlier: &Self) -> bool {
         (earlier.twice == Some(true) || self.twice != Some(true))
-            && (earlier.variant.is_none() || earlier.variant == self.variant && earlier.folder() == self.folder())
-    }
-
-    /// Returns the folder of a file whose programs see its neighbours.
-    fn folder(&self) -> Option<&Path> {
-        Path::new(self.name.trim_start_matches("./")).parent().filter(|_| self.tested == Tested::Programs)
+            && (earlier.variant.is_none() || earlier.variant == self.variant && earlier.folder == self.folder)
     }
 
     /// Whether a seed belongs to this shard.
