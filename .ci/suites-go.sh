@@ -11,6 +11,11 @@ go_on_linux() {
     go get "$1@latest" 2> get.txt || { cat get.txt >&2; exit 2; }
   fi
   go test -short -v -count=1 "$1" > linux.txt 2>&1 || true
+  # The tests after a timeout would be missing on both sides. A background job causes one, because it ignores SIGINT.
+  if grep '^panic: test timed out' linux.txt >&2; then
+    echo "error: $1 does not finish on Linux; see $PWD" >&2
+    exit 2
+  fi
   go_passed linux.txt
 }
 
