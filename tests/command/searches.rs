@@ -117,7 +117,8 @@ fn merge_excuses_missing_seeds_only_if_the_budget_of_their_shard_has_ended() {
     folder.server(&[""]);
     let hunt = |shard: u32| {
         let flags = format!("--seeds 0..1000000000 --budget 100ms --shard {shard}/2 --ledger @{shard}.jsonl");
-        assert_eq!(folder.command(&format!("hunt @servers.toml {flags}")).1, 0);
+        // On a busy machine, the budget can end before the first seed.
+        assert!((0..50).any(|_| folder.json(&format!("hunt @servers.toml {flags}"))["seeds"] != 0));
         folder.read(&format!("{shard}.jsonl"))
     };
     let (first, second) = (hunt(1), hunt(2));
