@@ -15,7 +15,7 @@ use std::fs;
 use tempfile::TempDir;
 
 /// The built-in node with another hash: a custom section at its end has a name and no content.
-fn rebuilt() -> Vec<u8> {
+pub(crate) fn rebuilt() -> Vec<u8> {
     [BYTES, &[0, 4, 3], b"old"].concat()
 }
 

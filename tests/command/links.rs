@@ -1,5 +1,6 @@
 //! The links that `run --share` prints, and the results of opening them.
 
+use crate::builds::rebuilt;
 use crate::folder::Folder;
 use serde_json::Value;
 
@@ -26,7 +27,7 @@ fn a_link_is_printed_only_if_it_can_be_opened() {
 #[test]
 fn the_result_of_a_link_is_a_failure_if_its_run_differs() {
     let folder = Folder::new();
-    folder.write("other.wasm", [raftbox_guest_bytes::BYTES, &[0, 4, 3], b"old"].concat());
+    folder.write("other.wasm", rebuilt());
     let json = |line: &str| {
         let (said, code) = folder.command(&format!("{line} --format json"));
         (serde_json::from_str::<Value>(&said).unwrap_or_else(|_| panic!("{said}")), code)

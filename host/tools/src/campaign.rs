@@ -59,6 +59,8 @@ pub struct Campaign<E> {
     sha256: String,
     /// The declaration of the guest.
     declaration: Declaration,
+    /// That of its older build, if it has one.
+    old_declaration: Declaration,
     /// The guest, and its older build. Native guests have no modules.
     modules: Vec<Module>,
     scenario: Scenario,
@@ -111,6 +113,7 @@ impl Campaign<Wasmtime<Turn>> {
     /// If the module cannot run as a guest. The message lists every problem.
     pub fn old(mut self, guest: &[u8]) -> Self {
         raftbox_gate::admit(guest, Some(raftbox_gate::MEMORY_BYTES_MAX)).unwrap_or_else(|refusal| panic!("{refusal}"));
+        self.old_declaration = raftbox_gate::declaration(guest);
         self.modules.truncate(1);
         self.modules.push(Module { name: "old.wasm", bytes: guest.to_vec() });
         self
@@ -140,7 +143,19 @@ impl<G: raftbox_abi::Guest + Clone> Campaign<raftbox_sim::engine::native::Native
 impl<E: Engine<Turn>> Campaign<E> {
     fn of(ready: Ready<E>, sha256: String, declaration: Declaration, twice: bool) -> Self {
         let (scenario, text, modules) = (Scenario::default(), String::new(), Vec::new());
-        let campaign = Self { ready, sha256, declaration, modules, scenario, text, own: None, seeds: None, twice };
+        let old_declaration = Declaration::default();
+        let campaign = Self {
+            ready,
+            sha256,
+            declaration,
+            old_declaration,
+            modules,
+            scenario,
+            text,
+            own: None,
+            seeds: None,
+            twice,
+        };
         campaign.scenario("chaos")
     }
 
@@ -238,7 +253,7 @@ impl<E: Engine<Turn>> Campaign<E> {
         let mut scenario = self.scenario.clone();
         if let [new, old] = self.modules.as_slice() {
             scenario.set_builds(Some(Path::new(new.name)), Some(Path::new(old.name)));
-            scenario.spare(&raftbox_gate::declaration(&old.bytes), OwnFile { text: &self.text, variant: None });
+            scenario.spare(&self.old_declaration, OwnFile { text: &self.text, variant: None });
         }
         scenario
     }

@@ -53,7 +53,14 @@ pub fn name(header: &Header) -> String {
 #[doc(hidden)]
 #[must_use]
 pub fn name_of(plan: &[u8], modules: &str) -> String {
-    format!("{}-{}", &sha256(plan)[..16], &sha256(modules.as_bytes())[..16])
+    format!("{}-{}", short_hash(plan), short_hash(modules.as_bytes()))
+}
+
+/// Returns a hash as a ledger stores it.
+#[doc(hidden)]
+#[must_use]
+pub fn short_hash(bytes: &[u8]) -> String {
+    sha256(bytes)[..16].to_owned()
 }
 
 /// Returns a hash of all that a scenario expects and demands, and of the sources of its `files`. Its steps can expect facts and answers.
@@ -63,14 +70,14 @@ pub fn variant(scenario: &Scenario, demanded: &Scope) -> String {
     let files = Vec::from_iter(scenario.programs().map(|(_, program)| &program.files));
     let parts = (&scenario.expect, scenario.store().step, demanded, files);
     let bytes = serde_json::to_vec(&parts).expect("every field has a JSON form");
-    sha256(&bytes)[..16].to_owned()
+    short_hash(&bytes)
 }
 
 /// Returns the name of the run of a header in format 1.
 fn name_of_format_1(header: &Header) -> String {
     let mut header = header.clone();
     header.plan.seed = 0;
-    sha256(&header.bytes_of_format_1())[..16].to_owned()
+    short_hash(&header.bytes_of_format_1())
 }
 
 impl Entry {

@@ -10,7 +10,6 @@ use crate::hunt::tally::{Saved, Tally};
 use crate::released::failures::{load, store};
 use raftbox_event::trace::Digest;
 use raftbox_scenario::judgement::{CauseKey, Exit, Failure};
-use raftbox_scenario::plan::sha256;
 use raftbox_scenario::released::failures::Broken;
 use serde::{Deserialize, Serialize};
 use std::borrow::Cow;
@@ -219,7 +218,7 @@ impl Book {
 }
 
 fn hash(inputs: &dyn Inputs, path: &Path) -> String {
-    sha256(&inputs.content(path))[..16].to_owned()
+    ledger::short_hash(&inputs.content(path))
 }
 
 /// Returns the complete lines of a ledger. An ended process or a full disk can leave half of the last line.
