@@ -120,7 +120,9 @@ fn links_with_every_step_have_the_same_steps() {
     // Links store verbs and keys by their places in lists.
     for release in &KEPT[1..] {
         let links = fs::read_to_string(release.file("guide-links.txt")).unwrap();
-        let examples = examples(release.guide);
+        let mut examples = examples(release.guide);
+        // The command wrote the links of later releases, and it writes none for the plan of a cluster.
+        examples.retain(|example| release.version <= "0.1.3" || example.program.is_none());
         assert_eq!(links.lines().count(), examples.len());
         for (link, example) in links.lines().zip(examples) {
             assert_eq!(Written::decode(link).unwrap().link.plan.scenario.step, example.step, "{link}");

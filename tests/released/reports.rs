@@ -47,7 +47,13 @@ fn programs_have_their_fields_and_continue_their_ledgers() {
 fn continue_ledgers(release: &Release) {
     // Continues a ledger, which must keep its lines. Returns the number of seeds that ran.
     let continued = |command: &str, ledger: &str| {
-        let before = fs::read_to_string(release.file(ledger)).unwrap();
+        let mut before = fs::read_to_string(release.file(ledger)).unwrap();
+        // Since format 4, the ledger of a cluster is valid only in the folder of its file.
+        let folder = |text: &str| Some(text.split_once(r#""folder":""#)?.1[..16].to_owned());
+        if let Some(recorded) = folder(&before) {
+            json("cluster coin.toml --seeds 0..1 --ledger here.ledger");
+            before = before.replace(&recorded, &folder(&fs::read_to_string("here.ledger").unwrap()).unwrap());
+        }
         fs::write(ledger, &before).unwrap();
         json(&format!("{command} --seeds 0..7 --ledger {ledger}"));
         let after = fs::read_to_string(ledger).unwrap();
@@ -75,8 +81,8 @@ fn a_pack_gives_the_runs_in_the_ledger_of_its_sources() {
         let text = fs::read_to_string(ledger).unwrap();
         BTreeMap::from_iter(text.lines().map(entry).map(|entry| (entry["seed"].as_u64(), entry["digest"].clone())))
     };
-    let (release, folder) = (&KEPT[3], tempfile::tempdir().unwrap());
-    for kind in ["cluster", "test"] {
+    for (release, kind) in KEPT[3..].iter().flat_map(|release| [(release, "cluster"), (release, "test")]) {
+        let folder = tempfile::tempdir().unwrap();
         let (pack, ledger) = (release.file(&format!("{kind}.pack")), folder.path().join(kind));
         let (out, err, code) =
             raftbox(&[kind, pack.to_str().unwrap(), "--seeds=0..6", "--ledger", ledger.to_str().unwrap()]);

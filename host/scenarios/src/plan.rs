@@ -33,7 +33,8 @@ pub struct Header {
 }
 
 /// The start of an identity, with the number of the scheduler's rules.
-const RULES: &[u8] = b"{\"rules\":4,";
+const RULES: &[u8] = b"{\"rules\":5,";
+const RULES_OF_FORMAT_4: &[u8] = b"{\"rules\":4,";
 const RULES_OF_FORMAT_3: &[u8] = b"{\"rules\":3,";
 
 /// The SHA-256 of a guest, in hex.
@@ -62,22 +63,26 @@ impl Header {
     /// names, descriptions or expectations, so these do not change a digest.
     ///
     /// It also names the rules of the scheduler. When they change, the same plan makes another run, so `RULES` and the
-    /// formats of run files and links get a new number, and the older rules stay for the older formats.
+    /// formats of run files and links get a new number, and the older rules stay for the older formats. The rules for programs are
+    /// still those of format 4, so their digests are too.
     ///
     /// # Panics
     /// Never: every field has a JSON form.
     #[must_use]
     pub fn bytes(&self) -> Vec<u8> {
-        [RULES, &self.bytes_of_format_2()[1..]].concat()
+        let rules = if self.plan.scenario.has_programs() { RULES_OF_FORMAT_4 } else { RULES };
+        [rules, &self.bytes_of_format_2()[1..]].concat()
     }
 
     /// The header in an identity of any format. `None` if the bytes are none.
     pub fn of_identity(identity: &[u8]) -> Option<Self> {
-        let stored: stored::Header =
-            match identity.strip_prefix(RULES).or_else(|| identity.strip_prefix(RULES_OF_FORMAT_3)) {
-                Some(rest) => serde_json::from_slice(&[b"{", rest].concat()).ok()?,
-                None => serde_json::from_slice(identity).ok()?,
-            };
+        let stored: stored::Header = match [RULES, RULES_OF_FORMAT_4, RULES_OF_FORMAT_3]
+            .into_iter()
+            .find_map(|rules| identity.strip_prefix(rules))
+        {
+            Some(rest) => serde_json::from_slice(&[b"{", rest].concat()).ok()?,
+            None => serde_json::from_slice(identity).ok()?,
+        };
         Some(stored.load())
     }
 
@@ -85,7 +90,8 @@ impl Header {
     #[must_use]
     pub fn format_of(&self, identity: &[u8]) -> u8 {
         match identity {
-            _ if identity.starts_with(RULES) => 4,
+            _ if identity.starts_with(RULES) => 5,
+            _ if identity.starts_with(RULES_OF_FORMAT_4) => 4,
             _ if identity.starts_with(RULES_OF_FORMAT_3) => 3,
             _ if identity == self.bytes_of_format_1() => 1,
             _ => 2,
@@ -99,6 +105,7 @@ impl Header {
             1 => self.bytes_of_format_1(),
             2 => self.bytes_of_format_2(),
             3 => self.bytes_of_format_3(),
+            4 => [RULES_OF_FORMAT_4, &self.bytes_of_format_2()[1..]].concat(),
             _ => self.bytes(),
         }
     }

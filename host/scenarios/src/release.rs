@@ -52,6 +52,7 @@ releases! {
     "0.1.1" "0c84e486041e947200a1bc4901c876f4ce3b2c8e9ff07804b98fad13fa53a02e"
     "0.1.2" "e75215d3ee0fc6c97a00c153d6f6c65262a15b2c919bf048dbfbce605e4d15e3"
     "0.1.3" "e75215d3ee0fc6c97a00c153d6f6c65262a15b2c919bf048dbfbce605e4d15e3"
+    "0.1.4" "f8dfa6dddf679cfbab7e00564e6e04b217c84f530b7d8f94c9d19ab16cbd5372"
 }
 
 /// The texts of a release, by name.

@@ -11,7 +11,7 @@
 //! compares two runs without running them.
 //!
 //! Release 0.1.0 wrote files of format 1, which have no identity line and no guests. Their identity is the header in
-//! the first line. Files of the formats 2 and 3, of the releases 0.1.1 and 0.1.2, differ only in their [identity](Header::format_of).
+//! the first line. Files of the formats 2 to 4, of the releases 0.1.1 to 0.1.4, differ only in their [identity](Header::format_of).
 //!
 //! The reader does not trust a file. It checks the head like a scenario file, decodes every event, and compares counts
 //! and digests with the head.
@@ -31,7 +31,7 @@ use xxhash_rust::xxh3::Xxh3;
 pub const MARK: &str = "{\"raftbox_run\":";
 
 /// The version of the format that raftbox writes. It also reads older versions.
-pub const FORMAT: u32 = 4;
+pub const FORMAT: u32 = 5;
 
 /// The maximum size of a guest in a run file, in bytes.
 const GUEST_MAX: usize = 64 << 20;

@@ -17,7 +17,8 @@
 //! | 1 | 0.1.0 | no hash of the scenario: its names mean the scenarios of 0.1.0; the digest includes the whole header |
 //! | 2 | 0.1.1 | the digest begins with the [identity of format 2](Header::bytes_of_format_2) |
 //! | 3 | 0.1.2 | clients follow every redirect at once |
-//! | 4 | since 0.1.3 | |
+//! | 4 | 0.1.3 and 0.1.4 | walks interrupt no snapshots or requests |
+//! | 5 | since 0.1.5 | |
 
 use crate::run_file::RunFile;
 use base64::Engine as _;
@@ -30,7 +31,7 @@ use raftbox_scenario::{Library, Mistake, parted, step};
 use xxhash_rust::xxh3::xxh3_64;
 
 /// The version of the format that raftbox writes, which is the first byte of a link. It also reads older versions.
-pub const FORMAT: u8 = 4;
+pub const FORMAT: u8 = 5;
 
 /// The maximum number of characters in a link.
 pub const LETTERS_MAX: usize = 256 << 10;

@@ -116,8 +116,7 @@ mod tests {
     fn an_identity_of_each_format_is_known_and_read_again() {
         let scenario = Scenario::read("mine", SCENARIO, None).unwrap();
         let header = Header::new(Plan { scenario, seed: 7, interventions: Vec::new() }, "a".into());
-        let identities =
-            [header.bytes_of_format_1(), header.bytes_of_format_2(), header.bytes_of_format_3(), header.bytes()];
+        let identities = [1, 2, 3, 4, 5].map(|format| header.identity(format));
         for (format, identity) in (1..).zip(&identities) {
             assert_eq!(header.format_of(identity), format);
             assert_eq!(Header::of_identity(identity).unwrap().bytes(), header.bytes(), "format {format}");
