@@ -37,6 +37,7 @@ use crate::storage::Storage;
 use crate::wire;
 use hashes::Hashes;
 use raftbox_abi::client::{Operation, Reason, Reply, Request};
+use raftbox_abi::note::rpc::{Rpc, RpcNote};
 use raftbox_abi::note::{Body, Refusal};
 use raftbox_abi::{Boot, Guest, Imports};
 use reads::Reads;
@@ -59,6 +60,8 @@ pub struct Node {
     reads: Reads,
     /// The role as it was noted last, with term and leader; and whether this node voted then.
     told: Option<(raft::Role, Term, NodeId, bool)>,
+    /// The last acknowledgement that was noted when it left.
+    acknowledged: Option<Rpc>,
     /// Who asked for what is being proposed in this step.
     asking: Option<Client>,
     /// Who asked for other members, and waits for the end of the joint configuration.
@@ -142,6 +145,7 @@ inflight_max = [1, 3, 16]
             pending,
             reads: Reads::default(),
             told: None,
+            acknowledged: None,
             asking: None,
             changing: Vec::new(),
             arrived: None,
@@ -162,7 +166,7 @@ inflight_max = [1, 3, 16]
             return imports.log(level::DEBUG, &format!("no room: dropped a datagram of {from}"));
         }
         match wire::decode(datagram) {
-            Some(message) => self.step(imports, Input::Message { from, message }),
+            Some(message) => self.receive(imports, from, message),
             None => {
                 let len = datagram.len();
                 imports.log(level::DEBUG, &format!("dropped a malformed datagram of {from}, {len} bytes"));
@@ -280,7 +284,22 @@ impl Node {
         or_halt(imports, written);
     }
 
+    fn receive<I: Imports>(&mut self, imports: &mut I, from: NodeId, message: Message) {
+        let can_count = |rpc: &Rpc| match *rpc {
+            Rpc::Acknowledge { index, .. } => index > self.raft.commit(),
+            _ => matches!(rpc, Rpc::Vote { .. }),
+        };
+        if let Some(rpc) = notes::rpc(&message).filter(can_count) {
+            RpcNote { group: 0, is_sent: false, peer: from, rpc }.write(imports, &mut self.scratch.note);
+        }
+        self.step(imports, Input::Message { from, message });
+    }
+
     fn send<I: Imports>(&mut self, imports: &mut I, to: NodeId, message: &Message) {
+        if let Some(rpc) = notes::rpc(message).filter(|rpc| self.acknowledged != Some(*rpc)) {
+            self.acknowledged = matches!(rpc, Rpc::Acknowledge { .. }).then_some(rpc);
+            RpcNote { group: 0, is_sent: true, peer: to, rpc }.write(imports, &mut self.scratch.note);
+        }
         wire::encode(&mut self.scratch.datagram, message);
         imports.send(to, &self.scratch.datagram);
     }

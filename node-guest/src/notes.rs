@@ -8,6 +8,7 @@ use crate::raft::{
     VoteRefusal,
 };
 use crate::wire;
+use raftbox_abi::note::rpc::Rpc;
 use raftbox_abi::note::{Body, EntryKind, Refusal, Role};
 
 /// The number of a node that may be nobody.
@@ -58,6 +59,22 @@ pub fn configuration(index: Index, configuration: &Configuration) -> Body {
     let [voters, outgoing, learners] =
         [configuration.voters(), configuration.outgoing(), configuration.learners()].map(<[NodeId]>::to_vec);
     Body::Config { index, voters, outgoing, learners }
+}
+
+/// Describes a message, if it is about a vote or acknowledges entries.
+#[must_use]
+pub fn rpc(raft::Message { term, body }: &raft::Message) -> Option<Rpc> {
+    let term = *term;
+    Some(match *body {
+        raft::Body::PreVote { last } => Rpc::RequestVote { term, last: (last.index, last.term), is_pre_vote: true },
+        raft::Body::RequestVote { last, .. } => {
+            Rpc::RequestVote { term, last: (last.index, last.term), is_pre_vote: false }
+        }
+        raft::Body::PreVoteReply { granted, .. } => Rpc::Vote { term, is_granted: granted, is_pre_vote: true },
+        raft::Body::RequestVoteReply { granted } => Rpc::Vote { term, is_granted: granted, is_pre_vote: false },
+        raft::Body::AppendReply { verdict: raft::Verdict::Matched { index }, .. } => Rpc::Acknowledge { term, index },
+        _ => return None,
+    })
 }
 
 /// What was refused. `minimum` is how long a leader must have been silent before it can be unseated.

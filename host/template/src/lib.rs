@@ -13,7 +13,7 @@ use journal::Journal;
 use message::{Entry, Message};
 use raft::Raft;
 use raftbox_abi::client::{Operation, Reason, Reply, Request};
-use raftbox_abi::note::{Body, EntryKind, ReadMode, Role, note};
+use raftbox_abi::note::{Body, EntryKind, ReadMode, Role, note, rpc};
 use raftbox_abi::{Boot, Guest, Imports, chain, hash, store::Store};
 use std::collections::{BTreeMap, VecDeque};
 
@@ -51,21 +51,32 @@ fn kind(entry: &Entry) -> EntryKind {
     if entry.command.is_empty() { EntryKind::Noop } else { EntryKind::Command }
 }
 
+fn send<I: Imports>(imports: &mut I, to: u32, message: &Message) {
+    if let Some(rpc) = message.rpc() {
+        rpc::sends(imports, to, rpc);
+    }
+    imports.send(to, &message.encode());
+}
+
 impl Guest for Node {
+    /// Some bugs need a message that has only a part of the missing entries.
+    const DECLARATION: &'static str = "draw.batch_bytes = [1, 256, 8192]";
+
     fn boot<I: Imports>(imports: &mut I, boot: &Boot<'_>) -> Self {
-        let time = |name, default| boot.setting(name).and_then(|value| value.parse().ok()).unwrap_or(default);
+        let number = |name, default| boot.setting(name).and_then(|value| value.parse().ok()).unwrap_or(default);
         let (journal, log) = Journal::open(imports);
         let prefix = log.iter().fold(0, |prefix, entry| chain(prefix, entry.term, kind(entry), hash(&entry.command)));
         let ((term, vote), last) = (journal.vote, journal.last);
         let raft = Raft {
             id: boot.node,
             voters: boot.voters.clone(),
-            heartbeat: time("heartbeat", 50_000),
-            election_min: time("election_min", 150_000),
-            election_max: time("election_max", 300_000),
+            heartbeat: number("heartbeat", 50_000),
+            election_min: number("election_min", 150_000),
+            election_max: number("election_max", 300_000),
             no_op: boot.setting("no_op") != Some("false"),
             sticky_leader: boot.setting("sticky_leader") != Some("false"),
             check_quorum: boot.setting("check_quorum") != Some("false"),
+            batch_bytes: number("batch_bytes", 8 << 10),
             term,
             vote,
             log,
@@ -87,9 +98,11 @@ impl Guest for Node {
     }
 
     fn deliver<I: Imports>(&mut self, imports: &mut I, from: u32, datagram: &[u8]) {
-        if let Some(message) = Message::decode(datagram) {
-            self.turn(imports, |raft| raft.receive(from, message));
+        let Some(message) = Message::decode(datagram) else { return };
+        if let Some(rpc) = message.rpc() {
+            rpc::receives(imports, from, rpc);
         }
+        self.turn(imports, |raft| raft.receive(from, message));
     }
 
     fn synced<I: Imports>(&mut self, imports: &mut I, _ticket: u64, status: i32) {
@@ -104,7 +117,7 @@ impl Guest for Node {
         if sync.last != self.raft.durable {
             note(imports, Body::Durable { last: sync.last });
         }
-        sync.messages.iter().for_each(|(to, message)| imports.send(*to, &message.encode()));
+        sync.messages.iter().for_each(|(to, message)| send(imports, *to, message));
         self.turn(imports, |raft| raft.saved(sync.vote, sync.last));
     }
 
@@ -154,7 +167,7 @@ impl Node {
         let messages = std::mem::take(&mut self.raft.outbox);
         match self.syncs.back_mut() {
             Some(sync) => sync.messages.extend(messages),
-            None => messages.iter().for_each(|(to, message)| imports.send(*to, &message.encode())),
+            None => messages.iter().for_each(|(to, message)| send(imports, *to, message)),
         }
         self.apply(imports);
         imports.wake_at(self.raft.alarm);

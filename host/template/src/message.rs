@@ -2,6 +2,7 @@
 
 use raftbox_abi::codec::{Reader, Write};
 use raftbox_abi::hash;
+use raftbox_abi::note::rpc::Rpc;
 
 #[derive(Clone)]
 pub struct Entry {
@@ -15,15 +16,16 @@ pub enum Kind {
     /// The sender's log ends with the entry `previous`.
     RequestVote,
     Vote,
+    NoVote,
     /// The entries follow the entry `previous`, and the log is committed up to `last`. Without entries it is a heartbeat.
     Append,
     /// The sender's log equals the leader's up to `last`.
     Accepted,
-    /// The sender does not have the entry `previous`. The leader can go on after `last`. Also the answer "no vote".
+    /// The sender does not have the entry `previous`. The leader can go on after `last`.
     Rejected,
 }
 
-const KINDS: [Kind; 5] = [Kind::RequestVote, Kind::Vote, Kind::Append, Kind::Accepted, Kind::Rejected];
+const KINDS: [Kind; 6] = [Kind::RequestVote, Kind::Vote, Kind::NoVote, Kind::Append, Kind::Accepted, Kind::Rejected];
 
 pub struct Message {
     pub kind: Kind,
@@ -56,9 +58,21 @@ impl Message {
             Kind::RequestVote => format!(", last {index}@{previous_term}"),
             Kind::Append => format!(", {} entries after {index}@{previous_term}, commit {last}", entries.len()),
             Kind::Accepted => format!(", up to {last}"),
-            Kind::Vote | Kind::Rejected => String::new(),
+            Kind::Vote | Kind::NoVote | Kind::Rejected => String::new(),
         };
         format!("{kind:?} in term {term}{details}")
+    }
+
+    /// Returns the message for raftbox, which judges each vote and each acknowledgement.
+    pub fn rpc(&self) -> Option<Rpc> {
+        let Self { kind, term, previous: (previous_term, index), last, .. } = *self;
+        match kind {
+            Kind::RequestVote => Some(Rpc::RequestVote { term, last: (index, previous_term), is_pre_vote: false }),
+            Kind::Vote => Some(Rpc::Vote { term, is_granted: true, is_pre_vote: false }),
+            Kind::NoVote => Some(Rpc::Vote { term, is_granted: false, is_pre_vote: false }),
+            Kind::Accepted => Some(Rpc::Acknowledge { term, index: last }),
+            Kind::Append | Kind::Rejected => None,
+        }
     }
 
     /// Reads a message. Returns `None` if its bytes changed on the way.

@@ -8,9 +8,6 @@ use crate::message::{Entry, Kind, Message};
 use raftbox_abi::note::Role;
 use std::collections::{BTreeMap, BTreeSet};
 
-/// A message gets no more entries when it has this size, in bytes. On a slow link, a larger one delays heartbeats too long.
-const BATCH: usize = 8 << 10;
-
 /// What a leader knows about another node.
 pub struct Peer {
     next: u64,
@@ -32,6 +29,8 @@ pub struct Raft {
     pub sticky_leader: bool,
     /// A leader that hears from no quorum steps down (thesis, 6.2).
     pub check_quorum: bool,
+    /// A message gets no more entries when it has this size. On a slow link, a larger one delays heartbeats too long.
+    pub batch_bytes: u64,
 
     pub now: u64,
     pub random: u64,
@@ -102,15 +101,17 @@ impl Raft {
             self.follow(term, 0);
         }
         match kind {
-            Kind::RequestVote | Kind::Append if term < self.term => self.send(from, Kind::Rejected, (0, 0), 0),
+            Kind::RequestVote if term < self.term => self.send(from, Kind::NoVote, (0, 0), 0),
+            Kind::Append if term < self.term => self.send(from, Kind::Rejected, (0, 0), 0),
             _ if term < self.term => {}
             Kind::RequestVote if [0, from].contains(&self.vote) && previous >= self.last_entry() => {
                 self.vote = from;
                 self.restart_timer();
                 self.send(from, Kind::Vote, (0, 0), 0);
             }
-            Kind::RequestVote => self.send(from, Kind::Rejected, (0, 0), 0),
+            Kind::RequestVote => self.send(from, Kind::NoVote, (0, 0), 0),
             Kind::Vote => self.count_vote(from),
+            Kind::NoVote => {}
             Kind::Append => self.append(from, previous, entries, last),
             Kind::Accepted | Kind::Rejected => {
                 let Some(peer) = self.peers.get_mut(&from) else { return };
@@ -181,8 +182,9 @@ impl Raft {
         let Some(peer) = self.peers.get_mut(&to) else { return };
         let (previous, mut bytes) = (peer.next - 1, 0);
         let fits = |entry: &&Entry| {
-            bytes += entry.command.len();
-            bytes - entry.command.len() < BATCH
+            let has_room = bytes < self.batch_bytes;
+            bytes += 12 + entry.command.len() as u64;
+            has_room
         };
         let entries: Vec<Entry> = self.log[previous as usize..].iter().take_while(fits).cloned().collect();
         peer.next += entries.len() as u64;

@@ -49,8 +49,10 @@ impl Imports for Host {
         self.replies.push((client, operation, body.to_vec()));
     }
     fn note(&mut self, kind: u32, body: &[u8]) {
-        let note = raftbox_abi::Note::decode(kind, body).expect("a note is encoded as it is read");
-        self.notes.push(note.body);
+        if RpcNote::decode(kind, body).is_none() {
+            let note = raftbox_abi::Note::decode(kind, body).expect("a note is encoded as it is read");
+            self.notes.push(note.body);
+        }
     }
     fn chance(&mut self, _: u32) -> bool {
         false

@@ -186,6 +186,13 @@ released! {
         }
     }
 
+    mod raftbox_abi::note::rpc {
+        const RECEIVES, SENDS: u32;
+        fn sends[I: Imports](imports: &mut I, to: u32, rpc: Rpc);
+        fn receives[I: Imports](imports: &mut I, from: u32, rpc: Rpc);
+        impl Rpc: Data, Copy {}
+    }
+
     mod raftbox_abi::note::kind {
         const APPEND, APPLY, COMMIT, CONFIG, DURABLE, HARD_STATE, INSTALL, LEASE, PROPERTY, READ, RECOVERED: u32;
         const REFUSED, ROLE, SNAPSHOT, TRUNCATE: u32;
