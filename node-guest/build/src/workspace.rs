@@ -27,7 +27,8 @@ const LOCK: &str = include_str!("guest.lock");
 /// Every setting that a profile has. What is left open here, a user's cargo configuration could fill in.
 fn profile(optimized: Optimized) -> String {
     let (level, units, lto) = match optimized {
-        Optimized::Fully => (3, 1, "\"fat\""),
+        // Level 3 is no faster, and adds 5 KB to the page's download.
+        Optimized::Fully => (2, 1, "\"fat\""),
         Optimized::Quickly => (1, 1, "false"),
     };
     let each = format!(

@@ -14,7 +14,7 @@
 use anyhow::{Context as _, Result};
 use std::collections::BTreeMap;
 use wasm_encoder::reencode::{Error, Reencode, utils};
-use wasm_encoder::{CodeSection, CustomSection, FunctionSection, Module};
+use wasm_encoder::{CodeSection, CustomSection, FunctionSection, MemArg, Module};
 use wasmparser::{
     CodeSectionReader, CustomSectionReader, FunctionBody, FunctionSectionReader, KnownCustom, Name, Operator, Parser,
     Payload,
@@ -149,6 +149,11 @@ impl Reencode for Ordering {
     fn function_index(&mut self, function: u32) -> Result<u32, Error<Self::Error>> {
         let own = function.checked_sub(self.imported).and_then(|own| self.place.get(own as usize));
         Ok(own.copied().unwrap_or(function))
+    }
+
+    /// An alignment is only a hint, and equal ones pack better. The page has no atomic instructions, which would need theirs.
+    fn mem_arg(&mut self, access: wasmparser::MemArg) -> Result<MemArg, Error<Self::Error>> {
+        Ok(MemArg { align: 0, ..utils::mem_arg(self, access)? })
     }
 
     fn parse_function_section(
