@@ -1,6 +1,7 @@
 //! The links that are cut, and the sides of a partition.
 
 use raftbox_event::Endpoint;
+use raftbox_event::sorted::set_of;
 use std::collections::BTreeSet;
 
 /// A link in one direction.
@@ -40,14 +41,14 @@ impl Cuts {
     /// The sides of a clean partition: within a side all links are up, and between two sides all are cut.
     #[must_use]
     pub fn groups(&self) -> Option<Vec<BTreeSet<Endpoint>>> {
-        let all: BTreeSet<Endpoint> = self.0.iter().flat_map(|(from, to)| [*from, *to]).collect();
+        let all: BTreeSet<Endpoint> = set_of(self.0.iter().flat_map(|(from, to)| [*from, *to]));
         let client = |endpoint: &Endpoint| matches!(endpoint, Endpoint::Client(_));
         let mut groups: Vec<BTreeSet<Endpoint>> = Vec::new();
         for one in &all {
             let mate = |other: &Endpoint| !(self.is_cut(*one, *other) || client(one) && client(other));
             match groups.iter_mut().find(|group| group.iter().any(mate)) {
                 Some(group) => drop(group.insert(*one)),
-                None => groups.push(BTreeSet::from([*one])),
+                None => groups.push(set_of([*one])),
             }
         }
         let side = |endpoint: &Endpoint| groups.iter().position(|group| group.contains(endpoint));

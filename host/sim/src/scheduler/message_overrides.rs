@@ -7,6 +7,7 @@
 use super::queue::{Due, Item};
 use super::script::Number;
 use raftbox_event::sorted::SharedSort as _;
+use raftbox_event::sorted::set_of;
 use raftbox_event::sorted::{Map, Set};
 use raftbox_event::{Alteration, Endpoint, MessageName, Micros};
 use std::collections::BTreeSet;
@@ -229,7 +230,7 @@ impl MessageOverrides {
 
     /// The steps that hold a message or a link.
     pub(super) fn holders(&self) -> BTreeSet<Number> {
-        self.held().into_iter().map(|(_, step)| step).chain(self.held.values().map(|(step, _)| *step)).collect()
+        set_of(self.held().into_iter().map(|(_, step)| step).chain(self.held.values().map(|(step, _)| *step)))
     }
 
     /// Delays all messages that are sent on a link before `until`.
@@ -250,6 +251,6 @@ impl MessageOverrides {
 
     /// The steps about messages that were never sent.
     pub(super) fn ahead(&self) -> BTreeSet<Number> {
-        self.ahead.values().flatten().copied().collect()
+        set_of(self.ahead.values().flatten().copied())
     }
 }

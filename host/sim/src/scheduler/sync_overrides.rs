@@ -4,6 +4,7 @@
 
 use super::script::Number;
 use raftbox_event::NodeId;
+use raftbox_event::sorted::set_of;
 use raftbox_event::sorted::{Map, Set};
 use raftbox_scenario::step::Sync;
 use std::collections::{BTreeSet, VecDeque};
@@ -185,20 +186,20 @@ impl SyncOverrides {
     /// The steps that stall something now.
     pub(super) fn holders(&self) -> BTreeSet<Number> {
         let named = self.stalled.values().filter(|entry| entry.started).map(|entry| entry.step);
-        named.chain(self.nodes.values().copied()).collect()
+        set_of(named.chain(self.nodes.values().copied()))
     }
 
     /// The nodes that have a stalled disk, or a stalled or parked sync.
     pub(super) fn nodes(&self) -> BTreeSet<NodeId> {
         let named = self.stalled.keys().map(|sync| sync.node);
-        self.nodes.keys().copied().chain(named).chain(self.parked.keys().copied()).collect()
+        set_of(self.nodes.keys().copied().chain(named).chain(self.parked.keys().copied()))
     }
 
     /// The steps about syncs that never started, or about answers that never came.
     pub(super) fn unmet(&self) -> BTreeSet<Number> {
         let named = self.stalled.values().chain(self.failing.values()).filter(|entry| !entry.started);
         let next = self.next_fails.values().chain(self.ahead.values()).copied();
-        named.map(|entry| entry.step).chain(next).collect()
+        set_of(named.map(|entry| entry.step).chain(next))
     }
 }
 

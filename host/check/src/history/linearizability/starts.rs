@@ -23,7 +23,8 @@ impl Starts {
             return None;
         }
         let written = ops.iter().filter_map(Op::leaves);
-        let left: BTreeMap<ValueId, u32> = written.map(|value| (value, 0)).collect();
+        let mut left = BTreeMap::new();
+        left.extend(written.map(|value| (value, 0)));
         let bytes = |value: &ValueId| values.get(*value).unwrap_or_default().to_vec();
         let mut lengths: Vec<usize> = left.keys().map(|value| bytes(value).len()).collect();
         lengths.shared_sort();

@@ -3,6 +3,7 @@
 
 use super::machine::{Op, Step, ValueId};
 use raftbox_event::sorted::SharedSort as _;
+use raftbox_event::sorted::set_of;
 use std::collections::{BTreeMap, BTreeSet};
 
 /// The operations of a key without an answer, in the order of their requests.
@@ -52,8 +53,8 @@ impl Unanswered {
         let grows = !found.is_empty() || steps().any(|op| matches!(op.step, Step::Append(..) | Step::Add(..)));
         let mut seen: BTreeSet<ValueId> = match grows || steps().any(Op::accepts_any) {
             // Any value can lead to another one.
-            true => self.writes.keys().copied().collect(),
-            false => steps().filter_map(Op::expects).collect(),
+            true => set_of(self.writes.keys().copied()),
+            false => set_of(steps().filter_map(Op::expects)),
         };
         let mut values: Vec<ValueId> = seen.iter().copied().collect();
         while let Some(value) = values.pop() {
