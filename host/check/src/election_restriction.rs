@@ -1,0 +1,88 @@
+//! A vote fits both logs: the candidate names an entry that it has, and its log is at least as up to date as the voter's (paper, 5.4.1).
+//!
+//! A vote is noted when it is durable, which is later than the decision. The voter's log stays the same in between, unless that term or a
+//! later one gets a leader. So only the votes before such a leader are judged. The later ones elect nobody who could commit.
+
+use super::finding::Finding;
+use super::model::{Model, Seen, Transition};
+use super::{Ballot, Clue, Sight, Status};
+use raftbox_abi::note::Role;
+use raftbox_event::NodeId;
+use raftbox_event::sorted::Map;
+
+pub(super) const NAME: &str = "election-restriction";
+pub(super) const CLAIM: &str = "A server votes only for an up-to-date log";
+const SECTION: &str = "5.4.1; leader-completeness depends on it";
+
+/// Compares the logs of candidates and voters.
+#[derive(Clone, Debug, Default)]
+pub(super) struct ElectionRestriction {
+    pub(super) finding: Finding,
+    /// The term and the index of the last entry of each candidate, by term. After a crash, a node can campaign in a term again.
+    candidates: Map<(u64, NodeId), (u64, u64)>,
+}
+
+impl ElectionRestriction {
+    pub(super) fn observe(&mut self, seen: &Seen, model: &Model) {
+        let node = model.node(seen.node);
+        let has_log = node.known && model.sight.covers(Sight::EXACT_LOGS);
+        match seen.transition {
+            Transition::Ballot(ballot) => self.compare(seen, model, ballot),
+            Transition::Campaigns | Transition::TurnEnded
+                if let (true, Some((Role::Candidate, term))) = (has_log, node.role) =>
+            {
+                let (index, of) = model.tree.end(node.end());
+                let last = self.candidates.or_default((term, seen.node));
+                *last = (of, index).max(*last);
+            }
+            Transition::AsksForVotes { term, last } if has_log && node.role == Some((Role::Candidate, term)) => {
+                self.check_request(seen, model, term, last);
+            }
+            Transition::HardState { change } if has_log && change.now != change.before => {
+                let (term, candidate) = (change.now.term, change.now.vote);
+                let has_leader = model.leaderships.last().is_some_and(|led| led.term >= term);
+                if let Some(&(of, index)) = self.candidates.get(&(term, candidate)).filter(|_| !has_leader) {
+                    let own = model.tree.end(node.end());
+                    self.compare(seen, model, Ballot { term, candidate, theirs: (index, of), own });
+                }
+            }
+            _ => {}
+        }
+    }
+
+    /// A candidate can name less than it has, for example only its durable entries.
+    fn check_request(&mut self, seen: &Seen, model: &Model, term: u64, claimed: (u64, u64)) {
+        let (id, log) = (seen.node, model.node(seen.node).end());
+        let real = model.tree.end(log);
+        if (claimed.1, claimed.0) > (real.1, real.0) {
+            self.finding.violated(|| {
+                let (claimed, log) = (model.tree.wording.entry(claimed.0, claimed.1), model.tree.log_name(log));
+                let what =
+                    format!("S{id} asked for votes in term {term} with the last entry {claimed}, but it has {log}");
+                seen.breach(NAME, what).term(term).section(SECTION)
+            });
+        }
+    }
+
+    fn compare(&mut self, seen: &Seen, model: &Model, Ballot { term, candidate, theirs, own }: Ballot) {
+        if (theirs.1, theirs.0) >= (own.1, own.0) {
+            return;
+        }
+        self.finding.violated(|| {
+            let (voter, wording) = (seen.node, model.tree.wording);
+            let log = match theirs {
+                (0, _) => "is empty".to_owned(),
+                (index, term) => format!("ends with {}", wording.entry(index, term)),
+            };
+            let (has, entry) = (wording.choose("has", "has acknowledged"), wording.entry(own.0, own.1));
+            let what =
+                format!("S{voter} voted in term {term} for S{candidate}, whose log {log}, but S{voter} {has} {entry}");
+            let clues = [Clue::Entry(voter, own.0), Clue::Campaign(candidate, term)];
+            seen.breach(NAME, what).with([candidate]).term(term).clues(&clues).section(SECTION)
+        });
+    }
+
+    pub(super) fn status(&self, model: &Model) -> Status {
+        self.finding.status(model.gap.clone())
+    }
+}

@@ -1,0 +1,66 @@
+//! A vote or an acknowledgement leaves a node only after it is durable (paper, figure 2).
+//!
+//! Requests may leave earlier: a leader can send its entries while it writes them (thesis, 10.2.1).
+
+use super::finding::Finding;
+use super::model::{Model, Seen, Transition};
+use super::{Clue, Sight, Status};
+use raftbox_event::NodeId;
+
+pub(super) const NAME: &str = "saved-before-reply";
+pub(super) const CLAIM: &str = "A server saves its state before it replies";
+const SECTION: &str = "figure 2, persistent state";
+
+/// Compares replies with the durable state.
+#[derive(Clone, Debug, Default)]
+pub(super) struct SavedBeforeReply {
+    pub(super) finding: Finding,
+}
+
+impl SavedBeforeReply {
+    #[inline]
+    pub(super) fn observe(&mut self, seen: &Seen, model: &Model) {
+        match seen.transition {
+            Transition::GrantsVote { candidate, term } => self.vote(seen, model, candidate, term),
+            Transition::Acknowledges { term, index } => self.acknowledgement(seen, model, term, index),
+            _ => {}
+        }
+    }
+
+    fn vote(&mut self, seen: &Seen, model: &Model, candidate: NodeId, term: u64) {
+        let (id, node) = (seen.node, model.node(seen.node));
+        // A node that has saved a later term never votes in this one again.
+        if node.voted(term) == Some(candidate) || node.hard.term > term {
+            return;
+        }
+        self.finding.violated(|| {
+            let what = format!("S{id} sent S{candidate} its vote in term {term} before it had saved that vote");
+            seen.breach(NAME, what).with([candidate]).term(term).clues(&[Clue::Vote(id)]).section(SECTION)
+        });
+    }
+
+    #[inline]
+    fn acknowledgement(&mut self, seen: &Seen, model: &Model, term: u64, index: u64) {
+        let (id, node) = (seen.node, model.node(seen.node));
+        // While the reply waited for its sync, a later leader or a snapshot can have replaced the entry.
+        if index == 0 || node.term > term || index < node.installed {
+            return;
+        }
+        if node.hard.term < term {
+            self.finding.violated(|| {
+                let what = format!("S{id} acknowledged entries in term {term} before it had saved that term");
+                seen.breach(NAME, what).term(term).clues(&[Clue::Vote(id)]).section(SECTION)
+            });
+        } else if index > node.durable && node.known && model.sight.covers(Sight::DURABLE) {
+            self.finding.violated(|| {
+                let what =
+                    format!("S{id} acknowledged index {index}, but it had saved its log only up to {}", node.durable);
+                seen.breach(NAME, what).entry(index).clues(&[Clue::Entry(id, index), Clue::Sync(id)]).section(SECTION)
+            });
+        }
+    }
+
+    pub(super) fn status(&self, model: &Model) -> Status {
+        self.finding.status(model.gap.clone())
+    }
+}

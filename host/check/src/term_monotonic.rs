@@ -1,0 +1,33 @@
+//! The term of a running node never falls (paper, figure 2). `durable-state-monotonic` compares terms across a restart.
+
+use super::finding::Finding;
+use super::model::{Model, Odd, Seen};
+use super::{Clue, Status, Wording};
+
+pub(super) const NAME: &str = "term-monotonic";
+pub(super) const CLAIM: &str = "The term of a running server never falls";
+
+/// Reports a node that goes back to an earlier term.
+#[derive(Clone, Debug, Default)]
+pub(super) struct TermMonotonic {
+    pub(super) finding: Finding,
+}
+
+impl TermMonotonic {
+    pub(super) fn observe(&mut self, seen: &Seen, model: &Model) {
+        let Some(Odd::TermFell { from, to, since }) = seen.odd else { return };
+        self.finding.violated(|| {
+            let node = seen.node;
+            let what = format!("S{node} went back from term {from} to term {to}");
+            let breach = seen.breach(NAME, what).term(from).section("figure 2");
+            match model.tree.wording {
+                Wording::Logs => breach.clues(&[Clue::Printed(node, since), Clue::Printed(node, seen.event)]),
+                Wording::Guest | Wording::Lab => breach.clues(&[Clue::Vote(node)]),
+            }
+        });
+    }
+
+    pub(super) fn status(&self, _: &Model) -> Status {
+        self.finding.status(None)
+    }
+}
