@@ -1,0 +1,100 @@
+//! A leader commits an entry only when a quorum has that one, or a later one, of the leader's own term (paper, 5.4.2 and figure 8).
+//! An entry of an earlier term is also safe if all voters have it.
+//!
+//! If leaders note the acknowledgements that they receive, only those count. Otherwise the durable copies count, and `commit-is-durable` has
+//! judged an entry of the leader's own term already.
+
+use super::finding::{Finding, missing_commit};
+use super::model::{Leadership, Model, Seen, Transition};
+use super::quorum::Configuration;
+use super::tree::Id;
+use super::{Clue, Status};
+use raftbox_event::NodeId;
+
+pub(super) const NAME: &str = "commit-rule";
+pub(super) const CLAIM: &str = "A leader counts copies only for entries of its term";
+
+/// Judges the first commit of each entry.
+#[derive(Clone, Debug, Default)]
+pub(super) struct CommitRule {
+    pub(super) finding: Finding,
+}
+
+/// Whether a leader can know that a node has had the leader's log up to an index.
+fn counts(model: &Model, led: &Leadership, node: NodeId, index: u64) -> bool {
+    if let Some(acknowledged) = &led.acknowledged {
+        return node == led.node || acknowledged.get(&node).is_some_and(|highest| *highest >= index);
+    }
+    let entry = model.tree.up_to(led.tip, index);
+    let has_had = |node| model.find(node).is_some_and(|node| node.has_had_durable(&model.tree, entry));
+    node == led.node || has_had(node)
+}
+
+/// Whether a leader may commit an entry.
+fn may_commit(model: &Model, led: &Leadership, voters: &Configuration, entry: Id) -> bool {
+    if !model.tree.holds(led.tip, entry) {
+        return false;
+    }
+    let index = model.tree.index(entry);
+    // A leader can note its first entry before its role.
+    let (last, term) = model.tree.end(led.log);
+    let of_own_term = match model.tree.entry(entry).term == led.term {
+        true => index,
+        false => last + u64::from(term < led.term),
+    };
+    let has_quorum = voters.is_quorum(|node| counts(model, led, node, of_own_term));
+    has_quorum && of_own_term <= model.tree.index(led.tip)
+        || voters.voters().all(|node| counts(model, led, node, index))
+}
+
+impl CommitRule {
+    #[inline]
+    pub(super) fn observe(&mut self, seen: &Seen, model: &Model) {
+        let Transition::Committed { id: entry, new: true, .. } = seen.transition else { return };
+        let (node, term) = (model.node(seen.node), model.tree.entry(entry).term);
+        let voters = &node.configuration;
+        if !voters.is_known() || model.gap.is_some() {
+            return;
+        }
+        let own = node.leads().and_then(|term| model.leadership(term)).filter(|led| led.node == seen.node);
+        let leaders = model.leaderships.iter().rev().take_while(|led| led.term >= term);
+        let is_right = match own {
+            Some(led) if led.acknowledged.is_none() => led.term == term || may_commit(model, led, voters, entry),
+            // The leader that has decided can have crashed before it wrote its note.
+            _ => {
+                let is_possible =
+                    |led: &Leadership| led.acknowledged.is_none() || may_commit(model, led, voters, entry);
+                model.leadership(term).is_none() || leaders.into_iter().any(is_possible)
+            }
+        };
+        if !is_right {
+            self.report(seen, model, own, entry);
+        }
+    }
+
+    #[cold]
+    fn report(&mut self, seen: &Seen, model: &Model, own: Option<&Leadership>, entry: Id) {
+        self.finding.violated(|| {
+            let (id, name, (index, term)) = (seen.node, model.tree.name(entry), model.tree.end(entry));
+            let voters = &model.node(id).configuration;
+            let breach = |why: String| seen.breach(NAME, format!("S{id} committed {name}{why}"));
+            let breach = match own {
+                Some(led) if led.term > term => {
+                    let why = format!(" in term {}, but no quorum had acknowledged an entry of that term", led.term);
+                    breach(why).term(led.term).clues(&[Clue::Election(id, led.term)]).section("5.4.2, figure 8")
+                }
+                Some(led) => {
+                    let those = voters.those(|node| counts(model, led, node, index));
+                    let why = format!(" with acknowledgements only from {those}, not a quorum of {voters}");
+                    breach(why).with(voters.voters()).section("5.3")
+                }
+                None => breach(", but no quorum had acknowledged it to a leader".into()).section("5.3"),
+            };
+            breach.entry(index).clues(&[Clue::Origin(index, term)])
+        });
+    }
+
+    pub(super) fn status(&self, model: &Model) -> Status {
+        self.finding.status(missing_commit(model).or(model.gap.clone()))
+    }
+}

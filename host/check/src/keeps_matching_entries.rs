@@ -1,0 +1,61 @@
+//! A truncation or an installed snapshot removes a durable entry only if a leader lacks it (paper, figure 2 and figure 13).
+//! The node may have acknowledged the entry, and a leader may have counted that copy.
+//!
+//! A node can remove entries and append them again in one turn, so the log at the end of the turn counts.
+
+use super::finding::Finding;
+use super::model::{Model, Removed, Seen, Transition};
+use super::tree::Id;
+use super::{Clue, Status};
+
+pub(super) const NAME: &str = "keeps-matching-entries";
+pub(super) const CLAIM: &str = "A server removes only entries that conflict with its leader's";
+
+/// Judges removals.
+#[derive(Clone, Debug, Default)]
+pub(super) struct KeepsMatchingEntries {
+    pub(super) finding: Finding,
+    /// The first removal of durable entries in this turn, and the durable log before it.
+    removal: Option<(Seen, Id)>,
+}
+
+impl KeepsMatchingEntries {
+    pub(super) fn observe(&mut self, seen: &Seen, model: &Model) {
+        match seen.transition {
+            Transition::Truncated(Removed { durable: Some(log), .. })
+            | Transition::Installed { removed: Some(Removed { durable: Some(log), .. }), .. } => {
+                self.removal.get_or_insert((*seen, log));
+            }
+            Transition::Down | Transition::Trapped => self.removal = None,
+            Transition::TurnEnded if let Some((removal, log)) = self.removal.take() => self.judge(&removal, log, model),
+            _ => {}
+        }
+    }
+
+    fn judge(&mut self, seen: &Seen, before: Id, model: &Model) {
+        let (id, node, tree) = (seen.node, model.node(seen.node), &model.tree);
+        // Otherwise it has all entries again, or a conflicting one in the place of the first that it has lost.
+        let is_shorter = node.end() != before && tree.holds(before, node.end());
+        if !is_shorter || model.gap.is_some() {
+            return;
+        }
+        let lost = tree.up_to(before, node.last() + 1);
+        let mut leaders = model.leaderships.iter().rev().take_while(|led| led.term >= node.term);
+        if leaders.any(|led| !tree.holds(led.tip, lost)) {
+            return;
+        }
+        self.finding.violated(|| {
+            let (how, section) = match seen.transition {
+                Transition::Installed { .. } => ("installed a snapshot", "figure 13, step 6"),
+                _ => ("truncated its log", "figure 2, AppendEntries, step 3"),
+            };
+            let (name, (index, term)) = (tree.name(lost), tree.end(lost));
+            let what = format!("S{id} {how} and lost the durable entry {name}, which conflicts with no leader's log");
+            seen.breach(NAME, what).entry(index).clues(&[Clue::Origin(index, term)]).section(section)
+        });
+    }
+
+    pub(super) fn status(&self, model: &Model) -> Status {
+        self.finding.status(model.gap.clone())
+    }
+}

@@ -1,0 +1,87 @@
+//! A node's members are those of its log, or of the snapshot at its start (thesis, 4.1).
+//!
+//! In most Rafts a change counts when it is appended, so the last one in the log is in force. In others it counts when it is applied. Until a
+//! node has used an uncommitted change, each one from the last applied one on is accepted.
+//!
+//! The members of an entry are those of the first note that names it. A Raft may refuse a change when it applies it. No note names such an
+//! entry, so a node that may have it in force is not judged.
+
+use super::finding::Finding;
+use super::model::{Model, Seen, Transition};
+use super::quorum::Configuration;
+use super::tree::{Id, ROOT};
+use super::{Clue, Status};
+
+pub(super) const NAME: &str = "members-follow-log";
+pub(super) const CLAIM: &str = "A server uses the members of its log or snapshot";
+
+/// Compares the members of a node with its log, after each turn that changes either.
+#[derive(Clone, Debug, Default)]
+pub(super) struct MembersFollowLog {
+    pub(super) finding: Finding,
+    /// The members that nodes with an empty log have used. A node that joins later can start with others than the founders.
+    initial: Vec<Configuration>,
+    /// Whether changes count when they are appended.
+    counts_appended: bool,
+}
+
+impl MembersFollowLog {
+    pub(super) fn observe(&mut self, seen: &Seen, model: &Model) {
+        let (node, tree) = (model.node(seen.node), &model.tree);
+        let own = &node.configuration;
+        if !matches!(seen.transition, Transition::TurnEnded) || !node.known || !own.is_known() {
+            return;
+        }
+        if node.end() == ROOT && !self.initial.contains(own) {
+            self.initial.push(own.clone());
+        }
+        let last = tree.last_change(node.end());
+        self.counts_appended |= uses_uncommitted(model, own, last);
+        let mut entry = last;
+        while entry != ROOT {
+            let index = tree.index(entry);
+            match model.configuration_of(entry) {
+                Some(members) if members == own => return,
+                Some(members) if self.counts_appended || index <= node.applied => {
+                    return self.report(seen, model, entry, members);
+                }
+                None if self.counts_appended || index <= node.commit.max(node.applied) => return,
+                _ => entry = tree.change_before(entry),
+            }
+        }
+        // A guest that marks no entry as a change has its changes among the commands.
+        if tree.has_changes()
+            && !self.initial.contains(own)
+            && let Some(first) = self.initial.first().cloned()
+        {
+            self.report(seen, model, ROOT, &first);
+        }
+    }
+
+    fn report(&mut self, seen: &Seen, model: &Model, entry: Id, right: &Configuration) {
+        self.finding.violated(|| {
+            let (id, index) = (seen.node, model.tree.index(entry));
+            let [own, right] = [&model.node(id).configuration, right].map(Configuration::with_learners);
+            let source = match entry {
+                ROOT => String::new(),
+                _ => format!(", from {}", model.tree.name(entry)),
+            };
+            let what = format!("S{id} uses the members {own}, but its log or snapshot has {right}{source}");
+            let breach = seen.breach(NAME, what).with(model.node(id).configuration.voters()).quoting(&right);
+            breach.entry((entry != ROOT).then_some(index)).clues(&[Clue::Members(id)]).section("thesis, 4.1")
+        });
+    }
+
+    pub(super) fn status(&self, model: &Model) -> Status {
+        self.finding.status(model.gap.clone())
+    }
+}
+
+/// Whether a node's members are those of an uncommitted entry, and differ from the members before it.
+fn uses_uncommitted(model: &Model, own: &Configuration, entry: Id) -> bool {
+    if model.tree.index(entry) <= model.committed_to() {
+        return false;
+    }
+    let before = model.configuration_of(model.tree.change_before(entry));
+    model.configuration_of(entry) == Some(own) && before.is_some_and(|before| before != own)
+}

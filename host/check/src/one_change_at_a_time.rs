@@ -1,0 +1,70 @@
+//! A leader changes the members one step at a time (thesis, 4.1 and 4.3): the previous change is committed, and all quorums before and after
+//! the step overlap.
+//!
+//! If a change counts at once, the leader must also have committed an entry of its term, or all earlier entries. Otherwise it can miss a
+//! change of an earlier leader. A joint configuration does not need that, and neither does a change of learners.
+
+use super::finding::Finding;
+use super::model::{Model, Seen, Transition};
+use super::tree::{Id, ROOT};
+use super::{Clue, Status};
+
+pub(super) const NAME: &str = "one-change-at-a-time";
+pub(super) const CLAIM: &str = "A leader changes the members one safe step at a time";
+
+/// Judges each change that a leader appends. Its members and the leader's commit index are known at the end of the turn.
+#[derive(Clone, Debug, Default)]
+pub(super) struct OneChangeAtATime {
+    pub(super) finding: Finding,
+    appended: Option<(Seen, Id)>,
+}
+
+impl OneChangeAtATime {
+    #[inline]
+    pub(super) fn observe(&mut self, seen: &Seen, model: &Model) {
+        match seen.transition {
+            Transition::Appended { id, .. } if model.tree.last_change(id) == id => self.appended = Some((*seen, id)),
+            Transition::Down | Transition::Trapped => self.appended = None,
+            Transition::TurnEnded if let Some((append, entry)) = self.appended.take() => {
+                self.judge(&append, entry, model);
+            }
+            _ => {}
+        }
+    }
+
+    fn judge(&mut self, seen: &Seen, entry: Id, model: &Model) {
+        let (id, node, tree) = (seen.node, model.node(seen.node), &model.tree);
+        let ((index, term), previous) = (tree.end(entry), tree.change_before(entry));
+        let [old, new] = [previous, entry].map(|entry| model.configuration_of(entry));
+        // Some leaders append the members again in the place of an empty entry.
+        let repeats =
+            new.is_some() && new == old || previous != ROOT && tree.entry(previous).hash == tree.entry(entry).hash;
+        if node.leads() != Some(term) || repeats {
+            return;
+        }
+        let mut report = |why: String, section| {
+            let breach =
+                seen.breach(NAME, format!("S{id} appended the change {} {why}", tree.name(entry))).quoting(&why);
+            self.finding.violated(|| breach.entry(index).clues(&[Clue::Commit(id, node.commit)]).section(section));
+        };
+        if tree.index(previous) > node.commit {
+            return report(format!("before it had committed the previous one, {}", tree.name(previous)), "thesis, 4.1");
+        }
+        let (Some(old), Some(new)) = (old, new) else { return };
+        if let Some((some, others)) = old.apart_from(new) {
+            return report(
+                format!("from {old} to {new}: their quorums {some}, and {others}, share no node"),
+                "thesis, 4.1",
+            );
+        }
+        let changes_one_voter = !old.is_joint() && !new.is_joint() && !old.voters().eq(new.voters());
+        let has_own_commit = node.at(node.commit).is_some_and(|committed| tree.end(committed).1 == term);
+        if changes_one_voter && !has_own_commit && node.commit + 1 < index {
+            report(format!("before it had committed an entry of its term {term}"), "thesis, 4.1, as corrected in 2015");
+        }
+    }
+
+    pub(super) fn status(&self, model: &Model) -> Status {
+        self.finding.status(model.gap.clone())
+    }
+}

@@ -1,0 +1,109 @@
+//! A read by index is answered only after a quorum of voters has confirmed the leader since the request (thesis, 6.4).
+//!
+//! The judge cannot read messages, but a confirmation is one. So some node must have received a message from each voter of a quorum, which
+//! that voter sent after the request. Reads by lease have their own rule.
+
+use super::finding::Finding;
+use super::model::{Model, Seen, Transition};
+use super::quorum::Configuration;
+use super::{Clue, Status};
+use raftbox_abi::client::Attempt;
+use raftbox_abi::note::ReadMode;
+use raftbox_event::sorted::Map;
+use raftbox_event::{ClientId, Endpoint, MessageName, NodeId, SERVERS_MAX, place_of};
+
+pub(super) const NAME: &str = "read-is-confirmed";
+pub(super) const CLAIM: &str = "A majority confirms the leader before a read by index";
+
+/// A number of messages for each receiver and sender.
+type Counts = [[u64; SERVERS_MAX as usize]; SERVERS_MAX as usize];
+
+/// The last request of a client for a read.
+#[derive(Clone, Debug)]
+struct Asked {
+    attempt: Attempt,
+    event: u64,
+    sent: Counts,
+}
+
+/// Compares reads with the messages since their requests.
+#[derive(Clone, Debug, Default)]
+pub(super) struct ReadIsConfirmed {
+    pub(super) finding: Finding,
+    /// The messages that were sent, and those up to the newest one that has arrived.
+    sent: Counts,
+    arrived: Counts,
+    asked: Map<ClientId, Asked>,
+    /// Each note of members, with its event and its node.
+    configurations: Vec<(u64, NodeId, Configuration)>,
+}
+
+/// Counts a message between nodes, and all earlier ones on its link.
+#[inline]
+fn count(counts: &mut Counts, MessageName { from, to, n }: MessageName) {
+    if let (Endpoint::Node(from), Endpoint::Node(to)) = (from, to)
+        && let Some(count) = counts.get_mut(place_of(to)).and_then(|senders| senders.get_mut(place_of(from)))
+    {
+        *count = n.saturating_add(1).max(*count);
+    }
+}
+
+impl ReadIsConfirmed {
+    #[inline]
+    pub(super) fn sent(&mut self, message: MessageName) {
+        count(&mut self.sent, message);
+    }
+
+    #[inline]
+    pub(super) fn arrives(&mut self, message: MessageName) {
+        count(&mut self.arrived, message);
+    }
+
+    /// A client asks for a read.
+    pub(super) fn request(&mut self, event: u64, client: ClientId, attempt: Attempt) {
+        if self.asked.get(&client).is_none_or(|asked| asked.attempt != attempt) {
+            self.asked.insert(client, Asked { attempt, event, sent: self.sent });
+        }
+    }
+
+    pub(super) fn observe(&mut self, seen: &Seen, model: &Model) {
+        match seen.transition {
+            Transition::Configured => {
+                self.configurations.push((seen.event, seen.node, model.node(seen.node).configuration.clone()));
+            }
+            Transition::Read { client, attempt, mode: ReadMode::Index, .. } => self.read(seen, client, attempt),
+            _ => {}
+        }
+    }
+
+    fn read(&mut self, seen: &Seen, client: ClientId, attempt: Attempt) {
+        let Some(asked) = self.asked.get(&client).filter(|asked| asked.attempt == attempt) else { return };
+        let confirms = |leader: NodeId, voter: NodeId| {
+            let of = |counts: &Counts| counts.get(place_of(leader))?.get(place_of(voter)).copied();
+            voter == leader || of(&self.arrived) > of(&asked.sent)
+        };
+        // Each configuration counts that a node has used since the request.
+        let mut older = Vec::new();
+        for (event, node, voters) in self.configurations.iter().rev() {
+            if older.contains(node) {
+                continue;
+            }
+            if voters.is_quorum(|voter| confirms(*node, voter)) {
+                return;
+            }
+            older.extend((*event < asked.event).then_some(*node));
+        }
+        self.finding.violated(|| {
+            let id = seen.node;
+            let what = format!(
+                "S{id} answered C{client}'s read, but no node had heard from a quorum of voters since the request"
+            );
+            let breach = seen.breach(NAME, what).with_machine(Endpoint::Client(client));
+            breach.clues(&[Clue::Request(id, client)]).section("thesis, 6.4")
+        });
+    }
+
+    pub(super) fn status(&self, _: &Model) -> Status {
+        self.finding.status(None)
+    }
+}
