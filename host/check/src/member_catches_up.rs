@@ -2,7 +2,7 @@
 //!
 //! The property is violated if a member learns of no commit for two seconds of such a time, although its leader's commit index
 //! was higher all the time. A slow member that still makes progress is no violation. Neither is one that the leader sends much
-//! data, for example a snapshot over a slow link. Neither is a leader that cannot commit:
+//! data, for example a snapshot over a slow link, but that may take only as long as a whole recovery. Neither is a leader that cannot commit:
 //! that is a matter of liveness. The members are those of the last committed configuration, including learners. A leader owes
 //! nothing to a member whose removal is in its log (thesis, 4.1).
 
@@ -12,6 +12,7 @@ use super::model::Model;
 use super::quorum::Configuration;
 use super::{Breach, Missing, Status};
 use crate::Clue;
+use raftbox_event::units::seconds;
 use raftbox_event::{Endpoint, MessageName, Micros, NodeId, place_of};
 use raftbox_observe::Observed;
 
@@ -31,6 +32,10 @@ pub(super) struct MemberCatchesUp {
     watch: Option<Watch>,
     /// The bytes that other nodes sent to each node in the watch, from S1 on.
     sent: Vec<u64>,
+    /// The members that only these bytes have excused in the last watch, each with the time since which that is so.
+    excused: Vec<(NodeId, Micros)>,
+    /// The longest time of that excuse: the scenario's time to settle.
+    pub(super) patience: Option<Micros>,
 }
 
 /// A time in which the checker watches members.
@@ -54,6 +59,13 @@ impl MemberCatchesUp {
         {
             *sent += bytes.len() as u64;
         }
+    }
+
+    /// Whether a member gets much data, and has not learned of a commit since that began.
+    pub(super) fn is_waiting(&self, model: &Model) -> bool {
+        let is_still = |watch: &Watch, node| watch.commits[place_of(node)] == model.commit_of(node);
+        let waits = |watch: &Watch| self.excused.iter().any(|(node, _)| is_still(watch, *node));
+        !self.finding.is_violated() && self.watch.as_ref().is_some_and(waits)
     }
 
     /// Checks the time limit after an event of any kind.
@@ -89,6 +101,7 @@ impl MemberCatchesUp {
     }
 
     fn judge(&mut self, before: &Watch, observed: &Observed<'_>, model: &Model, calm: &Calm) {
+        let excused = std::mem::take(&mut self.excused);
         let whole = observed.at >= before.since + STILL
             && before.since >= calm.since()
             && before.leaders == model.leaderships.len()
@@ -105,18 +118,29 @@ impl MemberCatchesUp {
         let is_member = |node| members.has(node) && (latest.has(node) || *latest == Configuration::default());
         let is_stuck = |node: &NodeId| {
             let (then, now) = (before.commits[*node as usize - 1], model.commit_of(*node));
-            let gets_much = self.sent.get(*node as usize - 1).is_some_and(|bytes| *bytes > MUCH);
-            let is_known = model.knows_commit_of(*node);
-            is_member(*node) && calm.is_up(*node) && is_known && then == now && now < before.committed && !gets_much
+            is_member(*node)
+                && calm.is_up(*node)
+                && model.knows_commit_of(*node)
+                && then == now
+                && now < before.committed
         };
-        if let Some(node) = (1..).zip(&before.commits).map(|(node, _)| node).find(is_stuck) {
+        for node in (1..).zip(&before.commits).map(|(node, _)| node).filter(is_stuck) {
+            let since = excused.iter().find(|(other, _)| *other == node).map_or(before.since, |(_, since)| *since);
+            let gets_much = self.sent.get(place_of(node)).is_some_and(|bytes| *bytes > MUCH);
+            let patience = self.patience.unwrap_or(Micros::MAX);
+            if gets_much && observed.at - since < patience {
+                self.excused.push((node, since));
+                continue;
+            }
             let (committed, now) = (before.committed, model.commit_of(node));
             self.finding.violated(|| {
+                let time = if gets_much { format!("{} (`settle`)", seconds(patience)) } else { "2 s".into() };
                 let what = format!(
                     "member S{node} has commit index {now}, and leader S{leader} has {committed}: S{node} learned of no \
-                     commit for 2 s without any fault"
+                     commit for {time} without any fault"
                 );
-                Breach::new(NAME, observed.moment(), what).by(node).with([leader]).entry(now).clues(&[Clue::Progress(node, leader), Clue::Progress(leader, node)]).section("5.3")
+                let clues = [Clue::Progress(node, leader), Clue::Progress(leader, node)];
+                Breach::new(NAME, observed.moment(), what).by(node).with([leader]).entry(now).clues(&clues).section("5.3")
             });
         }
     }

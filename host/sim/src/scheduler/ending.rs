@@ -55,6 +55,8 @@ pub(super) struct Ending {
     last_large_send: Micros,
     /// Whether the audit always waits for all clients and progress does not move the deadline, as in releases up to 0.1.1.
     is_rigid: bool,
+    /// Whether the run waits for a member that is behind and gets much data.
+    awaits_members: bool,
 }
 
 impl Ending {
@@ -71,6 +73,7 @@ impl Ending {
             last_read: 0,
             last_large_send: 0,
             is_rigid: false,
+            awaits_members: true,
         }
     }
 
@@ -82,6 +85,11 @@ impl Ending {
     /// Makes the run end as in releases up to 0.1.1.
     pub(super) fn as_0_1_1(&mut self) {
         self.is_rigid = true;
+    }
+
+    /// Makes the run end as in releases up to 0.1.4.
+    pub(super) fn as_0_1_4(&mut self) {
+        self.awaits_members = false;
     }
 
     /// Notes that the auditor got a value.
@@ -188,6 +196,11 @@ impl Scheduler {
     /// Sets whether the healed nodes have settled. The scheduler cannot see that, because it does not read their notes.
     pub fn set_settled(&mut self, settled: bool) {
         self.ending.settled = settled;
+    }
+
+    /// Says that a member is behind and gets much data, so the nodes have not settled.
+    pub(crate) fn await_member(&mut self) {
+        self.ending.settled &= !self.ending.awaits_members;
     }
 
     /// Whether the run is over. If not, schedules another check.
