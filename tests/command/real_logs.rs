@@ -40,11 +40,30 @@ fn two_leaders_of_a_term_are_found_in_each_form() {
 }
 
 #[test]
+fn an_unknown_group_is_no_guess() {
+    for (first, second) in [
+        ("shard1.raft: election won: term=2 tally=2", "shard2.raft: election won: term=T tally=2"),
+        ("my-logger 1 became leader at term 2", "my-logger 2 became leader at term T"),
+    ] {
+        let (said, code) = run([first, &second.replace('T', "2")], "");
+        assert!(code == 3 && said.contains("add a rule `log.leader`"), "{said}");
+        let (said, code) = run([first, &second.replace('T', "3")], "");
+        assert!(code == 0 && said.contains("held: programs-end-well, election-safety"), "{said}");
+    }
+}
+
+#[test]
+fn a_pass_names_the_rules_that_were_off() {
+    let line = "election-safety (add `log.leader` with {term})";
+    assert!(run(["I lead 2", "hello"], "").0.contains(line));
+    assert!(!run(["I lead 2", "hello"], "log.leader = 'I lead {term}'").0.contains(line));
+}
+
+#[test]
 fn leaders_of_different_groups_are_no_violation() {
     let two_groups = "raft2026 newRaft 1 [peers: [], commit: 0]\nraft2026 newRaft 1 [peers: [], commit: 0]\nraft2026 1 became leader at term 2";
     let won = "raft: election won: term=2 tally=2";
     for (lines, keys) in [
-        (["shard1.raft: election won: term=2 tally=2", "shard2.raft: election won: term=2 tally=2"], ""),
         (["I lead r1 in 2", "I lead r2 in 2"], "log.leader = 'I lead {group} in {term}'"),
         ([two_groups, two_groups], ""),
         ([won, won], "log.built_in = 'off'"),
@@ -64,6 +83,6 @@ fn leaders_of_different_groups_are_no_violation() {
 fn a_rule_that_matches_no_line_is_reported() {
     let rules = "log = { leader = 'I lead', commit = 'safe {index}' }";
     let (said, code) = run(["I lead", "hello"], rules);
-    assert!(code == 0 && said.contains("`log.commit`") && !said.contains("`log.leader`"), "{said}");
+    assert!(code == 0 && said.contains("matches `log.commit`") && !said.contains("matches `log.leader`"), "{said}");
     assert!(!run(["I lead", "safe 3"], rules).0.contains("log-rules"));
 }

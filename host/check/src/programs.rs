@@ -3,10 +3,11 @@
 //! | file | judges or follows |
 //! |---|---|
 //! | `exits`, `starts` | how programs end, and whether they start and stay up |
-//! | `leaders` | the roles in the logs: one leader in a term, and a leader after the faults |
+//! | `leaders` | the roles in the logs, and a leader after the faults |
+//! | `groups` | the Raft groups in the logs, each with its judge of leaders and terms |
 //! | `majority` | the progress of a connected majority during the faults |
 //! | `members` | the voters and learners: the operator's changes complete, and all members know them |
-//! | `replicas` | the applied entries and the terms in the logs |
+//! | `replicas` | the applied entries in the logs |
 //! | `own_assertions` | the programs' own assertions |
 //! | `history` | the printed history |
 //! | `client_checks` | the checks that the built-in client makes by itself |
@@ -19,6 +20,7 @@ mod disks;
 #[cfg(test)]
 mod excuse_tests;
 mod exits;
+mod groups;
 mod history;
 mod leaders;
 mod lines;
@@ -39,10 +41,11 @@ pub use starts::{STABLE, Starts};
 
 use crate::assertions::{self, Counts};
 use crate::excuse::{Excuses, Ground};
-use crate::{Breach, Excuse, Missing, Ruling, Status, election_safety, liveness};
+use crate::{Breach, Excuse, Missing, Ruling, Status, election_safety, liveness, state_machine_safety, term_monotonic};
 use client_checks::ClientChecks;
 use disks::Disks;
 use exits::Exits;
+use groups::Groups;
 use history::PrintedHistory;
 use leaders::Leaders;
 use lines::{LongLines, quote, resembles_entry};
@@ -51,7 +54,7 @@ use members::Members;
 use own_assertions::OwnAssertions;
 use raftbox_event::{Cause, Effect, Endpoint, Event, Micros, NodeId, SERVERS_MAX};
 use raftbox_observe::client_line::ClientLine;
-use raftbox_observe::logs::progress::Progress;
+use raftbox_observe::logs::progress::{Progress, Report};
 use raftbox_observe::logs::{Logs, has_unreadable_value};
 use raftbox_observe::members::NodeSet;
 use raftbox_observe::{EventRef, Observed};
@@ -72,8 +75,6 @@ pub const LIVENESS: &str = liveness::NAME;
 pub const MEMBER_CATCHES_UP: &str = crate::member_catches_up::NAME;
 /// The property that a printed history has the right form.
 pub const HISTORY: &str = "history";
-/// The property that the term of a running server never falls.
-const TERM_MONOTONIC: &str = "term-monotonic";
 /// The property that the operator's last change is confirmed.
 #[doc(hidden)]
 pub const CHANGE_COMPLETES: &str = "change-completes";
@@ -88,9 +89,18 @@ pub const LOG_RULES: &str = "log-rules";
 pub(super) const CLAIMS: &[(&str, &str)] = &[
     (PROGRAMS, "Every program ends well"),
     (HISTORY, "The printed history is complete and readable"),
-    (TERM_MONOTONIC, "The term of a running server never falls"),
     (CHANGE_COMPLETES, "A change of the members completes after the faults"),
     (MEMBERS_AGREE, "Each member knows the confirmed voters and learners"),
+];
+
+/// The properties of a Raft cluster that its file must switch on, each with the keys for that.
+const SWITCHES: [(&str, &str); 6] = [
+    (ELECTION_SAFETY, "`log.leader` with {term}"),
+    (term_monotonic::NAME, "`log.term`"),
+    (state_machine_safety::NAME, "`log.applied` with {hash}"),
+    (MEMBER_CATCHES_UP, "a client and `log.applied`"),
+    (LIVENESS, "a client and `log.leader`"),
+    (crate::LINEARIZABILITY, "a client"),
 ];
 
 /// The state of the programs of a run, as far as the checks need it.
@@ -106,6 +116,7 @@ pub struct Programs {
     disks: Disks,
     exits: Exits,
     leaders: Leaders,
+    groups: Groups,
     majority: Option<Majority>,
     members: Members,
     replicas: Replicas,
@@ -123,7 +134,7 @@ impl Programs {
     /// Before the first event. Servers with the same number in `first` are one Raft group. A server must lead during `calm`.
     #[must_use]
     pub fn new(first: Vec<usize>, logs: Logs, calm: Option<Range<Micros>>) -> Self {
-        Self { leaders: Leaders::new(first, logs), calm, ..Self::default() }
+        Self { leaders: Leaders::new(logs), groups: Groups::new(first), calm, ..Self::default() }
     }
 
     /// Sets the programs that start late, or again after an exit.
@@ -137,7 +148,7 @@ impl Programs {
     #[doc(hidden)]
     #[must_use]
     pub fn with_replicas(self, progress: Progress, patience: Option<Micros>) -> Self {
-        let majority = patience.map(|patience| Majority::new(patience, self.leaders.group_of.clone()));
+        let majority = patience.map(|patience| Majority::new(patience, self.groups.of_servers.clone()));
         Self { replicas: Replicas::new(progress), majority, ..self }
     }
 
@@ -197,7 +208,12 @@ impl Programs {
         }
         let Some(node) = observed.event.node() else { return };
         let progress = self.replicas.observe(observed, calm);
-        let role = self.leaders.observe(observed, calm);
+        let role = self.leaders.observe(observed, calm, &mut self.groups);
+        match (observed.event, &progress) {
+            (Event::Cause(Cause::Boot { .. }), _) => self.groups.restart(node),
+            (_, Some(Report::Term { group, term })) => self.groups.enters(observed.moment(), node, group, *term),
+            _ => {}
+        }
         self.reached.observe(observed.event, role.as_ref(), progress.as_ref());
         self.disks.observe(observed, node);
         self.exits.observe(observed, node, &self.disks, &self.members, &mut self.excuses);
@@ -294,20 +310,33 @@ impl Programs {
     #[must_use]
     pub fn rulings(&self, history: Option<&JudgedHistory>) -> Vec<Ruling> {
         let mut rulings = self.exits.rulings();
-        rulings.extend(self.leaders.election_safety(&self.disks));
+        rulings.extend(self.groups.election_safety(&self.leaders.logs, &self.disks));
         rulings.extend(self.liveness_ruling());
         rulings.extend(self.assertions.ruling());
         // A wrong answer also spoils the checks of the client.
         if !history.is_some_and(|history| history.ruling.is_violated()) {
             rulings.extend(self.client_checks.rulings());
         }
-        rulings.extend(self.replicas.rulings(&self.disks));
+        rulings.extend(self.replicas.ruling(&self.disks));
+        rulings.extend(self.groups.term_monotonic());
         rulings.extend(self.catching_up(&mut self.excuses.clone()));
         let running = self.exits.have_ended_well().then(|| self.running());
         rulings.extend(self.calm.iter().flat_map(|calm| self.members.rulings(self.last, calm, running)));
         rulings.extend(self.log_rules_ruling());
         rulings.extend(history.map(|history| history.ruling.clone()));
         rulings
+    }
+
+    /// The properties that a cluster of several servers lacks among its `rulings`, each with the keys that switch it on.
+    pub(crate) fn off(&self, rulings: &[Ruling]) -> Vec<(&'static str, String)> {
+        let is_off = |property: &str| {
+            self.groups.of_servers.len() > 1 && rulings.iter().all(|ruling| ruling.property != property)
+        };
+        let keys = |(property, keys): (&'static str, &str)| match property {
+            ELECTION_SAFETY if self.leaders.logs.has_several_groups() => (property, format!("{keys} and {{group}}")),
+            _ => (property, keys.to_owned()),
+        };
+        SWITCHES.into_iter().filter(|(property, _)| is_off(property)).map(keys).collect()
     }
 
     /// The failures so far that do not count.

@@ -70,6 +70,17 @@ pub struct Reported {
     pub is_only: bool,
 }
 
+/// The way in which the line of a leader names its Raft group.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Naming {
+    /// A rule of the cluster file names it, or says that there is one.
+    Rule,
+    /// The name of a well-known logger does.
+    Logger,
+    /// It does not.
+    Unknown,
+}
+
 /// The log of one machine.
 #[derive(Clone, Debug, Default)]
 struct Log {
@@ -79,6 +90,8 @@ struct Log {
     groups: Map<String, Server>,
     /// The group of its last line.
     group: String,
+    /// The way in which that line names its group, if it has a leader and its term.
+    naming: Option<Naming>,
     /// The name that it has for itself.
     name: String,
     /// The number of groups that it has started since its boot.
@@ -94,6 +107,8 @@ pub struct Logs {
     /// Its rules for lines that have only a term.
     term_rules: Vec<String>,
     servers: Vec<Log>,
+    /// Whether a server has started a second group in one boot.
+    has_started_several: bool,
 }
 
 impl Logs {
@@ -145,6 +160,27 @@ impl Logs {
     #[must_use]
     pub fn group(&self, node: NodeId) -> &str {
         self.servers.get(place_of(node)).map_or("", |log| &log.group)
+    }
+
+    /// Returns the way in which that line names its group, if it says that the server leads a term.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn naming(&self, node: NodeId) -> Option<Naming> {
+        self.servers.get(place_of(node))?.naming
+    }
+
+    /// Returns the number of servers whose lines name a group.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn servers_in(&self, group: &str) -> usize {
+        self.servers.iter().filter(|log| log.groups.contains_key(group)).count()
+    }
+
+    /// Whether any server runs several groups.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn has_several_groups(&self) -> bool {
+        self.has_started_several || self.servers.iter().any(|log| log.groups.len() > 1)
     }
 
     /// Whether the cluster file has a rule for leaders.
@@ -214,6 +250,7 @@ impl Logs {
             Some((found, *meaning))
         });
         self.servers[place_of(node)].starts += u32::from(built_in::starts_a_group(&line));
+        self.has_started_several |= self.servers[place_of(node)].starts > 1;
         let ((values, line), meaning) = match own {
             Some(own) => own,
             None if self.has_only_own_rules => return None,
@@ -246,7 +283,13 @@ impl Logs {
             server.term = 0;
         }
         let names_its_group = built_in::has_known_logger(line) && (log.starts <= 1 || !log.group.is_empty());
-        let is_only = meaning == LEADER && values.term.is_some() && (own.is_some() || names_its_group);
+        log.naming = match (own, names_its_group) {
+            _ if meaning != LEADER || values.term.is_none() => None,
+            (Some(_), _) => Some(Naming::Rule),
+            (None, true) => Some(Naming::Logger),
+            (None, false) => Some(Naming::Unknown),
+        };
+        let is_only = log.naming.is_some_and(|naming| naming != Naming::Unknown);
         Some(Reported { node, meaning, server: *server, is_new: *server != before, is_only })
     }
 }
@@ -273,6 +316,10 @@ mod tests {
             ("vote is changing from T0-N0:uncommitted to T4-N1:uncommitted", Role::Candidate, 4, false),
             ("vote is changing from T4-N1:uncommitted to T4-N1:committed", Role::Leader, 4, false),
             ("vote is changing from T4-N1:committed to T5-N2:committed", Role::Follower, 5, false),
+            ("vote is changing from <T0-N0:-> to <T4-N1:->", Role::Candidate, 4, false),
+            ("vote is changing from <T4-N1:-> to <T4-N1:Q>", Role::Leader, 4, false),
+            ("vote is changing from <T4-N1:Q> to <T5-N2:Q>", Role::Follower, 5, false),
+            ("server_state_handler: id=1 becomes leader", Role::Leader, 0, false),
             ("ü, now I lead {it}: term one, term 7", Role::Leader, 7, true),
         ] {
             let read = Logs::new(3, vec![("I lead {it}*term {term}".into(), LEADER)]).read(1, line).unwrap();

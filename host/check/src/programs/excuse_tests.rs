@@ -151,7 +151,7 @@ fn a_server_that_works_after_a_disk_fault_must_catch_up() {
 
 #[test]
 fn replicas_are_compared_within_their_group() {
-    let safety = crate::state_machine_safety::NAME;
+    let safety = state_machine_safety::NAME;
     let long = format!("applied 1 {0}a; S2 applied 1 {0}b", "0".repeat(LINE_BYTES_MAX));
     check(
         safety,
@@ -165,7 +165,7 @@ fn replicas_are_compared_within_their_group() {
             (&long, "violated"),
         ],
     );
-    check(TERM_MONOTONIC, &[("term 1; S2 term 1", "unobserved"), ("term 1; term 2", "held")]);
+    check(term_monotonic::NAME, &[("term 1; S2 term 1", "unobserved"), ("term 1; term 2", "held")]);
     let apart = run(cluster(&[1, 2], ["", "b"]), "applied 1 a; S2 applied 1 b; S2 applied 2 c");
     assert_eq!([result(&apart, safety), result(&apart, MEMBER_CATCHES_UP)], ["unobserved", "held"]);
     let silent = |group| result(&run(cluster(&[1], ["", group]), "applied 1 a"), MEMBER_CATCHES_UP);

@@ -57,7 +57,7 @@ impl Programs {
     /// Whether each term had one leader, if the logs of Raft servers name any.
     #[must_use]
     pub fn elections(&self) -> Option<(&'static str, Verdict)> {
-        self.leaders.election_safety(&self.disks).as_ref().map(Ruling::verdict)
+        self.groups.election_safety(&self.leaders.logs, &self.disks).as_ref().map(Ruling::verdict)
     }
 
     /// Whether a server has led after the faults, if logs name roles and the run lasted long enough to tell.

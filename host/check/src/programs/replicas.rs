@@ -1,6 +1,5 @@
-//! Compares the replicas: they agree at each index, each catches up after the faults, and no term falls.
+//! Compares the replicas: they agree at each index, and each catches up after the faults.
 
-use super::TERM_MONOTONIC;
 use super::disks::Disks;
 use crate::member_catches_up::NAME as MEMBER_CATCHES_UP;
 use crate::state_machine_safety::NAME as STATE_MACHINE_SAFETY;
@@ -37,17 +36,11 @@ pub(super) struct Replicas {
     confirmed: BTreeMap<NodeId, u64>,
     /// The highest applied index of each server and group, with its line.
     advances: BTreeMap<(NodeId, String), (u64, EventRef)>,
-    /// The term of each server and group since its start, with the event of its line.
-    terms: BTreeMap<(NodeId, String), (u64, u64)>,
     /// The entries that were applied when the clients had ended, or half of the time after the faults.
     goal: Option<Goal>,
     /// The first two different hashes at one index.
     divergence: Option<Breach>,
-    /// The first term that fell.
-    fallen_term: Option<Breach>,
-    has_terms: bool,
     has_compared_hashes: bool,
-    has_compared_terms: bool,
 }
 
 /// Returns the words that name a Raft group after its term or index.
@@ -79,23 +72,18 @@ impl Replicas {
         }
         if let Event::Cause(Cause::Boot { node, .. }) = *observed.event {
             self.boots.insert(node, observed.index);
-            self.terms.retain(|(server, _), _| *server != node);
         } else if let Some((node, Operation::Installs { .. })) = Operation::of(observed.event) {
             self.advances.retain(|(server, _), _| *server != node);
         }
         let (node, report) = self.progress.observe(observed.event)?;
-        match &report {
-            Report::Applied { group, index, hash, after_hash } => {
-                let highest = self.advances.entry((node, group.clone())).or_default();
-                if *index > highest.0 {
-                    *highest = (*index, observed.moment());
-                }
-                if let Some(hash) = hash {
-                    self.applied(observed.moment(), node, group, *index, hash, after_hash);
-                }
+        if let Report::Applied { group, index, hash, after_hash } = &report {
+            let highest = self.advances.entry((node, group.clone())).or_default();
+            if *index > highest.0 {
+                *highest = (*index, observed.moment());
             }
-            Report::Term { group, term } => self.entered(observed.moment(), node, group, *term),
-            _ => {}
+            if let Some(hash) = hash {
+                self.applied(observed.moment(), node, group, *index, hash, after_hash);
+            }
         }
         Some(report)
     }
@@ -139,20 +127,8 @@ impl Replicas {
         }
     }
 
-    fn entered(&mut self, now: EventRef, node: NodeId, group: &str, term: u64) {
-        self.has_terms = true;
-        let before = self.terms.insert((node, group.to_owned()), (term, now.event));
-        self.has_compared_terms |= before.is_some();
-        if let Some((before, event)) = before.filter(|(before, _)| term < *before) {
-            let what =
-                format!("S{node} went back from term {before} to term {term}{}, as its log says", of_group(group));
-            let clues = [event, now.event].map(|event| Clue::Printed(node, event));
-            self.fallen_term.get_or_insert(Breach::new(TERM_MONOTONIC, now, what).by(node).term(before).clues(&clues));
-        }
-    }
-
-    /// Returns the rulings on hashes and on terms, if the logs have any.
-    pub(super) fn rulings(&self, disks: &Disks) -> impl Iterator<Item = Ruling> {
+    /// Returns the ruling on hashes, if the logs have any.
+    pub(super) fn ruling(&self, disks: &Disks) -> Option<Ruling> {
         let divergence = self.divergence.clone().map(|breach| disks.name_loss(breach));
         // A rule can take a fixed word of the line for the hash.
         let all = Vec::from_iter(self.hashes.values().map(|first| &first.hash));
@@ -161,9 +137,7 @@ impl Replicas {
             true => status(divergence, false, &format!("other hash than {:?}", all[0])),
             false => status(divergence, self.has_compared_hashes, "index with hashes of two servers"),
         };
-        let terms = status(self.fallen_term.clone(), self.has_compared_terms, "second term of a running server");
-        let hashes = (!self.hashes.is_empty()).then(|| Ruling::new(STATE_MACHINE_SAFETY, hashes));
-        hashes.into_iter().chain(self.has_terms.then(|| Ruling::new(TERM_MONOTONIC, terms)))
+        (!self.hashes.is_empty()).then(|| Ruling::new(STATE_MACHINE_SAFETY, hashes))
     }
 
     /// Whether each `judged` server has caught up, if any has reported its progress. A run waits for the replicas, but idle
@@ -255,11 +229,10 @@ mod tests {
     use super::*;
     use raftbox_event::{Effect, SERVERS_MAX};
     use raftbox_observe::client_line::ClientLine;
-    use raftbox_observe::logs::progress::KEYS;
 
     /// Returns the violated properties after lines with their times. The faults end at 10, and an empty line is a restart.
     fn violated(has_rules: bool, lines: &[(Micros, NodeId, &str)]) -> Vec<&'static str> {
-        let rules = vec![(APPLIED, "applied {index} {hash}".into()), (KEYS[2], "term {term}".into())];
+        let rules = vec![(APPLIED, "applied {index} {hash}".into())];
         let mut replicas =
             Replicas::new(Progress::new(if has_rules { rules } else { Vec::new() }, true, vec![1, 2, 3]));
         for &(at, node, line) in lines {
@@ -270,7 +243,7 @@ mod tests {
             replicas.observe(&Observed { index: at, at, event: &event, note: None }, Some(&(10..20)));
         }
         let now = EventRef { event: 0, at: lines[lines.len() - 1].0 };
-        let mut rulings = Vec::from_iter(replicas.rulings(&Disks::default()));
+        let mut rulings = Vec::from_iter(replicas.ruling(&Disks::default()));
         rulings.extend(
             replicas.catching_up(now, &(10..20), false, &[1, 2]).map(|status| Ruling::new(MEMBER_CATCHES_UP, status)),
         );
@@ -290,12 +263,6 @@ mod tests {
     #[test]
     fn a_reply_about_health_is_no_state() {
         assert_eq!(["OK", r#"{"status": "up"}"#, "ok 7f", "[]"].map(is_health), [true, true, false, false]);
-    }
-
-    #[test]
-    fn a_term_falls_only_in_a_restart() {
-        assert_eq!(violated(true, &[(1, 1, "term 5"), (2, 2, "term 3"), (3, 1, "term 4")]), [TERM_MONOTONIC]);
-        assert!(violated(true, &[(1, 1, "term 5"), (2, 1, ""), (3, 1, "term 4")]).is_empty());
     }
 
     #[test]

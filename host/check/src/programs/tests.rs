@@ -53,16 +53,46 @@ fn two_leaders_of_a_term_are_found_in_the_logs() {
         programs.verdicts().into_iter().find(|(property, _)| *property == ELECTION_SAFETY).map(|(_, verdict)| verdict)
     };
     let won = |term: u32| format!("[INFO]  raft: election won: term={term} tally=2");
-    assert_eq!(
-        judge(&[(1, "ready"), (2, "1 became leader at term 2")], [0, 0]),
-        None,
-        "nobody says that there is one group"
-    );
+    assert_eq!(judge(&[(1, "ready")], [0, 0]), None);
+    for logger in ["INFO: # became leader at term 2", "[INFO]  kv#: election won: term=2"] {
+        let [one, two] = ["1", "2"].map(|node| logger.replace('#', node));
+        assert_eq!(
+            judge(&[(1, &one), (2, &two.replace("term 2", "term 3").replace("=2", "=3"))], [0, 0]),
+            Some(Verdict::Pass)
+        );
+        assert_eq!(judge(&[(1, &one), (2, &two)], [0, 2]), Some(Verdict::Pass), "they are in different groups");
+        let Some(Verdict::Unknown { why }) = judge(&[(1, &one), (2, &two)], [0, 0]) else { panic!("{logger}") };
+        assert!(why.starts_with("S1 and S2 both led term 2") && why.contains("`log.leader`"), "{why}");
+    }
+    let unnamed =
+        [(1, "newRaft 1"), (1, "newRaft 1"), (1, "1 became leader at term 2"), (2, "2 became leader at term 2")];
+    assert_eq!(judge(&unnamed, [0, 0]), None, "a server runs two groups, and no line names one");
+    let [a, b] = ["a", "b"].map(|group| format!("{group}: election won: term=2"));
+    let named = [(1, "b: entering follower state: "), (2, "a: entering follower state: "), (1, &a), (2, &b)];
+    assert_eq!(judge(&named, [0, 0]), Some(Verdict::Pass));
     assert_eq!(judge(&[(1, &won(2)), (2, &won(3)), (1, &won(2))], [0, 0]), Some(Verdict::Pass));
     let both = [(1, &*won(2)), (2, &*won(2))];
     assert_eq!(judge(&both, [0, 2]), Some(Verdict::Pass), "they are in different groups");
     let Some(Verdict::Violated { event: 1, what, .. }) = judge(&both, [0, 0]) else { panic!() };
     assert!(what.starts_with("S1 and S2 both led term 2"), "{what}");
+}
+
+#[test]
+fn a_term_falls_only_in_a_restart() {
+    let judge = |lines: &[(NodeId, &str)]| {
+        let progress = Progress::new(vec![("term", "term {term}".into())], true, vec![1, 2]);
+        let mut programs = Programs::new(vec![0, 0], Logs::new(2, Vec::new()), None).with_replicas(progress, None);
+        for (index, &(node, line)) in (0..).zip(lines) {
+            let event = match line {
+                "" => Event::Cause(Cause::Boot { node, survivors: Vec::new() }),
+                _ => Event::Effect(Effect::Printed { node, line: line.as_bytes() }),
+            };
+            programs.observe(&Observed { index, at: index, event: &event, note: None });
+        }
+        programs.verdicts().into_iter().find(|(property, _)| *property == "term-monotonic").map(|(_, verdict)| verdict)
+    };
+    assert!(judge(&[(1, "term 5"), (2, "term 3"), (1, "term 4")]).is_some_and(|verdict| verdict.is_violated()));
+    assert_eq!(judge(&[(1, "term 5"), (1, ""), (1, "term 4"), (1, "term 6")]), Some(Verdict::Pass));
 }
 
 #[test]

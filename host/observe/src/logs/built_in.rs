@@ -10,7 +10,7 @@ struct Library {
     rules: &'static [(&'static str, Meaning)],
     /// The text that it prints once for each of its groups, when that starts.
     start: Option<&'static str>,
-    /// Whether a line is from a logger whose groups raftbox can tell apart. Only such lines are checked for Election Safety.
+    /// Whether a line is from a logger whose groups raftbox can tell apart. Only such lines can violate Election Safety.
     is_own_logger: fn(&str) -> bool,
 }
 
@@ -28,7 +28,7 @@ const ETCD: Library = Library {
         ("cast MsgVote for {node} * at term {term}", Meaning::Vote),
         ("newRaft *, commit: {index}", Meaning::Commit),
     ],
-    start: Some("newRaft "),
+    start: Some("newRaft"),
     // raft-rs has no prefix. The default logger of etcd's library prints `raft` and then the date, and etcd itself prints JSON.
     is_own_logger: |line| {
         line.starts_with("became") || line.starts_with("raft2") || line.contains(r#""logger":"raft""#)
@@ -63,13 +63,17 @@ const NATS: Library = Library {
     is_own_logger: |_| false,
 };
 
-/// The log of openraft.
+/// The log of openraft 0.9, and of 0.10.
 const OPENRAFT: Library = Library {
     rules: &[
         ("vote is changing from * to T{term}-N{node}:committed", FOLLOWER),
         ("vote is changing from * to T{term}-N{node}:uncommitted", Meaning::Vote),
         ("become leader id=", LEADER),
         ("quit leader id=", FOLLOWER),
+        ("vote is changing from * to <T{term}-N{node}:Q>", FOLLOWER),
+        ("vote is changing from * to <T{term}-N{node}:->", Meaning::Vote),
+        ("id=* becomes leader", LEADER),
+        ("id=* steps down from leader", FOLLOWER),
     ],
     start: None,
     is_own_logger: |_| false,
@@ -83,7 +87,8 @@ const TUBE: Library = Library {
 };
 
 /// Each built-in rule has one of these words. Most lines have none.
-const WORDS: [&str; 6] = ["term", "Switching", " state", "vote is", "leader id", "newRaft"];
+const WORDS: [&str; 8] =
+    ["term", "Switching", " state", "vote is", "leader id", "becomes leader", "from leader", "newRaft"];
 
 /// Returns the rules that can match a line. The first one that matches counts.
 pub(super) fn rules_for(line: &str) -> impl Iterator<Item = &'static (&'static str, Meaning)> + use<> {

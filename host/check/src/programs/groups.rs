@@ -1,0 +1,113 @@
+//! Passes the terms and leaders in the logs of servers to the judge of each Raft group.
+//!
+//! A line can fail to name its group: its logger is unknown, or has a name that no other server uses. raftbox then does not guess. If no term
+//! has two leaders at all, the groups do not matter. Otherwise the run has no result.
+
+use super::disks::Disks;
+use super::replicas::of_group;
+use crate::{Breach, Missing, RaftJudge, Ruling, Sight, Sighting, Status, Wording, election_safety, term_monotonic};
+use raftbox_event::{NodeId, SERVERS_MAX, place_of};
+use raftbox_observe::EventRef;
+use raftbox_observe::logs::{Logs, Naming};
+use std::collections::{BTreeMap, BTreeSet};
+
+/// A Raft group: its servers by the cluster file, and its name in their logs.
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
+struct Group {
+    servers: Option<usize>,
+    name: String,
+}
+
+#[derive(Clone, Debug, Default)]
+pub(super) struct Groups {
+    /// The group of each server, by the cluster file.
+    pub(super) of_servers: Vec<usize>,
+    judges: BTreeMap<Group, RaftJudge>,
+    /// For each group of the cluster file, a judge that takes all its lines for one Raft group.
+    merged: BTreeMap<Option<usize>, RaftJudge>,
+    /// Whether the line of a leader has come from an unknown logger, and the names of the known ones.
+    has_unknown_logger: bool,
+    loggers: BTreeSet<String>,
+    /// The groups of each server that have had a term since its start; `None` before the first such line.
+    terms: Option<BTreeSet<(NodeId, String)>>,
+    has_compared_terms: bool,
+}
+
+fn judge() -> RaftJudge {
+    RaftJudge::new(SERVERS_MAX, Sight::ROLE, Wording::Logs)
+}
+
+impl Groups {
+    pub(super) fn new(of_servers: Vec<usize>) -> Self {
+        Self { of_servers, ..Self::default() }
+    }
+
+    /// Returns the group of a server by the cluster file.
+    pub(super) fn of(&self, node: NodeId) -> Option<usize> {
+        self.of_servers.get(place_of(node)).copied()
+    }
+
+    fn judge_of(&mut self, node: NodeId, name: &str) -> &mut RaftJudge {
+        self.judges.entry(Group { servers: self.of(node), name: name.into() }).or_insert_with(judge)
+    }
+
+    pub(super) fn restart(&mut self, node: NodeId) {
+        self.judges.values_mut().for_each(|judge| judge.restart(node));
+        self.terms.iter_mut().for_each(|terms| terms.retain(|(server, _)| *server != node));
+    }
+
+    /// A server has a term in the group with this name.
+    pub(super) fn enters(&mut self, now: EventRef, node: NodeId, name: &str, term: u64) {
+        self.has_compared_terms |= !self.terms.get_or_insert_default().insert((node, name.into()));
+        self.judge_of(node, name).sighted(now, node, Sighting::Term(term));
+    }
+
+    /// A server leads a term, by its last line.
+    pub(super) fn leads(&mut self, now: EventRef, node: NodeId, term: u64, logs: &Logs) {
+        let Some(naming) = logs.naming(node) else { return };
+        self.merged.entry(self.of(node)).or_insert_with(judge).sighted(now, node, Sighting::Leads(term));
+        match naming {
+            Naming::Unknown => return self.has_unknown_logger = true,
+            Naming::Logger => drop(self.loggers.insert(logs.group(node).into())),
+            Naming::Rule => {}
+        }
+        self.judge_of(node, logs.group(node)).sighted(now, node, Sighting::Leads(term));
+    }
+
+    /// Returns the first violation of a rule in any group. `source` ends its sentence.
+    fn breach(&self, rule: &str, source: &str) -> Option<Breach> {
+        let all = self.judges.iter().filter_map(|(group, judge)| Some((group, judge.breach_of(rule)?)));
+        let (group, breach) = all.min_by_key(|(_, breach)| breach.event)?;
+        Some(Breach { sentence: format!("{}{}, {source}", breach.sentence, of_group(&group.name)), ..breach.clone() })
+    }
+
+    /// Returns the ruling on Election Safety, if the logs name leaders with their terms, and their groups do not prevent that.
+    pub(super) fn election_safety(&self, logs: &Logs, disks: &Disks) -> Option<Ruling> {
+        let ruling = |status| Some(Ruling::new(election_safety::NAME, status));
+        if let Some(breach) = self.breach(election_safety::NAME, "as their logs say") {
+            return ruling(disks.qualify(breach).into());
+        }
+        self.merged.first_key_value()?;
+        let is_private = |name: &String| !name.is_empty() && logs.servers_in(name) < 2;
+        let is_unsure = self.has_unknown_logger || self.loggers.iter().any(is_private);
+        match self.merged.values().find_map(|judge| judge.breach_of(election_safety::NAME)) {
+            // Each of these groups has its own leader, so equal terms are the rule.
+            _ if is_unsure && logs.has_several_groups() => None,
+            Some(breach) if is_unsure => ruling(Status::Unknown(format!(
+                "{}, but their lines name no common Raft group; add a rule `log.leader` with {{term}}, and with {{group}} if there are several",
+                breach.sentence
+            ))),
+            _ => ruling(Status::Held),
+        }
+    }
+
+    /// Returns the ruling on the terms, if the logs have any.
+    pub(super) fn term_monotonic(&self) -> Option<Ruling> {
+        self.terms.as_ref()?;
+        let status = match self.breach(term_monotonic::NAME, "as its log says") {
+            None if !self.has_compared_terms => Status::Unobserved(Missing::any("second term of a running server")),
+            breach => breach.into(),
+        };
+        Some(Ruling::new(term_monotonic::NAME, status))
+    }
+}
