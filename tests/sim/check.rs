@@ -23,7 +23,13 @@
 //! | `S1 snapshot log=1@1/2@1`, `S1 install log=1@1/2@1` | a snapshot of that log |
 //! | `S1 apply 1@1 of=C1.0 number=2`, `S1 answers C1 n=0 number=2` | the command returned that (or `length`, `swapped`); a node answers it |
 //! | `S1 garbage 4`, `S1 garbage 0x80000000` | a note of that kind that cannot be read |
-//! | `S1 group 7` | a note about that Raft group |
+//! | `settle 5s` | the scenario's time to settle |
+//! | `group 7` | the next notes are about that Raft group |
+//! | `S1 asks S2 term=2 last=3@1`, `S2 votes S1 term=2`, `S2 acks S1 3 term=2` | a request, a vote or an acknowledgement leaves a node |
+//! | `S1 hears-vote S2 term=2`, `S1 hears-ack S2 3 term=2` | it arrives |
+//! | `S2 sends S1 0`, `S1 gets S2 0` | the message with that number leaves, and arrives |
+//! | `S1 wakes` | a new turn begins |
+//! | `S1 recovered snapshot=9@2 last=9@2`, `S1 install last=9@2` | a log without a hash |
 //! | `C1 append a1 "x;" n=0`, `C1 increment c1 5 n=0`, `C1 get a1 n=0`, `C1 put a1 x n=0` | operation 0 is asked |
 //! | `C1 ok n=0`, `C1 value "x;" n=0`, `C1 redirect n=0`, `C1 undefined n=0`, `C1 expired n=0` | and answered |
 //! | `verdicts`, `verdict notes` | all verdicts, or that of one property |
@@ -31,10 +37,11 @@
 use goldenscript::{ArgumentConsumer, Command, Context, Runner};
 use raftbox::check::assumptions::ASSUMPTIONS;
 use raftbox::check::needs::NEEDS;
-use raftbox::check::{Checkers, Observed, Verdict};
+use raftbox::check::{Checkers, Expected, Observed, Verdict};
 use raftbox::event::units::Span;
 use raftbox::event::{Alteration, Cause, Decision, DiskFault, Effect, Endpoint, Event, MessageName};
 use raftbox_abi::client::{Attempt, Operation, Outcome, Reason, Reply, Request};
+use raftbox_abi::note::rpc::{Rpc, RpcNote};
 use raftbox_abi::note::{Body, EntryKind, ReadMode, Role};
 use raftbox_abi::{Note, chain, hash};
 use raftbox_check::{Breach, Ruling};
@@ -53,18 +60,23 @@ macro_rules! scripts {
 }
 
 scripts! {
+    ack_matches_leader
     acknowledged_writes
     assumptions
     commit_is_durable
     commit_monotonic
+    commit_rule
     configuration_safety
     durable_is_synced
     durable_state_monotonic
     election_ends
+    election_restriction
     election_safety
     exactly_once
     good_runs
+    groups
     guest_trap
+    keeps_matching_entries
     leader_append_only
     leader_completeness
     leader_has_votes
@@ -72,12 +84,18 @@ scripts! {
     linearizability
     log_matching
     member_catches_up
+    members_follow_log
     notes
     numbers_used_again
+    one_change_at_a_time
     one_durable_vote
+    read_is_confirmed
     read_safety
+    saved_before_reply
     snapshot_safety
     state_machine_safety
+    term_monotonic
+    unknown_logs
 }
 
 fn folder() -> &'static Path {
@@ -151,6 +169,7 @@ type Failure = Box<dyn Error>;
 /// A run that is written by hand.
 struct Trace {
     nodes: u32,
+    group: u32,
     checkers: Checkers,
     /// The same, but each of them sees every event. Their verdicts must not differ.
     all_checkers: Checkers,
@@ -185,6 +204,14 @@ impl Runner for Trace {
         let mut args = command.consume_args();
         match name {
             "cluster" => *self = Self::new(number(&mut args)?, key(&mut args, "clients", 2)?),
+            "settle" => {
+                let (healed, within) = (u64::MAX / 2, span(&mut args)?);
+                let expected =
+                    Expected { healed, within, core: vec![], agree: false, acted: false, auditor: 1, keys: 0 };
+                self.checkers = self.checkers.clone().expecting(expected.clone());
+                self.all_checkers = self.all_checkers.clone().expecting(expected);
+            }
+            "group" => self.group = number(&mut args)?,
             "wait" => self.waited += span(&mut args)?,
             "verdicts" => self.tell_verdicts(None)?,
             "verdict" => self.tell_verdicts(Some(args.next_pos().ok_or("verdict of what?")?))?,
@@ -207,6 +234,7 @@ impl Trace {
     fn new(nodes: u32, clients: u32) -> Self {
         Self {
             nodes,
+            group: 0,
             checkers: Checkers::new(nodes, clients),
             all_checkers: Checkers::new(nodes, clients).asking_all(),
             events: 0,
@@ -258,14 +286,12 @@ impl Trace {
         );
         self.events += 1;
         let first = self.checkers.first_violation().map(|(name, violation)| (name, violation.event));
-        let violations = |(name, verdict): &(&'static str, Verdict)| match verdict {
-            Verdict::Violated { event, what, .. } => Some((*name, *event, what.clone())),
-            _ => None,
-        };
-        for ((name, event, what), before) in self.checkers.verdicts().iter().zip(before).filter_map(|(now, before)| {
-            Some((violations(now)?, before)).filter(|(_, before)| violations(before).is_none())
-        }) {
-            assert!(matches!(before.1, Verdict::Pass | Verdict::Unobserved { .. }), "{before:?}");
+        for (name, verdict) in self.checkers.verdicts() {
+            let Verdict::Violated { event, what, .. } = verdict else { continue };
+            match before.iter().find(|(known, _)| *known == name) {
+                Some((_, Verdict::Violated { .. })) => continue,
+                before => assert!(!matches!(before, Some((_, Verdict::Unknown { .. }))), "{before:?}"),
+            }
             let when = if event == index { String::new() } else { format!(" (event {event})") };
             writeln!(self.output, "{name}{when}: {what}").unwrap();
             let judged_at_the_end = ["acknowledged-writes", "linearizability"].contains(&name);
@@ -275,7 +301,7 @@ impl Trace {
 
     fn note(&mut self, node: u32, body: Body) {
         let mut bytes = Vec::new();
-        let kind = Note { group: 0, body }.encode(&mut bytes);
+        let kind = Note { group: self.group, body }.encode(&mut bytes);
         self.event(&Event::Effect(Effect::Note { node, kind, body: &bytes }));
     }
 
@@ -337,11 +363,9 @@ impl Trace {
                 };
                 self.event(&Event::Effect(Effect::Note { node, kind, body: b"?" }));
             }
-            "group" => {
-                let body = Body::Durable { last: 1 };
-                let mut bytes = Vec::new();
-                let kind = Note { group: number(args)?, body }.encode(&mut bytes);
-                self.event(&Event::Effect(Effect::Note { node, kind, body: &bytes }));
+            "wakes" => self.event(&Event::Cause(Cause::Wake { node, boot: 1, alarm: 0 })),
+            "asks" | "votes" | "acks" | "hears-vote" | "hears-ack" | "sends" | "gets" => {
+                self.exchange(node, verb, args)?;
             }
             "elected" => {
                 let term = number(args)?;
@@ -363,6 +387,35 @@ impl Trace {
                 self.note(node, body);
             }
         }
+        Ok(())
+    }
+
+    fn exchange(&mut self, node: u32, verb: &str, args: &mut ArgumentConsumer<'_>) -> Result<(), Failure> {
+        let (peer, term) = (ids(args.next_pos().ok_or("with whom?")?)?[0], key(args, "term", 0)?);
+        let name = |from, to, n| MessageName { from: Endpoint::Node(from), to: Endpoint::Node(to), n };
+        let rpc = match verb {
+            "sends" | "gets" => {
+                let (n, bytes) = (number(args)?, &vec![0; key(args, "bytes", 1)?]);
+                self.event(&match verb {
+                    "sends" => Event::Effect(Effect::Sent { message: name(node, peer, n), operation: 0, bytes }),
+                    _ => Event::Cause(Cause::Deliver {
+                        message: name(peer, node, n),
+                        copy: 0,
+                        keep: false,
+                        alterations: Vec::new(),
+                    }),
+                });
+                return Ok(());
+            }
+            "asks" => {
+                Rpc::RequestVote { term, last: position(args.take_key("last").unwrap_or("0@0"))?, is_pre_vote: false }
+            }
+            "votes" | "hears-vote" => Rpc::Vote { term, is_granted: true, is_pre_vote: false },
+            _ => Rpc::Acknowledge { term, index: number(args)? },
+        };
+        let mut bytes = Vec::new();
+        let kind = RpcNote { group: self.group, is_sent: !verb.starts_with("hears"), peer, rpc }.encode(&mut bytes);
+        self.event(&Event::Effect(Effect::Note { node, kind, body: &bytes }));
         Ok(())
     }
 
@@ -514,7 +567,10 @@ fn body(node: u32, verb: &str, args: &mut ArgumentConsumer<'_>) -> Result<Body, 
         "recovered" => {
             let snapshot = args.take_key("snapshot").map_or(Ok((0, 0)), position)?;
             let hard = (key(args, "term", 0)?, u32::try_from(key(args, "vote", 0)?)?);
-            recovered(hard, snapshot, &log(args)?)
+            match args.take_key("last").map(position).transpose()? {
+                Some(last) => Body::Recovered { term: hard.0, vote: hard.1, snapshot, last, prefix: 0 },
+                None => recovered(hard, snapshot, &log(args)?),
+            }
         }
         "follower" => role(Role::Follower, number(args)?),
         "candidate" => role(Role::Candidate, number(args)?),
@@ -526,7 +582,7 @@ fn body(node: u32, verb: &str, args: &mut ArgumentConsumer<'_>) -> Result<Body, 
         "snapshot" | "install" => {
             let log = log(args)?;
             let state = hash(args.take_key("state").unwrap_or("").as_bytes());
-            let ((index, term), prefix) = (end(&log), prefix(&log));
+            let ((index, term), prefix) = (args.take_key("last").map_or(Ok(end(&log)), position)?, prefix(&log));
             if verb == "snapshot" {
                 Body::Snapshot { index, term, prefix, state }
             } else {

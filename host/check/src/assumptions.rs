@@ -224,7 +224,9 @@ impl Assumptions {
     /// If a fault broke an assumption of a property before it was violated, the violation names that fault. `slow` says why no
     /// leader can be elected, if messages take too long.
     pub(super) fn add_caveat(&self, breach: &mut Breach, model: &Model, slow: Option<&String>) {
-        let needs = |assumption: Assumption| assumption.properties.contains(&&*breach.property);
+        // The rules on steps compare a node with others, so they need the disks as Election Safety does.
+        let property = if crate::is_step_rule(&breach.property) { "election-safety" } else { &*breach.property };
+        let needs = |assumption: Assumption| assumption.properties.contains(&property);
         let before = |fault: &Option<Fault>, assumption| {
             fault.clone().filter(|fault| fault.event <= breach.event && needs(assumption))
         };

@@ -1,8 +1,7 @@
 //! A plain sentence for each property.
 
 use crate::{
-    Properties, acknowledged_writes, election_ends, linearizability, liveness, member_catches_up, own_properties,
-    programs,
+    Rules, acknowledged_writes, election_ends, linearizability, liveness, member_catches_up, own_properties, programs,
 };
 use raftbox_observe::client_line;
 
@@ -19,18 +18,15 @@ const OF_EVENTS: &[(&str, &str)] = &[
 /// The rules that only the lab of a course has. The page shows them, and does not link the lab's watcher.
 const OF_LAB: &[(&str, &str)] = &[
     ("stale-term", "A server rejects requests of an old term"),
-    ("saved-before-reply", "A server saves its state before it replies"),
-    ("election-restriction", "A server votes only for an up-to-date log"),
     ("last-log-entry", "A candidate names its real last entry"),
     ("keeps-acknowledged", "A server keeps the entries that it has acknowledged"),
     ("previous-entry", "A follower accepts entries only after a matching one"),
-    ("commit-rule", "A leader counts copies only for entries of its term"),
     ("test", "The test passes"),
 ];
 
 /// Returns the name and the sentence of a built-in property.
 fn find(property: &str) -> Option<&'static (&'static str, &'static str)> {
-    let all = [Properties::CLAIMS, OF_EVENTS, programs::CLAIMS, client_line::CHECKS, OF_LAB];
+    let all = [Rules::CLAIMS, OF_EVENTS, programs::CLAIMS, client_line::CHECKS, OF_LAB];
     all.into_iter().flatten().find(|(name, _)| *name == property)
 }
 

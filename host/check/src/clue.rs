@@ -22,6 +22,8 @@ pub enum Clue {
     Vote(NodeId),
     /// The election of a node in a term, with its votes.
     Election(NodeId, u64),
+    /// The step in which a node has begun to campaign in a term.
+    Campaign(NodeId, u64),
     /// The votes that a node lacks for its election in a term.
     MissingVotes(NodeId, u64),
     /// The configuration that a node uses.

@@ -67,11 +67,9 @@ struct Sync {
 }
 
 impl DurableIsSynced {
-    /// Processes a cause or a disk operation; `model` is the one after the event. Returns whether this is the first
-    /// disk operation and shows that earlier notes were wrong.
+    /// Processes a cause or a disk operation; `model` is the one after the event.
     #[inline]
-    pub(super) fn disk(&mut self, event: &Event<'_>, model: &Model) -> bool {
-        let before = self.disks;
+    pub(super) fn disk(&mut self, event: &Event<'_>, model: &Model) {
         match *event {
             // A decision is taken within a turn.
             Event::Cause(Cause::Decide { .. }) => {}
@@ -89,14 +87,13 @@ impl DurableIsSynced {
             }
             Event::Effect(Effect::Sync { node, sync, .. }) => {
                 self.sees_disks();
-                let Some(log) = model.find(node).map(super::model::Node::end) else { return false };
+                let Some(log) = model.find(node).map(super::model::Node::end) else { return };
                 let turn = self.turn;
                 self.node(node).pending.push_back(Sync { number: sync, log, turn });
                 self.open = Some(node);
             }
             Event::Effect(_) => {}
         }
-        self.disks != before && self.finding.is_violated()
     }
 
     /// Processes a cause other than a decision or the answer to a sync.

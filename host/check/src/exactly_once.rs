@@ -211,20 +211,13 @@ impl ExactlyOnce {
         self.commands.push(Command { client, operation, kind, request: encoded, applied: None, answered: None });
     }
 
-    /// A node sends an answer to a client. Returns whether it shows the first violation.
-    pub(super) fn answer(
-        &mut self,
-        observed: &Observed<'_>,
-        node: NodeId,
-        client: ClientId,
-        name: u64,
-        body: &[u8],
-    ) -> bool {
+    /// A node sends an answer to a client.
+    pub(super) fn answer(&mut self, observed: &Observed<'_>, node: NodeId, client: ClientId, name: u64, body: &[u8]) {
         let known = self.by_name.get(&client);
-        let Some(&place) = known.and_then(|known| known.get(&Attempt::unpack(name).operation)) else { return false };
-        let Some(Reply::Ok(outcome)) = Reply::decode(body) else { return false };
+        let Some(&place) = known.and_then(|known| known.get(&Attempt::unpack(name).operation)) else { return };
+        let Some(Reply::Ok(outcome)) = Reply::decode(body) else { return };
         self.executed = true;
-        let Some(again) = Returned::of(&outcome) else { return false };
+        let Some(again) = Returned::of(&outcome) else { return };
         let command = &mut self.commands[place];
         match command.answered {
             None if again.is_effect() => command.answered = Some((node, again)),
@@ -239,11 +232,9 @@ impl ExactlyOnce {
                         .clues(&[Clue::State(by, u64::MAX), Clue::State(node, u64::MAX)])
                         .section("thesis, 6.3")
                 });
-                return true;
             }
             _ => {}
         }
-        false
     }
 
     pub(super) fn status(&self, _: &Model) -> Status {

@@ -36,9 +36,9 @@ impl GuestTrap {
         }
     }
 
-    /// Follows disk faults and halts. Returns whether this event is a halt without an excuse.
+    /// Follows disk faults and halts.
     #[inline]
-    pub(super) fn halts(&mut self, observed: &Observed<'_>, excuses: &mut Excuses) -> bool {
+    pub(super) fn halts(&mut self, observed: &Observed<'_>, excuses: &mut Excuses) {
         match *observed.event {
             Event::Cause(Cause::Disk { fault, .. }) if fault.mends() => {}
             Event::Cause(Cause::Disk { node, fault: DiskFault::Swapped { with } }) => self.faulty.extend([node, with]),
@@ -52,12 +52,10 @@ impl GuestTrap {
                 if !excuses.grant(NAME, node, observed.index, Some(ground)) {
                     let what = format!("S{node} halted with code {code}");
                     self.finding.violated(|| Breach::new(NAME, observed.moment(), what).by(node));
-                    return true;
                 }
             }
             _ => {}
         }
-        false
     }
 
     pub(super) fn status(&self, _model: &Model) -> Status {

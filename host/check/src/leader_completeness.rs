@@ -43,7 +43,7 @@ impl LeaderCompleteness {
             return;
         }
         self.finding.violated(|| {
-            let (lacking, by) = model.committed[first_lacking(model, node, required)];
+            let (lacking, by) = model.committed[first_lacking(model, node)];
             let (index, of) = model.tree.end(lacking);
             let (name, log) = (model.tree.name(lacking), model.tree.log_name(node.end()));
             let what = format!(
@@ -69,7 +69,7 @@ impl LeaderCompleteness {
         let id = model.committed_at(index).expect("it was just committed");
         let later = model.leaderships.iter().rev().take_while(|led| led.term > term);
         let lacking = later.filter(|led| !model.tree.holds(led.log, id)).last();
-        if let Some(Leadership { term: led, node, event, log }) = lacking {
+        if let Some(Leadership { term: led, node, event, log, .. }) = lacking {
             self.finding.violated(|| {
                 let (name, log) = (model.tree.name(id), model.tree.log_name(*log));
                 let when = format!(" in event {event}");
@@ -127,8 +127,7 @@ impl LeaderCompleteness {
     }
 }
 
-/// The first place up to `required` at which a log differs from the committed log.
-fn first_lacking(model: &Model, node: &Node, required: u64) -> usize {
-    let lacking = (1..=required).find(|index| node.at(*index) != model.committed_at(*index));
-    usize::try_from(lacking.unwrap_or(required)).expect("logs fit into memory") - 1
+/// The first place at which a log differs from the committed log, or ends.
+fn first_lacking(model: &Model, node: &Node) -> usize {
+    node.log.iter().zip(&model.committed).take_while(|(own, (committed, _))| *own == committed).count()
 }

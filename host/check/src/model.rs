@@ -8,7 +8,7 @@
 //! that the node found. That may be longer than the part noted as durable (an unsynced write survived), or shorter than
 //! the log in memory. An entry that a node truncates in memory stops being durable at once, although the disk may have
 //! it a little longer. Snapshots remove nothing here: a snapshot covers a prefix whose entries were noted, and is found
-//! by its hash.
+//! by its index, its term and its hash. Only a snapshot from before the run has unknown entries (`tree.rs`).
 //!
 //! A node that gets another disk while it is no member counts as a new node, without earlier votes and entries
 //! (`members.rs`).
@@ -16,17 +16,22 @@
 mod leases;
 mod log;
 mod members;
+mod messages;
+mod transition;
+
+pub(super) use transition::{Clash, HardChange, Image, Odd, Removed, Seen, Transition};
 
 use super::quorum::Configuration;
 use super::tree::{Id, ROOT, Tree};
-use super::{Breach, Clue, Missing};
+use super::{Clue, Missing, Sight, Sighting};
 use leases::Leases;
 use raftbox_abi::client::Attempt;
-use raftbox_abi::note::{Body, OWN_KINDS, ReadMode, Role};
+use raftbox_abi::note::rpc::RpcNote;
+use raftbox_abi::note::{Body, OWN_KINDS, Role};
 use raftbox_event::clock::Clock;
-use raftbox_event::{Cause, ClientId, Decision, Effect, Event, Micros, NodeId};
+use raftbox_event::sorted::Map;
+use raftbox_event::{Cause, Decision, Effect, Event, NodeId};
 use raftbox_observe::{EventRef, Observed};
-use std::fmt;
 
 /// A durable term, and the vote in it (0: none).
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
@@ -46,17 +51,27 @@ pub(super) struct Node {
     pub(super) role: Option<(Role, u64)>,
     /// The current term, durable or not.
     pub(super) term: u64,
+    /// The event of the last line of a log that has named its term.
+    term_event: u64,
     pub(super) hard: HardState,
     /// All durable votes of all boots, by term.
     votes: Vec<(u64, NodeId)>,
-    /// The log from index 1 on, each entry with its past.
+    /// The votes that it has received in its term and later ones, if this boot notes them.
+    pub(super) received_votes: Option<Vec<(u64, NodeId)>>,
+    /// Whether this boot notes the acknowledgements that it receives.
+    notes_acknowledgements: bool,
+    /// The last index of the [base](Tree::base).
+    base: u64,
+    /// The log after that, each entry with its past.
     pub(super) log: Vec<Id>,
     /// Whether the log is known. It becomes unknown with a note that contradicts it.
     pub(super) known: bool,
     /// How many entries of the log are durable.
     pub(super) durable: u64,
+    /// The last index of the last snapshot that it has installed in this boot.
+    pub(super) installed: u64,
     /// The durable logs from which it has removed entries. A leader can still count its answers for them.
-    pub(super) earlier_logs: Vec<Id>,
+    earlier_logs: Vec<Id>,
     /// In this boot.
     pub(super) commit: u64,
     /// In this boot.
@@ -80,11 +95,16 @@ impl Default for Node {
             recovered: false,
             role: None,
             term: 0,
+            term_event: 0,
             hard: HardState::default(),
             votes: Vec::new(),
+            received_votes: None,
+            notes_acknowledgements: false,
+            base: 0,
             log: Vec::new(),
             known: true,
             durable: 0,
+            installed: 0,
             earlier_logs: Vec::new(),
             commit: 0,
             applied: 0,
@@ -100,7 +120,7 @@ impl Default for Node {
 impl Node {
     /// The last index of the log.
     pub(super) fn last(&self) -> u64 {
-        self.log.len() as u64
+        self.base + self.log.len() as u64
     }
 
     /// The whole log.
@@ -109,10 +129,10 @@ impl Node {
         self.log.last().copied().unwrap_or(ROOT)
     }
 
-    /// The entry at an index, with its past; the root at 0.
+    /// The entry at an index, with its past; the root at the end of the base.
     #[inline]
     pub(super) fn at(&self, index: u64) -> Option<Id> {
-        match index.checked_sub(1) {
+        match index.checked_sub(self.base)?.checked_sub(1) {
             None => Some(ROOT),
             Some(place) => self.log.get(usize::try_from(place).ok()?).copied(),
         }
@@ -141,33 +161,54 @@ impl Node {
         index <= self.durable && self.at(index) == Some(id)
     }
 
+    /// Whether the entry, with its past, is on the disk or has been there.
+    pub(super) fn has_had_durable(&self, tree: &Tree, id: Id) -> bool {
+        self.has_durable(tree.index(id), id) || self.earlier_logs.iter().any(|log| tree.holds(*log, id))
+    }
+
+    /// Describes the removal of the entries from an index on, before it happens.
+    fn removal(&self, from: u64) -> Removed {
+        let durable = if from <= self.durable { self.at(self.durable) } else { None };
+        Removed { from, last: self.last(), commit: self.commit, durable }
+    }
+
     fn cut(&mut self, last: u64) {
         self.earlier_logs.extend(self.at(self.durable).filter(|_| last < self.durable));
-        self.log.truncate(usize::try_from(last).unwrap_or(usize::MAX));
+        self.log.truncate(usize::try_from(last.saturating_sub(self.base)).unwrap_or(usize::MAX));
         self.durable = self.durable.min(last);
         self.commit = self.commit.min(last);
     }
 }
 
 /// A node that led a term.
-#[derive(Clone, Copy, Debug)]
+#[derive(Clone, Debug)]
 pub(super) struct Leadership {
     pub(super) term: u64,
     pub(super) node: NodeId,
-    /// Its log when it was elected.
+    /// Its log when it was elected, and with the entries that it has appended as the leader.
     pub(super) log: Id,
+    pub(super) tip: Id,
+    /// The highest index that it has heard from each follower, if it notes that.
+    pub(super) acknowledged: Option<Map<NodeId, u64>>,
     pub(super) event: u64,
 }
 
 /// The state of all nodes according to their notes.
 #[derive(Clone, Debug)]
 pub(super) struct Model {
+    /// The number of the Raft group in the notes of guests.
+    pub(super) group: u32,
+    pub(super) sight: Sight,
+    /// Whether the source promises a kind of note by writing one.
+    pub(super) learns_sight: bool,
+    /// The first note of this turn after which a rule waits for the end of the turn, and its node.
+    open_turn: Option<(EventRef, NodeId)>,
     /// From S1 on.
     nodes: Vec<Node>,
     pub(super) tree: Tree,
     /// By term.
     pub(super) leaderships: Vec<Leadership>,
-    /// For each index from 1 on, the entry that was committed there first, and the node that noted it.
+    /// For each index after the base, the entry that was committed there first, and the node that noted it.
     pub(super) committed: Vec<(Id, NodeId)>,
     /// The noted configurations, each with its log entry.
     configurations: Vec<(Id, Configuration)>,
@@ -182,129 +223,6 @@ pub(super) struct Model {
     pub(super) followers_commit: bool,
 }
 
-/// A change, and its event.
-#[derive(Clone, Copy, Debug)]
-pub(super) struct Seen {
-    pub(super) event: u64,
-    pub(super) at: Micros,
-    pub(super) node: NodeId,
-    pub(super) transition: Transition,
-    pub(super) odd: Option<Odd>,
-}
-
-impl Seen {
-    pub(super) fn moment(&self) -> EventRef {
-        EventRef { event: self.event, at: self.at }
-    }
-
-    /// Returns a violation by the node of this change.
-    pub(super) fn breach(&self, property: &'static str, what: String) -> Breach {
-        Breach::new(property, self.moment(), what).by(self.node)
-    }
-}
-
-/// A change.
-#[derive(Clone, Copy, Debug)]
-pub(super) enum Transition {
-    /// A node started.
-    Booted,
-    /// A node stopped.
-    Down,
-    /// A node trapped.
-    Trapped,
-    /// A note without any change that checkers need.
-    Told,
-    /// A node noted the state that it found on its disk. `lost` was durable and is gone. `clash` has the index and term
-    /// of the last entry, but a different past.
-    Recovered { change: HardChange, lost: Option<Id>, clash: Option<Id> },
-    /// Term and vote became durable.
-    HardState { change: HardChange },
-    /// A node became leader.
-    Elected { term: u64, again: bool },
-    /// An entry was appended to the log, and may have `replaced` others. `clash` has the same index and term, but a
-    /// different past or content.
-    Appended { id: Id, clash: Option<Id>, replaced: Option<Removed> },
-    /// Entries were removed from the log.
-    Truncated(Removed),
-    /// The leader's snapshot `image` replaced the log. `clash` has its index and term, but a different past.
-    Installed { removed: Option<Removed>, clash: Option<Id>, image: Option<Image> },
-    /// A snapshot is durable. `own` is the entry of the node's log at the last index of the snapshot, if there is one.
-    Snapshot { index: u64, term: u64, image: Option<Image>, own: Option<Id>, applied: u64 },
-    /// A node answered a client's read.
-    Read { client: ClientId, attempt: Attempt, mode: ReadMode, index: u64 },
-    /// A node has a lease until then, by its own clock; 0: it has none any more.
-    Lease { until: u64 },
-    /// A prefix of the log became durable.
-    Durable,
-    /// A node set its commit index to `index`, where its log has the entry `id`.
-    Committed { index: u64, id: Id, before: u64, new: bool, clash: Option<Clash>, term: u64 },
-    /// A node applied an entry.
-    Applied { index: u64, term: u64, command: u64, result: u64, before: u64 },
-}
-
-/// A snapshot: the log that it stands for, and the hash of the state.
-#[derive(Clone, Copy, Debug)]
-pub(super) struct Image {
-    pub(super) log: Id,
-    pub(super) state: u64,
-}
-
-/// How the durable term and vote changed.
-#[derive(Clone, Copy, Debug)]
-pub(super) struct HardChange {
-    pub(super) before: HardState,
-    pub(super) now: HardState,
-    /// Another durable vote that was given in that term before.
-    pub(super) other: Option<NodeId>,
-    /// Whether the vote names a node that was elected in that term already. Some nodes store their leader so.
-    pub(super) follows: bool,
-}
-
-/// The entries that were removed from a log: from one index to the last.
-#[derive(Clone, Copy, Debug)]
-pub(super) struct Removed {
-    pub(super) from: u64,
-    pub(super) last: u64,
-    /// The commit index then.
-    pub(super) commit: u64,
-}
-
-impl fmt::Display for Removed {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        if self.from == self.last {
-            write!(f, "entry {}", self.last)
-        } else {
-            write!(f, "entries {} to {}", self.from, self.last)
-        }
-    }
-}
-
-/// Two different entries that were committed at the same index.
-#[derive(Clone, Copy, Debug)]
-pub(super) struct Clash {
-    pub(super) mine: Id,
-    pub(super) theirs: Id,
-    /// The node that committed the other.
-    pub(super) by: NodeId,
-}
-
-/// How a note contradicts earlier ones.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum Odd {
-    Undecoded { kind: u32 },
-    OtherGroup { group: u32 },
-    WhileDown,
-    NoRecovered,
-    RecoveredAgain,
-    RecoveredUnknown { last: (u64, u64) },
-    SnapshotUnknown { index: u64, term: u64 },
-    AppendBeyond { index: u64, last: u64 },
-    TruncateBeyond { from: u64, last: u64 },
-    DurableBeyond { durable: u64, last: u64 },
-    CommitBeyond { commit: u64, last: u64 },
-    TermFell { from: u64, to: u64 },
-}
-
 type Change = (Transition, Option<Odd>);
 
 /// Nothing to judge, and nothing odd.
@@ -313,6 +231,10 @@ const TOLD: Change = (Transition::Told, None);
 impl Model {
     pub(super) fn new(nodes: u32) -> Self {
         Self {
+            group: 0,
+            sight: Sight::NOTHING,
+            learns_sight: true,
+            open_turn: None,
             nodes: (0..nodes).map(|_| Node::default()).collect(),
             tree: Tree::default(),
             leaderships: Vec::new(),
@@ -324,6 +246,18 @@ impl Model {
             applies: false,
             followers_commit: false,
         }
+    }
+
+    /// Returns the model of another group on the same machines, before its first note.
+    pub(super) fn of_group(&self, group: u32) -> Self {
+        let machine = |node: &Node| Node { up: node.up, boots: node.boots, ..Node::default() };
+        Self { group, nodes: self.nodes.iter().map(machine).collect(), ..Self::new(0) }
+    }
+
+    /// The last node that was elected in a term.
+    #[inline]
+    pub(super) fn leadership(&self, term: u64) -> Option<&Leadership> {
+        self.leaderships.iter().rev().take_while(|led| led.term >= term).find(|led| led.term == term)
     }
 
     /// The state of a node.
@@ -349,7 +283,7 @@ impl Model {
     /// The entry that was committed first at an index, if there is one.
     #[inline]
     pub(super) fn committed_at(&self, index: u64) -> Option<Id> {
-        match index.checked_sub(1) {
+        match index.checked_sub(self.tree.base())?.checked_sub(1) {
             None => Some(ROOT),
             Some(place) => self.committed.get(usize::try_from(place).ok()?).map(|(id, _)| *id),
         }
@@ -357,7 +291,7 @@ impl Model {
 
     /// The node that first noted an index as committed.
     pub(super) fn committer(&self, index: u64) -> Option<NodeId> {
-        self.committed.get(usize::try_from(index.checked_sub(1)?).ok()?).map(|(_, node)| *node)
+        self.committed.get(self.tree.place(index)?).map(|(_, node)| *node)
     }
 
     /// The configurations of two nodes as clues, if they differ.
@@ -379,7 +313,7 @@ impl Model {
 
     /// The highest index that any node has noted as committed.
     pub(super) fn committed_to(&self) -> u64 {
-        self.committed.len() as u64
+        self.tree.base() + self.committed.len() as u64
     }
 
     /// Processes an event; `None` if it does not change the model.
@@ -408,12 +342,7 @@ impl Model {
         // A cause may name a node that does not exist. It is ignored then.
         self.find(node)?;
         let (transition, odd) = match observed.event {
-            Event::Effect(Effect::Note { kind, .. }) => match observed.note {
-                Some(note) if note.group == 0 => self.noted(observed.index, node, &note.body),
-                Some(note) => (Transition::Told, Some(Odd::OtherGroup { group: note.group })),
-                None if *kind >= OWN_KINDS => return None,
-                None => (Transition::Told, Some(Odd::Undecoded { kind: *kind })),
-            },
+            Event::Effect(Effect::Note { kind, body, .. }) => self.read_note(observed, node, *kind, body)?,
             Event::Cause(Cause::Boot { .. }) => (self.boot(node)?, None),
             Event::Effect(Effect::Trapped { .. }) => {
                 self.stop(node);
@@ -427,6 +356,97 @@ impl Model {
         Some(Seen { event: observed.index, at: observed.at, node, transition, odd })
     }
 
+    /// Returns `None` for a note of the guest's own, or about another group.
+    #[inline]
+    fn read_note(&mut self, observed: &Observed<'_>, node: NodeId, kind: u32, bytes: &[u8]) -> Option<Change> {
+        let change = match observed.note {
+            Some(note) if note.group != self.group => return None,
+            Some(_) if !self.node(node).up => (Transition::Told, Some(Odd::WhileDown)),
+            Some(note) => self.noted(observed.index, node, &note.body),
+            None if kind >= OWN_KINDS => return None,
+            None => match RpcNote::decode(kind, bytes) {
+                Some(note) if note.group != self.group => return None,
+                Some(note) => (self.exchanged(node, note), None),
+                None => return Some((Transition::Told, Some(Odd::Undecoded { kind }))),
+            },
+        };
+        if self.learns_sight {
+            self.sight.learn(kind);
+        }
+        if self.waits_for_end_of_turn(node, &change.0) {
+            self.open_turn.get_or_insert((observed.moment(), node));
+        }
+        Some(change)
+    }
+
+    /// Whether a change can affect the members of a node or its candidacy, or removes entries.
+    #[inline]
+    fn waits_for_end_of_turn(&self, node: NodeId, transition: &Transition) -> bool {
+        let is_change = |entry| entry != ROOT && self.tree.last_change(entry) == entry;
+        match *transition {
+            Transition::Appended { id, replaced, .. } => replaced.is_some() || is_change(id),
+            Transition::Applied { index, .. } => {
+                self.tree.has_changes() && self.node(node).at(index).is_some_and(is_change)
+            }
+            Transition::Recovered { .. }
+            | Transition::Truncated(_)
+            | Transition::Installed { .. }
+            | Transition::Configured
+            | Transition::Campaigns => true,
+            _ => false,
+        }
+    }
+
+    #[inline]
+    pub(super) fn has_open_turn(&self) -> bool {
+        self.open_turn.is_some()
+    }
+
+    /// Whether an event comes after the open turn. A decision is taken within a turn.
+    pub(super) fn ends_turn(&self, event: &Event<'_>) -> bool {
+        match event {
+            Event::Cause(cause) => !matches!(cause, Cause::Decide { .. }),
+            Event::Effect(effect) => {
+                matches!((effect, self.open_turn), (Effect::Note { node, .. }, Some((_, own))) if *node != own)
+            }
+        }
+    }
+
+    /// Ends the open turn.
+    pub(super) fn end_turn(&mut self) -> Option<Seen> {
+        let (EventRef { event, at }, node) = self.open_turn.take()?;
+        Some(Seen { event, at, node, transition: Transition::TurnEnded, odd: None })
+    }
+
+    /// Processes a fact that is in no event.
+    pub(super) fn sighted(&mut self, EventRef { event, at }: EventRef, id: NodeId, sighting: Sighting) -> Option<Seen> {
+        self.find(id)?;
+        let (transition, odd) = match sighting {
+            Sighting::Term(term) => {
+                let node = self.node_mut(id);
+                let fell =
+                    (term < node.term).then_some(Odd::TermFell { from: node.term, to: term, since: node.term_event });
+                (node.term, node.term_event) = (term, event);
+                (Transition::Told, fell)
+            }
+            Sighting::Leads(term) => (self.elect(event, id, term), None),
+            Sighting::Acknowledged { follower, term, index } => {
+                self.acknowledged(id, follower, term, index);
+                TOLD
+            }
+            Sighting::Votes(ballot) => (Transition::Ballot(ballot), None),
+        };
+        Some(Seen { event, at, node: id, transition, odd })
+    }
+
+    /// Stops a node if it is up, and starts it.
+    pub(super) fn restart(&mut self, node: NodeId) {
+        if self.find(node).is_some() {
+            self.stop(node);
+            self.boot(node);
+        }
+    }
+
     /// Starts a node; ignored if the node is up.
     #[cold]
     fn boot(&mut self, node: NodeId) -> Option<Transition> {
@@ -437,14 +457,16 @@ impl Model {
         (node.up, node.recovered, node.role) = (true, false, None);
         node.boots += 1;
         node.resumes = node.resumes.max(node.applied);
-        (node.term, node.commit, node.applied) = (0, 0, 0);
+        (node.term, node.commit, node.applied, node.installed) = (0, 0, 0, 0);
         node.configuration.clear();
-        node.early_configuration = None;
+        (node.early_configuration, node.received_votes, node.notes_acknowledgements) = (None, None, false);
         Some(Transition::Booted)
     }
 
     /// Stops a node; ignored if the node is down.
     fn stop(&mut self, node: NodeId) -> Option<Transition> {
+        // A turn that a crash cuts short lacks some of its notes.
+        self.open_turn = None;
         let node = self.node_mut(node);
         node.role = None;
         std::mem::take(&mut node.up).then_some(Transition::Down)
@@ -452,9 +474,6 @@ impl Model {
 
     #[inline]
     fn noted(&mut self, event: u64, node: NodeId, body: &Body) -> Change {
-        if !self.node(node).up {
-            return (Transition::Told, Some(Odd::WhileDown));
-        }
         match *body {
             Body::Recovered { term, vote, snapshot, last, prefix } => {
                 let change = self.recovered(node, HardState { term, vote }, snapshot, last, prefix);
@@ -473,8 +492,10 @@ impl Model {
             Body::Config { index, ref voters, ref outgoing, ref learners } => {
                 self.node_mut(node).configuration.set(voters, outgoing, learners);
                 self.configured(node, index);
-                return TOLD;
+                return (Transition::Configured, None);
             }
+            // The requests of clients and the faults of clocks are known only for group 0.
+            Body::Read { .. } | Body::Lease { .. } if self.group != 0 => return TOLD,
             Body::Read { client, operation, mode, index } => {
                 return (Transition::Read { client, attempt: Attempt::unpack(operation), mode, index }, None);
             }
@@ -493,7 +514,7 @@ impl Model {
         if !self.appends && self.node(node).known && last > self.node(node).last() {
             self.lose(node, || Missing::any("appended entry"));
         }
-        if !self.node(node).known {
+        if !self.node(node).known || (1..=self.tree.base()).contains(&last) {
             return (Transition::Told, odd);
         }
         match *body {
@@ -519,16 +540,28 @@ impl Model {
         let node = self.node_mut(id);
         let (before, current) = (node.role.replace((role, term)), node.term);
         node.term = current.max(term);
-        let odd = (before.is_some() && term < current).then_some(Odd::TermFell { from: current, to: term });
-        if role != Role::Leader || before == node.role {
-            return (Transition::Told, odd);
+        let odd =
+            (before.is_some() && term < current).then_some(Odd::TermFell { from: current, to: term, since: event });
+        match role {
+            _ if before == node.role => (Transition::Told, odd),
+            Role::Candidate => (Transition::Campaigns, odd),
+            Role::Leader => {
+                let odd = odd.or(self.without_recovered(id));
+                (self.elect(event, id, term), odd)
+            }
+            _ => (Transition::Told, odd),
         }
-        let odd = odd.or(self.without_recovered(id));
+    }
+
+    fn elect(&mut self, event: u64, id: NodeId, term: u64) -> Transition {
         let place = self.leaderships.partition_point(|leadership| leadership.term <= term);
         let again = self.leaderships[..place].iter().rev().take_while(|led| led.term == term).any(|led| led.node == id);
         let log = self.node(id).end();
-        self.leaderships.insert(place, Leadership { term, node: id, log, event });
-        (Transition::Elected { term, again }, odd)
+        // In a cluster of two builds, only one of them may note acknowledgements.
+        let is_promised = !self.learns_sight && self.sight.covers(Sight::RECEIVES);
+        let acknowledged = (is_promised || self.node(id).notes_acknowledgements).then(Map::default);
+        self.leaderships.insert(place, Leadership { term, node: id, log, tip: log, acknowledged, event });
+        Transition::Elected { term, again }
     }
 
     #[cold]

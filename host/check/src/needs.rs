@@ -17,7 +17,7 @@ pub struct Need {
 
 /// All needs. `docs/checkers.md` has the same table.
 pub const NEEDS: [Need; 8] = [
-    Need { kind: kind::ROLE, note: "Role", properties: &["election-safety", "election-ends"] },
+    Need { kind: kind::ROLE, note: "Role", properties: &["election-safety", "election-ends", "term-monotonic"] },
     Need { kind: kind::HARD_STATE, note: "HardState", properties: &["one-durable-vote"] },
     Need { kind: kind::CONFIG, note: "Config", properties: &["leader-has-votes"] },
     Need {
@@ -25,7 +25,11 @@ pub const NEEDS: [Need; 8] = [
         note: "Recovered",
         properties: &["durable-state-monotonic", "durable-is-synced", "notes"],
     },
-    Need { kind: kind::APPEND, note: "Append", properties: &["log-matching", "leader-append-only"] },
+    Need {
+        kind: kind::APPEND,
+        note: "Append",
+        properties: &["log-matching", "leader-append-only", "election-restriction"],
+    },
     Need {
         kind: kind::COMMIT,
         note: "Commit",
@@ -37,9 +41,16 @@ pub const NEEDS: [Need; 8] = [
             "snapshot-safety",
             "read-safety",
             "lease-safety",
+            "members-follow-log",
+            "one-change-at-a-time",
+            "read-is-confirmed",
         ],
     },
-    Need { kind: kind::DURABLE, note: "Durable", properties: &["commit-is-durable"] },
+    Need {
+        kind: kind::DURABLE,
+        note: "Durable",
+        properties: &["commit-is-durable", "commit-rule", "keeps-matching-entries"],
+    },
     Need { kind: kind::APPLY, note: "Apply", properties: &["state-machine-safety"] },
 ];
 

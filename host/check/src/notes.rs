@@ -13,8 +13,6 @@ pub(super) const CLAIM: &str = "Each node's notes are consistent";
 pub(super) struct Notes {
     pub(super) finding: Finding,
     told: bool,
-    /// The first note about a Raft group that the checkers ignore.
-    other_group: Option<String>,
 }
 
 impl Notes {
@@ -22,11 +20,8 @@ impl Notes {
         self.told |= !matches!(seen.transition, Transition::Booted | Transition::Down | Transition::Trapped);
         let node = seen.node;
         match seen.odd {
-            None | Some(Odd::NoRecovered) => {}
-            Some(Odd::OtherGroup { group }) => {
-                let why = || format!("S{node} wrote a note about Raft group {group}; only group 0 is checked");
-                self.other_group.get_or_insert_with(why);
-            }
+            // `term-monotonic` reports a term that falls.
+            None | Some(Odd::NoRecovered | Odd::TermFell { .. }) => {}
             Some(odd) => {
                 self.finding.violated(|| seen.breach(NAME, format!("S{node} {}", describe(odd))).entry(entry(odd)));
             }
@@ -35,10 +30,7 @@ impl Notes {
 
     pub(super) fn status(&self, model: &Model) -> Status {
         let missing = if self.told { model.gap.clone() } else { Some(Missing::any("note")) };
-        match (self.finding.status(missing), &self.other_group) {
-            (Status::Held | Status::Unobserved(_), Some(why)) => Status::Unknown(why.clone()),
-            (status, _) => status,
-        }
+        self.finding.status(missing)
     }
 }
 
@@ -46,7 +38,6 @@ impl Notes {
 fn describe(odd: Odd) -> String {
     match odd {
         Odd::Undecoded { kind } => format!("wrote an invalid note of kind {kind}"),
-        Odd::OtherGroup { group } => format!("wrote a note about Raft group {group}"),
         Odd::WhileDown => "wrote a note while it was down".to_owned(),
         Odd::NoRecovered => "did not note its recovered state".to_owned(),
         Odd::RecoveredAgain => "noted two different recovered states in one boot".to_owned(),
@@ -68,9 +59,7 @@ fn describe(odd: Odd) -> String {
         Odd::CommitBeyond { commit, last } => {
             format!("noted a commit up to {commit}, but its log ends at {last}")
         }
-        Odd::TermFell { from, to } => {
-            format!("lowered its term from {from} to {to} within a boot")
-        }
+        Odd::TermFell { .. } => "lowered its term".to_owned(),
     }
 }
 

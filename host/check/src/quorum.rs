@@ -23,6 +23,7 @@ impl Configuration {
         {
             kept.clear();
             kept.extend_from_slice(noted);
+            kept.shared_sort();
         }
     }
 
@@ -74,6 +75,15 @@ impl Configuration {
     pub(super) fn voters(&self) -> impl Iterator<Item = NodeId> {
         let outgoing = self.outgoing.iter().filter(|voter| !self.voters.contains(voter));
         self.voters.iter().chain(outgoing).copied()
+    }
+
+    /// Describes the voters and the learners.
+    pub(super) fn with_learners(&self) -> String {
+        if self.learners.is_empty() {
+            self.to_string()
+        } else {
+            format!("{self} (learners: {})", names(&self.learners))
+        }
     }
 
     /// The names of the voters that `agree`.

@@ -81,14 +81,16 @@ impl ReadSafety {
         }
     }
 
-    /// A client sends a request.
-    pub(super) fn request(&mut self, client: ClientId, attempt: Attempt, body: &[u8], model: &Model) {
-        if let Some(Operation::Read(mode, _)) = Request::decode(body).map(|request| request.operation) {
-            let asked = self.asked.or_default(client);
-            if !asked.contains_key(&attempt) {
-                asked.insert(attempt, Asked { mode, committed: model.committed_to(), noted: false });
-            }
+    /// A client sends a request. Returns whether it is a read without the log.
+    pub(super) fn request(&mut self, client: ClientId, attempt: Attempt, body: &[u8], model: &Model) -> bool {
+        let Some(Operation::Read(mode, _)) = Request::decode(body).map(|request| request.operation) else {
+            return false;
+        };
+        let asked = self.asked.or_default(client);
+        if !asked.contains_key(&attempt) {
+            asked.insert(attempt, Asked { mode, committed: model.committed_to(), noted: false });
         }
+        true
     }
 
     /// A client receives an answer.

@@ -28,7 +28,7 @@ struct Applied {
 #[derive(Clone, Debug, Default)]
 pub(super) struct StateMachineSafety {
     pub(super) finding: Finding,
-    /// From index 1 on.
+    /// From the first index after the base on.
     applied: Vec<Applied>,
     applies: bool,
     commits: bool,
@@ -108,7 +108,7 @@ impl StateMachineSafety {
     }
 
     fn compare(&mut self, seen: &Seen, model: &Model, index: u64, applied: Applied) {
-        let place = usize::try_from(index - 1).expect("it is in a log");
+        let place = model.tree.place(index).expect("it is in a log");
         if place >= self.applied.len() {
             // A node that starts from a snapshot may apply entries before the others do.
             self.applied.resize(place + 1, Applied::default());

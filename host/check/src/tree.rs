@@ -3,6 +3,8 @@
 //! A node of the tree is an entry *with its whole past*: two logs share it if and only if they are equal up to it. So
 //! the number of its last tree node stands for a log, and equal prefixes have equal numbers. By the Log Matching
 //! property (paper, 5.3), no two tree nodes have the same index and term.
+//!
+//! The root is the empty log, or the *base*: a log from before the run, whose entries are unknown.
 
 use crate::Wording;
 use raftbox_abi::note::EntryKind;
@@ -11,7 +13,7 @@ use raftbox_abi::note::EntryKind;
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) struct Id(u32);
 
-/// The empty log.
+/// The empty log, or the base.
 pub(super) const ROOT: Id = Id(u32::MAX);
 
 /// A log entry, and with it a log prefix.
@@ -27,19 +29,47 @@ pub(super) struct Entry {
     parent: Id,
     /// Another at the same index.
     other: Id,
+    /// The last change of the members up to it, or the root.
+    change: Id,
 }
 
 /// The tree.
 #[derive(Clone, Debug, Default)]
 pub(super) struct Tree {
     entries: Vec<Entry>,
-    /// For each index from 1 on, the newest tree node there.
+    /// For each index after the base, the newest tree node there.
     newest: Vec<Id>,
+    /// The last index and term of the base, and its hash.
+    base: (u64, u64),
+    base_prefix: u64,
+    has_changes: bool,
     /// The words for its entries and logs.
     pub(super) wording: Wording,
 }
 
 impl Tree {
+    /// The last index of the base; 0 without one.
+    #[inline]
+    pub(super) fn base(&self) -> u64 {
+        self.base.0
+    }
+
+    /// Makes a log the base, and returns whether that was possible. All other logs must continue it.
+    pub(super) fn begin_at(&mut self, last: (u64, u64), prefix: u64) -> bool {
+        // Later indexes must not overflow.
+        let is_possible = self.entries.is_empty() && self.base() == 0 && i64::try_from(last.0).is_ok();
+        if is_possible {
+            (self.base, self.base_prefix) = (last, prefix);
+        }
+        is_possible
+    }
+
+    /// The place of an index in a list that begins after the base.
+    #[inline]
+    pub(super) fn place(&self, index: u64) -> Option<usize> {
+        usize::try_from(index.checked_sub(self.base() + 1)?).ok()
+    }
+
     /// The entry of a tree node other than the root.
     #[inline]
     pub(super) fn entry(&self, id: Id) -> &Entry {
@@ -52,17 +82,32 @@ impl Tree {
         entry.kind != EntryKind::Command || entry.hash == raftbox_abi::hash(b"")
     }
 
-    /// The index of a tree node; 0 for the root.
+    /// Whether any entry changes the members.
+    pub(super) fn has_changes(&self) -> bool {
+        self.has_changes
+    }
+
+    /// The last entry of a log that changes the members; the root if there is none.
+    #[inline]
+    pub(super) fn last_change(&self, log: Id) -> Id {
+        if log == ROOT { ROOT } else { self.entry(log).change }
+    }
+
+    /// The same for the log before an entry.
+    pub(super) fn change_before(&self, entry: Id) -> Id {
+        self.last_change(self.entry(entry).parent)
+    }
+
+    /// The index of a tree node.
     #[inline]
     pub(super) fn index(&self, id: Id) -> u64 {
-        if id == ROOT { 0 } else { self.entry(id).index }
+        if id == ROOT { self.base() } else { self.entry(id).index }
     }
 
     /// The tree nodes at an index, newest first. There is one for each term in which a leader wrote there, so there are
     /// few.
     fn at(&self, index: u64) -> impl Iterator<Item = Id> {
-        let place = usize::try_from(index).ok().and_then(|index| index.checked_sub(1));
-        let first = place.and_then(|place| self.newest.get(place)).copied();
+        let first = self.place(index).and_then(|place| self.newest.get(place)).copied();
         std::iter::successors(first, |id| Some(self.entry(*id).other).filter(|id| *id != ROOT))
     }
 
@@ -71,14 +116,14 @@ impl Tree {
         self.at(index).find(|id| *id != than && self.entry(*id).term == term)
     }
 
-    /// The tree node of the log that ends with this index and term and has this hash.
+    /// The tree node of the log that ends with this index and term and has this hash. A hash of 0 is unknown, and fits each log.
     pub(super) fn find(&self, index: u64, term: u64, prefix: u64) -> Option<Id> {
-        if (index, term, prefix) == (0, 0, 0) {
+        if (index, term, prefix) == (0, 0, 0) || index > 0 && (index, term) == self.base {
             return Some(ROOT);
         }
         self.at(index).find(|id| {
             let entry = self.entry(*id);
-            (entry.term, entry.prefix) == (term, prefix)
+            entry.term == term && (prefix == 0 || entry.prefix == prefix)
         })
     }
 
@@ -92,11 +137,11 @@ impl Tree {
         if let Some(known) = known {
             return (known, false);
         }
-        let before = if parent == ROOT { 0 } else { self.entry(parent).prefix };
+        let before = if parent == ROOT { self.base_prefix } else { self.entry(parent).prefix };
         let prefix = raftbox_abi::chain(before, term, kind, hash);
         let id = Id(u32::try_from(self.entries.len()).expect("a run has less than 2^32 entries"));
         assert_ne!(id, ROOT, "a run has less than 2^32 entries");
-        let place = usize::try_from(index - 1).expect("logs fit into memory");
+        let place = self.place(index).expect("logs fit into memory");
         let other = match self.newest.get_mut(place) {
             Some(newest) => std::mem::replace(newest, id),
             None => {
@@ -105,13 +150,15 @@ impl Tree {
                 ROOT
             }
         };
-        self.entries.push(Entry { index, term, kind, hash, prefix, parent, other });
+        let change = if kind == EntryKind::Config { id } else { self.last_change(parent) };
+        self.has_changes |= change == id;
+        self.entries.push(Entry { index, term, kind, hash, prefix, parent, other, change });
         (id, true)
     }
 
     /// Sets `log` to the log that ends with `last`. Stops as soon as the rest is equal.
     pub(super) fn spell(&self, last: Id, log: &mut Vec<Id>) {
-        let len = usize::try_from(self.index(last)).expect("logs fit into memory");
+        let len = usize::try_from(self.index(last) - self.base()).expect("logs fit into memory");
         log.resize(len, ROOT);
         let mut id = last;
         for slot in log.iter_mut().rev() {
@@ -123,19 +170,25 @@ impl Tree {
         }
     }
 
-    /// Whether the log that ends with `last` begins with the log that ends with `prefix`. The number of steps is the
-    /// difference of their lengths.
-    pub(super) fn holds(&self, last: Id, prefix: Id) -> bool {
+    /// The log that ends with `last`, up to an index at most. The number of steps is the difference of their lengths.
+    #[inline]
+    pub(super) fn up_to(&self, last: Id, index: u64) -> Id {
         let mut id = last;
-        while self.index(id) > self.index(prefix) {
+        while id != ROOT && self.entry(id).index > index {
             id = self.entry(id).parent;
         }
-        id == prefix
+        id
+    }
+
+    /// Whether the log that ends with `last` begins with the log that ends with `prefix`.
+    #[inline]
+    pub(super) fn holds(&self, last: Id, prefix: Id) -> bool {
+        self.up_to(last, self.index(prefix)) == prefix
     }
 
     /// The index and the term with which a log ends.
     pub(super) fn end(&self, id: Id) -> (u64, u64) {
-        if id == ROOT { (0, 0) } else { (self.entry(id).index, self.entry(id).term) }
+        if id == ROOT { self.base } else { (self.entry(id).index, self.entry(id).term) }
     }
 
     /// The last entry of a log, as text.
@@ -146,7 +199,7 @@ impl Tree {
 
     /// A log, as text.
     pub(super) fn log_name(&self, id: Id) -> String {
-        if id == ROOT { "an empty log".to_owned() } else { format!("a log up to {}", self.name(id)) }
+        if self.index(id) == 0 { "an empty log".to_owned() } else { format!("a log up to {}", self.name(id)) }
     }
 }
 

@@ -8,19 +8,21 @@ pub enum Wording {
     Guest,
     /// For a student in a course's lab, who sees only RPCs.
     Lab,
+    /// For the user of a server, who sees only its log.
+    Logs,
 }
 
 impl Wording {
     /// Returns the name of a log entry.
     pub(crate) fn entry(self, index: u64, term: u64) -> String {
         match self {
-            Self::Guest => format!("{index}@{term}"),
+            Self::Guest | Self::Logs => format!("{index}@{term}"),
             Self::Lab => format!("entry {index} of term {term}"),
         }
     }
 
     /// Returns the one of two phrases that fits the reader.
     pub(crate) fn choose<'a>(self, guest: &'a str, lab: &'a str) -> &'a str {
-        if self == Self::Guest { guest } else { lab }
+        if self == Self::Lab { lab } else { guest }
     }
 }

@@ -10,7 +10,7 @@
 //! A vote for a candidate with an older log is a bug of the voter, so it counts for no quorum here.
 
 use super::Fault;
-use crate::model::{HardState, Model, Node, Seen, Transition};
+use crate::model::{HardState, Model, Seen, Transition};
 use crate::tree::{Id, ROOT};
 use raftbox_event::{Endpoint, NodeId};
 
@@ -63,9 +63,8 @@ impl Numbers {
                 }
             }
             (Transition::Elected { term, .. }, _) => self.broken = self.election(seen, term, model),
-            (Transition::Committed { index, id, .. }, Some(term)) => {
-                let had_it = |node: &Node| node.earlier_logs.iter().any(|log| model.tree.holds(*log, id));
-                let confirms = |node| model.find(node).is_some_and(|it| it.has_durable(index, id) || had_it(it));
+            (Transition::Committed { id, .. }, Some(term)) => {
+                let confirms = |node| model.find(node).is_some_and(|it| it.has_had_durable(&model.tree, id));
                 self.broken = self.leadership(seen, term, &confirms, model);
             }
             (Transition::Read { .. } | Transition::Lease { until: 1.. }, Some(term)) => {

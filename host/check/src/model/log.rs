@@ -33,6 +33,9 @@ impl Model {
         last: (u64, u64),
         prefix: u64,
     ) -> Change {
+        if self.node(id).boots == 1 && (1..=last.0).contains(&snapshot.0) && self.tree.begin_at(last, prefix) {
+            self.nodes.iter_mut().for_each(|node| node.base = last.0);
+        }
         let found = self.tree.find(last.0, last.1, prefix);
         self.forget_if_new(id);
         let node = self.node(id);
@@ -56,17 +59,22 @@ impl Model {
         // The recovered log was read from the disk, so it is durable.
         node.durable = node.last();
         node.known = true;
-        (node.commit, node.applied) = (snapshot.0.min(node.last()), snapshot.0);
+        let applied = snapshot.0.max(tree.base());
+        (node.commit, node.applied) = (applied.min(node.last()), applied);
         node.resumes = node.resumes.min(node.last());
         let end = node.at(snapshot.0).map(|id| tree.end(id));
-        let odd = (end != Some(snapshot)).then_some(Odd::SnapshotUnknown { index: snapshot.0, term: snapshot.1 });
+        let is_known = snapshot.0 < tree.base() || end == Some(snapshot);
+        let odd = (!is_known).then_some(Odd::SnapshotUnknown { index: snapshot.0, term: snapshot.1 });
         (Transition::Recovered { change, lost, clash: None }, odd)
     }
 
     pub(super) fn append(&mut self, id: NodeId, index: u64, term: u64, kind: EntryKind, hash: u64) -> Change {
-        let Self { nodes, tree, .. } = self;
+        let Self { nodes, tree, leaderships, .. } = self;
         let node = &mut nodes[id as usize - 1];
         let (last, current) = (node.last(), node.term);
+        if (1..=tree.base()).contains(&index) {
+            return TOLD;
+        }
         if index == 0 || index > last + 1 {
             self.lose(id, || Missing::The(format!("log of S{id} before index {index}")));
             return (Transition::Told, Some(Odd::AppendBeyond { index, last }));
@@ -77,13 +85,22 @@ impl Model {
             if there.is_some_and(|is| (is.term, is.kind, is.hash) == (term, kind, hash)) {
                 return TOLD;
             }
-            replaced = Some(Removed { from: index, last, commit: node.commit });
+            replaced = Some(node.removal(index));
             node.cut(index - 1);
         }
         let parent = node.at(index - 1).expect("the log reaches up to there");
         let (entry, new) = tree.append(parent, term, kind, hash);
         let clash = if new { tree.twin(index, term, entry) } else { None };
         node.log.push(entry);
+        if new
+            && let Some(led) = leaderships
+                .iter_mut()
+                .rev()
+                .take_while(|led| led.term >= term)
+                .find(|led| (led.term, led.tip) == (term, parent))
+        {
+            led.tip = entry;
+        }
         // A node may learn of a term with this entry.
         node.term = current.max(term);
         (Transition::Appended { id: entry, clash, replaced }, None)
@@ -91,15 +108,19 @@ impl Model {
 
     pub(super) fn truncate(&mut self, id: NodeId, from: u64) -> Change {
         let node = self.node_mut(id);
-        let (last, commit) = (node.last(), node.commit);
+        let (last, removed) = (node.last(), node.removal(from));
         if from == last + 1 {
             return TOLD;
         }
         if from == 0 || from > last {
             return (Transition::Told, Some(Odd::TruncateBeyond { from, last }));
         }
+        if from <= node.base {
+            self.lose(id, || Missing::The(format!("log that S{id} had before the run")));
+            return TOLD;
+        }
         node.cut(from - 1);
-        (Transition::Truncated(Removed { from, last, commit }), None)
+        (Transition::Truncated(removed), None)
     }
 
     pub(super) fn durable(&mut self, id: NodeId, durable: u64) -> Change {
@@ -128,7 +149,7 @@ impl Model {
         // The term of an entry is never later than that of the leader who commits it.
         let term = node.term.max(tree.entry(entry).term);
         // A tree node stands for its whole past, so comparing the last common index is enough.
-        let upto = usize::try_from(index).expect("logs fit into memory");
+        let upto = usize::try_from(index - tree.base()).expect("logs fit into memory");
         let known = upto.min(committed.len());
         let agree = known == 0 || node.log[known - 1] == committed[known - 1].0;
         let clash = if agree { None } else { first_clash(node, committed) };
@@ -150,7 +171,7 @@ impl Model {
     /// The last index that the node has applied, as far as its notes show.
     pub(crate) fn applied_to(&self, id: NodeId) -> u64 {
         let node = self.node(id);
-        let from = node.applied.max(node.resumes);
+        let from = node.applied.max(node.resumes).max(node.base);
         let has_no_command = |index: &u64| node.at(*index).is_some_and(|entry| self.tree.has_no_command(entry));
         from + (from + 1..=node.last()).take_while(has_no_command).count() as u64
     }
@@ -178,17 +199,16 @@ impl Model {
         };
         let Self { nodes, tree, .. } = self;
         let node = &mut nodes[id as usize - 1];
-        let (last, commit, durable) = (node.last(), node.commit, node.durable);
+        let (last, commit, durable, durable_log) = (node.last(), node.commit, node.durable, node.at(node.durable));
         let old = std::mem::take(&mut node.log);
         tree.spell(found, &mut node.log);
-        let common = old.iter().zip(&node.log).take_while(|(old, new)| old == new).count() as u64;
-        if common < durable {
-            node.earlier_logs.extend(usize::try_from(durable - 1).ok().and_then(|place| old.get(place)));
-        }
+        let common = node.base + old.iter().zip(&node.log).take_while(|(old, new)| old == new).count() as u64;
+        let lost = if common < durable { durable_log } else { None };
+        node.earlier_logs.extend(lost);
         // A snapshot becomes durable only with a note.
         node.durable = durable.min(common);
-        (node.commit, node.applied) = (commit.max(index).min(node.last()), index);
-        let removed = (common < last).then_some(Removed { from: common + 1, last, commit });
+        (node.commit, node.applied, node.installed) = (commit.max(index).min(node.last()), index, index);
+        let removed = (common < last).then_some(Removed { from: common + 1, last, commit, durable: lost });
         (Transition::Installed { removed, clash: None, image: Some(Image { log: found, state }) }, None)
     }
 }

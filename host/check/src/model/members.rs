@@ -14,11 +14,16 @@ impl Model {
             self.node_mut(id).early_configuration = Some(index);
             return;
         }
-        let Some(entry) = node.at(index) else { return };
-        if !self.configurations.iter().rev().any(|(known, _)| *known == entry) {
+        let Some(entry) = node.at(index.max(node.base)) else { return };
+        if self.configuration_of(entry).is_none() {
             let configuration = node.configuration.clone();
             self.configurations.push((entry, configuration));
         }
+    }
+
+    /// The members of an entry, by the first note that names it.
+    pub(crate) fn configuration_of(&self, entry: Id) -> Option<&Configuration> {
+        self.configurations.iter().rfind(|(known, _)| *known == entry).map(|(_, configuration)| configuration)
     }
 
     /// The number of different configurations in the notes.

@@ -1,0 +1,264 @@
+//! The judge of one Raft group. It reads one stream of notes, and applies each rule at its step.
+//!
+//! Guests, the watcher of a lab and the rules for logs are its *sources*. A source numbers the nodes from 1 on, and has a [`Sight`]: the kinds
+//! of notes that it promises. A rule counts only if the sight has all kinds that the rule needs.
+//!
+//! The notes of one turn can come in any order. So the rules that compare several of them wait for the end of the turn.
+
+use crate::finding::Finding;
+use crate::model::{Model, Seen, Transition};
+use crate::released::violation::Kept;
+use crate::{Breach, Missing, Ruling, Sight, Status, Wording};
+use raftbox_event::NodeId;
+use raftbox_observe::{EventRef, Observed};
+
+/// Lists the rules in the order of their rulings, each with the kinds of notes that it needs.
+macro_rules! rules {
+    ($($field:ident::$rule:ident: $($kind:ident)*,)+) => {
+        #[derive(Clone, Debug, Default)]
+        pub(crate) struct Rules { $(pub(crate) $field: crate::$field::$rule,)+ }
+
+        impl Rules {
+            pub(crate) const CLAIMS: &[(&str, &str)] = &[$((crate::$field::NAME, crate::$field::CLAIM),)+];
+            const NEEDS: &[Sight] = &[$(Sight::of(&[$(Sight::$kind),*]),)+];
+
+            #[inline(never)]
+            fn observe_all(&mut self, seen: &Seen, model: &Model) {
+                $(self.$field.observe(seen, model);)+
+            }
+
+            fn findings(&self) -> [&Finding; Self::CLAIMS.len()] {
+                [$(&self.$field.finding,)+]
+            }
+
+            fn statuses(&self, model: &Model) -> Vec<Status> {
+                vec![$(self.$field.status(model),)+]
+            }
+        }
+    };
+}
+
+rules! {
+    election_safety::ElectionSafety: ROLE,
+    leader_append_only::LeaderAppendOnly: ROLE,
+    log_matching::LogMatching: APPEND,
+    leader_completeness::LeaderCompleteness: ROLE APPEND COMMIT,
+    state_machine_safety::StateMachineSafety: APPEND APPLY,
+    one_durable_vote::OneDurableVote: ,
+    durable_state_monotonic::DurableStateMonotonic: ,
+    leader_has_votes::LeaderHasVotes: ROLE HARD_STATE CONFIG,
+    commit_is_durable::CommitIsDurable: APPEND COMMIT,
+    configuration_safety::ConfigurationSafety: CONFIG APPEND COMMIT,
+    commit_monotonic::CommitMonotonic: ,
+    snapshot_safety::SnapshotSafety: ,
+    read_safety::ReadSafety: ,
+    lease_safety::LeaseSafety: ,
+    exactly_once::ExactlyOnce: ,
+    guest_trap::GuestTrap: ,
+    notes::Notes: ,
+    durable_is_synced::DurableIsSynced: ,
+    term_monotonic::TermMonotonic: ROLE,
+    election_restriction::ElectionRestriction: ROLE HARD_STATE APPEND,
+    ack_matches_leader::AckMatchesLeader: ROLE APPEND SENDS,
+    saved_before_reply::SavedBeforeReply: HARD_STATE SENDS,
+    commit_rule::CommitRule: ROLE CONFIG APPEND COMMIT DURABLE,
+    keeps_matching_entries::KeepsMatchingEntries: ROLE APPEND DURABLE EXACT_LOGS,
+    members_follow_log::MembersFollowLog: CONFIG APPEND COMMIT EXACT_LOGS,
+    one_change_at_a_time::OneChangeAtATime: ROLE CONFIG APPEND COMMIT EXACT_LOGS,
+    read_is_confirmed::ReadIsConfirmed: CONFIG COMMIT,
+}
+
+/// The number of rules before those on single steps.
+const OF_STATES: usize = 18;
+
+/// Returns the rules on single steps. Their violation is the wrong step itself, and need not do any harm in its run.
+pub fn step_rules() -> impl Iterator<Item = &'static str> {
+    Rules::CLAIMS[OF_STATES..].iter().map(|(name, _)| *name)
+}
+
+/// Whether a property is one of the [`step_rules`].
+#[must_use]
+pub fn is_step_rule(property: &str) -> bool {
+    step_rules().any(|rule| rule == property)
+}
+
+impl Rules {
+    /// Passes a transition to the rules that need it, which are few for the most frequent transitions. `tests/sim/check.rs` compares the
+    /// verdicts with those of [`observe_all`](Self::observe_all).
+    #[inline]
+    fn observe(&mut self, seen: &Seen, model: &Model) {
+        macro_rules! ask {
+            ($($field:ident)+) => {{ $(self.$field.observe(seen, model);)+ }};
+        }
+        if seen.odd.is_some() || self.leader_append_only.has_suspect() {
+            return self.observe_all(seen, model);
+        }
+        match seen.transition {
+            Transition::Told => ask!(notes durable_is_synced),
+            Transition::Durable => ask!(notes durable_is_synced commit_is_durable),
+            Transition::Appended { clash: None, replaced: None, .. } => {
+                ask!(notes durable_is_synced log_matching one_change_at_a_time);
+            }
+            Transition::Applied { .. } => ask!(notes state_machine_safety exactly_once),
+            Transition::Acknowledges { .. } => ask!(notes ack_matches_leader saved_before_reply),
+            Transition::Committed { clash: None, .. } => ask!(
+                notes leader_completeness state_machine_safety commit_is_durable configuration_safety commit_monotonic commit_rule
+            ),
+            _ => self.observe_all(seen, model),
+        }
+    }
+}
+
+/// A fact that is in no event, because its source sees less than a guest notes.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Sighting {
+    /// The node has this term now.
+    Term(u64),
+    /// The node has won this term, now or earlier.
+    Leads(u64),
+    /// The node grants a vote. A source without [`Sight::EXACT_LOGS`] names the two logs.
+    Votes(Ballot),
+    /// The node can know by now that a follower has acknowledged an index in a term.
+    Acknowledged {
+        /// The follower.
+        follower: NodeId,
+        /// The term.
+        term: u64,
+        /// The index.
+        index: u64,
+    },
+}
+
+/// A vote, with the logs that the voter must compare. Each is the index and the term of a last entry.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct Ballot {
+    /// The term of the election.
+    pub term: u64,
+    /// The node that gets the vote.
+    pub candidate: NodeId,
+    /// The most that the candidate can have.
+    pub theirs: (u64, u64),
+    /// The least that the voter must have.
+    pub own: (u64, u64),
+}
+
+/// The model of one Raft group, and all rules of Raft.
+#[derive(Clone, Debug)]
+pub struct RaftJudge {
+    pub(crate) model: Model,
+    pub(crate) rules: Rules,
+    /// Whether each rule gets each transition.
+    pub(crate) asks_all: bool,
+}
+
+impl RaftJudge {
+    /// Creates the judge for a source that promises some kinds of notes.
+    #[must_use]
+    pub fn new(nodes: NodeId, sight: Sight, wording: Wording) -> Self {
+        let mut judge = Self::of_guests(Model::new(nodes));
+        judge.model.tree.wording = wording;
+        judge.promise(sight);
+        judge
+    }
+
+    /// Creates the judge for guests, which promise a kind of note by writing one.
+    pub(crate) fn of_guests(model: Model) -> Self {
+        Self { model, rules: Rules::default(), asks_all: false }
+    }
+
+    /// Sets the kinds of notes that the source promises.
+    pub fn promise(&mut self, sight: Sight) {
+        (self.model.sight, self.model.learns_sight) = (sight, false);
+    }
+
+    /// Processes an event: a start, a stop, or a note of this group.
+    pub fn observe(&mut self, observed: &Observed<'_>) {
+        self.follow(observed);
+    }
+
+    /// Does the same, and returns the change.
+    #[inline]
+    pub(crate) fn follow(&mut self, observed: &Observed<'_>) -> Option<Seen> {
+        if self.model.has_open_turn() {
+            self.end_turn_before(observed);
+        }
+        let seen = self.model.observe(observed)?;
+        self.judge(&seen);
+        Some(seen)
+    }
+
+    /// Processes a fact about a node.
+    pub fn sighted(&mut self, now: EventRef, node: NodeId, sighting: Sighting) {
+        if let Some(seen) = self.model.sighted(now, node, sighting) {
+            self.judge(&seen);
+        }
+    }
+
+    /// Forgets the volatile state of a node, for a source that sees only its starts.
+    pub fn restart(&mut self, node: NodeId) {
+        self.model.restart(node);
+    }
+
+    #[cold]
+    fn end_turn_before(&mut self, observed: &Observed<'_>) {
+        if self.model.ends_turn(observed.event) {
+            self.end_turn();
+        }
+    }
+
+    /// Judges the turn that has just ended, if it has changed something that waits for its end.
+    #[inline]
+    pub(crate) fn end_turn(&mut self) {
+        if self.model.has_open_turn()
+            && let Some(seen) = self.model.end_turn()
+        {
+            self.rules.observe_all(&seen, &self.model);
+        }
+    }
+
+    #[inline]
+    fn judge(&mut self, seen: &Seen) {
+        if self.asks_all { self.rules.observe_all(seen, &self.model) } else { self.rules.observe(seen, &self.model) }
+    }
+
+    /// Returns the name and the finding of each rule that has the notes that it needs.
+    pub(crate) fn findings(&self) -> impl Iterator<Item = (&'static str, &Finding)> {
+        let all = Rules::CLAIMS.iter().zip(Rules::NEEDS).zip(self.rules.findings());
+        all.filter(|((_, needs), _)| self.model.sight.covers(**needs)).map(|(((name, _), _), finding)| (*name, finding))
+    }
+
+    pub(crate) fn finding(&self, property: &str) -> Option<&Finding> {
+        self.findings().find(|(name, _)| *name == property).map(|(_, finding)| finding)
+    }
+
+    /// Returns the first violation of a rule so far.
+    #[must_use]
+    pub fn breach_of(&self, property: &str) -> Option<&Breach> {
+        self.finding(property)?.violation().map(|Kept { breach, .. }| breach)
+    }
+
+    /// Returns the rules that are off, each with the first kind of note that it lacks.
+    pub(crate) fn off(&self) -> impl Iterator<Item = (&'static str, &'static str)> {
+        let all = Rules::CLAIMS.iter().zip(Rules::NEEDS);
+        all.filter_map(|((name, _), needs)| Some((*name, self.model.sight.first_missing(*needs)?)))
+    }
+
+    /// Returns the ruling on each rule. The notes about messages are optional, so without them their rules have none.
+    pub(crate) fn rulings(&self) -> Vec<Ruling> {
+        let (sight, mut rulings) = (self.model.sight, Vec::new());
+        for (((name, _), needs), status) in Rules::CLAIMS.iter().zip(Rules::NEEDS).zip(self.rules.statuses(&self.model))
+        {
+            if needs.covers(Sight::SENDS) && !sight.covers(Sight::SENDS) {
+                continue;
+            }
+            let status = match (status, sight.first_missing(*needs)) {
+                (Status::Held | Status::Violated(_), Some(note)) => {
+                    Status::Unobserved(Missing::Any(format!("note `{note}`")))
+                }
+                (status, _) => status,
+            };
+            rulings.push(Ruling::new(name, status));
+        }
+        rulings
+    }
+}

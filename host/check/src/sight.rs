@@ -1,0 +1,77 @@
+//! The kinds of notes that a source promises, and that a rule needs.
+
+use raftbox_abi::note::{kind, rpc};
+
+/// The name of the notes about sent messages, for the author of a guest.
+pub(crate) const SENDS_NAME: &str = "rpc::sends";
+
+/// A set of kinds of notes. A source that promises a kind writes every note of that kind.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub struct Sight(u32);
+
+impl Sight {
+    /// No kind.
+    pub const NOTHING: Self = Self(0);
+    /// Terms and leaders.
+    pub const ROLE: Self = Self(1 << kind::ROLE);
+    /// Durable terms and votes.
+    pub const HARD_STATE: Self = Self(1 << kind::HARD_STATE);
+    /// The members in force.
+    pub const CONFIG: Self = Self(1 << kind::CONFIG);
+    /// The state at each start.
+    pub const RECOVERED: Self = Self(1 << kind::RECOVERED);
+    /// New entries.
+    pub const APPEND: Self = Self(1 << kind::APPEND);
+    /// Commit indexes.
+    pub const COMMIT: Self = Self(1 << kind::COMMIT);
+    /// Durable entries.
+    pub const DURABLE: Self = Self(1 << kind::DURABLE);
+    /// Applied entries.
+    pub const APPLY: Self = Self(1 << kind::APPLY);
+    /// The votes and acknowledgements that leave a node.
+    pub const SENDS: Self = Self(1 << rpc::SENDS);
+    /// Those that reach a node.
+    pub const RECEIVES: Self = Self(1 << rpc::RECEIVES);
+    /// Each change of a log, when it happens. A source that infers logs from messages cannot promise that.
+    pub const EXACT_LOGS: Self = Self(1 << 31);
+
+    /// The kinds that a guest can write, in the order in which its author should add them.
+    const NAMES: [(Self, &str); 9] = [
+        (Self::ROLE, "Role"),
+        (Self::HARD_STATE, "HardState"),
+        (Self::CONFIG, "Config"),
+        (Self::RECOVERED, "Recovered"),
+        (Self::APPEND, "Append"),
+        (Self::COMMIT, "Commit"),
+        (Self::DURABLE, "Durable"),
+        (Self::APPLY, "Apply"),
+        (Self::SENDS, SENDS_NAME),
+    ];
+
+    /// Returns the union of some sets.
+    #[must_use]
+    pub const fn of(sets: &[Self]) -> Self {
+        match sets {
+            [] => Self::NOTHING,
+            [first, rest @ ..] => Self(first.0 | Self::of(rest).0),
+        }
+    }
+
+    /// Adds the kind of a note that a guest has written. With its first note of a kind, a guest promises all of them.
+    #[inline]
+    pub(crate) fn learn(&mut self, kind: u32) {
+        self.0 |= 1 << kind | Self::EXACT_LOGS.0;
+    }
+
+    /// Whether it has all kinds of another set.
+    #[inline]
+    #[must_use]
+    pub fn covers(self, needs: Self) -> bool {
+        self.0 & needs.0 == needs.0
+    }
+
+    /// Returns the name of the first kind in `needs` that it lacks.
+    pub(crate) fn first_missing(self, needs: Self) -> Option<&'static str> {
+        Self::NAMES.into_iter().find(|(kind, _)| needs.covers(*kind) && !self.covers(*kind)).map(|(_, name)| name)
+    }
+}
