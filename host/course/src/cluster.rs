@@ -28,10 +28,11 @@ use crate::clerks::Seen;
 use crate::journal::{Journal, Known, Told, Weight};
 use crate::logs::{Logs, Tip};
 use crate::panics::Frame;
-use crate::rules::{self, APPLYING, DURABLE_TERM, HAS_VOTES, KEEPS, Level, OF_CHECKERS, ONE_VOTE, PANIC, Rule};
+use crate::rules::{self, APPLYING, DURABLE_TERM, HAS_VOTES, KEEPS, Level, OF_JUDGE, ONE_VOTE, PANIC, Rule};
 use crate::{Film, Options, Report};
 use calls::{Calls, Handler};
 use diagnosis::Calm;
+use raftbox_abi::note::rpc::{Rpc, RpcNote};
 use raftbox_abi::note::{Body, EntryKind, Role};
 use raftbox_check::Breach;
 use raftbox_event::{Cause, Effect, Endpoint, Micros, NodeId, SERVERS_MAX, place_of};
@@ -309,6 +310,11 @@ impl Cluster {
         }
     }
 
+    /// Notes a message that leaves a server, or that reaches it.
+    fn note_rpc(&mut self, id: NodeId, is_sent: bool, peer: NodeId, rpc: Rpc) {
+        self.journal.note_rpc(id, RpcNote { group: 0, is_sent, peer, rpc });
+    }
+
     /// Notes the changes from a server's log to another one.
     fn set_log(&mut self, id: NodeId, log: Tip) {
         let before = std::mem::replace(&mut self.server(id).log, log);
@@ -408,10 +414,10 @@ impl Cluster {
         Seen { cluster, id, moment: EventRef { at: now, ..self.journal.moment() }, starts, role }
     }
 
-    /// Reports what the checkers have found in the notes of a server's step.
+    /// Reports what the judge has found in the notes of a server's step.
     fn consult(&mut self, id: NodeId, place: &Place, evidence: &[Option<Told>]) {
-        for rule in OF_CHECKERS {
-            if let Some(breach) = self.journal.checkers.breach_of(rule.name).cloned() {
+        for rule in OF_JUDGE {
+            if let Some(breach) = self.journal.judge.breach_of(rule.name).cloned() {
                 // A step has several notes, and the account ends with the last one. The rule names the section of the paper.
                 let EventRef { event, at } = self.journal.moment();
                 self.record(rule, id, place, Breach { event, at, section: None, ..breach }, evidence);

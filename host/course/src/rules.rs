@@ -1,5 +1,7 @@
 //! The rules that the watcher checks, with their place in figure 2 of the paper.
 
+use raftbox_check::Sight;
+
 /// The facts that a rule needs. Each level has those before it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) enum Level {
@@ -7,6 +9,22 @@ pub(crate) enum Level {
     Terms,
     Votes,
     Logs,
+}
+
+impl Level {
+    /// Returns the notes that the watcher promises at this level.
+    pub(crate) const fn sight(self) -> Sight {
+        const VOTES: Sight =
+            Sight::of(&[Sight::ROLE, Sight::HARD_STATE, Sight::CONFIG, Sight::RECOVERED, Sight::SENDS]);
+        match self {
+            Self::Nothing => Sight::NOTHING,
+            Self::Terms => Sight::ROLE,
+            Self::Votes => VOTES,
+            Self::Logs => {
+                Sight::of(&[VOTES, Sight::APPEND, Sight::COMMIT, Sight::DURABLE, Sight::APPLY, Sight::RECEIVES])
+            }
+        }
+    }
 }
 
 /// A rule.
@@ -69,6 +87,16 @@ pub(crate) const PANIC: Rule = Rule {
     text: "A server handles each request, reply and timer without a panic",
 };
 
-/// The rules that the checkers of guests judge from the notes. The watcher itself can find some of them earlier.
-pub(crate) const OF_CHECKERS: [Rule; 7] =
-    [ELECTION_SAFETY, ONE_VOTE, HAS_VOTES, LOG_MATCHING, COMPLETENESS, MAJORITY, APPLYING];
+/// The rules that the judge applies to the notes, in the order in which one step reports them.
+pub(crate) const OF_JUDGE: [Rule; 10] = [
+    ELECTION_SAFETY,
+    ONE_VOTE,
+    HAS_VOTES,
+    LOG_MATCHING,
+    COMPLETENESS,
+    MAJORITY,
+    APPLYING,
+    RESTRICTION,
+    SAVES,
+    COMMIT_RULE,
+];

@@ -179,7 +179,9 @@ impl Cluster {
         let sent = self.logs.command(entry).and_then(|command| command.sent);
         if hash.zip(sent).is_some_and(|(hash, sent)| hash != sent) {
             if self.counts_commands(index, hash) {
-                return self.lower(Level::Votes, "the indexes on applyCh do not count the entries without a command");
+                self.numbering.is_confirmed = true;
+                return self
+                    .narrow(Applies::Nothing, "the indexes on applyCh do not count the entries without a command");
             }
             let is_own =
                 own.index == index && self.logs.command(own).is_some_and(|one| one.sent.or(Some(one.noted)) == hash);

@@ -9,6 +9,7 @@ use crate::logs::Tip;
 use crate::rules::{Level, STALE_TERM};
 use crate::watcher::Key;
 use raftbox_abi::note::Role;
+use raftbox_abi::note::rpc::Rpc;
 use raftbox_event::{Cause, Effect, Endpoint, MessageName, Micros, NodeId};
 use std::collections::{BTreeMap, VecDeque};
 use std::sync::Arc;
@@ -267,6 +268,10 @@ impl Cluster {
         }
         request.origin = self.send_snapshot(&request);
         self.server(from).called_at = Some(request.place.clone());
+        if request.kind == RpcKind::Vote && self.is_alive(from, call.boot) {
+            let last = (request.tip.index, request.tip.term);
+            self.note_rpc(from, true, call.to, Rpc::RequestVote { term: request.term, last, is_pre_vote: false });
+        }
         self.send(from, request.name, &|| request.words());
         if self.cut.contains(&(from, call.to)) {
             self.journal.cause(Cause::Lose { message: request.name, keep: false });
@@ -376,6 +381,12 @@ impl Cluster {
         }
         self.calm.answered(self.journal.now, &handler.request, is_accepted, own.is_none_or(|own| own <= term));
         let (name, own) = (self.calls.name(id, from), own.unwrap_or(term));
+        if kind == RpcKind::Vote && has_answer && id != from {
+            // The candidate knows for which term it has asked, whatever the reply says.
+            let term = if is_accepted { term } else { own };
+            self.note_rpc(id, true, from, Rpc::Vote { term, is_granted: is_accepted, is_pre_vote: false });
+            self.consult(id, &handler.place, &[]);
+        }
         self.send(id, name, &|| handler.request.reply_words(own, is_accepted));
         match self.calls.pending.get_mut(&handler.key).filter(|call| call.reply.is_none() && !call.has_returned) {
             Some(call) => call.reply = Some((name, own)),

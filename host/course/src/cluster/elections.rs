@@ -5,8 +5,9 @@ use super::{Cluster, Saved};
 use crate::fields::{Meaning, Message, Shape};
 use crate::journal::{Known, Told, Weight};
 use crate::logs::{Reign, Tip};
-use crate::rules::{DURABLE_TERM, ELECTION_SAFETY, HAS_VOTES, KEEPS, LAST_ENTRY, Level, RESTRICTION, SAVES};
+use crate::rules::{DURABLE_TERM, ELECTION_SAFETY, HAS_VOTES, KEEPS, LAST_ENTRY, Level};
 use raftbox_abi::note::{Body, Role};
+use raftbox_check::{Ballot, Sighting};
 use raftbox_event::NodeId;
 use std::collections::BTreeMap;
 
@@ -113,9 +114,16 @@ impl Cluster {
         if candidate == id || earlier.as_ref().is_some_and(|(vote, _)| *vote == candidate) {
             return;
         }
-        self.note_vote(id, term, candidate);
+        let may_be_saved = std::mem::replace(&mut self.server(id).named, [candidate].into()).contains(&candidate);
+        let is_new = !has_won && !may_be_saved && earlier.is_none() && term >= self.get(id).term;
+        // The judge finds an unsaved vote when the reply leaves.
+        if is_new && self.is_unsaved(self.get(id).before_vote.get(&(term, candidate)).copied(), saved) {
+            self.show(id, if term > self.get(id).term { Role::Follower } else { self.get(id).role }, term, 0);
+        } else {
+            self.note_vote(id, term, candidate);
+        }
         self.consult(id, place, &[earlier.map(|(_, told)| told)]);
-        // The rule below knows only the entries that a server has acknowledged, and not those of a leader.
+        // The ballot below has only the entries that a server has acknowledged, and not those of a leader.
         let log = self.get(id).log;
         let is_behind = self.level == Level::Logs && tip < self.decided && self.logs.holds(log, self.decided);
         if is_behind && let Some(snapshot) = self.snapshot_to_blame(id, Some(&told), log.index) {
@@ -124,23 +132,10 @@ impl Cluster {
         self.elections.votes.entry((term, id)).or_insert((candidate, if is_behind { told.blamed() } else { told }));
         let Known { value: kept, evidence } =
             std::cmp::min_by_key(&handler.kept, &self.get(id).kept, |kept| kept.value).clone();
-        if !has_won && tip < kept {
-            let broken =
-                format!("S{id} votes for S{candidate}, whose log {}, but S{id} has acknowledged {kept}", tip.as_log());
-            self.doubt(RESTRICTION, id, place, broken, &[evidence]);
-        }
-        let may_be_saved = std::mem::replace(&mut self.server(id).named, [candidate].into()).contains(&candidate);
-        if !has_won
-            && !may_be_saved
-            && self.is_unsaved(self.get(id).before_vote.get(&(term, candidate)).copied(), saved)
-        {
-            self.fail(
-                SAVES,
-                id,
-                place,
-                format!("S{id} grants its vote in term {term}, and its saved state has not changed"),
-                &[],
-            );
+        if !has_won && self.level == Level::Logs && self.numbering.is_confirmed {
+            let ballot = Ballot { term, candidate, theirs: (tip.index, tip.term), own: (kept.index, kept.term) };
+            self.journal.judge.sighted(self.journal.moment(), id, Sighting::Votes(ballot));
+            self.consult(id, place, &[evidence]);
         }
     }
 

@@ -34,6 +34,7 @@ impl Cluster {
             let off = ["all rules", "the rules on votes and logs", "the rules on logs"][level as usize];
             self.off.insert(format!("{off} are off: {why}"));
             self.level = level;
+            self.journal.judge.promise(level.sight());
         }
     }
 

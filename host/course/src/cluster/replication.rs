@@ -5,8 +5,10 @@ use super::{Cluster, Saved};
 use crate::fields::{Meaning, Message, Shape};
 use crate::journal::{Known, Told, Weight};
 use crate::logs::Tip;
-use crate::rules::{COMMIT_RULE, LOG_MATCHING, Level, MAJORITY, PREVIOUS, Rule, SAVES};
+use crate::rules::{LOG_MATCHING, Level, MAJORITY, PREVIOUS, Rule};
+use raftbox_abi::note::rpc::Rpc;
 use raftbox_abi::note::{Body, Role};
+use raftbox_check::Sighting;
 use raftbox_event::{Effect, NodeId};
 use raftbox_explain::recorded;
 use std::sync::Arc;
@@ -249,13 +251,6 @@ impl Cluster {
                 format!("S{id} treats index {index} as committed, but its log ends with {entry}"),
                 &[],
             );
-        } else if !is_decided {
-            let term = self.get(id).term;
-            let why = match entry.term == term {
-                true => "a majority has not acknowledged it".to_owned(),
-                false => format!("no entry of term {term} after it is acknowledged by a majority"),
-            };
-            self.fail(COMMIT_RULE, id, place, format!("S{id} treats {entry} as committed, but {why}"), &[]);
         }
     }
 
@@ -317,9 +312,16 @@ impl Cluster {
             };
         }
         self.reach(&handler.request, handler.saved);
-        if let Some(reign) = self.logs.reigns.get_mut(&term) {
-            let ack = reign.acks.entry(id).or_default();
-            *ack = tip.index.max(*ack);
+        if let Some(ack) = self.logs.reigns.get_mut(&term).map(|reign| reign.acks.entry(id).or_default())
+            && tip.index > *ack
+        {
+            *ack = tip.index;
+            // The leader can count it from now on. The watcher sees too late whether it does.
+            self.journal.judge.sighted(
+                self.journal.moment(),
+                leader,
+                Sighting::Acknowledged { follower: id, term, index: tip.index },
+            );
         }
         self.calm.acknowledged += 1;
         let committed = self.logs.committed(term, self.servers.len());
@@ -331,12 +333,16 @@ impl Cluster {
             .filter(|hint| *hint <= tip.index && hint + self.numbering.commit.cast_unsigned() != tip.index);
         let (own, server) = (self.logs.up_to(tip, hint.map_or(tip.index, |hint| hint - 1)), self.get(id));
         let before = server.before_entry.range((term, own.index)..(term + 1, 0)).next().map(|(_, saved)| *saved);
-        if own.term == term
+        if self.numbering.is_confirmed
+            && own.term == term
             && own.index > server.snapshot.index
             && !self.logs.holds(log, own)
             && self.is_unsaved(before, saved)
         {
-            self.doubt(SAVES, id, place, format!("S{id} acknowledges {own}, and its saved state has not changed"), &[]);
+            // Its log in the notes lacks that entry, so the judge finds the reply unsaved.
+            self.set_log(id, self.logs.common(log, own));
+            self.note_rpc(id, true, leader, Rpc::Acknowledge { term, index: own.index });
+            self.consult(id, place, &[]);
         }
         if saved.size < handler.saved.size && tip != log && self.logs.holds(log, tip) && log.term == term {
             let sizes = format!("from {} to {} bytes", handler.saved.size, saved.size);

@@ -91,7 +91,7 @@ fn a_raft_can_keep_its_own_entries_from_the_service() {
 
 #[test]
 fn the_indexes_on_the_channel_can_leave_out_an_empty_entry() {
-    for (own, result) in [(0, "the rules on logs are off: the indexes on applyCh do not count"), (7, SKIPS)] {
+    for (own, result) in [(0, "state-machine-safety is off: the indexes on applyCh do not count"), (7, SKIPS)] {
         let mut lab = with_second_entry(own, false);
         lab.deliver(2, &Message(APPLY, vec![1, command(3), 2, 0, 0, 0]));
         lab.says(result);
