@@ -27,13 +27,13 @@ fn the_counterexample_of_the_readme_is_found_and_repeats() {
     let shrunk = folder.command(&format!("{hunt} --format json")).0;
     let shrunk = shrunk.lines().find(|line| line.contains("\"shrunk\"")).unwrap();
     let shrunk: serde_json::Value = serde_json::from_str(shrunk).unwrap();
-    assert_eq!(shrunk["rows"].as_array().unwrap().len(), 6);
+    assert_eq!(shrunk["rows"].as_array().unwrap().len(), 3);
     assert!(text.contains(shrunk["toml"].as_str().unwrap()));
     folder.write("short.toml", shrunk["toml"].as_str().unwrap());
     let run = folder.command("run @short.toml --guest @my-raft --format json").0;
     let run: serde_json::Value = serde_json::from_str(&run).unwrap();
     let (replay, digest) = (folder.command("replay @short.run --guest @my-raft").0, run["digest"].as_str().unwrap());
-    assert!(replay.contains(digest) && replay.contains("leader-completeness"), "{digest}: {replay}");
+    assert!(replay.contains(digest) && replay.contains("commit-rule"), "{digest}: {replay}");
     // The control: the same steps do no harm to a correct node.
     let (text, code) = folder.command("run @short.toml --share");
     assert_eq!(code, 0, "{text}");
@@ -44,21 +44,28 @@ fn the_counterexample_of_the_readme_is_found_and_repeats() {
         folder.command(&format!("{hunt} --quiet --shard {shard}/2 --ledger @{shard}.jsonl"));
     }
     let merged = folder.json("merge @1.jsonl @2.jsonl");
-    assert_eq!((&merged["seeds"], &merged["failed"]), (&200.into(), &9.into()), "{merged}");
+    assert_eq!((&merged["seeds"], &merged["failed"]), (&200.into(), &133.into()), "{merged}");
+}
+
+#[test]
+fn the_tests_of_a_new_node_find_a_commit_beyond_the_append() {
+    let folder = new_node("raft.rs", "commit.min(index)", "commit.min(self.last())");
+    let (text, code) = folder.command("hunt deep --seeds 0..200 --guest @my-raft --fail-fast");
+    assert!(code == 1 && text.contains("commit-is-durable") && text.contains("batch_bytes = "), "{text}");
 }
 
 #[test]
 fn a_switch_that_the_node_refuses_is_left_out_and_reported() {
-    let time = "let time = |name, default|";
+    let line = "let number = |name, default|";
     let refusal = "if boot.setting(\"lease\") == Some(\"true\") { imports.halt(1, \"no leases\"); }";
-    let folder = new_node("lib.rs", time, &format!("{refusal} {time}"));
+    let folder = new_node("lib.rs", line, &format!("{refusal} {line}"));
     let (text, code) = folder.command("hunt deep --seeds 0..20 --guest @my-raft --twice");
     assert!(code == 0 && text.contains("lease = true") && text.contains("no leases"), "{text}");
 }
 
 #[test]
 fn a_walk_says_that_it_needs_notes_and_takes_no_other_random_faults() {
-    let folder = new_node("lib.rs", "Role, note};", "Role};\nfn note<I>(_: &mut I, _: Body) {}");
+    let folder = new_node("lib.rs", "Role, note, rpc};", "Role, rpc};\nfn note<I>(_: &mut I, _: Body) {}");
     let (text, code) = folder.command("hunt deep --seeds 0..8 --guest @my-raft");
     assert!(code == 3 && text.contains("a walk needs the notes"), "{text}");
     folder.write("both.toml", "profile = 'deep'\nfaults.rot = { every = '1s' }");

@@ -128,7 +128,8 @@ fn link<H: Host>(linker: &mut Linker<State<H>>, see: impl See<H>) -> wasmtime::R
             see(&mut c);
             import(&mut c, |host, memory| host.reply(client, operation, slice(memory, at, len)?))
         })?
-        .func_wrap(MODULE, "note", |mut c: C<'_, H>, kind: u32, at: u32, len: u32| {
+        .func_wrap(MODULE, "note", move |mut c: C<'_, H>, kind: u32, at: u32, len: u32| {
+            see(&mut c);
             import(&mut c, |host, memory| host.note(kind, slice(memory, at, len)?))
         })?
         .func_wrap(MODULE, "chance", |mut c: C<'_, H>, site: u32| {

@@ -150,6 +150,11 @@ impl LargeSteps {
         }
     }
 
+    /// Leaves out the kinds of steps that release 0.1.4 lacks.
+    pub(super) fn walks_as_0_1_4(&mut self) {
+        self.walk.iter_mut().for_each(Walk::interrupt_nothing);
+    }
+
     /// Whether it schedules the step after this one, or for `None` the first step.
     pub(super) fn continues(&self, taken: Option<Number>) -> bool {
         self.chain == Some(taken)

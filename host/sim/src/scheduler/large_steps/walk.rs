@@ -5,10 +5,11 @@
 //!
 //! No step breaks an assumption of Raft. At most one disk rots, and only in a seed whose members never change.
 //!
-//! `chooser` draws a single step. Any change of these numbers gives other runs to the seeds of `deep`.
+//! `chooser` draws a single step, and `interruptions` a few that belong together. Any change of these numbers gives other runs to the seeds of `deep`.
 
 mod chooser;
 mod dice;
+mod interruptions;
 
 use crate::scheduler::Scheduler;
 use chooser::Chooser;
@@ -34,10 +35,12 @@ enum Kind {
     SyncFails,
     WriteFails,
     Rot,
+    InterruptSnapshot,
+    InterruptRequest,
 }
 
 /// The kinds beside elections and writes: each with the random fault that switches it off, and its weight.
-const KINDS: [(Kind, &str, usize); 12] = [
+const KINDS: [(Kind, &str, usize); 14] = [
     (Kind::Timer, "", 6),
     (Kind::Read, "", 5),
     (Kind::Retry, "", 3),
@@ -50,6 +53,8 @@ const KINDS: [(Kind, &str, usize); 12] = [
     (Kind::SyncFails, "sync_fails", 1),
     (Kind::WriteFails, "write_fails", 1),
     (Kind::Rot, "rot", 1),
+    (Kind::InterruptSnapshot, "compact", 4),
+    (Kind::InterruptRequest, "crash", 2),
 ];
 
 /// The state of a walk.
@@ -74,6 +79,8 @@ pub(super) struct Walk {
     actor: NodeSet,
     /// The steps that come next, the first one last.
     planned: Vec<Large>,
+    /// The node that gets old messages after these steps.
+    to_flood: NodeSet,
     episode: Episode,
     drawn: u64,
     /// The number of steps of each kind that had an effect.
@@ -120,10 +127,15 @@ impl Walk {
             changed: NodeSet::EMPTY,
             actor: NodeSet::EMPTY,
             planned: Vec::new(),
+            to_flood: NodeSet::EMPTY,
             episode: Episode::default(),
             drawn: 0,
             counts: vec![("lead", 0), ("write", 0)],
         }
+    }
+
+    pub(super) fn interrupt_nothing(&mut self) {
+        self.kinds.retain(|kind| !matches!(kind, Kind::InterruptSnapshot | Kind::InterruptRequest));
     }
 
     /// Counts a step that had an effect.
@@ -169,7 +181,8 @@ impl Scheduler {
         let act = loop {
             if walk.episode.left == 0 {
                 walk.begin_episode(dice, self.large.started(), self.large.history.old.len());
-                self.large.history.keeps_all = walk.keeps_all || walk.episode.kinds.contains(&Kind::Redeliver);
+                let needs_old = |kind: &Kind| matches!(kind, Kind::Redeliver | Kind::InterruptRequest);
+                self.large.history.keeps_all = walk.keeps_all || walk.episode.kinds.iter().any(needs_old);
             }
             walk.episode.left -= 1;
             if let Some(act) = (Chooser { scheduler: self, walk: &mut walk, dice }).step() {

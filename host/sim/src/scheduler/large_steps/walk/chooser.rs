@@ -21,13 +21,16 @@ pub(super) struct Chooser<'a> {
 impl<'a> Chooser<'a> {
     /// Draws a step. Returns `None` if the drawn kind has nothing to act on.
     pub(super) fn step(&mut self) -> Option<Act> {
+        if let Some(node) = std::mem::take(&mut self.walk.to_flood).iter().next() {
+            return self.flood(node);
+        }
         match self.walk.episode.left {
             0 => self.ending(),
             _ => self.repair().or_else(|| self.sequel()).or_else(|| self.of_episode()),
         }
     }
 
-    fn large(&self) -> &'a LargeSteps {
+    pub(super) fn large(&self) -> &'a LargeSteps {
         &self.scheduler.large
     }
 
@@ -141,6 +144,8 @@ impl<'a> Chooser<'a> {
                 }
                 return Some(Act::Large(Large::Talk(Some(Target::Node(node)), talk)));
             }
+            Kind::InterruptSnapshot => return self.interrupt_snapshot(),
+            Kind::InterruptRequest => return self.interrupt_request(),
             Kind::Redeliver => return self.redelivery(victim),
             Kind::Reboot => {
                 let unsynced = up.filter(|node| self.unsynced(node) > 0);
