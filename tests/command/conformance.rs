@@ -81,6 +81,8 @@ fn the_new_node_violates_nothing_until_it_gets_a_bug() {
     // The node meets all expectations here, but it has refused the transfer.
     let (text, code) = command(&["conformance", path, "--only", "transfer-to-a-dead-node"]);
     assert!(code == 3 && text.contains("no scenario applies"), "{text}");
+    let (text, code) = command(&["conformance", path, "--only", "stalled-disk-under-reads"]);
+    assert!(code == 3 && text.contains("no scenario applies"), "{text}");
 
     let source = node.join("src/raft.rs");
     let broken = std::fs::read_to_string(&source).unwrap().replace(" && previous >= self.last_entry()", "");

@@ -111,7 +111,7 @@ pub(super) fn run(args: &Args, environment: &Environment, out: &mut DeferredErro
             entry.insert(guests.compiled(arena, environment)?);
         }
     }
-    let guest = guests.sha256().concat();
+    let (guest, declaration) = (guests.sha256().concat(), raftbox_gate::declaration(guests.modules()[0]));
     let stop = AtomicBool::new(false);
     let jobs = args.jobs.map_or_else(cores, usize::from);
     let hunt = Hunt { seeds: 0..cases.len() as u64, shard: 0, shards: 1, jobs, stop: &stop };
@@ -121,7 +121,8 @@ pub(super) fn run(args: &Args, environment: &Environment, out: &mut DeferredErro
     let one = |engines: &mut BTreeMap<u64, Rc<Wasmtime<Turn>>>, number: u64| {
         let number = usize::try_from(number).expect("it is the number of a case");
         let case = &cases[number];
-        let verdict = case.judge(&engines[&case.scenario.arena.0], &guest, interrupts::ends_seeds())?;
+        let verdict =
+            case.judge(&engines[&case.scenario.arena.0], &guest, Some(&declaration), interrupts::ends_seeds())?;
         Ok(verdict.map(|verdict| (number, verdict)))
     };
     let mut results = Results { args, environment, cases: &cases, verdicts: vec![None; cases.len()], told: 0 };

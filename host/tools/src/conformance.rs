@@ -11,8 +11,9 @@ mod reports;
 pub use reports::REPORTS;
 
 use super::hunt::settings;
-use lacks::{Shown, without_refusals};
+use lacks::{STALLED_DISK, Shown, reuses_a_number, without_refusals};
 use raftbox_event::trace::Keep;
+use raftbox_scenario::Declaration;
 use raftbox_scenario::expectation::NOT_APPLICABLE;
 use raftbox_scenario::judgement::{EXPECTATION, Failure, failures};
 use raftbox_scenario::plan::{Header, Plan};
@@ -118,7 +119,7 @@ pub enum Verdict {
 }
 
 impl Case {
-    /// Runs the case with a guest of this hash. Returns `None` if `ends` became true.
+    /// Runs the case with a guest of this hash. Without its `declaration`, no case is left out for that. Returns `None` if `ends` became true.
     ///
     /// # Errors
     /// If the engine failed.
@@ -127,6 +128,7 @@ impl Case {
         &self,
         engine: &Rc<E>,
         guest: &str,
+        declaration: Option<&Declaration>,
         ends: &AtomicBool,
     ) -> Result<Option<Verdict>, Abort> {
         let header = |scenario| {
@@ -134,19 +136,31 @@ impl Case {
         };
         let run = |scenario| run(Rc::clone(engine), &header(scenario), ends);
         let mut fitted = header(self.scenario.load());
+        let forbids_reuse =
+            declaration.is_some_and(|declaration| !declaration.survives.iter().any(|fault| fault == "replace"));
+        if forbids_reuse && reuses_a_number(&fitted.plan.scenario) {
+            return Ok(Some(Verdict::NotApplicable("it does not declare `survives = [\"replace\"]`".into())));
+        }
         settings::leave_out_refused(engine, &mut fitted)?;
         let own = fitted.plan.scenario;
         if let Some(reason) = settings::refused(Rc::clone(engine), &header(own.clone()))? {
             return Ok(Some(Verdict::NotApplicable(format!("it refuses the settings: {reason}"))));
         }
         let Some((verdict, shown)) = run(own.clone())? else { return Ok(None) };
+        let probe = |name| run(Scenario { arena: own.arena, ..scenario(name, None).expect("it is built in") });
+        // A node that knows the setting can still overlook a stalled disk here.
+        if own.node.contains_key("disk_stall")
+            && matches!(&verdict, Verdict::Violated(failures) if failures[0].property == EXPECTATION)
+            && let Some((lacks @ Verdict::NotApplicable(_), _)) = probe(STALLED_DISK)?
+        {
+            return Ok(Some(lacks));
+        }
         let Some(rest) = without_refusals(&own).filter(|_| verdict != Verdict::Passed && !shown.notes_refusals())
         else {
             return Ok(Some(verdict));
         };
         // The node notes no refusals, or it wrongly refused nothing. In a split vote, each candidate refuses the other.
-        let split_vote = Scenario { arena: own.arena, ..scenario("split-vote", None).expect("it is built in") };
-        let Some((_, shown)) = run(split_vote)? else { return Ok(None) };
+        let Some((_, shown)) = probe("split-vote")? else { return Ok(None) };
         if shown.notes_refusals() {
             return Ok(Some(verdict));
         }

@@ -9,24 +9,30 @@ use raftbox_event::{ClientId, Effect, Event, Input};
 use raftbox_observe::Observed;
 use raftbox_scenario::fact::{Fact, Facts, OfNode, Quantity};
 use raftbox_scenario::judgement::{EXPECTATION, Failure};
-use raftbox_scenario::step::{Act, Question, Step, When};
+use raftbox_scenario::step::{Act, Damage, Large, Question, Step, When};
 use raftbox_scenario::{Scenario, Setting};
 use std::collections::{BTreeMap, BTreeSet};
 
 const MEMBERS: &str = "changes of members";
+const SEVERAL: &str = "changes of several members at once (thesis, 4.3)";
 const TRANSFERS: &str = "transfers of leadership";
 const COMPACTIONS: &str = "requests for snapshots";
 
 const WRITES_FIRST: &str = "its leaders send entries only after their own write (thesis, 10.2.1)";
+const IGNORES_STALL: &str = "it ignores the setting disk_stall";
 const STEPS_DOWN: &str = "its leaders step down without a quorum, although check_quorum = false";
 
+/// The scenario that shows whether a node knows the setting `disk_stall`.
+pub(super) const STALLED_DISK: &str = "stalled-disk";
+
 /// Scenarios in which Raft allows another behaviour: the name, the facts of a correct run with that behaviour, and its description.
-const CHOICES: [(&str, &[&str], &str); 8] = [
+const CHOICES: [(&str, &[&str], &str); 9] = [
     (
         "failed-write-of-a-leader",
         &["elections = 2", "winner of term 2 = S1", "entries dropped by S2 = 0"],
         WRITES_FIRST,
     ),
+    (STALLED_DISK, &["elections = 1"], IGNORES_STALL),
     ("slow-leader-disk", &["answer to C1 = none"], WRITES_FIRST),
     (
         "follower-read",
@@ -83,6 +89,11 @@ impl Shown {
         match observed.event {
             Event::Cause(cause) if let Input::Request { client, operation, attempt, body, .. } = cause.input() => {
                 let what = match Request::decode(body).map(|request| request.operation) {
+                    Some(Operation::Members { voters, learners, gone })
+                        if voters.len() + learners.len() + gone.len() > 1 =>
+                    {
+                        SEVERAL
+                    }
                     Some(Operation::Members { .. }) => MEMBERS,
                     Some(Operation::Transfer(_)) => TRANSFERS,
                     Some(Operation::Compact) => COMPACTIONS,
@@ -97,6 +108,7 @@ impl Shown {
                 match Reply::decode(body) {
                     Some(Reply::Ok(_)) => drop(self.granted.insert(what)),
                     Some(Reply::Refused(reason)) => {
+                        let what = if what == SEVERAL && reason == Reason::Malformed { MEMBERS } else { what };
                         self.refused.insert(what);
                         self.unknown.extend((reason == Reason::Malformed).then_some(what));
                     }
@@ -161,7 +173,7 @@ impl Shown {
     /// Whether a missing feature can explain the first failure of a run.
     pub(super) fn may_explain(&self, scenario: &Scenario, first: &Failure) -> bool {
         // Scenarios wipe the disk of a node that they remove. If it stays a member, Raft promises nothing.
-        let keeps_members = self.refused.contains(MEMBERS) && !self.granted.contains(MEMBERS);
+        let keeps_members = self.refused.difference(&self.granted).any(|what| [MEMBERS, SEVERAL].contains(what));
         first.property == EXPECTATION
             || keeps_members && caveats(first).any(|caveat| matches!(caveat, Caveat::Assumption(_)))
             || self.has_filled_its_memory(scenario, first)
@@ -171,6 +183,11 @@ impl Shown {
         let is_full = |caveat: &Caveat| matches!(caveat, Caveat::TrapReason(why) if why.contains("out of memory"));
         LONG_LOGS.contains(&scenario.name.as_str()) && !self.has(Noted::Snapshot) && caveats(failure).any(is_full)
     }
+}
+
+/// Whether a scenario gives a removed node an empty disk, to add it again under its number.
+pub(super) fn reuses_a_number(scenario: &Scenario) -> bool {
+    scenario.step.iter().any(|step| matches!(step.act, Act::Disk(_, Damage::Wipe) | Act::Large(Large::Replace(_))))
 }
 
 fn known(fact: &str) -> Fact {
