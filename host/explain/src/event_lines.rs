@@ -33,9 +33,10 @@ pub use super::phrases::{clock, level, log_line, milliseconds, names, operation,
 pub use super::refusals::refusal;
 pub use super::signs::Tone;
 
-use super::phrases::{attempt, members, request};
+use super::phrases::{attempt, exchange, members, request};
 use super::signs::sign;
 use raftbox_abi::note::Body;
+use raftbox_abi::note::rpc::RpcNote;
 use raftbox_event::{
     Cause, DATAGRAM, Decision, Effect, Endpoint, Event, FileName, Input, MessageName, Micros, NodeId, Survivor,
     SyncedBytes, one_line,
@@ -261,6 +262,7 @@ impl<D: FnMut(&[u8]) -> Option<String>> Text<D> {
             }
             Effect::Note { node, kind, body } => match observed.note {
                 Some(decoded) => note(node, &decoded.body),
+                None if let Some(note) = RpcNote::decode(kind, body) => format!("it {}", exchange(note)),
                 None => format!("kind {kind:#x}, {} bytes", body.len()),
             },
             Effect::Halted { code, reason, .. } => format!("code {code}: {}", String::from_utf8_lossy(reason)),

@@ -30,8 +30,9 @@ use crate::timeline::seconds;
 use crate::view::EventRef;
 use chain::{Chain, quoted};
 use raftbox_check::programs::{ELECTION_SAFETY, LIVENESS, MEMBER_CATCHES_UP, MEMBERS_AGREE};
-use raftbox_check::{Breach, BreachKind, LINEARIZABILITY, claim};
+use raftbox_check::{Breach, BreachKind, LINEARIZABILITY, claim, is_seen_by_clients, is_step_rule};
 use raftbox_event::{Endpoint, Micros, NodeId, SERVERS_MAX, printable};
+use raftbox_scenario::judgement::Failure;
 use serde::{Deserialize, Serialize};
 use std::fmt;
 
@@ -41,6 +42,7 @@ pub const WRONG: char = '!';
 
 /// The meaning of that mark.
 const LEGEND: &str = "! is the first step to examine; the mistake can be earlier";
+const STEP_LEGEND: &str = "! is the step that broke the rule";
 
 /// Returns the command that shrinks a failure.
 #[doc(hidden)]
@@ -111,6 +113,12 @@ pub struct FailureAccount {
     /// The reason why its lines have no places in the source, if the user can change that.
     #[doc(hidden)]
     pub no_source: Option<String>,
+    /// The other properties that the run has violated, the earliest first.
+    #[doc(hidden)]
+    pub later: Vec<String>,
+    /// Says whether a client has seen harm, if the violation is a step inside the cluster.
+    #[doc(hidden)]
+    pub harm: Option<String>,
     /// The faults without which a run has passed, if such runs were tried.
     pub needed: Option<String>,
     /// The events between which the failure became certain, if that was measured.
@@ -191,6 +199,8 @@ impl FailureAccount {
             chain,
             unknown,
             no_source: None,
+            later: Vec::new(),
+            harm: None,
             needed: None,
             certain: None,
             lab: None,
@@ -212,6 +222,8 @@ impl FailureAccount {
             chain,
             unknown: None,
             no_source: None,
+            later: Vec::new(),
+            harm: None,
             needed: None,
             certain: None,
             lab: Some(lab),
@@ -219,6 +231,24 @@ impl FailureAccount {
             suspect: None,
             has_programs: false,
         }
+    }
+
+    /// Adds what has followed, from all `failures` of a run that has clients.
+    #[doc(hidden)]
+    pub fn add_sequel(&mut self, failures: &[Failure]) {
+        let others = failures.iter().filter(|failure| failure.breach.is_some() && failure.property != self.property);
+        self.later = others.map(|failure| failure.property.clone()).collect();
+        self.later.dedup();
+        if is_seen_by_clients(&self.property) {
+            return;
+        }
+        self.harm = Some(match failures.iter().find(|failure| is_seen_by_clients(&failure.property)) {
+            Some(Failure { breach: Some(breach), .. }) => {
+                printable(&format!("{} ({})", breach.sentence, breach.property)).into()
+            }
+            Some(Failure { property, .. }) => format!("not known, because {property} is undecided"),
+            None => "no client saw any in this run".into(),
+        });
     }
 
     /// Returns the time of the last wrong step, or else of the violation.
@@ -257,7 +287,9 @@ impl FailureAccount {
             let sources = line.source.iter().map(|source| row("", &source.text));
             [(seconds(line.at), line.mark, line.text.clone())].into_iter().chain(sources)
         });
-        let legend = self.chain.iter().any(Line::is_wrong).then(|| row("mark", LEGEND));
+        let meaning =
+            if is_step_rule(property) && self.lab.is_none() && !self.has_programs { STEP_LEGEND } else { LEGEND };
+        let legend = self.chain.iter().any(Line::is_wrong).then(|| row("mark", meaning));
         let (chain, mut rows) = (chain.chain(legend), Vec::new());
         if let Some(LabHints { place, suspect, lesson }) = &self.lab {
             rows.extend([row("rule", &format!("{property}: {promise}")), row("broken", broken)]);
@@ -271,6 +303,8 @@ impl FailureAccount {
                 format!("not tried; `{}` finds the faults that this failure needs", shrink_command(self.has_programs));
             rows.extend([row("promise", &format!("{promise} ({property})")), row("broken", broken)]);
             rows.extend(chain);
+            rows.extend((!self.later.is_empty()).then(|| row("later", &self.later.join(", "))));
+            rows.extend(self.harm.as_deref().map(|harm| row("harm", harm)));
             rows.extend(self.unknown.as_deref().map(|unknown| row("unknown", unknown)));
             rows.extend(self.no_source.as_deref().map(|reason| row("source", reason)));
             rows.push(row("needed", self.needed.as_deref().unwrap_or(&untried)));

@@ -3,6 +3,7 @@
 //! Every description of a run uses them: event lines, sentences, the timeline and the views.
 
 use raftbox_abi::client::{Attempt, Operation, Outcome, Reason, Reply, Request};
+use raftbox_abi::note::rpc::{Rpc, RpcNote};
 use raftbox_abi::note::{ReadMode, Role};
 use raftbox_event::units::Span;
 use raftbox_event::{Endpoint, Micros, NodeId, one_line};
@@ -204,6 +205,22 @@ pub fn clock(jump: i64, ppm: i32) -> String {
 /// Returns at most this many characters of a text, and then `…` if it has more.
 pub(crate) fn shortened(text: &str, most: usize) -> String {
     text.char_indices().nth(most).map_or_else(|| text.into(), |(end, _)| format!("{}…", &text[..end]))
+}
+
+/// Describes a note about a message, to follow the name of its node.
+pub(crate) fn exchange(RpcNote { is_sent, peer, rpc, .. }: RpcNote) -> String {
+    let vote = |is_pre_vote| if is_pre_vote { "pre-vote" } else { "vote" };
+    let what = match rpc {
+        Rpc::RequestVote { term, last: (index, of), is_pre_vote } => {
+            format!("a request for a {} in term {term} with the last entry {index}@{of}", vote(is_pre_vote))
+        }
+        Rpc::Vote { term, is_granted, is_pre_vote } => {
+            format!("a {} {} in term {term}", if is_granted { "granted" } else { "denied" }, vote(is_pre_vote))
+        }
+        Rpc::Acknowledge { term, index } => format!("an acknowledgement of index {index} in term {term}"),
+        _ => "a message".into(),
+    };
+    if is_sent { format!("sends S{peer} {what}") } else { format!("receives {what} from S{peer}") }
 }
 
 #[cfg(test)]

@@ -21,7 +21,7 @@ pub(crate) use turns::Turns;
 use crate::evidence::{Category, Told};
 use crate::failure::Line;
 use raftbox_abi::note::Body;
-use raftbox_check::{Breach, BreachKind, Clue};
+use raftbox_check::{Breach, BreachKind, Clue, is_step_rule};
 use raftbox_event::{Endpoint, NodeId};
 use std::cmp::Reverse;
 use std::collections::BTreeMap;
@@ -49,6 +49,8 @@ enum Part {
     Contradicts,
     /// It has taken a fact away.
     Takes,
+    /// It has broken a rule on single steps.
+    Breaks,
 }
 
 /// A turn in the trail.
@@ -116,7 +118,7 @@ impl Trail {
         // A time limit ends in an arbitrary event.
         let is_standstill = clues.iter().any(|clue| matches!(clue, Clue::Progress(..)));
         if let Some(last) = turns.actions.last().filter(|last| last.moment.event == breach.event && !is_standstill) {
-            let step = follower.tell(last, Part::Shows);
+            let step = follower.tell(last, if is_step_rule(&breach.property) { Part::Breaks } else { Part::Shows });
             if last.act == Act::Trap && last.before.role.is_some() {
                 step.remark(last.before.to_string());
             }
@@ -159,6 +161,7 @@ impl<'t> Follower<'t> {
             Clue::Sync(node) => self.sync(node),
             Clue::Vote(node) => self.vote(node),
             Clue::Election(node, term) => self.election(node, term),
+            Clue::Campaign(node, term) => self.campaign(node, term),
             Clue::MissingVotes(node, term) => self.missing_votes(node, term),
             Clue::Members(node) => self.members(node),
             Clue::Lease(node) => self.lease(node),

@@ -17,6 +17,7 @@ pub(crate) enum Action {
     Send,
     Answer,
     Log,
+    Note,
     Halt,
     Panic,
     Exit,

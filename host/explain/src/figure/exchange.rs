@@ -3,6 +3,7 @@
 use super::Scene;
 use crate::view::message::{Message, Shape, What};
 use raftbox_abi::Note;
+use raftbox_abi::note::rpc::Rpc;
 use raftbox_abi::note::{Body, Refusal};
 use raftbox_event::{Cause, Effect, Endpoint, Event, Moot, NodeId};
 use std::ops::Range;
@@ -67,14 +68,23 @@ impl<'a> Scene<'a> {
         })
     }
 
-    /// Returns the first reply of a shape that the receiver has sent since the message arrived.
-    pub(super) fn reply(&self, request: &Exchange<'_>, shape: Shape) -> Option<Exchange<'a>> {
+    /// Returns the note of its sender, if a message asks for a vote or answers that.
+    pub(super) fn ballot(&self, message: &Message) -> Option<Rpc> {
+        self.recording.tables().messages.ballot(message)
+    }
+
+    /// Returns the first fitting message that the receiver has sent back since the request arrived.
+    pub(super) fn reply(&self, request: &Exchange<'_>, fits: &dyn Fn(&Message) -> bool) -> Option<Exchange<'a>> {
         let (sent, arrived, name) = (self.sent(), request.arrived?, request.message.name);
         let mut later = sent[sent.partition_point(|message| message.sent.event < arrived)..].iter().take(SEARCHED);
-        let is_reply = |message: &&Message| {
-            (message.name.from, message.name.to) == (name.to, name.from) && message.shape() == shape
-        };
+        let is_reply =
+            |message: &&Message| (message.name.from, message.name.to) == (name.to, name.from) && fits(message);
         self.exchange(later.find(is_reply)?)
+    }
+
+    /// Returns the reply to an append.
+    pub(super) fn append_reply(&self, append: &Exchange<'_>) -> Option<Exchange<'a>> {
+        self.reply(append, &|message| message.shape() == Shape::AppendReply)
     }
 
     /// Returns the notes in some events, each with its server.

@@ -2,9 +2,10 @@
 
 use super::{Column, Entry, EntryState, Marked, Row, Scene, Snapshot, Token};
 use crate::view::band::Fault;
-use crate::view::message::{Message, Shape};
+use crate::view::message::Message;
 use crate::view::node::{Node, Vote};
 use raftbox_abi::note::Role;
+use raftbox_abi::note::rpc::Rpc;
 use raftbox_event::{Endpoint, Micros, NodeId, printable};
 use raftbox_observe::nodes::State;
 use raftbox_scenario::teaching::Detail;
@@ -86,8 +87,8 @@ impl Scene<'_> {
     fn granted(&self, id: NodeId) -> Option<NodeId> {
         let node = self.node(id);
         let is_grant = |message: &&Message| {
-            (message.name.from, message.shape(), message.grants) == (Endpoint::Node(id), Shape::VoteReply, Some(true))
-                && message.number("term") == Some(node.noted.term)
+            let vote = Rpc::Vote { term: node.noted.term, is_granted: true, is_pre_vote: false };
+            (message.name.from, self.ballot(message)) == (Endpoint::Node(id), Some(vote))
                 && message.sent.event < self.events
         };
         let sent = self.recording.tables().messages.sent_between(node.changed.role.0, self.at.saturating_add(1));

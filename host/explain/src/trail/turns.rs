@@ -1,6 +1,7 @@
 //! The turns of guests: what began each, and what the node did in it.
 
 use crate::view::EventRef;
+use raftbox_abi::note::rpc::RpcNote;
 use raftbox_abi::note::{Body, Role};
 use raftbox_check::{Breach, Clue};
 use raftbox_event::{Cause, ClientId, Effect, Endpoint, Event, MessageName, NodeId};
@@ -31,6 +32,8 @@ pub(super) struct Turn<'a> {
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) enum Act<'a> {
     Note(Box<Body>),
+    /// A note about a message, if it shows the violation.
+    Rpc(RpcNote),
     Send(Endpoint, &'a [u8]),
     Sync,
     /// It empties this file, or writes at its start.
@@ -197,6 +200,12 @@ impl<'a> Turns<'a> {
             Effect::Trapped { .. } => Act::Trap,
             Effect::Note { .. } if let Some(body) = body.filter(|body| self.needs(body, before, observed.index)) => {
                 Act::Note(Box::new(body.clone()))
+            }
+            Effect::Note { kind, body, .. }
+                if observed.index == self.end
+                    && let Some(note) = RpcNote::decode(kind, body) =>
+            {
+                Act::Rpc(note)
             }
             _ => return,
         };

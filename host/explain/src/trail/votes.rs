@@ -55,6 +55,13 @@ impl<'t> Follower<'t> {
         });
     }
 
+    pub(super) fn campaign(&mut self, node: NodeId, term: u64) {
+        if let Some(began) = self.role(node, Role::Candidate, term) {
+            let (index, term) = began.before.last;
+            self.tell(began, Part::Compared).remark(format!("its log ends with {index}@{term}"));
+        }
+    }
+
     pub(super) fn election(&mut self, node: NodeId, term: u64) {
         let Some(elected) = self.role(node, Role::Leader, term) else { return };
         let (votes, (last, of)) = (self.votes(node, term), elected.before.last);

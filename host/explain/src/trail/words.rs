@@ -4,7 +4,7 @@ use super::turns::{Act, Action, Input, Turn, Turns};
 use super::{Describe, Part, Step};
 use crate::evidence::{Category, Told};
 use crate::failure::{self, Line};
-use crate::phrases::{members, names, reply, request, shortened};
+use crate::phrases::{exchange, members, names, reply, request, shortened};
 use crate::timeline::seconds;
 use raftbox_abi::note::{Body, Role};
 use raftbox_event::{Endpoint, Micros};
@@ -39,7 +39,7 @@ pub(super) fn line(turns: &Turns<'_>, place: usize, step: &Step<'_>, story: &[To
     let text = step.remarks.iter().fold(main, |text, remark| format!("{text}; {remark}"));
     let mut actions =
         Vec::from_iter(step.actions.values().filter_map(|action| Some((in_source(action)?, action.moment.event))));
-    // A note has no useful place, but the write that saves it has.
+    // The write that saves a note has a better place than the note.
     let is_saved = |action: &&Action<'_>| {
         matches!(
             action.note(),
@@ -49,6 +49,11 @@ pub(super) fn line(turns: &Turns<'_>, place: usize, step: &Step<'_>, story: &[To
     if step.part > Part::Compared && step.actions.values().any(is_saved) {
         actions.extend(wrote.map(|event| (failure::Action::Write, event)));
     }
+    // Without a call that has an effect, the note is the nearest place.
+    if step.part >= Part::Shows && actions.is_empty() {
+        let note = last.filter(|action| matches!(action.act, Act::Note(_)));
+        actions.extend(note.map(|action| (failure::Action::Note, action.moment.event)));
+    }
     Line::new(last.map_or(began, |action| action.moment), mark, &text).with_actions(actions)
 }
 
@@ -56,7 +61,7 @@ pub(super) fn line(turns: &Turns<'_>, place: usize, step: &Step<'_>, story: &[To
 fn in_source(action: &Action<'_>) -> Option<failure::Action> {
     Some(match action.act {
         Act::Send(Endpoint::Client(_), _) => failure::Action::Answer,
-        Act::Send(..) => failure::Action::Send,
+        Act::Send(..) | Act::Rpc(_) => failure::Action::Send,
         Act::Sync => failure::Action::Sync,
         Act::Rewrite(_) => failure::Action::Write,
         Act::Halt(..) => failure::Action::Halt,
@@ -100,6 +105,7 @@ fn action_words(action: &Action<'_>, describe: Describe<'_>) -> Option<String> {
         Act::Note(ref body) => note_words(body)?,
         Act::Send(Endpoint::Client(client), body) => format!("answers C{client}: {}", reply(body)),
         Act::Send(to, bytes) => format!("sends {} to {to}", message(bytes, describe)),
+        Act::Rpc(note) => exchange(note),
         Act::Sync => "starts a sync".into(),
         Act::Rewrite(file) => format!("writes file {file} from its start"),
         Act::Halt(code, reason) => format!("halts: {} (code {code})", String::from_utf8_lossy(reason)),

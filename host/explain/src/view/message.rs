@@ -11,6 +11,7 @@ use super::{EventRef, Seen};
 use crate::phrases::{reply, request};
 use raftbox_abi::client::Reply;
 use raftbox_abi::note::Role;
+use raftbox_abi::note::rpc::{Rpc, RpcNote};
 use raftbox_event::datagram::{Packet, Purpose};
 use raftbox_event::sorted::{Map, Set};
 use raftbox_event::{Cause, DATAGRAM, Effect, Endpoint, Event, MessageName, Micros, Moot, NodeId};
@@ -184,6 +185,10 @@ pub struct Messages {
     confirms: Set<u32>,
     /// The gists of datagrams and replies, by the events that sent them.
     gists: Map<u64, Gist>,
+    /// The requests for votes and their replies as the notes describe them, by the events that sent them.
+    ballots: Map<u64, Rpc>,
+    /// The note about the next message, with its event.
+    noted: Option<(u64, Rpc)>,
 }
 
 /// The picture of a message whose bytes raftbox reads itself: a datagram of a program, or a reply to a client.
@@ -273,6 +278,11 @@ impl Messages {
         self.gists.get(&message.sent.event).map_or_else(|| message.shape(), |gist| gist.shape)
     }
 
+    /// The note of its sender, if a message asks for a vote or answers that.
+    pub(crate) fn ballot(&self, message: &Message) -> Option<Rpc> {
+        self.ballots.get(&message.sent.event).copied()
+    }
+
     /// The short label of a datagram or a reply.
     pub(super) fn label(&self, message: &Message) -> Option<&str> {
         Some(&self.gists.get(&message.sent.event)?.label)
@@ -353,7 +363,15 @@ impl Messages {
     /// Takes the next event into account; `describe` describes messages between nodes.
     pub(super) fn observe(&mut self, seen: &Seen<'_>, describe: &mut dyn FnMut(&[u8]) -> Option<String>) {
         match seen.observed.event {
+            Event::Effect(Effect::Note { kind, body, .. }) => {
+                let note = RpcNote::decode(*kind, body)
+                    .filter(|note| note.is_sent && !matches!(note.rpc, Rpc::Acknowledge { .. }));
+                self.noted = note.map(|note| (seen.observed.index, note.rpc));
+            }
             Event::Effect(Effect::Sent { message, operation, bytes }) => {
+                if let Some((_, rpc)) = self.noted.take().filter(|(event, _)| event + 1 == seen.observed.index) {
+                    self.ballots.insert(seen.observed.index, rpc);
+                }
                 let operation = if self.are_datagrams { DATAGRAM } else { *operation };
                 let (words, gist) = read(*message, operation, bytes, describe);
                 let grants = match &gist {

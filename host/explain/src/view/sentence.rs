@@ -11,6 +11,7 @@ use crate::signs::{Tone, sign};
 use crate::timeline::{Entry, dropped, seconds};
 use crate::view::film::beat::{Reason, What};
 use raftbox_abi::client::Attempt;
+use raftbox_abi::note::rpc::RpcNote;
 use raftbox_abi::note::{Body, PropertyKind, Role};
 use raftbox_event::{
     Cause, DATAGRAM, Decision, Effect, Endpoint, Event, FileName, Input, MessageName, Micros, NodeId, Survivor,
@@ -242,6 +243,9 @@ impl Scene<'_> {
             _ if let Some((_, name)) = FileName::of(effect) => format!("{who} {}", name.words()),
             Effect::Note { node, kind, body } => match self.seen.observed.note {
                 Some(note) => self.note(node, &note.body),
+                None if let Some(note) = RpcNote::decode(kind, body) => {
+                    format!("{who} {}", crate::phrases::exchange(note))
+                }
                 None => format!("{who} logs a custom note: kind {kind:#x}, {} bytes", body.len()),
             },
             Effect::Halted { node, code, reason } => {

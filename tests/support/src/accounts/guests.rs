@@ -2,6 +2,7 @@
 //!
 //! Each phrase that the test knows is compared with the events, and struck out. No number may be left in a line.
 
+use raftbox_abi::note::rpc::{Rpc, RpcNote};
 use raftbox_abi::note::{Body, Role};
 use raftbox_abi::{Note, hash};
 use raftbox_event::trace::Keep;
@@ -92,6 +93,12 @@ impl Claimed<'_> {
             .any(|(_, event)| matches!(event, Event::Effect(effect) if is(effect)))
     }
 
+    /// Whether the node notes a message to another one.
+    fn sends(&self, to: u64, rpc: Rpc) -> bool {
+        let is_it = |note: RpcNote| (note.is_sent, note.peer.into(), note.rpc) == (true, to, rpc);
+        self.does(|effect| matches!(*effect, Effect::Note { kind, body, .. } if RpcNote::decode(kind, body).is_some_and(is_it)))
+    }
+
     /// Whether an event sends the message that has begun the turn.
     fn is_input(&self, event: &Event<'_>) -> bool {
         matches!((event, &self.run.events[self.events.start].1),
@@ -123,6 +130,8 @@ impl Claimed<'_> {
             ("sends \"#\" to S#", &[text, to]) => self.does(
                 |effect| matches!(effect, Effect::Sent { message, bytes, .. } if (number(bytes), node(message.to)) == (text, to) && message.from.program() == self.node),
             ),
+            ("sends S# an acknowledgement of index # in term #", &[to, index, term]) => self.sends(to, Rpc::Acknowledge { term, index }),
+            ("sends S# a granted vote in term #", &[to, term]) => self.sends(to, Rpc::Vote { term, is_granted: true, is_pre_vote: false }),
             ("writes file # from its start", &[own]) => self.does(|effect| {
                 matches!(*effect, Effect::Write { file, offset: 0, .. } | Effect::Truncate { file, len: 0, .. } if u64::from(file) == own)
             }),
@@ -230,6 +239,7 @@ impl Claimed<'_> {
 
 /// The phrases. Of two that begin alike, the longer one is first.
 const PHRASES: &str = "gets \"#\" from S#|sent at #.# s|before S# last started|gets C#'s request|sends \"#\" to S#|\
+    sends S# an acknowledgement of index # in term #|sends S# a granted vote in term #|\
     writes file # from its start|votes for S# in term #|writes term # without a vote|takes a snapshot up to #@#|appends #@#|applies #@#|\
     installs a snapshot up to #@#|drops its entries from # on|notes the entries up to # as durable|commits the entries up to #|\
     adopts the members of entry #|becomes leader of term #|becomes candidate in term #|answers C#'s read at index #|\

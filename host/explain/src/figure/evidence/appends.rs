@@ -47,7 +47,7 @@ impl Check {
         let (matches, is_stale) = (own == previous.1, append.term() < follower.term);
         let is_rejected = scene.refusal(append).is_some()
             || (is_stale || !matches)
-                && scene.reply(append, Shape::AppendReply).is_none_or(|reply| reply.message.grants != Some(true));
+                && scene.append_reply(append).is_none_or(|reply| reply.message.grants != Some(true));
         let (count, commit) = (count(append), append.message.number("commit").unwrap_or(0));
         let steps_down = append.term() > follower.term && follower.role == Some(Role::Leader);
         let tells_commit = commit > follower.commit && (count == 0 || commit > previous.0.saturating_add(count));

@@ -58,7 +58,7 @@ fn confirmations(
     };
     let mut asked = BTreeMap::new();
     for append in scene.exchanges(arrived).filter(is_asked) {
-        let reply = scene.reply(&append, Shape::AppendReply).filter(|reply| reply.term() == noted.term);
+        let reply = scene.append_reply(&append).filter(|reply| reply.term() == noted.term);
         let confirms = reply.is_some_and(|reply| reply.arrived.is_some_and(|event| event < until));
         if confirms || !asked.contains_key(&append.to) {
             asked.insert(append.to, (append, confirms));

@@ -1,16 +1,27 @@
 //! The evidence of an election: the two last entries that each voter compares, and the count of each candidate.
+//! The requests and the replies come from the notes of their senders.
 
 use super::{Evidence, is_hopeless, tally, text};
 use crate::figure::exchange::{Exchange, SEARCHED};
 use crate::figure::{Entry, EntryState, Scene, Token};
-use crate::view::message::Shape;
+use crate::view::message::Message;
+use raftbox_abi::note::rpc::Rpc;
 use raftbox_abi::note::{Refusal, Role};
 use std::cmp::Ordering;
 use std::collections::{BTreeMap, BTreeSet};
 
+#[derive(Clone, Copy, PartialEq, Eq)]
+struct Election {
+    term: u64,
+    is_pre_vote: bool,
+}
+
 /// A request for a vote, with its answer if there is one.
 struct Ballot<'a> {
     request: Exchange<'a>,
+    election: Election,
+    /// The index and the term of the candidate's last entry.
+    last: (u64, u64),
     granted: Option<bool>,
     /// Whether the vote is granted, and its message is not lost.
     counts: bool,
@@ -19,43 +30,51 @@ struct Ballot<'a> {
 }
 
 impl<'a> Ballot<'a> {
-    fn new(scene: &Scene<'a>, request: Exchange<'a>) -> Self {
-        let is_real = request.message.shape() == Shape::Vote;
-        let reply = scene.reply(&request, if is_real { Shape::VoteReply } else { Shape::PreVoteReply });
-        // A reply in a later term answers another request, unless it is a denial.
-        let reply =
-            reply.filter(|reply| !is_real || reply.term() == request.term() || reply.message.grants == Some(false));
-        let granted = scene.refusal(&request).map(|_| false).or_else(|| reply?.message.grants);
+    fn new(scene: &Scene<'a>, request: Exchange<'a>, election: Election, last: (u64, u64)) -> Self {
+        let answer = |message: &Message| match scene.ballot(message)? {
+            Rpc::Vote { term, is_granted, is_pre_vote } if is_pre_vote == election.is_pre_vote => {
+                Some((term, is_granted))
+            }
+            _ => None,
+        };
+        let reply = scene.reply(&request, &|message| answer(message).is_some());
+        let granted = match reply.and_then(|reply| answer(reply.message)) {
+            _ if scene.refusal(&request).is_some() => Some(false),
+            // A vote in a later term answers another request.
+            Some((term, true)) if !election.is_pre_vote && term != election.term => None,
+            answer => answer.map(|(_, is_granted)| is_granted),
+        };
         let vote = reply.filter(|reply| granted == Some(true) && !reply.is_lost);
-        Self { request, granted, counts: vote.is_some(), has_arrived: vote.is_some_and(|vote| vote.arrived.is_some()) }
+        let has_arrived = vote.is_some_and(|vote| vote.arrived.is_some());
+        Self { request, election, last, granted, counts: vote.is_some(), has_arrived }
     }
 
     /// Returns the reason of the voter, and its answer.
     fn note(&self, scene: &Scene<'_>, compares: bool) -> Vec<Token> {
-        let Self { request, granted, .. } = self;
-        let (Some(arrived), Some(granted)) = (request.arrived, *granted) else {
+        let Self { request, granted, election: Election { term, is_pre_vote }, last: theirs, .. } = *self;
+        let request = &request;
+        let (Some(arrived), Some(granted)) = (request.arrived, granted) else {
             if request.arrived.is_some() && !scene.node(request.to).syncs.is_empty() {
                 return vec![text("no answer: waits for its disk")];
             }
-            let kind = if request.message.shape() == Shape::Vote { "Vote" } else { "Pre-vote" };
+            let kind = if is_pre_vote { "Pre-vote" } else { "Vote" };
             return vec![text(format!("{kind} for S{}?", request.from))];
         };
         let before = scene.recording.before(arrived);
         let Some(voter) = before.node(request.to).map(|node| &node.noted) else { return Vec::new() };
         let own = (voter.log.last(), voter.log.term(voter.log.last()));
-        let theirs = request.position("last").unwrap_or(own);
-        let has_voted = voter.term == request.term() && ![0, request.from].contains(&voter.vote());
+        let has_voted = voter.term == term && ![0, request.from].contains(&voter.vote());
         let mut note = match scene.refusal(request) {
             Some(Refusal::VoteLeaderAlive { leader, .. }) if leader == request.to => vec![text("still leads")],
             Some(Refusal::VoteLeaderAlive { leader, .. }) => vec![text(format!("still hears S{leader}"))],
             Some(Refusal::VotePromised { .. }) => vec![text("a lease may last")],
             Some(Refusal::VoteTaken { by, .. }) => vec![text(format!("already voted for S{by}"))],
-            _ if voter.term > request.term() => vec![text(format!("term {} is over", request.term()))],
+            _ if voter.term > term => vec![text(format!("term {term} is over"))],
             _ if has_voted => vec![text(format!("already voted for S{}", voter.vote()))],
             _ if own != theirs || compares && own.0 > 0 => comparison(scene, request, theirs, own),
             _ => vec![text(format!("for S{}", request.from))],
         };
-        let is_wrong = has_voted && request.message.shape() == Shape::Vote || (theirs.1, theirs.0) < (own.1, own.0);
+        let is_wrong = has_voted && !is_pre_vote || (theirs.1, theirs.0) < (own.1, own.0);
         note.push(match granted {
             true if is_wrong => Token::Fault("but says yes".into()),
             true => Token::Good("yes".into()),
@@ -94,18 +113,16 @@ fn comparison(scene: &Scene<'_>, request: &Exchange<'_>, theirs: (u64, u64), own
 /// Adds the last election, or that of a term. A rival is part of it if its requests have arrived from an event on, or during the election.
 pub(super) fn add(evidence: &mut Evidence, scene: &Scene<'_>, term: Option<u64>, since: u64) {
     let sent = scene.sent().iter().rev().take(SEARCHED).filter_map(|message| scene.exchange(message));
-    let requests = sent.filter(|one| match one.message.shape() {
-        Shape::Vote => term.is_none_or(|term| term == one.term()),
-        shape => shape == Shape::PreVote && term.is_none(),
-    });
     let (mut ballots, mut newest) = (BTreeMap::new(), None);
-    for request in requests {
-        let kind = (request.message.shape(), request.term());
-        if *newest.get_or_insert(kind) == kind {
-            ballots.entry((request.from, request.to)).or_insert_with(|| Ballot::new(scene, request));
+    for request in sent {
+        let Some(Rpc::RequestVote { term: of, last, is_pre_vote }) = scene.ballot(request.message) else { continue };
+        let (election, is_wanted) =
+            (Election { term: of, is_pre_vote }, term.is_none_or(|term| term == of && !is_pre_vote));
+        if is_wanted && *newest.get_or_insert(election) == election {
+            ballots.entry((request.from, request.to)).or_insert_with(|| Ballot::new(scene, request, election, last));
         }
     }
-    let Some((shape, term)) = newest else { return };
+    let Some(Election { term, is_pre_vote }) = newest else { return };
     let began = ballots.values().map(|one| one.request.message.sent.event).max().unwrap_or(0).min(since);
     let is_recent = |one: &&Ballot<'_>| one.request.arrived.unwrap_or(one.request.message.sent.event) >= began;
     let recent = BTreeSet::from_iter(ballots.values().filter(is_recent).map(|one| one.request.from));
@@ -120,11 +137,11 @@ pub(super) fn add(evidence: &mut Evidence, scene: &Scene<'_>, term: Option<u64>,
     for candidate in candidates {
         let own = || ballots.values().filter(|one| one.request.from == candidate);
         let noted = &scene.node(candidate).noted;
-        let has_won = noted.term == term && (shape == Shape::PreVote || noted.role == Some(Role::Leader));
+        let has_won = noted.term == term && (is_pre_vote || noted.role == Some(Role::Leader));
         // A winner has stopped counting, so its number is that of the answers in the figure.
         let votes = own().filter(|one| if has_won { one.counts } else { one.has_arrived });
         let tally = tally(scene, candidate, votes.map(|one| one.request.to).chain([candidate]));
-        let words = tally.words(if shape == Shape::Vote { "votes" } else { "pre-votes" });
+        let words = tally.words(if is_pre_vote { "pre-votes" } else { "votes" });
         let is_open = own().any(|one| {
             one.counts != one.has_arrived
                 || one.granted.is_none() && !one.request.is_lost && !is_hopeless(scene, &one.request)
