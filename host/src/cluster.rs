@@ -208,7 +208,7 @@ impl Cluster {
         self.with_seed(seed, |built| {
             let outcome = self.judge(seed)?;
             let Some(breach) = first_breach(&outcome.failures) else { return Ok(None) };
-            Ok(built.nodes.account(&built.header(seed), breach, &self.environment)?)
+            Ok(built.nodes.account(&built.header(seed), breach, &outcome.failures, &self.environment)?)
         })
     }
 

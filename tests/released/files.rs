@@ -117,8 +117,9 @@ fn links_lead_to_their_runs() {
             // Who shares it again shares the same link.
             let shared = out.lines().find_map(|line| line.strip_prefix("link        ")).unwrap();
             assert_eq!(shared, link);
-            // One of them violates a property, as it did then.
-            assert_eq!(code, u8::from(digest.starts_with("e7af13c3")), "{link}: {out}");
+            // One of them violates a property, as it did then. In another one, two of five nodes are a quorum, which breaks a step rule.
+            let fails = ["e7af13c3", "e77e1303"].iter().any(|start| digest.starts_with(start));
+            assert_eq!(code, u8::from(fails), "{link}: {out}");
         }
     }
 }
@@ -136,6 +137,11 @@ fn built_in_scenarios_of_0_1_2_run_as_they_did() {
 #[test]
 fn built_in_scenarios_of_0_1_3_run_as_they_did() {
     built_in_scenarios_run_as_they_did(&KEPT[3]);
+}
+
+#[test]
+fn built_in_scenarios_of_0_1_4_run_as_they_did() {
+    built_in_scenarios_run_as_they_did(&KEPT[4]);
 }
 
 fn built_in_scenarios_run_as_they_did(release: &Release) {
@@ -157,8 +163,10 @@ fn built_in_scenarios_run_as_they_did(release: &Release) {
 
 #[test]
 fn a_lesson_is_still_true() {
-    let (out, err, code) = raftbox(&["lesson", &KEPT[3].file("lesson.toml").display().to_string()]);
-    assert!(code == 0 && out.contains("Only S1 has x=2, so C1 waits."), "{out}{err}");
+    for release in &KEPT[3..] {
+        let (out, err, code) = raftbox(&["lesson", &release.file("lesson.toml").display().to_string()]);
+        assert!(code == 0 && out.contains("Only S1 has x=2, so C1 waits."), "{out}{err}");
+    }
 }
 
 #[test]
@@ -194,7 +202,7 @@ fn the_current_node_runs_an_old_plan_and_is_compared() {
 
 #[test]
 fn a_ledger_tells_which_seeds_broke_also_when_the_scenario_changed() {
-    let ledgers: [_; KEPT.len()] = [(10, vec![0, 7]), (6, vec![0]), (6, vec![0]), (6, vec![0])];
+    let ledgers: [_; KEPT.len()] = [(10, vec![0, 7]), (6, vec![0]), (6, vec![0]), (6, vec![0]), (6, vec![0])];
     for (release, (seeds, broke)) in KEPT.iter().zip(ledgers) {
         let text = fs::read_to_string(release.file("hunt.ledger")).unwrap();
         let mut scenario = Scenario::built_in("chaos", None).unwrap();

@@ -14,7 +14,7 @@
 
 use crate::fact::{Fact, Facts, Quantity};
 use crate::mistake::unknown;
-use raftbox_check::{Checkers, Ruling};
+use raftbox_check::{Checkers, Ruling, is_only_shown, is_step_rule, step_rules};
 use raftbox_event::sorted::SharedSort as _;
 use raftbox_event::{ClientId, NodeId};
 use serde::{Deserialize, Serialize};
@@ -83,8 +83,8 @@ impl Expect {
     /// If a node, client or property does not exist.
     pub(crate) fn check(&self, nodes: NodeId, clients: ClientId) -> Result<(), String> {
         self.facts.iter().try_for_each(|fact| fact.check(nodes, clients).map_err(|what| format!("{fact}: {what}")))?;
-        let properties: Vec<_> =
-            Checkers::new(nodes, clients).rulings().into_iter().map(|ruling| ruling.property).collect();
+        let of_states = Checkers::new(nodes, clients).rulings().into_iter().map(|ruling| ruling.property);
+        let properties = Vec::from_iter(of_states.filter(|property| !is_step_rule(property)).chain(step_rules()));
         match self.violates.iter().find(|violated| !properties.contains(&violated.as_str())) {
             Some(other) => Err(unknown("property", other, &properties)),
             None => Ok(()),
@@ -133,6 +133,7 @@ impl Expect {
     /// Returns the expectation about the violated properties. It always applies.
     pub(crate) fn of_properties(&self, rulings: &[Ruling]) -> Expectation {
         let mut is = Vec::from_iter(rulings.iter().filter(|ruling| ruling.is_violated()).map(|ruling| ruling.property));
+        is.retain(|property| !is_only_shown(property, &self.violates));
         let mut expected: Vec<&str> = self.violates.iter().map(String::as_str).collect();
         is.shared_sort();
         is.dedup();

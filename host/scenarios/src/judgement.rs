@@ -10,7 +10,7 @@ pub use cause::CauseKey;
 use crate::Scenario;
 use crate::expectation::Expectation;
 use raftbox_check::programs::PROGRAMS;
-use raftbox_check::{Breach, BreachKind, Ruling, Status};
+use raftbox_check::{Breach, BreachKind, Ruling, Status, is_only_shown};
 use raftbox_event::Endpoint;
 use raftbox_event::sorted::SharedSort as _;
 use serde::{Deserialize, Serialize};
@@ -119,11 +119,12 @@ pub fn failures(
 ) -> Vec<Failure> {
     let expect = scenario.expect.as_ref().filter(|_| expectations.is_none_or(|all| !all.is_empty()));
     let expected = |property: &str| expect.is_some_and(|expect| expect.violates.iter().any(|one| one == property));
+    let is_shown = |property: &str| expect.is_some_and(|expect| is_only_shown(property, &expect.violates));
     // An expected violation can leave other properties undecided. But programs that print a history without any result have shown nothing.
     let needs_all =
         expect.is_none_or(|expect| expect.violates.is_empty()) || scenario.has_programs() && !expected(PROGRAMS);
     let failure = |Ruling { property, status }: &Ruling| match status {
-        Status::Violated(breach) if !expected(property) => Some(Breach::clone(breach).into()),
+        Status::Violated(breach) if !expected(property) && !is_shown(property) => Some(Breach::clone(breach).into()),
         Status::Held if expected(property) && expectations.is_none() => {
             Some(Failure::new(property, Some(end), "expected a violation, but the property held".into()))
         }
@@ -164,6 +165,17 @@ mod tests {
         assert_eq!(names(&expecting, Some(&unmet), &[("log-matching", Status::Held)]), [EXPECTATION]);
         assert_eq!(names(&expecting, None, &[("log-matching", Status::Held)]), ["log-matching"]);
         assert_eq!(names(&Scenario::default(), Some(&[]), &[("log-matching", violated())]), ["log-matching"]);
+    }
+
+    #[test]
+    fn a_step_rule_fails_a_scenario_unless_that_expects_only_other_violations() {
+        let met = [Expectation { what: "commit of S1 = 1".into(), is: None }];
+        let step = [("commit-rule", Status::from(Breach::new("commit-rule", Default::default(), "it was".into())))];
+        for (violates, fails) in [(None, true), (Some("log-matching"), false), (Some("election-restriction"), true)] {
+            let expect = Expect { violates: Vec::from_iter(violates.map(String::from)), ..Expect::default() };
+            let scenario = Scenario { expect: Some(expect), ..Scenario::default() };
+            assert_eq!(names(&scenario, Some(&met), &step).len(), usize::from(fails), "{violates:?}");
+        }
     }
 
     #[test]

@@ -51,7 +51,9 @@ impl Inquirer<'_> {
         questions: &Questions,
     ) -> Result<Option<Explained>, Error> {
         let Some(breach) = first_breach(failures) else { return Ok(None) };
-        let Some(mut account) = self.nodes.account(header, breach, self.environment)? else { return Ok(None) };
+        let Some(mut account) = self.nodes.account(header, breach, failures, self.environment)? else {
+            return Ok(None);
+        };
         account.needed = self.nodes.try_suspects(header, &account, self.threads, interrupts::ends_search())?;
         let mut explained = Explained::new(header, breach, account);
         if questions.likelihood {

@@ -91,7 +91,7 @@ pub(super) fn earlier(release: Option<&Release>) -> Option<&'static str> {
     release.filter(|release| !Guests::are_current(release)).map(|release| release.version)
 }
 
-/// Does the same for a file or a link in a format. Two releases can have the same node, but each has its own format.
+/// Does the same for a file or a link in a format. Two releases can have the same node, and then have different formats.
 pub(super) fn recorder(with_node: Option<&Release>, format: u32) -> Option<&'static str> {
     let own = (1..).zip(release::RELEASES).find(|(own, _)| *own == format).map(|(_, release)| release);
     earlier(own.filter(|own| with_node.is_some_and(|release| release.guest == own.guest)).or(with_node))

@@ -130,7 +130,7 @@ fn explain(
     let again = (!is_shown && record.trace.keep() != Keep::All).then(|| nodes.replay(file, Keep::All)).transpose()?;
     let trace = &again.as_ref().unwrap_or(record).trace;
     let events = || if is_shown { Box::new(file.events()) as stacks::Events<'_> } else { Box::new(trace.iter()) };
-    let account = nodes.account_of(header, &events, breach, [], environment);
+    let account = nodes.account_of(header, &events, breach, failures, [], environment);
     Ok(Some(Explained::new(header, breach, account?)))
 }
 

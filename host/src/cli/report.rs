@@ -8,7 +8,7 @@ use super::{Environment, Error, scope};
 use crate::cluster::Built;
 use anstyle::Style;
 use raftbox_check::needs::{Need, NoteKinds};
-use raftbox_check::{Ruling, Status, TRAP};
+use raftbox_check::{Ruling, Status, TRAP, is_seen_by_clients};
 use raftbox_event::names;
 use raftbox_event::trace::Digest;
 use raftbox_explain::event_lines::printable;
@@ -229,7 +229,20 @@ impl Report<'_> {
         Ok(())
     }
 
-    pub(super) fn verdicts(&self, environment: &Environment, out: &mut dyn Write) -> Result<(), Error> {
+    /// Puts the violations first, in the order of the run. One bug of a guest breaks many rules, so the second list has those that need only
+    /// their names: all but the first one, the expected ones, and those that have a cause of their own.
+    fn order<'r>(&self, mut rulings: Vec<&'r Ruling>) -> (Vec<&'r Ruling>, Vec<&'r Ruling>) {
+        rulings.sort_by_key(|ruling| ruling.breach().map_or(u64::MAX, |breach| breach.event));
+        let (scenario, first) = (&self.header.plan.scenario, rulings.first().map(|first| first.property));
+        let is_expected = |name| scenario.expect.iter().any(|expect| expect.violates.iter().any(|one| one == name));
+        rulings.into_iter().partition(|ruling @ Ruling { property, .. }| {
+            let stands_alone = scenario.has_programs() || is_seen_by_clients(property) || *property == TRAP;
+            !ruling.is_violated() || first == Some(property) || is_expected(property) || stands_alone
+        })
+    }
+
+    /// Prints the verdict on each property.
+    fn properties(&self, environment: &Environment, out: &mut dyn Write) -> Result<(), Error> {
         let (passed, others): (Vec<_>, Vec<_>) = self.rulings.iter().partition(|ruling| ruling.status == Status::Held);
         let inconclusive = |ruling: &Ruling| format!("inconclusive: {}", ruling.inconclusive().unwrap_or_default());
         writeln!(out)?;
@@ -238,6 +251,7 @@ impl Report<'_> {
             matches!(status, Status::Unobserved(_)) && lacking.iter().any(|need| need.properties.contains(property))
         };
         let (unjudged, others): (Vec<_>, Vec<_>) = others.into_iter().partition(needs_notes);
+        let (others, later) = self.order(others);
         for ruling @ Ruling { property: name, status } in others {
             let (mark, style, sentence): (char, Style, String) = match status {
                 Status::Held => ('✓', GOOD, String::new()),
@@ -249,6 +263,11 @@ impl Report<'_> {
             };
             let sentence = wrap(&printable(&sentence), 29, environment.width);
             writeln!(out, "{style}{mark} {name:<25}{style:#}  {sentence}")?;
+        }
+        if !later.is_empty() {
+            let names =
+                format!("violated later: {}", Vec::from_iter(later.iter().map(|ruling| ruling.property)).join(", "));
+            writeln!(out, "{BAD}✗{BAD:#} {}", wrap(&names, 2, environment.width))?;
         }
         if !passed.is_empty() {
             let names: Vec<&str> = passed.iter().map(|ruling| ruling.property).collect();
@@ -262,6 +281,11 @@ impl Report<'_> {
         if let Some(hint) = next_note(lacking, Some(unjudged.len())).filter(|_| !unjudged.is_empty()) {
             writeln!(out, "{DOUBT}·{DOUBT:#} {}", wrap(&hint, 2, environment.width))?;
         }
+        Ok(())
+    }
+
+    pub(super) fn verdicts(&self, environment: &Environment, out: &mut dyn Write) -> Result<(), Error> {
+        self.properties(environment, out)?;
         let Expectations { results, not_applicable } = self.expectations.cloned().unwrap_or_default();
         if let Some(remark) = not_applicable {
             writeln!(out, "{DOUBT}·{DOUBT:#} {}", wrap(&printable(&remark), 2, environment.width))?;
@@ -341,10 +365,10 @@ mod tests {
     #[test]
     fn the_hint_names_the_next_note_and_its_properties() {
         assert_eq!(
-            next_note(&NEEDS[6..], Some(2)).as_deref(),
+            next_note(&NEEDS[6..], Some(4)).as_deref(),
             Some(
-                "2 properties need notes that this node does not write. Write `Durable` next, for commit-is-durable: see \"Notes\" in \
-                 docs/guests.md"
+                "4 properties need notes that this node does not write. Write `Durable` next, for commit-is-durable, commit-rule and \
+                 keeps-matching-entries: see \"Notes\" in docs/guests.md"
             )
         );
         assert!(next_note(&NEEDS, None).is_some_and(|hint| hint.contains("Write `Role` next, for election-safety")));

@@ -11,7 +11,6 @@ use clap::ValueHint;
 use raftbox_event::printable;
 use raftbox_event::trace::Keep;
 use raftbox_scenario::SHRUNK_MARK;
-use raftbox_scenario::judgement::first_breach;
 use raftbox_scenario::plan::Header;
 use raftbox_scenario::release;
 use raftbox_tools::hunt::{cores, judge};
@@ -355,10 +354,10 @@ fn listed(row: &Row, number: usize, width: Option<usize>) -> Vec<String> {
 /// Returns the account of a result, with the faults that it needs.
 fn explain(inquirer: &Inquirer<'_>, header: &Header, shrunk: &Shrunk) -> Result<Option<Explained>, Error> {
     let (nodes, header) = (inquirer.nodes, &shrunk_header(header, shrunk.plan.clone()));
-    let mut failures = with_engine!(nodes.engine()?, |engine| judge(engine, header))?.failures;
-    failures.retain(|failure| failure.property == shrunk.property);
-    let Some(breach) = first_breach(&failures) else { return Ok(None) };
-    let Some(account) = nodes.account(header, breach, inquirer.environment)? else { return Ok(None) };
+    let failures = with_engine!(nodes.engine()?, |engine| judge(engine, header))?.failures;
+    let mut breaches = failures.iter().filter_map(|failure| failure.breach.as_ref());
+    let Some(breach) = breaches.find(|breach| breach.property == shrunk.property) else { return Ok(None) };
+    let Some(account) = nodes.account(header, breach, &failures, inquirer.environment)? else { return Ok(None) };
     let mut explained = Explained::new(header, breach, account);
     explained.account.needed =
         nodes.needed(header, inquirer.threads, interrupts::ends_search())?.map(|needed| needed.words());

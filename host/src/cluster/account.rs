@@ -8,6 +8,7 @@ use raftbox_event::trace::Keep;
 use raftbox_explain::evidence::Evidence;
 use raftbox_explain::failure::FailureAccount;
 use raftbox_explain::view::EventRef;
+use raftbox_scenario::judgement::Failure;
 use raftbox_scenario::plan::Header;
 use raftbox_sim::engine::{Abort, Engine as _, Node as _};
 use raftbox_sim::simulation::{Record, Simulation};
@@ -18,12 +19,13 @@ use std::sync::atomic::Ordering;
 const LOGGED_MAX: usize = 10_000;
 
 impl Nodes {
-    /// Returns the account of a failure in these events.
+    /// Returns the account of one of the `failures` in these events.
     pub(crate) fn account_of<'a>(
         &self,
         header: &'a Header,
         events: &'a dyn Fn() -> Events<'a>,
         breach: &Breach,
+        failures: &[Failure],
         logged: impl IntoIterator<Item = (EventRef, NodeId, String)>,
         environment: &Environment,
     ) -> Result<FailureAccount, Abort> {
@@ -35,6 +37,9 @@ impl Nodes {
             Evidence::collect(&header.plan, events(), Some(breach), &mut |message| guest.as_mut()?.describe(message));
         logged.into_iter().for_each(|(moment, node, text)| evidence.add_logged(moment, node, text));
         let mut account = FailureAccount::new(&evidence, breach);
+        if header.plan.scenario.client_count() > 0 {
+            account.add_sequel(failures);
+        }
         self.add_stacks(&mut account, header, events, environment)?;
         Ok(account)
     }
@@ -44,6 +49,7 @@ impl Nodes {
         &self,
         header: &Header,
         breach: &Breach,
+        failures: &[Failure],
         environment: &Environment,
     ) -> Result<Option<FailureAccount>, Abort> {
         // Later answers can show that an operation took effect.
@@ -65,6 +71,6 @@ impl Nodes {
             }
             run.record().clone()
         });
-        self.account_of(header, &|| Box::new(record.trace.iter()), breach, logged, environment).map(Some)
+        self.account_of(header, &|| Box::new(record.trace.iter()), breach, failures, logged, environment).map(Some)
     }
 }

@@ -48,6 +48,8 @@ pub enum Topic {
     LeftOut,
     /// A loop that raftbox has paused. It counts the loop's waits, so it is always a gap.
     Loop,
+    /// A property that a run could not judge, because it lacks a note or a key. Its reason is the one that it lacks.
+    Off,
 }
 
 /// The name of the item that counts tests.

@@ -347,6 +347,9 @@ impl Tally {
     #[doc(hidden)]
     pub fn conclude(&mut self, plan: &Plan, checkers: &Checkers, rulings: &[Ruling], script: Option<&ScriptResults>) {
         self.recorded = Scope::of_run(plan, rulings, &checkers.excuses());
+        if !rulings.iter().any(Ruling::is_violated) {
+            self.recorded.add_off(checkers.off(rulings));
+        }
         if let Some(programs) = checkers.programs() {
             self.recorded.add_programs(plan, programs);
             self.count_programs(&plan.scenario, programs);

@@ -133,7 +133,7 @@ impl Case {
         guest: &str,
         ends: &AtomicBool,
     ) -> Result<Option<Verdict>, Abort> {
-        Ok(self.judge(engine, guest, ends)?.map(|verdict| match verdict {
+        Ok(self.judge(engine, guest, None, ends)?.map(|verdict| match verdict {
             conformance::Verdict::Passed => Verdict::Passed,
             conformance::Verdict::Violated(failures) => Verdict::Violated(store(&failures)),
             conformance::Verdict::NotApplicable(why) => Verdict::NotApplicable(why),

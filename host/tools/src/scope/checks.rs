@@ -53,6 +53,17 @@ impl Scope {
         scope
     }
 
+    /// Adds the properties that are off, each with the note or the key that switches it on.
+    pub fn add_off(&mut self, off: Vec<(&str, String)>) {
+        off.into_iter().for_each(|(property, needs)| self.add(Topic::Off, property, Item::counted(1).because(needs)));
+    }
+
+    /// Returns those that were off in each run, with the same.
+    pub fn off(&self) -> impl Iterator<Item = (&str, &str)> {
+        let is_judged = |property| self.of(Topic::Property).any(|(name, item)| name == property && item.count > 0);
+        self.of(Topic::Off).filter(move |(name, _)| !is_judged(*name)).map(|(name, item)| (name, item.why.as_str()))
+    }
+
     /// Adds whether the expectations of a scenario were judged.
     pub fn add_expectations(&mut self, Expectations { results, not_applicable }: &Expectations) {
         let item = match not_applicable {

@@ -29,7 +29,21 @@ impl Scope {
         [("faults", Topic::Fault), ("judged", Topic::Property)].into_iter().filter_map(line).collect()
     }
 
-    /// Returns a sentence for each ground of excuses, and for each part that was left out.
+    /// Returns one line with the properties that were off, and what switches them on.
+    fn off_line(&self) -> Option<String> {
+        let mut groups: Vec<(&str, Vec<&str>)> = Vec::new();
+        for (property, needs) in self.off() {
+            match groups.iter_mut().find(|(known, _)| *known == needs) {
+                Some((_, properties)) => properties.push(property),
+                None => groups.push((needs, vec![property])),
+            }
+        }
+        let parts =
+            Vec::from_iter(groups.iter().map(|(needs, properties)| format!("{} (add {needs})", properties.join(", "))));
+        (!parts.is_empty()).then(|| format!("not judged: {}", parts.join("; ")))
+    }
+
+    /// Returns a sentence for each ground of excuses, for each part that was left out, and for the properties that were off.
     #[must_use]
     pub fn exceptions(&self) -> Vec<String> {
         let excused = self.of(Topic::Excused).map(|(ground, Item { count, seed, why, .. })| {
@@ -41,7 +55,7 @@ impl Scope {
         });
         let left_out =
             self.of(Topic::LeftOut).map(|(name, Item { count, why, .. })| format!("left out: {name} ({count}): {why}"));
-        excused.chain(left_out).collect()
+        excused.chain(left_out).chain(self.off_line()).collect()
     }
 
     /// Returns the overview, the exceptions and the gaps.
