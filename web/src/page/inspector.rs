@@ -45,7 +45,7 @@ pub fn shown_run() -> Vec<u8> {
 #[wasm_bindgen]
 pub fn failure() -> Vec<String> {
     let first = session::with(|session| {
-        let rulings = session.rulings();
+        let rulings = session::in_film(session.header(), session.rulings());
         let first = rulings.iter().filter_map(Ruling::breach).min_by_key(|breach| breach.event)?;
         Some(vec![serde_json::to_string(first).expect("it has no maps"), session.header().plan.seed.to_string()])
     });

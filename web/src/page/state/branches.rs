@@ -246,14 +246,14 @@ fn open_programs(page: Page, file: RunFile, goal: Goal, then: Box<dyn FnOnce(boo
 /// The earlier release that recorded a run.
 fn release(file: &RunFile) -> Option<&'static str> {
     let by = |release: &&Release| file.head.header.guests.iter().any(|hash| hash == release.guest);
-    // Broken nodes and guests of users: each of the first releases had a format of its own.
+    // Broken nodes and guests of users: each of the first three releases had a format of its own.
     let format = file.header().format_of(file.identity());
     let own = RELEASES.get(usize::from(format) - 1);
     // A release may have had the node of today.
     let is_current = |release: &&Release| format == FORMAT && release.guest == session::built_in_hash();
     // Two releases can have the same node.
     let with_node = own.into_iter().chain(RELEASES).find(by).filter(|release| !is_current(release));
-    with_node.or(own.filter(|_| format < FORMAT)).map(|release| release.version)
+    with_node.or(own.filter(|_| format <= 3)).map(|release| release.version)
 }
 
 /// Runs the plan of a recorded run with the current node, or shows the recorded run again, at the same time.

@@ -10,7 +10,7 @@ use crate::built_in::built_in;
 use crate::engine::{Browser, BrowserNode};
 use crate::guest::Admitted;
 use crate::page::browser;
-use raftbox_check::{Contradiction, LINEARIZABILITY, Ruling};
+use raftbox_check::{Contradiction, LINEARIZABILITY, Ruling, is_only_shown, is_step_rule};
 use raftbox_event::trace::{Digest, Keep, Trace};
 use raftbox_event::{Endpoint, Micros, NodeId, datagram};
 use raftbox_explain::event_lines::log_line;
@@ -19,6 +19,7 @@ use raftbox_explain::view::picture::Picture;
 use raftbox_explain::view::{Recording, View};
 use raftbox_guest_bytes::BYTES;
 use raftbox_scenario::Declaration;
+use raftbox_scenario::builds::is_module;
 use raftbox_scenario::expectation::Expectations;
 use raftbox_scenario::fact::Fact;
 use raftbox_scenario::plan::{Header, Plan, sha256};
@@ -239,6 +240,22 @@ pub(crate) fn close_beside() {
     BESIDE.set(None);
 }
 
+/// Whether the nodes lack a rule on purpose, and the scenario names no violation. They take wrong steps all the time, so the film waits for harm.
+fn awaits_harm(header: &Header) -> bool {
+    let scenario = &header.plan.scenario;
+    let names_none = scenario.expect.iter().all(|expect| expect.violates.is_empty());
+    names_none && scenario.guests().into_iter().flatten().any(|name| !is_module(name))
+}
+
+/// Returns the rulings without the step rules that only the list of checks shows.
+pub(crate) fn in_film(header: &Header, mut rulings: Vec<Ruling>) -> Vec<Ruling> {
+    let expected = header.plan.scenario.expect.as_ref().map_or(&[][..], |expect| &expect.violates);
+    rulings.retain(|Ruling { property, .. }| {
+        !(is_only_shown(property, expected) || is_step_rule(property) && awaits_harm(header))
+    });
+    rulings
+}
+
 fn begin(Opened { header, identity, recorded }: Opened) -> Result<Session, String> {
     let scenario = &header.plan.scenario;
     let mut recording = Recording::of(scenario);
@@ -251,8 +268,12 @@ fn begin(Opened { header, identity, recorded }: Opened) -> Result<Session, Strin
     } else {
         let engine = engine(&header.guests, scenario.arena.0)?;
         let describer = engine.node(0).map_err(|abort| abort.to_string())?;
-        let simulation = Simulation::start_as(engine, &header, &identity, Keep::All);
-        Source::Engine(Box::new(simulation.map_err(|abort| abort.to_string())?), describer)
+        let mut simulation =
+            Simulation::start_as(engine, &header, &identity, Keep::All).map_err(|abort| abort.to_string())?;
+        if awaits_harm(&header) {
+            simulation.await_harm();
+        }
+        Source::Engine(Box::new(simulation), describer)
     };
     Ok(Session {
         source,
@@ -331,7 +352,7 @@ impl Session {
         // To judge takes long, so it is done where there is something new to say.
         let first = record.checkers.first_breach().map(|breach| breach.event);
         if first != self.judged || self.over {
-            let rulings = record.rulings();
+            let rulings = in_film(&self.header, record.rulings());
             self.recording.mark_violations(&rulings);
             self.judged = first;
             let makes_no_sense = |ruling: &Ruling| ruling.property == LINEARIZABILITY && ruling.is_violated();
