@@ -37,6 +37,7 @@ pages! {
         "conformance"
         "excuses"
         "notes-that-the-properties-need"
+        "single-steps"
     ]
     clusters "clusters.md" [
         "administration"
@@ -93,6 +94,7 @@ pages! {
         "limits"
         "native-code"
         "notes"
+        "notes-about-messages"
         "properties-of-your-own"
         "settings-and-the-declaration"
     ]
