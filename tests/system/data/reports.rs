@@ -45,7 +45,7 @@ fn each_cluster_does_what_its_first_lines_say() {
         ("verdicts/reply-json", "0", 3, "`answer` says where it is in JSON"),
         ("verdicts/request-form", "0", 0, ""),
         ("verdicts/logs-liveness", "0", 0, ""),
-        ("verdicts/logs-two-groups", "0", 0, ""),
+        ("verdicts/logs-two-groups", "0", 3, "add a rule `log.leader`"),
         ("verdicts/logs-unread", "0", 1, "both led term 2"),
         ("verdicts/names-after-failed-sync", "0", 0, "found \"4\""),
         ("verdicts/names-other-sync", "0", 0, "found \"old\""),
