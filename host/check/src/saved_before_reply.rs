@@ -29,8 +29,10 @@ impl SavedBeforeReply {
 
     fn vote(&mut self, seen: &Seen, model: &Model, candidate: NodeId, term: u64) {
         let (id, node) = (seen.node, model.node(seen.node));
+        // A second vote in a term is saved too, and breaks another rule.
+        let is_saved = node.voted(term) == Some(candidate) || (node.hard.term, node.hard.vote) == (term, candidate);
         // A node that has saved a later term never votes in this one again.
-        if node.voted(term) == Some(candidate) || node.hard.term > term {
+        if is_saved || node.hard.term > term {
             return;
         }
         self.finding.violated(|| {
