@@ -8,7 +8,6 @@ use leptos::prelude::*;
 use raftbox_event::Micros;
 use raftbox_event::units::Span;
 use raftbox_explain::view::marker::Kind;
-use raftbox_scenario::builds::is_module;
 use raftbox_scenario::parted;
 use raftbox_scenario::plan::Plan;
 use raftbox_scenario::step::When;
@@ -28,9 +27,7 @@ pub(crate) fn lacks_one(page: Page) -> Memo<bool> {
     Memo::new(move |_| {
         page.run.track();
         // The node of a user may follow rules of its own.
-        let has_bug = |session: &mut Session| {
-            session.header().plan.scenario.guests().into_iter().flatten().any(|name| !is_module(name))
-        };
+        let has_bug = |session: &mut Session| session::has_bug(session.header());
         session::brought().is_none() && (!settings.read().is_empty() || session::with(has_bug).unwrap_or(false))
     })
 }

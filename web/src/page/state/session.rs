@@ -240,11 +240,14 @@ pub(crate) fn close_beside() {
     BESIDE.set(None);
 }
 
+/// Whether a node runs a guest with a planted bug.
+pub(crate) fn has_bug(header: &Header) -> bool {
+    header.plan.scenario.guests().into_iter().flatten().any(|name| !is_module(name))
+}
+
 /// Whether the nodes lack a rule on purpose, and the scenario names no violation. They take wrong steps all the time, so the film waits for harm.
 fn awaits_harm(header: &Header) -> bool {
-    let scenario = &header.plan.scenario;
-    let names_none = scenario.expect.iter().all(|expect| expect.violates.is_empty());
-    names_none && scenario.guests().into_iter().flatten().any(|name| !is_module(name))
+    header.plan.scenario.expect.iter().all(|expect| expect.violates.is_empty()) && has_bug(header)
 }
 
 /// Returns the rulings without the step rules that only the list of checks shows.
