@@ -104,6 +104,13 @@ pub fn judge_until<E: Engine<Turn>>(
     judge_and_observe(engine, header, ends, |_| ())
 }
 
+/// Compiles the loop of a seed here, as `host/sim/src/instances.rs` explains.
+#[cfg(feature = "wasmtime")]
+#[used]
+static SEED_OF_GUESTS: Seed<raftbox_sim::engine::wasmtime::Wasmtime<Turn>> = judge_until;
+#[cfg(feature = "wasmtime")]
+type Seed<E> = fn(Rc<E>, &Header, &AtomicBool) -> Result<Option<Outcome>, Abort>;
+
 /// Does the same as [`judge_until`], and passes each event to `observe`.
 ///
 /// # Errors
