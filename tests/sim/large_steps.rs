@@ -4,6 +4,7 @@ use raftbox_event::trace::Keep;
 use raftbox_event::{Effect, Event};
 use raftbox_scenario::Scenario;
 use raftbox_scenario::plan::{Header, Plan};
+use raftbox_scenario::step::{Act, Large, Request, Talk};
 use raftbox_sim::simulation::Simulation;
 use raftbox_test_support::manual::toml_blocks;
 use raftbox_test_support::wasmtime;
@@ -189,4 +190,45 @@ fn the_steps_of_a_walk_in_a_file_give_the_same_effects() {
         assert_eq!((first, notes.len()), (None, again.len()), "seed {seed}");
     }
     assert!(verbs.len() >= 11, "{verbs:?}");
+}
+
+/// Returns whether the walks of some seeds stop a snapshot between its parts, and whether they repeat a read across a restart.
+fn interruptions(without: &str) -> [bool; 2] {
+    let scenario = Scenario::read("a", &format!("profile = 'deep'\nfaults.without = [{without}]"), None).unwrap();
+    let mut found = [false; 2];
+    for seed in 0..8 {
+        let mut simulation = Simulation::start(wasmtime(), &header(scenario.clone(), seed), Keep::Nothing).unwrap();
+        simulation.run().unwrap();
+        let steps = Vec::from_iter(simulation.walked().iter().filter_map(|step| match &step.act {
+            Act::Large(large) => Some(large),
+            _ => None,
+        }));
+        for steps in steps.windows(5) {
+            match steps {
+                [
+                    Large::Ask(leader, Request::Write, first),
+                    Large::Ask(_, Request::Snapshot, second),
+                    Large::Talk(Some(sender), Talk { rounds: Some(_), among, .. }),
+                    Large::Reboot(..),
+                    _,
+                ] => found[0] |= leader == sender && first == second && !(*among - first.among).is_empty(),
+                [
+                    Large::Ask(member, Request::Read, Talk { rounds: Some(_), .. }),
+                    Large::Reboot(restarted, _),
+                    Large::Talk(..),
+                    Large::Ask(_, Request::Write, _),
+                    Large::Ask(again, Request::Read, _),
+                ] => found[1] |= member == restarted && member == again,
+                _ => {}
+            }
+        }
+    }
+    found
+}
+
+#[test]
+fn walks_interrupt_snapshots_and_requests_unless_their_faults_are_off() {
+    assert_eq!(interruptions(""), [true, true]);
+    assert_eq!(interruptions("'compact'"), [false, true]);
+    assert_eq!(interruptions("'crash'"), [false, false]);
 }

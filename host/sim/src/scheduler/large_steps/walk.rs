@@ -53,8 +53,8 @@ const KINDS: [(Kind, &str, usize); 14] = [
     (Kind::SyncFails, "sync_fails", 1),
     (Kind::WriteFails, "write_fails", 1),
     (Kind::Rot, "rot", 1),
-    (Kind::InterruptSnapshot, "compact", 4),
-    (Kind::InterruptRequest, "crash", 2),
+    (Kind::InterruptSnapshot, "compact", 8),
+    (Kind::InterruptRequest, "crash", 4),
 ];
 
 /// The state of a walk.
@@ -109,7 +109,9 @@ impl Walk {
     pub(super) fn new(plan: &Plan, mixed: &Scenario) -> Self {
         let is_on = |fault: &str| !plan.scenario.faults.without.iter().any(|off| off == fault);
         let changes_members = Dice::new(plan.seed, u64::MAX).chance(1, 2) && is_on("members");
+        let interrupts = Dice::new(plan.seed, u64::MAX - 2).chance(1, 2);
         let fits = |kind| match kind {
+            Kind::InterruptSnapshot | Kind::InterruptRequest => interrupts,
             Kind::Members => changes_members,
             Kind::Rot => !changes_members && mixed.voters.unwrap_or(mixed.nodes) >= 3 && mixed.step.is_empty(),
             _ => true,

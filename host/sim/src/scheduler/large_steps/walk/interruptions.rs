@@ -31,8 +31,8 @@ impl Chooser<'_> {
         self.walk.planned.pop().map(Act::Large)
     }
 
-    /// A member falls behind a snapshot, and gets some of its parts. Then the next part is lost or late, the member restarts, or the leader
-    /// takes a newer snapshot.
+    /// A member falls behind a snapshot, and gets some of its parts. Then the next part is lost or late, the member restarts, the leader
+    /// takes a newer snapshot, or the member starts an election.
     pub(super) fn interrupt_snapshot(&mut self) -> Option<Act> {
         let (leader, member) = self.leader_and_member()?;
         let [others, both] =
@@ -45,9 +45,15 @@ impl Chooser<'_> {
             holds: self.dice.chance(1, 3),
         };
         let mut steps = [&snapshot[..], &[Large::Talk(Some(Target::Node(leader)), parts)]].concat();
-        match self.dice.below(3) {
+        match self.dice.below(4) {
             0 if self.walk.crashes => steps.push(reboot(member)),
             1 => steps.extend(snapshot),
+            // The voters must then compare its log with their snapshots.
+            2 => {
+                let followers = (others & self.large().up()) - NodeSet::only(leader);
+                steps.extend(followers.iter().map(|node| ask(node, Request::Snapshot, among(others))));
+                steps.push(Large::Lead(Target::Node(member), Talk::default()));
+            }
             _ => {}
         }
         // Only `calm` shows whether the member ever catches up.
