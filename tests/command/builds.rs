@@ -89,9 +89,9 @@ fn members_are_replaced_only_if_the_old_build_declares_that_too() {
     for (old, is_declared) in [(rebuilt(), true), (undeclared(), false)] {
         let folder = builds(&old);
         let (text, code) =
-            command(&["hunt", "deep", "--seeds", "0..10", "--old", &path(&folder, "old.wasm"), "--format", "json"]);
+            command(&["hunt", "deep", "--seeds", "0..16", "--old", &path(&folder, "old.wasm"), "--format", "json"]);
         assert_eq!((code, text.contains(r#""disks wiped":"#)), (0, is_declared), "{text}");
-        let report = Campaign::wasm(BYTES).old(&old).scenario("deep").seeds(0..10).run().unwrap();
+        let report = Campaign::wasm(BYTES).old(&old).scenario("deep").seeds(0..16).run().unwrap();
         assert_eq!(report.tally.befell.get("disks wiped").is_some_and(|count| *count > 0), is_declared);
     }
 }

@@ -196,7 +196,7 @@ fn the_steps_of_a_walk_in_a_file_give_the_same_effects() {
 fn interruptions(without: &str) -> [bool; 2] {
     let scenario = Scenario::read("a", &format!("profile = 'deep'\nfaults.without = [{without}]"), None).unwrap();
     let mut found = [false; 2];
-    for seed in 0..8 {
+    for seed in 0..24 {
         let mut simulation = Simulation::start(wasmtime(), &header(scenario.clone(), seed), Keep::Nothing).unwrap();
         simulation.run().unwrap();
         let steps = Vec::from_iter(simulation.walked().iter().filter_map(|step| match &step.act {
