@@ -107,6 +107,7 @@ fn udp_connect(process: &mut Process, fd: u32, ip: u32, port: u32) -> Answer {
 
 fn udp_send(process: &mut Process, fd: u32, ip: u32, port: u32, data: &[u8]) -> Answer {
     let socket = socket(process, fd)?;
+    process.note_send(data);
     network(process).udp()?.write(socket, Some(address_of(ip, port)?), data).map(drop)
 }
 
