@@ -2,13 +2,14 @@
 //!
 //! A rule is a text that occurs in a line. It can contain `{term}`, `{index}`, `{node}`, `{group}`, and `*` for any text. The
 //! rules of well-known servers are built in, and a cluster file can add its own. Rules see a line without its colours. They see a line
-//! of JSON also as `name=value name=value`.
+//! of JSON also as `name=value name=value`. If the [facts](crate::facts) of a server have its roles, they take the place of its lines.
 
 mod built_in;
 #[doc(hidden)]
 pub mod progress;
 mod rule;
 
+use crate::facts::{Change, RaftFact};
 use raftbox_abi::note::Role;
 use raftbox_event::sorted::Map;
 use raftbox_event::{Cause, Effect, Event, NodeId, Operation, place_of};
@@ -96,6 +97,20 @@ struct Log {
     name: String,
     /// The number of groups that it has started since its boot.
     starts: u32,
+    /// The number of Raft nodes that have started with a fact since its boot, and whether the group of one is unknown.
+    nodes: u32,
+    has_unknown_group: bool,
+    /// Whether those facts have roles.
+    has_roles: bool,
+    /// The name that votes have for it.
+    alias: String,
+}
+
+impl Log {
+    /// Whether its state comes from facts. Those of several nodes do not say which servers belong together.
+    fn follows_facts(&self) -> bool {
+        self.has_roles && (self.nodes == 1 || !self.has_unknown_group)
+    }
 }
 
 /// Follows the logs of all servers.
@@ -215,7 +230,7 @@ impl Logs {
         let number = (1..).zip(&self.servers).find(has_it).map(|(node, _)| node);
         (1..)
             .zip(&self.servers)
-            .find(|(_, log)| !log.name.is_empty() && log.name == name)
+            .find(|(_, log)| !name.is_empty() && (log.name == name || log.alias == name))
             .map(|(node, _)| node)
             .or(number)
     }
@@ -229,14 +244,61 @@ impl Logs {
             // A leader of openraft resumes its term after a restart, and does not print it again.
             Event::Cause(Cause::Boot { .. }) | Event::Effect(Effect::Exited { .. } | Effect::Trapped { .. }) => {
                 log.groups.values_mut().for_each(|server| *server = Server { term: server.term, ..Server::default() });
-                log.starts = 0;
+                (log.starts, log.nodes, log.has_unknown_group, log.has_roles) = (0, 0, false, false);
             }
+            _ if let Some((_, fact)) = RaftFact::of(event) => return self.take_fact(node, &fact),
             _ if let Some((_, Operation::Installs { number, .. })) = Operation::of(event) => {
                 *log = Log { number: Some(number.into()), ..Log::default() };
             }
             _ => {}
         }
         None
+    }
+
+    fn take_fact(&mut self, node: NodeId, fact: &RaftFact<'_>) -> Option<Reported> {
+        let other = match fact.change {
+            Change::Role { leader: Some(name), .. } | Change::Vote { candidate: name, .. } => self.named(name),
+            _ => None,
+        };
+        let log = &mut self.servers[place_of(node)];
+        let followed = log.follows_facts();
+        if let Change::Start(start) = fact.change {
+            (log.nodes, log.name) = (log.nodes + 1, fact.node.into());
+            log.has_unknown_group |= fact.group_name().is_none();
+            log.has_roles |= start.is_tap;
+            self.has_started_several |= log.nodes > 1;
+        }
+        log.has_roles |= matches!(fact.change, Change::Role { .. });
+        // Lines and facts have different names for a group.
+        if log.follows_facts() != followed {
+            log.groups = Map::default();
+        }
+        if !log.follows_facts() {
+            return None;
+        }
+        (log.group, log.naming) = (fact.group_name().unwrap_or_default().into(), None);
+        let server = log.groups.or_default(log.group.clone());
+        let before = *server;
+        let meaning = match fact.change {
+            Change::Role { role, term, alias, .. } => {
+                let vote =
+                    if role == Role::Candidate { Some(node) } else { server.vote.filter(|_| term == server.term) };
+                let leader = if role == Role::Leader { Some(node) } else { other };
+                *server = Server { role: Some(role), term, leader, vote, ..before };
+                alias.into_iter().for_each(|alias| log.alias = alias.into());
+                Meaning::Role(role)
+            }
+            Change::Vote { term, .. } if term == server.term => {
+                server.vote = other;
+                Meaning::Vote
+            }
+            Change::Commit { index } => {
+                server.commit = index;
+                Meaning::Commit
+            }
+            _ => return None,
+        };
+        Some(Reported { node, meaning, server: *server, is_new: *server != before, is_only: false })
     }
 
     fn read(&mut self, node: NodeId, line: &str) -> Option<Reported> {
@@ -258,6 +320,10 @@ impl Logs {
         };
         let other = values.node.and_then(|name| self.named(name));
         let log = &mut self.servers[place_of(node)];
+        if log.follows_facts() {
+            let server = log.groups.get(&log.group).copied().unwrap_or_default();
+            return Some(Reported { node, meaning: Meaning::Commit, server, is_new: false, is_only: false });
+        }
         if let Some(name) = built_in::own_name(line) {
             log.name = name.into();
         }

@@ -4,6 +4,7 @@
 //! and the command prints it as a table at the end. Without notes it only knows whether a node is up.
 
 use crate::Observed;
+use crate::facts::{self, Change, RaftFact};
 use raftbox_abi::note::{Body, EntryKind, Role};
 use raftbox_event::{Cause, Decision, DiskFault, Effect, Event, NodeId, place_of};
 
@@ -18,6 +19,10 @@ pub struct Log {
     runs: Vec<(u64, u64)>,
     /// The indexes of the entries that a leader appended by itself, without a request of a client.
     own: Vec<u64>,
+    /// In a program, a hash of the name of the first Raft node that has started in this boot. Only its facts count.
+    reporter: Option<u64>,
+    /// The last index when that program began its last sync.
+    syncing: u64,
 }
 
 impl Log {
@@ -83,6 +88,7 @@ impl Log {
 
     fn cut(&mut self, from: u64) {
         self.last = self.last.min(from.saturating_sub(1));
+        self.syncing = self.syncing.min(self.last);
         self.runs.retain(|(first, _)| *first < from);
         self.own.truncate(self.own.partition_point(|own| *own < from));
     }
@@ -185,7 +191,14 @@ impl Node {
             Event::Cause(Cause::Boot { .. }) if !self.state.is_up() => {
                 let (boots, crashes) = (self.boots + 1, self.crashes);
                 let (log, backup) = (std::mem::take(&mut self.log), self.backup.take());
-                *self = Self { state: State::Up, boots, crashes, log, backup, ..Self::default() };
+                *self = Self {
+                    state: State::Up,
+                    boots,
+                    crashes,
+                    log: Log { reporter: None, ..log },
+                    backup,
+                    ..Self::default()
+                };
             }
             Event::Cause(Cause::Crash { .. } | Cause::Decide { decision: Decision::Crash, .. })
                 if self.state.is_up() =>
@@ -196,6 +209,11 @@ impl Node {
             Event::Cause(Cause::Resume { .. }) if self.state == State::Paused => self.state = State::Up,
             Event::Effect(Effect::Halted { .. }) => self.down(State::Halted),
             Event::Effect(Effect::Trapped { .. }) => self.down(State::Trapped),
+            Event::Effect(Effect::Note { kind: facts::NOTE, .. }) => {
+                RaftFact::of(observed.event).into_iter().for_each(|(_, fact)| self.take_fact(&fact));
+            }
+            Event::Effect(Effect::SyncFile { .. }) => self.log.syncing = self.log.last,
+            Event::Cause(Cause::Synced { status: 0, .. }) => self.durable = self.durable.max(self.log.syncing),
             Event::Effect(Effect::Note { .. }) => {
                 if let Some(note) = observed.note.filter(|note| note.group == 0) {
                     self.note(&note.body);
@@ -210,6 +228,38 @@ impl Node {
         self.role = None;
         self.leader = 0;
         self.crashes = self.crashes.saturating_add(1);
+    }
+
+    /// Takes a fact of a program as the note that a guest would write. Votes and leaders have IDs, which only `logs` can read.
+    #[cold]
+    fn take_fact(&mut self, fact: &RaftFact<'_>) {
+        let name = raftbox_abi::hash(fact.group.as_bytes()) ^ raftbox_abi::hash(fact.node.as_bytes()).rotate_left(1);
+        if *self.log.reporter.get_or_insert(name) != name {
+            return;
+        }
+        let body = match fact.change {
+            Change::Start(start) => Body::Recovered {
+                term: start.term,
+                vote: 0,
+                snapshot: (start.snapshot, 0),
+                last: start.last,
+                prefix: 0,
+            },
+            Change::Role { role, term, .. } => Body::Role { role, term, leader: self.leader },
+            Change::Append { index, term, kind, .. } => Body::Append { index, term, kind, hash: 0 },
+            Change::Truncate { from } => Body::Truncate { from },
+            Change::Install { index, term, .. } if self.log.term(index) != term => {
+                Body::Install { index, term, prefix: 0, state: 0 }
+            }
+            Change::Snapshot { index, term } | Change::Install { index, term, .. } => {
+                Body::Snapshot { index, term, prefix: 0, state: 0 }
+            }
+            Change::Commit { index } => Body::Commit { index },
+            Change::Apply { index, .. } => Body::Apply { index, term: 0, command: 0, result: 0 },
+            _ => return,
+        };
+        self.note(&body);
+        self.log.reporter = Some(name);
     }
 
     fn note(&mut self, body: &Body) {

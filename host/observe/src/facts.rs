@@ -1,0 +1,240 @@
+//! The facts that a Raft node inside a program reports: through a tap in its library, or as printed lines.
+//!
+//! A fact is a line, `@raft GROUP ID KIND key=value ...`. The machine records the text after `@raft` as a note. `docs/taps.md` describes each kind.
+
+use raftbox_abi::note::{EntryKind, Role};
+use raftbox_event::{Effect, Event, NodeId};
+
+/// The kind of the note. Run files store it.
+pub const NOTE: u32 = 0x5246_0001;
+const MARK: &str = "@raft ";
+
+/// Returns the fact in a printed line. A logger can put its own words before it.
+#[must_use]
+pub fn in_line(line: &[u8]) -> Option<&[u8]> {
+    let (before, fact) = str::from_utf8(line).ok()?.split_once(MARK)?;
+    (before.is_empty() || before.ends_with(char::is_whitespace)).then(|| fact.trim().as_bytes())
+}
+
+/// Returns the machine and the text of the fact in an event.
+#[inline]
+#[must_use]
+pub fn text<'a>(event: &Event<'a>) -> Option<(NodeId, &'a str)> {
+    let Event::Effect(Effect::Note { node, kind: NOTE, body }) = *event else { return None };
+    Some((node, str::from_utf8(body).ok()?))
+}
+
+/// A fact about one Raft node.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct RaftFact<'a> {
+    /// The name of its group. A tap that does not know the group writes `?` and the number of the node in its process.
+    pub group: &'a str,
+    /// The ID of the node, as the other members write it.
+    pub node: &'a str,
+    /// The change.
+    pub change: Change<'a>,
+}
+
+/// The state that a node has found on its disk.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct Start<'a> {
+    /// Its term.
+    pub term: u64,
+    /// Its vote in that term, if it is known. It is empty if there is none.
+    pub vote: Option<&'a str>,
+    /// The index and the term of its last entry, or else of its snapshot.
+    pub last: (u64, u64),
+    /// The last index of its snapshot.
+    pub snapshot: u64,
+    /// The voters in its only entry, if the program has written that before the node started.
+    pub voters: Option<&'a str>,
+    /// Whether the program sends the replies of the node later.
+    pub queues_replies: bool,
+    /// Whether it is a tap, which reports all kinds of facts.
+    pub is_tap: bool,
+}
+
+/// A change of a node. A list of nodes has their IDs, with commas between them.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[allow(missing_docs, reason = "the manual has the fields")]
+pub enum Change<'a> {
+    /// It starts.
+    Start(Start<'a>),
+    /// It is about to save a term and a vote. An empty vote is none.
+    Term { term: u64, vote: &'a str },
+    /// It has a role. Votes name a candidate with an `alias` by that.
+    Role { role: Role, term: u64, leader: Option<&'a str>, alias: Option<&'a str> },
+    /// It is about to save an entry. A change of the members has `voters` if it counts from now on.
+    Append { index: u64, term: u64, kind: EntryKind, hash: Option<u64>, voters: Option<&'a str> },
+    /// It has removed the entries from an index on.
+    Truncate { from: u64 },
+    /// It has taken a snapshot.
+    Snapshot { index: u64, term: u64 },
+    /// It takes the snapshot of a leader.
+    Install { index: u64, term: u64, is_saved: bool },
+    /// It uses these voters.
+    Members { voters: &'a str, outgoing: &'a str },
+    /// It grants a vote.
+    Vote { term: u64, candidate: &'a str },
+    /// It acknowledges entries or a snapshot.
+    Ack { term: u64, index: u64 },
+    /// It receives an acknowledgement, or without an index a vote.
+    Heard { from: &'a str, term: u64, index: Option<u64> },
+    /// It has a new commit index.
+    Commit { index: u64 },
+    /// It passes an entry to its state machine.
+    Apply { index: u64, hash: Option<u64> },
+    /// The user replaces its state, against the rules of Raft.
+    Override,
+}
+
+const ROLES: [Role; 5] = [Role::Follower, Role::PreCandidate, Role::Candidate, Role::Leader, Role::Learner];
+
+/// The fields of a fact that have not been read yet.
+struct Fields<'a>(Vec<(&'a str, &'a str)>);
+
+impl<'a> Fields<'a> {
+    fn text(&mut self, key: &str) -> Option<&'a str> {
+        Some(self.0.swap_remove(self.0.iter().position(|(known, _)| *known == key)?).1)
+    }
+
+    fn needed(&mut self, key: &str) -> Result<&'a str, String> {
+        self.text(key).ok_or_else(|| format!("it needs `{key}=`"))
+    }
+
+    fn optional(&mut self, key: &str) -> Result<Option<u64>, String> {
+        let number = |text: &str| text.parse().ok().filter(|number| i64::try_from(*number).is_ok());
+        self.text(key).map(|text| number(text).ok_or_else(|| format!("`{key}` must be a decimal number"))).transpose()
+    }
+
+    fn number(&mut self, key: &str) -> Result<u64, String> {
+        self.optional(key)?.ok_or_else(|| format!("it needs `{key}=`"))
+    }
+
+    /// Returns the place of a value among its choices, or else 0.
+    fn choice(&mut self, key: &str, choices: &[&str]) -> Result<usize, String> {
+        let Some(value) = self.text(key) else { return Ok(0) };
+        choices.iter().position(|one| *one == value).ok_or_else(|| format!("`{key}` must be {}", choices.join(" or ")))
+    }
+
+    fn hash(&mut self) -> Option<u64> {
+        self.text("hash").map(|word| raftbox_abi::hash(word.as_bytes()))
+    }
+
+    fn start(&mut self) -> Result<Start<'a>, String> {
+        Ok(Start {
+            term: self.number("term")?,
+            vote: self.text("vote"),
+            last: (self.number("index")?, self.number("log-term")?),
+            snapshot: self.optional("snapshot")?.unwrap_or(0),
+            voters: self.text("voters"),
+            queues_replies: self.choice("replies", &["sent", "queued"])? == 1,
+            is_tap: self.text("tap").is_some(),
+        })
+    }
+
+    fn change(&mut self, kind: &str) -> Result<Change<'a>, String> {
+        Ok(match kind {
+            "start" => Change::Start(self.start()?),
+            "term" => Change::Term { term: self.number("term")?, vote: self.text("vote").unwrap_or_default() },
+            _ if let Some(role) = ROLES.into_iter().find(|role| role.word() == kind) => Change::Role {
+                role,
+                term: self.number("term")?,
+                leader: self.text("leader"),
+                alias: self.text("alias"),
+            },
+            "append" => Change::Append {
+                index: self.number("index")?,
+                term: self.number("term")?,
+                kind: [EntryKind::Command, EntryKind::Noop, EntryKind::Config]
+                    [self.choice("kind", &["command", "no-op", "members"])?],
+                hash: self.hash(),
+                voters: self.text("voters"),
+            },
+            "truncate" => Change::Truncate { from: self.number("from")? },
+            "snapshot" => Change::Snapshot { index: self.number("index")?, term: self.number("term")? },
+            "install" => Change::Install {
+                index: self.number("index")?,
+                term: self.number("term")?,
+                is_saved: self.choice("saved", &["false", "true"])? == 1,
+            },
+            "members" => {
+                Change::Members { voters: self.needed("voters")?, outgoing: self.text("outgoing").unwrap_or_default() }
+            }
+            "vote" => Change::Vote { term: self.number("term")?, candidate: self.needed("for")? },
+            "ack" => Change::Ack { term: self.number("term")?, index: self.number("index")? },
+            "heard" => {
+                Change::Heard { from: self.needed("from")?, term: self.number("term")?, index: self.optional("index")? }
+            }
+            "commit" => Change::Commit { index: self.number("index")? },
+            "apply" => Change::Apply { index: self.number("index")?, hash: self.hash() },
+            "override" => Change::Override,
+            _ => return Err("its third word is no kind of fact".into()),
+        })
+    }
+}
+
+impl<'a> RaftFact<'a> {
+    /// Reads the text after `@raft`.
+    ///
+    /// # Errors
+    /// The mistake in it.
+    pub fn read(text: &'a str) -> Result<Self, String> {
+        let mut words = text.split_ascii_whitespace();
+        let [group, node, kind] = [(); 3].map(|()| words.next().unwrap_or_default());
+        let mut fields = Fields(words.map(|word| word.split_once('=').unwrap_or((word, ""))).collect());
+        let change = fields.change(kind)?;
+        match fields.0.first() {
+            Some((key, _)) => Err(format!("`{kind}` has no field `{key}`, or has it twice")),
+            None => Ok(Self { group, node, change }),
+        }
+    }
+
+    /// Returns the machine and the fact in an event, if it has a readable one.
+    #[inline]
+    #[must_use]
+    pub fn of(event: &Event<'a>) -> Option<(NodeId, Self)> {
+        let (machine, text) = text(event)?;
+        Some((machine, Self::read(text).ok()?))
+    }
+
+    /// Returns the name of its group, unless its tap does not know one.
+    #[must_use]
+    pub fn group_name(&self) -> Option<&'a str> {
+        Some(self.group).filter(|group| !group.starts_with('?'))
+    }
+}
+
+/// Returns the IDs in a list.
+pub fn ids(list: &str) -> impl Iterator<Item = &str> {
+    list.split(',').filter(|id| !id.is_empty())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_fact_can_follow_the_words_of_a_logger() {
+        for line in ["@raft a 1 commit index=7", "12:00:01 @raft  a 1 commit\tindex=7\r"] {
+            let fact = RaftFact::read(str::from_utf8(in_line(line.as_bytes()).unwrap()).unwrap());
+            assert_eq!(fact, Ok(RaftFact { group: "a", node: "1", change: Change::Commit { index: 7 } }));
+        }
+        assert_eq!([&b"mail@raft a 1"[..], b"@rafts"].map(in_line), [None; 2]);
+    }
+
+    #[test]
+    fn a_mistake_is_named() {
+        for (text, mistake) in [
+            ("a 1", "third word"),
+            ("1 commit index=7", "third word"),
+            ("a 1 commit", "needs `index=`"),
+            ("a 1 commit index=0x7", "decimal"),
+            ("a 1 commit index=18446744073709551615", "decimal"),
+            ("a 1 commit index=7 term=2", "no field `term`"),
+            ("a 1 append index=7 term=2 kind=noop", "command or no-op or members"),
+        ] {
+            assert!(RaftFact::read(text).unwrap_err().contains(mistake), "{text}");
+        }
+    }
+}
