@@ -16,7 +16,9 @@ pub(super) struct AckMatchesLeader {
 impl AckMatchesLeader {
     #[inline]
     pub(super) fn observe(&mut self, seen: &Seen, model: &Model) {
-        let Transition::Acknowledges { term, index } = seen.transition else { return };
+        let (Transition::Acknowledges { term, index } | Transition::Accepts { term, index }) = seen.transition else {
+            return;
+        };
         let Some(led) = model.leadership(term) else { return };
         let (node, leader) = (model.node(seen.node), model.node(led.node));
         // In a later term, either log can have changed since the follower decided on its reply.

@@ -79,6 +79,10 @@ pub enum Caveat {
     InSetup,
     /// The engine gave this reason for a trap.
     TrapReason(String),
+    /// Its nodes have other names than their machines, or their group has a name.
+    Names(String),
+    /// A key of the cluster file accepts a server that does not sync.
+    NoSync,
 }
 
 impl Breach {
@@ -173,6 +177,12 @@ impl Breach {
         self.caveats.iter().fold(part.to_owned(), |text, caveat| text + &caveat.to_string())
     }
 
+    /// Whether the facts of a program have shown it.
+    #[must_use]
+    pub fn is_of_facts(&self) -> bool {
+        matches!(self.clues.first(), Some(Clue::Fact(..)))
+    }
+
     /// Returns the event that showed it.
     #[must_use]
     pub fn moment(&self) -> EventRef {
@@ -204,6 +214,8 @@ impl fmt::Display for Caveat {
             Self::PosixNames => f.write_str(" (with disk.names = \"posix\")"),
             Self::InSetup => f.write_str(" (it runs [setup])"),
             Self::TrapReason(reason) => write!(f, ": {reason}"),
+            Self::Names(names) => write!(f, "; {names}"),
+            Self::NoSync => f.write_str("; `syncs = false` accepts a server that does not sync"),
         }
     }
 }

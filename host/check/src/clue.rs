@@ -42,4 +42,10 @@ pub enum Clue {
     /// The last such line of a program whose state another one has confirmed.
     #[serde(skip)]
     Confirmed(NodeId, u64),
+    /// The fact that a program has reported in an event, or the departure of its reply.
+    #[serde(skip)]
+    Fact(NodeId, u64),
+    /// The start of a sync that has come too late for a reply.
+    #[serde(skip)]
+    LateSync(NodeId, u64),
 }

@@ -21,7 +21,7 @@ pub(super) struct CommitRule {
 }
 
 /// Whether a leader can know that a node has had the leader's log up to an index.
-fn counts(model: &Model, led: &Leadership, node: NodeId, index: u64) -> bool {
+pub(super) fn counts(model: &Model, led: &Leadership, node: NodeId, index: u64) -> bool {
     if let Some(acknowledged) = &led.acknowledged {
         return node == led.node || acknowledged.get(&node).is_some_and(|highest| *highest >= index);
     }

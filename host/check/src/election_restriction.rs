@@ -38,15 +38,24 @@ impl ElectionRestriction {
             Transition::AsksForVotes { term, last } if has_log && node.role == Some((Role::Candidate, term)) => {
                 self.check_request(seen, model, term, last);
             }
+            // With an entry of that term, it only repeats its vote.
+            Transition::Chooses { candidate, term } if has_log && model.tree.end(node.end()).1 < term => {
+                self.check_vote(seen, model, term, candidate);
+            }
             Transition::HardState { change } if has_log && change.now != change.before => {
-                let (term, candidate) = (change.now.term, change.now.vote);
-                let has_leader = model.leaderships.last().is_some_and(|led| led.term >= term);
-                if let Some(&(of, index)) = self.candidates.get(&(term, candidate)).filter(|_| !has_leader) {
-                    let own = model.tree.end(node.end());
-                    self.compare(seen, model, Ballot { term, candidate, theirs: (index, of), own });
+                let has_leader = model.leaderships.last().is_some_and(|led| led.term >= change.now.term);
+                if !has_leader {
+                    self.check_vote(seen, model, change.now.term, change.now.vote);
                 }
             }
             _ => {}
+        }
+    }
+
+    fn check_vote(&mut self, seen: &Seen, model: &Model, term: u64, candidate: NodeId) {
+        if let Some(&(of, index)) = self.candidates.get(&(term, candidate)) {
+            let own = model.tree.end(model.node(seen.node).end());
+            self.compare(seen, model, Ballot { term, candidate, theirs: (index, of), own });
         }
     }
 

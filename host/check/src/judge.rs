@@ -194,6 +194,11 @@ impl RaftJudge {
         }
     }
 
+    /// Judges a change that the source has made to the model itself.
+    pub(crate) fn judge_step(&mut self, EventRef { event, at }: EventRef, node: NodeId, transition: Transition) {
+        self.judge(&Seen { event, at, node, transition, odd: None });
+    }
+
     /// Forgets the volatile state of a node, for a source that sees only its starts.
     pub fn restart(&mut self, node: NodeId) {
         self.model.restart(node);
@@ -243,15 +248,20 @@ impl RaftJudge {
         all.filter_map(|((name, _), needs)| Some((*name, self.model.sight.first_missing(*needs)?)))
     }
 
+    /// Returns each rule with the kinds of notes that it needs, and its result if it has them.
+    pub(crate) fn statuses(&self) -> impl Iterator<Item = (&'static str, Sight, Status)> {
+        let all = Rules::CLAIMS.iter().zip(Rules::NEEDS).zip(self.rules.statuses(&self.model));
+        all.map(|(((name, _), needs), status)| (*name, *needs, status))
+    }
+
     /// Returns the ruling on each rule. The notes about messages are optional, so without them their rules have none.
     pub(crate) fn rulings(&self) -> Vec<Ruling> {
         let (sight, mut rulings) = (self.model.sight, Vec::new());
-        for (((name, _), needs), status) in Rules::CLAIMS.iter().zip(Rules::NEEDS).zip(self.rules.statuses(&self.model))
-        {
+        for (name, needs, status) in self.statuses() {
             if needs.covers(Sight::SENDS) && !sight.covers(Sight::SENDS) {
                 continue;
             }
-            let status = match (status, sight.first_missing(*needs)) {
+            let status = match (status, sight.first_missing(needs)) {
                 (Status::Held | Status::Violated(_), Some(note)) => {
                     Status::Unobserved(Missing::Any(format!("note `{note}`")))
                 }

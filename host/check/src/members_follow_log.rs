@@ -22,7 +22,7 @@ pub(super) struct MembersFollowLog {
     /// The members that nodes with an empty log have used. A node that joins later can start with others than the founders.
     initial: Vec<Configuration>,
     /// Whether changes count when they are appended.
-    counts_appended: bool,
+    pub(super) counts_appended: bool,
 }
 
 impl MembersFollowLog {

@@ -17,6 +17,7 @@ mod leases;
 mod log;
 mod members;
 mod messages;
+mod promises;
 mod transition;
 
 pub(super) use transition::{Clash, HardChange, Image, Odd, Removed, Seen, Transition};
@@ -201,6 +202,8 @@ pub(super) struct Model {
     pub(super) sight: Sight,
     /// Whether the source promises a kind of note by writing one.
     pub(super) learns_sight: bool,
+    /// Whether the events show the ends of turns. Otherwise the source names them.
+    pub(super) has_turns: bool,
     /// The first note of this turn after which a rule waits for the end of the turn, and its node.
     open_turn: Option<(EventRef, NodeId)>,
     /// From S1 on.
@@ -234,6 +237,7 @@ impl Model {
             group: 0,
             sight: Sight::NOTHING,
             learns_sight: true,
+            has_turns: true,
             open_turn: None,
             nodes: (0..nodes).map(|_| Node::default()).collect(),
             tree: Tree::default(),
@@ -276,7 +280,7 @@ impl Model {
     }
 
     #[inline]
-    fn node_mut(&mut self, node: NodeId) -> &mut Node {
+    pub(super) fn node_mut(&mut self, node: NodeId) -> &mut Node {
         &mut self.nodes[node as usize - 1]
     }
 
@@ -373,7 +377,7 @@ impl Model {
         if self.learns_sight {
             self.sight.learn(kind);
         }
-        if self.waits_for_end_of_turn(node, &change.0) {
+        if self.waits_for_end_of_turn(node, &change.0) && self.has_turns {
             self.open_turn.get_or_insert((observed.moment(), node));
         }
         Some(change)

@@ -23,7 +23,10 @@ impl OneChangeAtATime {
     #[inline]
     pub(super) fn observe(&mut self, seen: &Seen, model: &Model) {
         match seen.transition {
-            Transition::Appended { id, .. } if model.tree.last_change(id) == id => self.appended = Some((*seen, id)),
+            // The first append of an entry is that of its leader.
+            Transition::Appended { id, .. } if model.tree.last_change(id) == id => {
+                self.appended = self.appended.filter(|(_, known)| *known == id).or(Some((*seen, id)));
+            }
             Transition::Down | Transition::Trapped => self.appended = None,
             Transition::TurnEnded if let Some((append, entry)) = self.appended.take() => {
                 self.judge(&append, entry, model);

@@ -5,6 +5,7 @@
 //! | `exits`, `starts` | how programs end, and whether they start and stay up |
 //! | `leaders` | the roles in the logs, and a leader after the faults |
 //! | `groups` | the Raft groups in the logs, each with its judge of leaders and terms |
+//! | `../facts` | the facts of taps, by the rules of Raft |
 //! | `majority` | the progress of a connected majority during the faults |
 //! | `members` | the voters and learners: the operator's changes complete, and all members know them |
 //! | `replicas` | the applied entries in the logs |
@@ -41,7 +42,11 @@ pub use starts::{STABLE, Starts};
 
 use crate::assertions::{self, Counts};
 use crate::excuse::{Excuses, Ground};
-use crate::{Breach, Excuse, Missing, Ruling, Status, election_safety, liveness, state_machine_safety, term_monotonic};
+use crate::facts::{self, JudgedFacts, RaftFacts, Servers};
+use crate::{
+    Breach, Excuse, Missing, Ruling, Status, add_ruling, election_safety, liveness, state_machine_safety,
+    term_monotonic,
+};
 use client_checks::ClientChecks;
 use disks::Disks;
 use exits::Exits;
@@ -89,6 +94,7 @@ pub const LOG_RULES: &str = "log-rules";
 pub(super) const CLAIMS: &[(&str, &str)] = &[
     (PROGRAMS, "Every program ends well"),
     (HISTORY, "The printed history is complete and readable"),
+    (facts::NAME, "Each line with @raft is a readable fact"),
     (CHANGE_COMPLETES, "A change of the members completes after the faults"),
     (MEMBERS_AGREE, "Each member knows the confirmed voters and learners"),
 ];
@@ -102,6 +108,9 @@ const SWITCHES: [(&str, &str); 6] = [
     (LIVENESS, "a client and `log.leader`"),
     (crate::LINEARIZABILITY, "a client"),
 ];
+
+/// The most important rules that only facts can show.
+const OF_FACTS: [&str; 3] = ["election-restriction", "saved-before-reply", "commit-rule"];
 
 /// The state of the programs of a run, as far as the checks need it.
 #[derive(Clone, Debug, Default)]
@@ -117,6 +126,9 @@ pub struct Programs {
     exits: Exits,
     leaders: Leaders,
     groups: Groups,
+    facts: RaftFacts,
+    /// The result for the facts, until the next event.
+    judged_facts: OnceLock<JudgedFacts>,
     majority: Option<Majority>,
     members: Members,
     replicas: Replicas,
@@ -152,6 +164,14 @@ impl Programs {
         Self { replicas: Replicas::new(progress), majority, ..self }
     }
 
+    /// Describes the servers for the judge of their facts.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn with_servers(self, unsynced: Vec<NodeId>, are_mixed: bool) -> Self {
+        let facts = RaftFacts::of_cluster(Servers { groups: self.groups.of_servers.clone(), unsynced, are_mixed });
+        Self { facts, ..self }
+    }
+
     /// Describes the operator.
     #[doc(hidden)]
     #[must_use]
@@ -175,6 +195,8 @@ impl Programs {
         if self.members.operating.machine.is_some_and(|machine| observed.event.node() == Some(machine)) {
             return;
         }
+        self.judged_facts.take();
+        self.facts.observe(observed);
         self.members.observe(observed);
         match *observed.event {
             Event::Effect(Effect::Printed { node, line }) => {
@@ -319,12 +341,23 @@ impl Programs {
         }
         rulings.extend(self.replicas.ruling(&self.disks));
         rulings.extend(self.groups.term_monotonic());
+        for Ruling { property, status } in self.judged_facts().rulings.iter().cloned() {
+            let status = match status {
+                Status::Violated(breach) => self.disks.qualify(self.disks.name_loss(*breach)).into(),
+                other => other,
+            };
+            add_ruling(&mut rulings, Ruling::new(property, status));
+        }
         rulings.extend(self.catching_up(&mut self.excuses.clone()));
         let running = self.exits.have_ended_well().then(|| self.running());
         rulings.extend(self.calm.iter().flat_map(|calm| self.members.rulings(self.last, calm, running)));
         rulings.extend(self.log_rules_ruling());
         rulings.extend(history.map(|history| history.ruling.clone()));
         rulings
+    }
+
+    fn judged_facts(&self) -> &JudgedFacts {
+        self.judged_facts.get_or_init(|| self.facts.judge())
     }
 
     /// The properties that a cluster of several servers lacks among its `rulings`, each with the keys that switch it on.
@@ -336,7 +369,15 @@ impl Programs {
             ELECTION_SAFETY if self.leaders.logs.has_several_groups() => (property, format!("{keys} and {{group}}")),
             _ => (property, keys.to_owned()),
         };
-        SWITCHES.into_iter().filter(|(property, _)| is_off(property)).map(keys).collect()
+        let JudgedFacts { rulings: of_facts, off } = self.judged_facts();
+        let is_listed = |property: &str| off.iter().any(|(listed, _)| *listed == property);
+        let switches = SWITCHES.into_iter().filter(|(property, _)| is_off(property) && !is_listed(property)).map(keys);
+        let is_blind = self.leaders.has_roles && of_facts.is_empty() && off.is_empty();
+        let unseen = OF_FACTS.into_iter().filter(|rule| is_blind && is_off(rule));
+        switches
+            .chain(unseen.map(|rule| (rule, "facts, as in docs/taps.md".into())))
+            .chain(off.iter().cloned())
+            .collect()
     }
 
     /// The failures so far that do not count.

@@ -32,6 +32,11 @@ impl Configuration {
         self.set(&[], &[], &[]);
     }
 
+    /// Returns a hash of the voters.
+    pub(super) fn hash(&self) -> u64 {
+        raftbox_abi::hash(&Vec::from_iter(self.voters.iter().flat_map(|voter| voter.to_le_bytes())))
+    }
+
     /// Whether a node is a voter or a learner.
     pub(super) fn has(&self, node: NodeId) -> bool {
         [&self.voters, &self.outgoing, &self.learners].into_iter().any(|set| set.contains(&node))

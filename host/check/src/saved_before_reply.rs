@@ -21,9 +21,23 @@ impl SavedBeforeReply {
     #[inline]
     pub(super) fn observe(&mut self, seen: &Seen, model: &Model) {
         match seen.transition {
+            Transition::GrantsVote { candidate, term } if candidate == seen.node => self.lead(seen, model, term),
             Transition::GrantsVote { candidate, term } => self.vote(seen, model, candidate, term),
             Transition::Acknowledges { term, index } => self.acknowledgement(seen, model, term, index),
             _ => {}
+        }
+    }
+
+    /// The votes of the others can elect a node. After a crash it could win that term again, and create other entries in it.
+    fn lead(&mut self, seen: &Seen, model: &Model, term: u64) {
+        if model.node(seen.node).hard.term < term {
+            self.finding.violated(|| {
+                let what = format!("S{} led term {term} before it had saved that term", seen.node);
+                seen.breach(NAME, what)
+                    .term(term)
+                    .clues(&[Clue::Vote(seen.node), Clue::Election(seen.node, term)])
+                    .section(SECTION)
+            });
         }
     }
 

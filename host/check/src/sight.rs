@@ -70,6 +70,11 @@ impl Sight {
         self.0 & needs.0 == needs.0
     }
 
+    /// Whether it has any kind of another set.
+    pub(crate) fn overlaps(self, other: Self) -> bool {
+        self.0 & other.0 != 0
+    }
+
     /// Returns the name of the first kind in `needs` that it lacks.
     pub(crate) fn first_missing(self, needs: Self) -> Option<&'static str> {
         Self::NAMES.into_iter().find(|(kind, _)| needs.covers(*kind) && !self.covers(*kind)).map(|(_, name)| name)

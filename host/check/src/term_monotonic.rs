@@ -22,7 +22,7 @@ impl TermMonotonic {
             let breach = seen.breach(NAME, what).term(from).section("figure 2");
             match model.tree.wording {
                 Wording::Logs => breach.clues(&[Clue::Printed(node, since), Clue::Printed(node, seen.event)]),
-                Wording::Guest | Wording::Lab => breach.clues(&[Clue::Vote(node)]),
+                Wording::Guest | Wording::Lab | Wording::Facts => breach.clues(&[Clue::Vote(node)]),
             }
         });
     }

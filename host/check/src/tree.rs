@@ -186,6 +186,15 @@ impl Tree {
         self.up_to(last, self.index(prefix)) == prefix
     }
 
+    /// The last index up to which two logs are equal.
+    pub(super) fn common(&self, one: Id, other: Id) -> u64 {
+        let (mut one, mut other) = (self.up_to(one, self.index(other)), self.up_to(other, self.index(one)));
+        while one != other {
+            (one, other) = (self.entry(one).parent, self.entry(other).parent);
+        }
+        self.index(one)
+    }
+
     /// The index and the term with which a log ends.
     pub(super) fn end(&self, id: Id) -> (u64, u64) {
         if id == ROOT { self.base } else { (self.entry(id).index, self.entry(id).term) }

@@ -10,13 +10,15 @@ pub enum Wording {
     Lab,
     /// For the user of a server, who sees only its log.
     Logs,
+    /// For the user of a server that reports facts.
+    Facts,
 }
 
 impl Wording {
     /// Returns the name of a log entry.
     pub(crate) fn entry(self, index: u64, term: u64) -> String {
         match self {
-            Self::Guest | Self::Logs => format!("{index}@{term}"),
+            Self::Guest | Self::Logs | Self::Facts => format!("{index}@{term}"),
             Self::Lab => format!("entry {index} of term {term}"),
         }
     }

@@ -132,7 +132,7 @@ impl Model {
         (Transition::Durable, odd)
     }
 
-    pub(super) fn commit(&mut self, id: NodeId, index: u64) -> Change {
+    pub(crate) fn commit(&mut self, id: NodeId, index: u64) -> Change {
         let Self { nodes, tree, committed, followers_commit, .. } = self;
         let node = &mut nodes[id as usize - 1];
         let (last, before) = (node.last(), node.commit);

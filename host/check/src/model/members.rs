@@ -15,9 +15,13 @@ impl Model {
             return;
         }
         let Some(entry) = node.at(index.max(node.base)) else { return };
+        self.name_members(entry, node.configuration.clone());
+    }
+
+    /// Stores the members of an entry, unless they are known.
+    pub(crate) fn name_members(&mut self, entry: Id, members: Configuration) {
         if self.configuration_of(entry).is_none() {
-            let configuration = node.configuration.clone();
-            self.configurations.push((entry, configuration));
+            self.configurations.push((entry, members));
         }
     }
 

@@ -52,7 +52,11 @@ pub(crate) enum Transition {
     AsksForVotes { term: u64, last: (u64, u64) },
     /// A node grants a vote, and its source names the two logs.
     Ballot(Ballot),
-    /// A granted vote leaves a node.
+    /// A node decides on a vote, which can leave later.
+    Chooses { candidate: NodeId, term: u64 },
+    /// It decides on an acknowledgement.
+    Accepts { term: u64, index: u64 },
+    /// A granted vote leaves a node. A leader that names itself acts on its own vote.
     GrantsVote { candidate: NodeId, term: u64 },
     /// An acknowledgement of entries leaves a node.
     Acknowledges { term: u64, index: u64 },

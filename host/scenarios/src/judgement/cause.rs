@@ -14,8 +14,8 @@ impl CauseKey {
     #[must_use]
     pub fn of(breach: &Breach) -> Self {
         let mut breach = breach.clone();
-        // This one depends on the crashes of a run, and not on the bug.
-        breach.caveats.retain(|caveat| *caveat != Caveat::PosixNames);
+        // These depend on the crashes and the members of a run, and not on the bug.
+        breach.caveats.retain(|caveat| !matches!(caveat, Caveat::PosixNames | Caveat::Names(_)));
         match &breach.kind {
             // The operations around a wrong answer differ in each run, so only its kind counts.
             BreachKind::WrongAnswer { call } => Self::of_message(&breach.property, call),

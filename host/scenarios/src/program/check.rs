@@ -187,6 +187,8 @@ impl Program {
                 ("log", !self.log.is_empty()),
                 ("without", !self.without.is_empty()),
                 ("version", self.version.is_some()),
+                ("tap", self.tap.is_some()),
+                ("syncs", self.syncs.is_some()),
             ],
         )?;
         only(

@@ -27,7 +27,10 @@ impl Plan {
             group: scenario.main_group(),
             has_lists: scenario.operator.as_ref().is_some_and(|operator| operator.list.is_some()),
         };
+        let never_syncs = |node: &NodeId| scenario.run_by(*node).any(|program| program.syncs == Some(false));
+        let are_mixed = scenario.program.as_ref().is_some_and(|program| !program.other.is_empty());
         programs
+            .with_servers((1..=scenario.nodes).filter(never_syncs).collect(), are_mixed)
             .with_operator(operator)
             .with_replicas(scenario.progress(), patience)
             .with_excuses(scenario.has_excuses())

@@ -1,0 +1,120 @@
+//! Judges the [facts](raftbox_observe::facts) of the Raft nodes inside programs.
+//!
+//! The judge runs at the end. Only then are the machine of each ID, the groups, and the departure of each queued reply known.
+//!
+//! | file | contents |
+//! |---|---|
+//! | `machines` | the syncs and the packets of each machine |
+//! | `groups` | sorts the facts into Raft groups, and numbers their nodes |
+//! | `replies` | finds the event in which a reply has left its node |
+//! | `source` | turns the facts of a group into notes for its [`RaftJudge`](crate::RaftJudge) |
+//! | `saved` | the data of a node that a sync can have saved |
+//! | `rulings` | chooses the rules that these facts can show |
+//! | `clues` | finds the facts behind a violation |
+
+mod clues;
+mod groups;
+mod machines;
+mod replies;
+mod rulings;
+mod saved;
+mod source;
+#[cfg(test)]
+mod tests;
+
+use crate::{Ruling, Status};
+use machines::Machines;
+use raftbox_event::{NodeId, SERVERS_MAX, printable};
+use raftbox_observe::{EventRef, Observed, facts};
+
+/// The property that each fact is readable. It is only reported if one is not.
+pub(crate) const NAME: &str = "raft-facts";
+
+/// A fact as text.
+#[derive(Clone, Debug)]
+struct Line {
+    moment: EventRef,
+    machine: NodeId,
+    boot: usize,
+    text: Box<str>,
+}
+
+/// The servers of a cluster, by its file.
+#[derive(Clone, Debug, Default)]
+pub struct Servers {
+    /// For each server, a number that it shares with the other servers of its group.
+    pub groups: Vec<usize>,
+    /// The servers that do not sync on purpose.
+    pub unsynced: Vec<NodeId>,
+    /// Whether they run several programs, of which some may have no tap.
+    pub are_mixed: bool,
+}
+
+/// The facts of a run.
+#[derive(Clone, Debug, Default)]
+pub struct RaftFacts {
+    /// A test has none: all its nodes share one machine.
+    servers: Option<Servers>,
+    machines: Machines,
+    lines: Vec<Line>,
+}
+
+/// The result for all Raft groups of a run.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct JudgedFacts {
+    /// The ruling on each rule that was on.
+    pub rulings: Vec<Ruling>,
+    /// The rules that were off, each with the thing that switches it on.
+    pub off: Vec<(&'static str, String)>,
+}
+
+impl RaftFacts {
+    /// Creates the facts of a cluster, before its first event.
+    #[must_use]
+    pub fn of_cluster(servers: Servers) -> Self {
+        Self { servers: Some(servers), ..Self::default() }
+    }
+
+    /// Processes the next event of a cluster.
+    pub fn observe(&mut self, observed: &Observed<'_>) {
+        match facts::text(observed.event) {
+            Some((machine @ ..=SERVERS_MAX, text)) => {
+                let boot = self.machines.of(machine).boots();
+                self.lines.push(Line { moment: observed.moment(), machine, boot, text: text.into() });
+            }
+            _ => self.machines.observe(observed, !self.lines.is_empty()),
+        }
+    }
+
+    /// Adds the next fact of a test. Each of its processes counts as a boot.
+    pub fn add(&mut self, at: u64, process: u32, text: &str) {
+        // The departure of a reply needs a place between two facts.
+        let moment = EventRef { event: 2 * self.lines.len() as u64 + 2, at };
+        self.lines.push(Line { moment, machine: 1, boot: process as usize, text: text.into() });
+    }
+
+    /// Judges the facts so far.
+    #[must_use]
+    pub fn judge(&self) -> JudgedFacts {
+        let mut judged = JudgedFacts::default();
+        match groups::split(self) {
+            Ok(groups) => groups.iter().for_each(|group| rulings::add(&mut judged, self, group)),
+            Err((Line { machine, text, .. }, why)) => {
+                let text = printable(&text[..text.floor_char_boundary(120)]);
+                let why = format!("S{machine} prints an unreadable fact, because {}: @raft {text}", printable(&why));
+                judged.rulings.push(Ruling::new(NAME, Status::Unknown(why)));
+            }
+        }
+        judged
+    }
+
+    /// Returns the reason why the syncs of a machine are not judged, as the thing that it lacks.
+    fn without_durability(&self, machine: NodeId) -> Option<String> {
+        match &self.servers {
+            None => Some("a cluster file: the nodes of a test have no disks of their own".into()),
+            Some(servers) if servers.unsynced.contains(&machine) => Some("`syncs = true`".into()),
+            Some(_) if self.machines.of(machine).writes_files => None,
+            Some(_) => Some("a store on disk: a server has written no file".into()),
+        }
+    }
+}

@@ -1,0 +1,92 @@
+//! Finds the facts behind the clues of a violation, for its account.
+
+use super::RaftFacts;
+use super::groups::{Group, Step};
+use crate::{Breach, Clue};
+use raftbox_abi::note::Role;
+use raftbox_event::NodeId;
+use raftbox_observe::facts::Change;
+
+/// Whether a fact of a node has put an index into its log.
+fn brings(change: &Change<'_>, index: u64) -> bool {
+    match *change {
+        Change::Append { index: own, .. } => own == index,
+        Change::Install { index: last, .. } => last >= index,
+        Change::Start(start) => start.last.0 >= index,
+        _ => false,
+    }
+}
+
+/// Returns the facts of a violation, its own first. If data was not durable, the first sync that came too late follows.
+pub(super) fn find(breach: &Breach, all: &RaftFacts, group: &Group<'_>) -> Vec<Clue> {
+    let steps = &group.steps[..group.steps.partition_point(|step| step.moment.event <= breach.event)];
+    let number = |step: &Step<'_>| group.nodes[step.life.id].0;
+    let facts = || steps.iter().filter(|step| step.decided.is_none());
+    let last = |node: NodeId, is_it: &dyn Fn(&Change<'_>) -> bool| {
+        facts().rfind(|step| number(step) == node && is_it(&step.change))
+    };
+    let role = |node, wanted, of| {
+        last(node, &|change| matches!(*change, Change::Role { role, term, .. } if (role, term) == (wanted, of)))
+    };
+    let replies = |is_it: &dyn Fn(&Change<'_>) -> bool| {
+        Vec::from_iter(group.nodes.values().filter_map(|(node, _)| last(*node, is_it)))
+    };
+    let own = steps.last().filter(|step| step.moment.event == breach.event);
+    let mut found = Vec::from_iter(facts().rfind(|step| Some(step.moment.event) == own.and_then(|own| own.decided)));
+    for clue in &breach.clues {
+        match *clue {
+            Clue::Entry(node, index) => found.extend(last(node, &|change| brings(change, index))),
+            Clue::Origin(at, of) | Clue::Copies(at, of) => {
+                found.extend(facts().find(
+                    |step| matches!(step.change, Change::Append { index, term, .. } if (index, term) == (at, of)),
+                ));
+                found.extend(replies(
+                    &|change| matches!(*change, Change::Ack { index, term } if index >= at && term >= of),
+                ));
+            }
+            Clue::Commit(node, at) => {
+                found.extend(last(node, &|change| matches!(*change, Change::Commit { index } if index >= at)));
+            }
+            Clue::Applied(node, at) => {
+                found.extend(last(node, &|change| matches!(*change, Change::Apply { index, .. } | Change::Install { index, .. } if index == at)));
+            }
+            Clue::Vote(node) => {
+                let saves = |step: &&Step<'_>| {
+                    number(step) == node && matches!(step.change, Change::Term { .. } | Change::Start(_))
+                };
+                found.extend(facts().rev().filter(saves).take(2));
+            }
+            Clue::Election(node, of) => {
+                found.extend(role(node, Role::Leader, of));
+                found.extend(replies(&|change| matches!(*change, Change::Vote { term, .. } if term == of)));
+            }
+            Clue::Campaign(node, term) => found.extend(role(node, Role::Candidate, term)),
+            Clue::Members(node) => {
+                found.extend(last(node, &|change| matches!(change, Change::Members { .. })));
+                found.extend(last(node, &|change| {
+                    matches!(
+                        change,
+                        Change::Append { voters: Some(_), .. }
+                            | Change::Install { .. }
+                            | Change::Truncate { .. }
+                            | Change::Start(_)
+                    )
+                }));
+            }
+            _ => {}
+        }
+    }
+    let mut clues = Vec::from_iter(found.iter().map(|step| Clue::Fact(step.life.machine, step.moment.event)));
+    if let Some(Step { life, .. }) = own {
+        clues.insert(0, Clue::Fact(life.machine, breach.event));
+    }
+    // The second fact is the data, after the reply.
+    if let (Some(Step { life, .. }), "saved-before-reply") = (own, &*breach.property) {
+        let data = found.iter().find(|step| !matches!(step.change, Change::Vote { .. } | Change::Ack { .. }));
+        let sync = data.and_then(|data| all.machines.of(life.machine).sync_after(data.moment.event));
+        clues.extend(
+            sync.filter(|sync| sync.boot == life.boot).map(|sync| Clue::LateSync(life.machine, sync.began.event)),
+        );
+    }
+    clues
+}

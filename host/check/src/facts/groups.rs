@@ -1,0 +1,178 @@
+//! Sorts the facts into Raft groups, and numbers their nodes.
+//!
+//! A fact can name its group. Otherwise the cluster file does, unless a process has several nodes. Then the nodes that name each other are one
+//! group. If two nodes with the same ID can be different ones, raftbox does not guess: it judges each node of that group alone.
+
+use super::{Line, RaftFacts, replies};
+use raftbox_event::{NodeId, place_of};
+use raftbox_observe::EventRef;
+use raftbox_observe::facts::{Change, RaftFact, Start, ids};
+use std::collections::BTreeMap;
+
+/// A Raft node, from a start to its end.
+#[derive(Clone, Copy, Debug)]
+pub(super) struct Life<'a> {
+    pub(super) id: &'a str,
+    pub(super) machine: NodeId,
+    pub(super) boot: usize,
+    pub(super) began: EventRef,
+    pub(super) start: Start<'a>,
+    /// The event of its last fact, and its last term.
+    last: u64,
+    term: u64,
+}
+
+/// A fact of a node, or the departure of its reply.
+#[derive(Clone, Copy, Debug)]
+pub(super) struct Step<'a> {
+    pub(super) moment: EventRef,
+    pub(super) life: Life<'a>,
+    pub(super) change: Change<'a>,
+    /// For a departure, the event of its fact.
+    pub(super) decided: Option<u64>,
+}
+
+/// The steps of nodes that share a judge.
+pub(super) struct Group<'a> {
+    pub(super) name: Option<&'a str>,
+    pub(super) steps: Vec<Step<'a>>,
+    /// The number of each ID for the judge, and the first machine that it ran on.
+    pub(super) nodes: BTreeMap<&'a str, (NodeId, Option<NodeId>)>,
+    /// If it is one node of a larger group, the thing that raftbox lacks to judge them together.
+    pub(super) alone: Option<&'static str>,
+}
+
+/// The servers of a group by the cluster file, and its name in the facts.
+type Space<'a> = (usize, Option<&'a str>);
+
+/// The facts in a space, each with the place of its life.
+#[derive(Default)]
+struct Facts<'a> {
+    lives: Vec<Life<'a>>,
+    facts: Vec<(EventRef, usize, Change<'a>)>,
+    aliases: BTreeMap<&'a str, &'a str>,
+}
+
+impl<'a> Facts<'a> {
+    fn add(&mut self, moment: EventRef, place: usize, mut change: Change<'a>) {
+        let life = &mut self.lives[place];
+        life.last = moment.event;
+        match &mut change {
+            Change::Role { term, alias, .. } => {
+                life.term = *term;
+                self.aliases.extend(alias.map(|alias| (alias, life.id)));
+            }
+            Change::Term { vote: name, .. } | Change::Vote { candidate: name, .. } => {
+                *name = self.aliases.get(name).copied().unwrap_or(name);
+            }
+            _ => {}
+        }
+        self.facts.push((moment, place, change));
+    }
+
+    /// Returns the steps of each group.
+    fn groups(&self, is_named: bool) -> Vec<Vec<Step<'a>>> {
+        let step =
+            |&(moment, life, change): &(_, usize, _)| Step { moment, life: self.lives[life], change, decided: None };
+        let mut processes = BTreeMap::new();
+        let shares = |life: &Life<'a>| *processes.entry((life.machine, life.boot)).or_insert(life.id) != life.id;
+        if is_named || !self.lives.iter().any(shares) {
+            return vec![self.facts.iter().map(step).collect()];
+        }
+        // Each ID points to another one of its group, up to the first.
+        let mut parents = BTreeMap::new();
+        let first = |parents: &BTreeMap<&'a str, &'a str>, id| {
+            std::iter::successors(Some(id), |id| parents.get(id).copied()).last().unwrap_or(id)
+        };
+        for (_, life, change) in &self.facts {
+            for other in named(change) {
+                let [one, other] = [self.lives[*life].id, other].map(|id| first(&parents, id));
+                parents.extend((one != other).then_some((one.max(other), one.min(other))));
+            }
+        }
+        let mut groups: BTreeMap<&str, Vec<Step<'a>>> = BTreeMap::new();
+        self.facts
+            .iter()
+            .map(step)
+            .for_each(|step| groups.entry(first(&parents, step.life.id)).or_default().push(step));
+        groups.into_values().collect()
+    }
+}
+
+/// Returns the members of its group that a fact names.
+fn named<'a>(change: &Change<'a>) -> impl Iterator<Item = &'a str> + use<'a> {
+    let lists = match *change {
+        Change::Members { voters, outgoing } => [voters, outgoing],
+        Change::Append { voters: Some(one), .. }
+        | Change::Start(Start { voters: Some(one), .. })
+        | Change::Vote { candidate: one, .. }
+        | Change::Heard { from: one, .. } => [one, ""],
+        _ => ["", ""],
+    };
+    lists.into_iter().flat_map(ids)
+}
+
+fn lives<'a>(steps: &[Step<'a>]) -> impl Iterator<Item = Life<'a>> {
+    steps.iter().filter(|step| matches!(step.change, Change::Start(_))).map(|step| step.life)
+}
+
+/// Whether two lives with one ID can belong to different nodes: they overlap, or one process starts the second with less than the first had.
+fn has_twins(steps: &[Step<'_>]) -> bool {
+    let mut last = BTreeMap::new();
+    lives(steps).any(|life| {
+        last.insert(life.id, life).is_some_and(|before| {
+            let is_same_process = (before.machine, before.boot) == (life.machine, life.boot);
+            before.last > life.began.event || is_same_process && life.start.term < before.term
+        })
+    })
+}
+
+/// A node has the number of its machine, and ten more for each earlier node there. In a test, the nodes count from 1.
+fn numbers<'a>(steps: &[Step<'a>], has_machines: bool) -> BTreeMap<&'a str, (NodeId, Option<NodeId>)> {
+    let started = lives(steps).map(|life| (life.id, Some(life.machine).filter(|_| has_machines)));
+    let others = steps.iter().flat_map(|step| named(&step.change)).map(|id| (id, None));
+    let (mut nodes, mut counts) = (BTreeMap::new(), BTreeMap::<_, NodeId>::new());
+    for (id, machine) in started.chain(others) {
+        nodes.entry(id).or_insert_with(|| {
+            let count = counts.entry(machine).or_default();
+            *count += 1;
+            (if has_machines { machine.unwrap_or(10) + 10 * (*count - 1) } else { *count }, machine)
+        });
+    }
+    nodes
+}
+
+/// Returns the groups of a run, or its first wrong line with the reason.
+pub(super) fn split(all: &RaftFacts) -> Result<Vec<Group<'_>>, (&Line, String)> {
+    let (mut spaces, mut running) = (BTreeMap::<Space<'_>, Facts<'_>>::new(), BTreeMap::new());
+    for line @ &Line { moment, machine, boot, .. } in &all.lines {
+        let fact = RaftFact::read(&line.text).map_err(|why| (line, why))?;
+        let servers = all.servers.as_ref().and_then(|servers| servers.groups.get(place_of(machine)));
+        let facts = spaces.entry((servers.copied().unwrap_or(0), fact.group_name())).or_default();
+        let key = (machine, boot, fact.group, fact.node);
+        if let Change::Start(start) = fact.change {
+            running.insert(key, facts.lives.len());
+            facts.lives.push(Life { id: fact.node, machine, boot, began: moment, start, last: 0, term: start.term });
+        }
+        let life = running.get(&key).ok_or_else(|| (line, "the node has not printed `start` since its boot".into()))?;
+        facts.add(moment, *life, fact.change);
+    }
+    let mut groups = Vec::new();
+    for ((_, name), facts) in spaces {
+        for steps in facts.groups(name.is_some()) {
+            let nodes = numbers(&steps, all.servers.is_some());
+            let alone = match &all.servers {
+                _ if has_twins(&steps) => Some("an ID of its own to each node: raftbox cannot tell their groups apart"),
+                Some(servers) if servers.are_mixed && replies::lack_a_node(&steps) => Some("facts from each member"),
+                _ => None,
+            };
+            let mut parts: BTreeMap<_, Vec<Step<'_>>> = BTreeMap::new();
+            steps.into_iter().for_each(|step| parts.entry(alone.and(Some(step.life.began))).or_default().push(step));
+            for mut steps in parts.into_values() {
+                replies::add_departures(&mut steps, &all.machines);
+                groups.push(Group { name, steps, nodes: nodes.clone(), alone });
+            }
+        }
+    }
+    Ok(groups)
+}

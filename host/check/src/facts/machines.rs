@@ -1,0 +1,116 @@
+//! Follows the syncs and the packets of each machine. No fact says that data is durable, or that a queued reply has left.
+
+use raftbox_event::datagram::Packet;
+use raftbox_event::{Cause, DiskFault, Effect, Event, MessageName, NodeId, Operation, SERVERS_MAX, place_of};
+use raftbox_observe::{EventRef, Observed};
+use std::collections::BTreeMap;
+
+/// A sync that has succeeded.
+#[derive(Clone, Copy, Debug)]
+pub(super) struct Sync {
+    pub(super) began: EventRef,
+    pub(super) ended: u64,
+    pub(super) boot: usize,
+}
+
+#[derive(Clone, Debug, Default)]
+pub(super) struct Machine {
+    boots: usize,
+    pub(super) writes_files: bool,
+    pending: BTreeMap<u64, EventRef>,
+    /// In the order of their ends, without those that a later one has overtaken.
+    syncs: Vec<Sync>,
+    /// The arrivals of its packets with data at other servers, each with the event that sent it. Overtaken ones are left out.
+    packets: Vec<(u64, EventRef)>,
+    /// The events in which raftbox has changed its disk.
+    damages: Vec<u64>,
+}
+
+impl Machine {
+    pub(super) fn boots(&self) -> usize {
+        self.boots
+    }
+
+    /// Returns the start of the newest sync that has ended up to an event. Only data from before that can be durable.
+    pub(super) fn synced_from(&self, event: u64) -> u64 {
+        let ended = self.syncs.partition_point(|sync| sync.ended <= event);
+        self.syncs[..ended].last().map_or(1, |sync| sync.began.event)
+    }
+
+    /// Returns the first sync that has begun after an event.
+    pub(super) fn sync_after(&self, event: u64) -> Option<Sync> {
+        self.syncs.get(self.syncs.partition_point(|sync| sync.began.event <= event)).copied()
+    }
+
+    /// Returns the event that sent its newest packet that has arrived before an event.
+    pub(super) fn newest_packet(&self, event: u64) -> Option<EventRef> {
+        self.packets[..self.packets.partition_point(|(arrived, _)| *arrived < event)].last().map(|(_, sent)| *sent)
+    }
+
+    /// Whether raftbox has changed its disk before an event.
+    pub(super) fn is_damaged(&self, events: std::ops::Range<u64>) -> bool {
+        self.damages.iter().any(|event| events.contains(event))
+    }
+}
+
+#[derive(Clone, Debug, Default)]
+pub(super) struct Machines {
+    all: [Machine; SERVERS_MAX as usize],
+    in_flight: BTreeMap<MessageName, EventRef>,
+}
+
+impl Machines {
+    pub(super) fn of(&self, server: NodeId) -> &Machine {
+        &self.all[place_of(server)]
+    }
+
+    /// Processes an event. Packets matter only if there are facts.
+    pub(super) fn observe(&mut self, observed: &Observed<'_>, has_facts: bool) {
+        match *observed.event {
+            Event::Effect(Effect::Sent { message, bytes, .. }) if has_facts && message.is_between_nodes() => {
+                if Packet::read(bytes).is_some_and(|packet| !packet.bytes.is_empty()) {
+                    self.in_flight.insert(message, observed.moment());
+                }
+            }
+            Event::Cause(Cause::Lose { message, keep: false }) => drop(self.in_flight.remove(&message)),
+            // A paused machine gets the packet again, so the first arrival is the earliest at which it can have read it.
+            Event::Cause(Cause::Deliver { message, .. }) => {
+                if let Some(sent) = self.in_flight.remove(&message)
+                    && let packets = &mut self.all[place_of(message.from.program())].packets
+                    && packets.last().is_none_or(|(_, newest)| *newest < sent)
+                {
+                    packets.push((observed.index, sent));
+                }
+            }
+            _ => self.observe_disk(observed),
+        }
+    }
+
+    fn observe_disk(&mut self, observed: &Observed<'_>) {
+        if let Event::Cause(Cause::Disk { fault: DiskFault::Swapped { with }, .. }) = *observed.event {
+            self.all.get_mut(place_of(with)).into_iter().for_each(|other| other.damages.push(observed.index));
+        }
+        let Some(machine) = observed.event.node().and_then(|node| self.all.get_mut(place_of(node))) else { return };
+        match *observed.event {
+            Event::Cause(Cause::Boot { .. }) => (machine.boots, machine.pending) = (machine.boots + 1, BTreeMap::new()),
+            Event::Effect(Effect::Write { file, .. }) => machine.writes_files |= file != raftbox_event::NAMES_FILE,
+            Event::Effect(Effect::Sync { sync, .. } | Effect::SyncFile { sync, .. }) => {
+                machine.pending.insert(sync, observed.moment());
+            }
+            Event::Cause(Cause::Synced { sync, status, .. }) => {
+                if let Some(began) = machine.pending.remove(&sync).filter(|_| status >= 0)
+                    && machine.syncs.last().is_none_or(|last| last.began < began)
+                {
+                    machine.syncs.push(Sync { began, ended: observed.index, boot: machine.boots });
+                }
+            }
+            _ if let Some((_, Operation::Installs { .. })) = Operation::of(observed.event) => {
+                machine.damages.push(observed.index);
+            }
+            Event::Cause(Cause::Disk { fault, .. }) if fault != DiskFault::BackedUp => {
+                machine.damages.push(observed.index);
+            }
+            _ => {}
+        }
+    }
+}

@@ -1,0 +1,307 @@
+//! Turns the facts of a group into notes for its judge.
+//!
+//! A sync of any file can have saved the data of a node, so raftbox knows only what is *not* durable. The judge therefore learns of durable data
+//! only when a node promises it: with a reply, or by counting its own copy. A restart must keep exactly that.
+
+use super::RaftFacts;
+use super::groups::{Group, Life, Step};
+use super::saved::Saved;
+use crate::model::{HardState, Seen, Transition};
+use crate::quorum::Configuration;
+use crate::tree::ROOT;
+use crate::{RaftJudge, Sight, Sighting, Wording, commit_rule};
+use raftbox_abi::note::{Body, EntryKind, Note, Role};
+use raftbox_event::{Cause, Effect, Event, NodeId};
+use raftbox_observe::facts::{Change, Start, ids};
+use raftbox_observe::{EventRef, Observed};
+
+/// The state of a node that the model lacks.
+#[derive(Clone, Debug, Default)]
+struct State {
+    /// The event of its last start.
+    began: u64,
+    saved: Saved,
+    /// The commit index that it has reported. The model also counts a snapshot.
+    commit: u64,
+    /// Its earlier members as a leader, each with the last index of its log at their end.
+    earlier_members: Vec<(u64, Configuration)>,
+    /// Whether the rest of its life leaves no trace.
+    is_void: bool,
+}
+
+pub(super) struct Source<'a> {
+    all: &'a RaftFacts,
+    group: &'a Group<'a>,
+    judge: RaftJudge,
+    states: Vec<State>,
+    /// The event and the node of the current step.
+    now: EventRef,
+    node: NodeId,
+    /// The event in which the newest finished sync of that node began.
+    synced: u64,
+}
+
+/// Returns the judge of a group after its steps.
+pub(super) fn judge(all: &RaftFacts, group: &Group<'_>, sight: Sight) -> RaftJudge {
+    let count = group.nodes.values().map(|(number, _)| *number).max().unwrap_or(0);
+    let mut judge = RaftJudge::new(count, sight, Wording::Facts);
+    judge.model.has_turns = false;
+    judge.rules.members_follow_log.counts_appended = true;
+    let states = vec![State::default(); count as usize + 1];
+    let mut source = Source { all, group, judge, states, now: EventRef::default(), node: 0, synced: 0 };
+    let steps = group.steps.iter().take_while(|step| step.change != Change::Override);
+    steps.enumerate().for_each(|(place, step)| source.step(step, &group.steps[place..]));
+    source.judge
+}
+
+impl Source<'_> {
+    /// Returns the number of an ID, or 0 if no member has it.
+    fn number(&self, id: &str) -> NodeId {
+        self.group.nodes.get(id).map_or(0, |(number, _)| *number)
+    }
+
+    fn configuration(&self, voters: &str, outgoing: &str) -> Configuration {
+        let [voters, outgoing] = [voters, outgoing].map(|list| Vec::from_iter(ids(list).map(|id| self.number(id))));
+        let mut configuration = Configuration::default();
+        configuration.set(&voters, &outgoing, &[]);
+        configuration
+    }
+
+    fn state(&mut self) -> &mut State {
+        &mut self.states[self.node as usize]
+    }
+
+    fn observe(&mut self, event: &Event<'_>, note: Option<&Note>) {
+        self.judge.observe(&Observed { index: self.now.event, at: self.now.at, event, note });
+    }
+
+    fn note(&mut self, body: Body) {
+        self.observe(
+            &Event::Effect(Effect::Note { node: self.node, kind: 0, body: &[] }),
+            Some(&Note { group: 0, body }),
+        );
+    }
+
+    fn judge(&mut self, transition: Transition) {
+        self.judge.judge_step(self.now, self.node, transition);
+    }
+
+    /// Processes a step. `rest` has it, and all later ones.
+    fn step(&mut self, &Step { moment, life, change, decided }: &Step<'_>, rest: &[Step<'_>]) {
+        (self.now, self.node) = (moment, self.number(life.id));
+        let is_judged = self.all.without_durability(life.machine).is_none();
+        self.synced = if is_judged { self.all.machines.of(life.machine).synced_from(moment.event) } else { u64::MAX };
+        match change {
+            Change::Start(start) => self.start(life, start, is_judged),
+            _ if self.state().is_void => {}
+            Change::Term { term, vote } => {
+                let vote = self.number(vote);
+                self.state().saved.add_term(moment.event, term, vote);
+            }
+            Change::Role { role: Role::Leader, term, .. } => self.lead(life, term, rest),
+            Change::Role { role, term, .. } => {
+                self.note(Body::Role { role, term, leader: 0 });
+                (role == Role::Candidate).then(|| self.judge(Transition::TurnEnded));
+            }
+            Change::Append { index, term, kind, hash, voters } => self.append(index, term, kind, hash, voters),
+            Change::Truncate { from } => {
+                self.state().saved.cut(from.saturating_sub(1));
+                (from <= self.judge.model.node(self.node).last()).then(|| self.note(Body::Truncate { from }));
+            }
+            Change::Snapshot { index, term } => self.snapshot(index, term),
+            Change::Install { index, term, is_saved } => self.install(index, term, is_saved),
+            Change::Members { voters, outgoing } => {
+                let (members, node) = (self.configuration(voters, outgoing), self.judge.model.node_mut(self.node));
+                let earlier = (node.last(), std::mem::replace(&mut node.configuration, members));
+                self.state().earlier_members.push(earlier);
+            }
+            Change::Vote { term, candidate } => self.vote(term, self.number(candidate), decided.is_some()),
+            Change::Ack { term, index } => self.acknowledge(term, index, decided.is_some()),
+            Change::Heard { from, term, index: Some(index) } => {
+                let follower = self.number(from);
+                self.judge.sighted(moment, self.node, Sighting::Acknowledged { follower, term, index });
+            }
+            Change::Commit { index } => {
+                let before = std::mem::replace(&mut self.state().commit, index);
+                (index < before || index > self.judge.model.commit_of(self.node)).then(|| self.commit(index));
+            }
+            Change::Apply { index, hash } => {
+                let model = &self.judge.model;
+                let entry = model.node(self.node).at(index).filter(|id| *id != ROOT).map(|id| model.tree.entry(id));
+                let (term, command) = entry.map_or((0, 0), |entry| (entry.term, hash.unwrap_or(entry.hash)));
+                self.note(Body::Apply { index, term, command, result: raftbox_abi::hash(b"") });
+            }
+            Change::Heard { .. } | Change::Override => {}
+        }
+    }
+
+    fn start(&mut self, life: Life<'_>, Start { term, vote, last, snapshot, voters, .. }: Start<'_>, is_judged: bool) {
+        let (node, began, vote) = (self.node, self.state().began, vote.map(|id| self.number(id)));
+        *self.state() = State { began: self.now.event, saved: Saved::new(term, vote, last.0), ..State::default() };
+        self.observe(&Event::Cause(Cause::Crash { node }), None);
+        self.observe(&Event::Cause(Cause::Boot { node, survivors: Vec::new() }), None);
+        let first = voters.filter(|_| last.0 == 1).map(|voters| self.configuration(voters, ""));
+        let may_forget = !is_judged || self.all.machines.of(life.machine).is_damaged(began..self.now.event);
+        let model = &mut self.judge.model;
+        let log = model.find_recovered(last, first);
+        let (promised, durable) = model.limit_promises(node, log, may_forget);
+        let snapshot = log.map_or((0, 0), |log| model.tree.end(model.tree.up_to(log, snapshot)));
+        let prefix = log.filter(|log| *log != ROOT).map_or(0, |log| model.tree.entry(log).prefix);
+        let vote = vote.unwrap_or(if promised.term == term { promised.vote } else { 0 });
+        let has_promised = model.node(node).voted(term).is_some();
+        // A log from before the run is unknown, and no mistake.
+        if log.is_none() && began == 0 {
+            model.lose_recovered(node);
+        } else {
+            self.note(Body::Recovered { term, vote, snapshot, last, prefix });
+        }
+        self.judge.model.keep_promises(node, promised, durable, (!has_promised).then_some(term));
+    }
+
+    /// Tells the judge that a term is durable with a vote, if a sync can have saved them.
+    fn promise_term(&mut self, term: u64, vote: Option<NodeId>) {
+        if self.states[self.node as usize].saved.has_term(self.synced, term, vote) {
+            let known = self.judge.model.node(self.node).voted(term);
+            let transition = self.judge.model.promise(self.node, HardState { term, vote: vote.or(known).unwrap_or(0) });
+            self.judge(transition);
+        }
+    }
+
+    /// Does the same for the entries up to an index.
+    fn promise_entries(&mut self, index: u64) {
+        let node = self.judge.model.node(self.node);
+        let last = index.min(self.states[self.node as usize].saved.entries(self.synced)).min(node.last());
+        (last > node.durable).then(|| self.note(Body::Durable { last }));
+    }
+
+    fn lead(&mut self, life: Life<'_>, term: u64, rest: &[Step<'_>]) {
+        let (id, node) = (self.node, self.judge.model.node(self.node));
+        if node.leads() == Some(term) {
+            return;
+        }
+        // A single voter can lead at once. That has no effect until it saves its term or commits an entry.
+        if node.configuration.is_quorum(|voter| voter == id)
+            && !self.states[id as usize].saved.has_term(self.synced, term, None)
+        {
+            let sync = self.all.machines.of(life.machine).sync_after(self.now.event);
+            let commits =
+                |step: &Step<'_>| step.life.began == life.began && matches!(step.change, Change::Commit { .. });
+            match sync.filter(|sync| sync.boot == life.boot) {
+                Some(sync) => self.synced = sync.began.event,
+                None if !rest.iter().any(commits) => return self.state().is_void = true,
+                None => {}
+            }
+        }
+        self.state().earlier_members.clear();
+        self.promise_term(term, None);
+        self.promise_term(term, Some(id));
+        self.note(Body::Role { role: Role::Leader, term, leader: id });
+        self.judge(Transition::GrantsVote { candidate: id, term });
+        self.judge(Transition::TurnEnded);
+    }
+
+    fn append(&mut self, index: u64, term: u64, kind: EntryKind, hash: Option<u64>, voters: Option<&str>) {
+        let (members, model) = (voters.map(|voters| self.configuration(voters, "")), &self.judge.model);
+        // A witness has entries without their data.
+        let known = model.tree.twin(index, term, ROOT).map(|id| model.tree.entry(id).hash);
+        let hash = members.as_ref().map(Configuration::hash).or(hash).or(known).unwrap_or(0);
+        let before = model.node(self.node).at(index);
+        self.note(Body::Append { index, term, kind: if members.is_some() { EntryKind::Config } else { kind }, hash });
+        let (entry, since) = (self.judge.model.node(self.node).at(index), self.now.event);
+        if entry != before {
+            self.state().saved.cut(index.saturating_sub(1));
+        }
+        self.state().saved.add_entries(since, index);
+        if let Some((entry, members)) = entry.zip(members) {
+            self.judge.model.name_members(entry, members);
+            // The node can report its members later, so only this rule sees the end of the step.
+            let (EventRef { event, at }, RaftJudge { model, rules, .. }) = (self.now, &mut self.judge);
+            let seen = Seen { event, at, node: self.node, transition: Transition::TurnEnded, odd: None };
+            rules.one_change_at_a_time.observe(&seen, model);
+        }
+    }
+
+    /// Whether the log of the node has an entry.
+    fn has(&self, index: u64, term: u64) -> bool {
+        let model = &self.judge.model;
+        index < model.tree.base() || model.node(self.node).at(index).is_some_and(|id| model.tree.end(id).1 == term)
+    }
+
+    /// A snapshot has only committed entries.
+    fn snapshot(&mut self, index: u64, term: u64) {
+        if !self.has(index, term) {
+            self.note(Body::Snapshot { index, term, prefix: 0, state: 0 });
+        } else if index > self.judge.model.commit_of(self.node) {
+            self.commit(index);
+        }
+    }
+
+    /// A log that has the last entry of the snapshot stays (figure 13).
+    fn install(&mut self, index: u64, term: u64, is_saved: bool) {
+        let since = if is_saved { 0 } else { self.now.event };
+        if !self.has(index, term) {
+            let commit = self.judge.model.commit_of(self.node);
+            self.note(Body::Install { index, term, prefix: 0, state: 0 });
+            let node = self.judge.model.node_mut(self.node);
+            node.commit = commit.min(node.last());
+            self.state().saved.cut(commit);
+            self.state().saved.add_entries(since, index);
+        } else if self.states[self.node as usize].saved.entries(self.synced) < index {
+            let last = self.judge.model.node(self.node).last();
+            self.state().saved.add_entries(since, index);
+            self.state().saved.add_entries(since.max(1), last);
+        }
+        self.judge.model.node_mut(self.node).applied = index;
+        (index > self.judge.model.commit_of(self.node)).then(|| self.commit(index));
+    }
+
+    fn vote(&mut self, term: u64, candidate: NodeId, leaves: bool) {
+        if leaves {
+            self.promise_term(term, Some(candidate));
+            self.judge(Transition::GrantsVote { candidate, term });
+        } else {
+            self.judge(Transition::Chooses { candidate, term });
+            self.judge(Transition::TurnEnded);
+        }
+    }
+
+    fn acknowledge(&mut self, term: u64, index: u64, leaves: bool) {
+        if !leaves {
+            self.judge(Transition::Accepts { term, index });
+            return self.judge(Transition::TurnEnded);
+        }
+        let (model, node) = (&self.judge.model, self.judge.model.node(self.node));
+        // While the reply waited, a later leader can have replaced its entry.
+        let is_replaced = node.at(index).is_some_and(|entry| model.tree.end(entry).1 > term);
+        (term > node.hard.term).then(|| self.promise_term(term, None));
+        (!is_replaced).then(|| self.promise_entries(index));
+        self.judge(Transition::Acknowledges { term, index });
+    }
+
+    fn commit(&mut self, index: u64) {
+        let (id, model) = (self.node, &self.judge.model);
+        let Some(entry) = model.node(id).at(index).filter(|_| index > model.committed_to()) else {
+            return self.note(Body::Commit { index });
+        };
+        // Each founder of a group writes the first members into its log, and commits them alone.
+        if model.tree.end(entry).1 <= 1 && model.leadership(model.tree.end(entry).1).is_none() {
+            self.judge.model.commit(id, index);
+            return;
+        }
+        // A leader can report a commit some time after it has decided it, and have other members by then.
+        let (led, state) = (model.leaderships.iter().rfind(|led| led.node == id), &self.states[id as usize]);
+        let has_copy = |node| model.find(node).is_some_and(|node| node.has_durable(index, entry));
+        let counts = |node| {
+            node == id && state.saved.entries(self.synced) >= index
+                || has_copy(node) && led.is_none_or(|led| commit_rule::counts(model, led, node, index))
+        };
+        let (present, earlier) = (model.node(id).configuration.clone(), state.earlier_members.iter().rev());
+        let earlier = earlier.take_while(|(last, _)| *last >= index).map(|(_, members)| members);
+        let mut all = std::iter::once(&present).chain(earlier);
+        let members = all.find(|members| members.is_quorum(counts)).unwrap_or(&present).clone();
+        (!members.is_quorum(has_copy)).then(|| self.promise_entries(index));
+        self.judge.model.node_mut(id).configuration = members;
+        self.note(Body::Commit { index });
+        self.judge.model.node_mut(id).configuration = present;
+    }
+}

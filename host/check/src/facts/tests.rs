@@ -1,0 +1,214 @@
+//! Each rule on facts has a run in which it fires, and one in which it stays silent.
+
+use super::*;
+use raftbox_event::{Cause, DiskFault, Effect, Endpoint, Event, MessageName};
+
+/// Judges a script. A line has a machine, and then a fact of the node with that ID or a word: `boot`, `wipe`, `sync` for a write and a whole
+/// sync, or `packet` for one that arrives at S1. Lines end with `;`.
+fn judged(script: &str, unsynced: &[NodeId]) -> JudgedFacts {
+    let mut facts = RaftFacts::of_cluster(Servers { groups: vec![0; 3], unsynced: unsynced.into(), are_mixed: false });
+    let mut index = 0;
+    for (n, line) in (0..).zip(script.split(';').map(str::trim).filter(|line| !line.is_empty())) {
+        let (node, rest) = line.split_once(' ').unwrap();
+        let (node, text) =
+            (node.parse().unwrap(), if rest.starts_with('?') { rest.into() } else { format!("? {line}") });
+        let message = MessageName { from: Endpoint::Node(node), to: Endpoint::Node(1), n };
+        let events = match rest {
+            "boot" => vec![Event::Cause(Cause::Boot { node, survivors: Vec::new() })],
+            "wipe" => vec![Event::Cause(Cause::Disk { node, fault: DiskFault::Wiped })],
+            "sync" => vec![
+                Event::Effect(Effect::Write { node, file: 1, offset: 0, len: 1, hash: 0 }),
+                Event::Effect(Effect::SyncFile { node, sync: n, file: 1 }),
+                Event::Cause(Cause::Synced { node, boot: 1, sync: n, status: 0 }),
+            ],
+            "packet" => vec![
+                Event::Effect(Effect::Sent { message, operation: 0, bytes: &[17, 0, 0, 1, 0, 1, 7, 0, 0, 0, 0] }),
+                Event::Cause(Cause::Deliver { message, copy: 0, keep: false, alterations: Vec::new() }),
+            ],
+            _ => vec![Event::Effect(Effect::Note { node, kind: facts::NOTE, body: text.as_bytes() })],
+        };
+        for event in &events {
+            index += 1;
+            facts.observe(&Observed { index, at: index, event, note: None });
+        }
+    }
+    facts.judge()
+}
+
+/// Returns the first violation of a script, or else an empty text.
+fn first(script: &str) -> String {
+    let judged = judged(script, &[]);
+    assert!(judged.rulings.iter().all(|ruling| ruling.property != NAME), "{judged:?}");
+    let first = judged.rulings.iter().filter_map(Ruling::breach).min_by_key(|breach| breach.event);
+    first.map(|breach| format!("{}: {breach}", breach.property)).unwrap_or_default()
+}
+
+fn started(more: &str) -> String {
+    let start =
+        |id| format!("{id} start tap=a term=0 index=0 log-term=0 {more}; {id} members voters=1,2,3; {id} sync;");
+    String::from_iter([1, 2, 3].map(start))
+}
+
+/// S1 leads term 2, and has one entry.
+fn led() -> String {
+    started("")
+        + "1 term term=2 vote=1; 1 candidate term=2; 1 sync; 2 term term=2 vote=1; 2 sync; 2 vote term=2 for=1; 1 leader term=2;
+           1 append index=1 term=2; 1 sync;"
+}
+
+const COPIED: &str = "2 append index=1 term=2; 2 sync; 2 ack term=2 index=1; 1 heard from=2 term=2 index=1;";
+
+#[test]
+fn each_wrong_step_is_found_and_its_twin_passes() {
+    let restart = "2 boot; 2 start tap=a term=2 vote=1";
+    let change = "1 commit index=1; 1 append index=2 term=2 voters=1,2; 1 members voters=1,2;";
+    let contradicted = "3 term term=3 vote=3; 3 candidate term=3; 3 sync; 3 members voters=3; 3 leader term=3;";
+    for (rule, wrong, right) in [
+        ("saved-before-reply", "2 append index=1 term=2; 2 ack term=2 index=1; 2 sync".into(), COPIED.to_owned()),
+        ("commit-rule", COPIED.replace("1 heard from=2 term=2 index=1;", "1 commit index=1"), format!("{COPIED} 1 commit index=1")),
+        ("log-matching", "2 append index=1 term=2 hash=other".into(), "2 append index=1 term=2".into()),
+        ("ack-matches-leader", "2 append index=1 term=1; 2 sync; 2 ack term=2 index=1".into(), COPIED.into()),
+        (
+            "durable-state-monotonic",
+            format!("{COPIED} {restart} index=0 log-term=0"),
+            format!("2 append index=1 term=2; 2 sync; {restart} index=0 log-term=0"),
+        ),
+        (
+            "durable-state-monotonic",
+            "2 boot; 2 start tap=a term=0 index=0 log-term=0".into(),
+            "2 wipe; 2 boot; 2 start tap=a term=0 index=0 log-term=0".into(),
+        ),
+        (
+            "durable-state-monotonic",
+            format!("{COPIED} {restart} index=0 log-term=0"),
+            format!("{COPIED} {contradicted} {restart} index=0 log-term=0"),
+        ),
+        (
+            "election-restriction",
+            format!("{COPIED} 3 candidate term=3; 2 term term=3 vote=3; 2 sync; 2 vote term=3 for=3"),
+            "3 candidate term=3; 2 term term=3 vote=3; 2 sync; 2 vote term=3 for=3".into(),
+        ),
+        (
+            "one-change-at-a-time",
+            format!("{COPIED} {change} 1 append index=3 term=2 voters=1"),
+            format!("{COPIED} {change}"),
+        ),
+        (
+            "members-follow-log",
+            format!("{COPIED} {change} 2 append index=2 term=2 voters=1,2; 2 sync; 2 ack term=2 index=2"),
+            format!("{COPIED} {change} 2 append index=2 term=2 voters=1,2; 2 members voters=1,2; 2 sync; 2 ack term=2 index=2"),
+        ),
+        (
+            "commit-is-durable",
+            format!("{COPIED} 1 commit index=1; 1 members voters=1,2,3,4; 1 append index=2 term=2; 1 sync;
+                     2 append index=2 term=2; 2 sync; 2 ack term=2 index=2; 1 heard from=2 term=2 index=2; 1 commit index=2"),
+            format!("{COPIED} 1 members voters=1,2,3,4; 1 commit index=1"),
+        ),
+        ("snapshot-safety", format!("{COPIED} 1 commit index=1; 1 snapshot index=1 term=3"), format!("{COPIED} 1 commit index=1; 1 snapshot index=1 term=2")),
+    ] {
+        let found = first(&(led() + &wrong));
+        assert!(found.starts_with(rule), "{wrong}: {found}");
+        assert_eq!(first(&(led() + &right)), "", "{right}");
+    }
+}
+
+#[test]
+fn a_queued_reply_counts_when_it_is_heard_and_has_left_with_a_packet() {
+    let asked = started("replies=queued") + "1 candidate term=2; 2 term term=2 vote=1; 2 vote term=2 for=1;";
+    assert!(first(&format!("{asked} 2 packet; 2 sync; 1 heard from=2 term=2")).starts_with("saved-before-reply"));
+    assert_eq!(first(&format!("{asked} 2 sync; 2 packet; 1 heard from=2 term=2")), "");
+    assert_eq!(first(&format!("{asked} 2 packet; 2 boot; 2 start tap=a term=0 vote= index=0 log-term=0")), "");
+}
+
+#[test]
+fn a_leader_needs_its_term_on_disk_unless_it_is_alone_and_does_nothing() {
+    let votes = "2 term term=2 vote=1; 2 sync; 2 vote term=2 for=1; 3 term term=2 vote=1; 3 sync; 3 vote term=2 for=1;";
+    let found = first(&(started("") + "1 term term=2 vote=1; 1 candidate term=2;" + votes + "1 leader term=2; 1 sync"));
+    assert!(found.contains("S1 led term 2 before it had saved that term"), "{found}");
+    let start = "1 boot; 1 start tap=a term=0 index=0 log-term=0; 1 members voters=1; 1 sync;";
+    let alone = format!("{start} 1 term term=2 vote=1; 1 leader term=2; 1 append index=1 term=2 hash=a;");
+    assert_eq!(first(&format!("{alone} {} 1 sync; 1 commit index=1", alone.replace("hash=a", "hash=b"))), "");
+    assert!(first(&format!("{alone} 1 commit index=1")).starts_with("leader-has-votes"));
+}
+
+#[test]
+fn votes_are_judged_without_facts_about_roles_or_entries() {
+    let voter = "2 start term=0 index=0 log-term=0; 2 members voters=1,2; 2 sync; 2 term term=1 vote=1;";
+    assert!(first(&format!("{voter} 2 vote term=1 for=1")).starts_with("saved-before-reply: S2"));
+    assert_eq!(first(&format!("{voter} 2 sync; 2 vote term=1 for=1")), "");
+}
+
+#[test]
+fn a_rule_that_is_off_is_named_and_does_not_hold() {
+    let unsaved = led() + "2 append index=1 term=2; 2 ack term=2 index=1";
+    let twins = "1 ?1 1 start term=0 index=0 log-term=0; 1 ?2 1 start term=0 index=0 log-term=0; 1 ?1 1 leader term=2; 1 ?2 1 leader term=2";
+    for (script, unsynced, rule, needs) in [
+        (&*unsaved, &[2][..], "saved-before-reply", "`syncs = true`"),
+        (&unsaved.replace("2 sync;", ""), &[], "saved-before-reply", "has written no file"),
+        (&format!("{} 1 override; 2 leader term=2", led()), &[], "election-safety", "replaces the state"),
+        ("1 start term=0 index=0 log-term=0; 1 leader term=1; 1 sync", &[], "log-matching", "the fact `append`"),
+        (twins, &[], "election-safety", "cannot tell their groups apart"),
+    ] {
+        let JudgedFacts { rulings, off } = judged(script, unsynced);
+        assert!(off.iter().any(|(name, why)| *name == rule && why.contains(needs)), "{script}: {off:?}");
+        assert!(rulings.iter().all(|ruling| ruling.property != rule && !ruling.is_violated()), "{script}: {rulings:?}");
+    }
+}
+
+#[test]
+fn nodes_in_one_process_are_a_group_only_if_they_name_each_other() {
+    let two = "1 ?1 a start term=0 index=0 log-term=0; 1 ?2 b start term=0 index=0 log-term=0; 1 ?1 a leader term=2; 1 ?2 b leader term=2;";
+    assert_eq!(first(two), "");
+    let found = first(&format!("{two} 1 ?1 a heard from=b term=1"));
+    assert!(found.contains("S1 and S11 both led term 2") && found.contains("S11 is the node b on S1"), "{found}");
+}
+
+#[test]
+fn a_wrong_line_leaves_no_result() {
+    for (script, why) in [("1 commit index=1", "has not printed `start`"), ("1 start term=1", "needs `index=`")] {
+        let rulings = judged(script, &[]).rulings;
+        assert!(
+            matches!(&rulings[..], [Ruling { status: Status::Unknown(text), .. }] if text.contains(why)),
+            "{rulings:?}"
+        );
+    }
+}
+
+/// The facts come from the user, so no order of them may stop raftbox.
+#[test]
+fn any_facts_get_a_result() {
+    const KINDS: [&str; 14] = [
+        "start term=# index=# log-term=# snapshot=#",
+        "start term=# index=1 log-term=# voters=#,#",
+        "term term=# vote=#",
+        "leader term=#",
+        "candidate term=#",
+        "append index=# term=# hash=#",
+        "append index=# term=# voters=#,#",
+        "truncate from=#",
+        "install index=# term=#",
+        "snapshot index=# term=#",
+        "members voters=#,#",
+        "ack term=# index=#",
+        "commit index=#",
+        "apply index=#",
+    ];
+    let mut state = 0_u64;
+    let mut draw = |count: u64| {
+        state += 1;
+        usize::try_from(raftbox_abi::hash(&state.to_le_bytes()) % count).unwrap()
+    };
+    for round in 0..2_000 {
+        let mut script = if round % 2 == 0 { led() } else { started("").replace("index=0", "index=2") };
+        for _ in 0..12 {
+            script += &format!("{} ", 1 + draw(3));
+            script.extend(
+                KINDS[draw(14)]
+                    .chars()
+                    .map(|letter| if letter == '#' { ['0', '1', '2', '3'][draw(4)] } else { letter }),
+            );
+            script += ";";
+        }
+        assert!(!judged(&script, &[]).rulings.is_empty(), "{script}");
+    }
+}

@@ -1,0 +1,58 @@
+//! The changes of the model for a source that knows only which data a node has promised, and not all that is durable.
+
+use super::{HardChange, HardState, Model, Transition};
+use crate::Missing;
+use crate::quorum::Configuration;
+use crate::tree::{Id, ROOT};
+use raftbox_abi::note::EntryKind;
+use raftbox_event::NodeId;
+
+impl Model {
+    /// A node promises a term and a vote. An earlier reply can leave after a later one.
+    pub(crate) fn promise(&mut self, id: NodeId, now: HardState) -> Transition {
+        let change = self.hard_state(id, now);
+        if change.before.term <= now.term {
+            return Transition::HardState { change };
+        }
+        self.node_mut(id).hard = change.before;
+        Transition::HardState { change: HardChange { before: now, ..change } }
+    }
+
+    /// Returns the log that ends with an entry. If that is the first one, it has these members. The first unknown log becomes the base.
+    pub(crate) fn find_recovered(&mut self, last: (u64, u64), first: Option<Configuration>) -> Option<Id> {
+        if let Some(members) = first.filter(|_| self.tree.base() == 0) {
+            let (entry, _) = self.tree.append(ROOT, last.1, EntryKind::Config, members.hash());
+            self.name_members(entry, members);
+            return Some(entry);
+        }
+        if last.0 > 0 && self.tree.begin_at(last, 0) {
+            self.nodes.iter_mut().for_each(|node| node.base = last.0);
+        }
+        self.tree.find(last.0, last.1, 0)
+    }
+
+    pub(crate) fn lose_recovered(&mut self, id: NodeId) {
+        self.lose(id, || Missing::The(format!("log that S{id} had before the run")));
+    }
+
+    /// Before a node reports the log that it has recovered, drops the promises that need not hold any more. Returns the others.
+    ///
+    /// A crash can come between the removal of an entry that a leader contradicts, and the fact about that.
+    pub(crate) fn limit_promises(&mut self, id: NodeId, recovered: Option<Id>, may_forget: bool) -> (HardState, u64) {
+        let node = self.node(id);
+        let leaders = self.leaderships.iter().rev().take_while(|led| led.term >= node.hard.term).map(|led| led.tip);
+        let limits = leaders.chain(may_forget.then_some(recovered.unwrap_or(ROOT)));
+        let promised = node.at(node.durable).unwrap_or(ROOT);
+        let durable = limits.map(|log| self.tree.common(promised, log)).fold(node.durable, u64::min);
+        let node = self.node_mut(id);
+        (node.hard, node.durable) = (if may_forget { HardState::default() } else { node.hard }, durable);
+        (node.hard, durable)
+    }
+
+    /// After that report, only these promises count as durable. `unsent` is the term of a recovered vote that has never left.
+    pub(crate) fn keep_promises(&mut self, id: NodeId, hard: HardState, durable: u64, unsent: Option<u64>) {
+        let node = self.node_mut(id);
+        (node.hard, node.durable) = (hard, durable.min(node.last()));
+        node.votes.retain(|(term, _)| Some(*term) != unsent);
+    }
+}
