@@ -67,13 +67,7 @@ fn a_difference_that_no_correction_causes_is_reported_as_such() {
         fs::write(&changed, file.with_guests(parts).write()).unwrap();
         assert_eq!(comparison(&replay(&changed)), json!([false, after_ready, []]), "{}", release.version);
         let (out, err, code) = raftbox(&["replay", changed.to_str().unwrap(), "--quiet"]);
-        // The machine is still that of 0.1.4, so there is no correction to look for.
-        let expected = if release.version == "0.1.4" {
-            "✗ not as recorded"
-        } else {
-            "no known correction explains the difference"
-        };
-        assert!(code == 1 && out.contains(expected), "{out}{err}");
+        assert!(code == 1 && out.contains("no known correction explains the difference"), "{out}{err}");
     }
 }
 

@@ -16,6 +16,7 @@
 //! | `sockets`, `socket_calls` | TCP, UDP and Unix sockets: in single steps, and as the system calls of Linux |
 //! | `children` | programs that a test starts |
 //! | `monitor` | reports to a monitor |
+//! | `taps` | the facts of Raft nodes |
 //! | `rust` | the two functions of WASI 0.2 that Rust's standard library calls |
 //!
 //! All of them use `abi` for their arguments and results, and `yielding` to wait.
@@ -36,6 +37,7 @@ mod sockets;
 pub(crate) mod steady;
 mod streams;
 mod system;
+mod taps;
 pub(crate) mod threads;
 mod waiting;
 mod yielding;
@@ -150,6 +152,7 @@ pub(crate) fn define(linker: &mut Linker<Process>, in_cluster: bool) -> wasmtime
     poller::define(linker)?;
     children::define(linker)?;
     monitor::define(linker)?;
+    taps::define(linker)?;
     sockets::define_unix(linker)?;
     sockets::define_udp(linker)?;
     socket_calls::define(linker)?;

@@ -19,8 +19,10 @@ impl Version {
     pub const V0_1_3: Self = Self(1);
     /// The machine of release 0.1.4.
     pub const V0_1_4: Self = Self(2);
+    /// The machine of release 0.1.5.
+    pub const V0_1_5: Self = Self(3);
     /// The machine of new runs.
-    pub const CURRENT: Self = Self::V0_1_4;
+    pub const CURRENT: Self = Self::V0_1_5;
 
     pub(crate) fn has(self, addition: Addition) -> bool {
         self >= addition.since()
@@ -69,6 +71,8 @@ pub(crate) enum Addition {
     ForgottenVersions,
     /// A thread that never waits gets growing pauses. Go programs that were built earlier never ask for them.
     LoopPauses,
+    /// A line with `@raft` is a fact.
+    Facts,
 }
 
 impl Addition {
@@ -90,6 +94,7 @@ impl Addition {
             | Self::AdminWindow
             | Self::ForgottenVersions
             | Self::LoopPauses => Version::V0_1_4,
+            Self::Facts => Version::V0_1_5,
         }
     }
 }

@@ -36,6 +36,7 @@ use crate::settings::Settings;
 use console::Console;
 use family::Family;
 use machine::Machine;
+use raftbox_check::facts::RaftFacts;
 use std::any::Any;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -55,6 +56,8 @@ pub(crate) struct Kernel {
     pub(crate) console: Console,
     /// The places of the paused loops of a test.
     pub(crate) loops: BTreeSet<String>,
+    /// The facts of the Raft nodes of a test. A cluster has them in its events. `None` if they are not wanted.
+    pub(crate) facts: Option<RaftFacts>,
     pub(crate) family: Family,
     pub(crate) executables: executables::Executables,
     /// The disk and the network, in a cluster.
@@ -83,6 +86,7 @@ impl Kernel {
             kept: settings.keeps_files.map(Kept::new),
             console: Console::new(settings.listener.clone()),
             loops: BTreeSet::new(),
+            facts: (settings.version.has(Addition::Facts) && !settings.ignores_facts).then(RaftFacts::default),
             family: Family::new(),
             executables: executables::Executables::default(),
             machine: None,
@@ -214,6 +218,16 @@ impl Kernel {
         let now = self.micros();
         self.monitor.iter_mut().for_each(|monitor| monitor.printed(now, pid, bytes));
         Ok(())
+    }
+
+    /// Records a fact of a Raft node in a process.
+    pub(crate) fn fact(&mut self, pid: u32, text: &str) {
+        let now = self.micros();
+        match (&mut self.facts, &mut self.machine) {
+            (Some(_), Some(machine)) => machine.fact(text),
+            (Some(facts), None) => facts.add(now, pid, text),
+            (None, _) => {}
+        }
     }
 
     /// Passes a report of a process to the monitor, and returns its answer. Without a monitor, that is yes.

@@ -35,6 +35,9 @@ pub struct Settings {
     /// The version of the machine. A run file stores it once for all programs.
     #[serde(skip)]
     pub version: Version,
+    /// Whether the facts of its Raft nodes are dropped, and its lines with `@raft` stay lines.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub ignores_facts: bool,
     /// The most instructions that the program may run without waiting. A program that runs more is in an endless loop.
     pub work: u64,
     /// The virtual time after which the program is ended, in nanoseconds.
@@ -106,6 +109,7 @@ impl Settings {
             host_name: "localhost".into(),
             is_released_0_1_1: false,
             version: Version::CURRENT,
+            ignores_facts: false,
             work: WORK_MAX,
             timeout: TIMEOUT,
             interrupt: interrupt::Plan::default(),

@@ -44,7 +44,9 @@ fn of_go() -> Unwinder {
 /// Returns the unwinder for a program.
 pub(crate) fn of_program(places: Option<Arc<Places>>) -> Unwinder {
     let Some(places) = places else { return of_go() };
-    Arc::new(move |paused| places.frames(paused.stack).take(FRAMES_MAX).collect())
+    Arc::new(move |paused| {
+        places.frames(paused.stack).filter(|frame| !frame.file.contains("/raftbox_")).take(FRAMES_MAX).collect()
+    })
 }
 
 /// Returns the unwinder for a Raft guest, if it is in Go or has line tables. `admitted` is its module as it runs, and `folder`

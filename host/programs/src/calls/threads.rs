@@ -127,7 +127,8 @@ pub(super) async fn interrupt(caller: &mut Caller<'_>) -> Result<()> {
 /// Returns whether the running thread is interrupted at a call site. `object` is the first atomic value that the call uses.
 fn point(caller: &mut Caller<'_>, object: u32, site: u32) -> Option<bool> {
     let process = caller.data_mut();
-    if !process.kernel.interrupter.is_active() || !process.threads.own().pass_point() {
+    let interrupter = &process.kernel.interrupter;
+    if !interrupter.is_active() || interrupter.is_muted || !process.threads.own().pass_point() {
         return None;
     }
     process.wake_threads();

@@ -17,6 +17,7 @@ use crate::kernel::machine::Machine;
 use crate::net::tcp;
 use crate::net::{Network, Stack};
 use raftbox_event::{Connection, Signal};
+use raftbox_observe::facts;
 use raftbox_observe::roster::Roster;
 use raftbox_scenario::DiskRules;
 use raftbox_sim::engine::{self, Host as _};
@@ -93,6 +94,8 @@ pub(crate) struct Simulated {
     /// The time at which the turn began.
     began: u64,
     lines: Lines,
+    /// Whether a line with `@raft` is a fact.
+    reads_facts: bool,
 }
 
 impl Simulated {
@@ -105,7 +108,7 @@ impl Simulated {
         later: i64,
         kernel: &mut Kernel,
     ) -> Self {
-        let Kernel { files, clock, version, .. } = kernel;
+        let Kernel { files, clock, version, facts, .. } = kernel;
         let (boot, storage) = (turn.boot(), Storage::open(&mut turn, files, rules, *version));
         let mut stack = Stack::new(addresses.own(), boot);
         if !version.has(Addition::OptionalKeepalive) {
@@ -124,6 +127,7 @@ impl Simulated {
             alarm: None,
             began: 0,
             lines: Lines::new(version.has(Addition::UnfinishedLines)),
+            reads_facts: facts.is_some(),
         };
         clock.now = machine.begin(clock);
         machine
@@ -183,7 +187,13 @@ impl Simulated {
 
     /// Records the printed lines.
     fn lines(&mut self, bytes: &[u8]) -> Result<(), engine::Stop> {
-        self.lines.add(bytes).iter().try_for_each(|line| self.turn().print(line))
+        for line in self.lines.add(bytes) {
+            match facts::in_line(&line).filter(|_| self.reads_facts) {
+                Some(fact) => self.turn().fact(fact),
+                None => self.turn().print(&line)?,
+            }
+        }
+        Ok(())
     }
 
     /// The program has ended by itself. Its connections are closed, and the machine goes on.
@@ -274,6 +284,10 @@ impl Machine for Simulated {
 
     fn say(&mut self, line: &str) -> Answer {
         Ok(self.turn().print(line.as_bytes())?)
+    }
+
+    fn fact(&mut self, text: &str) {
+        self.turn().fact(text.as_bytes());
     }
 
     fn write(&mut self, files: &mut Files, inode: InodeId, at: u64, bytes: &[u8], _: &mut Clock) -> Answer<usize> {

@@ -38,6 +38,9 @@ pub(crate) trait Machine: Any + Send {
         Ok(())
     }
 
+    /// Records a fact of a Raft node.
+    fn fact(&mut self, _text: &str) {}
+
     /// Writes to a file, before it changes in memory. Returns the number of bytes that had room.
     fn write(&mut self, files: &mut Files, inode: InodeId, at: u64, bytes: &[u8], clock: &mut Clock) -> Answer<usize>;
     /// Does the same for a part of a dirty page of a mapping.

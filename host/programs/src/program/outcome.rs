@@ -24,6 +24,8 @@ pub struct Outcome {
     pub interruptions: interrupt::Report,
     /// The places of the loops that were paused, because they never wait.
     pub loops: std::collections::BTreeSet<String>,
+    /// The results for the facts of its Raft nodes, each with the name of its test if that is known.
+    pub raft: Vec<(String, raftbox_check::facts::JudgedFacts)>,
     /// The number of earlier runs that failed after such pauses, and that this one replaces.
     pub excused: u64,
     /// The files that it wrote, if the settings ask for them.
@@ -46,14 +48,16 @@ impl Outcome {
             memory_bytes,
             interruptions,
             loops,
+            raft: Vec::new(),
             excused,
             files,
             assertions,
         }
     }
 
-    /// Adds the time, the memory and the loops of another instance of the same program.
-    pub fn add(&mut self, other: &Self) {
+    /// Adds the time, the memory, the loops and the Raft nodes of another instance of the same program, which has run a test.
+    pub fn add(&mut self, other: &Self, test: &str) {
+        self.raft.extend(other.raft.iter().map(|(_, judged)| (test.to_owned(), judged.clone())));
         (self.time, self.clock_reads) = (self.time + other.time, self.clock_reads + other.clock_reads);
         self.memory = self.memory.rotate_left(1) ^ other.memory;
         self.memory_bytes = self.memory_bytes.max(other.memory_bytes);

@@ -129,6 +129,8 @@ pub(crate) struct Interrupter {
     wanted: BTreeSet<PointId>,
     lists: bool,
     at_calls: bool,
+    /// Whether a tap is at work. Its points do not count.
+    pub(crate) is_muted: bool,
     /// The number of points so far.
     points: u64,
     tasks: Table<Task>,
@@ -167,6 +169,7 @@ impl Interrupter {
             wanted,
             lists: plan.lists,
             at_calls: plan.at_calls,
+            is_muted: false,
             points: 0,
             tasks: Table::default(),
             held: BTreeSet::new(),
@@ -207,6 +210,9 @@ impl Interrupter {
 
     /// A goroutine has reached a point.
     pub(crate) fn reach(&mut self, point: Point<'_>) -> Decision {
+        if self.is_muted {
+            return Decision::Continue;
+        }
         let place = match (self.ignored.get(point.site), self.described.take()) {
             (Some(true), _) => return Decision::Ignore,
             (_, Some(Description { place, .. })) => place,

@@ -42,6 +42,17 @@ fn first_part(path: &str) -> &str {
     path.split(if path.contains('/') { '/' } else { '.' }).next().unwrap_or(path)
 }
 
+/// Returns the start of the last name in a path. A major version belongs to the name before it, as in `raft/v3`.
+fn name_start(path: &str) -> usize {
+    let is_version =
+        |part: &str| part.split('.').next().and_then(|it| it.strip_prefix('v')?.parse::<u32>().ok()).is_some();
+    match path.rsplit_once('/') {
+        Some((before, last)) if is_version(last) && !last.ends_with(".go") => name_start(before),
+        Some((before, _)) => before.len() + 1,
+        None => 0,
+    }
+}
+
 /// The libraries whose calls say nothing about a line that they print.
 const LOGGERS: [&str; 6] = ["antithesis-sdk-go", "glog", "go-hclog", "logrus", "zap", "zerolog"];
 const NO_VERSION: &str = "@v0.0.0-00010101000000-000000000000";
@@ -171,19 +182,18 @@ impl Tables {
         Some(())
     }
 
-    /// Shortens the names of a call, unless it is in the standard library or was generated.
+    /// Shortens the names of a call, unless it is in the standard library or a tap, or was generated.
     fn found(&self, name: &str, file: &str, line: u32) -> Option<Found> {
         let is_below = |path: &str| path.strip_prefix(&self.module).is_some_and(|rest| rest.starts_with(['/', '.']));
         let (path, _) = name.split_at(name.find(['[', '(']).unwrap_or(name.len()));
         let is_own = !self.module.is_empty() && is_below(path) || path.starts_with("main.");
-        if !file.ends_with(".go") || !is_own && is_standard(path) {
+        if !file.ends_with(".go") || file.contains("/raftbox_") || !is_own && is_standard(path) {
             return None;
         }
-        let after_slash = |text: &str| text.rfind('/').map_or(0, |slash| slash + 1);
         let file = match file.find('@') {
-            Some(version) => &file[after_slash(&file[..version])..],
+            Some(version) => &file[name_start(&file[..version])..],
             None if is_below(file) => &file[self.module.len() + 1..],
-            None => &file[after_slash(file)..],
+            None => &file[name_start(file)..],
         };
         // A module that is replaced by a folder has no version.
         let file = &*file.replace(NO_VERSION, "");
@@ -192,7 +202,7 @@ impl Tables {
         if dependency.as_deref().is_some_and(|name| LOGGERS.contains(&name)) {
             return None;
         }
-        Some((dependency, Frame { function: name[after_slash(path)..].into(), file: file.into(), line }))
+        Some((dependency, Frame { function: name[name_start(path)..].into(), file: file.into(), line }))
     }
 
     /// Returns the stack pointer of the goroutine that has switched to the stack of the runtime, as each one does in a panic.

@@ -187,6 +187,12 @@ impl Turn {
         self.step.effect(&Effect::Note { node, kind, body: &body });
     }
 
+    /// Records a fact of a Raft node. No crash follows it either.
+    pub fn fact(&mut self, text: &[u8]) {
+        let node = self.node();
+        self.step.effect(&Effect::Note { node, kind: raftbox_observe::facts::NOTE, body: text });
+    }
+
     /// Returns the seed for the remaining choices of the program, if the run has got another one since the last call.
     pub fn take_seed(&mut self) -> Option<u64> {
         let context = self.context();
