@@ -10,6 +10,7 @@
 //! | `points` | the changes by which the host can interrupt goroutines |
 //! | `assertions` | switches on the SDK of Antithesis |
 //! | `failpoints` | turns the comments of gofail into calls |
+//! | `taps` | puts taps into Raft libraries |
 //! | `build` | the steps of one build |
 //! | `program` | takes an unchanged program from the cache |
 //! | `packages` | the packages that the user names |
@@ -45,6 +46,7 @@ mod packages;
 mod points;
 mod program;
 mod signature;
+mod taps;
 
 pub use linux_tests::{Tests, Uncompiled};
 pub use packages::Package;

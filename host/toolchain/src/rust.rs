@@ -54,7 +54,7 @@ const LIBC: [(&str, &str); 8] = [
     ("unix.rs", include_str!("../rust/unix.rs")),
 ];
 /// The sources of the wrapper, the first one with `main`, and the files that it reads.
-const WRAPPER: [(&str, &str); 19] = [
+const WRAPPER: [(&str, &str); 21] = [
     (
         "main.rs",
         "mod edit;\nmod overlay;\nmod systems;\nmod wrapper;\nfn main() -> std::process::ExitCode { wrapper::main() }\n",
@@ -74,6 +74,8 @@ const WRAPPER: [(&str, &str); 19] = [
     ("num-cpus.edits", include_str!("../rust/num-cpus.edits")),
     ("parking-core.edits", include_str!("../rust/parking-core.edits")),
     ("parking-lot.edits", include_str!("../rust/parking-lot.edits")),
+    ("raft.edits", include_str!("../rust/raft.edits")),
+    ("raft-tap.rs", include_str!("../rust/raft-tap.rs")),
     ("mio.edits", include_str!("../rust/mio.edits")),
     ("tokio/options.rs", include_str!("../rust/tokio/options.rs")),
     ("tokio/signal.rs", include_str!("../rust/tokio/signal.rs")),
@@ -102,7 +104,8 @@ fn run(command: &mut Command) -> Result<String, Failure> {
     let output = command.output().map_err(missing)?;
     let errors = String::from_utf8_lossy(&output.stderr);
     // Tests that are left out must not look as if they had passed.
-    let warnings: BTreeSet<&str> = errors.lines().filter(|line| line.contains(LEFT_OUT)).collect();
+    let warnings: BTreeSet<&str> =
+        errors.lines().filter(|line| line.contains(LEFT_OUT) || line.contains(wrapper::UNTAPPED)).collect();
     warnings.iter().filter(|_| output.status.success()).for_each(|warning| eprintln!("{warning}"));
     match errors.trim().trim_start_matches("error: ") {
         _ if output.status.success() => Ok(String::from_utf8_lossy(&output.stdout).into_owned()),

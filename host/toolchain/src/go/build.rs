@@ -6,7 +6,7 @@ use super::linux_files::{self, Chosen};
 use super::listing::Listing;
 use super::modules::{self, Changes, Completed};
 use super::native::{self, Certainty, Need};
-use super::{LINUX, Package, Toolchain, WASI, children, printed};
+use super::{LINUX, Package, Toolchain, WASI, children, printed, taps};
 use raftbox_programs::Failure;
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
@@ -89,10 +89,10 @@ impl Toolchain {
         &self,
         verb: &[&str],
         package: &Package,
-        flags: &Flags,
+        plain: &Flags,
         tests: &Changes,
     ) -> Result<Vec<u8>, Failure> {
-        let (flags, is_test) = (&self.with_assertions(package, flags), verb[0] == "test");
+        let (flags, is_test) = (&self.with_assertions(package, plain), verb[0] == "test");
         let (mut listings, mut failed) = (Default::default(), BTreeMap::<String, Failure>::new());
         self.list_both(&package.patterns(), is_test, flags, &mut listings)?;
         let own = is_test.then(|| modules::own_sources(&linux_files::choose(&listings, &BTreeSet::new()), package));
@@ -105,14 +105,18 @@ impl Toolchain {
         }
         loop {
             let all = self.choose(&mut listings, &failed.keys().cloned().collect(), flags)?;
-            let Completed { overlay, changed, is_course } = self.complete(package, is_test, &all, flags, tests)?;
+            let Completed { overlay, changed, tapped, is_course } =
+                self.complete(package, is_test, &all, flags, tests)?;
             let needs = Vec::from_iter(native::needs(&all).into_iter().filter(|need| of_test.contains(&need.path)));
             self.check(&needs, flags, &overlay)?;
             // The testers of earlier years do not pass today's `go vet`.
-            let verb = [verb, if is_course { &["-vet=off"] } else { &[] }].concat();
-            let errors = match self.link(&verb, &package.patterns(), &package.folder, flags, &overlay) {
+            let words = [verb, if is_course { &["-vet=off"] } else { &[] }].concat();
+            let errors = match self.link(&words, &package.patterns(), &package.folder, flags, &overlay) {
                 Err(errors) => errors,
                 Ok(mut module) => {
+                    if flags.is_tapped && flags.is_for_cluster && all.keys().all(|path| taps::of(path).is_none()) {
+                        self.warn(format!("`tap = true` has no effect: {} uses no library with a tap", package.path));
+                    }
                     for (path, Failure(errors)) in &failed {
                         self.warn(format!(
                             "{path} runs its files for WASI, because those for Linux do not compile: {}",
@@ -130,6 +134,11 @@ impl Toolchain {
                     return Ok(module);
                 }
             };
+            if let Some(path) = tapped.iter().find(|path| blames(&errors.0, path)) {
+                let module = self.compile(verb, package, &Flags { is_tapped: false, ..plain.clone() }, tests)?;
+                self.warn(taps::unfit(path, first_error(&errors.0)));
+                return Ok(module);
+            }
             let again = Vec::from_iter(
                 changed.into_iter().filter(|path| blames(&errors.0, path) && !failed.contains_key(path)),
             );

@@ -77,7 +77,7 @@ pub(super) const COURSE: [(&str, &str); 5] = [
     ("raftbox_watch.go", text!("course/watch.go")),
 ];
 
-const OURS: [(&str, &str); 31] = [
+const OURS: [(&str, &str); 35] = [
     ("antithesis.go", text!("antithesis.go")),
     ("calls.go", text!("calls.go")),
     ("calls_events.go", text!("calls_events.go")),
@@ -103,6 +103,10 @@ const OURS: [(&str, &str); 31] = [
     ("steady.go", text!("steady.go")),
     ("sys.go", text!("sys.go")),
     ("syscall.go", text!("syscall.go")),
+    ("taps/dragonboat.go", text!("taps/dragonboat.go")),
+    ("taps/etcd.go", text!("taps/etcd.go")),
+    ("taps/hashicorp.go", text!("taps/hashicorp.go")),
+    ("taps/node.go", text!("taps/node.go")),
     ("unix.go", text!("unix.go")),
     ("v0_1_3/calls_sockets.go", text!("v0_1_3/calls_sockets.go")),
     ("v0_1_3/network.go", text!("v0_1_3/network.go")),
@@ -121,6 +125,11 @@ fn renamed(source: &str, declaration: &str) -> Option<String> {
 
 /// Returns the sources after some edits, or `None` if one does not fit.
 pub(super) fn apply(sources: &Sources, edits: &str) -> Option<Sources> {
+    try_apply(sources.clone(), edits).ok()
+}
+
+/// Does the same, and returns the file of an edit that does not fit.
+pub(super) fn try_apply(sources: Sources, edits: &str) -> Result<Sources, String> {
     let own = |edit: &Edit<'_>, text: &str, sources: &Sources| match edit.verb {
         "add" => OURS.iter().find(|(name, _)| *name == edit.argument).map(|(_, text)| (*text).to_owned()),
         "rename" => edit.old.iter().try_fold(text.to_owned(), |text, name| renamed(&text, name)),
@@ -128,7 +137,7 @@ pub(super) fn apply(sources: &Sources, edits: &str) -> Option<Sources> {
         "empty" => Some(format!("package {}\n", code::package(&code::masked(text))?.1)),
         _ => points::add(edit, text),
     };
-    sources.clone().edited(edits, &own).ok()
+    sources.edited(edits, &own)
 }
 
 #[cfg(test)]

@@ -93,6 +93,8 @@ pub struct Flags {
     pub is_for_cluster: bool,
     /// Whether the lab of a course is built without the watcher.
     pub is_unwatched: bool,
+    /// Whether Raft libraries are built with their taps.
+    pub is_tapped: bool,
 }
 
 /// Returns the name of a flag, and its value.

@@ -7,7 +7,7 @@
 use super::edits::{self, MODULES, STEADY, WATCH};
 use super::linux_files::Chosen;
 use super::listing::Module;
-use super::{Package, Toolchain, WASI, assertions, course, failpoints, flags::Flags, overlay, printed};
+use super::{Package, Toolchain, WASI, assertions, course, failpoints, flags::Flags, overlay, printed, taps};
 use crate::edit::Sources;
 use crate::tested;
 use raftbox_programs::Failure;
@@ -46,13 +46,17 @@ fn declaring(all: &BTreeMap<&str, Chosen<'_>>, package: &Package, is_test: bool)
     Some((package.folder.join(name).to_string_lossy().into_owned(), assertions::declaring(&sibling?, &lines)?))
 }
 
+/// Returns the version of a module. `replace` can choose another one than `require`. The user's own module has none.
+fn version(Module { version, folder, .. }: &Module) -> String {
+    let name = folder.file_name().unwrap_or_default().to_string_lossy();
+    name.rsplit_once("@v").map_or(version.clone(), |(_, version)| format!("v{version}"))
+}
+
 /// Returns the edited files of a module, and a warning if the edits were not tested with its version, or do not fit.
-fn patched(Module { path, version, folder, .. }: &Module) -> (Sources, Option<String>) {
+fn patched(module @ Module { path, folder, .. }: &Module) -> (Sources, Option<String>) {
     let sources = Sources::new(folder);
     let Some(patch) = MODULES.iter().find(|patch| patch.module == path) else { return (sources, None) };
-    // `replace` can choose another version than `require`. The user's own module has none.
-    let name = folder.file_name().unwrap_or_default().to_string_lossy();
-    let version = name.rsplit_once("@v").map_or(version.clone(), |(_, version)| format!("v{version}"));
+    let version = version(module);
     let (edited, known) = (edits::apply(&sources, patch.edits), patch.versions[1]);
     let warning = match edited {
         None => Some(format!("has changed, so raftbox cannot adapt it. Version {known} works: go get {path}@{known}")),
@@ -92,6 +96,8 @@ pub(super) struct Completed {
     pub(super) overlay: PathBuf,
     /// The packages that have other files than for WASI.
     pub(super) changed: BTreeSet<String>,
+    /// The packages with a tap.
+    pub(super) tapped: Vec<String>,
     /// Whether it is the lab of a course.
     pub(super) is_course: bool,
 }
@@ -121,6 +127,26 @@ impl Toolchain {
         Shown { name: Some(folder.display().to_string()), folder, is_virtual: false }
     }
 
+    /// Returns the edited files of a module, with the taps of these packages. Adds the packages with a tap to a list.
+    fn with_taps(&self, module: &Module, packages: &[&Chosen<'_>], flags: &Flags, tapped: &mut Vec<String>) -> Sources {
+        let (mut sources, warning) = patched(module);
+        warning.into_iter().for_each(|warning| self.warn(warning));
+        for chosen in packages.iter().filter(|_| flags.is_steady() && flags.is_tapped) {
+            let (path, version) = (&chosen.package.path, version(module));
+            let Some(tap) = taps::of(path) else { continue };
+            match tap.apply(chosen, &sources) {
+                Err(file) => self.warn(taps::unfit(path, &format!("its {file} has changed"))),
+                Ok(with_tap) => {
+                    let warning = tested::warning(&version, tap.versions).filter(|_| !version.is_empty());
+                    warning.into_iter().for_each(|warning| self.warn(format!("{path} {version} {warning}")));
+                    sources = with_tap;
+                    tapped.push(path.clone());
+                }
+            }
+        }
+        sources
+    }
+
     /// Adds the changes of the packages of a build to an overlay.
     pub(super) fn complete(
         &self,
@@ -136,12 +162,12 @@ impl Toolchain {
         let mut modules: BTreeMap<&Module, Vec<&Chosen<'_>>> = BTreeMap::new();
         all.values().for_each(|chosen| modules.entry(&chosen.package.module).or_default().push(chosen));
         let (mut texts, mut files, mut edits, mut changed) = (Vec::new(), Vec::new(), Vec::new(), BTreeSet::new());
+        let mut tapped = Vec::new();
         for (module, packages) in modules {
             let has_assembler = || packages.iter().any(|one| !one.is_for_linux() && one.package.has_assembler());
             let shown = self.shown(module, package, is_trimmed && !has_assembler());
             let (before, mut own) = (texts.len(), vec![(shown.folder.join("go.mod"), module.file.clone())]);
-            let (patched, warning) = patched(module);
-            warning.into_iter().for_each(|warning| self.warn(warning));
+            let patched = self.with_taps(module, &packages, flags, &mut tapped);
             for chosen @ Chosen { package, .. } in packages {
                 let folder = shown.folder.join(package.folder.strip_prefix(&module.folder).unwrap_or(&package.folder));
                 let mut changes = edited_files(chosen, &patched, has_failpoints);
@@ -179,7 +205,7 @@ impl Toolchain {
             texts.push(self.edited(flags, edits)?);
         }
         let overlay = if texts.is_empty() { overlay.to_owned() } else { overlay::extend(overlay, &files, &texts)? };
-        Ok(Completed { overlay, changed, is_course })
+        Ok(Completed { overlay, changed, tapped, is_course })
     }
 
     /// Returns the path of the user's `go.mod` or `go.work`, and its text with these changes.

@@ -308,7 +308,7 @@ impl Tests {
                     outputs += &format!("\n---- {name} stdout ----\n{}\n", output.trim());
                 }
             }
-            sum.add(&one);
+            sum.add(&one, &group.join(", "));
             if failed_before == 0 && !failures.is_empty() {
                 sum.interruptions = Report { covered: BTreeSet::new(), ..one.interruptions };
             }

@@ -1,0 +1,64 @@
+// The tap of etcd's raft. The program saves its data and sends its replies. A change of the members counts when it is applied.
+
+package raft
+
+type raftboxTap struct {
+	raftboxNode
+	// The library learns these before it has its term.
+	snapshot         uint64
+	voters, outgoing string
+}
+
+// raftboxStart gets and returns the term of the last entry, which the library has just read.
+func (r *raft) raftboxStart(logTerm uint64) uint64 {
+	n := &r.raftLog.raftbox
+	line := n.start("", raftboxID(r.id), "etcd", r.Term, r.raftLog.unstable.offset-1, logTerm, n.snapshot)
+	n.vote = raftboxID(r.Vote)
+	line.text("vote", n.vote).text("replies", "queued").report()
+	n.uses(n.voters, n.outgoing)
+	r.raftboxState()
+	return logTerm
+}
+
+func (r *raft) raftboxState() {
+	roles := [...]string{StateFollower: "follower", StateCandidate: "candidate", StateLeader: "leader", StatePreCandidate: "pre-candidate"}
+	n := &r.raftLog.raftbox
+	n.saves(r.Term, raftboxID(r.Vote))
+	n.is(roles[r.state], r.Term, raftboxID(r.lead))
+	r.raftLog.raftboxCommit()
+}
+
+// raftboxCommit waits for the node's own copy in 3.5. That version counts it at once, and relies on the program to save it first.
+func (l *raftLog) raftboxCommit() {
+	if raftboxCountsUnsaved && l.committed >= l.unstable.offset {
+		l.raftbox.commits(l.unstable.offset - 1)
+	} else {
+		l.raftbox.commits(l.committed)
+	}
+}
+
+func (r *raft) raftboxMembers(voters, outgoing []uint64) {
+	n := &r.raftLog.raftbox
+	n.voters, n.outgoing = raftboxIDs(voters), raftboxIDs(outgoing)
+	r.raftLog.raftboxCommit()
+	n.uses(n.voters, n.outgoing)
+}
+
+func (r *raft) raftboxSends(isAck, isVote, rejects bool, to, term, index uint64) {
+	n := &r.raftLog.raftbox
+	r.raftboxState()
+	if isAck && !rejects && to != r.id {
+		n.acknowledges(term, index)
+	} else if isVote && !rejects && to != r.id {
+		n.saves(term, raftboxID(to))
+		n.votes(term, raftboxID(to))
+	}
+}
+
+func (r *raft) raftboxReceives(isAck, isVote, rejects bool, from, term, index uint64) {
+	if isAck && !rejects && from != r.id {
+		r.raftLog.raftbox.hearsAck(raftboxID(from), term, index)
+	} else if isVote && !rejects && from != r.id {
+		r.raftLog.raftbox.hearsVote(raftboxID(from), term)
+	}
+}
