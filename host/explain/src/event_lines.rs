@@ -260,6 +260,7 @@ impl<D: FnMut(&[u8]) -> Option<String>> Text<D> {
                 }
                 format!("it {}", name.words())
             }
+            _ if let Some((_, fact)) = raftbox_observe::facts::text(observed.event) => format!("@raft {fact}"),
             Effect::Note { node, kind, body } => match observed.note {
                 Some(decoded) => note(node, &decoded.body),
                 None if let Some(note) = RpcNote::decode(kind, body) => format!("it {}", exchange(note)),

@@ -20,9 +20,10 @@ use crate::view::EventRef;
 use raftbox_abi::Note;
 use raftbox_check::history::recorder::Recorder;
 use raftbox_check::programs::{JudgedHistory, Programs};
-use raftbox_check::{Breach, Contradiction, LINEARIZABILITY};
+use raftbox_check::{Breach, Clue, Contradiction, LINEARIZABILITY};
 use raftbox_event::{Cause, Effect, Endpoint, Event, Micros, NodeId};
 use raftbox_observe::Observed;
+use raftbox_observe::facts::{self, Change, RaftFact};
 use raftbox_observe::files::{Files, Restart};
 use raftbox_scenario::plan::Plan;
 use std::collections::BTreeMap;
@@ -76,6 +77,9 @@ pub struct Evidence {
     pub(crate) has_versions: bool,
     pub(crate) story: Vec<Told>,
     pub(crate) output: Vec<Output>,
+    /// The events that the clues of the failure name, each with its fact if it has one, and the machine of each ID in the facts up to there.
+    pub(crate) facts: Vec<Output>,
+    pub(crate) machines: BTreeMap<String, NodeId>,
     pub(crate) restarts: Vec<Restart>,
     pub(crate) traffic: Traffic,
     /// The operations, in the order of their requests.
@@ -156,6 +160,7 @@ impl Evidence {
                 programs.observe(&observed);
                 all.restarts.extend(files.observe(&observed));
                 all.traffic.observe(&observed, &files);
+                breach.into_iter().for_each(|breach| all.follow_facts(&observed, breach));
             }
             recorder.iter_mut().for_each(|recorder| recorder.observe(index, at, &event));
             match (&event, &recorder) {
@@ -186,6 +191,22 @@ impl Evidence {
                 };
         }
         all
+    }
+
+    fn follow_facts(&mut self, observed: &Observed<'_>, breach: &Breach) {
+        let is_it =
+            |clue: &Clue| matches!(*clue, Clue::Fact(_, event) | Clue::LateSync(_, event) if event == observed.index);
+        if breach.clues.iter().any(is_it) {
+            let (node, text) = facts::text(observed.event).unwrap_or_default();
+            self.facts.push(Output { moment: observed.moment(), node, text: text.into() });
+        }
+        match RaftFact::of(observed.event).filter(|_| observed.index <= breach.event) {
+            Some((machine, RaftFact { node: name, change: Change::Start(_), .. }))
+            | Some((machine, RaftFact { change: Change::Role { alias: Some(name), .. }, .. })) => {
+                self.machines.insert(name.into(), machine);
+            }
+            _ => {}
+        }
     }
 
     /// Returns the guest that has answered an operation, and the event in which it sent the answer.

@@ -8,6 +8,7 @@
 //! | `chain` | the lines so far, and the facts that several rules follow |
 //! | `answers` | the rules for an answer that no order explains |
 //! | `ends` | those for a server that ends |
+//! | `facts` | those for a rule of Raft that the facts of a program show |
 //! | `reports` | those for servers that report a wrong state |
 //! | `standstill` | those for programs that make no progress |
 //! | `members` | the last changes of the members, and the versions of the servers |
@@ -16,6 +17,7 @@
 mod answers;
 mod chain;
 mod ends;
+mod facts;
 mod members;
 mod reports;
 mod source;
@@ -176,6 +178,7 @@ impl FailureAccount {
             }
             (BreachKind::Exit { .. }, Some(node @ ..=SERVERS_MAX)) => ends::add(&mut chain, node),
             _ if !evidence.has_programs => add_trail(&mut chain),
+            _ if breach.is_of_facts() => facts::add(&mut chain, breach),
             (_, Some(node)) if property == MEMBER_CATCHES_UP => standstill::add(&mut chain, breach, Some(node)),
             (_, Some(node)) if property == MEMBERS_AGREE => members::add_list(&mut chain, node),
             _ if let (ELECTION_SAFETY, Some(term)) = (property, breach.term) => {
@@ -287,8 +290,8 @@ impl FailureAccount {
             let sources = line.source.iter().map(|source| row("", &source.text));
             [(seconds(line.at), line.mark, line.text.clone())].into_iter().chain(sources)
         });
-        let meaning =
-            if is_step_rule(property) && self.lab.is_none() && !self.has_programs { STEP_LEGEND } else { LEGEND };
+        let is_step = is_step_rule(property) && self.lab.is_none() && !self.has_programs || self.breach.is_of_facts();
+        let meaning = if is_step { STEP_LEGEND } else { LEGEND };
         let legend = self.chain.iter().any(Line::is_wrong).then(|| row("mark", meaning));
         let (chain, mut rows) = (chain.chain(legend), Vec::new());
         if let Some(LabHints { place, suspect, lesson }) = &self.lab {

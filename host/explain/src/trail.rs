@@ -167,7 +167,7 @@ impl<'t> Follower<'t> {
             Clue::Lease(node) => self.lease(node),
             Clue::Request(node, client) => self.request(node, client),
             Clue::Progress(node, peer) => self.progress(node, peer),
-            Clue::Printed(..) | Clue::Confirmed(..) => {}
+            Clue::Printed(..) | Clue::Confirmed(..) | Clue::Fact(..) | Clue::LateSync(..) => {}
         }
     }
 

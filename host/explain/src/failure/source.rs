@@ -18,6 +18,7 @@ pub(crate) enum Action {
     Answer,
     Log,
     Note,
+    Step,
     Halt,
     Panic,
     Exit,

@@ -4,6 +4,7 @@ use super::{Column, Entry, EntryState, Marked, Row, Scene, Snapshot, Token};
 use crate::view::band::Fault;
 use crate::view::message::Message;
 use crate::view::node::{Node, Vote};
+use crate::view::program::Programs;
 use raftbox_abi::note::Role;
 use raftbox_abi::note::rpc::Rpc;
 use raftbox_event::{Endpoint, Micros, NodeId, printable};
@@ -64,9 +65,14 @@ impl Scene<'_> {
         Some(Entry { state, ..entry })
     }
 
+    /// Whether the servers report facts. These do not say whether a term or a vote is on the disk.
+    fn has_facts(&self) -> bool {
+        self.recording.tables().programs.as_ref().is_some_and(Programs::has_entries)
+    }
+
     /// Whether a row shows the term and the vote on a server's disk, because the server is down.
     fn shows_disk(&self, id: NodeId) -> bool {
-        !self.view.is_up(id) && self.subject.has(Detail::Disks)
+        !self.view.is_up(id) && self.subject.has(Detail::Disks) && !self.has_facts()
     }
 
     fn role(&self, id: NodeId) -> &'static str {
@@ -97,6 +103,11 @@ impl Scene<'_> {
 
     fn vote(&self, id: NodeId) -> String {
         let node = self.node(id);
+        if let Some(programs) = self.recording.tables().programs.as_ref().filter(|_| self.has_facts()) {
+            return programs
+                .vote(id, self.events.saturating_sub(1))
+                .map_or_else(|| "–".into(), |vote| format!("S{vote}"));
+        }
         let in_memory = match node.vote() {
             _ if self.is_wiped(id) => None,
             _ if self.shows_disk(id) && node.noted.hard.1 != 0 => return format!("S{}", node.noted.hard.1),

@@ -40,6 +40,8 @@ pub(super) struct Programs {
     started: Set<NodeId>,
     told: Map<Change, Repeats>,
     logs: Logs,
+    /// The last role that each server has reported.
+    roles: Map<NodeId, Option<Role>>,
     progress: Progress,
 }
 
@@ -58,7 +60,13 @@ impl Programs {
         let Some(node) = event.node().filter(|_| self.is_active) else { return };
         let name = Endpoint::of_node(node);
         if let Some(reported) = self.logs.observe(event) {
-            return tell(&reported, story);
+            let Server { role, leader, .. } = reported.server;
+            let stays = self.roles.insert(node, role) == Some(role);
+            // A tap reports each commit, and each term of a follower.
+            let is_routine = matches!(event, Event::Effect(Effect::Note { .. }))
+                && (reported.meaning == Meaning::Commit
+                    || reported.meaning == Meaning::Role(Role::Follower) && stays && leader.is_none());
+            return tell(&Reported { is_new: reported.is_new && !is_routine, ..reported }, story);
         }
         match event {
             // The sentence about a restart comes later, when the losses of its files are known.

@@ -4,6 +4,7 @@
 
 use super::{EventRef, Recording, Seen};
 use raftbox_event::{Cause, Effect, Event, FileName, Micros, NodeId, Operation, SERVERS_MAX, place_of, printable};
+use raftbox_observe::facts::{Change, RaftFact};
 use raftbox_observe::logs::{Logs, Meaning, Reported, Server};
 use raftbox_observe::roster::{self, Roster};
 use raftbox_scenario::Scenario;
@@ -73,6 +74,8 @@ pub struct Programs {
     reports: Vec<Vec<Report>>,
     /// Whether any server prints its votes.
     has_votes: bool,
+    /// Whether any server reports its entries.
+    has_entries: bool,
     /// The members after each action of the operator that changes them.
     rosters: Vec<(u64, Roster)>,
     /// The operator's machine.
@@ -93,6 +96,18 @@ impl Programs {
             versions: (scenario.version_names(), (1..=scenario.nodes).map(|node| scenario.programs_of(node)).collect()),
             ..Self::default()
         }
+    }
+
+    /// Whether the logs of the servers are known.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn has_entries(&self) -> bool {
+        self.has_entries
+    }
+
+    /// The server that a server has voted for in its term, at an event.
+    pub(crate) fn vote(&self, node: NodeId, event: u64) -> Option<NodeId> {
+        self.report(node, event)?.server.vote
     }
 
     /// The members at an event.
@@ -218,6 +233,8 @@ impl Programs {
             self.has_votes |= meaning == Meaning::Vote;
             self.add_report(node, moment, server, meaning == Meaning::Commit);
         }
+        self.has_entries = self.has_entries
+            || RaftFact::of(seen.observed.event).is_some_and(|(_, fact)| matches!(fact.change, Change::Append { .. }));
         match *seen.observed.event {
             Event::Effect(effect)
                 if let Some((node, FileName::Found { file, path, .. } | FileName::Given { file, path, .. })) =

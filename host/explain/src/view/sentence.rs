@@ -241,6 +241,9 @@ impl Scene<'_> {
             }
             _ if let Some(bytes) = SyncedBytes::of(effect) => format!("{who} {}", bytes.words()),
             _ if let Some((_, name)) = FileName::of(effect) => format!("{who} {}", name.words()),
+            _ if let Some((_, fact)) = raftbox_observe::facts::text(self.seen.observed.event) => {
+                format!("{who} reports: {fact}")
+            }
             Effect::Note { node, kind, body } => match self.seen.observed.note {
                 Some(note) => self.note(node, &note.body),
                 None if let Some(note) = RpcNote::decode(kind, body) => {

@@ -9,7 +9,7 @@ use raftbox_explain::view::film::subject::{Evidence, Subject};
 
 /// Whether the run stands still, and is the only one on the stage, and its servers have logs.
 fn is_studied(page: Page) -> bool {
-    let has_logs = || !page.has_programs.get() || session::with(|session| session.is_watched()) == Some(true);
+    let has_logs = || !page.has_programs.get() || session::with(|session| session.has_logs()) == Some(true);
     !page.playing.get() && page.beside.read().is_none() && has_logs()
 }
 

@@ -16,6 +16,7 @@ use raftbox_event::{Endpoint, Micros, NodeId, datagram};
 use raftbox_explain::event_lines::log_line;
 use raftbox_explain::judged_run::JudgedRun;
 use raftbox_explain::view::picture::Picture;
+use raftbox_explain::view::program::Programs;
 use raftbox_explain::view::{Recording, View};
 use raftbox_guest_bytes::BYTES;
 use raftbox_scenario::Declaration;
@@ -379,6 +380,11 @@ impl Session {
     /// Whether it is a run of programs whose Raft was watched, so that their logs are known.
     pub(crate) fn is_watched(&self) -> bool {
         raftbox_explain::recorded::is_one(&self.header)
+    }
+
+    /// Whether the logs of its programs are known, by a watcher or by their facts.
+    pub(crate) fn has_logs(&self) -> bool {
+        self.is_watched() || self.recording.tables().programs.iter().any(Programs::has_entries)
     }
 
     /// Whether something can be done to the run.

@@ -1,0 +1,74 @@
+//! The lines for a rule of Raft that a node inside a program has broken. The violation names its facts.
+
+use super::chain::Chain;
+use super::{Action, Line};
+use crate::evidence::{Output, Told};
+use raftbox_abi::note::EntryKind;
+use raftbox_check::{Breach, Clue};
+use raftbox_event::{Endpoint, NodeId, names};
+use raftbox_observe::facts::{Change, RaftFact, ids};
+
+/// Describes a fact, to follow the name of its machine. `name` names a node by its ID.
+fn words(change: Change<'_>, name: &dyn Fn(&str) -> String) -> String {
+    let list = |list| names(ids(list).map(name));
+    match change {
+        Change::Start(start) => {
+            let (index, term) = start.last;
+            let log = if index == 0 { "an empty log".into() } else { format!("a log up to {index}@{term}") };
+            format!("starts in term {}, with {log}", start.term)
+        }
+        Change::Term { term, vote: "" } => format!("begins to save term {term}"),
+        Change::Term { term, vote } => format!("begins to save its vote for {} in term {term}", name(vote)),
+        Change::Role { role, term, .. } => format!("becomes {} in term {term}", role.word()),
+        Change::Append { index, term, voters: Some(voters), .. } => {
+            format!("appends {index}@{term}, with the voters {}", list(voters))
+        }
+        Change::Append { index, term, kind: EntryKind::Config, .. } => {
+            format!("appends {index}@{term}, a change of the members")
+        }
+        Change::Append { index, term, .. } => format!("appends {index}@{term}"),
+        Change::Truncate { from } => format!("removes its entries from index {from} on"),
+        Change::Snapshot { index, term } => format!("takes a snapshot up to {index}@{term}"),
+        Change::Install { index, term, .. } => format!("installs a snapshot up to {index}@{term}"),
+        Change::Members { voters, outgoing: "" } => format!("uses the voters {}", list(voters)),
+        Change::Members { voters, outgoing } => {
+            format!("uses the voters {}, joint with {}", list(voters), list(outgoing))
+        }
+        Change::Vote { term, candidate } => format!("grants {} its vote in term {term}", name(candidate)),
+        Change::Ack { term, index } => format!("acknowledges index {index} in term {term}"),
+        Change::Heard { from, term, .. } => format!("gets a reply of {} in term {term}", name(from)),
+        Change::Commit { index } => format!("commits up to index {index}"),
+        Change::Apply { index, .. } => format!("applies index {index}"),
+        Change::Override => "replaces its state".into(),
+    }
+}
+
+/// Returns the line of a clue. An event without a fact is the last moment at which a queued reply can have left. Only the lines of the
+/// culprit get their stacks.
+fn line(chain: &Chain<'_>, breach: &Breach, clue: &Clue) -> Option<(NodeId, Line)> {
+    let evidence = chain.evidence;
+    let (Clue::Fact(node, event) | Clue::LateSync(node, event)) = *clue else { return None };
+    let Output { moment, text, .. } = evidence.facts.iter().find(|fact| fact.moment.event == event)?;
+    let name =
+        |id: &str| evidence.machines.get(id).map_or_else(|| format!("node {id}"), |machine| format!("S{machine}"));
+    let (text, action) = match (clue, RaftFact::read(text)) {
+        (Clue::LateSync(..), _) => ("begins its next sync, which the reply does not wait for".into(), Action::Sync),
+        (_, Ok(fact)) => (words(fact.change, &name), Action::Step),
+        (_, Err(_)) => ("has sent that reply by now".into(), Action::Send),
+    };
+    let line = Line::new(*moment, '·', &format!("S{node} {text}"));
+    Some((node, if breach.culprit == Some(Endpoint::Node(node)) { line.by(action) } else { line }))
+}
+
+/// Adds the facts of a violation, the first one as the wrong step, and the last restart of its server since the others.
+pub(super) fn add(chain: &mut Chain<'_>, breach: &Breach) {
+    let lines = Vec::from_iter(breach.clues.iter().filter_map(|clue| line(chain, breach, clue)));
+    let Some(((node, wrong), others)) = lines.split_first() else { return };
+    chain.mark(*node, wrong.clone());
+    chain.add(others.iter().map(|(_, line)| line.clone()));
+    let since = lines.iter().map(|(_, line)| line.event).min().unwrap_or(breach.event);
+    if let Some(restart) = chain.restart(*node, &(since..breach.event)) {
+        chain.add([restart.line()].into_iter().chain(chain.stop_before(*node, restart.entry.event)));
+    }
+    chain.add(chain.election(breach.event).map(Told::line));
+}
