@@ -16,6 +16,7 @@ mod course;
 mod go;
 mod judge;
 mod lab;
+mod raft;
 mod runner;
 
 pub(crate) use build::{Binary, Language};

@@ -350,7 +350,7 @@ impl<'a> Printer<'a> {
         let has_gaps = !is_idle(summary) && (failures.is_empty() || (failures.len() as u64) < *seeds);
         scope::tell(
             scope,
-            &|gap| has_gaps || matches!(gap.topic, Topic::Assertion | Topic::Loop) && !is_idle(summary),
+            &|gap| has_gaps || matches!(gap.topic, Topic::Assertion | Topic::Loop | Topic::Raft) && !is_idle(summary),
             self.environment,
             out,
         )?;

@@ -44,6 +44,9 @@ struct Test {
     #[arg(long, value_name = "VERSION", default_value_t = SCHEDULE, help_heading = "Schedule")]
     #[arg(value_parser = clap::value_parser!(u8).range(1..=i64::from(SCHEDULE)))]
     schedule: u8,
+    /// Check the rules of Raft inside hashicorp/raft, etcd's raft and dragonboat; --strict-raft implies this
+    #[arg(long, help_heading = "Run options")]
+    tap: bool,
     #[command(flatten)]
     shrink: Shrink,
     #[command(flatten)]
@@ -57,7 +60,7 @@ pub(super) fn run(
     out: &mut DeferredErrors<'_>,
     err: &mut dyn Write,
 ) -> Result<u8, Error> {
-    let Some((Test { mut options, schedule, shrink, course, .. }, theirs)) = tool_flags::parse(&args.words, out)?
+    let Some((Test { mut options, schedule, tap, shrink, course, .. }, theirs)) = tool_flags::parse(&args.words, out)?
     else {
         return Ok(code::WELL);
     };
@@ -71,7 +74,7 @@ pub(super) fn run(
         return Err(wrong("--schedule 1 has no interruptions; --interrupt and --shrink need a later one"));
     }
     let is_text = options.is_text();
-    flags.schedule = Some(schedule);
+    (flags.schedule, flags.is_tapped) = (Some(schedule), tap || options.strict_raft);
     if flags.has_benchmarks {
         writeln!(notes(is_text, out), "{BENCHMARKS}")?;
     }
@@ -83,7 +86,9 @@ pub(super) fn run(
         if session.signal().is_some() {
             break;
         }
-        let own = format!(" --schedule {schedule}{}", if flags.is_unwatched { " --no-watch" } else { "" });
+        let [watch, tap] =
+            [(flags.is_unwatched, " --no-watch"), (tap, " --tap")].map(|(is_set, flag)| if is_set { flag } else { "" });
+        let own = format!(" --schedule {schedule}{watch}{tap}");
         let command = [format!("go test{}", spaced(&package.patterns())), own + &spaced(&flags.words)];
         let built = go_package(&go, &flags, &package, environment, &mut notes(is_text, out));
         match built {

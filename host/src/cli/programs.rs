@@ -75,6 +75,9 @@ pub(super) struct Options {
     /// Run each seed twice, and compare the output, the time and the memory
     #[arg(long, help_heading = "Run options")]
     pub(super) twice: bool,
+    /// Fail a test whose Raft nodes break a rule of Raft. Without this flag, that is a warning
+    #[arg(long, help_heading = "Run options")]
+    pub(super) strict_raft: bool,
 
     /// Longest time that passes at each clock read, such as 2us [default: from the seed]
     #[arg(long, value_name = "DURATION", value_parser = quantity::<Span>, help_heading = "Schedule")]
@@ -135,6 +138,7 @@ impl Options {
                 interrupt: self.interrupt.clone(),
             },
             steps: None,
+            is_strict: self.strict_raft,
             is_once: self.single().is_some(),
         }
     }

@@ -236,7 +236,8 @@ impl Report<'_> {
         let (scenario, first) = (&self.header.plan.scenario, rulings.first().map(|first| first.property));
         let is_expected = |name| scenario.expect.iter().any(|expect| expect.violates.iter().any(|one| one == name));
         rulings.into_iter().partition(|ruling @ Ruling { property, .. }| {
-            let stands_alone = scenario.has_programs() || is_seen_by_clients(property) || *property == TRAP;
+            let is_of_output = scenario.has_programs() && !ruling.breach().is_some_and(|breach| breach.is_of_facts());
+            let stands_alone = is_of_output || is_seen_by_clients(property) || *property == TRAP;
             !ruling.is_violated() || first == Some(property) || is_expected(property) || stands_alone
         })
     }
@@ -246,7 +247,7 @@ impl Report<'_> {
         let (passed, others): (Vec<_>, Vec<_>) = self.rulings.iter().partition(|ruling| ruling.status == Status::Held);
         let inconclusive = |ruling: &Ruling| format!("inconclusive: {}", ruling.inconclusive().unwrap_or_default());
         writeln!(out)?;
-        let lacking = self.notes.lacking();
+        let lacking = if self.header.plan.scenario.has_programs() { &[] } else { self.notes.lacking() };
         let needs_notes = |Ruling { property, status }: &&Ruling| {
             matches!(status, Status::Unobserved(_)) && lacking.iter().any(|need| need.properties.contains(property))
         };

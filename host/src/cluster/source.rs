@@ -45,7 +45,7 @@ pub(super) fn build(
         (module, settings)
     } else {
         let _shown = environment.spinner(&format!("compiling {}", path.display()));
-        go(path, &source.flags, is_test, &shell, environment, warnings)?
+        go(path, source, is_test, &shell, environment, warnings)?
     };
     if !module.starts_with(b"\0asm") {
         let what = if kind == Source::Wasm {
@@ -55,6 +55,7 @@ pub(super) fn build(
         };
         return Err(wrong(format!("{}: {what}", path.display())));
     }
+    settings.ignores_facts = source.tap == Some(false);
     settings.args.extend(source.args.iter().cloned());
     settings.environment.retain(|(name, _)| !source.env.contains_key(name));
     inherited.extend(passed_on(&settings, &shell).map(str::to_owned));
@@ -142,7 +143,7 @@ fn rust(
 
 fn go(
     path: &Path,
-    words: &[String],
+    scenario::Program { flags: words, tap, .. }: &scenario::Program,
     is_test: bool,
     shell: &[(String, String)],
     environment: &Environment,
@@ -154,7 +155,7 @@ fn go(
     let mut flags = Flags::split(&portable.chain(of_go).collect::<Vec<_>>()).map_err(wrong)?;
     // The command of a cluster names no schedule, so those that 0.1.3 printed repeat only with its library.
     flags.schedule = Some(if words.iter().any(|word| word == NEWEST_LIBRARY) { 4 } else { 3 });
-    flags.is_for_cluster = true;
+    (flags.is_for_cluster, flags.is_tapped) = (true, *tap == Some(true));
     if !is_test && std::mem::take(&mut flags.test) != Flags::split(&[]).map_err(wrong)?.test {
         return Err(wrong(format!(
             "{}: `flags` takes the flags of `go build`; those of the program belong in `args`",

@@ -165,7 +165,7 @@ impl Tests {
             if !account.is_empty() {
                 tell(&mut sum, &account);
             }
-            sum.add(&run);
+            sum.add(&run, name);
             let mut covered = std::mem::take(&mut sum.interruptions.covered);
             covered.append(&mut run.interruptions.covered);
             if !failed.is_empty() && failures.is_empty() {

@@ -5,6 +5,7 @@ use super::count::{self, GoCounter};
 use super::go::{self, Start};
 use super::judge::{self, ByOutput, Failed, Judge, PROGRAM, ended};
 use super::lab::{self, Lab, Steps};
+use super::raft;
 use crate::Error;
 use crate::environment::{ENDS_SEEDS, Environment, Optimized, quoted};
 use crate::inputs::Disks;
@@ -51,6 +52,8 @@ pub(crate) struct Scheduling {
     pub(crate) steps: Option<Steps>,
     /// Whether only one seed runs.
     pub(crate) is_once: bool,
+    /// Whether a broken rule of Raft fails its test.
+    pub(crate) is_strict: bool,
 }
 
 impl Scheduling {
@@ -63,7 +66,8 @@ impl Scheduling {
     pub(crate) fn flags(&self) -> String {
         let chosen =
             self.fixed.settings().into_iter().map(|(name, value)| format!(" --{} {value}", name.replace('_', "-")));
-        chosen.chain(self.steps.as_ref().map(Steps::flags)).collect()
+        let strict = self.is_strict.then(|| " --strict-raft".to_owned());
+        chosen.chain(self.steps.as_ref().map(Steps::flags)).chain(strict).collect()
     }
 }
 
@@ -304,11 +308,10 @@ impl Runner {
         if let Some(shared) = shared {
             (run, failed) = shared;
         }
-        if let Some(what) = assertions::take(&mut run.output, &mut run.assertions) {
-            failed.push((OWN_PROPERTIES.into(), what));
-            if run.output.ends_with(b"\nPASS\n") {
-                run.output.splice(run.output.len() - b"PASS\n".len().., *b"FAIL\n");
-            }
+        failed.extend(assertions::take(&mut run.output, &mut run.assertions).map(|what| (OWN_PROPERTIES.into(), what)));
+        failed.extend(raft::broken(&run).filter(|_| self.scheduling.is_strict));
+        if !failed.is_empty() && run.output.ends_with(b"\nPASS\n") {
+            run.output.splice(run.output.len() - b"PASS\n".len().., *b"FAIL\n");
         }
         let failures = failed.into_iter().map(|(property, what)| Failure::new(&property, Some(run.clock_reads), what));
         Ok(Judged { failures: failures.collect(), run, census, is_shared, watched: Report::default() })
@@ -406,6 +409,7 @@ impl Runner {
                 outcome.tally.recorded.add(Topic::LeftOut, rules, Item::counted(1).because(why));
             }
             run.loops.iter().for_each(|place| outcome.tally.recorded.add_loop(place, "--loop-pause 0s"));
+            raft::add_to_scope(&mut outcome.tally.recorded, &run, seed, runner.scheduling.is_strict);
             if run.excused > 0 {
                 let item = Item { seed: Some(seed), ..Item::counted(run.excused).because("--loop-pause 10ms") };
                 outcome.tally.recorded.add(Topic::Excused, "passed again without the pauses of a loop", item);

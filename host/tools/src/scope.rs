@@ -50,6 +50,8 @@ pub enum Topic {
     Loop,
     /// A property that a run could not judge, because it lacks a note or a key. Its reason is the one that it lacks.
     Off,
+    /// A test whose Raft nodes have broken a rule. It is always a gap.
+    Raft,
 }
 
 /// The name of the item that counts tests.
