@@ -12,5 +12,6 @@ mod members;
 mod modules;
 mod replicas;
 mod stores;
+mod taps;
 mod tests;
 mod versions;

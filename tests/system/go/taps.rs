@@ -1,0 +1,78 @@
+//! The tap of a Raft library reports each step of a node, in a cluster and in a test.
+
+use crate::tools::{needs_go, output, raftbox};
+use raftbox_test_support::in_checkout;
+use raftbox_test_support::manual::block_with;
+use raftbox_test_support::shown::missing_line;
+use std::fs;
+
+fn in_folder(folder: &str, words: &str) -> (String, i32) {
+    needs_go();
+    output(raftbox(&Vec::from_iter(words.split(' '))).current_dir(in_checkout(folder)))
+}
+
+/// Runs a seed of the program `ready`, with more keys for it.
+fn cluster(way: &str, keys: &str, flag: &str) -> (String, i32) {
+    needs_go();
+    let (source, folder) = (in_checkout("tests/programs/ready"), tempfile::tempdir().unwrap());
+    let program = format!("[program]\ngo = {source:?}\nargs = ['-id={{node}}', '-loop={way}']\n{keys}");
+    fs::write(folder.path().join("c.toml"), format!("nodes = 3\nfor = '1s'\n{program}")).unwrap();
+    output(raftbox(&["cluster", "c.toml", "--seeds=3", flag]).current_dir(&folder))
+}
+
+#[test]
+fn the_readme_shows_the_line_that_sends_too_early() {
+    let (said, code) = in_folder("", "cluster tests/programs/ready/cluster.toml --set loop=send-first");
+    let readme = fs::read_to_string(in_checkout("README.md")).unwrap();
+    assert_eq!(
+        (code, missing_line(block_with(&readme, "loop=send-first").split_once('\n').unwrap().1, &said)),
+        (1, None),
+        "{said}"
+    );
+    assert!(readme.contains(&fs::read_to_string(in_checkout("tests/programs/ready/cluster.toml")).unwrap()));
+}
+
+#[test]
+fn durability_is_judged_unless_the_result_says_why_not() {
+    for (way, keys, expected, text) in [
+        ("right", "", 0, "saved-before-reply, commit-rule"),
+        ("no-sync", "", 1, "`syncs = false` accepts"),
+        ("no-sync", "syncs = false", 0, "saved-before-reply (add `syncs = true`)"),
+        ("no-file", "", 0, "a server has written no file"),
+    ] {
+        let (said, code) = cluster(way, &format!("tap = true\n{keys}"), "--quiet");
+        let said = Vec::from_iter(said.split_whitespace()).join(" ");
+        assert!(code == expected && said.contains(text), "{way} {keys}: {said}");
+    }
+}
+
+#[test]
+fn a_tap_changes_no_other_event() {
+    let events = |keys| {
+        let (said, code) = cluster("send-first", keys, "--events");
+        let all = said.lines().filter_map(|line| line.trim_start().split_once(' '));
+        let all = all.filter(|(number, rest)| number.parse::<u64>().is_ok() && !rest.contains("@raft"));
+        (Vec::from_iter(all.map(|(_, rest)| rest.to_owned())), code)
+    };
+    let ((tapped, found), (plain, missed)) = (events("tap = true"), events(""));
+    assert!(tapped.len() > 300 && tapped == plain && (found, missed) == (1, 0), "{} {found} {missed}", tapped.len());
+}
+
+#[test]
+fn a_node_of_etcds_raft_leads_before_its_term_is_saved() {
+    let hunt = "cluster leads-unsaved.toml --seeds 0..10";
+    let (said, code) = in_folder("tests/findings/etcd-raft", hunt);
+    assert!(code == 1 && said.contains("before it had saved that term"), "{said}");
+    let (said, code) = in_folder("tests/findings/etcd-raft", &format!("{hunt} --set loop=right"));
+    assert_eq!(code, 0, "{said}");
+}
+
+#[test]
+fn a_broken_rule_in_a_test_is_a_warning_unless_a_flag_asks_for_more() {
+    let (said, code) = in_folder("tests/programs/ready", "go test --seeds 0..2 --tap");
+    let words = Vec::from_iter(said.split_whitespace()).join(" ");
+    assert!(code == 0 && words.matches("breaks a rule of Raft").count() == 1, "{said}");
+    assert!(words.contains("TestChangedEntries breaks") && words.contains("cannot tell their groups apart"), "{said}");
+    let (said, code) = in_folder("tests/programs/ready", "go test --seeds 0..2 --strict-raft");
+    assert!(code == 1 && said.contains("TestChangedEntries: log-matching") && !said.contains("TestRight"), "{said}");
+}
