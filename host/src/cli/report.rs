@@ -8,7 +8,7 @@ use super::{Environment, Error, scope};
 use crate::cluster::Built;
 use anstyle::Style;
 use raftbox_check::needs::{Need, NoteKinds};
-use raftbox_check::{Ruling, Status, TRAP, is_seen_by_clients};
+use raftbox_check::{Breach, Ruling, Status, TRAP, is_seen_by_clients};
 use raftbox_event::names;
 use raftbox_event::trace::Digest;
 use raftbox_explain::event_lines::printable;
@@ -236,7 +236,7 @@ impl Report<'_> {
         let (scenario, first) = (&self.header.plan.scenario, rulings.first().map(|first| first.property));
         let is_expected = |name| scenario.expect.iter().any(|expect| expect.violates.iter().any(|one| one == name));
         rulings.into_iter().partition(|ruling @ Ruling { property, .. }| {
-            let is_of_output = scenario.has_programs() && !ruling.breach().is_some_and(|breach| breach.is_of_facts());
+            let is_of_output = scenario.has_programs() && !ruling.breach().is_some_and(Breach::is_of_facts);
             let stands_alone = is_of_output || is_seen_by_clients(property) || *property == TRAP;
             !ruling.is_violated() || first == Some(property) || is_expected(property) || stands_alone
         })
