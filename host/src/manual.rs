@@ -37,6 +37,7 @@ pages! {
         "conformance"
         "excuses"
         "notes-that-the-properties-need"
+        "properties-of-servers"
         "single-steps"
     ]
     clusters "clusters.md" [
@@ -77,6 +78,7 @@ pages! {
         "raft-guests"
         "seeds-that-repeat-a-finding"
         "storage-engines"
+        "taps"
         "the-lab"
         "the-page"
     ]
@@ -122,8 +124,15 @@ pages! {
         "situations-that-teach-raft"
         "tests-of-raft-courses"
     ]
+    taps "taps.md" [
+        "durability"
+        "print-facts"
+        "tests"
+    ]
     your_raft "your-raft.md" []
-    your_servers "your-servers.md" []
+    your_servers "your-servers.md" [
+        "judge-each-step"
+    ]
     your_tests "your-tests.md" []
     guide "../host/scenarios/README.md" [
         "large-steps"
