@@ -42,7 +42,7 @@ fn another_number_in_any_line_of_an_account_is_noticed() {
 /// The many old messages of this walk only let a node's timeout pass.
 #[test]
 fn a_flood_of_old_messages_shrinks_to_a_timeout() {
-    let check = |broken: &Broken<'_>| match broken.shrunk_walk(46)? {
+    let check = |broken: &Broken<'_>| match broken.shrunk_walk(220)? {
         ..=8 => Ok(()),
         steps => Err(format!("{steps} steps are left")),
     };
