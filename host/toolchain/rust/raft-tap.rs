@@ -31,7 +31,7 @@ fn id(id: u64) -> String {
     if id == 0 { String::new() } else { id.to_string() }
 }
 
-/// What a node has reported so far. It reports nothing before its start.
+/// The last reported state of a node. The node reports nothing before its start.
 #[derive(Default)]
 pub(crate) struct Tap {
     prefix: String,

@@ -20,7 +20,7 @@ func raftboxReads(begins bool)
 // raftboxNodes counts the nodes of this process whose library knows no groups.
 var raftboxNodes uint64
 
-// raftboxNode has what a node has reported so far. It reports nothing before its start.
+// raftboxNode is the last reported state of a node. The node reports nothing before its start.
 type raftboxNode struct {
 	prefix, role, leader, vote, members string
 	term, roleTerm, last, commit        uint64
