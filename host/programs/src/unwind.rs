@@ -31,6 +31,11 @@ fn choose(all: &[Found]) -> Vec<Frame> {
     kept.map(|(_, frame)| frame.clone()).take(FRAMES_MAX).collect()
 }
 
+/// Whether raftbox has added a source file to a library, as it does with a tap.
+fn is_added(file: &str) -> bool {
+    file.rsplit('/').next().is_some_and(|name| name.starts_with("raftbox_"))
+}
+
 /// Returns the unwinder for a Go module. It finds no calls in another one.
 fn of_go() -> Unwinder {
     let tables = OnceLock::new();
@@ -45,7 +50,7 @@ fn of_go() -> Unwinder {
 pub(crate) fn of_program(places: Option<Arc<Places>>) -> Unwinder {
     let Some(places) = places else { return of_go() };
     Arc::new(move |paused| {
-        places.frames(paused.stack).filter(|frame| !frame.file.contains("/raftbox_")).take(FRAMES_MAX).collect()
+        places.frames(paused.stack).filter(|frame| !is_added(&frame.file)).take(FRAMES_MAX).collect()
     })
 }
 
@@ -66,6 +71,11 @@ pub fn of_guest(module: &[u8], admitted: &[u8], folder: &str) -> Option<Unwinder
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn a_tap_is_hidden_but_no_folder_of_a_user() {
+        assert!(is_added("raft-0.7.0/src/raftbox_tap.rs") && !is_added("example.com/raftbox_demo/main.go"));
+    }
 
     #[test]
     fn a_stack_keeps_own_calls_and_the_entry_into_each_dependency() {

@@ -187,7 +187,7 @@ impl Tables {
         let is_below = |path: &str| path.strip_prefix(&self.module).is_some_and(|rest| rest.starts_with(['/', '.']));
         let (path, _) = name.split_at(name.find(['[', '(']).unwrap_or(name.len()));
         let is_own = !self.module.is_empty() && is_below(path) || path.starts_with("main.");
-        if !file.ends_with(".go") || file.contains("/raftbox_") || !is_own && is_standard(path) {
+        if !file.ends_with(".go") || super::is_added(file) || !is_own && is_standard(path) {
             return None;
         }
         let file = match file.find('@') {
