@@ -92,7 +92,8 @@ impl Model {
         let (entry, new) = tree.append(parent, term, kind, hash);
         let clash = if new { tree.twin(index, term, entry) } else { None };
         node.log.push(entry);
-        if new
+        // A leader that resumes its term after a crash can create a lost entry again.
+        if (new || node.leads() == Some(term))
             && let Some(led) = leaderships
                 .iter_mut()
                 .rev()
