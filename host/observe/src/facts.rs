@@ -84,8 +84,8 @@ pub enum Change<'a> {
     Commit { index: u64 },
     /// It passes an entry to its state machine.
     Apply { index: u64, hash: Option<u64> },
-    /// The user replaces its state, against the rules of Raft.
-    Override,
+    /// The user replaces its state, against the rules of Raft. Or else its ID does not fit into the terms of its tap.
+    Override { is_for_id: bool },
 }
 
 const ROLES: [Role; 5] = [Role::Follower, Role::PreCandidate, Role::Candidate, Role::Leader, Role::Learner];
@@ -168,7 +168,7 @@ impl<'a> Fields<'a> {
             }
             "commit" => Change::Commit { index: self.number("index")? },
             "apply" => Change::Apply { index: self.number("index")?, hash: self.hash() },
-            "override" => Change::Override,
+            "override" => Change::Override { is_for_id: self.choice("cause", &["user", "ids"])? == 1 },
             _ => return Err("its third word is no kind of fact".into()),
         })
     }

@@ -54,7 +54,7 @@ const LIBC: [(&str, &str); 8] = [
     ("unix.rs", include_str!("../rust/unix.rs")),
 ];
 /// The sources of the wrapper, the first one with `main`, and the files that it reads.
-const WRAPPER: [(&str, &str); 21] = [
+const WRAPPER: [(&str, &str); 24] = [
     (
         "main.rs",
         "mod edit;\nmod overlay;\nmod systems;\nmod wrapper;\nfn main() -> std::process::ExitCode { wrapper::main() }\n",
@@ -75,7 +75,10 @@ const WRAPPER: [(&str, &str); 21] = [
     ("parking-core.edits", include_str!("../rust/parking-core.edits")),
     ("parking-lot.edits", include_str!("../rust/parking-lot.edits")),
     ("raft.edits", include_str!("../rust/raft.edits")),
-    ("raft-tap.rs", include_str!("../rust/raft-tap.rs")),
+    ("openraft.edits", include_str!("../rust/openraft.edits")),
+    ("taps/node.rs", include_str!("../rust/taps/node.rs")),
+    ("taps/openraft.rs", include_str!("../rust/taps/openraft.rs")),
+    ("taps/raft.rs", include_str!("../rust/taps/raft.rs")),
     ("mio.edits", include_str!("../rust/mio.edits")),
     ("tokio/options.rs", include_str!("../rust/tokio/options.rs")),
     ("tokio/signal.rs", include_str!("../rust/tokio/signal.rs")),

@@ -56,13 +56,15 @@ pub(super) fn add(judged: &mut JudgedFacts, all: &RaftFacts, group: &Group<'_>) 
     let judge = source::judge(all, group, sight);
     let mut starts = group.steps.iter().filter(|step| matches!(step.change, Change::Start(_)));
     let without_disk = starts.find_map(|step| all.without_durability(step.life.machine));
-    let is_overridden = group.steps.iter().any(|step| step.change == Change::Override);
+    let [is_overridden, has_large_ids] =
+        [false, true].map(|is_for_id| group.steps.iter().any(|step| step.change == Change::Override { is_for_id }));
     let has_members = group.steps.iter().any(|step| matches!(step.change, Change::Append { voters: Some(_), .. }));
     for (property, needs, status) in judge.statuses() {
         let lacking = NEEDS.iter().find(|(kinds, _)| needs.overlaps(*kinds) && !sight.covers(*kinds));
         // Votes alone can break the rule on replies.
         let (lacking, has_votes) = (lacking.map(|(_, facts)| *facts), sight.covers(Sight::HARD_STATE));
         let off = lacking.filter(|_| property != "saved-before-reply" || !has_votes);
+        let off = has_large_ids.then_some("IDs below 1000 for openraft, or its feature `single-term-leader`").or(off);
         let off = off.or(group.alone.filter(|_| !OF_ONE_NODE.contains(&property)));
         let in_part = lacking.or(without_disk.as_deref().filter(|_| OF_DISKS.contains(&property)));
         let in_part = in_part.or(is_overridden.then_some("a run in which no user replaces the state of a node"));

@@ -49,7 +49,7 @@ pub(super) fn judge(all: &RaftFacts, group: &Group<'_>, sight: Sight) -> RaftJud
     judge.rules.members_follow_log.counts_appended = true;
     let states = vec![State::default(); count as usize + 1];
     let mut source = Source { all, group, judge, states, now: EventRef::default(), node: 0, synced: 0 };
-    let steps = group.steps.iter().take_while(|step| step.change != Change::Override);
+    let steps = group.steps.iter().take_while(|step| !matches!(step.change, Change::Override { .. }));
     steps.enumerate().for_each(|(place, step)| source.step(step, &group.steps[place..]));
     source.judge
 }
@@ -131,7 +131,7 @@ impl Source<'_> {
                 let (term, command) = entry.map_or((0, 0), |entry| (entry.term, hash.unwrap_or(entry.hash)));
                 self.note(Body::Apply { index, term, command, result: raftbox_abi::hash(b"") });
             }
-            Change::Heard { .. } | Change::Override => {}
+            Change::Heard { .. } | Change::Override { .. } => {}
         }
     }
 

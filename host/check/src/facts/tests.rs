@@ -132,6 +132,15 @@ fn a_leader_needs_its_term_on_disk_unless_it_is_alone_and_does_nothing() {
 }
 
 #[test]
+fn a_leader_may_resume_its_term_but_still_needs_copies() {
+    let resumed = "1 boot; 1 start tap=a term=2 index=0 log-term=0; 1 members voters=1,2,3; 1 leader term=2;
+                   1 append index=1 term=2; 1 sync;";
+    assert_eq!(first(&format!("{} {resumed} {COPIED} 1 commit index=1", led())), "");
+    assert_eq!(first(&(led() + &resumed.replace("1,2,3", "1,2,3,4"))), "");
+    assert!(first(&format!("{} {resumed} 1 commit index=1", led())).starts_with("commit-"));
+}
+
+#[test]
 fn votes_are_judged_without_facts_about_roles_or_entries() {
     let voter = "2 start term=0 index=0 log-term=0; 2 members voters=1,2; 2 sync; 2 term term=1 vote=1;";
     assert!(first(&format!("{voter} 2 vote term=1 for=1")).starts_with("saved-before-reply: S2"));
@@ -147,6 +156,7 @@ fn a_rule_that_is_off_is_named_and_does_not_hold() {
         (&unsaved.replace("2 sync;", ""), &[], "saved-before-reply", "has written no file"),
         (&format!("{} 1 override; 2 leader term=2", led()), &[], "election-safety", "replaces the state"),
         ("1 start term=0 index=0 log-term=0; 1 leader term=1; 1 sync", &[], "log-matching", "the fact `append`"),
+        ("1 start term=0 index=0 log-term=0; 1 override cause=ids", &[], "log-matching", "IDs below 1000"),
         (twins, &[], "election-safety", "cannot tell their groups apart"),
     ] {
         let JudgedFacts { rulings, off } = judged(script, unsynced);

@@ -39,7 +39,7 @@ fn words(change: Change<'_>, name: &dyn Fn(&str) -> String) -> String {
         Change::Heard { from, term, .. } => format!("gets a reply of {} in term {term}", name(from)),
         Change::Commit { index } => format!("commits up to index {index}"),
         Change::Apply { index, .. } => format!("applies index {index}"),
-        Change::Override => "replaces its state".into(),
+        Change::Override { .. } => "replaces its state".into(),
     }
 }
 

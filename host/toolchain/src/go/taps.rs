@@ -4,6 +4,7 @@ use super::edits;
 use super::linux_files::Chosen;
 use crate::edit::Sources;
 use crate::tested::Versions;
+use crate::wrapper::UNTAPPED;
 
 /// The tap of a library.
 pub(super) struct Tap {
@@ -37,9 +38,7 @@ pub(super) fn of(package: &str) -> Option<&'static Tap> {
 /// Returns the warning that a build has no tap.
 pub(super) fn unfit(package: &str, why: &str) -> String {
     let [oldest, newest] = of(package).map_or([""; 2], |tap| tap.versions);
-    format!(
-        "{package} is built without its tap, so the rules of Raft are off: {why}; the tap fits {oldest} to {newest}"
-    )
+    format!("{package} {UNTAPPED}: {why}; the tap fits {oldest} to {newest}")
 }
 
 impl Tap {

@@ -4,27 +4,9 @@
 
 use crate::eraftpb::{ConfState, Entry, EntryType, Message, MessageType};
 use crate::raft::RaftCore;
+use crate::raftbox_node::{Reporter, unseen};
 use crate::{StateRole, Storage};
 use std::fmt::Arguments;
-use std::sync::atomic::{AtomicU64, Ordering};
-
-#[link(wasm_import_module = "raftbox")]
-extern "C" {
-    /// Unless `data_size` is negative, the host adds the hash of the data.
-    fn fact(text: *const u8, size: usize, data: *const u8, data_size: i32);
-    /// Switches interruptions off and on.
-    fn tap_reads(begins: u32);
-}
-
-/// Runs code that the library itself does not have, without interruptions.
-fn unseen<T>(code: impl FnOnce() -> T) -> T {
-    // SAFETY: the host only sets a flag.
-    unsafe { tap_reads(1) };
-    let result = code();
-    // SAFETY: as above.
-    unsafe { tap_reads(0) };
-    result
-}
 
 /// The ID of a node. 0 stands for none.
 fn id(id: u64) -> String {
@@ -34,7 +16,7 @@ fn id(id: u64) -> String {
 /// The last reported state of a node. The node reports nothing before its start.
 #[derive(Default)]
 pub(crate) struct Tap {
-    prefix: String,
+    reporter: Reporter,
     vote: (u64, u64),
     role: Option<(StateRole, u64, u64)>,
     last: u64,
@@ -43,13 +25,7 @@ pub(crate) struct Tap {
 
 impl Tap {
     fn report(&self, text: Arguments<'_>, data: Option<&[u8]>) {
-        if self.prefix.is_empty() {
-            return;
-        }
-        let (data, size) = data.map_or((std::ptr::null(), -1), |data| (data.as_ptr(), data.len() as i32));
-        let line = format!("{}{}", self.prefix, text);
-        // SAFETY: the host only reads these bytes.
-        unsafe { fact(line.as_ptr(), line.len(), data, size) };
+        self.reporter.report(text, data);
     }
 
     pub(crate) fn appends(&mut self, entries: &[Entry]) {
@@ -98,11 +74,10 @@ impl Tap {
 
 impl<T: Storage> RaftCore<T> {
     pub(crate) fn raftbox_start(&mut self, snapshot: u64, members: &ConfState) {
-        static NODES: AtomicU64 = AtomicU64::new(1);
-        let (number, log_term) = unseen(|| (NODES.fetch_add(1, Ordering::Relaxed), self.raft_log.last_term()));
+        let log_term = unseen(|| self.raft_log.last_term());
         let (last, term, vote) = (self.raft_log.persisted, self.term, self.vote);
         let tap = &mut self.raft_log.raftbox;
-        *tap = Tap { prefix: format!("?{} {} ", number, self.id), vote: (term, vote), last, ..Tap::default() };
+        *tap = Tap { reporter: Reporter::new(&self.id), vote: (term, vote), last, ..Tap::default() };
         let log = format!("index={} log-term={} snapshot={}", last, log_term, snapshot);
         tap.report(format_args!("start tap=raft-rs replies=queued term={} vote={} {}", term, id(vote), log), None);
         tap.uses(members);
