@@ -12,6 +12,7 @@
 //! | `account`, `kept`, `waiting` | print the account of a failure, save the files that it wrote, and show progress |
 //! | `plan` | links of runs, and warnings about a plan |
 //! | `search` | runs the seeds of a cluster, for `hunt` and `cluster` |
+//! | `harm` | continues failing runs until a client sees harm |
 //! | `seeds` | the options and the progress of a search |
 //! | `findings`, `junit` | print the failures and the result of a search |
 //! | `programs` | `test`, and the loop over test programs for `go` and `cargo` |
@@ -32,6 +33,7 @@ mod deferred;
 mod events;
 mod findings;
 mod go;
+mod harm;
 mod hunt;
 mod interrupts;
 mod junit;

@@ -126,6 +126,7 @@ pages! {
     ]
     taps "taps.md" [
         "durability"
+        "from-the-wrong-step-to-the-harm"
         "print-facts"
         "tests"
     ]

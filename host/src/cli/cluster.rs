@@ -48,6 +48,9 @@ pub(super) struct Args {
     /// Write the first failing run to this file, with as few faults and nodes as possible
     #[arg(long, value_name = "TOML", value_hint = ValueHint::FilePath, help_heading = "Files to write")]
     shrink: Option<PathBuf>,
+    /// Continue runs that break a rule of Raft with aimed faults, and write the first one with a wrong answer to this file
+    #[arg(long, value_name = "TOML", value_hint = ValueHint::FilePath, help_heading = "Files to write")]
+    harm: Option<PathBuf>,
     /// Save the first failing run to this file, for `raftbox replay`; with a single seed, save it in any case
     #[arg(long, value_name = "RUN", value_hint = ValueHint::FilePath, help_heading = "Files to write")]
     out: Option<PathBuf>,
@@ -110,6 +113,7 @@ pub(super) fn run(
         is_quiet: args.quiet,
         questions: &args.questions,
         shrink: args.shrink.as_deref().map(Destination::File),
+        harm: args.harm.as_deref(),
         paths: Paths { out: &args.out, history: &args.history, html: &args.html, perfetto: &args.perfetto },
         keep: keep.as_deref(),
         share: args.share,

@@ -91,6 +91,7 @@ pub(super) fn hunt(
         is_quiet: args.quiet,
         questions: &args.questions,
         shrink: args.shrink.then_some(Destination::Output),
+        harm: None,
         paths: Paths { out: &args.out, history: &args.history, html: &args.html, perfetto: &args.perfetto },
         keep: None,
         share: false,

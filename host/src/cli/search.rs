@@ -8,7 +8,7 @@ use super::programs::status;
 use super::run::{Files, Paths, Shown, link_of_programs, show_seed};
 use super::seeds::Execution;
 use super::shrink::{self, Destination};
-use super::{Environment, Error, Show, code, files, kept, notes, plan, wrong};
+use super::{Environment, Error, Show, code, files, harm, kept, notes, plan, wrong};
 use crate::cluster::{Built, Changes, Nodes, Recipe};
 use crate::environment::quoted;
 use crate::{Summary, pack};
@@ -39,6 +39,8 @@ pub(super) struct ClusterSearch<'a> {
     pub(super) is_quiet: bool,
     pub(super) questions: &'a Questions,
     pub(super) shrink: Option<Destination<'a>>,
+    /// The file for a run in which the first wrong step does harm.
+    pub(super) harm: Option<&'a Path>,
     pub(super) paths: Paths<'a>,
     /// The folder for the files that the first failing seed wrote.
     pub(super) keep: Option<&'a Path>,
@@ -56,6 +58,7 @@ impl ClusterSearch<'_> {
     ) -> Result<u8, Error> {
         let execution = &self.execution.prepare(self.seeds.as_ref().unwrap_or(&(0..1)), err)?;
         self.shrink.map_or(Ok(()), Destination::check)?;
+        self.harm.map_or(Ok(()), harm::check)?;
         let files = Files::prepare(self.paths, environment)?;
         if matches!(&self.layout, Layout::Cluster(show) if show.lists_events()) && !self.is_single() {
             return Err(wrong("--events needs a single seed, for example --seeds 17"));
@@ -148,12 +151,14 @@ impl ClusterSearch<'_> {
             }),
             None => Ok(()),
         };
+        let harm = self.harm.filter(|_| !is_aborted);
+        let harm = harm.map_or(Ok(()), |file| harm::write(file, built, &summary, inquirer, &mut notes(is_text, out)));
         printer.totals(&summary, execution.ledger.as_deref(), out)?;
 
         let saved = files.save(built, example.as_ref(), &accounts, &mut notes(is_text, out));
         let kept = self.keep_files(built, &summary, out);
         let shared = if self.share { share(built, examples::to_save(&summary), is_text, out) } else { Ok(()) };
-        files::all_written([ended, junit, shrunk, saved, kept, shared, out.finish()])?;
+        files::all_written([ended, junit, shrunk, harm, saved, kept, shared, out.finish()])?;
         Ok(code_of(summaries))
     }
 

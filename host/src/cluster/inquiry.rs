@@ -14,6 +14,7 @@ use raftbox_sim::engine::Abort;
 use raftbox_sim::engine::wasmtime::Wasmtime;
 use raftbox_sim::engine::{Engine as _, Node as _};
 use raftbox_sim::simulation::Simulation;
+use raftbox_tools::harm::{self, Harm};
 use raftbox_tools::likelihood::{self, Likelihood};
 use raftbox_tools::needed::{self, Needed};
 use raftbox_tools::shrink::suspects::{self, Scene};
@@ -75,6 +76,17 @@ impl Nodes {
             on_engines!(self, |start| likelihood::measure(threads, start, header, breach, progress, ends)),
             ends,
         )
+    }
+
+    /// Looks for the harm of a wrong step. `progress` gets the number of tries. Returns `None` if `ends` became true.
+    pub(crate) fn harm(
+        &self,
+        wrong: (&Header, &Breach),
+        threads: usize,
+        progress: &mut dyn FnMut(u64),
+        ends: &AtomicBool,
+    ) -> Result<Option<Harm>, Abort> {
+        unless_ended(on_engines!(self, |start| harm::find(threads, start, wrong, progress, ends)), ends)
     }
 
     /// Runs a plan, and returns its trace for Perfetto.

@@ -202,7 +202,7 @@ fn search<E: Engine<Turn>>(
     let has_reference = reference.map_or(Ok(false), passes)?;
     let has_requests = !plan.scenario.has_programs() && !plan.scenario.has_large_steps();
     let asked = if has_requests { asked::requests(Rc::clone(&engine), header)?.len() } else { 0 };
-    let mut explicit = materialized_after(plan, fault_delay(Rc::clone(&engine), header)?);
+    let mut explicit = explicit(Rc::clone(&engine), header)?;
     explicit.scenario.step.splice(plan.scenario.step.len()..plan.scenario.step.len(), walked);
     let before = explicit.scenario.step.len() + asked;
     let best =
@@ -250,14 +250,14 @@ fn walk<E: Engine<Turn>>(engine: Rc<E>, header: &Header, event: u64) -> Result<(
     Ok((simulation.walked().to_vec(), is_row && is_reported && simulation.step_in_chain().is_some()))
 }
 
-/// Returns the time for which the random faults of a run wait for their fact, or for the setup.
-fn fault_delay<E: Engine<Turn>>(engine: Rc<E>, header: &Header) -> Result<Micros, Abort> {
+/// Does the same as [`materialized`], also if the random faults wait for their fact, or for the setup.
+pub(crate) fn explicit<E: Engine<Turn>>(engine: Rc<E>, header: &Header) -> Result<Plan, Abort> {
     if header.plan.scenario.faults.once.is_none() && header.plan.scenario.setup_machine().is_none() {
-        return Ok(0);
+        return Ok(materialized(&header.plan));
     }
     let mut simulation = Simulation::start(engine, header, Keep::Nothing)?;
     while simulation.faults_began().is_none() && simulation.step(|_| ())? {}
-    Ok(simulation.faults_began().unwrap_or(header.plan.scenario.duration.0))
+    Ok(materialized_after(&header.plan, simulation.faults_began().unwrap_or(header.plan.scenario.duration.0)))
 }
 
 /// Does the same as [`materialized`] for random faults that began with a delay.

@@ -4,7 +4,7 @@
 //! stays when it comes a little later.
 
 use super::trial::{Wanted, find};
-use super::{PATIENCE, fault_delay, materialized_after};
+use super::{PATIENCE, explicit};
 use crate::needed::Start;
 use crate::trials::{Runner, on_threads};
 use raftbox_check::Breach;
@@ -135,7 +135,7 @@ pub fn try_out<E: Engine<Turn> + 'static>(
     if count == 0 || header.plan.scenario.has_large_steps() {
         return Ok(None);
     }
-    let plan = &materialized_after(&header.plan, fault_delay(engine()?, header)?);
+    let plan = &explicit(engine()?, header)?;
     let is_valid = |(_, place): &(_, usize)| variants(plan, *place).iter().all(|plan| plan.scenario.check().is_ok());
     let places = suspects(&plan.scenario, scene).into_iter().filter(is_valid);
     let places = Vec::from_iter(places.zip(0..count).map(|(place, _)| place));

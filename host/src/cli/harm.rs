@@ -1,0 +1,59 @@
+//! `cluster --harm`: continues failing runs with aimed faults, and saves the first one in which a client gets a wrong answer.
+
+use super::account::Inquirer;
+use super::waiting::Waiting;
+use super::{Error, files, interrupts};
+use crate::Summary;
+use crate::cluster::Built;
+use crate::environment::quoted;
+use raftbox_event::printable;
+use raftbox_scenario::SHRUNK_MARK;
+use raftbox_tools::harm::Harm;
+use raftbox_tools::shrink::told;
+use std::io::Write;
+use std::path::Path;
+
+/// Checks before the search whether the result can be written.
+pub(super) fn check(file: &Path) -> Result<(), Error> {
+    files::check_new("--harm", file, SHRUNK_MARK, "cluster with aimed faults")
+}
+
+/// Looks for the harm of the first wrong step of each seed, until it can write a cluster file.
+pub(super) fn write(
+    file: &Path,
+    built: &Built,
+    summary: &Summary,
+    inquirer: &mut Inquirer<'_>,
+    out: &mut dyn Write,
+) -> Result<(), Error> {
+    let (name, mut why) = (file.to_string_lossy(), "no seed has broken a rule of Raft in its facts");
+    for (&seed, failures) in &summary.failures {
+        let Some(wrong) = failures.iter().filter_map(|one| one.breach.as_ref()).find(|it| it.is_of_facts()) else {
+            continue;
+        };
+        if built.scenario.client_programs() == 0 {
+            why = "only a client can see harm, and the cluster has none";
+            break;
+        }
+        let mut waiting = Waiting::new(inquirer.environment, inquirer.err);
+        let progress = &mut |runs| waiting.tell(|| format!("aiming faults in seed {seed}: {runs} tries"));
+        let harm =
+            built.nodes.harm((&built.header(seed), wrong), inquirer.threads, progress, interrupts::ends_search());
+        drop(waiting);
+        let Some(Harm { found, runs, completed }) = harm? else {
+            why = "interrupted";
+            break;
+        };
+        let Some(mut found) = found else {
+            writeln!(out, "seed {seed}: no harm in {runs} tries, of which {completed} made all their faults")?;
+            why = "the bug can still do harm, but raftbox has found none";
+            continue;
+        };
+        found.plan.scenario.place_programs(file.parent().unwrap_or(Path::new("")))?;
+        let title = format!("Seed {seed} of {}, with aimed faults after it violates {}", built.name, wrong.property);
+        files::write_new("--harm", file, told(&found, &title).as_bytes())?;
+        writeln!(out, "seed {seed} does harm with {} more steps: {}", found.before, printable(&found.what))?;
+        return Ok(writeln!(out, "to see it: raftbox cluster {}", quoted(&name))?);
+    }
+    Ok(writeln!(out, "{why}, so {name} was not written")?)
+}
