@@ -11,6 +11,7 @@ fn the_example_of_hashicorp_raft_finds_planted_bugs_and_its_control_passes() {
     needs_go();
     let mut script = with_caches(Command::new("bash"));
     script.arg(in_checkout(".ci/scoreboard")).args([
+        "--tap",
         "20",
         "4",
         "vote-ignores-log",
@@ -21,6 +22,19 @@ fn the_example_of_hashicorp_raft_finds_planted_bugs_and_its_control_passes() {
     ]);
     let (said, code) = output(script.env("RAFTBOX", RAFTBOX));
     assert!(code == 0 && said.matches("passes 4 seeds").count() == 5, "{said}");
+    assert!(said.contains("saved-before-reply"), "{said}");
+    // The scoreboard leaves its folder, so this needs no other build.
+    let run = |bug: &str, words: &str| {
+        let mut command = with_caches(Command::new(RAFTBOX));
+        command.current_dir(concat!(env!("CARGO_TARGET_TMPDIR"), "/raftbox-servers/scoreboard/hashicorp-raft"));
+        output(command.env("PLANTED", bug).args(words.split(' ')))
+    };
+    let (said, _) = run("no-sync", "cluster cluster.toml --quiet --harm harm.toml");
+    assert!(said.contains("seed 0 does harm with"), "{said}");
+    let (said, code) = run("no-sync", "cluster harm.toml --quiet");
+    assert!(code == 1 && said.contains("✗ linearizability"), "{said}");
+    let (said, code) = run("none", "cluster harm.toml --quiet --harm none.toml");
+    assert!(code == 0 && said.contains("no seed has broken a rule"), "{said}");
 }
 
 #[test]
@@ -29,4 +43,5 @@ fn the_example_of_openraft_installs_snapshots_and_repeats_its_runs() {
     script.arg(in_checkout(".ci/servers")).args(["--once", "5", "openraft"]).env("RAFTBOX", RAFTBOX);
     let (said, code) = output(&mut script);
     assert!(code == 0 && said.contains("openraft: 0 of 5 seeds failed") && !said.contains("warning"), "{said}");
+    assert!(said.contains("saved-before-reply"), "the tap must report: {said}");
 }

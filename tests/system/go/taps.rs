@@ -40,9 +40,10 @@ fn durability_is_judged_unless_the_result_says_why_not() {
         ("no-sync", "syncs = false", 0, "saved-before-reply (add `syncs = true`)"),
         ("no-file", "", 0, "a server has written no file"),
     ] {
-        let (said, code) = cluster(way, &format!("tap = true\n{keys}"), "--quiet");
+        let (said, code) = cluster(way, &format!("tap = true\n{keys}"), "--harm=h.toml");
         let said = Vec::from_iter(said.split_whitespace()).join(" ");
         assert!(code == expected && said.contains(text), "{way} {keys}: {said}");
+        assert_eq!(said.contains("only a client can see harm"), code == 1, "{said}");
     }
 }
 
