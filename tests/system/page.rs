@@ -32,7 +32,7 @@ use raftbox::tools::run_file::RunFile;
 use raftbox::tools::share_link::ShareLink;
 use raftbox_test_support::{header, run};
 use serde_json::{Value, json};
-use stage::{Page, given, short, with_page};
+use stage::{Page, given, short, with_browser, with_page};
 use std::fs;
 
 /// A run with steps, each after so many events.
@@ -382,7 +382,7 @@ fn what_cannot_be_opened_is_told_and_changes_nothing() {
 
 #[test]
 fn a_link_whose_digest_is_another_says_so() {
-    with_page(|page| {
+    with_browser(|page| {
         let link = ShareLink::new(short().plan, &short().guests[0]).with_digest(Digest(7)).encode();
         page.open(&link);
         assert_eq!(page.text("#digest"), digest(&short()));
@@ -392,7 +392,7 @@ fn a_link_whose_digest_is_another_says_so() {
 
 #[test]
 fn a_step_without_an_effect_is_counted_beside_the_verdict() {
-    with_page(|page| {
+    with_browser(|page| {
         let open = |step: &str| {
             let mut plan = short().plan;
             plan.scenario.step = vec![toml::from_str(step).unwrap()];

@@ -37,8 +37,8 @@ const ONE_PROCESS: [&str; 2] = [
     "--disable-features=BackForwardCache,RenderDocument,ProactivelySwapBrowsingInstance",
 ];
 
-/// Without this flag, the shell crashes when WebAssembly reads beyond its memory.
-const BOUNDS_CHECKS: &str = "--js-flags=--wasm-enforce-bounds-checks";
+/// Without the bounds checks, the shell crashes when WebAssembly reads beyond its memory. [`Browser::leave`] calls `gc`.
+const SCRIPT_FLAGS: &str = "--js-flags=--wasm-enforce-bounds-checks --expose-gc";
 
 /// A browser with one page.
 pub(crate) struct Browser {
@@ -60,18 +60,23 @@ fn program(names: &[&str]) -> Result<PathBuf, String> {
     })
 }
 
+fn is_benchmark() -> bool {
+    std::env::args().any(|arg| arg == "--bench")
+}
+
 /// Returns the path of the browser, its name for the driver, and its own flags.
 ///
 /// Tests prefer the headless shell: it has the same engine as Chromium, and loads the page in a third of the time. Benchmarks
 /// measure the browser that people use.
 fn choose() -> Result<(PathBuf, &'static str, Vec<&'static str>), String> {
     let whole = || program(&["chromium", "chromium-browser", "google-chrome"]);
-    if std::env::args().any(|arg| arg == "--bench") {
+    if is_benchmark() {
         return Ok((whole()?, "chrome", Vec::new()));
     }
+    let flags = [&ONE_PROCESS[..], &[SCRIPT_FLAGS]].concat();
     match program(&["chromium-headless-shell", "chrome-headless-shell"]) {
-        Ok(shell) => Ok((shell, "chrome-headless-shell", [&ONE_PROCESS[..], &[BOUNDS_CHECKS]].concat())),
-        Err(_) => Ok((whole()?, "chrome", ONE_PROCESS.to_vec())),
+        Ok(shell) => Ok((shell, "chrome-headless-shell", flags)),
+        Err(_) => Ok((whole()?, "chrome", flags)),
     }
 }
 
@@ -136,11 +141,18 @@ impl Browser {
         self.command("/url", &json!({ "url": url })).map(drop)
     }
 
-    /// Leaves the page, and frees its memories. A process can have about 120 of them, and all pages share one process. The browser
-    /// would keep a dozen old pages, so a new one could fail to make its nodes.
+    /// Frees the memories of earlier pages, and leaves this one. A process can have about 120 memories, and all pages share one process.
+    /// The browser would keep a dozen old pages, so a new one could fail to make its nodes.
+    ///
+    /// In a test, this page stays in memory with its compiled modules. The next page reuses them, and loads in half the time.
     pub(crate) fn leave(&self) -> Result<(), String> {
-        self.open("about:blank")?;
-        self.devtools("HeapProfiler.collectGarbage", &json!({})).map(drop)
+        if is_benchmark() {
+            self.open("about:blank")?;
+            return self.devtools("HeapProfiler.collectGarbage", &json!({})).map(drop);
+        }
+        let collect = "if (location.href !== 'about:blank') gc()";
+        self.devtools("Runtime.evaluate", &json!({ "expression": collect }))?;
+        self.open("about:blank")
     }
 
     /// Runs the body of an async function in the page, with `args` as its arguments, and returns what it returns.

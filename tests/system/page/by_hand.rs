@@ -1,7 +1,7 @@
 //! What people do to a run by keys, by mouse and by touch, and what comes of it: steps, branches, and how branches differ.
 
 use super::eyes::prefer;
-use super::stage::{Page, with_page};
+use super::stage::{Page, with_browser, with_page};
 use super::{digest, short, with_steps};
 use raftbox::event::Endpoint;
 use raftbox::event::trace::Keep;
@@ -52,7 +52,7 @@ fn acts_by_key_mouse_and_touch_make_branches() {
 
 #[test]
 fn a_key_does_the_step_that_it_says() {
-    with_page(|page| {
+    with_browser(|page| {
         let pair = |a, b| vec![Name(Endpoint::Node(a)), Name(Endpoint::Node(b))];
         let (two, four) = (Target::Node(2), Target::Node(4));
         let cut = || (&["l", "x"][..], Act::Cut(pair(1, 2), pair(1, 2)));
@@ -181,7 +181,7 @@ fn a_message_is_moved_by_keys_by_mouse_and_by_touch() {
 
 #[test]
 fn two_branches_are_compared_from_where_they_part() {
-    with_page(|page| {
+    with_browser(|page| {
         page.open("run=given.run");
         let first = page.text("#digest");
         page.go(0.9);

@@ -2,7 +2,7 @@
 
 use super::digest;
 use super::read::Truth;
-use super::stage::with_page;
+use super::stage::with_browser;
 use raftbox_test_support::{header, recorded};
 use serde_json::json;
 
@@ -12,7 +12,7 @@ fn told_digest(found: &serde_json::Value) -> &str {
 
 #[test]
 fn three_clusters_in_one_page_are_loaded_when_they_are_seen() {
-    with_page(|page| {
+    with_browser(|page| {
         let address = format!("{}embed.html", page.address);
         page.browser.open(&address).unwrap();
         let script = "
@@ -81,7 +81,7 @@ fn three_clusters_in_one_page_are_loaded_when_they_are_seen() {
 
 #[test]
 fn a_figure_opens_at_a_moment_or_at_a_chapter() {
-    with_page(|page| {
+    with_browser(|page| {
         page.browser.open(&format!("{}embed.html", page.address)).unwrap();
         let script = "
             const one = $('raft-sandbox');

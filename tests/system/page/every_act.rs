@@ -2,7 +2,7 @@
 //! command.
 
 use super::by_hand::way;
-use super::stage::{Page, with_page};
+use super::stage::{Page, with_browser};
 use super::{digest, with_steps};
 use raftbox::event::trace::Keep;
 use raftbox::event::units::Span;
@@ -175,7 +175,7 @@ struct Moment {
 }
 
 fn try_all(cases: impl FnOnce(&Moment) -> Vec<Case>) {
-    with_page(|page| {
+    with_browser(|page| {
         let link = ShareLink::new(quiet().plan, &quiet().guests[0]).encode();
         page.open(&link);
         page.at_work();

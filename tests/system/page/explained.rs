@@ -1,6 +1,6 @@
 //! The first page: a reader follows one word through the chapters.
 
-use super::stage::{Page, with_page};
+use super::stage::{Page, with_browser};
 use serde_json::{Value, json};
 
 /// Opens the first page, with something behind the `#` of its address.
@@ -23,7 +23,7 @@ fn read(page: &Page<'_>, script: &str) -> Value {
 
 #[test]
 fn a_reader_follows_a_word_through_the_chapters() {
-    with_page(|page| {
+    with_browser(|page| {
         open(page, "");
         let script = "
             $('#word').value = '<b>ok</b>';
@@ -52,7 +52,7 @@ fn a_reader_follows_a_word_through_the_chapters() {
 
 #[test]
 fn each_chapter_has_an_address_and_links_of_earlier_releases_lead_to_the_sandbox() {
-    with_page(|page| {
+    with_browser(|page| {
         open(page, "#split");
         let script = "
             await press('Cut it here');
@@ -71,7 +71,7 @@ fn each_chapter_has_an_address_and_links_of_earlier_releases_lead_to_the_sandbox
 
 #[test]
 fn a_finger_draws_a_line_downwards_without_leaving_the_chapter() {
-    with_page(|page| {
+    with_browser(|page| {
         super::eyes::resize(page, 390);
         open(page, "#split");
         read(page, "await until('began', () => shown('Cut it here'))");

@@ -1,7 +1,7 @@
 //! The figure of a failure in the sandbox, a teacher's own lesson, and files for slides.
 
 use super::eyes::prefer;
-use super::stage::{Page, with_page};
+use super::stage::{Page, with_browser, with_page};
 use raftbox_test_support::command::complete_command;
 use raftbox_test_support::manual::toml_blocks;
 use serde_json::{Value, json};
@@ -32,7 +32,7 @@ fn run(page: &Page<'_>, script: &str) -> Value {
 
 #[test]
 fn a_failure_has_a_beat_for_each_line_of_its_account_and_marks_the_wrong_step() {
-    with_page(|page| {
+    with_browser(|page| {
         page.open("scenario=lecture-commits:off&seed=1");
         let script = "const before = Boolean(spoken());
             await go(2.004);
@@ -60,7 +60,7 @@ fn a_failure_has_a_beat_for_each_line_of_its_account_and_marks_the_wrong_step() 
 
 #[test]
 fn the_steps_of_a_walk_are_beats() {
-    with_page(|page| {
+    with_browser(|page| {
         let folder = tempfile::tempdir().unwrap();
         let [walk, document] =
             ["walk.toml", "walk.html"].map(|name| folder.path().join(name).to_str().unwrap().to_owned());
@@ -133,7 +133,7 @@ fn views_are_saved_as_svg_and_a_film_ends_with_a_pause() {
 
 #[test]
 fn a_lesson_of_ones_own_is_one_file_in_which_text_stays_text() {
-    with_page(|page| {
+    with_browser(|page| {
         let folder = tempfile::tempdir().unwrap();
         let path = |name: &str| folder.path().join(name).to_str().unwrap().to_owned();
         let [scenario, lesson, goal] = toml_blocks(include_str!("../../../docs/page.md")).try_into().unwrap();

@@ -2,7 +2,7 @@
 
 use super::guests::{pick, usurper};
 use super::read::{Truth, confirm_at};
-use super::stage::{Page, with_page};
+use super::stage::{Page, with_browser, with_page};
 use raftbox::check::Contradiction;
 use raftbox::event::trace::Keep;
 use raftbox::event::units::{Span, Spans};
@@ -76,7 +76,7 @@ fn a_run_opens_at_its_first_violation_and_contradictions_are_marked_in_the_lanes
 
 #[test]
 fn a_run_that_violates_nothing_opens_at_its_start_and_marks_nothing() {
-    with_page(|page| {
+    with_browser(|page| {
         page.open("run=given.run");
         page.wait_for("#clock", "0.000 s");
         page.click("#tab-Clients");
@@ -117,7 +117,7 @@ impl Page<'_> {
 
 #[test]
 fn a_run_as_one_document_is_the_same_run_without_a_server() {
-    with_page(|page| {
+    with_browser(|page| {
         let folder = tempfile::tempdir().unwrap();
         let file = folder.path().join("tour.html");
         let digest = document(&file, &["tour", "--seed", "3"]);
@@ -134,7 +134,7 @@ fn a_run_as_one_document_is_the_same_run_without_a_server() {
 
 #[test]
 fn a_document_of_a_run_by_a_guest_of_ones_own_holds_that_guest() {
-    with_page(|page| {
+    with_browser(|page| {
         let folder = tempfile::tempdir().unwrap();
         let (file, module) = (folder.path().join("brought.html"), folder.path().join("usurper.wasm"));
         let guest = usurper();
@@ -175,7 +175,7 @@ set.heartbeat = \"20ms\"
 
 #[test]
 fn a_document_of_any_run_holds_all_guests_that_it_needs() {
-    with_page(|page| {
+    with_browser(|page| {
         let folder = tempfile::tempdir().unwrap();
         let named = |name: &str| {
             let scenario = Scenario::built_in(name, None).unwrap();

@@ -1,7 +1,7 @@
 //! The page explains a failure of programs: its account, its operations, the output, the files and the likelihood.
 
 use super::eyes::{axe, resize, with_axe};
-use super::stage::{Page, with_page};
+use super::stage::{Page, with_browser};
 use raftbox_test_support::command::complete_command;
 use raftbox_test_support::in_checkout;
 use raftbox_test_support::wasi::{ONE_CRASH, fails_after_a_restart};
@@ -22,7 +22,7 @@ fn open(page: &Page<'_>, folder: &Path, cluster: &str, flags: &[&str]) {
 
 #[test]
 fn a_failure_opens_at_its_account_and_leads_to_output_and_files() {
-    with_page(|page| {
+    with_browser(|page| {
         let folder = tempfile::tempdir().unwrap();
         fs::write(folder.path().join("server.wasm"), wat::parse_str(fails_after_a_restart()).unwrap()).unwrap();
         let small = folder.path().join("small.toml");
@@ -69,7 +69,7 @@ fn a_failure_opens_at_its_account_and_leads_to_output_and_files() {
 #[test]
 fn a_wrong_answer_shows_its_server_its_messages_and_the_write_that_it_missed() {
     crate::tools::needs_go();
-    with_page(|page| {
+    with_browser(|page| {
         let (folder, stores) = (tempfile::tempdir().unwrap(), in_checkout("tests/programs/stores"));
         let text = fs::read_to_string(stores.join("cluster.toml")).unwrap().replace("\".\"", &format!("{stores:?}"));
         open(
@@ -116,7 +116,7 @@ fn a_wrong_answer_shows_its_server_its_messages_and_the_write_that_it_missed() {
 
 #[test]
 fn the_account_of_guests_has_the_lines_of_the_command() {
-    with_page(|page| {
+    with_browser(|page| {
         let folder = tempfile::tempdir().unwrap();
         let (file, document) = (folder.path().join("lie.toml"), folder.path().join("run.html"));
         let scenario = "nodes = 3\nfor = '2s'\ndisk.survive = '0'\nstep = [{ at = '100ms', do = 'lie', node = 'S2' },

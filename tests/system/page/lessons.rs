@@ -1,7 +1,7 @@
 //! Lessons and challenges: the list, beats and their look, the ways to move between them, tasks, and old addresses.
 
 use super::eyes::{axe, prefer, resize, set_size, with_axe};
-use super::stage::{Page, with_page};
+use super::stage::{Page, with_browser};
 use raftbox::scenario::lesson::challenge::CHALLENGES;
 use serde_json::{Value, json};
 
@@ -52,7 +52,7 @@ fn flaws(page: &Page<'_>, body: &str, args: &Value) -> Value {
 
 /// Walks each beat of each lesson on some screens. Each is a width, a height, and whether it has the lecture view.
 fn walk_all(screens: &[(u32, u32, bool)]) {
-    with_page(|page| {
+    with_browser(|page| {
         for (width, height, is_presented) in screens {
             set_size(page, *width, *height);
             lesson(page, "lesson=snapshot-race", if *is_presented { "key('f')" } else { "" });
@@ -79,7 +79,7 @@ fn each_beat_fits_a_laptop_and_a_phone() {
 /// The control of the two tests above.
 #[test]
 fn planted_flaws_are_found() {
-    with_page(|page| {
+    with_browser(|page| {
         set_size(page, 1280, 720);
         for (plant, flaw) in [
             ("texts[0].after(texts[0].cloneNode(true))", "overlaps"),
@@ -104,7 +104,7 @@ fn planted_flaws_are_found() {
 
 #[test]
 fn a_clicker_loses_the_word_flips_the_switch_and_goes_on_to_the_next_lesson() {
-    with_page(|page| {
+    with_browser(|page| {
         let place = || {
             page.js("return [location.hash, $('#say .tag')?.textContent ?? '', $('#rule').ariaChecked]", &json!(null))
         };
@@ -143,7 +143,7 @@ fn a_clicker_loses_the_word_flips_the_switch_and_goes_on_to_the_next_lesson() {
 
 #[test]
 fn a_prediction_is_judged_in_the_next_beat_by_key_or_by_touch() {
-    with_page(|page| {
+    with_browser(|page| {
         let verdict = || page.js("return $('#guess')?.textContent ?? $('#count').textContent", &json!(null));
         lesson(page, "lesson=figure-8&beat=16", "");
         page.key("1", 0);
@@ -167,7 +167,7 @@ fn a_prediction_is_judged_in_the_next_beat_by_key_or_by_touch() {
 
 #[test]
 fn the_list_has_the_lecture_with_times_and_finds_lessons() {
-    with_page(|page| {
+    with_browser(|page| {
         lesson(page, "lesson=first-election&beat=3", "");
         let script = "const texts = (what) => [...document.querySelectorAll(what)].map((one) => one.hash?.slice(8) ?? one.textContent);
             const choose = (field, value) => {
@@ -192,7 +192,7 @@ fn the_list_has_the_lecture_with_times_and_finds_lessons() {
 
 #[test]
 fn old_addresses_open_at_the_same_place() {
-    with_page(|page| {
+    with_browser(|page| {
         for (old, new) in [
             ("lesson=two-leaders", "#lesson=two-leaders&beat=1"),
             ("lesson=commit-beyond", "Another run"),
@@ -216,7 +216,7 @@ fn old_addresses_open_at_the_same_place() {
 
 #[test]
 fn a_goal_is_noticed_when_somebody_reaches_it() {
-    with_page(|page| {
+    with_browser(|page| {
         let body = "
             await over();
             const before = $('#goal').textContent;
@@ -231,7 +231,7 @@ fn a_goal_is_noticed_when_somebody_reaches_it() {
 
 #[test]
 fn a_switch_opens_the_sandbox_without_its_rule_and_the_address_is_the_proof() {
-    with_page(|page| {
+    with_browser(|page| {
         let body = "
             const switches = () => [...document.querySelectorAll('[role=switch]')].map((one) => +(one.ariaChecked === 'true')).join('');
             const before = switches();
@@ -253,7 +253,7 @@ fn a_switch_opens_the_sandbox_without_its_rule_and_the_address_is_the_proof() {
 
 #[test]
 fn a_challenge_is_won_by_the_checkers_and_its_link_is_the_proof() {
-    with_page(|page| {
+    with_browser(|page| {
         let body = "
             await over();
             const before = $('#lesson h2')?.textContent ?? '';
@@ -284,7 +284,7 @@ fn lessons_fit_a_small_screen_and_keep_nobody_out() {
         let found = with_axe(page, &axe, wide, &json!(null));
         assert_eq!(found, json!([]), "{what}: {found:#}");
     };
-    with_page(|page| {
+    with_browser(|page| {
         for (width, scheme) in [(1600, "light"), (1280, "light"), (360, "dark")] {
             resize(page, width);
             prefer(page, "prefers-color-scheme", scheme);

@@ -1,6 +1,6 @@
 //! Clusters of programs: the page shows a recorded run, and the command runs it again when somebody changes it.
 
-use super::stage::{Page, with_page};
+use super::stage::{Page, with_browser, with_page};
 use crate::go::course;
 use raftbox::cli::{Environment, main_with};
 use raftbox_test_support::wasi::{HEAD, ONE_CRASH, fails_after_a_restart};
@@ -110,7 +110,7 @@ fn at_a_failure_the_ring_marks_the_suspect_and_no_button_stands_out() {
 
 #[test]
 fn a_document_shows_a_recorded_run_without_a_server() {
-    with_page(|page| {
+    with_browser(|page| {
         let folder = tempfile::tempdir().unwrap();
         fs::write(folder.path().join("server.wasm"), server()).unwrap();
         let (cluster, document) = (folder.path().join("cluster.toml"), folder.path().join("run.html"));
@@ -136,7 +136,7 @@ fn a_document_shows_a_recorded_run_without_a_server() {
 
 #[test]
 fn the_lab_of_a_course_opens_at_its_wrong_step_with_the_lesson() {
-    with_page(|page| {
+    with_browser(|page| {
         let folder = tempfile::tempdir().unwrap();
         let document = folder.path().join("run.html");
         let (said, _) =
@@ -167,7 +167,7 @@ fn the_lab_of_a_course_opens_at_its_wrong_step_with_the_lesson() {
 
 #[test]
 fn a_link_shows_a_small_run_of_programs() {
-    with_page(|page| {
+    with_browser(|page| {
         let folder = tempfile::tempdir().unwrap();
         fs::write(folder.path().join("server.wasm"), server()).unwrap();
         let cluster = folder.path().join("cluster.toml");

@@ -1,7 +1,7 @@
 //! What a person reads on the page: each word on the canvas and below it is true of the run at that moment.
 
 use super::eyes::prefer;
-use super::stage::{Page, with_page};
+use super::stage::{Page, with_browser, with_page};
 use raftbox::event::Micros;
 use raftbox::event::units::Span;
 use raftbox::explain::view::Recording;
@@ -344,7 +344,7 @@ fn the_first_second_of_a_run_is_read_as_it_is() {
 
 #[test]
 fn the_sandbox_is_read_as_it_is() {
-    with_page(|page| {
+    with_browser(|page| {
         page.open("scenario=tour&seed=1");
         let truth = Truth::of(&header("tour", 1, |_| ()));
         truth.confirm(&read(page));
@@ -363,7 +363,7 @@ fn done(acts: Vec<Act>) -> Header {
 
 #[test]
 fn nodes_that_crashed_or_paused_and_networks_that_are_split_are_read_as_they_are() {
-    with_page(|page| {
+    with_browser(|page| {
         let node = |number| Target::Node(number);
         let name = |number| raftbox::scenario::step::Name(raftbox::event::Endpoint::Node(number));
         let sides = vec![vec![name(1), name(2)], vec![name(3), name(4), name(5)]];
@@ -400,7 +400,7 @@ fn the_page_and_the_terminal_number_events_alike() {
 
 #[test]
 fn an_entry_shows_its_term_first_and_is_solid_once_its_node_has_committed_it() {
-    with_page(|page| {
+    with_browser(|page| {
         page.open("scenario=joint-consensus&seed=1");
         page.go(1.2);
         let script = "

@@ -1,7 +1,7 @@
 //! Runs that earlier releases recorded open in the page, with the digests that they had.
 
 use super::guests::pick;
-use super::stage::with_page;
+use super::stage::{with_browser, with_page};
 use raftbox::scenario::plan::sha256;
 use raftbox::scenario::release::{RELEASES, Release};
 use raftbox::tools::run_file::{FORMAT, RunFile};
@@ -40,7 +40,7 @@ fn run_files_of_each_release_open_with_their_node_and_their_digest() {
 
 #[test]
 fn links_of_each_release_lead_to_their_runs_and_the_current_node_runs_the_same_plan() {
-    with_page(|page| {
+    with_browser(|page| {
         for release in RELEASES {
             for line in fs::read_to_string(file(release, "links.txt")).unwrap().lines() {
                 let (digest, link) = line.split_once(' ').unwrap();

@@ -138,7 +138,7 @@ pub(crate) struct Page<'a> {
 
 impl Page<'_> {
     /// Opens the sandbox as in a new tab, with something behind the `#` of its address, or else with the tour at its start, and waits
-    /// until it has its run or says why not.
+    /// until it has its run and its list of scenarios, or says why not.
     pub(crate) fn open(&self, fragment: &str) {
         self.browser.run(CLEAR, &json!(null)).unwrap();
         self.open_again(fragment);
@@ -150,7 +150,7 @@ impl Page<'_> {
         let fragment = if fragment.is_empty() { TOUR } else { fragment };
         self.browser.open(&format!("{}sandbox.html#{fragment}", self.address)).unwrap();
         let ready = "await until('opened a run', () =>
-            /^[0-9a-f]{32}$/.test($('#digest')?.textContent) || $('#problem')?.textContent)";
+            /^[0-9a-f]{32}$/.test($('#digest')?.textContent) && $('#scenario')?.options.length !== 0 || $('#problem')?.textContent)";
         self.js(ready, &json!(null));
     }
 
@@ -185,16 +185,23 @@ impl Page<'_> {
     }
 }
 
-/// Hands the page, opened anew, to `test`, as soon as a browser is free. In the end
-/// there must be nothing in the console that is an error, and nothing must have been loaded from elsewhere.
+/// Does the same as [`with_browser`], with the tour open in the sandbox.
 pub(crate) fn with_page(test: impl FnOnce(&Page<'_>)) {
+    with_browser(|page| {
+        page.open("");
+        test(page);
+    });
+}
+
+/// Hands a blank page to `test`, as soon as a browser is free. In the end
+/// there must be nothing in the console that is an error, and nothing must have been loaded from elsewhere.
+pub(crate) fn with_browser(test: impl FnOnce(&Page<'_>)) {
     let stage = STAGE.as_ref().unwrap_or_else(|why| panic!("{why}"));
     let address = format!("http://{}/", stage.server.address());
     let taken = Taken::from(stage);
     let page = Page { browser: taken.browser.as_ref().expect("one was free"), address };
     drop(page.browser.console());
     page.reset();
-    page.open("");
     test(&page);
     page.check();
 }

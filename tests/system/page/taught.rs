@@ -1,6 +1,6 @@
 //! The situations that teach, and their variants, in the page: the runs of the terminal, and what is broken is marked.
 
-use super::stage::with_page;
+use super::stage::with_browser;
 use raftbox::event::trace::Keep;
 use raftbox::sim::simulation::Simulation;
 use raftbox_test_support::situations::{Ready, guests, told};
@@ -9,7 +9,7 @@ use std::rc::Rc;
 
 #[test]
 fn each_situation_is_the_run_of_the_terminal_and_shows_what_it_says() {
-    with_page(|page| {
+    with_browser(|page| {
         let told = told();
         let guests = guests(&told);
         for (name, scenario) in &told {
@@ -27,7 +27,7 @@ fn each_situation_is_the_run_of_the_terminal_and_shows_what_it_says() {
 
 #[test]
 fn a_variant_is_chosen_and_what_was_expected_is_listed() {
-    with_page(|page| {
+    with_browser(|page| {
         page.open("scenario=figure-8&seed=1");
         assert_eq!(
             page.js("return [...$('#variant').options].map((one) => one.value)", &json!(null)),

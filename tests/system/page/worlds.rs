@@ -1,7 +1,7 @@
 //! The sandbox goes on as long as somebody watches, computers can join it, and a broken promise is shown beside the rule that would have
 //! kept it.
 
-use super::stage::{Page, with_page};
+use super::stage::{Page, with_browser};
 use serde_json::{Value, json};
 
 /// Opens the run of the sandbox. Its end is not known, so nobody waits for it.
@@ -14,7 +14,7 @@ fn sandbox(page: &Page<'_>, body: &str) -> Value {
 
 #[test]
 fn the_sandbox_goes_on_and_what_is_broken_stays_broken() {
-    with_page(|page| {
+    with_browser(|page| {
         let body = "
             await go(2);
             found('Crash the leader').click();
@@ -33,7 +33,7 @@ fn the_sandbox_goes_on_and_what_is_broken_stays_broken() {
 
 #[test]
 fn a_computer_joins_the_sandbox() {
-    with_page(|page| {
+    with_browser(|page| {
         let body = "
             const label = () => $('#cluster canvas').ariaLabel;
             await go(2);
@@ -52,7 +52,7 @@ fn a_computer_joins_the_sandbox() {
 
 #[test]
 fn a_broken_promise_is_compared_with_the_rule_after_a_guess() {
-    with_page(|page| {
+    with_browser(|page| {
         page.open("scenario=practice:two-are-enough&seed=1");
         let body = "
             await go(3);
