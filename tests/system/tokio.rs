@@ -15,15 +15,8 @@ fn run(command: &mut Command) -> (String, i32) {
     output(command.current_dir(PACKAGE).env("CARGO_TARGET_DIR", Path::new(TEMPORARY).join("tokio")))
 }
 
-/// Prepares the command. One test looks for the latest build in the cache, so the tests of other files must not use this one.
-fn in_own_cache(args: &[&str]) -> Command {
-    let mut command = tools::raftbox(args);
-    command.env("XDG_CACHE_HOME", Path::new(TEMPORARY).join("tokio-cache"));
-    command
-}
-
 fn raftbox(args: &[&str]) -> (String, i32) {
-    run(&mut in_own_cache(args))
+    run(&mut tools::raftbox(args))
 }
 
 #[test]
@@ -79,7 +72,7 @@ fn a_merge_has_each_program_and_the_last_build() {
     let folder = tempfile::tempdir().unwrap();
     let ledger = folder.path().join("ledger").display().to_string();
     let codes = |words: &str, jobs: &str| {
-        let mut test = in_own_cache(&["cargo", "test", "--ledger", &ledger]);
+        let mut test = tools::raftbox(&["cargo", "test", "--ledger", &ledger]);
         [run(test.args(words.split(' ')).env("CARGO_BUILD_JOBS", jobs)).1, raftbox(&["merge", &ledger]).1]
     };
     assert_eq!(codes("--test=unix no_such_test", "2"), [3, 3]);
@@ -147,9 +140,13 @@ fn reports_have_the_fields_of_each_release() {
 #[test]
 fn a_changed_copy_is_older_than_its_build_so_that_cargo_builds_it_once() {
     assert_eq!(raftbox(&["cargo", "test", "--test", "bugs", "--no-run"]).1, 0);
+    let has_store =
+        |mut units: fs::ReadDir| units.any(|unit| unit.unwrap().file_name().to_string_lossy().starts_with("store-"));
     let time = |file: &Path| fs::metadata(file).and_then(|about| about.modified()).ok();
+    let builds = fs::read_dir(Path::new(TEMPORARY).join("raftbox")).unwrap().map(|entry| entry.unwrap().path());
+    // No other workspace of the tests has a package with this name.
     let builds =
-        fs::read_dir(Path::new(TEMPORARY).join("tokio-cache/raftbox")).unwrap().map(|entry| entry.unwrap().path());
+        builds.filter(|build| build.join("target/wasm32-wasip2/debug/.fingerprint").read_dir().is_ok_and(has_store));
     let build = builds.max_by_key(|build| time(&build.join("link"))).unwrap();
     assert!(time(&build.join("tokio-1.55.0/src/lib.rs")).unwrap() <= time(&build.join("link")).unwrap());
 }
@@ -167,7 +164,7 @@ fn the_built_in_client_judges_a_server() {
     let (said, code) = cluster("[client]", "args = [\"--no-sync\"]\n[client]", &["--seeds", "0..10", "--out", &saved]);
     assert!(code == 1 && said.contains("linearizability by event "), "{said}");
     assert!(said.contains(" in store::execute (src/main.rs:") || said.contains("rename after "), "{said}");
-    let mut optimized = in_own_cache(&["replay", &saved]);
+    let mut optimized = tools::raftbox(&["replay", &saved]);
     let (said, _) = run(optimized.env("RAFTBOX_COMPILER", "optimizing"));
     assert!(said.contains("✓ as recorded"), "both compilers give the same run: {said}");
     let (said, code) = raftbox(&["replay", &saved]);

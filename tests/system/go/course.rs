@@ -195,7 +195,8 @@ fn a_lab_without_a_module_and_with_other_names_needs_one_line() {
     let (said, _) = run();
     assert!(said.contains("one-durable-vote") && !said.contains("warning") && !said.contains("left out"), "{said}");
     // Before the lab had snapshots, a service outlived a crash.
-    let (said, code) = run_in(&folder, "resumes-applying", "--faults --seeds 0..8");
+    let mut resumes = raftbox(&["go", "test", "--faults", "--seeds=0..8"]);
+    let (said, code) = output(resumes.current_dir(&folder).env("COURSE_BUG", "resumes-applying"));
     assert!(code == 0 && !said.contains("left out"), "{said}");
     fs::write(folder.join("raftbox.toml"), "granted = \"Yes\"").unwrap();
     let (said, code) = run();

@@ -1,6 +1,6 @@
 //! Go tests run under a seed, and interruptions find their bugs.
 
-use crate::tools::{command, needs_go};
+use crate::tools::{command, needs_go, output, raftbox};
 use raftbox_programs::{Compiler, Ending, Program, Schedule, Settings};
 use raftbox_test_support::{cache, in_checkout};
 use raftbox_toolchain::go::Toolchain;
@@ -37,16 +37,18 @@ fn interruptions_find_reported_bugs_and_explain_them() {
     needs_go();
     let folder = format!("-C={}", in_checkout("tests/programs/reported").display());
     let test = |flags: &[&str]| command(&[&["go", "test", &folder], flags].concat());
-    let (said, code) = test(&["-run=Fixed", "--seeds=0..200", "--twice"]);
+    // For hundreds of runs, optimised machine code pays.
+    let search = |flags: &[&str]| output(raftbox(&["go", "test", &folder]).args(flags).env_remove("RAFTBOX_COMPILER"));
+    let (said, code) = search(&["-run=Fixed", "--seeds=0..200", "--twice"]);
     // One of these tests polls on purpose.
     assert!(code == 0 && !said.replace("warning: the loop at spin_test.go:", "").contains("warning"), "{said}");
     let (list, _) = test(&["-list=Bug", "-v"]);
-    let (said, _) = test(&["-run=Bug", "--seeds=0..200", "--format=json"]);
+    let (said, _) = search(&["-run=Bug", "--seeds=0..200", "--format=json"]);
     let bugs: Vec<&str> = list.lines().filter(|line| line.starts_with("TestBug")).collect();
     assert_eq!(bugs.len(), 14, "{list}");
     // The rarest bug fails one seed of 100. The folder and the environment decide which.
     for bug in bugs.iter().filter(|bug| !said.contains(*bug)) {
-        let (said, code) = test(&[&format!("-run={bug}$"), "--seeds=0..5000", "--fail-fast"]);
+        let (said, code) = search(&[&format!("-run={bug}$"), "--seeds=0..5000", "--fail-fast"]);
         assert!(code == 1 && said.contains(&format!("{bug}:")), "{said}");
     }
 
