@@ -47,6 +47,9 @@ enum Recipe {
     LostVotes,
 }
 
+/// Whether a recipe has reached its end, and the run with its harm.
+type Tried = (bool, Option<Shrunk>);
+
 /// The reason why a recipe has ended early.
 enum Stop {
     Missed,
@@ -286,7 +289,7 @@ pub fn find<E: Engine<Turn> + 'static>(
     scenario.duration.0 += at.0;
     (scenario.faults.from, scenario.faults.until) = (scenario.faults.from.min(at), at);
     let wanted = Wanted { property: Some("linearizability".into()), ..Wanted::default() };
-    let start = || -> Runner<'_, (Recipe, u64), Result<(bool, Option<Shrunk>), Abort>> {
+    let start = || -> Runner<'_, (Recipe, u64), Result<Tried, Abort>> {
         let (engine, whole, calm, wanted) = (engine(), &whole, &calm, &wanted);
         Box::new(move |(recipe, delay), is_dropped| {
             let is_ended = &|| is_dropped() || ends.load(Ordering::Relaxed);
