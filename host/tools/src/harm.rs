@@ -12,6 +12,7 @@ use raftbox_event::trace::Keep;
 use raftbox_event::units::Span;
 use raftbox_event::{Effect, Endpoint, Event, NodeId};
 use raftbox_observe::nodes::{Node, Nodes, State};
+use raftbox_scenario::Faults;
 use raftbox_scenario::plan::Header;
 use raftbox_scenario::step::{Act, Name, Step, Survive, Syncs, Target, When};
 use raftbox_sim::engine::{Abort, Engine};
@@ -287,7 +288,11 @@ pub fn find<E: Engine<Turn> + 'static>(
         is_kept
     });
     scenario.duration.0 += at.0;
-    (scenario.faults.from, scenario.faults.until) = (scenario.faults.from.min(at), at);
+    if scenario.faults.from >= at {
+        // Failpoints that can never fire would leave a run of the repaired program without a result.
+        scenario.faults = Faults::default();
+    }
+    scenario.faults.until = at;
     let wanted = Wanted { property: Some("linearizability".into()), ..Wanted::default() };
     let start = || -> Runner<'_, (Recipe, u64), Result<Tried, Abort>> {
         let (engine, whole, calm, wanted) = (engine(), &whole, &calm, &wanted);
