@@ -76,7 +76,7 @@ const WRAPPER: [(&str, &str); 24] = [
     ("parking-lot.edits", include_str!("../rust/parking-lot.edits")),
     ("raft.edits", include_str!("../rust/raft.edits")),
     ("openraft.edits", include_str!("../rust/openraft.edits")),
-    ("taps/node.rs", include_str!("../rust/taps/node.rs")),
+    ("taps/reporter.rs", include_str!("../rust/taps/reporter.rs")),
     ("taps/openraft.rs", include_str!("../rust/taps/openraft.rs")),
     ("taps/raft.rs", include_str!("../rust/taps/raft.rs")),
     ("mio.edits", include_str!("../rust/mio.edits")),

@@ -9,7 +9,7 @@
 use crate::core::sm::CommandPayload;
 use crate::engine::Command;
 use crate::raft_state::LogStateReader;
-use crate::raftbox_node::{Reporter, unseen};
+use crate::raftbox_reporter::{Reporter, unseen};
 use crate::{AsyncRuntime, CommittedLeaderId, LogId, NodeId, RaftLogId, RaftState, RaftTypeConfig, ServerState, Vote};
 use std::fmt::Arguments;
 

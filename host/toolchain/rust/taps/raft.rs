@@ -4,7 +4,7 @@
 
 use crate::eraftpb::{ConfState, Entry, EntryType, Message, MessageType};
 use crate::raft::RaftCore;
-use crate::raftbox_node::{Reporter, unseen};
+use crate::raftbox_reporter::{Reporter, unseen};
 use crate::{StateRole, Storage};
 use std::fmt::Arguments;
 
