@@ -21,7 +21,7 @@ pub(super) struct LeaderHasVotes {
 impl LeaderHasVotes {
     pub(super) fn observe(&mut self, seen: &Seen, model: &Model) {
         // A leader of openraft resumes its term after a restart, perhaps with other members. Its election was judged before.
-        let Transition::Elected { term, again: false } = seen.transition else { return };
+        let Transition::Elected { term, resumes: false, .. } = seen.transition else { return };
         let leader = seen.node;
         let voters = &model.node(leader).configuration;
         if !voters.is_known() {

@@ -433,7 +433,7 @@ impl Model {
                 (node.term, node.term_event) = (term, event);
                 (Transition::Told, fell)
             }
-            Sighting::Leads(term) => (self.elect(event, id, term), None),
+            Sighting::Leads(term) => (self.elect(event, id, term, true), None),
             Sighting::Acknowledged { follower, term, index } => {
                 self.acknowledged(id, follower, term, index);
                 TOLD
@@ -551,13 +551,13 @@ impl Model {
             Role::Candidate => (Transition::Campaigns, odd),
             Role::Leader => {
                 let odd = odd.or(self.without_recovered(id));
-                (self.elect(event, id, term), odd)
+                (self.elect(event, id, term, before == Some((Role::Candidate, term))), odd)
             }
             _ => (Transition::Told, odd),
         }
     }
 
-    fn elect(&mut self, event: u64, id: NodeId, term: u64) -> Transition {
+    fn elect(&mut self, event: u64, id: NodeId, term: u64, has_campaigned: bool) -> Transition {
         let place = self.leaderships.partition_point(|leadership| leadership.term <= term);
         let again = self.leaderships[..place].iter().rev().take_while(|led| led.term == term).any(|led| led.node == id);
         let log = self.node(id).end();
@@ -565,7 +565,7 @@ impl Model {
         let is_promised = !self.learns_sight && self.sight.covers(Sight::RECEIVES);
         let acknowledged = (is_promised || self.node(id).notes_acknowledgements).then(Map::default);
         self.leaderships.insert(place, Leadership { term, node: id, log, tip: log, acknowledged, event });
-        Transition::Elected { term, again }
+        Transition::Elected { term, again, resumes: again && !has_campaigned }
     }
 
     #[cold]

@@ -137,6 +137,8 @@ fn a_leader_may_resume_its_term_but_still_needs_copies() {
                    1 append index=1 term=2; 1 sync;";
     assert_eq!(first(&format!("{} {resumed} {COPIED} 1 commit index=1", led())), "");
     assert_eq!(first(&(led() + &resumed.replace("1,2,3", "1,2,3,4"))), "");
+    let campaigned = resumed.replace("1,2,3;", "1,2,3,4; 1 term term=2 vote=1; 1 sync; 1 candidate term=2;");
+    assert!(first(&(led() + &campaigned)).starts_with("leader-has-votes"));
     assert!(first(&format!("{} {resumed} 1 commit index=1", led())).starts_with("commit-"));
 }
 

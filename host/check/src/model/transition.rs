@@ -64,8 +64,8 @@ pub(crate) enum Transition {
     Configured,
     /// A turn has ended that has changed the members of a node or its candidacy, or has removed entries. The event is the first such note.
     TurnEnded,
-    /// A node became leader.
-    Elected { term: u64, again: bool },
+    /// A node became leader, perhaps `again` in the same term. It `resumes` that term if it has not campaigned anew.
+    Elected { term: u64, again: bool, resumes: bool },
     /// An entry was appended to the log, and may have `replaced` others. `clash` has the same index and term, but a
     /// different past or content.
     Appended { id: Id, clash: Option<Id>, replaced: Option<Removed> },
