@@ -1,6 +1,7 @@
 //! `cluster --harm`: continues failing runs with aimed faults, and saves the first one in which a client gets a wrong answer.
 
 use super::account::Inquirer;
+use super::shrink::write_cluster;
 use super::waiting::Waiting;
 use super::{Error, files, interrupts};
 use crate::Summary;
@@ -9,7 +10,6 @@ use crate::environment::quoted;
 use raftbox_event::printable;
 use raftbox_scenario::SHRUNK_MARK;
 use raftbox_tools::harm::Harm;
-use raftbox_tools::shrink::told;
 use std::io::Write;
 use std::path::Path;
 
@@ -44,14 +44,13 @@ pub(super) fn write(
             why = "interrupted";
             break;
         };
-        let Some(mut found) = found else {
+        let Some(found) = found else {
             writeln!(out, "seed {seed}: no harm in {runs} tries, of which {completed} made all their faults")?;
             why = "the bug can still do harm, but raftbox has found none";
             continue;
         };
-        found.plan.scenario.place_programs(file.parent().unwrap_or(Path::new("")))?;
         let title = format!("Seed {seed} of {}, with aimed faults after it violates {}", built.name, wrong.property);
-        files::write_new("--harm", file, told(&found, &title).as_bytes())?;
+        write_cluster("--harm", file, found.clone(), &title)?;
         writeln!(out, "seed {seed} does harm with {} more steps: {}", found.before, printable(&found.what))?;
         return Ok(writeln!(out, "to see it: raftbox cluster {}", quoted(&name))?);
     }

@@ -179,6 +179,12 @@ pub(super) fn print_walks(
     Ok(first)
 }
 
+/// Writes a run of programs as a cluster file, which finds them from its own folder.
+pub(super) fn write_cluster(flag: &str, file: &Path, mut run: Shrunk, title: &str) -> Result<(), Error> {
+    run.plan.scenario.place_programs(file.parent().unwrap_or(Path::new("")))?;
+    files::write_new(flag, file, told(&run, title).as_bytes()).map(drop)
+}
+
 /// Reduces the failing run of a seed, and writes each better result to a file. The account of the seed gets the needed faults.
 fn write_one(
     built: &Built,
@@ -192,15 +198,8 @@ fn write_one(
     let Some(seed) = seed else {
         return Ok(writeln!(out, "no seed failed, so {name} was not written")?);
     };
-    let write = |shrunk: &Shrunk| {
-        let mut shrunk = shrunk.clone();
-        shrunk.plan.scenario.place_programs(file.parent().unwrap_or(Path::new("")))?;
-        files::write_new(
-            "--shrink",
-            file,
-            told(&shrunk, &format!("Reduced from seed {seed} of {}", built.name)).as_bytes(),
-        )
-    };
+    let title = format!("Reduced from seed {seed} of {}", built.name);
+    let write = |shrunk: &Shrunk| write_cluster("--shrink", file, shrunk.clone(), &title);
     // The last write reports an error. A pipe gets only that one.
     let save = &mut |better: &Shrunk| drop((!files::is_device(file)).then(|| write(better)));
     let Some(Reduced { shrunk, is_interrupted, explained, .. }) =

@@ -38,8 +38,6 @@ pub struct Harm {
 
 #[derive(Clone, Copy)]
 enum Recipe {
-    /// The run has its harm already.
-    Nothing,
     /// The leader commits with this number of followers, from this one on. Then they lose their unsynced data, or else the leader does.
     LostCommit { partners: usize, first: usize, leader_forgets: bool },
     /// A leader commits entries of an earlier term, and another one overwrites them.
@@ -117,17 +115,17 @@ impl<E: Engine<Turn>> Aim<'_, E> {
         self.wait(|aim| aim.nodes.iter().filter_map(leads).max_by_key(|(_, term)| *term))
     }
 
-    /// Waits until a leader has committed some commands that it does not have yet, and has then answered a client.
-    fn commits(&mut self, leader: NodeId, count: u64) -> Result<(), Stop> {
-        let index = self.node(leader).log.last() + count;
-        self.until(|aim| aim.node(leader).commit >= index)?;
+    /// Waits until a leader has committed a command that it does not have yet, and has then answered a client.
+    fn commits(&mut self, leader: NodeId) -> Result<(), Stop> {
+        let last = self.node(leader).log.last();
+        self.until(|aim| aim.node(leader).commit > last)?;
         self.until(|aim| aim.answered == Some(leader))
     }
 
     fn act(&mut self, act: Act) {
-        let step = Step { when: When::After(self.run.record().trace.events()), act };
-        self.run.intervene(step.clone());
-        self.steps.push(step);
+        let events = self.run.record().trace.events();
+        self.run.intervene(events, act.clone());
+        self.steps.push(Step { when: When::After(events), act });
     }
 
     /// Cuts these servers off from the others, and heals all other links. Clients still reach each server.
@@ -176,7 +174,6 @@ impl<E: Engine<Turn>> Aim<'_, E> {
     fn follow(&mut self, recipe: Recipe, wrong: &Breach, delay: u64) -> Result<(), Stop> {
         let (leader, term) = self.recover(wrong, delay)?;
         let term = match recipe {
-            Recipe::Nothing => return Ok(()),
             Recipe::Figure8 => self.figure_8(leader, term, delay)?,
             Recipe::LostVotes => self.lose_votes(leader, term)?,
             Recipe::LostCommit { partners, first, leader_forgets } => {
@@ -186,14 +183,14 @@ impl<E: Engine<Turn>> Aim<'_, E> {
                     if leader_forgets { (vec![leader], partners) } else { (partners, vec![leader]) };
                 self.cut_off(&side);
                 self.stall(&forgetful);
-                self.commits(leader, 1)?;
+                self.commits(leader)?;
                 self.cut_off(&holders);
                 self.forget(&forgetful);
                 term
             }
         };
         let (last, _) = self.leader(term)?;
-        self.commits(last, 1)?;
+        self.commits(last)?;
         self.act(Act::Heal(Vec::new(), Vec::new()));
         Ok(())
     }
@@ -234,7 +231,7 @@ impl<E: Engine<Turn>> Aim<'_, E> {
         self.act(Act::Resume(Target::Node(old)));
         let (index, others) = (self.node(old).log.last() + 2, self.others(&[new]));
         let leader = self.wait(|aim| others.iter().copied().find(|id| aim.node(*id).commit > index))?;
-        self.commits(leader, 1)?;
+        self.commits(leader)?;
         self.cut_off(&[leader]);
         Ok(term)
     }
@@ -294,13 +291,14 @@ pub fn find<E: Engine<Turn> + 'static>(
     }
     scenario.faults.until = at;
     let wanted = Wanted { property: Some("linearizability".into()), ..Wanted::default() };
-    let start = || -> Runner<'_, (Recipe, u64), Result<Tried, Abort>> {
+    let start = || -> Runner<'_, Option<(Recipe, u64)>, Result<Tried, Abort>> {
         let (engine, whole, calm, wanted) = (engine(), &whole, &calm, &wanted);
-        Box::new(move |(recipe, delay), is_dropped| {
+        Box::new(move |recipe, is_dropped| {
             let is_ended = &|| is_dropped() || ends.load(Ordering::Relaxed);
             let (mut header, steps) = match recipe {
-                Recipe::Nothing => (whole.clone(), Some(Vec::new())),
-                _ => (calm.clone(), aim(engine.clone()?, (calm, wrong), (recipe, delay), is_ended)?),
+                // The run may have its harm already.
+                None => (whole.clone(), Some(Vec::new())),
+                Some(recipe) => (calm.clone(), aim(engine.clone()?, (calm, wrong), recipe, is_ended)?),
             };
             let Some(steps) = steps else { return Ok((false, None)) };
             let before = steps.len();
@@ -318,10 +316,10 @@ pub fn find<E: Engine<Turn> + 'static>(
         })
     };
     let recipes = recipes(header.plan.scenario.nodes as usize);
-    let tries = DELAYS.iter().flat_map(|delay| recipes.iter().map(|recipe| (*recipe, *delay)));
+    let tries = DELAYS.iter().flat_map(|delay| recipes.iter().map(|recipe| Some((*recipe, *delay))));
     let mut harm = Harm::default();
     let stopped = on_threads(threads, &start, |trials| {
-        trials.run([(Recipe::Nothing, 0)].into_iter().chain(tries), |tried| {
+        trials.run([None].into_iter().chain(tries), |tried| {
             let (is_complete, found) = match tried {
                 Ok(tried) if !ends.load(Ordering::Relaxed) => tried,
                 other => return ControlFlow::Break(other.map(|_| false)),
