@@ -8,6 +8,7 @@
 //! | [`archive`] | the page and the broken nodes as one file, for the command |
 //! | `guide` | the scenario guide and the installation as pages |
 //! | `imports` | shorter names for a module's imports |
+//! | [`kept`] | the results of slow steps |
 //! | `order` | a module that packs well |
 //!
 //! Left out: `wasm-opt`. It takes an eighth off the module, but the result compresses worse, so more bytes are sent.
@@ -15,9 +16,11 @@
 pub mod archive;
 mod guide;
 mod imports;
+mod kept;
 mod order;
 
 use anyhow::{Context as _, Error, Result, bail, ensure};
+pub use kept::kept;
 use raftbox_guest_build::nested::nested_cargo;
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
@@ -29,6 +32,9 @@ const TARGET: &str = "wasm32-unknown-unknown";
 /// The modules: the package that each is built from, and the name of its files. The first is the page itself.
 const MODULES: [(&str, &str); 3] =
     [("raftbox-web", "raftbox"), ("raftbox-web-gate", "gate"), ("raftbox-web-explain", "explain")];
+
+/// The code that [`bind`] runs. The version of wasm-bindgen is in the modules.
+const SOURCES: [&str; 3] = [include_str!("lib.rs"), include_str!("imports.rs"), include_str!("order.rs")];
 
 /// The flags of the compiler. They name no folder, so all checkouts with one target folder share the crates of others.
 const FLAGS: [&str; 2] = [
@@ -68,7 +74,18 @@ pub fn code(folder: &Path) -> Result<()> {
         "the page's guest is another than the command's, so that their runs would differ; remove the target folder, and \
          build both again"
     );
-    fs::create_dir_all(folder).with_context(|| format!("{} cannot be made", folder.display()))?;
+    let paths = MODULES.map(|(package, _)| modules.join(file_name(package)));
+    let input = (paths.iter().map(fs::read).collect::<Result<Vec<_>, _>>()?, SOURCES);
+    copy(&kept("bound", &input, |folder| bind(&modules, folder))?, folder)?;
+    copy(&workspace().join("web").join("static"), folder)?;
+    for (file, title, document) in guide::PAGES {
+        fs::write(folder.join(file), guide::page(&workspace(), title, document)?)?;
+    }
+    Ok(())
+}
+
+/// Writes the modules, made small, and their JavaScript into a folder.
+fn bind(modules: &Path, folder: &Path) -> Result<()> {
     for (package, name) in MODULES {
         Bindgen::new()
             .input_path(modules.join(file_name(package)))
@@ -83,11 +100,6 @@ pub fn code(folder: &Path) -> Result<()> {
         let (bytes, text) = imports::shortened(&order::ordered(&fs::read(&module)?)?, fs::read_to_string(&script)?)?;
         fs::write(module, bytes)?;
         fs::write(script, text)?;
-    }
-    strip_scripts(folder)?;
-    copy(&workspace().join("web").join("static"), folder)?;
-    for (file, title, document) in guide::PAGES {
-        fs::write(folder.join(file), guide::page(&workspace(), title, document)?)?;
     }
     Ok(())
 }
@@ -128,7 +140,7 @@ fn modules() -> Result<PathBuf> {
     Ok(target.join(TARGET).join("web"))
 }
 
-/// Copies what a folder holds, and all below it.
+/// Copies what a folder holds, and all below it. Scripts and style sheets lose their comments.
 fn copy(from: &Path, to: &Path) -> Result<()> {
     fs::create_dir_all(to)?;
     for entry in fs::read_dir(from).with_context(|| format!("{} cannot be read", from.display()))? {
@@ -146,19 +158,6 @@ fn copy(from: &Path, to: &Path) -> Result<()> {
             fs::write(target, without_comments(&fs::read_to_string(entry.path())?))?;
         } else {
             fs::copy(entry.path(), target)?;
-        }
-    }
-    Ok(())
-}
-
-/// Removes the comments from the scripts that wasm-bindgen has written below a folder.
-fn strip_scripts(folder: &Path) -> Result<()> {
-    for entry in fs::read_dir(folder)? {
-        let path = entry?.path();
-        if path.is_dir() {
-            strip_scripts(&path)?;
-        } else if path.extension().is_some_and(|extension| extension == "js") {
-            fs::write(&path, without_comments(&fs::read_to_string(&path)?))?;
         }
     }
     Ok(())

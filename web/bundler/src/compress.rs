@@ -3,9 +3,8 @@
 //! To compress as far as that goes takes a minute, so copies are kept in the target folder by the hash of what they hold.
 
 use crate::{File, Result};
-use raftbox::scenario::plan::sha256;
 use raftbox::scenario::release::gzip;
-use raftbox_web_build::{archive, target};
+use raftbox_web_build::{archive, kept};
 use std::fs;
 use std::path::Path;
 
@@ -37,18 +36,11 @@ pub(crate) fn all(folder: &Path, prefix: &str, files: &mut Vec<File>) -> Result<
 
 /// Writes both copies, and returns the size of the smaller one.
 fn copies(file: &Path, content: &[u8]) -> Result<usize> {
-    let kept = target().join("web").join("compressed").join(sha256(content));
-    let [brotli, gzip] = ["br", "gz"].map(|end| kept.join(end));
-    if !kept.exists() {
-        // Made aside and renamed, as several builds may do the same at once.
-        let aside = kept.with_extension(std::process::id().to_string());
-        fs::create_dir_all(&aside)?;
-        fs::write(aside.join("br"), archive::brotli(content, 11, 22)?)?;
-        fs::write(aside.join("gz"), gzip::pack(content))?;
-        if fs::rename(&aside, &kept).is_err() {
-            fs::remove_dir_all(&aside)?;
-        }
-    }
+    let folder = kept("compressed", &content, |folder| {
+        fs::write(folder.join("br"), archive::brotli(content, 11, 22)?)?;
+        Ok(fs::write(folder.join("gz"), gzip::pack(content))?)
+    })?;
+    let [brotli, gzip] = ["br", "gz"].map(|end| folder.join(end));
     let sent = fs::copy(brotli, format!("{}.br", file.display()))?;
     fs::copy(gzip, format!("{}.gz", file.display()))?;
     Ok(usize::try_from(sent)?)
