@@ -13,7 +13,6 @@ mod engine;
 mod explain;
 mod film;
 mod fork;
-mod harm;
 mod histories;
 mod hunt;
 mod large_steps;

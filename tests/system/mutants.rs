@@ -1,8 +1,15 @@
 //! Each broken node is found by a seed that is known to show it, and such runs shrink to a few steps. The built-in node breaks
 //! nothing in them. Each line of their accounts is true.
 
+use raftbox::event::units::Span;
 use raftbox::explain::failure::FailureAccount;
+use raftbox::scenario::Scenario;
+use raftbox_check::Breach;
+use raftbox_observe::EventRef;
 use raftbox_test_support::scoreboard::{Broken, assert_each};
+use raftbox_test_support::situations::{Ready, guests};
+use raftbox_tools::harm;
+use std::sync::atomic::AtomicBool;
 
 #[test]
 fn every_broken_node_is_found_and_runs_shrink() {
@@ -47,4 +54,20 @@ fn a_flood_of_old_messages_shrinks_to_a_timeout() {
         steps => Err(format!("{steps} steps are left")),
     };
     assert_each(Some(&["low_terms_unanswered"]), check);
+}
+
+#[test]
+fn aimed_faults_harm_a_broken_node_and_no_correct_one() {
+    let aim_at = |guest: Option<&str>| {
+        let calm = Scenario::built_in("calm", None).unwrap();
+        let scenario = Scenario { nodes: 3, duration: Span(3_000_000), guest: guest.map(Into::into), ..calm };
+        let guests = guests(&[(String::new(), scenario.clone())]);
+        let ready = || Ready::new(&scenario, &guests);
+        let (header, wrong) =
+            (ready().header(1).load(), Breach::new("commit-rule", EventRef::default(), String::new()));
+        harm::find(1, &|| Ok(ready().engine), (&header, &wrong), &mut |_| (), &AtomicBool::new(false)).unwrap().unwrap()
+    };
+    let (correct, broken) = (aim_at(None), aim_at(Some("quorum_too_small")));
+    assert!(correct.found.is_none() && (correct.runs, correct.completed) == (29, 0), "{correct:?}");
+    assert!(broken.found.is_some() && broken.completed > 0, "{broken:?}");
 }
