@@ -5,18 +5,20 @@ use raftbox_test_support::accounts::true_lab_account;
 use raftbox_test_support::in_checkout;
 use std::fs;
 use std::path::Path;
+use std::process::Command;
 
 const LAB: &str = "tests/programs/course";
 
-fn run_in(folder: &Path, bug: &str, words: &str) -> (String, i32) {
+fn test_in(package: &str, bug: &str, words: &str) -> Command {
     needs_go();
-    let args = Vec::from_iter(["go", "test"].into_iter().chain(words.split_whitespace()));
-    output(raftbox(&args).current_dir(folder).env("COURSE_BUG", bug).env_remove("RAFTBOX_COMPILER"))
+    let mut command = raftbox(&["go", "test"]);
+    command.args(words.split_whitespace()).current_dir(in_checkout(LAB).join(package)).env("COURSE_BUG", bug);
+    command
 }
 
 /// Runs `raftbox go test` in the package of the Raft, with a planted bug.
 pub(crate) fn run(bug: &str, words: &str) -> (String, i32) {
-    run_in(&in_checkout(LAB).join("raft"), bug, words)
+    output(test_in("raft", bug, words).env_remove("RAFTBOX_COMPILER"))
 }
 
 #[test]
@@ -160,7 +162,7 @@ fn the_faults_shrink_to_a_command_that_repeats_the_failure() {
 
 #[test]
 fn servers_that_are_processes_are_watched() {
-    let run = |bug, words| run_in(&in_checkout(LAB).join("daemons"), bug, words);
+    let run = |bug, words| output(&mut test_in("daemons", bug, words));
     let (said, code) = run("", "--seeds 0..6 --twice");
     assert!(code == 0 && !said.contains("entries 0") && !said.contains("warning"), "{said}");
     let (said, code) = run("follower-log-not-saved", "--seeds 0..2");
