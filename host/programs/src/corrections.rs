@@ -73,6 +73,8 @@ pub(crate) enum Addition {
     LoopPauses,
     /// A line with `@raft` is a fact.
     Facts,
+    /// A sync waits for the disk also if descriptor 0 is closed. Saved runs keep the wrong result, so that they repeat.
+    SyncsWithoutInput,
 }
 
 impl Addition {
@@ -94,7 +96,7 @@ impl Addition {
             | Self::AdminWindow
             | Self::ForgottenVersions
             | Self::LoopPauses => Version::V0_1_4,
-            Self::Facts => Version::V0_1_5,
+            Self::Facts | Self::SyncsWithoutInput => Version::V0_1_5,
         }
     }
 }

@@ -127,6 +127,8 @@ func main() {
 	if *loop != "no-file" {
 		s.file = get(os.Create("raft.log"))
 	}
+	// A daemon can close its input. Its syncs must still wait for the disk.
+	get(0, os.Stdin.Close())
 	if *loop == "async" {
 		go s.runAsync()
 	} else {

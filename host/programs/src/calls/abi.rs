@@ -1,5 +1,6 @@
 //! The arguments and results of calls, as wasmtime passes them.
 
+use crate::corrections::Addition;
 use crate::ending::Ending;
 use crate::errno::{Answer, Stop};
 use crate::files::Descriptor;
@@ -72,7 +73,9 @@ pub(super) fn finish_opening(answer: Answer<u32>, process: &mut Process) -> wasm
 
 /// Returns a descriptor that is readable when the disk has answered a sync, or 0 if there is nothing to wait for.
 pub(super) fn finish_sync(number: Answer<Option<u64>>, process: &mut Process) -> wasmtime::Result<i32> {
-    let fd = number.map(|number| number.map_or(0, |number| process.descriptors.add(Descriptor::Sync(number))));
+    let lowest = u32::from(process.kernel.has(Addition::SyncsWithoutInput));
+    let add = |number| process.descriptors.add_from(lowest, Descriptor::Sync(number));
+    let fd = number.map(|number| number.map_or(0, add));
     finish_opening(fd, process)
 }
 

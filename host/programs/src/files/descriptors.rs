@@ -156,7 +156,12 @@ impl Descriptors {
 
     /// Adds a descriptor under the lowest free number.
     pub(crate) fn add(&mut self, descriptor: Descriptor) -> u32 {
-        let number = self.free_from(0);
+        self.add_from(0, descriptor)
+    }
+
+    /// Does the same with a number of at least `lowest`.
+    pub(crate) fn add_from(&mut self, lowest: u32, descriptor: Descriptor) -> u32 {
+        let number = self.free_from(lowest);
         assert!(self.put(number, descriptor).is_none(), "a new descriptor has a free number");
         number
     }
