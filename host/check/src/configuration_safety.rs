@@ -36,6 +36,11 @@ impl ConfigurationSafety {
             self.without_configuration.get_or_insert_with(missing);
             return;
         }
+        self.decide(seen, index, configuration);
+    }
+
+    /// Records that a configuration decides from an index on, and compares it with its neighbours.
+    pub(super) fn decide(&mut self, seen: &Seen, index: u64, configuration: &Configuration) {
         let place = self.decided.partition_point(|(from, _)| *from <= index);
         let (before, after) = self.decided.split_at(place);
         if before.last().is_some_and(|(_, other)| other == configuration) {

@@ -35,6 +35,11 @@ pub(super) fn find(breach: &Breach, all: &RaftFacts, group: &Group<'_>) -> Vec<C
     let mut found = Vec::from_iter(facts().rfind(|step| Some(step.moment.event) == own.and_then(|own| own.decided)));
     for clue in &breach.clues {
         match *clue {
+            // A start that lacks a promised entry can have another one at its index.
+            Clue::Entry(node, at) if own.is_some_and(|own| matches!(own.change, Change::Start(_))) => {
+                found.extend(last(node, &|change| brings(change, at) && !matches!(change, Change::Start(_))));
+                found.extend(last(node, &|change| matches!(*change, Change::Ack { index, .. } if index >= at)));
+            }
             Clue::Entry(node, index) => found.extend(last(node, &|change| brings(change, index))),
             Clue::Origin(at, of) | Clue::Copies(at, of) => {
                 found.extend(facts().find(

@@ -86,6 +86,10 @@ impl Source<'_> {
         self.judge.judge_step(self.now, self.node, transition);
     }
 
+    fn end_of_step(&self) -> Seen {
+        Seen { event: self.now.event, at: self.now.at, node: self.node, transition: Transition::TurnEnded, odd: None }
+    }
+
     /// Processes a step. `rest` has it, and all later ones.
     fn step(&mut self, &Step { moment, life, change, decided }: &Step<'_>, rest: &[Step<'_>]) {
         (self.now, self.node) = (moment, self.number(life.id));
@@ -215,9 +219,8 @@ impl Source<'_> {
         if let Some((entry, members)) = entry.zip(members) {
             self.judge.model.name_members(entry, members);
             // The node can report its members later, so only this rule sees the end of the step.
-            let (EventRef { event, at }, RaftJudge { model, rules, .. }) = (self.now, &mut self.judge);
-            let seen = Seen { event, at, node: self.node, transition: Transition::TurnEnded, odd: None };
-            rules.one_change_at_a_time.observe(&seen, model);
+            let seen = self.end_of_step();
+            self.judge.rules.one_change_at_a_time.observe(&seen, &self.judge.model);
         }
     }
 
@@ -302,6 +305,11 @@ impl Source<'_> {
         (!members.is_quorum(has_copy)).then(|| self.promise_entries(index));
         self.judge.model.node_mut(id).configuration = members;
         self.note(Body::Commit { index });
+        // Once the earlier members have committed the change, they can elect no leader without it. So the present ones succeed them.
+        if self.judge.model.members() == Some(&present) {
+            let seen = self.end_of_step();
+            self.judge.rules.configuration_safety.decide(&seen, index, &present);
+        }
         self.judge.model.node_mut(id).configuration = present;
     }
 }

@@ -143,6 +143,36 @@ fn a_leader_may_resume_its_term_but_still_needs_copies() {
 }
 
 #[test]
+fn a_founder_may_commit_the_first_join_alone_but_not_two_at_once() {
+    let founder = started("").replace("1,2,3", "1")
+        + "1 term term=2 vote=1; 1 candidate term=2; 1 sync; 1 leader term=2; 1 append index=1 term=2; 1 sync; 1 commit index=1;";
+    let change = |node, index, voters| {
+        format!("{node} append index={index} term=2 voters={voters}; {node} sync; {node} members voters={voters};")
+    };
+    let [first_join, second_join] = [change(1, 2, "1,2"), change(1, 3, "1,2,3")];
+    let copies = change(2, 2, "1,2") + &change(2, 3, "1,2,3");
+    let joins = format!(
+        "{founder} {first_join} 1 commit index=2; {second_join} 2 term term=2; 2 append index=1 term=2; {copies}
+         2 ack term=2 index=3; 1 heard from=2 term=2 index=3; 1 commit index=3"
+    );
+    assert_eq!(first(&joins), "");
+    let jump = judged(&format!("{founder} {} 1 commit index=2", change(1, 2, "1,2,3")), &[]);
+    assert!(jump.rulings.iter().any(|ruling| ruling.property == "configuration-safety" && ruling.is_violated()));
+}
+
+#[test]
+fn a_start_without_a_promised_entry_leads_to_that_promise() {
+    let script = format!(
+        "{} 2 append index=1 term=1; 2 truncate from=1; {COPIED} 2 boot; 2 start term=2 index=1 log-term=1",
+        led()
+    );
+    let rulings = judged(&script, &[]).rulings;
+    let lost = rulings.iter().filter_map(Ruling::breach).find(|breach| breach.property == "durable-state-monotonic");
+    let [start, append, ack] = [0, 7, 3].map(|before| crate::Clue::Fact(2, lost.unwrap().event - before));
+    assert_eq!(lost.unwrap().clues, [start, append, ack]);
+}
+
+#[test]
 fn votes_are_judged_without_facts_about_roles_or_entries() {
     let voter = "2 start term=0 index=0 log-term=0; 2 members voters=1,2; 2 sync; 2 term term=1 vote=1;";
     assert!(first(&format!("{voter} 2 vote term=1 for=1")).starts_with("saved-before-reply: S2"));
