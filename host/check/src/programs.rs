@@ -367,6 +367,7 @@ impl Programs {
         };
         let keys = |(property, keys): (&'static str, &str)| match property {
             ELECTION_SAFETY if self.leaders.logs.has_several_groups() => (property, format!("{keys} and {{group}}")),
+            LIVENESS if self.leaders.has_roles => (property, "a client".into()),
             _ => (property, keys.to_owned()),
         };
         let JudgedFacts { rulings: of_facts, off } = self.judged_facts();

@@ -211,9 +211,8 @@ impl Timeline {
         };
         let down = those(&|node| !node.state.is_up());
         let same = those(&|node| node.state.is_up() && node.applied == commit);
-        // Not each tap sees what its program applies.
-        let is_known = !those(&|node| node.applied > 0).is_empty();
-        let behind = those(&|node| is_known && node.state.is_up() && node.applied != commit);
+        // No tap sees each entry that its program applies.
+        let behind = those(&|node| !self.programs.is_active && node.state.is_up() && node.applied != commit);
         let mut text = if same.is_empty() {
             format!("the last committed entry is {commit}")
         } else {

@@ -3,6 +3,7 @@
 use super::history::word;
 use raftbox_abi::note::Role;
 use raftbox_event::{Cause, Change, Decision, Event, NodeId, Operation, SERVERS_MAX, printable};
+use raftbox_observe::facts::{self, RaftFact};
 use raftbox_observe::logs::Reported;
 use raftbox_observe::logs::progress::Report;
 use std::collections::{BTreeMap, BTreeSet};
@@ -18,7 +19,9 @@ pub(super) struct Reached {
     leaders: BTreeSet<NodeId>,
     last_elected: Option<NodeId>,
     changes: u64,
+    /// The installed snapshots by the logs, and by the facts. A server can report one in both ways.
     snapshots: u64,
+    install_facts: u64,
 }
 
 impl Reached {
@@ -32,6 +35,9 @@ impl Reached {
     /// Processes the next event, with its meaning in the log.
     pub(super) fn observe(&mut self, event: &Event<'_>, reported: Option<&Reported>, report: Option<&Report>) {
         self.snapshots += u64::from(report == Some(&Report::Snapshot));
+        self.install_facts += u64::from(
+            RaftFact::of(event).is_some_and(|(_, fact)| matches!(fact.change, facts::Change::Install { .. })),
+        );
         if let Some(Reported { node, server, .. }) = reported {
             if server.role != Some(Role::Leader) {
                 self.leaders.remove(node);
@@ -79,7 +85,8 @@ impl Reached {
 
     /// Returns the counts. Only Raft servers can have leaders and snapshots.
     pub(super) fn counts(&self, is_raft: bool) -> BTreeMap<String, u64> {
-        let raft = [("changes of leader", self.changes), ("snapshots installed", self.snapshots)];
+        let raft =
+            [("changes of leader", self.changes), ("snapshots installed", self.snapshots.max(self.install_facts))];
         let raft =
             raft.into_iter().filter(|(_, count)| is_raft || *count > 0).map(|(name, count)| (name.to_owned(), count));
         self.counts.clone().into_iter().chain(raft).collect()

@@ -34,7 +34,7 @@ struct Repeats {
 
 #[derive(Clone, Debug, Default)]
 pub(super) struct Programs {
-    is_active: bool,
+    pub(super) is_active: bool,
     /// The operator's machine, whose connections are no news.
     operator: Option<NodeId>,
     started: Set<NodeId>,
