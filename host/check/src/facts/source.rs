@@ -209,8 +209,12 @@ impl Source<'_> {
         // A witness has entries without their data.
         let known = model.tree.twin(index, term, ROOT).map(|id| model.tree.entry(id).hash);
         let hash = members.as_ref().map(Configuration::hash).or(hash).or(known).unwrap_or(0);
-        let before = model.node(self.node).at(index);
+        let (before, own_term) = (model.node(self.node).at(index), model.node(self.node).term);
         self.note(Body::Append { index, term, kind: if members.is_some() { EntryKind::Config } else { kind }, hash });
+        // The reported term counts, not that of the entry: a deposed leader of hashicorp/raft can pass on the entries of its successor.
+        if self.judge.model.node(self.node).role.is_some() {
+            self.judge.model.node_mut(self.node).term = own_term;
+        }
         let (entry, since) = (self.judge.model.node(self.node).at(index), self.now.event);
         if entry != before {
             self.state().saved.cut(index.saturating_sub(1));
@@ -275,7 +279,7 @@ impl Source<'_> {
         }
         let (model, node) = (&self.judge.model, self.judge.model.node(self.node));
         // While the reply waited, a later leader can have replaced its entry.
-        let is_replaced = node.at(index).is_some_and(|entry| model.tree.end(entry).1 > term);
+        let is_replaced = node.term > term && node.at(index).is_some_and(|entry| model.tree.end(entry).1 > term);
         (term > node.hard.term).then(|| self.promise_term(term, None));
         (!is_replaced).then(|| self.promise_entries(index));
         self.judge(Transition::Acknowledges { term, index });

@@ -66,6 +66,12 @@ fn each_wrong_step_is_found_and_its_twin_passes() {
     for (rule, wrong, right) in [
         ("saved-before-reply", "2 append index=1 term=2; 2 ack term=2 index=1; 2 sync".into(), COPIED.to_owned()),
         ("commit-rule", COPIED.replace("1 heard from=2 term=2 index=1;", "1 commit index=1"), format!("{COPIED} 1 commit index=1")),
+        (
+            "term-monotonic",
+            "2 follower term=3; 2 follower term=2".into(),
+            format!("2 follower term=2; {contradicted} 3 append index=1 term=3; 1 follower term=3;
+                     2 append index=1 term=3; 2 sync; 2 follower term=2 leader=1; 2 ack term=2 index=1"),
+        ),
         ("log-matching", "2 append index=1 term=2 hash=other".into(), "2 append index=1 term=2".into()),
         ("ack-matches-leader", "2 append index=1 term=1; 2 sync; 2 ack term=2 index=1".into(), COPIED.into()),
         (
