@@ -9,6 +9,8 @@ type raftboxTap struct {
 	// leaderAlias is the address of the leader of leaderTerm.
 	leaderAlias string
 	leaderTerm  uint64
+	// failed has the entries of the last write that failed. The store can have them nevertheless.
+	failed []*Log
 }
 
 // raftboxWord returns an ID or an address as one word without commas.
@@ -101,19 +103,26 @@ func (r *Raft) raftboxEntry(entry *Log) {
 }
 
 func (r *Raft) raftboxStoreLogs(entries []*Log) error {
-	var first uint64
+	var added []*Log
+	// If the library appends after the entries of a failed write, it has found them in the store.
+	for _, entry := range r.raftbox.failed {
+		if len(entries) > 0 && r.raftbox.last < entry.Index && entry.Index < entries[0].Index {
+			added = append(added, entry)
+		}
+	}
 	for _, entry := range entries {
 		// The store keeps entries that a snapshot covers, and can get them again.
 		if entry.Index > r.lastSnapshotIndex {
-			if first == 0 {
-				first = entry.Index
-			}
-			r.raftboxEntry(entry)
+			added = append(added, entry)
 		}
 	}
+	for _, entry := range added {
+		r.raftboxEntry(entry)
+	}
 	err := r.logs.StoreLogs(entries)
-	if err != nil && first > 0 {
-		r.raftbox.truncates(first)
+	if err != nil && len(added) > 0 {
+		r.raftbox.failed = added
+		r.raftbox.truncates(added[0].Index)
 	}
 	return err
 }
