@@ -15,13 +15,6 @@ there=${XDG_CACHE_HOME:-$HOME/.cache}/raftbox-servers
 # The exit code of the script.
 status=0
 
-# A script's first argument can be `--tap`.
-tap=no
-[ "${1:-}" != --tap ] || { tap=yes; shift; }
-
-# With `--tap`, switches on the taps of the Go programs in these cluster files.
-add_taps() { [ "$tap" = no ] || sed -i.old 's/^go = .*/&\ntap = true/' "$@"; }
-
 # Sets `now` to the CPU time of this shell and its finished children, in ms. A subshell would start at 0.
 clock() {
   local part

@@ -4,6 +4,7 @@
 
 use crate::tools::{RAFTBOX, needs_go, output, with_caches};
 use raftbox_test_support::in_checkout;
+use std::path::Path;
 use std::process::Command;
 
 #[test]
@@ -11,7 +12,6 @@ fn the_example_of_hashicorp_raft_finds_planted_bugs_and_its_control_passes() {
     needs_go();
     let mut script = with_caches(Command::new("bash"));
     script.arg(in_checkout(".ci/scoreboard")).args([
-        "--tap",
         "20",
         "4",
         "vote-ignores-log",
@@ -24,10 +24,10 @@ fn the_example_of_hashicorp_raft_finds_planted_bugs_and_its_control_passes() {
     assert!(code == 0 && said.matches("passes 4 seeds").count() == 5, "{said}");
     assert!(said.contains("saved-before-reply"), "{said}");
     // The scoreboard leaves its folder, so this needs no other build.
+    let folder = Path::new(env!("CARGO_TARGET_TMPDIR")).join("raftbox-servers/scoreboard/hashicorp-raft");
     let run = |bug: &str, words: &str| {
         let mut command = with_caches(Command::new(RAFTBOX));
-        command.current_dir(concat!(env!("CARGO_TARGET_TMPDIR"), "/raftbox-servers/scoreboard/hashicorp-raft"));
-        output(command.env("PLANTED", bug).args(words.split(' ')))
+        output(command.current_dir(&folder).env("PLANTED", bug).args(words.split(' ')))
     };
     let (said, _) = run("no-sync", "cluster cluster.toml --quiet --harm harm.toml");
     assert!(said.contains("seed 0 does harm with"), "{said}");
@@ -35,6 +35,9 @@ fn the_example_of_hashicorp_raft_finds_planted_bugs_and_its_control_passes() {
     assert!(code == 1 && said.contains("✗ linearizability"), "{said}");
     let (said, code) = run("none", "cluster harm.toml --quiet --harm none.toml");
     assert!(code == 0 && said.contains("no seed has broken a rule"), "{said}");
+    std::fs::copy(in_checkout("tests/programs/planted/failed-sync.toml"), folder.join("failed-sync.toml")).unwrap();
+    let (said, code) = run("none", "cluster failed-sync.toml");
+    assert!(code == 0 && said.contains("failed to append to logs"), "{said}");
 }
 
 #[test]

@@ -115,7 +115,7 @@ pub struct Program {
     /// Whether an upgrade gives a server this program.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub upgrade: bool,
-    /// With `true`, a Raft library in Go gets its tap. With `false`, raftbox reads no facts at all.
+    /// With `false`, a Raft library in Go gets no tap, and raftbox reads no facts at all.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub tap: Option<bool>,
     /// Whether it syncs before it replies. It must, unless this is `false`.

@@ -44,9 +44,9 @@ struct Test {
     #[arg(long, value_name = "VERSION", default_value_t = SCHEDULE, help_heading = "Schedule")]
     #[arg(value_parser = clap::value_parser!(u8).range(1..=i64::from(SCHEDULE)))]
     schedule: u8,
-    /// Check the rules of Raft inside hashicorp/raft, etcd's raft and dragonboat; --strict-raft implies this
-    #[arg(long, help_heading = "Run options")]
-    tap: bool,
+    /// Do not check the rules of Raft inside hashicorp/raft, etcd's raft and dragonboat
+    #[arg(long, conflicts_with = "strict_raft", help_heading = "Run options")]
+    no_tap: bool,
     #[command(flatten)]
     shrink: Shrink,
     #[command(flatten)]
@@ -60,7 +60,8 @@ pub(super) fn run(
     out: &mut DeferredErrors<'_>,
     err: &mut dyn Write,
 ) -> Result<u8, Error> {
-    let Some((Test { mut options, schedule, tap, shrink, course, .. }, theirs)) = tool_flags::parse(&args.words, out)?
+    let Some((Test { mut options, schedule, no_tap, shrink, course, .. }, theirs)) =
+        tool_flags::parse(&args.words, out)?
     else {
         return Ok(code::WELL);
     };
@@ -74,7 +75,10 @@ pub(super) fn run(
         return Err(wrong("--schedule 1 has no interruptions; --interrupt and --shrink need a later one"));
     }
     let is_text = options.is_text();
-    (flags.schedule, flags.is_tapped) = (Some(schedule), tap || options.strict_raft);
+    (flags.schedule, flags.tap) = (Some(schedule), no_tap.then_some(false));
+    if options.strict_raft && !flags.has_taps() {
+        return Err(wrong(format!("--schedule {schedule} has no taps; --strict-raft needs schedule 3 or a later one")));
+    }
     if flags.has_benchmarks {
         writeln!(notes(is_text, out), "{BENCHMARKS}")?;
     }
@@ -86,8 +90,8 @@ pub(super) fn run(
         if session.signal().is_some() {
             break;
         }
-        let [watch, tap] =
-            [(flags.is_unwatched, " --no-watch"), (tap, " --tap")].map(|(is_set, flag)| if is_set { flag } else { "" });
+        let [watch, tap] = [(flags.is_unwatched, " --no-watch"), (no_tap, " --no-tap")]
+            .map(|(is_set, flag)| if is_set { flag } else { "" });
         let own = format!(" --schedule {schedule}{watch}{tap}");
         let command = [format!("go test{}", spaced(&package.patterns())), own + &spaced(&flags.words)];
         let built = go_package(&go, &flags, &package, environment, &mut notes(is_text, out));

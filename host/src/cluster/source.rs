@@ -155,7 +155,7 @@ fn go(
     let mut flags = Flags::split(&portable.chain(of_go).collect::<Vec<_>>()).map_err(wrong)?;
     // The command of a cluster names no schedule, so those that 0.1.3 printed repeat only with its library.
     flags.schedule = Some(if words.iter().any(|word| word == NEWEST_LIBRARY) { 4 } else { 3 });
-    (flags.is_for_cluster, flags.is_tapped) = (true, *tap == Some(true));
+    (flags.is_for_cluster, flags.tap) = (true, *tap);
     if !is_test && std::mem::take(&mut flags.test) != Flags::split(&[]).map_err(wrong)?.test {
         return Err(wrong(format!(
             "{}: `flags` takes the flags of `go build`; those of the program belong in `args`",

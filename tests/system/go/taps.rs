@@ -1,9 +1,11 @@
 //! The tap of a Raft library reports each step of a node, in a cluster and in a test.
 
 use crate::tools::{needs_go, output, raftbox};
-use raftbox_test_support::in_checkout;
 use raftbox_test_support::manual::block_with;
 use raftbox_test_support::shown::missing_line;
+use raftbox_test_support::{cache, in_checkout};
+use raftbox_toolchain::go::Toolchain;
+use raftbox_toolchain::go::flags::Flags;
 use std::fs;
 
 fn in_folder(folder: &str, words: &str) -> (String, i32) {
@@ -40,7 +42,7 @@ fn durability_is_judged_unless_the_result_says_why_not() {
         ("no-sync", "syncs = false", 0, "saved-before-reply (add `syncs = true`)"),
         ("no-file", "", 0, "a server has written no file"),
     ] {
-        let (said, code) = cluster(way, &format!("tap = true\n{keys}"), "--harm=h.toml");
+        let (said, code) = cluster(way, keys, "--harm=h.toml");
         let said = Vec::from_iter(said.split_whitespace()).join(" ");
         assert!(code == expected && said.contains(text), "{way} {keys}: {said}");
         assert_eq!(said.contains("only a client can see harm"), code == 1, "{said}");
@@ -55,8 +57,34 @@ fn a_tap_changes_no_other_event() {
         let all = all.filter(|(number, rest)| number.parse::<u64>().is_ok() && !rest.contains("@raft"));
         (Vec::from_iter(all.map(|(_, rest)| rest.to_owned())), code)
     };
-    let ((tapped, found), (plain, missed)) = (events("tap = true"), events(""));
+    let ((tapped, found), (plain, missed)) = (events(""), events("tap = false"));
     assert!(tapped.len() > 300 && tapped == plain && (found, missed) == (1, 0), "{} {found} {missed}", tapped.len());
+}
+
+#[test]
+fn a_fork_that_the_tap_does_not_fit_is_built_without_it() {
+    needs_go();
+    // The first fork lacks the place of a hook. The second has each place, but not the fields that the tap reads.
+    let edits = fs::read_to_string(in_checkout("host/toolchain/go/taps/dragonboat.edits")).unwrap();
+    let places = String::from_iter(edits.lines().filter_map(|line| Some(format!("//{}\n", line.strip_prefix('-')?))));
+    for (text, why) in [("", "logentry.go has changed"), (&*places, "undefined")] {
+        let folder = tempfile::tempdir().unwrap();
+        for (name, text) in [
+            ("go.mod", "module github.com/lni/dragonboat/v4\ngo 1.25"),
+            ("main.go", "package main\nimport _ \"github.com/lni/dragonboat/v4/internal/raft\"\nfunc main() {}"),
+            ("raftpb/raftpb.go", "package raftpb"),
+            ("internal/raft/raft.go", &format!("package raft\n{text}")),
+            ("internal/raft/logentry.go", &format!("package raft\n{text}")),
+        ] {
+            let path = folder.path().join(name);
+            fs::create_dir_all(path.parent().unwrap()).and_then(|()| fs::write(&path, text)).unwrap();
+        }
+        let flags = Flags { folder: Some(folder.path().into()), ..Flags::split(&[".".into()]).unwrap() };
+        let go = Toolchain::find(&cache().unwrap().join("go"), &flags).unwrap();
+        go.build_program(&go.packages(&flags).unwrap()[0], &flags).unwrap();
+        let warnings = go.take_warnings().join("\n");
+        assert!(warnings.contains("is built without its tap") && warnings.contains(why), "{warnings}");
+    }
 }
 
 #[test]
@@ -70,10 +98,14 @@ fn a_node_of_etcds_raft_leads_before_its_term_is_saved() {
 
 #[test]
 fn a_broken_rule_in_a_test_is_a_warning_unless_a_flag_asks_for_more() {
-    let (said, code) = in_folder("tests/programs/ready", "go test --seeds 0..2 --tap");
+    let (said, code) = in_folder("tests/programs/ready", "go test --seeds 0..2");
     let words = Vec::from_iter(said.split_whitespace()).join(" ");
     assert!(code == 0 && words.matches("breaks a rule of Raft").count() == 1, "{said}");
     assert!(words.contains("TestChangedEntries breaks") && words.contains("cannot tell their groups apart"), "{said}");
     let (said, code) = in_folder("tests/programs/ready", "go test --seeds 0..2 --strict-raft");
     assert!(code == 1 && said.contains("TestChangedEntries: log-matching") && !said.contains("TestRight"), "{said}");
+    for (flag, why) in [("--no-tap", "cannot be used with"), ("--schedule=2", "has no taps")] {
+        let (said, code) = in_folder("tests/programs/ready", &format!("go test --strict-raft {flag}"));
+        assert!(code == 2 && said.contains(why), "{said}");
+    }
 }

@@ -114,7 +114,7 @@ impl Toolchain {
             let errors = match self.link(&words, &package.patterns(), &package.folder, flags, &overlay) {
                 Err(errors) => errors,
                 Ok(mut module) => {
-                    if flags.is_tapped && flags.is_for_cluster && all.keys().all(|path| taps::of(path).is_none()) {
+                    if flags.tap == Some(true) && all.keys().all(|path| taps::of(path).is_none()) {
                         self.warn(format!("`tap = true` has no effect: {} uses no library with a tap", package.path));
                     }
                     for (path, Failure(errors)) in &failed {
@@ -135,7 +135,7 @@ impl Toolchain {
                 }
             };
             if let Some(path) = tapped.iter().find(|path| blames(&errors.0, path)) {
-                let module = self.compile(verb, package, &Flags { is_tapped: false, ..plain.clone() }, tests)?;
+                let module = self.compile(verb, package, &Flags { tap: Some(false), ..plain.clone() }, tests)?;
                 self.warn(taps::unfit(path, first_error(&errors.0)));
                 return Ok(module);
             }

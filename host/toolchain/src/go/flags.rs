@@ -93,8 +93,8 @@ pub struct Flags {
     pub is_for_cluster: bool,
     /// Whether the lab of a course is built without the watcher.
     pub is_unwatched: bool,
-    /// Whether Raft libraries are built with their taps.
-    pub is_tapped: bool,
+    /// The user's choice on taps in Raft libraries. They are on by default.
+    pub tap: Option<bool>,
 }
 
 /// Returns the name of a flag, and its value.
@@ -125,6 +125,12 @@ impl Flags {
     #[must_use]
     pub fn is_steady(&self) -> bool {
         self.schedule.is_none_or(|version| version > 2)
+    }
+
+    /// Whether Raft libraries are built with their taps, which need the runtime of schedule 3.
+    #[must_use]
+    pub fn has_taps(&self) -> bool {
+        self.is_steady() && self.tap != Some(false)
     }
 
     /// Whether the tests overlap and share a process as in `go test`, which begins with schedule 4.

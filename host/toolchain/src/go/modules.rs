@@ -131,7 +131,7 @@ impl Toolchain {
     fn with_taps(&self, module: &Module, packages: &[&Chosen<'_>], flags: &Flags, tapped: &mut Vec<String>) -> Sources {
         let (mut sources, warning) = patched(module);
         warning.into_iter().for_each(|warning| self.warn(warning));
-        for chosen in packages.iter().filter(|_| flags.is_steady() && flags.is_tapped) {
+        for chosen in packages.iter().filter(|_| flags.has_taps()) {
             let (path, version) = (&chosen.package.path, version(module));
             let Some(tap) = taps::of(path) else { continue };
             match tap.apply(chosen, &sources) {
