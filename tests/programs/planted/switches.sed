@@ -18,3 +18,9 @@ s/trans.SetHeartbeatHandler(r.processHeartbeat)/if planted("695") { & }/
 s/ setupLeaderState() {$/& if !planted("696") { r.setLeadershipTransferInProgress(false) }/
 s/if a.PrevLogEntry > 0 {/a = r.afterSnapshot(a); &/
 s/r.setLastSnapshot(req.LastLogIndex, req.LastLogTerm)/&; r.dropReplacedLog(req.LastLogIndex, req.LastLogTerm)/
+
+# Repairs of findings in docs/findings.md: two old snapshots that replace a newer one, and two sets of members that no log has.
+s/r.setLastSnapshot(snapReq.index, snapReq.term)/if snapReq.index >= r.lastSnapshotIndex { & }/
+s/var reqConfiguration Configuration/if req.LastLogIndex < r.getLastApplied() { resp.Success = true; return }; &/
+s/r.logger.Info("Installed remote snapshot")/r.readConfigurations(req.LastLogIndex + 1); &/
+s/r.setLatestConfiguration(configuration, index)/if r.getLastIndex() < index { return }; &/
