@@ -17,6 +17,14 @@ fn brings(change: &Change<'_>, index: u64) -> bool {
     }
 }
 
+/// Whether a fact can change the members in the log of its node.
+fn can_change_members(change: &Change<'_>) -> bool {
+    matches!(
+        change,
+        Change::Append { voters: Some(_), .. } | Change::Install { .. } | Change::Truncate { .. } | Change::Start(_)
+    )
+}
+
 /// Returns the facts of a violation, its own first. If data was not durable, the first sync that came too late follows.
 pub(super) fn find(breach: &Breach, all: &RaftFacts, group: &Group<'_>) -> Vec<Clue> {
     let steps = &group.steps[..group.steps.partition_point(|step| step.moment.event <= breach.event)];
@@ -68,15 +76,7 @@ pub(super) fn find(breach: &Breach, all: &RaftFacts, group: &Group<'_>) -> Vec<C
             Clue::Campaign(node, term) => found.extend(role(node, Role::Candidate, term)),
             Clue::Members(node) => {
                 found.extend(last(node, &|change| matches!(change, Change::Members { .. })));
-                found.extend(last(node, &|change| {
-                    matches!(
-                        change,
-                        Change::Append { voters: Some(_), .. }
-                            | Change::Install { .. }
-                            | Change::Truncate { .. }
-                            | Change::Start(_)
-                    )
-                }));
+                found.extend(last(node, &can_change_members));
             }
             _ => {}
         }
