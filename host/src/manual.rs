@@ -127,6 +127,7 @@ pages! {
     taps "taps.md" [
         "durability"
         "from-the-wrong-step-to-the-harm"
+        "limits"
         "print-facts"
         "tests"
     ]
