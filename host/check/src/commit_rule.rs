@@ -62,8 +62,11 @@ impl CommitRule {
             Some(led) if led.acknowledged.is_none() => led.term == term || may_commit(model, led, voters, entry),
             // The leader that has decided can have crashed before it wrote its note.
             _ => {
-                let is_possible =
-                    |led: &Leadership| led.acknowledged.is_none() || may_commit(model, led, voters, entry);
+                let is_possible = |led: &Leadership| match led.acknowledged {
+                    Some(_) => may_commit(model, led, voters, entry),
+                    // In figure 8, the leader in between gets no reply. It lacks the entry, so it has not committed it.
+                    None => own.is_none() || led.term == term || model.tree.holds(led.tip, entry),
+                };
                 model.leadership(term).is_none() || leaders.into_iter().any(is_possible)
             }
         };
