@@ -32,10 +32,9 @@ fn peek(process: &mut Process, memory: &mut Memory<'_>, fd: u32, room: Buffer) -
 /// Copies a descriptor to the lowest free number from one on.
 fn duplicate(Process { kernel, descriptors, .. }: &mut Process, fd: u32, lowest: u32) -> Answer<u32> {
     descriptors.get(fd)?;
-    let number = descriptors.free_from(Some(lowest).filter(|lowest| *lowest <= NUMBER_MAX).ok_or(Errno::Invalid)?);
+    let lowest = Some(lowest).filter(|lowest| *lowest <= NUMBER_MAX).ok_or(Errno::Invalid)?;
     let copy = kernel.copy(descriptors.get(fd)?);
-    descriptors.put(number, copy);
-    Ok(number)
+    Ok(descriptors.add_from(lowest, copy))
 }
 
 /// Returns the result of `F_GETFL` for a pipe, a socket, the input or an output.
