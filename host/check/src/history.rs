@@ -153,11 +153,8 @@ impl fmt::Display for Answer {
 impl fmt::Display for Operation {
     /// `P3 get "r0" → "x"`.
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "{} of {}", self.call, shown(&self.key))?;
-        match &self.answered {
-            Some((_, answer)) => write!(f, " → {answer}"),
-            None => f.write_str(" → no answer"),
-        }
+        let (call, answer) = self.words();
+        write!(f, "{call} of {} → {}", shown(&self.key), answer.as_deref().unwrap_or("no answer"))
     }
 }
 

@@ -19,6 +19,7 @@ use super::entry::{Entry, EntryType};
 use super::form::{Form, quoted};
 use super::pairing::{Pair, text};
 use super::scope::{Model, Object};
+use super::{Answer, Call, Operation};
 use raftbox_event::sorted::SharedSort as _;
 use std::collections::BTreeMap;
 
@@ -26,6 +27,10 @@ use std::collections::BTreeMap;
 pub(super) const FREE: &str = "free";
 const PRESENT: &str = "present";
 const QUEUED: &str = "queued";
+const TAKEN: &str = "taken";
+/// The starts of the value of a held lock, and of the key of an element.
+const HELD: &str = "held";
+const ELEMENT: &str = "element ";
 
 /// The end of an operation without a result.
 const NEVER: usize = usize::MAX;
@@ -166,6 +171,42 @@ pub(super) fn rewrite(entries: &mut [Entry<'_>], pairs: &[Pair], has_lists: bool
     Ok(found)
 }
 
+/// A released operation has no field for its collection, so the values that this module gives it stand for that.
+#[doc(hidden)]
+impl Operation {
+    /// Returns the name that its client used, if it changes a set, a queue or a lock. Also returns the reason why no order can have it.
+    #[must_use]
+    pub fn on_collection(&self) -> Option<(String, &'static str)> {
+        let (old, new) = match &self.call {
+            Call::Put(new) => ("", str::from_utf8(new).ok()?),
+            Call::CompareAndSet(Some(old), new) => (str::from_utf8(old).ok()?, str::from_utf8(new).ok()?),
+            _ => return None,
+        };
+        let is_element = self.key.starts_with(ELEMENT.as_bytes());
+        let owner = |value: &str| value.strip_prefix(HELD).map(|owner| raftbox_event::printable(owner).into_owned());
+        Some(match (old, new) {
+            // Only a register answers in this way.
+            _ if matches!(self.answered, Some((_, Answer::Swapped(false)))) => return None,
+            ("", PRESENT) if is_element => ("add".into(), ""),
+            ("", QUEUED) if is_element => ("enqueue".into(), ""),
+            (QUEUED, TAKEN) if is_element => ("dequeue".into(), "that element was dequeued twice"),
+            (FREE, held) => (format!("acquire{}", owner(held)?), "the lock was not free"),
+            (held, FREE) => (format!("release{}", owner(held)?), "that owner did not hold the lock"),
+            _ => return None,
+        })
+    }
+
+    /// Returns its call and its answer, in the words of its client.
+    #[must_use]
+    pub fn words(&self) -> (String, Option<String>) {
+        let answer = self.answered.as_ref().map(|(_, answer)| answer);
+        match self.on_collection() {
+            Some((call, _)) => (call, answer.map(|_| Answer::Done.to_string())),
+            None => (self.call.to_string(), answer.map(Answer::to_string)),
+        }
+    }
+}
+
 /// Turns a transaction of one step into that step. Returns whether it appends to a list.
 pub(super) fn unwrap_transaction(entry: &mut Entry<'_>) -> Result<bool, Mistake> {
     let ("txn", Form::List(steps)) = (&*entry.f, &entry.value) else { return Ok(false) };
@@ -266,7 +307,7 @@ impl<'a> Collection<'a, '_> {
     /// Replaces an operation. With an element, it uses the register of that element.
     fn replace(&mut self, pair: Pair, f: &'static str, element: Option<&str>, value: Form<'a>) {
         let of = self.key.as_ref().map_or_else(String::new, |key| format!(" of {key}"));
-        let key = element.map(|element| format!("element {element}{of}")).or_else(|| self.key.clone());
+        let key = element.map(|element| format!("{ELEMENT}{element}{of}")).or_else(|| self.key.clone());
         self.entries[pair.asked].key = key.map(Form::text);
         for (place, value) in [pair.asked].into_iter().chain(pair.ended).zip([value.clone(), value]) {
             let entry = &mut self.entries[place];
@@ -285,7 +326,7 @@ impl<'a> Collection<'a, '_> {
             }
             let answer = self.answer(pair).filter(|answer| !answer.has_unchecked_value(request));
             answer.map_or(Ok(()), |answer| answer.confirms(request))?;
-            let owner = if has_owners { format!("held by {}", text(&request.value)) } else { "held".into() };
+            let owner = if has_owners { format!("{HELD} by {}", text(&request.value)) } else { HELD.into() };
             let change = if request.f == "acquire" { [FREE, &owner] } else { [&owner, FREE] };
             self.replace(pair, "cas", None, Form::List(change.map(Form::text).into()));
         }
@@ -325,7 +366,7 @@ impl<'a> Collection<'a, '_> {
                 let text: String = elements.iter().flat_map(|element| [&all[*element].name, " "]).collect();
                 self.replace(*pair, "read", None, Form::text(text));
             } else if is_swapped(last) {
-                self.replace(*pair, "cas", Some(&all[last].name), Form::List(vec![there(), Form::text("taken")]));
+                self.replace(*pair, "cas", Some(&all[last].name), Form::List(vec![there(), Form::text(TAKEN)]));
             } else {
                 self.replace(*pair, "read", Some(&all[last].name), there());
             }

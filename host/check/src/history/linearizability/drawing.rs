@@ -69,9 +69,8 @@ struct Bar<'a> {
 
 impl Bar<'_> {
     fn text(&self) -> String {
-        let call = &self.operation.call;
-        let answer = self.operation.answered.as_ref().map(|(_, answer)| format!(" → {answer}"));
-        format!("{}{call}{}", self.part.marks().1, answer.unwrap_or_else(|| " → no answer".into()))
+        let (call, answer) = self.operation.words();
+        format!("{}{call} → {}", self.part.marks().1, answer.as_deref().unwrap_or("no answer"))
     }
 }
 

@@ -18,7 +18,7 @@ pub fn explain(history: &History, found: &Counterexample, place: impl Fn(u64) ->
         None => format!("from {} on", place(operation.asked)),
     };
     let mut lines = vec![format!("{}: {culprit}, but no order of the operations explains this answer", when(culprit))];
-    lines.extend(possible(found));
+    lines.extend(culprit.on_collection().map_or_else(|| possible(found), |(_, reason)| Some(reason.into())));
     let mut list = |title: &str, places: &[usize]| {
         if !places.is_empty() {
             lines.push(title.to_owned());
