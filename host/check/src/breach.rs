@@ -11,7 +11,7 @@ use std::fmt;
 /// A violation of a property. It prints as its sentence, its section and its caveats.
 ///
 /// No file stores it, so its fields can change. Only the two modules of the page exchange it as JSON.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[must_use]
 pub struct Breach {
     /// The name of the property.
@@ -20,8 +20,10 @@ pub struct Breach {
     pub event: u64,
     /// The time of that event.
     pub at: Micros,
-    /// The machine that took the wrong step, if the checker knows it.
+    /// The machine that showed it, if the checker knows that.
     pub culprit: Option<Endpoint>,
+    /// Whether that event breaks a rule by itself. Other violations can be the harm of an earlier step, or of another machine.
+    pub is_wrong_step: bool,
     /// The other machines that it concerns, each once.
     pub others: Vec<Endpoint>,
     /// The index of the one log entry that it is about.
@@ -32,7 +34,7 @@ pub struct Breach {
     pub clues: Vec<Clue>,
     /// Its kind.
     pub kind: BreachKind,
-    /// The wrong step in words. Without its numbers it also tells the causes of one property apart, and ledgers store that key. So new
+    /// The violation in words. Without its numbers it also tells the causes of one property apart, and ledgers store that key. So new
     /// words count as another cause when `raftbox merge` joins ledgers of two versions.
     pub sentence: String,
     /// The place of the rule in the paper or the thesis.
@@ -42,9 +44,10 @@ pub struct Breach {
 }
 
 /// The kinds of violations that accounts and causes treat differently.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub enum BreachKind {
     /// A step or a state contradicts a rule.
+    #[default]
     Rule,
     /// The cluster has stopped making progress.
     Standstill,
@@ -88,25 +91,25 @@ pub enum Caveat {
 impl Breach {
     /// Creates a violation of a rule that concerns no machine, entry or term.
     pub fn new(property: impl Into<Cow<'static, str>>, moment: EventRef, sentence: String) -> Self {
+        let property = property.into();
         Self {
-            property: property.into(),
+            is_wrong_step: crate::is_step_rule(&property),
+            property,
             event: moment.event,
             at: moment.at,
-            culprit: None,
-            others: Vec::new(),
-            entry: None,
-            term: None,
-            clues: Vec::new(),
-            kind: BreachKind::Rule,
             sentence,
-            section: None,
-            caveats: Vec::new(),
+            ..Self::default()
         }
     }
 
     /// Sets the culprit.
     pub fn by(self, node: NodeId) -> Self {
         Self { culprit: Some(Endpoint::of_node(node)), ..self }
+    }
+
+    /// Says whether its event is the wrong step.
+    pub fn wrong_step(self, is_wrong_step: bool) -> Self {
+        Self { is_wrong_step, ..self }
     }
 
     /// Adds nodes that it concerns.

@@ -7,7 +7,7 @@
 use super::finding::Finding;
 use super::model::{Clash, Model, Seen, Transition};
 use super::tree::Id;
-use super::{Missing, Status};
+use super::{Missing, Sight, Status};
 use crate::Clue;
 
 pub(super) const NAME: &str = "commit-is-durable";
@@ -75,7 +75,9 @@ impl CommitIsDurable {
             let (name, those) = (model.tree.name(id), voters.those(copies));
             let copies = model.tree.wording.choose("durable copies", "copies");
             let what = format!("S{committer} committed {name} with {copies} on {those}, not a quorum of {voters}");
+            // Without the rules on replies, a follower can have acknowledged an entry that it lacks.
             seen.breach(NAME, what)
+                .wrong_step(model.sight.covers(Sight::SENDS))
                 .with(voters.voters())
                 .entry(index)
                 .clues(&[Clue::Copies(index, model.tree.entry(id).term), Clue::Commit(committer, index)])

@@ -25,7 +25,10 @@ impl CommitMonotonic {
                 if index < before {
                     self.finding.violated(|| {
                         let what = format!("S{node} lowered its commit index from {before} to {index} within a boot");
-                        seen.breach(NAME, what).clues(&[Clue::Commit(node, before)]).section("figure 2")
+                        seen.breach(NAME, what)
+                            .wrong_step(true)
+                            .clues(&[Clue::Commit(node, before)])
+                            .section("figure 2")
                     });
                 }
             }

@@ -171,6 +171,7 @@ impl DurableIsSynced {
             let what =
                 format!("S{} noted {claimed} as durable, but its last successful sync covered {covered}", seen.node);
             seen.breach(NAME, what)
+                .wrong_step(true)
                 .entry(node.durable)
                 .clues(&[Clue::Sync(seen.node), Clue::Entry(seen.node, node.durable)])
                 .section("figure 2")
@@ -196,6 +197,7 @@ impl DurableIsSynced {
                 seen.node
             );
             seen.breach(NAME, what)
+                .wrong_step(true)
                 .term(term)
                 .clues(&[Clue::Sync(seen.node), Clue::Vote(seen.node)])
                 .section("figure 2")

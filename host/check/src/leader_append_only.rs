@@ -48,6 +48,7 @@ impl LeaderAppendOnly {
         let breach = || {
             let what = format!("S{id} {how} {removed} of its log while it led term {term}");
             seen.breach(NAME, what)
+                .wrong_step(true)
                 .entry((removed.from == removed.last).then_some(removed.from))
                 .term(term)
                 .clues(&[Clue::Election(id, term), Clue::Entry(id, removed.from)])

@@ -41,7 +41,9 @@ impl LeaderHasVotes {
                 false => (model.tree.wording.choose("durable votes", "votes"), voters.those(has_voted)),
             };
             let what = format!("S{leader} led term {term} with {votes} from {those}, not a quorum of {voters}");
+            // Without a rule on replies, a voter can have sent a vote that it had not saved.
             seen.breach(NAME, what)
+                .wrong_step(model.sight.covers(Sight::SENDS))
                 .with(voters.voters())
                 .term(term)
                 .clues(&[Clue::Election(leader, term), Clue::MissingVotes(leader, term)])

@@ -30,6 +30,7 @@ impl OneDurableVote {
                 let voted = model.tree.wording.choose("had durable votes", "voted");
                 let what = format!("S{node} {voted} for S{other} and for S{} in term {}", now.vote, now.term);
                 seen.breach(NAME, what)
+                    .wrong_step(true)
                     .with([other, now.vote])
                     .term(now.term)
                     .clues(&[Clue::Vote(node)])
