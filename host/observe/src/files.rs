@@ -3,13 +3,17 @@
 use crate::unsynced::{self, Unsynced};
 use crate::{EventRef, Observed};
 use raftbox_event::units::seconds;
-use raftbox_event::{Cause, DiskFault, Effect, Event, FileName, Micros, NAMES_FILE, NodeId, names, place_of};
+use raftbox_event::{
+    Cause, DiskFault, Effect, Event, FileName, Micros, NAMES_FILE, NodeId, SyncScope, names, place_of,
+};
 use std::cmp::Ordering;
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
 
 /// The most files that a sentence names.
 const NAMED_MAX: usize = 3;
+/// The size of a page of the cache.
+const PAGE: u64 = 4_096;
 /// The highest number of a machine.
 const MACHINES_MAX: usize = 128;
 
@@ -44,9 +48,9 @@ pub struct Restart {
     /// The first change of each such path that was not durable, if it is known.
     #[doc(hidden)]
     pub undone: Vec<(String, Change)>,
-    /// The last rename that has given a file its path.
+    /// The written bytes of each file that have not reached the disk.
     #[doc(hidden)]
-    pub replaced: Option<Change>,
+    pub lost: Vec<(u32, Range<u64>)>,
 }
 
 impl Restart {
@@ -128,6 +132,8 @@ struct Machine {
     disk: Unsynced,
     /// The bytes whose sync has failed. The cache keeps them until the power fails.
     failed: Vec<(u32, Range<u64>)>,
+    /// The files whose next sync saves such bytes, because the program has started again.
+    retried: BTreeSet<u32>,
     /// How its whole disk was replaced since its last start, such as "wiped".
     replaced: Option<&'static str>,
 }
@@ -146,9 +152,24 @@ struct Booting {
 pub struct Files {
     machines: Vec<Machine>,
     booting: Option<Booting>,
+    stale_cache: bool,
 }
 
 impl Files {
+    /// Creates them for disks with this value of the key `stale_cache`.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn new(stale_cache: bool) -> Self {
+        Self { stale_cache, ..Self::default() }
+    }
+
+    /// Returns the change that has given a file its path, if that was since the last crash.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn naming(&self, node: NodeId, file: u32) -> Option<&Change> {
+        self.machines.get(place_of(node))?.files.get(&file)?.named.as_ref()
+    }
+
     /// Returns the path that a file has, or had last.
     #[must_use]
     pub fn path(&self, node: NodeId, file: u32) -> Option<&str> {
@@ -222,17 +243,14 @@ impl Files {
         if let Event::Cause(Cause::Disk { node, fault }) = *observed.event {
             self.replace(node, fault);
         }
-        let failing = if let Event::Cause(Cause::Synced { node, status: ..0, .. }) = observed.event {
-            Some(place_of(*node))
+        if let Event::Cause(Cause::Synced { node, boot, sync, status }) = *observed.event
+            && let Some(machine) = self.machines.get_mut(place_of(node))
+            && machine.disk.awaits(boot, sync)
+            && (status != 0 || !machine.failed.is_empty() && !machine.disk.lies)
+        {
+            machine.answer(status == 0);
         } else {
-            None
-        };
-        let before = failing.and_then(|place| Some((place, self.machines.get(place)?.disk.lost(&[]))));
-        unsynced::follow(&mut self.machines, |machine| &mut machine.disk, observed.event);
-        if let Some((place, before)) = before {
-            let Machine { disk, failed, .. } = &mut self.machines[place];
-            let mut after = disk.lost(&[]).into_iter().peekable();
-            failed.extend(before.into_iter().filter(|bytes| after.next_if_eq(bytes).is_none()));
+            unsynced::follow(&mut self.machines, |machine| &mut machine.disk, observed.event);
         }
         restart
     }
@@ -263,6 +281,9 @@ impl Files {
             self.booting =
                 Some(Booting { restart, files: machine.files.clone(), lost, replaced: machine.replaced.take() });
             machine.names.clear();
+            if !self.stale_cache {
+                machine.retried = machine.failed.iter().map(|(file, _)| *file).collect();
+            }
             if !machine.disk.is_up() {
                 machine.files.clear();
             }
@@ -310,16 +331,8 @@ impl Files {
             if let Some(change) = change.filter(|_| loss(old).is_some()) {
                 restart.undone.push((old.path.clone(), change.clone()));
             }
-            let last = restart.replaced.as_ref().map_or(0, |last| last.moment.event);
-            if file
-                .named
-                .as_ref()
-                .is_some_and(|named| has_name && named.kind == ChangeKind::Rename && named.moment.event > last)
-            {
-                restart.replaced.clone_from(&file.named);
-            }
         }
-        restart
+        Restart { lost, ..restart }
     }
 }
 
@@ -388,6 +401,28 @@ impl Machine {
         }
     }
 
+    /// The disk answers a sync. One that succeeds also saves the bytes of failed ones, in the pages that it writes.
+    fn answer(&mut self, succeeds: bool) {
+        let (file, mut covered) = (self.disk.syncing().map_or(NAMES_FILE, SyncScope::file), self.disk.lost(&[]));
+        self.disk.answer(succeeds);
+        let mut after = self.disk.lost(&[]).into_iter().peekable();
+        covered.retain(|bytes| after.next_if_eq(bytes).is_none());
+        if !succeeds {
+            return self.failed.extend(covered);
+        }
+        if self.retried.remove(&file) {
+            self.replace(file, &(0..u64::MAX));
+        }
+        for (file, Range { start, end }) in covered {
+            self.replace(file, &(start / PAGE * PAGE..end.div_ceil(PAGE).saturating_mul(PAGE)));
+        }
+        if let Some(own) = self.files.get_mut(&file)
+            && self.failed.iter().all(|(other, _)| *other != file)
+        {
+            own.syncing.take_if(|(.., has_failed)| *has_failed);
+        }
+    }
+
     /// Some bytes of a file get new content, so an earlier failure of their sync no longer counts.
     fn replace(&mut self, file: u32, new: &Range<u64>) {
         let rest = |(own, old): (u32, Range<u64>)| {
@@ -411,7 +446,7 @@ mod tests {
     use super::*;
     use raftbox_event::Survivor;
 
-    /// The number of a sync that fails.
+    /// The number of a sync that fails. Higher ones succeed.
     const FAILS: u64 = 7;
 
     /// The losses of a machine with 1,000 durable bytes in `/a`, after these effects and a crash.
@@ -429,11 +464,23 @@ mod tests {
         let found =
             Vec::from_iter(found.iter().map(|&(file, size, path)| FileName::Found { file, size, path }.encode()));
         let boot = |survivors: &[Survivor]| Event::Cause(Cause::Boot { node: 1, survivors: survivors.to_vec() });
-        let mut events = vec![boot(&[]), Event::Effect(note(&given))];
+        let (mut events, mut boots) = (vec![boot(&[]), Event::Effect(note(&given))], 1);
         for effect in effects {
             events.push(Event::Effect(*effect));
-            if let Effect::SyncFile { sync: sync @ FAILS, .. } = *effect {
-                events.push(Event::Cause(Cause::Synced { node: 1, boot: 1, sync, status: -1 }));
+            match *effect {
+                Effect::SyncFile { sync: sync @ FAILS.., .. } => {
+                    events.push(Event::Cause(Cause::Synced {
+                        node: 1,
+                        boot: boots,
+                        sync,
+                        status: -i32::from(sync == FAILS),
+                    }));
+                }
+                Effect::Exited { .. } => {
+                    boots += 1;
+                    events.extend([boot(&[]), Event::Effect(note(&found[0]))]);
+                }
+                _ => {}
             }
         }
         events.push(Event::Cause(Cause::Crash { node: 1 }));
@@ -442,7 +489,7 @@ mod tests {
         events.extend(found.iter().map(note).chain([Effect::WakeAt { node: 1, alarm: 0, at: 0 }]).map(Event::Effect));
         let mut files = Files::default();
         let observe = |(index, event)| files.observe(&Observed { index, at: 2_000_000, event, note: None });
-        (0..).zip(&events).find_map(observe).unwrap().words()
+        (0..).zip(&events).filter_map(observe).last().unwrap().words()
     }
 
     fn note((kind, body): &(u32, Vec<u8>)) -> Effect<'_> {
@@ -470,6 +517,14 @@ mod tests {
         assert_eq!(hole, "; /a lost 9 bytes from offset 1000 on (first unsynced write at 2.000 s; its sync failed)");
         let rewritten = losses(&[write(1, 1_000, 9), fails, write(1, 1_000, 9)], &whole, &[(1, 1_009, "/a")]);
         assert_eq!(rewritten, "; its files lost nothing");
+        let succeeds = Effect::SyncFile { node: 1, sync: FAILS + 1, file: 1 };
+        for (between, is_saved) in
+            [(write(1, 4_100, 5), false), (write(1, 20, 5), true), (Effect::Exited { node: 1, code: 1 }, true)]
+        {
+            let words =
+                losses(&[write(1, 0, 9), write(1, 4_100, 5), fails, between, succeeds], &[], &[(1, 4_105, "/a")]);
+            assert_eq!(words.contains("from offset 0 on"), !is_saved, "{words}");
+        }
         let (file, size) = (2, 9);
         let names = [
             FileName::Given { file, size: 0, path: "/b" },

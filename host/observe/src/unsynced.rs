@@ -101,9 +101,11 @@ pub struct Unsynced {
     settled: u64,
     /// The number of operations since the boot that the disk has confirmed, truly or not.
     confirmed: u64,
-    /// The operations whose sync failed in this boot, and their bytes. They never become durable.
+    /// The operations whose sync failed in this boot, and their bytes. Those of a guest never become durable.
     failed: u64,
     failed_bytes: u64,
+    /// Whether they are in the page cache of a program, from which a later sync can save them. `files` follows that.
+    are_cached: bool,
     pending: VecDeque<Pending>,
     /// The bytes that the next sync covers, if a note has limited it.
     next_bytes: Option<SyncedBytes>,
@@ -319,6 +321,7 @@ impl Unsynced {
     /// The disk answers a sync of one file. Operations on other files stay in doubt.
     fn answer_file(&mut self, scope: SyncScope, sync: &Pending, succeeds: bool) {
         let issued = usize::try_from(sync.covers.saturating_sub(self.settled)).unwrap_or(usize::MAX);
+        self.are_cached = true;
         for (place, operation) in self.operations.take_for(scope) {
             if place < issued && sync.settles(&operation, succeeds) {
                 self.settle(operation, succeeds);
@@ -388,10 +391,11 @@ impl Unsynced {
         let issued = usize::try_from(covers.saturating_sub(self.settled)).unwrap_or(usize::MAX);
         let lost = self.operations.iter().take(issued).filter(|operation| sync.settles(operation, false));
         let bytes: u64 = lost.clone().map(|operation| operation.bytes).sum();
+        let fate = if sync.scope.is_some() { "not saved" } else { "lost" };
         match lost.count() {
             0 => String::new(),
-            1 => format!("; a write ({bytes} bytes) is lost"),
-            count => format!("; {count} writes ({bytes} bytes) are lost"),
+            1 => format!("; a write ({bytes} bytes) is {fate}"),
+            count => format!("; {count} writes ({bytes} bytes) are {fate}"),
         }
     }
 
@@ -410,6 +414,7 @@ impl Unsynced {
         };
         let failed = match (self.failed, self.failed_bytes) {
             (0, _) => return in_doubt,
+            (_, bytes) if self.are_cached => format!("an earlier sync of {bytes} bytes has failed"),
             (1, bytes) => format!("a write ({bytes} bytes) is lost, because its sync failed"),
             (count, bytes) => format!("{count} writes ({bytes} bytes) are lost, because their sync failed"),
         };
@@ -432,7 +437,7 @@ impl Unsynced {
     /// The fate of all writes that were not on the disk before a crash, if these survive it.
     #[must_use]
     pub fn fate(&self, survivors: &[Survivor]) -> Fate {
-        let failed = Fate { lost: self.failed, ..Fate::default() };
+        let failed = Fate { lost: if self.are_cached { 0 } else { self.failed }, ..Fate::default() };
         self.each(survivors).fold(failed, |all, one| Fate {
             saved: all.saved + one.saved,
             torn: all.torn + one.torn,
