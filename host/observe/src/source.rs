@@ -1,6 +1,7 @@
 //! Places in the source of a node.
 
 use serde::{Deserialize, Serialize};
+use std::collections::BTreeMap;
 use std::fmt;
 
 /// A call on a stack.
@@ -27,4 +28,24 @@ pub struct Stack {
     pub frames: Vec<Frame>,
     /// Whether a library has caused the event later in the turn, after these calls had returned.
     pub is_earlier: bool,
+}
+
+/// A goroutine or a thread that waits.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Waiter {
+    /// Tells this wait from the other ones of its program.
+    pub wait: [u64; 2],
+    /// The function of the standard library in which it waits, if that is known.
+    pub call: Option<String>,
+    /// The calls around that one, the innermost first.
+    pub frames: Vec<Frame>,
+}
+
+/// The stacks in some events of a run.
+#[derive(Clone, Debug, Default)]
+pub struct Sources {
+    /// The stack of each effect that has one.
+    pub stacks: BTreeMap<u64, Stack>,
+    /// Those that wait after the turn of each cause.
+    pub waiters: BTreeMap<u64, Vec<Waiter>>,
 }

@@ -11,9 +11,11 @@ pub(crate) mod go;
 mod guest;
 
 use crate::rewrite::places::Places;
-use raftbox_observe::source::Frame;
+use raftbox_observe::source::{Frame, Waiter};
 use raftbox_sim::engine::wasmtime::{Paused, Unwinder};
 use std::sync::{Arc, OnceLock};
+use wasmparser::{KnownCustom, Parser, Payload};
+use wasmtime::WasmBacktrace;
 
 /// The most calls of a stack.
 const FRAMES_MAX: usize = 4;
@@ -49,9 +51,17 @@ fn of_go() -> Unwinder {
 /// Returns the unwinder for a program.
 pub(crate) fn of_program(places: Option<Arc<Places>>) -> Unwinder {
     let Some(places) = places else { return of_go() };
-    Arc::new(move |paused| {
-        places.frames(paused.stack).filter(|frame| !is_added(&frame.file)).take(FRAMES_MAX).collect()
-    })
+    Arc::new(move |paused| of_thread(&places, paused.stack))
+}
+
+/// Returns the calls of a thread in a Rust program.
+pub(crate) fn of_thread(places: &Places, stack: &WasmBacktrace) -> Vec<Frame> {
+    places.frames(stack).filter(|frame| !is_added(&frame.file)).take(FRAMES_MAX).collect()
+}
+
+/// Returns the goroutines that wait. It finds none in the memory of another program.
+pub(crate) fn goroutines(memory: &[u8]) -> Vec<Waiter> {
+    go::Tables::find(memory).map(|tables| tables.parked(memory)).unwrap_or_default()
 }
 
 /// Returns the unwinder for a Raft guest, if it is in Go or has line tables. `admitted` is its module as it runs, and `folder`
@@ -66,6 +76,17 @@ pub fn of_guest(module: &[u8], admitted: &[u8], folder: &str) -> Option<Unwinder
         let known = paused.stack.frames().iter().filter_map(|frame| calls.get(&frame.module_offset()?));
         choose(&Vec::from_iter(known.flatten().cloned()))
     }))
+}
+
+/// Returns the name and the version of the compiler that a module names.
+#[must_use]
+pub fn compiler(module: &[u8]) -> Option<String> {
+    Parser::new(0).parse_all(module).flatten().find_map(|payload| {
+        let Payload::CustomSection(section) = payload else { return None };
+        let KnownCustom::Producers(fields) = section.as_known() else { return None };
+        let mut tools = fields.into_iter().flatten().flat_map(|field| field.values).flatten();
+        tools.find(|tool| ["Go", "rustc"].contains(&tool.name)).map(|tool| format!("{} {}", tool.name, tool.version))
+    })
 }
 
 #[cfg(test)]

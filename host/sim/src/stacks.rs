@@ -5,9 +5,9 @@ use crate::simulation::recorded_world;
 use crate::world::turn::Turn;
 use raftbox_event::datagram::Packet;
 use raftbox_event::{Cause, Effect, Event, Micros, trace};
-use raftbox_observe::source::{Frame, Stack};
+use raftbox_observe::source::{Frame, Sources, Stack, Waiter};
 use raftbox_scenario::plan::Header;
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 use std::rc::Rc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
@@ -37,6 +37,8 @@ struct Call {
 pub struct Stacks {
     are_wanted: Arc<AtomicBool>,
     calls: Arc<Mutex<Vec<Call>>>,
+    /// Those that wait after the step, if they are wanted.
+    waiters: Arc<Mutex<Option<Vec<Waiter>>>>,
 }
 
 /// The events of a run, from its start.
@@ -48,16 +50,21 @@ pub struct Wanted<'a> {
     pub header: &'a Header,
     /// Returns its events.
     pub events: &'a dyn Fn() -> Events<'a>,
-    /// The numbers.
+    /// The numbers. That of a cause asks for all that wait after its turn.
     pub numbers: BTreeSet<u64>,
 }
 
-/// The stack of each wanted event that has one, or `None` if the repeated run has other events.
-pub type Found = Option<BTreeMap<u64, Stack>>;
+/// The wanted stacks, or `None` if the repeated run has other events.
+pub type Found = Option<Sources>;
 
 impl Stacks {
     fn calls(&self) -> MutexGuard<'_, Vec<Call>> {
         self.calls.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    /// Returns the place for those that wait after the current step. It has a list only if they are wanted.
+    pub fn waiters(&self) -> MutexGuard<'_, Option<Vec<Waiter>>> {
+        self.waiters.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
     /// Whether the current step has a wanted event.
@@ -83,7 +90,7 @@ impl Stacks {
     pub fn find<E: Engine<Turn>>(&self, engine: Rc<E>, wanted: &Wanted<'_>) -> Result<Found, Abort> {
         let Wanted { header, events, numbers: wanted } = wanted;
         let decisions = events().filter(|(_, event)| matches!(event, Event::Cause(Cause::Decide { .. })));
-        let (mut world, mut found) = (recorded_world(engine, header, &trace::causes(decisions))?, BTreeMap::new());
+        let (mut world, mut found) = (recorded_world(engine, header, &trace::causes(decisions))?, Sources::default());
         let (mut events, mut first, mut step) = (events().peekable(), 0, Vec::new());
         while let Some((at, Event::Cause(cause))) = events.next().filter(|_| wanted.last() >= Some(&first)) {
             step.clear();
@@ -95,6 +102,7 @@ impl Stacks {
             let own =
                 Vec::from_iter((first + 1..).zip(1..).zip(&step).filter(|((event, _), _)| wanted.contains(event)));
             self.are_wanted.store(!own.is_empty(), Ordering::Relaxed);
+            *self.waiters() = wanted.contains(&first).then(Vec::new);
             let again = world.apply(at, &cause)?;
             if again.ends().len() != step.len() + 1
                 || (1..).zip(&step).any(|(place, event)| again.event(place) != *event)
@@ -103,8 +111,11 @@ impl Stacks {
             }
             let calls = std::mem::take(&mut *self.calls());
             for ((number, place), event) in own {
-                found.extend(stack(&calls, place, event, header.plan.scenario.has_programs()).map(|it| (number, it)));
+                found
+                    .stacks
+                    .extend(stack(&calls, place, event, header.plan.scenario.has_programs()).map(|it| (number, it)));
             }
+            found.waiters.extend(self.waiters().take().map(|waiters| (first, waiters)));
             first += step.len() as u64 + 1;
         }
         Ok(Some(found))

@@ -66,7 +66,9 @@ async fn give_way(caller: &mut Caller<'_>) -> Result<Answer> {
 
 /// Lets the running thread wait.
 pub(super) async fn block(caller: &mut Caller<'_>, event: WaitFor, until: u64) -> Result<Answer> {
+    let stack = caller.data().witness.as_ref().map(|_| WasmBacktrace::force_capture(&*caller));
     let (memory, process) = parts(caller);
+    process.threads.own().last_wait = stack.map(|stack| (process.kernel.clock.now, stack));
     let may_close_cycle = matches!(event, WaitFor::Futex(_)) && until == NEVER;
     process.threads.block(event, until);
     if may_close_cycle {

@@ -5,6 +5,7 @@ use crate::clock::NEVER;
 use crate::errno::Answer;
 use crate::files::mappings::Part;
 use crate::process::Process;
+use crate::unwind;
 
 /// Waits until `is_over` says so, which it must at the time `until`. Other programs run meanwhile.
 pub(super) async fn wait_until(
@@ -43,5 +44,10 @@ pub(super) async fn wait_until(
 pub(super) async fn end_turn(caller: &mut Caller<'_>, until: u64) -> Answer {
     let (mut memory, process) = parts(caller);
     process.write_back_if_due(&mut memory)?;
+    if let Some(witness) = &process.witness
+        && let Some(waiters) = &mut *witness.stacks.waiters()
+    {
+        *waiters = process.threads.waiters().unwrap_or_else(|| unwind::goroutines(memory.0));
+    }
     process.yield_to_cluster(until).await
 }

@@ -69,6 +69,8 @@ pub(crate) struct Thread {
     pub(crate) is_looping: bool,
     /// Whether raftbox has chosen its last wait, and not the program.
     is_paused: bool,
+    /// The start and the stack of its last wait, if the run records stacks.
+    pub(crate) last_wait: Option<(u64, wasmtime::WasmBacktrace)>,
 }
 
 impl Thread {

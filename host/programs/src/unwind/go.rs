@@ -4,7 +4,7 @@
 
 use super::Found;
 use memchr::memmem;
-use raftbox_observe::source::Frame;
+use raftbox_observe::source::{Frame, Waiter};
 
 /// The first bytes of `pcHeader`.
 const MAGIC: [u8; 8] = [0xf1, 0xff, 0xff, 0xff, 0, 0, 1, 8];
@@ -14,6 +14,10 @@ const DEPTH_MAX: usize = 200;
 const THREAD: u64 = 48;
 const SAVED_POINTER: u64 = 56;
 const SAVED_ADDRESS: u64 = 64;
+/// Those of `sched.g`, of `goid`, and of the word with `trackingSeq`, which counts how often it has stopped running.
+const ITSELF: u64 = 72;
+const ID: u64 = 152;
+const SWITCHES: u64 = 184;
 /// The offsets of fields in `_func`. Its lists follow the last one.
 const NAME: u64 = 4;
 const FRAME_SIZES: u64 = 16;
@@ -220,20 +224,45 @@ impl Tables {
 
     /// Returns the callers of a function that has just begun.
     pub(super) fn stack(&self, memory: &[u8], [pointer, goroutine]: [u64; 2]) -> Vec<Found> {
-        let (memory, mut all) = (Memory(memory), Vec::new());
-        let mut pointer = self.switched(memory, goroutine).unwrap_or(pointer);
+        let memory = Memory(memory);
+        let pointer = self.switched(memory, goroutine).unwrap_or(pointer);
+        self.walk(memory, memory.word(pointer).unwrap_or(0), pointer).0
+    }
+
+    /// Returns the calls from a return address on, which belongs at `pointer`. Also returns the function that the first one calls.
+    fn walk<'a>(&self, memory: Memory<'a>, mut address: u64, mut pointer: u64) -> (Vec<Found>, Option<&'a str>) {
+        let (mut all, mut called) = (Vec::new(), None);
         let mut next = || {
-            let address = memory.word(pointer)?;
             let (function, offset) = (self.function(memory, address)?, address & 0xffff);
             let name = memory.text(self.names + memory.half(function + NAME)?)?;
             // A stack ends with one of these.
             (!["runtime.goexit", "runtime.mstart", "runtime.mcall", "runtime.morestack"].contains(&name))
                 .then_some(())?;
             self.add_frames(memory, function, offset.checked_sub(1)?, &mut all)?;
+            if all.is_empty() {
+                called = Some(name);
+            }
             pointer = pointer.checked_add(self.value(memory, function + FRAME_SIZES, offset)?)?.checked_add(8)?;
+            address = memory.word(pointer)?;
             Some(())
         };
         (0..DEPTH_MAX).try_for_each(|_| next());
-        all
+        (all, called)
+    }
+
+    /// Returns the goroutines that wait. A goroutine has its own address in `sched.g`, so a scan finds them all.
+    pub(super) fn parked(&self, bytes: &[u8]) -> Vec<Waiter> {
+        let (memory, words) = (Memory(bytes), bytes.as_chunks().0.iter().map(|word| u64::from_le_bytes(*word)));
+        let goroutines = words.zip((0..).step_by(8)).filter(|(word, at)| word.wrapping_add(ITSELF) == *at);
+        let waiter = |(goroutine, _): (u64, u64)| {
+            let address = memory.word(goroutine + SAVED_ADDRESS)?;
+            if memory.text(self.names + memory.half(self.function(memory, address)? + NAME)?)? != "runtime.gopark" {
+                return None;
+            }
+            let (all, called) = self.walk(memory, address, memory.word(goroutine + SAVED_POINTER)?.checked_sub(8)?);
+            let wait = [memory.word(goroutine + ID)?, memory.word(goroutine + SWITCHES)?];
+            Some(Waiter { wait, call: called.map(|name| name[name_start(name)..].into()), frames: super::choose(&all) })
+        };
+        goroutines.filter_map(waiter).collect()
     }
 }

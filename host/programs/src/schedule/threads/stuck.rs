@@ -5,6 +5,8 @@
 use super::{MAIN, NEVER, State, Threads, WaitFor};
 use crate::ending::Ending;
 use crate::memory::Memory;
+use crate::unwind;
+use raftbox_observe::source::Waiter;
 use std::collections::{BTreeMap, VecDeque};
 use std::fmt::Write as _;
 use wasmtime::WasmBacktrace;
@@ -42,6 +44,19 @@ impl Threads {
     /// Whether a report has begun.
     pub(crate) fn are_stuck(&self) -> bool {
         self.stuck.is_some()
+    }
+
+    /// Returns the threads that wait, if the program has threads.
+    pub(crate) fn waiters(&self) -> Option<Vec<Waiter>> {
+        let places = self.places.as_ref()?;
+        let waiting =
+            self.all.iter().filter(|(_, thread)| matches!(thread.state, State::Waiting { .. }) && !thread.is_paused);
+        let waiters = waiting.filter_map(|(number, thread)| {
+            let (since, stack) = thread.last_wait.as_ref()?;
+            let call = places.own_call(stack).map(|site| places.text(site.action).into());
+            Some(Waiter { wait: [(*number).into(), *since], call, frames: unwind::of_thread(places, stack) })
+        });
+        Some(waiters.collect())
     }
 
     fn locks(&self, number: u32, memory: &Memory<'_>) -> Option<Locks> {
