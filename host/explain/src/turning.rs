@@ -7,6 +7,7 @@ use raftbox_abi::note::{Body, Refusal, Role};
 use raftbox_event::{Cause, Decision, Effect, Event, Input, NodeId, Signal};
 use raftbox_observe::Observed;
 use raftbox_observe::nodes::{Node, State};
+use std::fmt::Display;
 
 /// A turning point of one node.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -78,15 +79,27 @@ pub(crate) enum Stop {
     Trap,
 }
 
-impl Stop {
-    /// Its verb, to follow the name of the node.
-    pub(crate) fn words(self) -> &'static str {
-        match self {
-            Self::Crash => "crashes",
-            Self::CrashInTurn => "crashes during a turn",
-            Self::Halt => "halts",
-            Self::Trap => "traps",
-        }
+impl Point<'_> {
+    /// The point at which a node boots again.
+    pub(crate) const RESTARTS: Self = Self::Boots { again: true };
+
+    /// Returns its main clause. The story, the markers, the film and the accounts add only their details.
+    pub(crate) fn clause(&self, who: impl Display) -> String {
+        let words = match self {
+            Self::Boots { again: false } => "starts",
+            Self::Boots { again: true } => "restarts",
+            Self::Stops(Stop::Crash) => "crashes",
+            Self::Stops(Stop::CrashInTurn) => "crashes during a turn",
+            Self::Stops(Stop::Halt) => "halts",
+            Self::Stops(Stop::Trap) => "traps",
+            Self::Pauses => "pauses",
+            Self::Resumes => "resumes",
+            Self::Signal(signal) => &format!("gets {}", signal.name()),
+            Self::Leads { term: 0 } => "leads the cluster",
+            Self::Leads { term } => &format!("leads term {term}"),
+            _ => "changes its state",
+        };
+        format!("{who} {words}")
     }
 }
 

@@ -87,6 +87,7 @@ use raftbox_event::{Cause, Effect, Endpoint, Event, Moot};
 pub use raftbox_observe::EventRef;
 use raftbox_observe::Observed;
 pub use recording::Recording;
+pub(crate) use recording::note;
 pub use tables::Tables;
 
 /// The names of release 0.1.0.

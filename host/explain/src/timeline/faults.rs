@@ -106,7 +106,7 @@ impl Faults {
         let disks = vec![Unsynced::default(); scenario.nodes as usize];
         Self {
             disks,
-            files: scenario.has_programs().then(Files::default),
+            files: scenario.has_programs().then(|| Files::new(scenario.disk.stale_cache)),
             builds: scenario.builds(),
             ..Self::default()
         }
@@ -136,7 +136,7 @@ impl Faults {
                     EventRef { event, at },
                     '▲',
                     Tone::Good,
-                    format!("{} restarts", Endpoint::of_node(restart.node)),
+                    Point::RESTARTS.clause(Endpoint::of_node(restart.node)),
                 )
                 .about(restart.node, Topic::Restarts { has_loss: !restart.losses.is_empty() })
                 .append(&printable(&restart.words()));
@@ -145,25 +145,26 @@ impl Faults {
 
     /// Tells a turning point of a node. A halt and a trap are told with the details of their events.
     pub(super) fn turn(&self, node: NodeId, point: &Point<'_>, nodes: &Nodes, story: &mut Story) {
-        let (who, leads) = (Endpoint::of_node(node), leading(node, nodes));
+        let who = Endpoint::of_node(node);
+        let named = &format!("{who}{}", leading(node, nodes));
         match *point {
             Point::Stops(stop @ (Stop::Crash | Stop::CrashInTurn)) => {
                 let last = self.last.get(&node).filter(|_| stop == Stop::CrashInTurn);
                 let after = last.map_or_else(String::new, |last| format!(", right after it {}", last.words()));
-                let sentence = story.tell('✗', Tone::Bad, format!("{who}{leads} {}{after}", stop.words()));
+                let sentence = story.tell('✗', Tone::Bad, point.clause(named) + &after);
                 sentence.about(node, Topic::Stops(stop)).append(&format!("; {}", self.unsynced(node)));
                 // The readers of a headline need not know turns.
-                sentence.headline = Some(format!("{who}{leads} crashes{after}"));
+                sentence.headline = Some(Point::Stops(Stop::Crash).clause(named) + &after);
             }
             Point::Pauses => {
-                let sentence = story.tell('‖', Tone::Bad, format!("{who}{leads} pauses"));
+                let sentence = story.tell('‖', Tone::Bad, point.clause(named));
                 sentence.about(node, Topic::Pauses).append(": it does nothing, and keeps its memory");
             }
             Point::Resumes => {
-                story.tell('▲', Tone::Good, format!("{who} resumes")).about(node, Topic::Resumes);
+                story.tell('▲', Tone::Good, point.clause(who)).about(node, Topic::Resumes);
             }
             Point::Signal(signal) => {
-                story.tell('✗', Tone::Bad, format!("{who} gets {}", signal.name())).about(node, Topic::Signal(signal));
+                story.tell('✗', Tone::Bad, point.clause(who)).about(node, Topic::Signal(signal));
             }
             _ => {}
         }

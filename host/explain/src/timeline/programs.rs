@@ -2,6 +2,7 @@
 
 use super::{Story, Topic};
 use crate::signs::Tone;
+use crate::turning::Point;
 use raftbox_abi::note::Role;
 use raftbox_check::assertions::{self, Assertion};
 use raftbox_check::programs::is_entry;
@@ -71,7 +72,7 @@ impl Programs {
         match event {
             // The sentence about a restart comes later, when the losses of its files are known.
             Event::Cause(Cause::Boot { .. }) if self.started.insert(node) => {
-                story.tell('▲', Tone::Good, format!("{name} starts")).about(node, Topic::Starts);
+                story.tell('▲', Tone::Good, Point::Boots { again: false }.clause(name)).about(node, Topic::Starts);
             }
             Event::Effect(Effect::Printed { line, .. }) => {
                 let line = String::from_utf8_lossy(line);
@@ -130,9 +131,8 @@ fn tell(reported: &Reported, story: &mut Story) {
         (Meaning::Commit, ..) | (_, None, ..) => format!("has committed entry {commit}"),
         (Meaning::Vote, Some(Role::Follower), _, Some(vote)) => format!("votes for S{vote}{in_term}"),
         (_, Some(Role::Leader), ..) => {
-            let what = if term == 0 { "the cluster".into() } else { format!("term {term}") };
             let topic = Topic::Leadership { term: (term > 0).then_some(term) };
-            story.tell('◆', Tone::Term(term.max(1)), format!("{name} leads {what}")).about(node, topic);
+            story.tell('◆', Tone::Term(term.max(1)), Point::Leads { term }.clause(name)).about(node, topic);
             return;
         }
         (_, _, Some(leader), _) => format!("follows S{leader}{in_term}"),

@@ -107,16 +107,13 @@ impl Ticks {
     pub(super) fn observe(&mut self, seen: &Seen<'_>, turn: Option<&(NodeId, Point<'_>)>, before: &View) {
         let moment = seen.moment();
         if let Some((node, point)) = turn {
-            let (kind, words) = match point {
-                Point::Boots { again: true } => (Kind::Repair, "restarts"),
-                Point::Stops(stop) => (Kind::Fault, stop.words()),
-                Point::Pauses => (Kind::Fault, "pauses"),
-                Point::Resumes => (Kind::Repair, "resumes"),
-                Point::Signal(signal) => (Kind::Fault, &*format!("gets {}", signal.name())),
-                Point::Leads { term } => (Kind::Election, &*format!("leads term {term}")),
+            let kind = match point {
+                Point::Boots { again: true } | Point::Resumes => Kind::Repair,
+                Point::Stops(_) | Point::Pauses | Point::Signal(_) => Kind::Fault,
+                Point::Leads { .. } => Kind::Election,
                 _ => return,
             };
-            return self.add(kind, moment, format!("{} {words}", Endpoint::of_node(*node)));
+            return self.add(kind, moment, point.clause(Endpoint::of_node(*node)));
         }
         match (seen.observed.event, seen.observed.note.map(|note| &note.body)) {
             (Event::Cause(cause), _) if seen.moot.is_none() => self.cause(cause, moment),

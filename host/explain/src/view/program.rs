@@ -99,9 +99,7 @@ impl Programs {
     }
 
     /// Whether the logs of the servers are known.
-    #[doc(hidden)]
-    #[must_use]
-    pub fn has_entries(&self) -> bool {
+    pub(crate) fn has_entries(&self) -> bool {
         self.has_entries
     }
 

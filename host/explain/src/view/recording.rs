@@ -401,7 +401,7 @@ impl Recording {
 }
 
 /// The note in an event, if it is readable.
-fn note(event: &Event<'_>) -> Option<Note> {
+pub(crate) fn note(event: &Event<'_>) -> Option<Note> {
     match event {
         Event::Effect(Effect::Note { kind, body, .. }) => Note::decode(*kind, body),
         _ => None,

@@ -2,6 +2,7 @@
 
 use super::{Told, Weight, Writer, count, kind, lasts, upper};
 use crate::phrases::node_names;
+use crate::turning::{Point, Stop};
 use crate::view::band::{Band, Fault};
 use crate::view::client::Operation;
 use crate::view::film::subject::{Subject, writes};
@@ -26,12 +27,12 @@ impl Writer<'_> {
             },
             Fault::Paused(node) => Told::new(
                 Weight::Now,
-                format!("S{node} pauses."),
+                Point::Pauses.clause(Endpoint::Node(*node)) + ".",
                 "It keeps its memory, but does nothing.",
                 "This happens in real systems: a long garbage collection, a busy host, a laptop that sleeps. The \
                  others can't tell it from a crash.",
             )
-            .mark(format!("S{node} pauses")),
+            .mark(Point::Pauses.clause(Endpoint::Node(*node))),
             Fault::Split(_) => splits(self.recording.tables().bands.sides(&band.fault), self.nodes),
             Fault::Lies(node) => Told::new(
                 Weight::May,
@@ -86,7 +87,8 @@ impl Writer<'_> {
         } else {
             "Each decision needs a majority of the voters, not all of them. So a cluster works while a minority is down."
         };
-        Told::new(Weight::Now, format!("S{node} crashes."), more, because).mark(format!("S{node} crashes"))
+        Told::new(Weight::Now, Point::Stops(Stop::Crash).clause(Endpoint::Node(node)) + ".", more, because)
+            .mark(Point::Stops(Stop::Crash).clause(Endpoint::Node(node)))
     }
 
     pub(super) fn uncommitted(&mut self, operation: &Operation, node: NodeId, moment: EventRef) -> Told {
@@ -105,7 +107,8 @@ impl Writer<'_> {
                 let more = "It starts from what is on its disk.";
                 let because = "A node saves its term, its vote and its log before it answers anybody. So a crash costs \
                                time, but no data (paper, figure 2).";
-                Told::new(Weight::Now, format!("S{node} is back."), more, because).mark(format!("S{node} restarts"))
+                Told::new(Weight::Now, format!("S{node} is back."), more, because)
+                    .mark(Point::RESTARTS.clause(Endpoint::Node(*node)))
             }
             Fault::Paused(node) => {
                 let leads = self.leader == Some(*node);
@@ -113,8 +116,8 @@ impl Writer<'_> {
                     if leads { "It still believes that it leads." } else { "It reads the messages that waited." };
                 let because =
                     "A paused node can't know what it missed. It finds out from the first message with a higher term.";
-                let told =
-                    Told::new(Weight::Now, format!("S{node} resumes."), more, because).mark(format!("S{node} resumes"));
+                let told = Told::new(Weight::Now, Point::Resumes.clause(Endpoint::Node(*node)) + ".", more, because)
+                    .mark(Point::Resumes.clause(Endpoint::Node(*node)));
                 if leads { told.of(kind::LEADS_ON) } else { told }
             }
             Fault::Split(_) => {
