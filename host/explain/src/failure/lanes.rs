@@ -1,0 +1,248 @@
+//! The surroundings of an account's steps: the state of each server and of the network, and the messages that began the steps.
+
+use super::{FailureAccount, Line};
+use crate::evidence::Describe;
+use crate::phrases::{members, shortened};
+use crate::view::{self, EventRef};
+use raftbox_abi::note::{Body, Role};
+use raftbox_event::datagram::Packet;
+use raftbox_event::{Cause, Effect, Endpoint, Event, MessageName, Micros, NodeId, Operation, printable};
+use raftbox_observe::Observed;
+use raftbox_observe::links::Cuts;
+use raftbox_observe::logs::{Logs, Server};
+use raftbox_observe::nodes::{Nodes, State};
+use raftbox_observe::roster::Roster;
+use raftbox_scenario::Scenario;
+use serde::{Deserialize, Serialize};
+use std::collections::{BTreeMap, BTreeSet};
+
+/// The most characters of a message's description, and the most cut links that a span names.
+const MESSAGE_MAX: usize = 40;
+const LINKS_MAX: usize = 4;
+
+/// The owner of a step or a span.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+#[serde(rename_all = "lowercase")]
+pub enum Lane {
+    /// All clients.
+    Clients,
+    /// One server.
+    Server(NodeId),
+    /// The links.
+    Network,
+    /// The configuration of the cluster.
+    Members,
+}
+
+impl From<Endpoint> for Lane {
+    fn from(machine: Endpoint) -> Self {
+        if let Endpoint::Node(node) = machine { Self::Server(node) } else { Self::Clients }
+    }
+}
+
+/// The meaning of a span. A term that is not known is 0.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "lowercase")]
+pub(crate) enum Phase {
+    Leader(u64),
+    Candidate(u64),
+    Running(u64),
+    Down,
+    Paused,
+    /// This data is written, but not on disk.
+    Unsaved(String),
+    Operation(String),
+    Cut(String),
+    Members(String),
+}
+
+/// A phase between two events. One without an end lasts beyond the last step.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub(crate) struct Span {
+    pub(crate) lane: Lane,
+    pub(crate) phase: Phase,
+    pub(crate) from: u64,
+    pub(crate) to: Option<u64>,
+}
+
+/// A message. An end in the turn of a step has the event of that step.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub(super) struct Arrow {
+    pub(super) from: Lane,
+    pub(super) to: Lane,
+    pub(super) sent: u64,
+    pub(super) arrived: u64,
+    pub(super) text: String,
+}
+
+/// Follows the phases of all lanes, and keeps those that touch a step.
+struct Phases<'a> {
+    scenario: &'a Scenario,
+    steps: Vec<EventRef>,
+    /// The index of the entry whose way to the disks matters.
+    entry: Option<u64>,
+    /// The event of the violation.
+    violation: u64,
+    nodes: Nodes,
+    logs: Logs,
+    reported: BTreeMap<NodeId, Server>,
+    exited: BTreeSet<NodeId>,
+    cuts: Cuts,
+    roster: Roster,
+    /// The current phase of each lane, and of each disk, with its start.
+    open: BTreeMap<(Lane, bool), (Phase, EventRef)>,
+    spans: Vec<Span>,
+}
+
+impl Phases<'_> {
+    fn set(&mut self, key: (Lane, bool), new: Option<Phase>, mut now: EventRef) {
+        if self.open.get(&key).map(|(phase, _)| phase) == new.as_ref() {
+            return;
+        }
+        if let Some((phase, from)) = self.open.remove(&key) {
+            // Servers that lose their power together crash in different events.
+            let is_touched = self.steps.iter().any(|step| (from.at..=now.at).contains(&step.at));
+            let has_step = key.0 != Lane::Network && self.steps.iter().any(|step| (from..now).contains(step));
+            if from.at == now.at && !has_step {
+                now = from;
+            } else if is_touched {
+                self.spans.push(Span { lane: key.0, phase, from: from.event, to: Some(now.event) });
+            }
+        }
+        self.open.extend(new.map(|phase| (key, (phase, now))));
+    }
+
+    fn observe(&mut self, observed: &Observed<'_>) {
+        let now = observed.moment();
+        self.nodes.observe(observed);
+        if self.scenario.has_programs() {
+            self.reported.extend(self.logs.observe(observed.event).map(|line| (line.node, line.server)));
+        }
+        match *observed.event {
+            Event::Cause(Cause::Link { from, to, up }) => {
+                self.cuts.set(from, to, up);
+                self.set((Lane::Network, false), cut(&self.cuts), now);
+            }
+            Event::Effect(Effect::Exited { node, .. }) => _ = self.exited.insert(node),
+            Event::Cause(Cause::Boot { node, .. }) => _ = self.exited.remove(&node),
+            _ => {}
+        }
+        if let Some(members) = self.new_members(observed) {
+            self.set((Lane::Members, false), Some(Phase::Members(members)), now);
+        }
+        let Some((id, node)) = observed.event.node().and_then(|id| Some((id, self.nodes.get(id)?))) else { return };
+        let is_down = !node.state.is_up() || self.exited.contains(&id);
+        let phase = match self.reported.get(&id).map_or((node.role, node.term), |server| (server.role, server.term)) {
+            _ if is_down => {
+                self.reported.remove(&id);
+                Phase::Down
+            }
+            _ if node.state == State::Paused => Phase::Paused,
+            (Some(Role::Leader), term) => Phase::Leader(term),
+            (Some(Role::Candidate), term) => Phase::Candidate(term),
+            (_, term) => Phase::Running(term),
+        };
+        let unsaved = self.entry.filter(|index| !is_down && node.durable < *index && *index <= node.log.last());
+        let unsaved = unsaved.map(|index| Phase::Unsaved(format!("{index}@{}", node.log.term(index))));
+        // An entry that has reached the disk before the violation is no news.
+        if unsaved.is_none() && !is_down && now.event < self.violation {
+            self.open.remove(&(Lane::Server(id), true));
+        }
+        self.set((Lane::Server(id), false), Some(phase), now);
+        self.set((Lane::Server(id), true), unsaved, now);
+    }
+
+    /// Describes the members, if the operator or a leader changes them in an event.
+    fn new_members(&mut self, observed: &Observed<'_>) -> Option<String> {
+        if let Some((node, operation)) = Operation::of(observed.event) {
+            self.roster.apply(observed.at, node, operation);
+            return matches!(operation, Operation::Confirms(_)).then(|| self.roster.words(self.scenario.main_group()));
+        }
+        let Body::Config { index: 2.., voters, outgoing, learners } = &observed.note?.body else { return None };
+        let leads = self.nodes.get(observed.event.node()?)?.role == Some(Role::Leader);
+        leads.then(|| members(voters, outgoing, learners))
+    }
+}
+
+/// Describes the cut links, if there are any.
+fn cut(cuts: &Cuts) -> Option<Phase> {
+    let link = |(from, to)| match cuts.is_cut(to, from) {
+        true => (from < to).then(|| format!("{from}–{to}")),
+        false => Some(format!("{from}→{to}")),
+    };
+    let links = Vec::from_iter(cuts.iter().filter_map(link));
+    Some(Phase::Cut(match links.len() {
+        0 => return None,
+        2.. if let Some(sides) = cuts.sides() => format!("split: {sides}"),
+        1..=LINKS_MAX => format!("cut: {}", links.join(", ")),
+        count => format!("cut: {} and {} more", links[..LINKS_MAX].join(", "), count - LINKS_MAX),
+    }))
+}
+
+/// Returns the words on the arrow of a message. A packet without data gets no arrow.
+fn words(scenario: &Scenario, name: MessageName, bytes: &[u8], describe: Describe<'_>) -> Option<String> {
+    let text = match (name.from, name.to) {
+        _ if scenario.has_programs() && Packet::read(bytes)?.bytes.is_empty() => return None,
+        (Endpoint::Client(_), _) | (_, Endpoint::Client(_)) => None,
+        _ if scenario.has_programs() => Packet::read(bytes)?.content(),
+        _ => describe(bytes),
+    };
+    Some(shortened(&printable(&text.unwrap_or_default()), MESSAGE_MAX))
+}
+
+impl FailureAccount {
+    /// Gives each step its lane, and adds the spans and the messages around the steps. It reads the events up to the last step.
+    #[doc(hidden)]
+    pub fn add_lanes<'a>(
+        &mut self,
+        scenario: &Scenario,
+        events: impl Iterator<Item = (Micros, Event<'a>)>,
+        describe: Describe<'_>,
+    ) {
+        let steps = Vec::from_iter(self.steps().map(Line::moment));
+        let last = steps.iter().map(|step| step.event).max().unwrap_or(0);
+        let mut phases = Phases {
+            scenario,
+            steps,
+            // A lab notes no disks.
+            entry: if self.lab.is_none() { self.breach.entry } else { None },
+            violation: self.breach.event,
+            nodes: Nodes::new(scenario.nodes),
+            logs: scenario.logs(),
+            reported: BTreeMap::new(),
+            exited: BTreeSet::new(),
+            cuts: Cuts::default(),
+            roster: Roster::default(),
+            open: BTreeMap::new(),
+            spans: Vec::new(),
+        };
+        let (mut sent, mut input, mut step_of_turn) = (BTreeMap::new(), None, None);
+        for (index, (at, event)) in (0..=last).zip(events) {
+            phases.observe(&Observed { index, at, event: &event, note: view::note(&event).as_ref() });
+            match event {
+                Event::Cause(Cause::Deliver { message, .. }) => (input, step_of_turn) = (Some(message), None),
+                Event::Cause(_) => (input, step_of_turn) = (None, None),
+                Event::Effect(Effect::Sent { message, bytes, .. }) => {
+                    sent.insert(message, (step_of_turn.unwrap_or(index), bytes));
+                }
+                Event::Effect(_) => {}
+            }
+            for step in self.chain.iter_mut().chain(&mut self.ending).filter(|step| step.event == index) {
+                let to = *step.lane.get_or_insert(view::lane(&event).map_or(Lane::Network, Lane::from));
+                step_of_turn = Some(index);
+                if let Some(name) = input.take()
+                    && Lane::from(name.to) == to
+                    && Lane::from(name.from) != to
+                    && let Some(&(sent, bytes)) = sent.get(&name)
+                    && let Some(text) = words(scenario, name, bytes, describe)
+                {
+                    self.messages.push(Arrow { from: name.from.into(), to, sent, arrived: index, text });
+                }
+            }
+        }
+        let open =
+            phases.open.into_iter().map(|((lane, _), (phase, from))| Span { lane, phase, from: from.event, to: None });
+        self.spans.extend(phases.spans.into_iter().chain(open));
+        self.spans.sort_by_key(|span| span.from);
+    }
+}
