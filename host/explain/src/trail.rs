@@ -21,9 +21,8 @@ pub(crate) use turns::Turns;
 use crate::evidence::{Category, Told};
 use crate::failure::Line;
 use raftbox_abi::note::Body;
-use raftbox_check::{Breach, BreachKind, Clue, is_step_rule};
+use raftbox_check::{Breach, BreachKind, Clue};
 use raftbox_event::{Endpoint, NodeId};
-use std::cmp::Reverse;
 use std::collections::BTreeMap;
 use std::ops::Range;
 use turns::{Act, Action, Input, Turn};
@@ -31,32 +30,11 @@ use turns::{Act, Action, Input, Turn};
 /// Describes a message between guests, as the guest does.
 pub type Describe<'a> = &'a mut dyn FnMut(&[u8]) -> Option<String>;
 
-/// How much a turn has to do with the violation. The turn with the most is marked as the wrong step.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
-enum Part {
-    /// It has made a fact.
-    #[default]
-    Source,
-    /// The checker has compared this with the facts.
-    Compared,
-    /// It shows the violation.
-    Shows,
-    /// It has claimed something that the violation contradicts.
-    Claims,
-    /// It has written or read a message or a snapshot that is wrong. These are bytes to raftbox, so either end can be at fault.
-    Either,
-    /// It has acted against what its node knew.
-    Contradicts,
-    /// It has taken a fact away.
-    Takes,
-    /// It has broken a rule on single steps.
-    Breaks,
-}
-
 /// A turn in the trail.
 #[derive(Debug, Default)]
 struct Step<'t> {
-    part: Part,
+    /// The place of the turn.
+    turn: usize,
     /// Its actions, by their events. They can have waited for a sync, in a later turn.
     actions: BTreeMap<u64, &'t Action<'t>>,
     /// Further facts, as clauses.
@@ -75,20 +53,23 @@ impl Step<'_> {
 struct Follower<'t> {
     turns: &'t Turns<'t>,
     breach: &'t Breach,
-    steps: BTreeMap<usize, Step<'t>>,
+    /// In the order of the clues, which have the most important one first.
+    steps: Vec<Step<'t>>,
+    /// The turn that shows the violation.
+    last: Option<usize>,
 }
 
 /// The lines of an account.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Trail {
-    /// The wrong steps, the last one first. A standstill usually has none.
-    pub(crate) wrong: Vec<WrongStep>,
+    /// The turn that shows the violation. A standstill usually has none.
+    pub(crate) last: Option<LastTurn>,
     /// The other lines, the most important one first.
     pub(crate) lines: Vec<Line>,
 }
 
 #[derive(Clone, Debug)]
-pub(crate) struct WrongStep {
+pub(crate) struct LastTurn {
     pub(crate) node: NodeId,
     /// The events of its turn.
     pub(crate) events: Range<u64>,
@@ -113,39 +94,27 @@ fn clues(servers: NodeId, breach: &Breach) -> Vec<Clue> {
 impl Trail {
     /// Follows the clues of a violation. The story has the sentences about faults.
     pub(crate) fn follow(turns: &Turns<'_>, breach: &Breach, story: &[Told], describe: Describe<'_>) -> Self {
-        let mut follower = Follower { turns, breach, steps: BTreeMap::new() };
+        let mut follower = Follower { turns, breach, steps: Vec::new(), last: None };
         let clues = &turns.clues;
         // A time limit ends in an arbitrary event.
         let is_standstill = clues.iter().any(|clue| matches!(clue, Clue::Progress(..)));
         if let Some(last) = turns.actions.last().filter(|last| last.moment.event == breach.event && !is_standstill) {
-            let step = follower.tell(last, if is_step_rule(&breach.property) { Part::Breaks } else { Part::Shows });
+            let step = follower.show(last);
             if last.act == Act::Trap && last.before.role.is_some() {
                 step.remark(last.before.to_string());
             }
         }
         clues.iter().for_each(|clue| follower.follow(*clue));
-        // A wrong log at a restart was written wrongly, or is read wrongly.
-        let is_recovery = |last: &&Action<'_>| {
-            last.moment.event == breach.event && matches!(last.note(), Some(Body::Recovered { .. }))
-        };
-        if let Some(restart) = turns
-            .actions
-            .last()
-            .filter(is_recovery)
-            .filter(|_| follower.steps.values().all(|step| step.part < Part::Takes))
-        {
-            follower.lost_in_restart(restart, follower.steps.first_key_value().map_or(0, |(first, _)| *first));
-        }
-        follower.finish(if is_standstill { Part::Takes } else { Part::Shows }, story, describe)
+        follower.finish(story, describe)
     }
 
     /// Returns the turn that has sent a wrong answer in an event.
     pub(crate) fn of_answer(turns: &Turns<'_>, breach: &Breach, sent: u64, describe: Describe<'_>) -> Self {
-        let mut follower = Follower { turns, breach, steps: BTreeMap::new() };
+        let mut follower = Follower { turns, breach, steps: Vec::new(), last: None };
         if let Some(answer) = turns.actions.iter().rfind(|action| action.moment.event == sent) {
-            follower.tell(answer, Part::Shows).remark(answer.before.to_string());
+            follower.tell(answer).remark(answer.before.to_string());
         }
-        follower.finish(Part::Shows, &[], describe)
+        follower.finish(&[], describe)
     }
 }
 
@@ -172,62 +141,61 @@ impl<'t> Follower<'t> {
     }
 
     /// Adds a turn.
-    fn turn(&mut self, turn: usize, part: Part) -> &mut Step<'t> {
-        let step = self.steps.entry(turn).or_default();
-        step.part = step.part.max(part);
-        step
+    fn turn(&mut self, turn: usize) -> &mut Step<'t> {
+        match self.steps.iter().position(|step| step.turn == turn) {
+            Some(place) => &mut self.steps[place],
+            None => self.steps.push_mut(Step { turn, ..Step::default() }),
+        }
+    }
+
+    /// Adds the action that shows the violation.
+    fn show(&mut self, action: &'t Action<'t>) -> &mut Step<'t> {
+        let turn = self.tell(action).turn;
+        self.last.get_or_insert(turn);
+        // A wrong state at a start was written wrongly, or is read wrongly. The first write of a node replaces nothing.
+        let is_rewrite =
+            |one: &&Action<'_>| one.node == action.node && one.turn < turn && matches!(one.act, Act::Rewrite(_));
+        if matches!(self.turns.all[turn].input, Input::Boot)
+            && let Some(rewrite) = self.turns.actions.iter().filter(is_rewrite).skip(1).last()
+        {
+            self.tell(rewrite);
+        }
+        self.turn(turn)
     }
 
     /// Adds an action to the turn that has decided it. Votes and snapshots are noted only after their sync.
-    fn tell(&mut self, action: &'t Action<'t>, part: Part) -> &mut Step<'t> {
+    fn tell(&mut self, action: &'t Action<'t>) -> &mut Step<'t> {
         let turn = match action.note() {
             Some(Body::HardState { vote, .. }) => self.turns.decider(action.turn, *vote),
             Some(Body::Snapshot { .. }) => self.turns.decider(action.turn, 0),
             _ => action.turn,
         };
-        self.tell_in(turn, action, part)
+        self.tell_in(turn, action)
     }
 
-    fn tell_in(&mut self, turn: usize, action: &'t Action<'t>, part: Part) -> &mut Step<'t> {
-        let step = self.turn(turn, part);
+    fn tell_in(&mut self, turn: usize, action: &'t Action<'t>) -> &mut Step<'t> {
+        let step = self.turn(turn);
         step.actions.insert(action.moment.event, action);
         step
     }
 
-    /// Adds a restart that has lost something, and the turn that has last rewritten a file since the turn `saved`.
-    fn lost_in_restart(&mut self, restart: &'t Action<'t>, saved: usize) -> &mut Step<'t> {
-        let between =
-            |action: &&Action<'_>| action.node == restart.node && (saved + 1..restart.turn).contains(&action.turn);
-        let rewrite = self.turns.actions.iter().filter(between).rfind(|action| matches!(action.act, Act::Rewrite(_)));
-        if let Some(rewrite) = rewrite {
-            self.tell(rewrite, Part::Takes);
-        }
-        self.tell(restart, Part::Takes)
-    }
-
-    /// Returns the lines. The wrong step has at least the part `least`.
-    fn finish(self, least: Part, story: &[Told], describe: Describe<'_>) -> Trail {
-        let Self { turns, steps, .. } = self;
-        let most = steps.values().map(|step| step.part).max().filter(|most| *most >= least);
-        let wrong = steps.iter().rev().filter(|(_, step)| Some(step.part) == most).map(|(turn, _)| *turn);
-        // A loss can have two steps too: the write, and the restart that reads it.
-        let wrong = Vec::from_iter(wrong.take(if matches!(most, Some(Part::Takes | Part::Either)) { 2 } else { 1 }));
-        let (mut trail, mut lines) = (Trail::default(), Vec::new());
-        for (place, step) in steps.iter().rev() {
+    fn finish(self, story: &[Told], describe: Describe<'_>) -> Trail {
+        let (turns, mut trail) = (self.turns, Trail::default());
+        for step in &self.steps {
+            let is_last = self.last == Some(step.turn);
             let (line, Turn { node, began, input, .. }) =
-                (words::line(turns, *place, step, story, describe), turns.all[*place]);
-            if wrong.contains(place) {
-                let events = began.event..turns.all.get(place + 1).map_or(u64::MAX, |next| next.began.event);
-                trail.wrong.push(WrongStep { node, events, line });
+                (words::line(turns, step, is_last, story, describe), turns.all[step.turn]);
+            if is_last {
+                let events = began.event..turns.all.get(step.turn + 1).map_or(u64::MAX, |next| next.began.event);
+                trail.last = Some(LastTurn { node, events, line });
             } else {
-                lines.push((step.part, line));
+                trail.lines.push(line);
             }
-            if matches!(input, Input::Boot) && step.part >= Part::Shows {
-                lines.extend(faults_before(turns, *place, story).map(|line| (Part::Compared, line)));
+            if matches!(input, Input::Boot) {
+                trail.lines.extend(faults_before(turns, step.turn, story));
             }
         }
-        lines.sort_by_key(|(part, line)| Reverse((*part, line.event)));
-        Trail { lines: lines.into_iter().map(|(_, line)| line).collect(), ..trail }
+        trail
     }
 }
 

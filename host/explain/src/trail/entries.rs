@@ -1,7 +1,7 @@
 //! The rules for entries and their commits.
 
-use super::turns::{Action, Input, Turns};
-use super::{Follower, Part};
+use super::Follower;
+use super::turns::{Action, Turns};
 use crate::phrases::node_names;
 use raftbox_abi::note::Body;
 use raftbox_event::NodeId;
@@ -13,10 +13,7 @@ enum Change {
     Durable,
     /// A leader's snapshot includes the index.
     Covered,
-    /// A conflict with a leader's log has removed it, or a crash before its sync.
-    Replaced,
-    /// It is gone without such a reason.
-    Lost,
+    Removed,
 }
 
 /// A change, with the term of the entry.
@@ -25,20 +22,16 @@ type Entry<'t> = (&'t Action<'t>, Change, u64);
 /// Returns the changes of the entry at an index of a node.
 fn history<'t>(turns: &'t Turns<'t>, node: NodeId, index: u64) -> Vec<Entry<'t>> {
     let (mut all, mut held) = (Vec::new(), None::<(u64, bool)>);
-    let mut notes = turns.notes(node).peekable();
-    while let Some((action, body)) = notes.next() {
-        let there = action.before.term_there;
-        let is_conflict = |term: u64| if there != 0 && there != term { Change::Replaced } else { Change::Lost };
+    for (action, body) in turns.notes(node) {
         let change = match (body, held) {
-            (&Body::Append { index: at, term, .. }, Some(_)) if at <= index && term != there => Some(Change::Replaced),
-            (&Body::Truncate { from }, Some(_)) if from <= index => Some(match notes.peek() {
-                Some((next, Body::Append { term, .. })) if next.turn == action.turn => is_conflict(*term),
-                _ => Change::Lost,
-            }),
+            (&Body::Append { index: at, term, .. }, Some(_)) if at <= index && term != action.before.term_there => {
+                Some(Change::Removed)
+            }
+            (&Body::Truncate { from }, Some(_)) if from <= index => Some(Change::Removed),
             (&Body::Install { index: last, .. }, _) if last >= index => Some(Change::Covered),
-            (&Body::Install { term, .. }, Some(_)) => Some(is_conflict(term)),
-            (&Body::Recovered { last, .. }, Some((term, is_durable))) if last.0 < index || last.1 < term => {
-                Some(if is_durable { Change::Lost } else { Change::Replaced })
+            (&Body::Install { .. }, Some(_)) => Some(Change::Removed),
+            (&Body::Recovered { last, .. }, Some((term, _))) if last.0 < index || last.1 < term => {
+                Some(Change::Removed)
             }
             (&Body::Recovered { .. }, Some((_, false))) => Some(Change::Durable),
             (&(Body::Durable { last } | Body::Snapshot { index: last, .. }), Some((_, false))) if last >= index => {
@@ -63,15 +56,11 @@ fn history<'t>(turns: &'t Turns<'t>, node: NodeId, index: u64) -> Vec<Entry<'t>>
 
 impl<'t> Follower<'t> {
     /// Adds the last of some changes of an entry. The earlier ones show whether it was durable.
-    fn change(&mut self, index: u64, changes: &[Entry<'t>], part: Part) {
+    fn change(&mut self, index: u64, changes: &[Entry<'t>]) {
         let Some((&(action, change, term), earlier)) = changes.split_last() else { return };
         let saved = earlier.last().filter(|(_, change, _)| *change == Change::Durable);
-        let step = match (change, action.note(), saved) {
-            (Change::Lost, Some(Body::Recovered { .. }), Some((saved, ..))) => self.lost_in_restart(action, saved.turn),
-            (Change::Lost, ..) => self.tell(action, Part::Takes),
-            _ => self.tell(action, part),
-        };
-        if matches!(change, Change::Lost | Change::Replaced) {
+        let step = self.tell(action);
+        if change == Change::Removed {
             step.remark(format!(
                 "it loses {index}@{term}{}",
                 if saved.is_some() { ", which was on its disk" } else { "" }
@@ -86,7 +75,7 @@ impl<'t> Follower<'t> {
         for last in first.unwrap_or(0)..all.len() {
             // Its sync matters only if it is lost afterwards.
             if all[last].1 != Change::Durable || last + 1 < all.len() {
-                self.change(index, &all[..=last], Part::Compared);
+                self.change(index, &all[..=last]);
             }
         }
     }
@@ -95,10 +84,9 @@ impl<'t> Follower<'t> {
         let is_it =
             |body: &Body| matches!(*body, Body::Append { index: at, term: of, .. } if (at, of) == (index, term));
         let Some(first) = self.turns.actions.iter().find(|action| action.note().is_some_and(is_it)) else { return };
+        self.tell(first);
         if first.before.role.is_some() && !first.before.leads() && self.turns.sender(first.turn).is_none() {
-            self.tell(first, Part::Contradicts).remark("it does not lead".into());
-        } else {
-            self.tell(first, Part::Compared);
+            self.tell(first).remark("it does not lead".into());
         }
     }
 
@@ -111,12 +99,12 @@ impl<'t> Follower<'t> {
             match all.as_slice() {
                 [] => never.push(node),
                 [.., (_, Change::Appended, _)] => unsynced.push(node),
-                [.., (_, Change::Durable, _), (_, Change::Lost, _)] => {
-                    self.change(index, &all[..all.len() - 1], Part::Compared);
+                [.., (_, Change::Durable, _), (_, Change::Removed, _)] => {
+                    self.change(index, &all[..all.len() - 1]);
                 }
                 _ => {}
             }
-            self.change(index, &all, Part::Source);
+            self.change(index, &all);
         }
         let Some(last) = self.turns.actions.last() else { return };
         if matches!(last.note(), Some(Body::Commit { .. })) {
@@ -132,7 +120,7 @@ impl<'t> Follower<'t> {
         never: &[NodeId],
         unsynced: &[NodeId],
     ) {
-        let step = self.tell(commit, Part::Source);
+        let step = self.tell(commit);
         for (nodes, verb) in [(never, "never appended"), (unsynced, "had not synced")] {
             if !nodes.is_empty() {
                 step.remark(format!("{} {verb} {index}@{term}", node_names(nodes)));
@@ -141,22 +129,10 @@ impl<'t> Follower<'t> {
         match self.turns.sender(commit.turn) {
             Some(send) if never.contains(&send.node) => {
                 let (last, of) = send.before.last;
-                // A message from an earlier term is the leader's mistake.
-                let part = if send.before.term == commit.before.term { Part::Either } else { Part::Compared };
-                let turn = self.turns.decider(send.turn, commit.node);
-                self.tell_in(turn, send, part);
-                self.tell(commit, part).remark(format!("the log of S{} ended with {last}@{of}", send.node));
+                self.tell_in(self.turns.decider(send.turn, commit.node), send);
+                self.tell(commit).remark(format!("the log of S{} ended with {last}@{of}", send.node));
             }
-            Some(send)
-                if unsynced.contains(&send.node)
-                    && send.before.last.0 >= index
-                    && send.before.term == commit.before.term =>
-            {
-                // After a sync, the message can also be about earlier entries.
-                let is_after_sync = matches!(self.turns.all[send.turn].input, Input::Synced(_));
-                self.tell(send, if is_after_sync { Part::Either } else { Part::Contradicts });
-                self.tell(commit, Part::Either);
-            }
+            Some(send) if unsynced.contains(&send.node) => _ = self.tell(send),
             _ => {}
         }
     }
@@ -166,11 +142,9 @@ impl<'t> Follower<'t> {
         let first = self.turns.notes(node).find(|(action, body)| reaches(body) && action.before.commit < index);
         let Some((action, &Body::Commit { index: last })) = first else { return };
         let (before, there) = (action.before, action.before.term_there);
+        let step = self.tell(action);
         if before.leads() && (1..before.term).contains(&there) {
-            let remark = format!("it leads term {}, and entry {last} is of term {there}", before.term);
-            self.tell(action, Part::Contradicts).remark(remark);
-        } else {
-            self.tell(action, Part::Compared);
+            step.remark(format!("it leads term {}, and entry {last} is of term {there}", before.term));
         }
     }
 }

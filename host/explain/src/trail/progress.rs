@@ -1,14 +1,11 @@
 //! The last state of a node that makes no progress.
 
-use super::turns::{Act, Action, Input};
-use super::{Follower, Part};
+use super::Follower;
+use super::turns::{Act, Action};
 use crate::timeline::seconds;
 use raftbox_abi::note::Role;
-use raftbox_event::{Endpoint, Micros, NodeId};
+use raftbox_event::{Endpoint, NodeId};
 use raftbox_observe::nodes::{Node, State};
-
-/// A sync that takes longer than this is worth a remark.
-const SLOW: Micros = 500_000;
 
 impl<'t> Follower<'t> {
     pub(super) fn progress(&mut self, node: NodeId, peer: NodeId) {
@@ -21,19 +18,18 @@ impl<'t> Follower<'t> {
         let is_to_peer = |action: &&Action<'_>| {
             action.node == node && matches!(action.act, Act::Send(Endpoint::Node(to), _) if peer == 0 || to == peer)
         };
-        let now = turns.all.last().map_or(0, |turn| turn.began.at);
         let sync =
             turns.syncing.range((node, 0)..=(node, u64::MAX)).next().map(|(_, sync)| turns.actions[*sync].moment.at);
         let step = match turns.actions.iter().rfind(is_to_peer) {
             // A message that has waited for a sync belongs to the turn that has written.
             Some(send @ &Action { act: Act::Send(to, _), .. }) if !send.before.leads() => {
-                self.tell_in(turns.decider(send.turn, to.program()), send, Part::Compared)
+                self.tell_in(turns.decider(send.turn, to.program()), send)
             }
-            Some(send) => self.tell(send, Part::Compared),
-            None => self.turn(last, Part::Compared),
+            Some(send) => self.tell(send),
+            None => self.turn(last),
         };
         step.remark(format!("in the end it is {}", last_state(state)));
-        match (sync.filter(|since| now - since > SLOW), state.role) {
+        match (sync, state.role) {
             _ if state.state != State::Up => {}
             (Some(since), _) => step.remark(format!("it waits for a sync that began at {}", seconds(since))),
             (_, Some(Role::Leader)) if state.commit < state.log.last() => {
@@ -57,19 +53,12 @@ impl<'t> Follower<'t> {
             }
             (first, later) = (earlier, later + 1);
         }
-        // A node that halts at its start has read its files.
-        if matches!(turns.all[first.turn].input, Input::Boot) {
-            let own = turns.actions.iter().filter(|action| action.node == node && action.turn < first.turn);
-            own.rev()
-                .find(|action| matches!(action.act, Act::Rewrite(_)))
-                .into_iter()
-                .for_each(|last| _ = self.tell(last, Part::Compared));
-        }
         // A healed majority must go on without this node, unless the violation is about the node itself.
         let is_named = |node| self.breach.machines().any(|machine| machine == Endpoint::Node(node));
         let up = turns.nodes.iter().filter(|(id, other)| is_named(*id) && other.state.is_up()).count();
         let is_needed = is_named(node) && (!self.breach.clues.is_empty() || 2 * up <= turns.nodes.iter().count());
-        self.tell(first, if is_needed { Part::Takes } else { Part::Compared }).remark(match later {
+        let step = if is_needed { self.show(first) } else { self.tell(first) };
+        step.remark(match later {
             0 => "it stays down".into(),
             1 => "its next start ends in the same way".into(),
             _ => format!("its {later} later starts end in the same way"),

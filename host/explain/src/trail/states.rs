@@ -1,7 +1,7 @@
 //! The rules for state machines, syncs and the requests of clients.
 
+use super::Follower;
 use super::turns::{Action, Input, Turn};
-use super::{Follower, Part};
 use raftbox_abi::note::Body;
 use raftbox_event::{ClientId, NodeId};
 
@@ -25,7 +25,7 @@ impl<'t> Follower<'t> {
 
     pub(super) fn applied(&mut self, node: NodeId, index: u64) {
         if let Some(action) = self.at_index(node, index) {
-            self.tell(action, Part::Compared);
+            self.tell(action);
         }
     }
 
@@ -34,13 +34,13 @@ impl<'t> Follower<'t> {
         let mut earlier = self.turns.notes(node).rev().filter(|(action, _)| action.turn <= until);
         let Some((action, index)) = earlier.find_map(|(action, body)| Some((action, new_state(body)?))) else { return };
         if index == 0 {
-            return self.tell(action, Part::Source).remark("its state comes from no snapshot".into());
+            return self.tell(action).remark("its state comes from no snapshot".into());
         }
-        self.tell(action, Part::Either).remark("its state comes from this snapshot".into());
+        self.tell(action).remark("its state comes from this snapshot".into());
         let maker = self.turns.sender(self.turns.decider(action.turn, 0)).map_or(node, |send| send.node);
         let is_it = |body: &Body| matches!(body, Body::Snapshot { index: last, .. } if *last == index);
         if let Some((snapshot, _)) = self.turns.notes(maker).find(|(_, body)| is_it(body)) {
-            self.tell(snapshot, Part::Either);
+            self.tell(snapshot);
         }
     }
 
@@ -50,7 +50,7 @@ impl<'t> Follower<'t> {
             _ => None,
         });
         if let Some(sync) = ended.map(|sync| &self.turns.actions[sync]) {
-            self.tell(sync, Part::Compared).remark(sync.before.to_string());
+            self.tell(sync).remark(sync.before.to_string());
         }
     }
 
@@ -58,7 +58,7 @@ impl<'t> Follower<'t> {
         let is_it =
             |turn: &Turn<'_>| turn.node == node && matches!(turn.input, Input::Request(from, _) if from == client);
         if let Some(turn) = self.turns.all.iter().rposition(is_it) {
-            self.turn(turn, Part::Compared);
+            self.turn(turn);
         }
     }
 }

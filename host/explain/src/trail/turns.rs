@@ -214,10 +214,9 @@ impl<'a> Turns<'a> {
 
     /// Whether a note can be part of the account. Most appends and applications are about other entries.
     fn needs(&self, body: &Body, before: Standing, event: u64) -> bool {
-        let follows_cut = || matches!(self.actions.last().and_then(Action::note), Some(Body::Truncate { .. }));
         match body {
             _ if event == self.end => true,
-            Body::Append { index, .. } => self.indexes.contains(index) || *index <= before.last.0 || follows_cut(),
+            Body::Append { index, .. } => self.indexes.contains(index) || *index <= before.last.0,
             Body::Apply { index, .. } => self.indexes.contains(index),
             _ => true,
         }
@@ -243,14 +242,21 @@ impl<'a> Turns<'a> {
         since.iter().any(|earlier| matches!(earlier.input, Input::Message { send: same } if same == send))
     }
 
+    /// Whether the input of a turn is a message that has arrived after a later one of its sender.
+    pub(super) fn is_overtaken(&self, turn: usize) -> bool {
+        let Some(send) = self.sender(turn) else { return false };
+        let own = (send.turn..turn).filter(|earlier| self.all[*earlier].node == self.all[turn].node);
+        own.filter_map(|earlier| self.sender(earlier)).any(|other| other.node == send.node && other.turn > send.turn)
+    }
+
     /// Returns the turn that has decided what a turn does after a sync: the last one that wrote before the sync began. It prefers a
     /// turn with a message from `peer`.
     pub(super) fn decider(&self, turn: usize, peer: NodeId) -> usize {
-        /// The most turns between a write and the start of its sync.
-        const NEAR: usize = 500;
         let Turn { node, input: Input::Synced(Some(sync)), .. } = self.all[turn] else { return turn };
         let asked = self.actions[sync].turn;
-        let own = (0..=asked).rev().take(NEAR).filter(|turn| self.all[*turn].node == node);
+        // The sync before it has covered the earlier writes.
+        let before = self.actions[..sync].iter().rfind(|action| action.node == node && action.act == Act::Sync);
+        let own = (before.map_or(0, |sync| sync.turn + 1)..=asked).rev().filter(|turn| self.all[*turn].node == node);
         let mut writers = own.filter(|turn| self.all[*turn].wrote.is_some());
         let from_peer = writers.clone().find(|turn| self.sender(*turn).is_some_and(|send| send.node == peer));
         from_peer.or_else(|| writers.next()).unwrap_or(asked)

@@ -1,7 +1,7 @@
 //! The rules for votes, elections, leases and members.
 
+use super::Follower;
 use super::turns::{Action, Standing};
-use super::{Follower, Part};
 use crate::phrases::node_names;
 use raftbox_abi::note::{Body, Role};
 use raftbox_event::NodeId;
@@ -40,16 +40,14 @@ impl<'t> Follower<'t> {
         let loses =
             |[(_, (term, vote)), (_, now)]: &[(_, (u64, NodeId)); 2]| now.0 < *term || now.0 == *term && *vote != 0;
         let Some(&(last, (term, _))) = all.last() else { return };
-        self.tell(last, Part::Compared);
+        self.tell(last);
         let Some(&[(saved, before), (action, _)]) =
             all.array_windows().rfind(|pair| loses(pair) && pair[0].1.0 >= term)
         else {
             return;
         };
-        self.tell(saved, Part::Compared);
-        let is_restart = matches!(action.note(), Some(Body::Recovered { .. }));
-        let step = if is_restart { self.lost_in_restart(action, saved.turn) } else { self.tell(action, Part::Takes) };
-        step.remark(match before {
+        self.tell(saved);
+        self.tell(action).remark(match before {
             (term, 0) => format!("it loses term {term}"),
             (term, vote) => format!("it loses its vote for S{vote} in term {term}"),
         });
@@ -58,14 +56,14 @@ impl<'t> Follower<'t> {
     pub(super) fn campaign(&mut self, node: NodeId, term: u64) {
         if let Some(began) = self.role(node, Role::Candidate, term) {
             let (index, term) = began.before.last;
-            self.tell(began, Part::Compared).remark(format!("its log ends with {index}@{term}"));
+            self.tell(began).remark(format!("its log ends with {index}@{term}"));
         }
     }
 
     pub(super) fn election(&mut self, node: NodeId, term: u64) {
         let Some(elected) = self.role(node, Role::Leader, term) else { return };
         let (votes, (last, of)) = (self.votes(node, term), elected.before.last);
-        let step = self.tell(elected, Part::Compared);
+        let step = self.tell(elected);
         if !votes.is_empty() {
             step.remark(format!("{} had saved a vote for it", node_names(votes.iter().map(|vote| &vote.node))));
         }
@@ -74,7 +72,7 @@ impl<'t> Follower<'t> {
             let (own, own_term) = vote.before.last;
             if (own_term, own) > (of, last) {
                 let remark = format!("its log ends with {own}@{own_term}, and that of S{node} with {last}@{of}");
-                self.tell(vote, Part::Contradicts).remark(remark);
+                self.tell(vote).remark(remark);
             }
         }
     }
@@ -83,26 +81,16 @@ impl<'t> Follower<'t> {
     pub(super) fn missing_votes(&mut self, node: NodeId, term: u64) {
         let Some(elected) = self.role(node, Role::Leader, term) else { return };
         let Some(began) = self.role(node, Role::Candidate, term) else { return };
-        self.tell(began, Part::Compared);
-        self.turn(elected.turn, Part::Either);
+        self.tell(began);
         let (turns, votes) = (self.turns, self.votes(node, term));
         let own = (began.turn + 1..=elected.turn).rev().filter(|turn| turns.all[*turn].node == node);
         let has_voted = |send: &Action<'_>| votes.iter().any(|vote| vote.node == send.node);
         let odd = own.filter_map(|turn| Some((turn, turns.sender(turn)?)));
         for (turn, send) in odd.filter(|(turn, send)| !has_voted(send) || turns.is_repeated(*turn)).take(MESSAGES_MAX) {
-            if has_voted(send) {
-                self.turn(turn, Part::Either);
-                continue;
-            }
-            // A message from before the campaign is no vote.
-            let step = self.turn(turn, if send.turn < began.turn { Part::Either } else { Part::Compared });
-            step.remark(format!("S{} had saved no vote for it", send.node));
-            if turns.all[send.turn].wrote.is_some()
-                && turns.sender(send.turn).is_some_and(|request| request.node == node)
-            {
-                self.tell(send, Part::Contradicts).remark("it writes to its disk in the same turn".into());
-            } else if turn == elected.turn && send.turn > began.turn {
-                self.tell_in(turns.decider(send.turn, node), send, Part::Either);
+            let step = self.turn(turn);
+            if !has_voted(send) {
+                step.remark(format!("S{} had saved no vote for it", send.node));
+                self.tell_in(turns.decider(send.turn, node), send);
             }
         }
     }
@@ -113,25 +101,14 @@ impl<'t> Follower<'t> {
         let mut known =
             Vec::from_iter(turns.notes(node).filter(|(_, body)| matches!(body, Body::Config { index: 1.., .. })));
         known.dedup_by_key(|(_, body)| *body);
-        for (age, (own, body)) in known.into_iter().rev().take(2).enumerate() {
+        for (own, body) in known.into_iter().rev().take(2) {
             let is_first = |action: &&Action<'_>| action.note() == Some(body) && action.before.leads();
             let Some(first) = turns.actions.iter().find(is_first) else {
-                self.tell(own, Part::Source);
+                self.tell(own);
                 continue;
             };
-            let earlier = turns.notes(first.node).filter(|(one, _)| one.moment < first.moment);
-            let index = |(_, body): (_, &Body)| if let Body::Config { index, .. } = *body { Some(index) } else { None };
             let Standing { term, commit, term_there, .. } = first.before;
-            // A leader must have committed the change before, and an entry of its own term (thesis, 4.1).
-            let is_early =
-                earlier.filter_map(index).next_back().is_some_and(|before| before > commit) || term_there < term;
-            let part = match (is_early, age) {
-                (true, _) => Part::Contradicts,
-                (false, 0) => Part::Claims,
-                (false, _) => Part::Source,
-            };
-            self.tell(first, part)
-                .remark(format!("it leads term {term}, and has committed up to {commit}@{term_there}"));
+            self.tell(first).remark(format!("it leads term {term}, and has committed up to {commit}@{term_there}"));
         }
     }
 
@@ -140,35 +117,25 @@ impl<'t> Follower<'t> {
         let Some((lease, _)) = turns.notes(node).rfind(|(_, body)| matches!(body, Body::Lease { until: 1.. })) else {
             return;
         };
+        self.tell(lease);
         let Some(&Body::Role { role: Role::Leader, term, leader: _ }) = turns.actions.last().and_then(Action::note)
         else {
-            self.tell(lease, Part::Compared);
             return;
         };
-        self.tell(lease, Part::Claims);
         let Some(leader) = turns.actions.last().map(|elected| elected.node) else { return };
         if let Some(began) = self.role(leader, Role::Candidate, term) {
-            self.tell(began, Part::Compared);
+            self.tell(began);
             // The holder has handed over.
             if let Some(send) = turns.sender(began.turn).filter(|send| send.node == node) {
-                self.tell(send, Part::Contradicts);
+                self.tell(send);
             }
         }
         // A voter that restarts can forget whom it has confirmed.
         for vote in self.votes(leader, term) {
-            let is_confirmation = |turn: &usize| turns.all[*turn].node == node;
-            let confirmed = (0..=lease.turn)
-                .rev()
-                .filter(is_confirmation)
-                .filter_map(|turn| turns.sender(turn))
-                .find(|send| send.node == vote.node);
-            match turns.boot(vote.node, vote.turn).filter(|boot| confirmed.is_some_and(|send| send.turn < *boot)) {
-                Some(boot) => {
-                    self.turn(boot, Part::Compared);
-                    self.tell(vote, Part::Contradicts)
-                }
-                None => self.tell(vote, Part::Source),
-            };
+            self.tell(vote);
+            if let Some(boot) = turns.boot(vote.node, vote.turn).filter(|boot| turns.boot(vote.node, *boot).is_some()) {
+                self.turn(boot);
+            }
         }
     }
 }

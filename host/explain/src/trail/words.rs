@@ -1,34 +1,30 @@
 //! A turn as a sentence: its node, its input, its actions, and further facts.
 
 use super::turns::{Act, Action, Input, Turn, Turns};
-use super::{Describe, Part, Step};
+use super::{Describe, Step};
 use crate::evidence::{Category, Told};
 use crate::failure::{self, Line};
 use crate::phrases::{exchange, members, names, reply, request, shortened};
 use crate::timeline::seconds;
 use raftbox_abi::note::{Body, Role};
-use raftbox_event::{Endpoint, Micros};
+use raftbox_event::Endpoint;
 
 /// The most characters of a guest's description of a message.
 const MESSAGE_MAX: usize = 80;
-/// A message that is older than this has its age in the sentence.
-const OLD: Micros = 100_000;
 
-pub(super) fn line(turns: &Turns<'_>, place: usize, step: &Step<'_>, story: &[Told], describe: Describe<'_>) -> Line {
+pub(super) fn line(turns: &Turns<'_>, step: &Step<'_>, is_last: bool, story: &[Told], describe: Describe<'_>) -> Line {
+    let place = step.turn;
     let Turn { node, began, input, wrote } = turns.all[place];
     let is_restart = |told: &&Told| told.entry.event == began.event && told.category == Category::Restart;
     let restart = story.iter().find(is_restart);
-    let mut clauses = Vec::new();
-    if restart.is_none() && (step.part >= Part::Compared || step.actions.is_empty() || matches!(input, Input::Boot)) {
-        clauses.push(input_words(turns, place, describe));
-    }
-    clauses.extend(step.actions.values().filter_map(|action| action_words(action, describe)));
-    let own = (!clauses.is_empty()).then(|| names(clauses));
-    let main = match (restart, own) {
-        (Some(restart), Some(own)) => format!("{}; it {own}", restart.entry.text),
-        (Some(restart), None) => restart.entry.text.clone(),
-        (None, own) => format!("S{node} {}", own.unwrap_or_default()),
+    let done = Vec::from_iter(step.actions.values().filter_map(|action| action_words(action, describe)));
+    let text = match restart {
+        Some(restart) if done.is_empty() => restart.entry.text.clone(),
+        Some(restart) => format!("{}; it {}", restart.entry.text, names(&done)),
+        None => format!("S{node} {}", names([&input_words(turns, place, describe)].into_iter().chain(&done))),
     };
+    // The picture has the input as an arrow.
+    let label = if done.is_empty() { text.clone() } else { format!("S{node} {}", names(&done)) };
     let last = step.actions.values().rfind(|action| action.turn == place && restart.is_none());
     let mark = match (input, last.and_then(|action| action.note())) {
         (Input::Boot, _) => '▲',
@@ -36,7 +32,6 @@ pub(super) fn line(turns: &Turns<'_>, place: usize, step: &Step<'_>, story: &[To
         (_, Some(Body::Commit { .. } | Body::Durable { .. } | Body::Apply { .. })) => '✓',
         _ => '·',
     };
-    let text = step.remarks.iter().fold(main, |text, remark| format!("{text}; {remark}"));
     let mut actions =
         Vec::from_iter(step.actions.values().filter_map(|action| Some((in_source(action)?, action.moment.event))));
     // The write that saves a note has a better place than the note.
@@ -46,15 +41,18 @@ pub(super) fn line(turns: &Turns<'_>, place: usize, step: &Step<'_>, story: &[To
             Some(Body::HardState { .. } | Body::Truncate { .. } | Body::Snapshot { .. } | Body::Install { .. })
         )
     };
-    if step.part > Part::Compared && step.actions.values().any(is_saved) {
+    if step.actions.values().any(is_saved) {
         actions.extend(wrote.map(|event| (failure::Action::Write, event)));
     }
     // Without a call that has an effect, the note is the nearest place.
-    if step.part >= Part::Shows && actions.is_empty() {
+    if is_last && actions.is_empty() {
         let note = last.filter(|action| matches!(action.act, Act::Note(_)));
         actions.extend(note.map(|action| (failure::Action::Note, action.moment.event)));
     }
-    Line::new(last.map_or(began, |action| action.moment), mark, &text).with_actions(actions)
+    Line::new(last.map_or(began, |action| action.moment), mark, &text)
+        .labelled(&label)
+        .with(step.remarks.clone())
+        .with_actions(actions)
 }
 
 /// Returns the kind of an action that has a place in the source.
@@ -78,7 +76,7 @@ fn message(bytes: &[u8], describe: Describe<'_>) -> String {
 }
 
 fn input_words(turns: &Turns<'_>, place: usize, describe: Describe<'_>) -> String {
-    let Turn { node, began, input, .. } = turns.all[place];
+    let Turn { node, input, .. } = turns.all[place];
     match input {
         Input::Boot => "starts".into(),
         Input::Alarm => "wakes on its alarm".into(),
@@ -92,7 +90,7 @@ fn input_words(turns: &Turns<'_>, place: usize, describe: Describe<'_>) -> Strin
                 at if turns.boot(node, place).is_some_and(|boot| send.turn < boot) => {
                     format!(" (sent at {at}, before S{node} last started)")
                 }
-                at if began.at - send.moment.at > OLD => format!(" (sent at {at})"),
+                at if turns.is_overtaken(place) => format!(" (sent at {at})"),
                 _ => String::new(),
             };
             format!("gets {} from S{}{again}{age}", message(bytes, describe), send.node)
