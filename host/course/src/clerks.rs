@@ -9,7 +9,7 @@ use raftbox_check::history::{Answer, Call, History, Operation, shown};
 use raftbox_check::{Breach, LINEARIZABILITY};
 use raftbox_event::NodeId;
 use raftbox_event::units::seconds;
-use raftbox_explain::failure::{FailureAccount, LabHints, Line, WRONG};
+use raftbox_explain::failure::{FailureAccount, LabHints, Lane, Line};
 use raftbox_explain::view::EventRef;
 use std::collections::BTreeMap;
 
@@ -194,9 +194,8 @@ impl Clerks {
         };
         others.retain(|asked| twice.is_none_or(|twice| !std::ptr::eq(*asked, twice)));
         let shown = others.iter().rev().take(OTHERS_MAX).copied().chain(twice);
-        let mut chain =
-            Vec::from_iter(shown.map(|asked| asked.line(twice.is_some_and(|twice| std::ptr::eq(asked, twice)))));
-        let mut own = culprit.line(twice.is_none());
+        let mut chain = Vec::from_iter(shown.map(Asked::line));
+        let mut own = culprit.line().showing(false);
         own.text += if *has_started { "" } else { "; its Raft accepted no command during the call" };
         chain.push(own);
         chain.sort_by_key(|line| line.at);
@@ -210,7 +209,7 @@ impl Clerks {
             Some(twice) => LabHints::new(place(culprit), place(twice), "duplicate-request"),
             None => LabHints::new(place(culprit), "", "stale-read"),
         };
-        Some((server.cluster, FailureAccount::in_lab(breach.by(id), RULE, chain, lab)))
+        Some((server.cluster, FailureAccount::of_lines(breach.by(id), RULE, chain, Some(lab))))
     }
 }
 
@@ -264,7 +263,7 @@ impl Asked {
         format!(" with {}{version}", shown(reply.get("value").unwrap_or_default().as_bytes()))
     }
 
-    fn line(&self, is_wrong: bool) -> Line {
+    fn line(&self) -> Line {
         let (name, began) = (self.name(), self.request.began);
         let calls = if self.calls > 1 { format!(", {} calls", self.calls) } else { String::new() };
         let (moment, text) = match &self.success {
@@ -274,6 +273,8 @@ impl Asked {
             ),
             None => (began, format!("{name} begins, and never succeeds")),
         };
-        Line::new(moment, if is_wrong { WRONG } else { '·' }, &text)
+        let mut line = Line::new(moment, '·', &text);
+        line.lane = Some(self.success.as_ref().map_or(Lane::Clients, |success| Lane::Server(success.server.id)));
+        line
     }
 }

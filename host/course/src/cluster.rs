@@ -351,14 +351,16 @@ impl Cluster {
         }
     }
 
-    /// Returns the account of a violation. Some of the evidence can be marked as wrong already.
+    /// Returns the account of a violation. Some of the evidence can be suspect.
     fn account(&self, rule: Rule, id: NodeId, place: &Place, breach: Breach, evidence: &[Told]) -> FailureAccount {
         // These rules see only the result of an earlier step.
         let sign = self.journal.sign(id, evidence).filter(|_| [KEEPS, APPLYING].contains(&rule));
-        let blamed = evidence.iter().find(|told| told.is_wrong());
+        let suspect = evidence.iter().find(|told| told.is_suspect);
         let restart = self.journal.restart(id, evidence).filter(|_| [KEEPS, ONE_VOTE, DURABLE_TERM].contains(&rule));
-        let first = sign.into_iter().chain(blamed).min_by_key(|told| told.number());
-        let wrong = first.or(restart).or(self.journal.last(id)).cloned().map(Told::blamed);
+        let first = sign.into_iter().chain(suspect).min_by_key(|told| told.number());
+        // A server that has lost its vote in a restart votes again by the rules.
+        let is_wrong_step = rules::OF_STEPS.contains(&rule) && restart.is_none();
+        let last = self.journal.last(id).map(|told| told.clone().showing(is_wrong_step));
         let server = self.get(id);
         let is_snapshot = [&server.installed, &server.compacted]
             .into_iter()
@@ -371,10 +373,10 @@ impl Cluster {
             _ if is_snapshot => "snapshot-race",
             _ => rule.lesson,
         };
-        let suspect = wrong.as_ref().and_then(Told::suspect).filter(|suspect| **suspect != **place || first.is_some());
-        let lab = LabHints::new(place, suspect.unwrap_or_default(), lesson);
-        let chain = self.journal.account(id, &Vec::from_iter(wrong.iter().chain(sign).chain(evidence).cloned()));
-        FailureAccount::in_lab(breach.by(id), rule.text, chain.into_iter().map(Into::into).collect(), lab)
+        let lab = LabHints::new(place, first.and_then(Told::place).unwrap_or_default(), lesson);
+        let chain =
+            self.journal.account(id, &Vec::from_iter(last.iter().chain(restart).chain(sign).chain(evidence).cloned()));
+        FailureAccount::of_lines(breach.by(id), rule.text, chain.into_iter().map(Into::into).collect(), Some(lab))
     }
 
     /// A goroutine of a server has panicked in these calls, the innermost first.

@@ -100,3 +100,7 @@ pub(crate) const OF_JUDGE: [Rule; 10] = [
     SAVES,
     COMMIT_RULE,
 ];
+
+/// The rules that a server breaks in the step that shows it. The others see only the result of an earlier step.
+pub(crate) const OF_STEPS: [Rule; 8] =
+    [STALE_TERM, ONE_VOTE, HAS_VOTES, SAVES, RESTRICTION, PREVIOUS, MAJORITY, COMMIT_RULE];

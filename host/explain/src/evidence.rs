@@ -11,17 +11,17 @@ mod traffic;
 pub use crate::trail::Describe;
 pub(crate) use operations::Asked;
 pub use operations::Details;
-pub(crate) use traffic::Traffic;
+pub(crate) use traffic::{Message, Traffic, Write};
 
-use crate::failure::Line;
+use crate::failure::{LABEL_MAX, Line};
+use crate::phrases::shortened;
 use crate::timeline::{Entry, Sentence, Timeline, Topic};
 use crate::trail::{Trail, Turns};
-use crate::view::EventRef;
-use raftbox_abi::Note;
+use crate::view::{self, EventRef};
 use raftbox_check::history::recorder::Recorder;
 use raftbox_check::programs::{JudgedHistory, Programs};
 use raftbox_check::{Breach, Clue, Contradiction, LINEARIZABILITY};
-use raftbox_event::{Cause, Effect, Endpoint, Event, Micros, NodeId};
+use raftbox_event::{Cause, DiskFault, Effect, Endpoint, Event, Micros, NodeId};
 use raftbox_observe::Observed;
 use raftbox_observe::facts::{self, Change, RaftFact};
 use raftbox_observe::files::{Files, Restart};
@@ -51,6 +51,7 @@ pub(crate) enum Category {
 #[derive(Clone, Debug)]
 pub(crate) struct Told {
     pub(crate) entry: Entry,
+    label: String,
     pub(crate) topic: Topic,
     pub(crate) category: Category,
     pub(crate) node: NodeId,
@@ -90,6 +91,8 @@ pub struct Evidence {
     /// The ends of programs with their codes, and the jumps of clocks with the new drift.
     pub(crate) exits: Vec<(EventRef, NodeId, u32)>,
     pub(crate) jumps: Vec<(EventRef, NodeId, i64, i32)>,
+    /// The servers whose disks have reported syncs without saving anything.
+    pub(crate) lying_disks: Vec<NodeId>,
     /// The event of the failure, and its node.
     pub(crate) end: EventRef,
     pub(crate) last_machine: Option<NodeId>,
@@ -100,11 +103,12 @@ pub struct Evidence {
 impl Told {
     pub(crate) fn line(&self) -> Line {
         let Entry { event, at, mark, ref text, .. } = self.entry;
-        Line::new(EventRef { event, at }, mark, text)
+        Line::new(EventRef { event, at }, mark, text).labelled(&self.label)
     }
 
     /// Keeps a sentence if it is about a fault or the state of a server.
-    fn of(Sentence { entry, node, topic, .. }: Sentence) -> Option<Self> {
+    fn of(sentence: Sentence) -> Option<Self> {
+        let Sentence { ref entry, node, topic, .. } = sentence;
         let category = match topic {
             // The first state of a machine is no fault.
             Topic::Starts | Topic::Restarts { .. } | Topic::Clock if entry.at == 0 => return None,
@@ -119,7 +123,14 @@ impl Told {
             Topic::State => Category::State,
             Topic::Other => return None,
         };
-        Some(Self { entry, topic, category, node: node.unwrap_or(0) })
+        let label = if topic == (Topic::Restarts { has_loss: true }) { &entry.text } else { sentence.headline() };
+        Some(Self {
+            label: shortened(label, LABEL_MAX),
+            entry: sentence.entry,
+            topic,
+            category,
+            node: node.unwrap_or(0),
+        })
     }
 }
 
@@ -136,18 +147,14 @@ impl Evidence {
         let (servers, has_programs) = (plan.scenario.nodes, plan.scenario.has_programs());
         let mut all =
             Self { servers, has_programs, has_versions: !plan.scenario.version_names().is_empty(), ..Self::default() };
-        let (mut timeline, mut files) = (Timeline::of(&plan.scenario), Files::default());
+        let (mut timeline, mut files) = (Timeline::of(&plan.scenario), Files::new(plan.scenario.disk.stale_cache));
         let mut programs = has_programs.then(|| plan.program_checks());
         let mut recorder =
             breach.filter(|breach| !has_programs && breach.property == LINEARIZABILITY).map(|_| Recorder::default());
         let mut turns = breach.filter(|_| !has_programs).map(|breach| Turns::new(servers, breach));
         let (mut replies, mut sender) = (BTreeMap::new(), None);
         for (index, (at, event)) in (0..).zip(events) {
-            let note = if let Event::Effect(Effect::Note { kind, body, .. }) = event {
-                Note::decode(kind, body)
-            } else {
-                None
-            };
+            let note = view::note(&event);
             let (observed, moment) =
                 (Observed { index, at, event: &event, note: note.as_ref() }, EventRef { event: index, at });
             timeline.observe(&observed);
@@ -168,6 +175,9 @@ impl Evidence {
                     all.output.push(Output { moment, node, text: String::from_utf8_lossy(line).into_owned() });
                 }
                 (&Event::Effect(Effect::Exited { node, code }), _) => all.exits.push((moment, node, code)),
+                (&Event::Cause(Cause::Disk { node, fault: DiskFault::Lies { lies: true } }), _) => {
+                    all.lying_disks.push(node);
+                }
                 (&Event::Cause(Cause::Clock { node, jump, ppm }), _) if jump != 0 && at > 0 => {
                     all.jumps.push((moment, node, jump, ppm));
                 }

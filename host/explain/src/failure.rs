@@ -1,5 +1,7 @@
 //! The account of a failure: the promise, the server that broke it, and the events that led there.
 //!
+//! Only two things make a line the wrong step: it breaks a rule by itself, or a crash after it has lost acknowledged data.
+//!
 //! Each line is there because a fact of the violation leads to it. For Raft guests, `trail` follows these facts. Only more runs show
 //! the places in the source, the faults that the failure [needs](FailureAccount::needed), and [when it became certain](FailureAccount::certain).
 //!
@@ -7,44 +9,56 @@
 //! |---|---|
 //! | `chain` | the lines so far, and the facts that several rules follow |
 //! | `answers` | the rules for an answer that no order explains |
+//! | `losses` | those for an acknowledged write that a crash has lost |
 //! | `ends` | those for a server that ends |
 //! | `facts` | those for a rule of Raft that the facts of a program show |
 //! | `reports` | those for servers that report a wrong state |
 //! | `standstill` | those for programs that make no progress |
 //! | `members` | the last changes of the members, and the versions of the servers |
 //! | `source` | the places in the source |
+//! | `lanes` | the spans and the messages around the lines |
+//! | `text`, `picture` | an account as text, and as SVG |
 
 mod answers;
 mod chain;
 mod ends;
 mod facts;
+mod lanes;
+mod losses;
 mod members;
+mod picture;
 mod reports;
 mod source;
 mod standstill;
+mod text;
 
+pub(crate) use lanes::{Phase, Span};
 pub(crate) use source::Action;
 #[doc(hidden)]
-pub use source::Source;
+pub use {
+    lanes::Lane,
+    picture::{PICTURE_MARK, PICTURE_WIDTH},
+    source::Source,
+    text::REPORT_MARK,
+};
 
 use crate::evidence::{Evidence, Output};
-use crate::timeline::seconds;
+use crate::phrases::shortened;
 use crate::view::EventRef;
 use chain::{Chain, quoted};
 use raftbox_check::programs::{ELECTION_SAFETY, LIVENESS, MEMBER_CATCHES_UP, MEMBERS_AGREE};
-use raftbox_check::{Breach, BreachKind, LINEARIZABILITY, claim, is_seen_by_clients, is_step_rule};
+use raftbox_check::{Breach, BreachKind, Caveat, LINEARIZABILITY, claim, is_seen_by_clients};
 use raftbox_event::{Endpoint, Micros, NodeId, SERVERS_MAX, printable};
 use raftbox_scenario::judgement::Failure;
 use serde::{Deserialize, Serialize};
-use std::fmt;
+use std::ops::Not;
 
 /// The mark of the wrong step.
 #[doc(hidden)]
 pub const WRONG: char = '!';
 
-/// The meaning of that mark.
-const LEGEND: &str = "! is the first step to examine; the mistake can be earlier";
-const STEP_LEGEND: &str = "! is the step that broke the rule";
+/// The most characters of a long sentence in a label.
+pub(crate) const LABEL_MAX: usize = 110;
 
 /// Returns the command that shrinks a failure.
 #[doc(hidden)]
@@ -66,6 +80,17 @@ pub struct Line {
     pub mark: char,
     /// The sentence.
     pub text: String,
+    /// The main clause of the sentence, if that has further ones.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    label: Option<String>,
+    #[doc(hidden)]
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub lane: Option<Lane>,
+    /// Whether it shows a violation, without being the wrong step.
+    #[serde(default, skip_serializing_if = "Not::not")]
+    is_harm: bool,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    excerpt: Option<source::Excerpt>,
     /// The places of its actions in the source, if they are known.
     #[doc(hidden)]
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
@@ -79,7 +104,48 @@ impl Line {
     #[doc(hidden)]
     #[must_use]
     pub fn new(EventRef { event, at }: EventRef, mark: char, text: &str) -> Self {
-        Self { event, at, mark, text: printable(text).into_owned(), source: Vec::new(), actions: Vec::new() }
+        let (text, source, actions) = (printable(text).into_owned(), Vec::new(), Vec::new());
+        Self { event, at, mark, text, label: None, lane: None, is_harm: false, excerpt: None, source, actions }
+    }
+
+    /// Sets the part of the sentence that the picture shows.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn labelled(self, label: &str) -> Self {
+        Self { label: (label != self.text).then(|| printable(label).into()), ..self }
+    }
+
+    /// Adds clauses to the sentence, but not to its label.
+    pub(crate) fn with(mut self, clauses: impl IntoIterator<Item = String>) -> Self {
+        for clause in clauses {
+            self.label.get_or_insert_with(|| self.text.clone());
+            self.text += &format!("; {}", printable(&clause));
+        }
+        self
+    }
+
+    /// Makes it the line that shows a violation: the wrong step, or else the harm.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn showing(self, is_wrong_step: bool) -> Self {
+        Self { mark: if is_wrong_step { WRONG } else { '✗' }, is_harm: !is_wrong_step, ..self }
+    }
+
+    fn label(&self) -> &str {
+        self.label.as_ref().unwrap_or(&self.text)
+    }
+
+    fn lane(&self) -> Lane {
+        self.lane.unwrap_or(Lane::Network)
+    }
+
+    fn moment(&self) -> EventRef {
+        EventRef { event: self.event, at: self.at }
+    }
+
+    /// Returns the words for its part in the failure, if it has one.
+    fn tag(&self) -> Option<&'static str> {
+        if self.is_wrong() { Some("Wrong step") } else { self.is_harm.then_some("The harm") }
     }
 
     /// Whether it is a wrong step.
@@ -96,7 +162,7 @@ impl Line {
 }
 
 /// The account of a failure. It has at most nine events, each with the places in the source that raftbox knows.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize)]
+#[derive(Clone, Debug, PartialEq, Eq, Default, Serialize, Deserialize)]
 #[non_exhaustive]
 pub struct FailureAccount {
     /// The violated property.
@@ -109,6 +175,21 @@ pub struct FailureAccount {
     pub broken: String,
     /// The events that concern it, in order.
     pub chain: Vec<Line>,
+    /// The violation without its circumstances.
+    headline: String,
+    /// The harm, if it comes after these events.
+    ending: Option<Line>,
+    spans: Vec<Span>,
+    messages: Vec<lanes::Arrow>,
+    /// The goroutines or threads that do not move in a standstill, and the turns after which raftbox compares them.
+    waits: Vec<source::Wait>,
+    #[serde(skip)]
+    samples: source::Samples,
+    /// The command that repeats the run, and the versions of its parts.
+    #[doc(hidden)]
+    pub command: Option<String>,
+    #[doc(hidden)]
+    pub versions: Vec<String>,
     /// Says that the account marks no wrong step, if so.
     #[doc(hidden)]
     pub unknown: Option<String>,
@@ -133,7 +214,7 @@ pub struct FailureAccount {
     #[doc(hidden)]
     #[serde(skip)]
     pub breach: Breach,
-    /// The server of the wrong step, or else of the violation.
+    /// The server whose faults are worth a trial.
     #[doc(hidden)]
     #[serde(skip)]
     pub suspect: Option<NodeId>,
@@ -165,16 +246,18 @@ impl FailureAccount {
     #[doc(hidden)]
     #[must_use]
     pub fn new(evidence: &Evidence, breach: &Breach) -> Self {
-        let (mut chain, property) = (Chain::new(evidence), &*breach.property);
+        let is_excused = breach.caveats.iter().any(|caveat| matches!(caveat, Caveat::Assumption(_)));
+        let (mut chain, property) = (Chain::new(evidence, breach.is_wrong_step && !is_excused), &*breach.property);
         let machines = Vec::from_iter(breach.machines().map(Endpoint::program));
         let mut server = evidence.last_machine.filter(|node| machines.contains(node)).or(machines.first().copied());
-        let mut broken = breach.to_string();
+        let (mut broken, mut headline) = (breach.to_string(), breach.sentence.clone());
         members::add(&mut chain, &machines);
         match (&breach.kind, server) {
             _ if property == LINEARIZABILITY
                 && let Some(wrong) = answers::add(&mut chain) =>
             {
                 (server, broken) = wrong;
+                headline.clone_from(&broken);
             }
             (BreachKind::Exit { .. }, Some(node @ ..=SERVERS_MAX)) => ends::add(&mut chain, node),
             _ if !evidence.has_programs => add_trail(&mut chain),
@@ -187,65 +270,87 @@ impl FailureAccount {
             (BreachKind::Rule, Some(node)) => reports::add(&mut chain, breach, node),
             _ => standstill::add(&mut chain, breach, None),
         }
-        let (suspect, chain) = (chain.suspect, chain.finish());
-        let is_last_state = breach.kind != BreachKind::Rule || property == MEMBER_CATCHES_UP || !evidence.has_programs;
-        let shown = if is_last_state { "the last state of the servers" } else { "what came before the violation" };
-        let is_unknown = !chain.iter().any(Line::is_wrong);
-        let unknown = is_unknown.then(|| format!("raftbox cannot identify the wrong step; the lines show {shown}"));
         // A cluster recovers as a whole, unless it is one node that never led again.
         let server = server.filter(|_| property != LIVENESS || machines.len() == 1 && breach.term.is_none());
+        let Chain { mut lines, suspect, spans, samples, .. } = chain;
+        lines.sort_by_key(|line| line.event);
         Self {
-            property: property.to_owned(),
-            promise: claim(property).to_owned(),
             server: server.map(|node| Endpoint::of_node(node).to_string()),
             broken: printable(&broken).into_owned(),
-            chain,
-            unknown,
-            no_source: None,
-            later: Vec::new(),
-            harm: None,
-            needed: None,
-            certain: None,
-            lab: None,
-            breach: breach.clone(),
+            headline: printable(&headline).into_owned(),
+            spans,
+            samples,
             suspect: suspect.or(server),
             has_programs: evidence.has_programs,
+            ..Self::of_lines(breach.clone(), claim(property), lines, None)
         }
     }
 
-    /// Returns the account of a violation in the lab of a course, whose watcher has chosen the lines.
+    /// Returns the account of a violation with some lines, as the watcher of a lab chooses them.
     #[doc(hidden)]
     #[must_use]
-    pub fn in_lab(breach: Breach, promise: &str, chain: Vec<Line>, lab: LabHints) -> Self {
+    pub fn of_lines(breach: Breach, promise: &str, chain: Vec<Line>, lab: Option<LabHints>) -> Self {
+        let is_known = chain.iter().any(Line::is_wrong);
+        // A standstill is noticed some time after the last line, in an arbitrary event.
+        let ending = chain
+            .iter()
+            .all(|line| line.tag().is_none())
+            .then(|| ending(&breach).labelled(&format!("{} fails", breach.property)));
         Self {
             property: breach.property.to_string(),
             promise: promise.to_owned(),
             server: breach.culprit.map(|server| server.to_string()),
             broken: breach.sentence.clone(),
+            headline: breach.sentence.clone(),
+            unknown: (!is_known).then(|| "raftbox cannot identify the wrong step".into()),
+            versions: vec![concat!("raftbox ", env!("CARGO_PKG_VERSION")).into()],
+            suspect: breach.culprit.map(Endpoint::program),
             chain,
-            unknown: None,
-            no_source: None,
-            later: Vec::new(),
-            harm: None,
-            needed: None,
-            certain: None,
-            lab: Some(lab),
+            ending,
+            lab,
             breach,
-            suspect: None,
-            has_programs: false,
+            ..Self::default()
         }
+    }
+
+    /// Returns the steps of its picture.
+    pub(crate) fn steps(&self) -> impl Iterator<Item = &Line> {
+        self.chain.iter().chain(&self.ending)
+    }
+
+    /// Returns the harm of a wrong step, among the violations of its run: the first later one that a client has seen.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn harm_of<'a>(breach: &Breach, failures: &'a [Failure]) -> Option<&'a Breach> {
+        let mut all = failures.iter().filter_map(|failure| failure.breach.as_ref());
+        all.find(|harm| breach.is_wrong_step && harm.event > breach.event && is_seen_by_clients(&harm.property))
+    }
+
+    /// Ends its picture with a later violation.
+    #[doc(hidden)]
+    pub fn end_with(&mut self, harm: &Breach) {
+        self.ending = Some(ending(harm));
     }
 
     /// Adds what has followed, from all `failures` of a run that has clients.
     #[doc(hidden)]
     pub fn add_sequel(&mut self, failures: &[Failure]) {
-        let others = failures.iter().filter(|failure| failure.breach.is_some() && failure.property != self.property);
+        // An earlier violation has an account of its own.
+        let is_later =
+            |failure: &&Failure| failure.breach.as_ref().is_some_and(|other| other.event >= self.breach.event);
+        let others = failures.iter().filter(is_later).filter(|failure| failure.property != self.property);
         self.later = others.map(|failure| failure.property.clone()).collect();
         self.later.dedup();
         if is_seen_by_clients(&self.property) {
             return;
         }
+        if let Some(harm) = Self::harm_of(&self.breach, failures) {
+            self.end_with(harm);
+        }
         self.harm = Some(match failures.iter().find(|failure| is_seen_by_clients(&failure.property)) {
+            Some(Failure { breach: Some(earlier), .. }) if earlier.event < self.breach.event => {
+                format!("not known, because {} has failed before", earlier.property)
+            }
             Some(Failure { breach: Some(breach), .. }) => {
                 printable(&format!("{} ({})", breach.sentence, breach.property)).into()
             }
@@ -254,22 +359,18 @@ impl FailureAccount {
         });
     }
 
-    /// Returns the time of the last wrong step, or else of the violation.
+    /// Returns the time at which the violation first showed.
     #[doc(hidden)]
     #[must_use]
-    pub fn wrong_at(&self) -> Micros {
-        self.chain.iter().rfind(|line| line.is_wrong()).map_or(self.breach.at, |line| line.at)
+    pub fn shown_at(&self) -> Micros {
+        self.chain.iter().find(|line| line.is_harm).map_or(self.breach.at, |line| line.at)
     }
 
-    /// Returns the server to examine first, with the event of the wrong step, or else of the violation.
+    /// Returns the server and the event of the wrong step.
     #[doc(hidden)]
     #[must_use]
     pub fn blamed(&self) -> Option<(NodeId, u64)> {
-        let wrong = self.chain.iter().find(|line| line.is_wrong());
-        // The account of a lab knows only the server that showed the violation. Its wrong step can be that of another one.
-        let shown = self.server.as_ref().filter(|server| wrong.is_none_or(|line| line.text.starts_with(*server)));
-        let server = self.suspect.or(shown.and(self.breach.culprit).map(Endpoint::program))?;
-        Some((server, wrong.map_or(self.breach.event, |line| line.event.min(self.breach.event))))
+        Some((self.suspect?, self.chain.iter().find(|line| line.is_wrong())?.event.min(self.breach.event)))
     }
 
     /// Returns it as one line, with the place that is most probably wrong.
@@ -280,57 +381,26 @@ impl FailureAccount {
         let place = place.map(|place| format!(" ({place})")).unwrap_or_default();
         format!("{}: {}{place}", self.property, self.broken)
     }
-
-    /// Returns its lines. Each has a word or a time, a mark or a space, and a text.
-    #[must_use]
-    pub fn rows(&self) -> Vec<(String, char, String)> {
-        let Self { property, promise, broken, .. } = self;
-        let row = |word: &str, text: &str| (word.to_owned(), ' ', text.to_owned());
-        let chain = self.chain.iter().flat_map(|line| {
-            let sources = line.source.iter().map(|source| row("", &source.text));
-            [(seconds(line.at), line.mark, line.text.clone())].into_iter().chain(sources)
-        });
-        let is_step = is_step_rule(property) && self.lab.is_none() && !self.has_programs || self.breach.is_of_facts();
-        let meaning = if is_step { STEP_LEGEND } else { LEGEND };
-        let legend = self.chain.iter().any(Line::is_wrong).then(|| row("mark", meaning));
-        let (chain, mut rows) = (chain.chain(legend), Vec::new());
-        if let Some(LabHints { place, suspect, lesson }) = &self.lab {
-            rows.extend([row("rule", &format!("{property}: {promise}")), row("broken", broken)]);
-            rows.extend((!place.is_empty()).then(|| row("seen at", place)));
-            rows.extend((!suspect.is_empty()).then(|| ("suspect".into(), WRONG, suspect.clone())));
-            rows.extend(chain);
-            rows.push(row("servers", "S1 has me = 0, S2 has me = 1, and so on"));
-            rows.extend((!lesson.is_empty()).then(|| row("lesson", &format!("raftbox lesson {lesson}"))));
-        } else {
-            let untried =
-                format!("not tried; `{}` finds the faults that this failure needs", shrink_command(self.has_programs));
-            rows.extend([row("promise", &format!("{promise} ({property})")), row("broken", broken)]);
-            rows.extend(chain);
-            rows.extend((!self.later.is_empty()).then(|| row("later", &self.later.join(", "))));
-            rows.extend(self.harm.as_deref().map(|harm| row("harm", harm)));
-            rows.extend(self.unknown.as_deref().map(|unknown| row("unknown", unknown)));
-            rows.extend(self.no_source.as_deref().map(|reason| row("source", reason)));
-            rows.push(row("needed", self.needed.as_deref().unwrap_or(&untried)));
-            rows.extend(self.certain.as_deref().map(|certain| row("certain", certain)));
-        }
-        rows
-    }
 }
 
-/// Adds the turns of guests, and the last line that the wrong one has logged.
+/// Returns a violation as the last step of a picture.
+fn ending(breach: &Breach) -> Line {
+    let label = match breach.kind {
+        BreachKind::WrongAnswer { .. } => "a client gets a wrong answer".into(),
+        _ => shortened(&breach.sentence, LABEL_MAX),
+    };
+    let line = Line::new(breach.moment(), ' ', &breach.sentence).labelled(&label).showing(false);
+    Line { lane: Some(breach.culprit.map_or(Lane::Clients, Lane::from)), ..line }
+}
+
+/// Adds the turns of guests, and the last line that the turn of the violation has logged.
 fn add_trail(chain: &mut Chain<'_>) {
     let trail = &chain.evidence.trail;
-    trail.wrong.iter().for_each(|step| chain.mark(step.node, step.line.clone()));
+    trail.last.iter().for_each(|turn| chain.show(turn.node, turn.line.clone()));
     chain.add(trail.lines.iter().cloned());
     // The lines at the event of a trap have its reason, which the violation has too.
-    let logged = trail.wrong.first().and_then(|step| {
-        chain.output(step.node, &step.events).rfind(|logged: &&Output| logged.moment.event != step.line.event)
+    let logged = trail.last.as_ref().and_then(|turn| {
+        chain.output(turn.node, &turn.events).rfind(|logged: &&Output| logged.moment.event != turn.line.event)
     });
     chain.add(logged.map(quoted));
-}
-
-impl fmt::Display for FailureAccount {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        self.rows().iter().try_for_each(|(word, mark, text)| writeln!(f, "{word:>10}  {mark} {text}"))
-    }
 }

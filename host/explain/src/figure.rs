@@ -10,7 +10,7 @@
 //! | `exchange` | the messages of a span, with their fates and replies |
 //! | `evidence` | the reasons of a decision |
 //! | `text` | the figure as a table, and in sentences |
-//! | `failure` | a figure for each line of an account, or for each step of a walk |
+//! | `failure` | a figure for each line of an account |
 
 mod clients;
 mod columns;

@@ -9,11 +9,10 @@ use crate::recorded;
 use crate::signs::Tone;
 use crate::timeline::{Entry, Timeline};
 use crate::view::film::narration::Narration;
-use raftbox_abi::Note;
 use raftbox_check::history::{Operation, REGISTER, shown};
 use raftbox_check::programs::{LOG_RULES, PROGRAMS};
 use raftbox_check::{Breach, Contradiction, Ruling, Status};
-use raftbox_event::{ClientId, Effect, Event, Micros, NodeId, printable};
+use raftbox_event::{ClientId, Event, Micros, NodeId, printable};
 use raftbox_observe::{EventRef, Observed};
 use raftbox_scenario::plan::Plan;
 use std::collections::BTreeMap;
@@ -96,11 +95,7 @@ impl JudgedRun {
     pub fn of_recorded<'a>(plan: &Plan, events: impl Iterator<Item = (Micros, Event<'a>)>) -> Self {
         let (mut timeline, mut last) = (Timeline::of(&plan.scenario), None);
         for (index, (at, event)) in (0..).zip(events) {
-            let note = if let Event::Effect(Effect::Note { kind, body, .. }) = event {
-                Note::decode(kind, body)
-            } else {
-                None
-            };
+            let note = crate::view::note(&event);
             timeline.observe(&Observed { index, at, event: &event, note: note.as_ref() });
             last = Some((at, event));
         }
@@ -215,15 +210,15 @@ impl JudgedRun {
     }
 }
 
-fn printed(Operation { process, key, call, asked, answered }: &Operation, has_failed: bool) -> Printed {
+fn printed(operation @ Operation { process, key, asked, answered, .. }: &Operation, has_failed: bool) -> Printed {
     let of = if key == REGISTER { String::new() } else { format!(" of {}", shown(key)) };
-    let answer = answered.as_ref().map(|(_, answer)| answer.to_string()).unwrap_or_default();
+    let (call, answer) = operation.words();
     Printed {
         process: ClientId::try_from(*process).unwrap_or(ClientId::MAX),
         asked: *asked,
         answered: answered.as_ref().map(|(event, _)| *event).or(has_failed.then_some(*asked)),
         words: format!("{call}{of}"),
-        answer,
+        answer: answer.unwrap_or_default(),
     }
 }
 

@@ -46,7 +46,7 @@ impl Finding {
     fn load(self) -> FailureAccount {
         let Self { property, promise, broken, server, lab, event, at_us, chain } = self;
         let breach = Breach::new(property, EventRef { event, at: at_us }, broken);
-        FailureAccount::in_lab(if server == 0 { breach } else { breach.by(server) }, &promise, chain, lab)
+        FailureAccount::of_lines(if server == 0 { breach } else { breach.by(server) }, &promise, chain, Some(lab))
     }
 }
 
@@ -62,6 +62,16 @@ pub fn result<'a>(events: impl Iterator<Item = (Micros, Event<'a>)>) -> Option<(
     let (_, Event::Effect(Effect::Note { kind: RESULT, body, .. })) = events.last()? else { return None };
     let (checked, finding): (_, Option<Finding>) = serde_json::from_slice(body).ok()?;
     Some((checked, finding.map(Finding::load)))
+}
+
+/// Returns the account of such a run, with its lanes.
+pub fn account<'a, I: Iterator<Item = (Micros, Event<'a>)>>(
+    header: &Header,
+    events: &dyn Fn() -> I,
+) -> Option<FailureAccount> {
+    let mut account = result(events())?.1?;
+    account.add_lanes(&header.plan.scenario, events(), &mut |words| Some(String::from_utf8_lossy(words).into()));
+    Some(account)
 }
 
 #[cfg(test)]

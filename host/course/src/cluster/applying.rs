@@ -76,11 +76,12 @@ impl Cluster {
         let last = self.get(id).last_compaction();
         let has_new_snapshot =
             last.is_some_and(|last| service.restart.as_ref().is_none_or(|restart| last.told.is_after(restart)));
-        let restart = service.restart.clone().filter(|_| service.messages <= 1 && !has_new_snapshot).map(Told::blamed);
+        let restart =
+            service.restart.clone().filter(|_| service.messages <= 1 && !has_new_snapshot).map(Told::suspected);
         // A snapshot that does not fit its index was taken or installed wrongly.
-        let is_wrong = service.has_new_snapshot && service.last_snapshot.as_ref().is_none_or(|last| !last.is_wrong());
+        let is_wrong = service.has_new_snapshot && service.last_snapshot.as_ref().is_none_or(|last| !last.is_suspect);
         let steps = last.into_iter().flat_map(Compaction::steps).cloned();
-        let steps = steps.map(|told| if is_wrong { told.blamed() } else { told });
+        let steps = steps.map(|told| if is_wrong { told.suspected() } else { told });
         let evidence = Vec::from_iter(steps.chain(restart).chain(service.last_snapshot.clone()));
         let breach = Breach::new(APPLYING.name, moment, format!("S{id} {words}"));
         let account = self.account(APPLYING, id, &place, breach, &evidence);
@@ -131,7 +132,7 @@ impl Cluster {
         let (is_old, place) = ((1..*highest).contains(&own), place.clone().unwrap_or_default());
         let text = if is_old { format!("{text}, after index {highest}") } else { text };
         let told = self.journal.tell(Weight::Rpc, [id, 0], &text).at(&place);
-        self.server(id).service.last_snapshot = Some(if is_old { told.blamed() } else { told });
+        self.server(id).service.last_snapshot = Some(if is_old { told.suspected() } else { told });
     }
 
     /// The service gets a message.

@@ -226,7 +226,12 @@ impl Cluster {
         let evidence = Vec::from_iter(self.journal.sign(id, &[]).cloned().into_iter().chain(last));
         let chain = self.journal.account(id, &evidence).into_iter().map(Into::into).collect();
         let lab = LabHints::new(place.as_deref().unwrap_or_default(), "", lesson);
-        Some(FailureAccount::in_lab(breach, "A connected majority elects a leader and commits new entries", chain, lab))
+        Some(FailureAccount::of_lines(
+            breach,
+            "A connected majority elects a leader and commits new entries",
+            chain,
+            Some(lab),
+        ))
     }
 
     /// Describes each server, if raftbox's own faults have ended without an agreement.

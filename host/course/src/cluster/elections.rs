@@ -129,7 +129,7 @@ impl Cluster {
         if is_behind && let Some(snapshot) = self.snapshot_to_blame(id, Some(&told), log.index) {
             self.elections.snapshots.insert((term, candidate), snapshot);
         }
-        self.elections.votes.entry((term, id)).or_insert((candidate, if is_behind { told.blamed() } else { told }));
+        self.elections.votes.entry((term, id)).or_insert((candidate, if is_behind { told.suspected() } else { told }));
         let Known { value: kept, evidence } =
             std::cmp::min_by_key(&handler.kept, &self.get(id).kept, |kept| kept.value).clone();
         if !has_won && self.level == Level::Logs && self.numbering.is_confirmed {
@@ -169,7 +169,7 @@ impl Cluster {
         // A candidate may give up and vote for its rival. That vote is wrong only if the candidate then leads too.
         let own_vote = |leader: NodeId| {
             let (candidate, told) = self.elections.votes.get(&(term, leader))?;
-            Some(if *candidate == leader { told.clone() } else { told.clone().blamed() })
+            Some(if *candidate == leader { told.clone() } else { told.clone().suspected() })
         };
         let rival_votes = rival.map(|rival| self.elections.votes_for(rival, term)).unwrap_or_default();
         evidence.splice(..0, [own_vote(id), rival.and_then(own_vote), self.elections.leaders.get(&term).cloned()]);

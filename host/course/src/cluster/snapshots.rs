@@ -75,6 +75,8 @@ impl Cluster {
         let last = installed
             .chain(server.compacted.iter().filter(|one| one.index == index))
             .max_by_key(|one| one.told.number());
-        last.map(|one| one.origin.clone().filter(Told::is_wrong).unwrap_or_else(|| one.told.clone().blamed()))
+        last.map(|one| {
+            one.origin.clone().filter(|told| told.is_suspect).unwrap_or_else(|| one.told.clone().suspected())
+        })
     }
 }

@@ -25,15 +25,15 @@ impl Lab {
 }
 
 #[test]
-fn the_vote_of_a_candidate_for_its_rival_is_marked_once_both_lead() {
+fn the_vote_of_a_candidate_for_its_rival_is_suspect_once_both_lead() {
     let mut lab = Lab::new();
     lab.elect(1, 3, 1, [0, 0]);
     lab.rpc(2, 1, "Raft.RequestVote", vote(1, 2, [0, 0]), &granted(1));
     lab.accept(2, 1, append(1, [0, 0], &[], 0));
     lab.call(1, 3, "Raft.AppendEntries", append(1, [0, 0], &[], 0));
     let account = lab.account();
-    assert!(account.contains("suspect  ! raft.go:1 in RequestVote"), "{account}");
-    assert!(account.contains(" s  ! S2 → S1 RequestVote") && account.matches(" s  ! ").count() == 1, "{account}");
+    assert!(account.contains("suspect    raft.go:1 in RequestVote"), "{account}");
+    assert!(account.contains(" s  · S2 → S1 RequestVote") && !account.contains(" s  ! "), "{account}");
 }
 
 #[test]
@@ -80,7 +80,7 @@ fn an_account_names_its_group_if_there_are_several() {
 }
 
 #[test]
-fn a_repeated_append_is_marked_and_a_retried_one_is_not() {
+fn a_repeated_append_is_reported_and_a_retried_one_is_not() {
     for (value, is_wrong) in [("x", false), ("xx", true)] {
         let (mut lab, request) = (Lab::running(), "Key=k Value=x Op=Append ClerkId=9 Seq=1");
         lab.ask(1, "KVServer.PutAppend", request, "");
@@ -90,7 +90,7 @@ fn a_repeated_append_is_marked_and_a_retried_one_is_not() {
         let account = lab.account();
         let facts = [
             "but that has C1's Append \"x\" of \"k\" twice",
-            "! S1 answers C1's Append \"x\" of \"k\" (sent at 0.000 s, 3 calls)",
+            "· S1 answers C1's Append \"x\" of \"k\" (sent at 0.000 s, 3 calls)",
         ];
         assert!(
             if is_wrong { facts.iter().all(|fact| account.contains(fact)) } else { account.is_empty() },

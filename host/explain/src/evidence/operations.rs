@@ -2,17 +2,16 @@
 
 use super::traffic::{Exchange, Message};
 use super::{Category, Evidence};
-use crate::failure::{Action, Line};
-use crate::phrases::{node_names, ordinal};
+use crate::failure::{Action, Lane, Line, Phase, Span};
+use crate::phrases::{node_names, ordinal, shortened};
 use crate::timeline::{Topic, seconds};
 use crate::view::EventRef;
 use raftbox_check::history::{Answer, Call, Operation, REGISTER, shown};
-use raftbox_event::{Endpoint, Micros, NodeId, SERVERS_MAX, Signal, names};
+use raftbox_event::{Endpoint, NodeId, SERVERS_MAX, Signal, names};
 use serde::Serialize;
 use std::collections::BTreeSet;
+use std::ops::Range;
 
-/// An operation that takes longer has its start in its sentence.
-const SLOW: Micros = 30_000;
 /// The most messages in the details of an operation.
 const MESSAGES_MAX: usize = 60;
 
@@ -86,15 +85,42 @@ impl Evidence {
     }
 
     /// Returns the name of an operation, such as `P2's put "7" of "k1"`.
-    pub(crate) fn name(&self, Asked { operation: Operation { process, key, call, .. }, .. }: &Asked) -> String {
-        let of = if key == REGISTER { String::new() } else { format!(" of {}", shown(key)) };
-        format!("{}{process}'s {call}{of}", if self.has_programs { 'P' } else { 'C' })
+    pub(crate) fn name(&self, Asked { operation, .. }: &Asked) -> String {
+        let of = if operation.key == REGISTER { String::new() } else { format!(" of {}", shown(&operation.key)) };
+        format!("{}'s {}{of}", self.client(operation), operation.words().0)
+    }
+
+    fn client(&self, operation: &Operation) -> String {
+        format!("{}{}", if self.has_programs { 'P' } else { 'C' }, operation.process)
+    }
+
+    /// Returns an operation as a span. The line at its end has the details.
+    pub(crate) fn span(&self, Asked { operation, began, ended, .. }: &Asked) -> Span {
+        let text = format!("{}: {}", self.client(operation), shortened(&operation.words().0, 15));
+        Span {
+            lane: Lane::Clients,
+            phase: Phase::Operation(text),
+            from: began.event,
+            to: ended.map(|ended| ended.event),
+        }
+    }
+
+    /// Returns the events in which a server has worked on an operation. If its client has asked several, returns all its events.
+    pub(crate) fn at_server(&self, asked: &Asked) -> Range<u64> {
+        let Exchange { hops, own } = self.traffic.exchange(asked.began.event);
+        let is_alone = |(first, _): &(&Message, _)| own.iter().all(|one| [one.from, one.to].contains(&first.to));
+        match hops.last() {
+            Some((Message { arrived: Some(arrived), .. }, reply)) if is_alone(&hops[0]) => {
+                arrived.event..reply.sent.event
+            }
+            _ => asked.began.event..asked.last().event,
+        }
     }
 
     /// Returns the sentence about the end of an operation. `other` is a server that may have missed it.
     pub(crate) fn sentence(&self, asked: &Asked, other: Option<NodeId>) -> Line {
         let (exchange, servers, last) = (self.traffic.exchange(asked.began.event), self.answerers(asked), asked.last());
-        let since = if last.at - asked.began.at > SLOW || self.overlaps_a_write(asked) {
+        let since = if self.overlaps_a_write(asked) {
             format!(" (sent at {})", seconds(asked.began.at))
         } else {
             String::new()
@@ -106,10 +132,12 @@ impl Evidence {
         });
         let reply =
             exchange.hops.last().and_then(|(_, reply)| reply.content.as_ref()).map(|reply| format!(": {reply}"));
-        let (mark, text) = match (&asked.operation.answered, server) {
-            (Some((_, Answer::Done)), Some(server)) => ('✓', format!("{server} acknowledges {name}")),
-            (Some((_, answer)), Some(server)) => ('✓', format!("{server} answers {name} with {answer}")),
-            (Some((_, answer)), None) => ('✓', format!("{name} ends with {answer}")),
+        let is_done =
+            matches!(asked.operation.answered, Some((_, Answer::Done))) || asked.operation.on_collection().is_some();
+        let (mark, text) = match (asked.operation.words().1, server) {
+            (Some(_), Some(server)) if is_done => ('✓', format!("{server} acknowledges {name}")),
+            (Some(answer), Some(server)) => ('✓', format!("{server} answers {name} with {answer}")),
+            (Some(answer), None) => ('✓', format!("{name} ends with {answer}")),
             (None, Some(server)) if asked.has_failed => {
                 ('✗', format!("{server} rejects {name}{}", reply.unwrap_or_default()))
             }
@@ -124,8 +152,9 @@ impl Evidence {
             self.work(asked, &exchange),
             other.and_then(|other| self.absence(asked, &exchange, other)),
         ];
-        let text = clauses.into_iter().flatten().fold(text, |text, clause| text + "; " + &clause);
-        Line::new(last, mark, &text).with_actions(self.actions(asked, &exchange))
+        // The picture has the start of the operation as a span.
+        let line = Line::new(last, mark, &text).labelled(&text.replacen(&since, "", 1));
+        line.with(clauses.into_iter().flatten()).with_actions(self.actions(asked, &exchange))
     }
 
     /// Returns the write and the sync of the server that has acknowledged a write, and its answer.
@@ -136,7 +165,7 @@ impl Evidence {
         let writes = self.traffic.writes(reply.from, &events).filter(|_| is_acknowledged);
         let write = writes.clone().find(|write| write.synced.is_some()).or(writes.clone().next());
         let sync = write.and_then(|write| write.sync_began).filter(|sync| *sync < events.end);
-        let disk = [write.map(|write| (Action::Write, write.event)), sync.map(|sync| (Action::Sync, sync))];
+        let disk = [write.map(|write| (Action::Write, write.moment.event)), sync.map(|sync| (Action::Sync, sync))];
         disk.into_iter().flatten().chain([(Action::Answer, reply.sent.event)]).collect()
     }
 

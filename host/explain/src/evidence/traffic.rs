@@ -1,13 +1,14 @@
 //! The messages and turns of programs. A turn has one input, so the events say which message a printed answer came from.
 
+use crate::failure::{Action, Line};
 use crate::view::EventRef;
 use raftbox_check::programs::is_entry;
 use raftbox_event::datagram::{Packet, Purpose};
 use raftbox_event::{
-    Cause, Effect, Endpoint, Event, MessageName, Micros, NAMES_FILE, NodeId, SERVERS_MAX, SyncedBytes,
+    Cause, Effect, Endpoint, Event, FileName, MessageName, Micros, NAMES_FILE, NodeId, SERVERS_MAX, SyncedBytes,
 };
 use raftbox_observe::Observed;
-use raftbox_observe::files::Files;
+use raftbox_observe::files::{Change, Files};
 use serde_json::Value;
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
@@ -48,12 +49,18 @@ impl Message {
     }
 
     /// Describes the readable part of it, to follow the name of a machine.
-    pub(crate) fn gist(&self) -> String {
+    fn gist(&self) -> String {
         match &self.name {
             Some(name) => format!(", which names {name}"),
             None if self.has_data && self.content.is_none() => String::new(),
             None => format!(": {}", self.words),
         }
+    }
+
+    /// Returns its departure as a line of an account.
+    pub(crate) fn line(&self) -> Line {
+        Line::new(self.sent, '→', &format!("S{} sends a message to S{}{}", self.from, self.to, self.gist()))
+            .by(Action::Send)
     }
 
     /// Whether its data has arrived in one of these events.
@@ -73,10 +80,10 @@ struct Invoke {
 /// A write to a file, and the first sync of the file after it.
 #[derive(Clone, Debug)]
 pub(crate) struct Write {
-    pub(crate) event: u64,
+    pub(crate) moment: EventRef,
     node: NodeId,
     pub(crate) file: u32,
-    offset: u64,
+    pub(crate) bytes: Range<u64>,
     pub(crate) path: String,
     /// The events in which that sync began and succeeded.
     pub(crate) sync_began: Option<u64>,
@@ -121,6 +128,12 @@ pub(crate) struct Traffic {
     invokes: BTreeMap<u64, Invoke>,
     open: BTreeMap<String, u64>,
     writes: Vec<Write>,
+    /// The changes that have given each file a path.
+    namings: BTreeMap<(NodeId, u32), Vec<Change>>,
+    /// The new size of a file in each event that sets one.
+    pub(crate) truncates: BTreeMap<u64, u64>,
+    /// The causes that have let a program run.
+    runs: Vec<(NodeId, EventRef)>,
     /// The writes to each file that no sync covers yet, and the start and the writes of each pending sync.
     unsynced: BTreeMap<(NodeId, u32), Vec<usize>>,
     syncing: BTreeMap<(NodeId, u64), (EventRef, Vec<usize>)>,
@@ -131,6 +144,7 @@ pub(crate) struct Traffic {
 impl Traffic {
     pub(super) fn observe(&mut self, observed: &Observed<'_>, files: &Files) {
         let (event, moment) = (observed.index, EventRef { event: observed.index, at: observed.at });
+        self.follow_runs(observed);
         match *observed.event {
             Event::Cause(Cause::Decide { .. }) => {}
             Event::Cause(Cause::Deliver { message, .. }) => {
@@ -160,13 +174,13 @@ impl Traffic {
             }
             Event::Effect(Effect::Sent { message, bytes, .. }) => self.send(message, bytes, moment),
             Event::Effect(Effect::Printed { node, line }) => self.print(node, &String::from_utf8_lossy(line), moment),
-            Event::Effect(Effect::Write { node, file, offset, .. }) if file != NAMES_FILE => {
+            Event::Effect(Effect::Write { node, file, offset, len, .. }) if file != NAMES_FILE => {
                 self.unsynced.entry((node, file)).or_default().push(self.writes.len());
                 self.writes.push(Write {
-                    event,
+                    moment,
                     node,
                     file,
-                    offset,
+                    bytes: offset..offset.saturating_add(len.into()),
                     path: files.name(node, file),
                     sync_began: None,
                     synced: None,
@@ -174,13 +188,37 @@ impl Traffic {
             }
             Event::Effect(effect @ Effect::SyncFile { node, sync, .. }) if let Some(scope) = effect.sync_scope() => {
                 let (file, bytes) = (scope.file(), self.next_bytes.take().unwrap_or(SyncedBytes::ALL));
-                let is_covered = |write: &mut usize| !bytes.leaves_out(file, self.writes[*write].offset);
+                let is_covered = |write: &mut usize| !bytes.leaves_out(file, self.writes[*write].bytes.start);
                 let covered = Vec::from_iter(self.unsynced.entry((node, file)).or_default().extract_if(.., is_covered));
                 covered.iter().for_each(|write| self.writes[*write].sync_began = Some(event));
                 self.syncing.insert((node, sync), (moment, covered));
             }
+            Event::Effect(effect) if let Some((node, FileName::Given { file, .. })) = FileName::of(&effect) => {
+                self.namings.entry((node, file)).or_default().extend(files.naming(node, file).cloned());
+            }
+            Event::Effect(Effect::Truncate { len, .. }) => _ = self.truncates.insert(event, len),
             Event::Effect(effect) => self.next_bytes = SyncedBytes::of(&effect),
         }
+    }
+
+    fn follow_runs(&mut self, observed: &Observed<'_>) {
+        match observed.event {
+            Event::Cause(Cause::Deliver { .. } | Cause::Boot { .. } | Cause::Wake { .. } | Cause::Synced { .. }) => {
+                self.runs.extend(observed.event.node().map(|node| (node, observed.moment())));
+            }
+            Event::Effect(Effect::Moot { .. }) => _ = self.runs.pop_if(|(_, cause)| cause.event + 1 == observed.index),
+            _ => {}
+        }
+    }
+
+    /// Returns the first event of a machine's last turn before a time.
+    pub(crate) fn last_turn(&self, node: NodeId, before: Micros) -> Option<u64> {
+        self.runs.iter().rfind(|(of, cause)| *of == node && cause.at < before).map(|(_, cause)| cause.event)
+    }
+
+    /// Returns the last change before an event that has given a file its path.
+    pub(crate) fn naming(&self, node: NodeId, file: u32, before: u64) -> Option<&Change> {
+        self.namings.get(&(node, file))?.iter().rfind(|change| change.moment.event < before)
     }
 
     fn send(&mut self, name: MessageName, bytes: &[u8], sent: EventRef) {
@@ -276,7 +314,7 @@ impl Traffic {
     /// Returns the writes of a machine in some events.
     pub(crate) fn writes(&self, node: NodeId, events: &Range<u64>) -> impl Iterator<Item = &Write> + Clone {
         let [from, to] =
-            [events.start, events.end].map(|event| self.writes.partition_point(|write| write.event < event));
+            [events.start, events.end].map(|event| self.writes.partition_point(|write| write.moment.event < event));
         self.writes[from..to.max(from)].iter().filter(move |write| write.node == node)
     }
 

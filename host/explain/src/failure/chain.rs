@@ -1,14 +1,16 @@
 //! Collects the lines of an account, and has the facts that several rules follow. Rules add the most important lines first.
 
-use super::{Action, Line, WRONG};
-use crate::evidence::{Category, Evidence, Output, Told};
+use super::losses::Loss;
+use super::source::Samples;
+use super::{Action, Lane, Line, Phase, Span};
+use crate::evidence::{Asked, Category, Evidence, Output, Told};
 use crate::phrases::shortened;
 use crate::timeline::Topic;
 use crate::view::EventRef;
 use raftbox_check::programs::is_entry;
 use raftbox_check::reasons::last_line;
-use raftbox_event::{Endpoint, Micros, NodeId};
-use raftbox_observe::files::{Change, ChangeKind, Restart};
+use raftbox_event::{Endpoint, NodeId};
+use raftbox_observe::files::{ChangeKind, Restart};
 use serde_json::Value;
 use std::ops::Range;
 
@@ -16,10 +18,6 @@ use std::ops::Range;
 const LINES_MAX: usize = 9;
 /// The most characters of a program's line.
 const OUTPUT_MAX: usize = 120;
-/// A program's line belongs to its next stop if at most this time lies between them.
-const LAST_WORDS: Micros = 100_000;
-/// The time in which a server opens its files.
-const STARTING: Micros = 100_000;
 /// The words of lines that report a problem, in lower case.
 const PROBLEMS: [&str; 9] = ["warn", "[wrn]", "error", "[err]", "fatal", "panic", "corrupt", "torn", "repair"];
 /// A line with `snapshot` and one of these words says that a server takes its state from a snapshot.
@@ -29,9 +27,13 @@ pub(super) struct Chain<'a> {
     pub(super) evidence: &'a Evidence,
     /// The event of the failure.
     pub(super) end: EventRef,
-    /// The server whose faults are worth a trial: that of the first wrong step, or else of the first fault in a standstill.
+    /// Whether that event is the wrong step.
+    is_wrong_step: bool,
+    /// The server whose faults are worth a trial.
     pub(super) suspect: Option<NodeId>,
-    lines: Vec<Line>,
+    pub(super) lines: Vec<Line>,
+    pub(super) spans: Vec<Span>,
+    pub(super) samples: Samples,
 }
 
 fn has_word(line: &Output, words: &[&str]) -> bool {
@@ -49,8 +51,9 @@ pub(super) fn quoted(Output { moment, node, text }: &Output) -> Line {
 }
 
 impl<'a> Chain<'a> {
-    pub(super) fn new(evidence: &'a Evidence) -> Self {
-        Self { evidence, end: evidence.end, suspect: None, lines: Vec::new() }
+    pub(super) fn new(evidence: &'a Evidence, is_wrong_step: bool) -> Self {
+        let (lines, spans, samples) = Default::default();
+        Self { evidence, end: evidence.end, is_wrong_step, suspect: None, lines, spans, samples }
     }
 
     /// Adds some lines. An event keeps its first one.
@@ -62,19 +65,32 @@ impl<'a> Chain<'a> {
         }
     }
 
-    /// Adds a wrong step of a server. It has a place even in a full chain.
-    pub(super) fn mark(&mut self, node: NodeId, line: Line) {
-        self.suspect.get_or_insert(node);
+    /// Adds a line that has a place even in a full chain.
+    fn insert(&mut self, line: Line) {
         self.lines.retain(|known| known.event != line.event);
-        self.lines.insert(0, Line { mark: WRONG, ..line });
+        self.lines.insert(0, line);
         self.lines.truncate(LINES_MAX);
     }
 
+    /// Adds the step of a server that shows the violation.
+    pub(super) fn show(&mut self, node: NodeId, line: Line) {
+        self.suspect.get_or_insert(node);
+        self.insert(line.showing(self.is_wrong_step));
+    }
+
+    /// Adds the end of an operation, and its span. `other` is a server that may have missed it.
+    pub(super) fn add_operation(&mut self, asked: &Asked, other: Option<NodeId>) {
+        let before = self.lines.len();
+        self.add([self.evidence.sentence(asked, other)]);
+        if self.lines.len() > before {
+            self.spans.push(self.evidence.span(asked));
+        }
+    }
+
     /// Adds the input of its turn to the line of a program.
-    pub(super) fn with_input(&self, mut line: Line) -> Line {
+    pub(super) fn with_input(&self, line: Line) -> Line {
         let input = self.evidence.traffic.input_words(line.event);
-        line.text.extend(input.map(|input| format!("; {input}")));
-        line
+        line.with(input)
     }
 
     /// Returns the sentences of the story in some events, up to the failure.
@@ -121,8 +137,8 @@ impl<'a> Chain<'a> {
     /// Returns the stop before a restart, and the last line of a program that has ended by itself.
     pub(super) fn stop_before(&self, node: NodeId, restart: u64) -> Vec<Line> {
         let Some(stop) = self.last(node, &[Category::Stop], restart) else { return Vec::new() };
-        let last = self.output(node, &(0..stop.entry.event)).next_back();
-        let words = last.filter(|line| stop.topic == Topic::Exits && stop.entry.at - line.moment.at <= LAST_WORDS);
+        let life = self.life_start(node, stop.entry.event)..stop.entry.event;
+        let words = if stop.topic == Topic::Exits { self.output(node, &life).next_back() } else { None };
         [stop.line()].into_iter().chain(words.map(quoted)).collect()
     }
 
@@ -142,8 +158,13 @@ impl<'a> Chain<'a> {
     /// Adds the step of [`new_state`](Self::new_state), and the server's last restart in these events with its stop.
     pub(super) fn add_state(&mut self, node: NodeId, events: &Range<u64>) {
         self.add(self.new_state(node, events));
-        if let Some(restart) = self.restart(node, events) {
-            self.add([restart.line()].into_iter().chain(self.stop_before(node, restart.entry.event)));
+        self.add_restart(self.restart(node, events));
+    }
+
+    /// Adds a restart with its stop.
+    pub(super) fn add_restart(&mut self, restart: Option<&Told>) {
+        if let Some(restart) = restart {
+            self.add([restart.line()].into_iter().chain(self.stop_before(restart.node, restart.entry.event)));
         }
     }
 
@@ -169,53 +190,29 @@ impl<'a> Chain<'a> {
         self.story(0..before).filter(|told| told.node == node).rfind(is_damage).map(Told::line)
     }
 
-    fn change(&self, node: NodeId, change: &Change) -> Line {
-        let (action, words) = match change.kind {
-            ChangeKind::Write => (Action::Write, "writes to"),
-            ChangeKind::Truncate => (Action::Truncate, "truncates"),
-            ChangeKind::Extend => (Action::Truncate, "extends"),
-            ChangeKind::Create => (Action::Create, "creates"),
-            ChangeKind::Rename => (Action::Rename, "renames a file to"),
-        };
-        self.with_input(Line::new(change.moment, '·', &format!("S{node} {words} {}", change.path)).by(action))
-    }
-
-    /// Marks the step that has given a server a wrong state. If that is a restart, also marks the first change that it has lost.
-    pub(super) fn mark_state(&mut self, node: NodeId, line: Line) -> Option<&'a Restart> {
-        let restart = self.evidence.restarts.iter().find(|restart| restart.event.0 == line.event);
-        self.mark(node, line);
-        if let Some(change) = restart?.undone.iter().map(|(_, change)| change).min_by_key(|change| change.moment) {
-            self.mark(node, self.change(node, change));
+    /// Adds a restart at which a file has lost something, and the change that the crash has interrupted.
+    pub(super) fn add_loss(&mut self, Loss { restart, path, words, change }: &Loss<'_>, is_wrong: bool) {
+        let Restart { node, event: (event, at), .. } = **restart;
+        self.suspect = Some(node);
+        self.insert(Line::new(EventRef { event, at }, '▲', &format!("S{node} restarts; {path} {words}")));
+        let stop = self.stop_before(node, event);
+        if let Some(change) = change {
+            let (action, verb, data) = match change.kind {
+                ChangeKind::Write => (Action::Write, "writes to", "write"),
+                ChangeKind::Truncate => (Action::Truncate, "truncates", "new content"),
+                ChangeKind::Extend => (Action::Truncate, "extends", "new size"),
+                ChangeKind::Create => (Action::Create, "creates", "name"),
+                ChangeKind::Rename => (Action::Rename, "renames a file to", "rename"),
+            };
+            let line =
+                self.with_input(Line::new(change.moment, '·', &format!("S{node} {verb} {}", change.path)).by(action));
+            let missing =
+                if matches!(change.kind, ChangeKind::Create | ChangeKind::Rename) { "of the folder " } else { "" };
+            let line = line.labelled(&format!("S{node} {verb} {}, but no sync {missing}saves that", change.path));
+            let (from, to) = (line.event, Some(stop.first().map_or(event, |stop| stop.event)));
+            self.spans.push(Span { lane: Lane::Server(node), phase: Phase::Unsaved(data.into()), from, to });
+            self.insert(if is_wrong { line.showing(true) } else { line });
         }
-        self.add(self.stop_before(node, restart?.event.0));
-        restart
-    }
-
-    /// Marks the last file that a server has replaced before a restart without a loss, unless it did that right at its start.
-    pub(super) fn mark_replaced(&mut self, Restart { node, replaced, undone, .. }: &Restart) {
-        let started = |change: &Change| {
-            self.last(*node, &[Category::Restart], change.moment.event).map_or(0, |told| told.entry.at)
-        };
-        if let Some(change) =
-            replaced.as_ref().filter(|change| undone.is_empty() && change.moment.at - started(change) > STARTING)
-        {
-            self.mark(*node, self.change(*node, change));
-        }
-    }
-
-    /// Marks a restart at which a file has lost something, and the change that the crash has undone.
-    pub(super) fn mark_loss(&mut self, restart: &Restart, (path, loss): &(String, String)) {
-        let Restart { node, event: (event, at), .. } = *restart;
-        self.mark(node, Line::new(EventRef { event, at }, '▲', &format!("S{node} restarts; {path} {loss}")));
-        if let Some(change) = restart.undone(path) {
-            self.mark(node, self.change(node, change));
-        }
-        self.add(self.stop_before(node, event));
-    }
-
-    /// Returns the lines in the order of the run.
-    pub(super) fn finish(mut self) -> Vec<Line> {
-        self.lines.sort_by_key(|line| line.event);
-        self.lines
+        self.add(stop);
     }
 }

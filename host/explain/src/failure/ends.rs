@@ -1,13 +1,13 @@
 //! The lines for a server that ends: the first such end, the file that its error names, and the server's earlier faults.
 
 use super::chain::{Chain, quoted};
+use super::losses::Loss;
 use super::{Action, Line};
 use crate::evidence::{Category, Told};
 use crate::phrases::{clock, ordinal};
 use crate::view::EventRef;
 use raftbox_check::reasons::begins_crash;
 use raftbox_event::NodeId;
-use raftbox_observe::files::Restart;
 use std::ops::Range;
 
 /// The number of a program's lines before its end.
@@ -31,19 +31,19 @@ pub(super) fn add(chain: &mut Chain<'_>, node: NodeId) {
     // A Rust program has left the function of its panic when it ends.
     let actions = panic.map(|line| (Action::Panic, line.moment.event)).into_iter().chain([(Action::Exit, end)]);
     let own = own.map(|told| chain.with_input(told.line().with_actions(actions)));
-    match named_loss(chain, node, &before) {
-        Some((restart, loss)) => chain.mark_loss(restart, loss),
-        None => own.iter().for_each(|line| chain.mark(node, line.clone())),
-    }
+    own.into_iter().for_each(|line| chain.show(node, line));
+    // The server may have to survive that loss, so it is no wrong step.
+    let loss = named_loss(chain, node, &before);
+    loss.iter().for_each(|loss| chain.add_loss(loss, false));
     let mut lines = chain.output(node, &before).rev().take(LAST_LINES).map(quoted);
-    chain.add(own.into_iter().chain(lines.next()));
+    chain.add(lines.next());
     chain.add(chain.restart(node, &(0..end)).map(Told::line));
     chain.add(chain.new_state(node, &(from + 1..end)).into_iter().chain(chain.snapshot(node, &(from..end))));
     let jumps = evidence.jumps.iter().rev().filter(|(moment, of, ..)| *of == node && moment.event < end);
     for (moment, _, jump, ppm) in jumps.take(JUMPS_MAX) {
         chain.add([Line::new(*moment, '✗', &format!("S{node}'s clock {}", clock(*jump, *ppm)))]);
     }
-    chain.add(chain.damage(node, end).filter(|_| named_loss(chain, node, &before).is_none()));
+    chain.add(chain.damage(node, end).filter(|_| loss.is_none()));
     chain.add(chain.stop_before(node, from).into_iter().chain(lines));
 }
 
@@ -61,11 +61,14 @@ fn equal_ends(chain: &Chain<'_>, node: NodeId) -> Vec<EventRef> {
 }
 
 /// Returns the last restart at which a file lost something, if the last lines in some events name that file.
-fn named_loss<'a>(chain: &Chain<'a>, node: NodeId, events: &Range<u64>) -> Option<(&'a Restart, &'a (String, String))> {
+fn named_loss<'a>(chain: &Chain<'a>, node: NodeId, events: &Range<u64>) -> Option<Loss<'a>> {
     let lines = Vec::from_iter(chain.output(node, events).rev().take(LAST_LINES));
     let is_named = |path: &str| lines.iter().any(|line| names_file(&line.text, path));
     let mut restarts = chain.evidence.restarts.iter().rev().filter(|one| one.node == node && one.event.0 < events.end);
-    restarts.find_map(|restart| Some((restart, restart.losses.iter().find(|(path, _)| is_named(path))?)))
+    restarts.find_map(|restart| {
+        let (path, words) = restart.losses.iter().find(|(path, _)| is_named(path))?;
+        Some(Loss { restart, path, words, change: restart.undone(path).cloned() })
+    })
 }
 
 /// Whether a line has the path of a file, or its name. A name such as `log` is also a word, and needs its folder.

@@ -1,11 +1,11 @@
 //! The lines for a rule of Raft that a node inside a program has broken. The violation names its facts.
 
 use super::chain::Chain;
-use super::{Action, Line};
+use super::{Action, Lane, Line, Phase, Span};
 use crate::evidence::{Output, Told};
 use raftbox_abi::note::EntryKind;
-use raftbox_check::{Breach, Clue};
-use raftbox_event::{Endpoint, NodeId, names};
+use raftbox_check::{Breach, Caveat, Clue};
+use raftbox_event::{NodeId, names};
 use raftbox_observe::facts::{Change, RaftFact, ids};
 
 /// Describes a fact, to follow the name of its machine. `name` names a node by its ID.
@@ -43,9 +43,8 @@ fn words(change: Change<'_>, name: &dyn Fn(&str) -> String) -> String {
     }
 }
 
-/// Returns the line of a clue. An event without a fact is the last moment at which a queued reply can have left. Only the lines of the
-/// culprit get their stacks.
-fn line(chain: &Chain<'_>, breach: &Breach, clue: &Clue) -> Option<(NodeId, Line)> {
+/// Returns the line of a clue. An event without a fact is the last moment at which a queued reply can have left.
+fn line(chain: &Chain<'_>, clue: &Clue) -> Option<(NodeId, Line)> {
     let evidence = chain.evidence;
     let (Clue::Fact(node, event) | Clue::LateSync(node, event)) = *clue else { return None };
     let Output { moment, text, .. } = evidence.facts.iter().find(|fact| fact.moment.event == event)?;
@@ -56,19 +55,27 @@ fn line(chain: &Chain<'_>, breach: &Breach, clue: &Clue) -> Option<(NodeId, Line
         (_, Ok(fact)) => (words(fact.change, &name), Action::Step),
         (_, Err(_)) => ("has sent that reply by now".into(), Action::Send),
     };
-    let line = Line::new(*moment, '·', &format!("S{node} {text}"));
-    Some((node, if breach.culprit == Some(Endpoint::Node(node)) { line.by(action) } else { line }))
+    Some((node, Line::new(*moment, '·', &format!("S{node} {text}")).by(action)))
 }
 
-/// Adds the facts of a violation, the first one as the wrong step, and the last restart of its server since the others.
+/// Adds the facts of a violation, its own first, and the last restart of its server since the others.
 pub(super) fn add(chain: &mut Chain<'_>, breach: &Breach) {
-    let lines = Vec::from_iter(breach.clues.iter().filter_map(|clue| line(chain, breach, clue)));
-    let Some(((node, wrong), others)) = lines.split_first() else { return };
-    chain.mark(*node, wrong.clone());
+    let lines = Vec::from_iter(breach.clues.iter().filter_map(|clue| line(chain, clue)));
+    let Some(((node, own), others)) = lines.split_first() else { return };
+    chain.show(*node, own.clone());
     chain.add(others.iter().map(|(_, line)| line.clone()));
-    let since = lines.iter().map(|(_, line)| line.event).min().unwrap_or(breach.event);
-    if let Some(restart) = chain.restart(*node, &(since..breach.event)) {
-        chain.add([restart.line()].into_iter().chain(chain.stop_before(*node, restart.entry.event)));
+    // The span of an entry follows from the events, but they do not say when a vote is on disk.
+    let is_vote = |fact: RaftFact<'_>| matches!(fact.change, Change::Term { term, vote } if Some(term) == breach.term && !vote.is_empty());
+    let saved = chain.evidence.facts.iter().rfind(|fact| RaftFact::read(&fact.text).is_ok_and(is_vote));
+    if breach.caveats.contains(&Caveat::NoSync)
+        && breach.entry.is_none()
+        && let Some(saved) = saved
+    {
+        let phase = Phase::Unsaved("vote".into());
+        chain.spans.push(Span { lane: Lane::Server(*node), phase, from: saved.moment.event, to: Some(own.event) });
     }
+    let since = lines.iter().map(|(_, line)| line.event).min().unwrap_or(breach.event);
+    chain.add_restart(chain.restart(*node, &(since..breach.event)));
+    chain.add(chain.damage(*node, breach.event).filter(|line| line.event > since));
     chain.add(chain.election(breach.event).map(Told::line));
 }

@@ -2,7 +2,6 @@
 
 use super::Line;
 use super::chain::Chain;
-use super::standstill::SILENCE;
 use crate::evidence::{Category, Told};
 use crate::phrases::node_names;
 use crate::timeline::Topic;
@@ -25,8 +24,7 @@ pub(super) fn add(chain: &mut Chain<'_>, machines: &[NodeId]) {
 /// Returns the last new address of a server, if running servers had a connection to the old one and have made none since.
 /// Packets to the old address are lost without an event or an error.
 fn unnoticed_move(chain: &Chain<'_>, node: NodeId) -> Option<Line> {
-    let told = chain.story(0..u64::MAX).rfind(|told| told.node == node && told.topic == Topic::Moves);
-    let told = told.filter(|told| chain.end.at - told.entry.at > SILENCE)?;
+    let told = chain.story(0..u64::MAX).rfind(|told| told.node == node && told.topic == Topic::Moves)?;
     let (traffic, moved) = (&chain.evidence.traffic, told.entry.event);
     let is_unaware = |peer: &NodeId| {
         let life = chain.life_start(*peer, u64::MAX);
@@ -34,9 +32,9 @@ fn unnoticed_move(chain: &Chain<'_>, node: NodeId) -> Option<Line> {
             && traffic.connects(*peer, node, &(life..moved))
             && !traffic.connects(*peer, node, &(moved..chain.end.event))
     };
-    let (peers, line) = (Vec::from_iter((1..=chain.evidence.servers).filter(is_unaware)), told.line());
-    let text = format!("{}; no connection to it comes from {}, only to the old one", line.text, node_names(&peers));
-    (!peers.is_empty()).then_some(Line { text, ..line })
+    let peers = Vec::from_iter((1..=chain.evidence.servers).filter(is_unaware));
+    let clause = format!("no connection to it comes from {}, only to the old one", node_names(&peers));
+    (!peers.is_empty()).then(|| told.line().with([clause]))
 }
 
 /// Adds the steps that can have given a server a wrong list of members: its last snapshot and its last restart, and a cut and

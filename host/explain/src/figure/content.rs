@@ -80,7 +80,7 @@ impl<'a> Scene<'a> {
             .and_then(|request| Some((request.number, client::Request::decode(&request.body)?.operation)))
         {
             _ if self.subject.has(Detail::Terms) => String::new(),
-            Some((_, Operation::Register)) if has_sessions => "session".into(),
+            Some((_, Operation::Register)) if has_sessions || self.subject.entry == Some(index) => "session".into(),
             Some((_, Operation::Register)) => return Entry::folded(term),
             Some((number, command)) if has_sessions => format!("{} #{number}", label(&command)),
             Some((_, command)) => label(&command),

@@ -1,17 +1,14 @@
-//! The figures of a failure: one for each line of its account, or for each step of a walk.
+//! The figures of a failure: one for each line of its account.
 
-use super::{Figure, Flag, Moment, begins_step};
+use super::{Figure, Flag, Moment, Token, begins_step};
 use crate::failure::{FailureAccount, Line};
-use crate::view::{EventRef, Recording, View, lane};
-use raftbox_event::sorted::SharedSort as _;
+use crate::view::{Recording, View, lane};
 use raftbox_event::{Cause, Endpoint, Event};
 use raftbox_scenario::teaching::{Decision, Detail, Subject};
 use serde::Serialize;
 
 /// The most clients of a figure.
 const CLIENTS: usize = 2;
-/// The most steps of a walk that are beats.
-const STEPS: usize = 20;
 /// The most events of a turn that are searched for its start.
 const SEARCHED: u64 = 10_000;
 
@@ -72,37 +69,24 @@ fn of_line(recording: &Recording, subject: &Subject, line: &Line) -> Beat {
     }
     if let Some(Endpoint::Node(id)) = actor(recording, line).filter(|_| line.is_wrong()) {
         let own = figure.rows.iter_mut().filter(|row| (row.ids.0..=row.ids.1).contains(&id));
-        own.for_each(|row| row.flag = Some(Flag::Wrong));
+        for row in own {
+            row.flag = Some(Flag::Wrong);
+            // The figure knows fewer rules than the judge.
+            for token in &mut row.note {
+                if let Token::Good(words) = token
+                    && !words.is_empty()
+                {
+                    *token = Token::Bad(std::mem::take(words));
+                }
+            }
+        }
     }
     Beat { line: line.clone(), figure }
 }
 
-/// Returns the beats of a failure of Raft nodes: one for each line of its account. `steps` has the first event and the sentence of each step
-/// of a short walk. Then these are the beats, with the account's wrong step among them.
+/// Returns a beat for each step of an account.
 #[must_use]
-pub fn of_failure(recording: &Recording, account: &FailureAccount, steps: &[(u64, String)]) -> Vec<Beat> {
-    let (subject, end) = (subject(recording, account), account.breach.event.saturating_add(1));
-    let steps = &steps[..steps.partition_point(|(begin, _)| *begin < end)];
-    let is_walk = (1..=STEPS).contains(&steps.len());
-    let lines = account.chain.iter().filter(|line| !is_walk || line.is_wrong());
-    let mut beats = Vec::from_iter(lines.map(|line| of_line(recording, &subject, line)));
-    let ends = steps.iter().skip(1).map(|(begin, _)| *begin).chain([end]);
-    for ((begin, sentence), end) in steps.iter().zip(ends).filter(|_| is_walk) {
-        let Some((last, _)) = recording.iter(end.saturating_sub(1)).next() else { continue };
-        let moment = Moment { before: *begin, events: *begin..recording.step_end(last.event), at: last.at };
-        beats.push(Beat {
-            line: Line::new(last, ' ', sentence),
-            figure: Figure::new(recording, &moment, &subject, false),
-        });
-    }
-    beats.shared_sort_by_key(|beat| beat.line.event);
-    // A standstill is noticed some time after the last line.
-    if beats.last().is_none_or(|last| recording.step_end(last.line.event) < end) {
-        beats.push(of_line(
-            recording,
-            &subject,
-            &Line::new(EventRef { event: account.breach.event, at: account.breach.at }, ' ', "The check fails."),
-        ));
-    }
-    beats
+pub fn of_failure(recording: &Recording, account: &FailureAccount) -> Vec<Beat> {
+    let subject = subject(recording, account);
+    account.steps().map(|line| of_line(recording, &subject, line)).collect()
 }

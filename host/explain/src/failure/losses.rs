@@ -1,0 +1,79 @@
+//! Follows an acknowledged write to the files that held it, and to the crash that took it from them.
+//!
+//! Events do not have the content of a write. So a server has lost its copy only if it has lost all that it wrote during the operation.
+
+use super::chain::Chain;
+use crate::evidence::{Evidence, Write};
+use raftbox_event::NodeId;
+use raftbox_observe::files::{Change, ChangeKind, Restart};
+use std::ops::Range;
+
+/// A file that has lost something at a restart, with the change that the crash has interrupted.
+pub(super) struct Loss<'a> {
+    pub(super) restart: &'a Restart,
+    pub(super) path: &'a str,
+    pub(super) words: &'a str,
+    pub(super) change: Option<Change>,
+}
+
+/// Returns the loss of a write at a restart, if that has taken it away.
+fn undoing<'a>(evidence: &Evidence, write: &Write, restart: &'a Restart) -> Option<Loss<'a>> {
+    let naming = |file| evidence.traffic.naming(restart.node, file, restart.event.0);
+    let own = naming(write.file);
+    let (path, words) = restart.losses.iter().find(|(path, _)| path == own.map_or(&write.path, |own| &own.path))?;
+    let (undone, found) = (restart.undone(path)?, restart.after.iter().find(|file| file.path == *path));
+    let is_lost = |(file, bytes): &(u32, Range<u64>)| {
+        *file == write.file && bytes.start < write.bytes.end && write.bytes.start < bytes.end
+    };
+    let change = match found {
+        Some(found)
+            if found.file == write.file && undone.moment <= write.moment && restart.lost.iter().any(is_lost) =>
+        {
+            Change { moment: write.moment, path: write.path.clone(), kind: ChangeKind::Write }
+        }
+        // The server has cut the data off, to write the file again. A file that is longer than before has lost that cut instead.
+        Some(found) if found.file == write.file => {
+            let is_cut = undone.moment > write.moment
+                && evidence.traffic.truncates.get(&undone.moment.event).is_some_and(|size| *size < write.bytes.end)
+                && restart.before.iter().any(|before| before.file == found.file && before.size >= found.size);
+            is_cut.then(|| undone.clone())?
+        }
+        // A newer file has taken its place, and is damaged if it got the name before its sync.
+        Some(found) if let Some(newer) = naming(found.file).filter(|newer| newer.moment > write.moment) => {
+            (undone.moment < newer.moment).then(|| undone.clone())?
+        }
+        // The name leads to an older file, or to none.
+        _ => own?.clone(),
+    };
+    Some(Loss { restart, path, words, change: Some(change) })
+}
+
+/// Adds the loss of a write before the event `end`, if at most half of its copies are left. Returns whether that is so.
+/// `server` has acknowledged the write at the end of its `events`.
+pub(super) fn add(chain: &mut Chain<'_>, events: &Range<u64>, server: Option<NodeId>, end: u64) -> bool {
+    let (evidence, mut copies, mut losses) = (chain.evidence, 0, Vec::new());
+    for node in 1..=evidence.servers {
+        // Beside a synced file, the others do not hold the data.
+        let mut writes = Vec::from_iter(evidence.traffic.writes(node, events));
+        let synced = Vec::from_iter(writes.iter().filter(|write| write.synced.is_some()).map(|write| write.file));
+        writes.retain(|write| synced.is_empty() || synced.contains(&write.file));
+        let Some(last) = writes.last() else { continue };
+        copies += 1;
+        let mut restarts =
+            evidence.restarts.iter().filter(|one| one.node == node && (last.moment.event..end).contains(&one.event.0));
+        let lost: Option<Vec<_>> =
+            restarts.find_map(|restart| writes.iter().map(|write| undoing(evidence, write, restart)).collect());
+        let Some(mut lost) = lost else { continue };
+        // Another server may lose data that it has not synced: raftbox does not know whether it had acknowledged that.
+        let has_promised = Some(node) == server || !synced.is_empty();
+        let is_wrong =
+            has_promised && !evidence.lying_disks.contains(&node) && lost.iter().all(|one| one.path == lost[0].path);
+        losses.push((is_wrong, lost.swap_remove(0)));
+    }
+    let is_gone = 2 * losses.len() >= copies;
+    match losses.iter().max_by_key(|(is_wrong, loss)| (*is_wrong, Some(loss.restart.node) == server)) {
+        Some((is_wrong, loss)) if is_gone => chain.add_loss(loss, *is_wrong),
+        _ => return false,
+    }
+    true
+}
