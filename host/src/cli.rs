@@ -22,6 +22,7 @@
 //! | `paint`, `deferred` | colours, line lengths, and an output that may fail |
 
 mod account;
+mod bug_report;
 mod cache;
 mod cargo;
 mod check;
@@ -266,6 +267,9 @@ struct Run {
     #[arg(long, value_name = "JSON", value_hint = ValueHint::FilePath, help_heading = "Files to write")]
     perfetto: Option<PathBuf>,
 
+    #[command(flatten)]
+    bug_report: bug_report::BugReport,
+
     /// Print a link to this run
     #[arg(long, help_heading = "Output")]
     share: bool,
@@ -366,6 +370,8 @@ struct Replay {
     /// Run the same plan with the current node or programs, and print the first event that differs
     #[arg(long)]
     current: bool,
+    #[command(flatten)]
+    bug_report: bug_report::BugReport,
     #[command(flatten)]
     show: Show,
 }

@@ -62,6 +62,7 @@ pages! {
         "glossary"
     ]
     failures "failures.md" [
+        "draw-it"
         "endings"
         "files"
         "read-the-account"

@@ -7,7 +7,7 @@ use crate::Summary;
 use crate::cluster::{Built, Nodes};
 use raftbox_check::Breach;
 use raftbox_explain::failure::{FailureAccount, WRONG};
-use raftbox_scenario::judgement::{Failure, first_breach};
+use raftbox_scenario::judgement::Failure;
 use raftbox_scenario::plan::Header;
 use raftbox_tools::likelihood::Likelihood;
 use raftbox_tools::search::examples;
@@ -27,7 +27,7 @@ pub(super) struct Questions {
 pub(super) struct Explained {
     pub(super) seed: u64,
     /// The event of the failure.
-    event: u64,
+    pub(super) event: u64,
     #[serde(flatten)]
     pub(super) account: FailureAccount,
     likelihood: Option<Likelihood>,
@@ -43,19 +43,34 @@ pub(super) struct Inquirer<'a> {
 }
 
 impl Inquirer<'_> {
-    /// Explains the first violation of a plan. Returns `None` if there is none, or after an interrupt.
+    /// Explains each cause of a plan's failures. The questions are about the first one.
     pub(super) fn explain(
         &mut self,
         header: &Header,
         failures: &[Failure],
         questions: &Questions,
+    ) -> Result<Vec<Explained>, Error> {
+        let mut all = Vec::new();
+        for breach in examples::of_run(&header.plan.scenario, failures) {
+            let questions = &Questions { likelihood: questions.likelihood && all.is_empty() };
+            all.extend(self.explain_one(header, breach, failures, questions)?);
+        }
+        Ok(all)
+    }
+
+    /// Explains one of the violations of a plan. Returns `None` after an interrupt.
+    pub(super) fn explain_one(
+        &mut self,
+        header: &Header,
+        breach: &Breach,
+        failures: &[Failure],
+        questions: &Questions,
     ) -> Result<Option<Explained>, Error> {
-        let Some(breach) = first_breach(failures) else { return Ok(None) };
         let Some(mut account) = self.nodes.account(header, breach, failures, self.environment)? else {
             return Ok(None);
         };
         account.needed = self.nodes.try_suspects(header, &account, self.threads, interrupts::ends_search())?;
-        let mut explained = Explained::new(header, breach, account);
+        let mut explained = Explained::new(header, account);
         if questions.likelihood {
             let mut waiting = Waiting::new(self.environment, self.err);
             let progress = &mut |runs| waiting.tell(|| format!("measuring the likelihood: {runs} runs"));
@@ -74,10 +89,10 @@ impl Inquirer<'_> {
         questions: &Questions,
     ) -> Result<Vec<Explained>, Error> {
         let (asked, mut all) = (summary.first().filter(|_| questions.likelihood), Vec::new());
-        for seed in examples::to_explain(summary, asked) {
+        for (seed, breach) in examples::to_explain(summary, asked) {
             if interrupts::received().is_none() {
-                let questions = Questions { likelihood: Some(seed) == asked };
-                all.extend(self.explain(&built.header(seed), &summary.failures[&seed], &questions)?);
+                let questions = Questions { likelihood: Some(seed) == asked && all.is_empty() };
+                all.extend(self.explain_one(&built.header(seed), breach, &summary.failures[&seed], &questions)?);
             }
         }
         Ok(all)
@@ -85,8 +100,8 @@ impl Inquirer<'_> {
 }
 
 impl Explained {
-    pub(super) fn new(header: &Header, breach: &Breach, account: FailureAccount) -> Self {
-        Self { seed: header.plan.seed, event: breach.event, account, likelihood: None }
+    pub(super) fn new(header: &Header, account: FailureAccount) -> Self {
+        Self { seed: header.plan.seed, event: account.breach.event, account, likelihood: None }
     }
 
     /// Returns it as a file for the page.
@@ -99,7 +114,8 @@ impl Explained {
         writeln!(out, "\n{BOLD}{title}{BOLD:#}")?;
         for (word, mark, text) in self.account.rows() {
             let style = match (mark, word.as_str()) {
-                ('✗' | WRONG, _) | (_, "broken") => BAD,
+                (WRONG, _) => BAD,
+                (_, "broken") => BOLD,
                 (_, "") => FAINT,
                 _ => anstyle::Style::new(),
             };

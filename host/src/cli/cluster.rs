@@ -1,6 +1,7 @@
 //! `cluster`: runs a cluster of programs with one seed or many. It does what `run` and `hunt` do, and prints as `go test` does.
 
 use super::account::Questions;
+use super::bug_report::BugReport;
 use super::deferred::DeferredErrors;
 use super::events::Filter;
 use super::programs::Options;
@@ -64,6 +65,8 @@ pub(super) struct Args {
     #[arg(long, value_name = "JSON", value_hint = ValueHint::FilePath, help_heading = "Files to write")]
     perfetto: Option<PathBuf>,
     #[command(flatten)]
+    bug_report: BugReport,
+    #[command(flatten)]
     questions: Questions,
     /// Print a link with the events of the first failing run, or of a single seed, if the run is small
     #[arg(long, help_heading = "Output")]
@@ -111,6 +114,7 @@ pub(super) fn run(
         twice: *twice,
         execution,
         is_quiet: args.quiet,
+        bug_report: &args.bug_report,
         questions: &args.questions,
         shrink: args.shrink.as_deref().map(Destination::File),
         harm: args.harm.as_deref(),

@@ -1,5 +1,6 @@
 //! The flags and the output of `go test` for the Raft lab of a course.
 
+use super::bug_report::BugReport;
 use super::paint::{FAINT, grouped};
 use super::{Environment, Error, interrupts, notes, wrong};
 use crate::checked_lesson::Checked;
@@ -8,6 +9,7 @@ use crate::test::{Fewest, Runner, Steps};
 use clap::ValueHint;
 use raftbox_course::Report;
 use raftbox_event::units::seconds;
+use raftbox_explain::recorded;
 use serde_json::json;
 use std::io::Write;
 use std::path::PathBuf;
@@ -24,8 +26,10 @@ pub(super) struct Course {
     /// Write the cluster of the first failure as one page, without the sources
     #[arg(long, value_name = "FILE", value_hint = ValueHint::FilePath, conflicts_with = "pack")]
     html: Option<PathBuf>,
+    #[command(flatten)]
+    bug_report: BugReport,
     /// Leave the verdict to the lab's tester, and do not watch the RPCs
-    #[arg(long, conflicts_with_all = ["faults", "html"])]
+    #[arg(long, conflicts_with_all = ["faults", "html", "report"])]
     pub(super) no_watch: bool,
 }
 
@@ -36,33 +40,39 @@ impl Course {
 
     /// Checks before the build whether the page can be written.
     pub(super) fn check(&self, environment: &Environment) -> Result<(), Error> {
+        self.bug_report.check()?;
         self.html.as_ref().map_or(Ok(()), |file| Page::find(file, environment).map(drop))
     }
 
     /// Refuses these flags for a program that is no lab.
     pub(super) fn admit(&self, runner: &Runner) -> Result<(), Error> {
-        if runner.is_watched() || !self.faults && self.html.is_none() {
+        if runner.is_watched() || !self.faults && self.html.is_none() && self.bug_report.report.is_none() {
             return Ok(());
         }
         let lab = "it needs ClientEnd.Call, and a function Make(peers, me, persister, applyCh)";
         Err(wrong(format!(
-            "--faults and --html are for the Raft lab of a course, and {} is none: {lab}",
+            "--faults, --html and --report are for the Raft lab of a course, and {} is none: {lab}",
             runner.binary.name
         )))
     }
 
-    /// Writes the page of a seed, if the user wants that.
+    /// Writes the report and the page of a seed, if the user wants that.
     pub(super) fn write(
         &self,
         runner: &Runner,
         seed: u64,
+        has_failed: bool,
         environment: &Environment,
         out: &mut dyn Write,
     ) -> Result<(), Error> {
+        let is_wanted = self.html.is_some() || self.bug_report.is_wanted() && has_failed;
+        let run = if is_wanted && interrupts::received().is_none() { runner.film(seed)? } else { None };
+        let mut account = run.as_ref().and_then(|run| recorded::account(&run.header(), &|| run.events()));
+        account.iter_mut().for_each(|account| account.command = Some(runner.repeating(seed)));
+        self.bug_report.write(account.iter(), out)?;
         let Some(file) = self.html.as_ref().filter(|_| interrupts::received().is_none()) else { return Ok(()) };
-        let (run, lesson) = runner
-            .film(seed)?
-            .ok_or_else(|| wrong("--html: the test has started no Raft, so there is nothing to show"))?;
+        let run = run.ok_or_else(|| wrong("--html: the test has started no Raft, so there is nothing to show"))?;
+        let lesson = account.and_then(|account| account.lab).unwrap_or_default().lesson;
         let lesson = (!lesson.is_empty()).then(|| Checked::read(&lesson, environment)).transpose()?;
         Page::find(file, environment)?.write_recorded(&run, lesson.as_ref())?;
         Ok(writeln!(out, "saved seed {seed} in {}; open it in a browser", file.display())?)

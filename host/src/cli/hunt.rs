@@ -1,6 +1,7 @@
 //! `hunt`: runs many seeds of a scenario, and prints every failure.
 
 use super::account::Questions;
+use super::bug_report::BugReport;
 use super::deferred::DeferredErrors;
 use super::run::Paths;
 use super::search::{ClusterSearch, Layout};
@@ -62,6 +63,8 @@ pub(super) struct Args {
     #[arg(long, value_name = "JSON", value_hint = ValueHint::FilePath, help_heading = "Files to write")]
     perfetto: Option<PathBuf>,
     #[command(flatten)]
+    bug_report: BugReport,
+    #[command(flatten)]
     questions: Questions,
     /// Print only the failures and the result
     #[arg(long, short, help_heading = "Output")]
@@ -89,6 +92,7 @@ pub(super) fn hunt(
         twice: args.twice,
         execution: &args.execution,
         is_quiet: args.quiet,
+        bug_report: &args.bug_report,
         questions: &args.questions,
         shrink: args.shrink.then_some(Destination::Output),
         harm: None,

@@ -307,7 +307,7 @@ impl<'a> Session<'a> {
         let is_text = self.options.is_text();
         let shrunk = self.shrink.run(runner, failed, self.options.execution.threads(), is_text, out)?;
         let (runner, seed) = (shrunk.as_ref().unwrap_or(runner), failed.unwrap_or(self.options.range().start));
-        self.course.write(runner, seed, self.environment, &mut notes(is_text, out))
+        self.course.write(runner, seed, failed.is_some(), self.environment, &mut notes(is_text, out))
     }
 
     /// Returns the exit code so far. A failure counts more than an interrupt.

@@ -26,7 +26,7 @@ use raftbox_sim::simulation::Record;
 use raftbox_sim::stacks;
 use raftbox_sim::world::turn::Turn;
 use raftbox_tools::run_file::{Body, PackedGuest, RunFile};
-use raftbox_tools::search::Conclusion;
+use raftbox_tools::search::{Conclusion, examples};
 use raftbox_tools::share_link::Written;
 use serde_json::{Value, json};
 use std::collections::VecDeque;
@@ -42,7 +42,9 @@ const CONTEXT: usize = 3;
 
 /// Replays a saved run of any release.
 pub(super) fn replay(args: &Replay, environment: &Environment, out: &mut dyn Write) -> Result<u8, Error> {
+    args.bug_report.check()?;
     if files::starts_with(&args.run, files::CLUSTER_MARK) {
+        args.bug_report.write([].iter(), &mut notes(args.show.format == Format::Text, out))?;
         return of_0_1_1(args, environment, out);
     }
     of_run_file(&files::read_run(&args.run)?, args, environment, out)
@@ -71,8 +73,12 @@ fn of_run_file(file: &RunFile, args: &Replay, environment: &Environment, out: &m
     let release = plan::recorder(release::of(header), file.head.raftbox_run);
     let recorded = file.head.digest;
     let same = diverged.is_none() && recorded.is_none_or(|digest| digest == report.digest);
-    let failures = if args.show.has_account() { report.outcome().failures } else { Vec::new() };
-    let accounts = &Vec::from_iter(explain(file, diverged.is_some(), &record, &failures, &nodes, environment)?);
+    let failures = if args.show.has_account() || args.bug_report.report.is_some() {
+        report.outcome().failures
+    } else {
+        Vec::new()
+    };
+    let accounts = &explain(file, diverged.is_some(), &record, &failures, &nodes, environment)?;
     let difference = match &now {
         None if let Some(diverged) = &diverged => Some(diverged.parting.clone()),
         Some(_) => parting(&Events::of(&args.run, file.clone(), None, environment)?, &record, &engine)?,
@@ -114,10 +120,21 @@ fn of_run_file(file: &RunFile, args: &Replay, environment: &Environment, out: &m
             None => {}
         }
     }
-    Ok(scope::exit_code(conclusion))
+    write_report(args, accounts, out).map(|()| scope::exit_code(conclusion))
 }
 
-/// Returns the account of a replay's failure. If it `is_shown`, the replay has only shown the events of the file.
+fn write_report(args: &Replay, accounts: &[Explained], out: &mut dyn Write) -> Result<(), Error> {
+    let command = format!(
+        "raftbox replay {}{}",
+        quoted(&args.run.to_string_lossy()),
+        if args.current { " --current" } else { "" }
+    );
+    let mut accounts = Vec::from_iter(accounts.iter().map(|one| one.account.clone()));
+    accounts.iter_mut().for_each(|account| account.command = Some(command.clone()));
+    args.bug_report.write(accounts.iter(), &mut notes(args.show.format == Format::Text, out))
+}
+
+/// Returns the accounts of a replay's failures. If it `is_shown`, the replay has only shown the events of the file.
 fn explain(
     file: &RunFile,
     is_shown: bool,
@@ -125,13 +142,14 @@ fn explain(
     failures: &[judgement::Failure],
     nodes: &Nodes,
     environment: &Environment,
-) -> Result<Option<Explained>, Error> {
-    let (header, Some(breach)) = (&file.header(), first_breach(failures)) else { return Ok(None) };
+) -> Result<Vec<Explained>, Error> {
+    let (header, Some(_)) = (&file.header(), first_breach(failures)) else { return Ok(Vec::new()) };
     let again = (!is_shown && record.trace.keep() != Keep::All).then(|| nodes.replay(file, Keep::All)).transpose()?;
     let trace = &again.as_ref().unwrap_or(record).trace;
     let events = || if is_shown { Box::new(file.events()) as stacks::Events<'_> } else { Box::new(trace.iter()) };
-    let account = nodes.account_of(header, &events, breach, failures, [], environment);
-    Ok(Some(Explained::new(header, breach, account?)))
+    let explain =
+        |breach| Ok(Explained::new(header, nodes.account_of(header, &events, breach, failures, [], environment)?));
+    examples::of_run(&header.plan.scenario, failures).map(explain).collect()
 }
 
 /// A run that an earlier version of the machine saved, and that does not repeat.

@@ -38,6 +38,7 @@ pub(super) fn run(
 ) -> Result<u8, Error> {
     let source = Source::of(args)?;
     let paths = Paths { out: &args.out, history: &args.history, html: &args.html, perfetto: &args.perfetto };
+    args.bug_report.check()?;
     let files = Files::prepare(paths, environment)?;
     let (built, header, link) = source.build(args, environment, &mut notes(args.show.format == Format::Text, out))?;
     let (nodes, disk) = (&built.nodes, built.nodes.disk().recorder());
@@ -55,9 +56,11 @@ pub(super) fn run(
     let conclusion = report.compared(opened.as_ref().is_none_or(Opened::is_well));
     let compare = |written| compared_with_link(written, &record, nodes, environment);
     let difference = link.as_ref().filter(|_| args.current).map(compare).transpose()?.flatten();
-    let accounts =
-        &explain(&report, &args.show, &args.questions, &mut Inquirer { nodes, threads: cores(), environment, err })?;
-    let (private, written) = (files.private_parts(nodes, &disk), files.write(&header, accounts, &record, nodes, &disk));
+    let (inquirer, is_wanted) =
+        (&mut Inquirer { nodes, threads: cores(), environment, err }, args.bug_report.report.is_some());
+    let accounts = &explain(&report, args.show.has_account() || is_wanted, &args.questions, inquirer)?;
+    let drawn = &args.bug_report.complete(accounts, &built, &|seed| Some(reproduce(args, seed)));
+    let (private, written) = (files.private_parts(nodes, &disk), files.write(&header, drawn, &record, nodes, &disk));
     let share = || match nodes.guests() {
         Some(_) => plan::share(&header, report.digest, recorded).map_err(too_long),
         None => link_of_programs(nodes, &header),
@@ -94,7 +97,9 @@ pub(super) fn run(
         writeln!(out, "{FAINT}reproduce   {FAINT:#}{}", reproduce(args, header.plan.seed))?;
         shared.map_or(Ok(()), |link| writeln!(out, "{FAINT}link        {FAINT:#}{link}"))?;
     }
-    files::all_written([written.map(drop), out.finish()])?;
+    let reported =
+        args.bug_report.write(drawn.iter().map(|one| &one.account), &mut notes(args.show.format == Format::Text, out));
+    files::all_written([written.map(drop), reported, out.finish()])?;
     Ok(scope::exit_code(conclusion))
 }
 
@@ -124,7 +129,7 @@ pub(super) fn show_seed(
     if !report.is_well() {
         out.write_all(&held)?;
     }
-    let accounts = explain(&report, show, questions, inquirer)?;
+    let accounts = explain(&report, show.has_account(), questions, inquirer)?;
     if show.format == Format::Json {
         seen.write_json(&report.json(&accounts, report.compared(true)).into(), out)?;
     } else {
@@ -134,16 +139,15 @@ pub(super) fn show_seed(
     Ok(Shown { outcome: report.outcome(), time: report.sim_us, accounts })
 }
 
-/// Returns the account of a single run, if it fails and the output has a place for it.
+/// Returns the accounts of a single run, if it fails and an output has a place for them.
 fn explain(
     report: &Report<'_>,
-    show: &Show,
+    is_wanted: bool,
     questions: &account::Questions,
     inquirer: &mut Inquirer<'_>,
 ) -> Result<Vec<Explained>, Error> {
-    let explains = questions.likelihood || show.has_account();
-    let failures = if explains { report.outcome().failures } else { Vec::new() };
-    Ok(Vec::from_iter(inquirer.explain(report.header, &failures, questions)?))
+    let failures = if is_wanted || questions.likelihood { report.outcome().failures } else { Vec::new() };
+    inquirer.explain(report.header, &failures, questions)
 }
 
 /// The events that the files and comparisons of a run need.
@@ -243,7 +247,11 @@ impl<'a> Files<'a> {
             size = Some(files::write_run(file, &run)?);
             Ok(())
         };
-        let findings = accounts.iter().find(|one| one.seed == header.plan.seed).map(Explained::findings);
+        let findings = accounts
+            .iter()
+            .filter(|one| one.seed == header.plan.seed)
+            .min_by_key(|one| one.event)
+            .map(Explained::findings);
         let trace = |file| files::write_new("--perfetto", file, nodes.perfetto(header)?.as_bytes()).map(drop);
         files::all_written([
             self.perfetto.map_or(Ok(()), trace),

@@ -1,6 +1,7 @@
 //! Runs the seeds of a cluster, prints the results, and writes the requested files. `hunt` and `cluster` only fill in their flags.
 
 use super::account::{Explained, Inquirer, Questions};
+use super::bug_report::BugReport;
 use super::deferred::DeferredErrors;
 use super::findings::{Printer, code_of, summary_json};
 use super::paint::{FAINT, grouped};
@@ -12,6 +13,7 @@ use super::{Environment, Error, Show, code, files, harm, kept, notes, plan, wron
 use crate::cluster::{Built, Changes, Nodes, Recipe};
 use crate::environment::quoted;
 use crate::{Summary, pack};
+use raftbox_scenario::judgement::first_breach;
 use raftbox_tools::search::{About, examples};
 use serde_json::json;
 use std::io::{self, Write};
@@ -41,6 +43,7 @@ pub(super) struct ClusterSearch<'a> {
     pub(super) shrink: Option<Destination<'a>>,
     /// The file for a run in which the first wrong step does harm.
     pub(super) harm: Option<&'a Path>,
+    pub(super) bug_report: &'a BugReport,
     pub(super) paths: Paths<'a>,
     /// The folder for the files that the first failing seed wrote.
     pub(super) keep: Option<&'a Path>,
@@ -59,6 +62,7 @@ impl ClusterSearch<'_> {
         let execution = &self.execution.prepare(self.seeds.as_ref().unwrap_or(&(0..1)), err)?;
         self.shrink.map_or(Ok(()), Destination::check)?;
         self.harm.map_or(Ok(()), harm::check)?;
+        self.bug_report.check()?;
         let files = Files::prepare(self.paths, environment)?;
         if matches!(&self.layout, Layout::Cluster(show) if show.lists_events()) && !self.is_single() {
             return Err(wrong("--events needs a single seed, for example --seeds 17"));
@@ -146,8 +150,9 @@ impl ClusterSearch<'_> {
             _ if is_aborted => Ok(()),
             Some(destination) => destination.shrink(built, &summary, &mut accounts, is_text, inquirer, out),
             None if is_walk => shrink::print_walks(built, &summary, is_text, inquirer, out).map(|short| {
-                accounts.retain(|_| short.is_none());
-                example = short.or(example.take());
+                if let Some((header, explained)) = short {
+                    (example, accounts) = (Some(header), Vec::from_iter(explained));
+                }
             }),
             None => Ok(()),
         };
@@ -155,11 +160,38 @@ impl ClusterSearch<'_> {
         let harm = harm.map_or(Ok(()), |file| harm::write(file, built, &summary, inquirer, &mut notes(is_text, out)));
         printer.totals(&summary, execution.ledger.as_deref(), out)?;
 
+        let reported = if is_aborted { Ok(()) } else { self.report(built, &summary, &mut accounts, inquirer, out) };
         let saved = files.save(built, example.as_ref(), &accounts, &mut notes(is_text, out));
         let kept = self.keep_files(built, &summary, out);
         let shared = if self.share { share(built, examples::to_save(&summary), is_text, out) } else { Ok(()) };
-        files::all_written([ended, junit, shrunk, harm, saved, kept, shared, out.finish()])?;
+        files::all_written([ended, junit, shrunk, harm, reported, saved, kept, shared, out.finish()])?;
         Ok(code_of(summaries))
+    }
+
+    /// Writes the report, and gives the `accounts` all that the page needs. The output can lack them.
+    fn report(
+        &self,
+        built: &Built,
+        summary: &Summary,
+        accounts: &mut Vec<Explained>,
+        inquirer: &mut Inquirer<'_>,
+        out: &mut dyn Write,
+    ) -> Result<(), Error> {
+        if accounts.is_empty() && self.bug_report.is_wanted() {
+            *accounts = inquirer.explain_search(built, summary, self.questions)?;
+        }
+        let causes = accounts.len();
+        // The page has the first failing seed, which need not be the shortest run of its cause. A walk's page has the shrunk run.
+        if let Some((seed, failures)) = summary.failures.first_key_value()
+            && self.paths.html.is_some()
+            && (causes == 0 || !built.scenario.faults.walk)
+            && let Some(breach) = first_breach(failures)
+            && accounts.iter().all(|one| (one.seed, one.event) != (*seed, breach.event))
+        {
+            accounts.extend(inquirer.explain_one(&built.header(*seed), breach, failures, &Questions::default())?);
+        }
+        *accounts = self.bug_report.complete(accounts, built, &|seed| summary.about.command(seed));
+        self.bug_report.write(accounts[..causes].iter().map(|one| &one.account), &mut notes(self.is_text(), out))
     }
 
     /// Shows the run of a single seed, if the output has a place for it.

@@ -311,7 +311,7 @@ fn findings(
     let found = inquirer.explain(header, &failures, &Questions { likelihood: true })?;
     // From here on, Ctrl-C ends the server.
     super::interrupts::reset();
-    let found = found.ok_or_else(|| wrong("--likelihood: this run violates no property"))?;
+    let found = found.first().ok_or_else(|| wrong("--likelihood: this run violates no property"))?;
     Ok([(site::html::FINDINGS.to_owned(), found.findings())].into())
 }
 

@@ -157,14 +157,14 @@ fn print_each(
     Ok(())
 }
 
-/// Shrinks the shortest runs of the first causes of a walk, and prints them. Returns the first result, with its seed.
+/// Shrinks the shortest runs of the first causes of a walk, and prints them. Returns the first result, with its account.
 pub(super) fn print_walks(
     built: &Built,
     summary: &Summary,
     is_text: bool,
     inquirer: &mut Inquirer<'_>,
     out: &mut dyn Write,
-) -> Result<Option<Header>, Error> {
+) -> Result<Option<(Header, Option<Explained>)>, Error> {
     let mut first = None;
     for (seed, property) in examples::of_walks(summary).take_while(|_| interrupts::received().is_none()) {
         let (header, guest) = (built.header(seed), built.changes.guest.as_deref());
@@ -174,7 +174,7 @@ pub(super) fn print_walks(
             (true, true) => reduced.tell(out)?,
             (false, _) => writeln!(out, "{}", reduced.json())?,
         }
-        first.get_or_insert_with(|| shrunk_header(&header, reduced.shrunk.plan));
+        first.get_or_insert_with(|| (shrunk_header(&header, reduced.shrunk.plan), reduced.explained));
     }
     Ok(first)
 }
@@ -241,7 +241,7 @@ struct Reduced {
     is_interrupted: bool,
     /// The account of the result, with the faults that it needs.
     explained: Option<Explained>,
-    /// Its large steps with the logs after each. They take the place of the account.
+    /// Its large steps with the logs after each.
     rows: Vec<Row>,
 }
 
@@ -276,7 +276,7 @@ impl Reduced {
         };
         Ok(Some(Self {
             rows,
-            explained: if is_interrupted || shrunk.is_row() { None } else { explain(inquirer, header, &shrunk)? },
+            explained: if is_interrupted { None } else { explain(inquirer, header, &shrunk)? },
             shrunk,
             seed: header.plan.seed,
             name: printable(&header.plan.scenario.name).into(),
@@ -327,6 +327,12 @@ impl Reduced {
         for line in self.rows.iter().zip(1..).flat_map(|(row, number)| listed(row, number, width)) {
             writeln!(out, "{line}")?;
         }
+        for line in self.explained.iter().flat_map(|one| &one.account.chain).filter(|line| line.is_wrong()) {
+            writeln!(out, "{BAD}{} {}{BAD:#}", line.mark, wrap(&line.text, 2, width))?;
+            line.source
+                .iter()
+                .try_for_each(|source| writeln!(out, "  {FAINT}{}{FAINT:#}", wrap(&source.text, 2, width)))?;
+        }
         writeln!(out, "{BAD}✗{BAD:#} {}\n", wrap(&printable(&format!("{property}: {what}")), 2, width))?;
         writeln!(out, "{FAINT}# Save this as FILE.toml, and run it: raftbox run ./FILE.toml{}{FAINT:#}", self.guest)?;
         Ok(writeln!(out, "{}", self.text())?)
@@ -357,9 +363,11 @@ fn explain(inquirer: &Inquirer<'_>, header: &Header, shrunk: &Shrunk) -> Result<
     let mut breaches = failures.iter().filter_map(|failure| failure.breach.as_ref());
     let Some(breach) = breaches.find(|breach| breach.property == shrunk.property) else { return Ok(None) };
     let Some(account) = nodes.account(header, breach, &failures, inquirer.environment)? else { return Ok(None) };
-    let mut explained = Explained::new(header, breach, account);
-    explained.account.needed =
-        nodes.needed(header, inquirer.threads, interrupts::ends_search())?.map(|needed| needed.words());
+    let mut explained = Explained::new(header, account);
+    explained.account.needed = match shrunk.is_row() {
+        true => Some(format!("{} of its {} steps; this is the shrunk run", shrunk.len(), shrunk.before)),
+        false => nodes.needed(header, inquirer.threads, interrupts::ends_search())?.map(|needed| needed.words()),
+    };
     Ok(Some(explained))
 }
 

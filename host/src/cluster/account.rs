@@ -8,17 +8,33 @@ use raftbox_event::trace::Keep;
 use raftbox_explain::evidence::Evidence;
 use raftbox_explain::failure::FailureAccount;
 use raftbox_explain::view::EventRef;
+use raftbox_programs::unwind;
 use raftbox_scenario::judgement::Failure;
-use raftbox_scenario::plan::Header;
+use raftbox_scenario::plan::{Header, sha256};
 use raftbox_sim::engine::{Abort, Engine as _, Node as _};
 use raftbox_sim::simulation::{Record, Simulation};
 use raftbox_sim::stacks::Events;
+use std::collections::BTreeSet;
 use std::sync::atomic::Ordering;
 
 /// The most lines of guests that an account chooses from. They are the last ones before the failure.
 const LOGGED_MAX: usize = 10_000;
 
 impl Nodes {
+    /// Returns the hash and the compiler of each module.
+    fn versions(&self) -> BTreeSet<String> {
+        let modules: Vec<&[u8]> = match self {
+            Self::Guests(guests, _) => guests.all.iter().map(|guest| &guest.bytes[..]).collect(),
+            Self::Programs(servers) => servers.modules.iter().map(Vec::as_slice).collect(),
+        };
+        let version = |module| {
+            let compiler = unwind::compiler(module).map(|name| format!(", by {name}"));
+            format!("module {}{}", &sha256(module)[..12], compiler.unwrap_or_default())
+        };
+        // The built-in client is no module.
+        modules.into_iter().filter(|module| module.starts_with(b"\0asm")).map(version).collect()
+    }
+
     /// Returns the account of one of the `failures` in these events.
     pub(crate) fn account_of<'a>(
         &self,
@@ -33,13 +49,15 @@ impl Nodes {
             Engine::Guests(engine) => Some(engine.node(0)?),
             Engine::Programs(_) => None,
         };
-        let mut evidence =
-            Evidence::collect(&header.plan, events(), Some(breach), &mut |message| guest.as_mut()?.describe(message));
+        let describe = &mut |message: &[u8]| guest.as_mut()?.describe(message);
+        let mut evidence = Evidence::collect(&header.plan, events(), Some(breach), describe);
         logged.into_iter().for_each(|(moment, node, text)| evidence.add_logged(moment, node, text));
         let mut account = FailureAccount::new(&evidence, breach);
         if header.plan.scenario.client_count() > 0 {
             account.add_sequel(failures);
         }
+        account.add_lanes(&header.plan.scenario, events(), describe);
+        account.versions.extend(self.versions());
         self.add_stacks(&mut account, header, events, environment)?;
         Ok(account)
     }
@@ -53,7 +71,11 @@ impl Nodes {
         environment: &Environment,
     ) -> Result<Option<FailureAccount>, Abort> {
         // Later answers can show that an operation took effect.
-        let last = if breach.property == LINEARIZABILITY { u64::MAX } else { breach.event };
+        let last = if breach.property == LINEARIZABILITY {
+            u64::MAX
+        } else {
+            FailureAccount::harm_of(breach, failures).unwrap_or(breach).event
+        };
         let mut logged = std::collections::VecDeque::new();
         let record: Record = with_engine!(self.engine()?, |engine| {
             let mut run = Simulation::start(engine, header, Keep::All)?;

@@ -57,7 +57,7 @@ impl Nodes {
         ends: &AtomicBool,
     ) -> Result<Option<String>, Abort> {
         let Some(node) = account.suspect else { return Ok(None) };
-        let scene = Scene { node, at: account.wrong_at(), shown: account.chain.iter().map(|line| line.at).collect() };
+        let scene = Scene { node, at: account.shown_at(), shown: account.chain.iter().map(|line| line.at).collect() };
         let tried =
             on_engines!(self, |start| suspects::try_out(threads, start, header, (&account.breach, &scene), ends));
         Ok(unless_ended(tried, ends)?.map(|tried| tried.to_string()))

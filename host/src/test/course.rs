@@ -40,8 +40,8 @@ impl Runner {
         Ok(Some(Fewest { runner, plan, before, runs, finding: watched.finding, failure: failures.into_iter().next() }))
     }
 
-    /// Returns the cluster of a seed's first failed test, or of its last test, with the lesson on its finding.
-    pub(crate) fn film(&self, seed: u64) -> Result<Option<(RunFile, String)>, Abort> {
+    /// Returns the cluster of a seed's first failed test, or of its last test.
+    pub(crate) fn film(&self, seed: u64) -> Result<Option<RunFile>, Abort> {
         let Some(names) = &self.lab else { return Ok(None) };
         let (mut settings, mut lab) = (self.settings(false), Lab::new(names, true));
         settings.args.push("-test.failfast".into());
@@ -49,14 +49,11 @@ impl Runner {
         let Some(film) = &lab.report.film else { return Ok(None) };
         let of_tester = |failure: &Failure| {
             let breach = Breach::new("test", film.end().unwrap_or_default(), failure.what.clone());
-            FailureAccount::in_lab(breach, claim("test"), Vec::new(), LabHints::default())
+            FailureAccount::of_lines(breach, claim("test"), Vec::new(), Some(LabHints::default()))
         };
         let finding = lab.report.finding.clone().or_else(|| failures.first().map(of_tester));
         let name = failures.first().map_or("lab", |failure| &failure.property);
         let (header, trace) = film.run(name, seed, finding.as_ref());
-        Ok(Some((
-            RunFile::of(header.store(), &trace),
-            finding.and_then(|finding| finding.lab).unwrap_or_default().lesson,
-        )))
+        Ok(Some(RunFile::of(header.store(), &trace)))
     }
 }

@@ -8,7 +8,7 @@ use raftbox_scenario::Scenario;
 use raftbox_scenario::plan::Header;
 use raftbox_scenario::step::{Act, Damage, Step, Syncs};
 use raftbox_sim::engine::{Abort, Engine};
-use raftbox_sim::scheduler::script::{Miss, Origin};
+use raftbox_sim::scheduler::script::Origin;
 use raftbox_sim::simulation::Simulation;
 use raftbox_sim::world::turn::Turn;
 use std::fmt::Write as _;
@@ -64,28 +64,15 @@ pub fn follow<E: Engine<Turn>>(engine: Rc<E>, header: &Header) -> Result<Vec<Row
             break;
         }
     }
-    add_misses(&mut rows, simulation.misses());
-    Ok(rows)
-}
-
-fn add_misses(rows: &mut [Row], misses: &[Miss]) {
-    for miss in misses.iter().filter(|miss| miss.origin == Origin::Scenario) {
+    for miss in simulation.misses().iter().filter(|miss| miss.origin == Origin::Scenario) {
         rows.get_mut(miss.place).into_iter().for_each(|row| row.miss = Some(miss.why.clone()));
     }
+    Ok(rows)
 }
 
 /// Whether a scenario is only a row of large steps, and of others that follow at once.
 pub(crate) fn is_row(scenario: &Scenario) -> bool {
     scenario.has_large_steps() && !scenario.faults.walk && scenario.step.iter().all(Step::follows_at_once)
-}
-
-/// Describes each step of a scenario that is a row of large steps. Any other scenario has no sentences.
-#[must_use]
-pub fn sentences(scenario: &Scenario, misses: &[Miss]) -> Vec<String> {
-    let steps = scenario.step.iter().filter(|_| is_row(scenario));
-    let mut rows = Vec::from_iter(steps.map(|step| Row { step: step.clone(), miss: None, nodes: Vec::new() }));
-    add_misses(&mut rows, misses);
-    rows.iter().map(Row::sentence).collect()
 }
 
 impl Row {

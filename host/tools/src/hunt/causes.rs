@@ -5,8 +5,8 @@
 //! Tests and servers also fail by themselves, so each of their failures counts.
 
 use crate::released::failures as released;
-use raftbox_check::LINEARIZABILITY;
 use raftbox_check::programs::{ELECTION_SAFETY, PROGRAMS};
+use raftbox_check::{LINEARIZABILITY, is_step_rule};
 use raftbox_scenario::judgement::{CauseKey, Failure};
 use serde::{Deserialize, Serialize};
 use std::collections::{BTreeMap, BTreeSet};
@@ -43,6 +43,14 @@ impl Tested {
         if self == Self::Test { format!("{}: {}", failure.property, failure.what) } else { failure.to_string() }
     }
 
+    /// Returns the first failure with each cause, among those of one run.
+    pub(crate) fn with_own_causes(self, failures: &[Failure]) -> impl Iterator<Item = &Failure> {
+        let mut seen = BTreeSet::new();
+        failures
+            .iter()
+            .filter(move |one| (seen.is_empty() || !self.follows(&failures[0], one)) && seen.insert(&one.cause))
+    }
+
     /// Whether a failure may follow from the first one of its run.
     fn follows(self, first: &Failure, failure: &Failure) -> bool {
         let is_of_server = |one: &Failure| one.exit.as_ref().is_some_and(|exit| exit.is_server);
@@ -50,6 +58,8 @@ impl Tested {
             failure.event.is_some() && [LINEARIZABILITY, ELECTION_SAFETY].contains(&&*failure.property);
         match self {
             Self::Guests => true,
+            // A stale read, which a server may even document, makes no node break a rule of Raft.
+            Self::Programs if first.property == LINEARIZABILITY && is_step_rule(&failure.property) => false,
             // Clients get no answers from a server that has ended, but wrong answers have their own cause.
             Self::Programs if is_of_server(first) => !is_of_server(failure) && !is_wrong_answer,
             Self::Programs => failure.property != PROGRAMS && !is_wrong_answer,
@@ -76,12 +86,9 @@ impl Causes {
     pub(crate) fn insert(&mut self, seed: u64, failures: &[Failure]) -> bool {
         self.released.take();
         let Some((first, others)) = failures.split_first() else { return false };
-        let (later, own): (Vec<_>, Vec<_>) = others.iter().partition(|other| self.tested.follows(first, other));
-        let (mut seen, mut is_new) = (BTreeSet::new(), false);
-        for failure in std::iter::once(first).chain(own) {
-            if !seen.insert(&failure.cause) {
-                continue;
-            }
+        let (later, mut is_new) =
+            (Vec::from_iter(others.iter().filter(|other| self.tested.follows(first, other))), false);
+        for failure in self.tested.with_own_causes(failures) {
             let new = || Cause { seed, first: failure.clone(), seeds: 0, later: BTreeMap::new() };
             let cause = self.by_key.entry(failure.cause.clone()).or_insert_with(new);
             cause.seeds += 1;

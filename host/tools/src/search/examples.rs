@@ -2,11 +2,15 @@
 
 use super::Summary;
 use crate::hunt::DETERMINISM;
-use std::collections::{BTreeMap, BTreeSet};
+use crate::hunt::causes::Tested;
+use raftbox_check::Breach;
+use raftbox_scenario::Scenario;
+use raftbox_scenario::judgement::Failure;
+use std::collections::BTreeMap;
 use std::ops::Range;
 
 /// The most causes of a search that get an account. Each needs a run.
-const EXPLAINED_MAX: usize = 3;
+const EXPLAINED_MAX: usize = 5;
 
 /// Returns the seed whose files a search writes: the first one that failed, or its only one.
 #[must_use]
@@ -15,15 +19,23 @@ pub fn to_save(summary: &Summary) -> Option<u64> {
     summary.first().or((end - start == 1 && summary.stopped.is_none()).then_some(start))
 }
 
-/// Returns the seeds that get an account: a failing one that the user has `asked` about, and the shortest runs of the first causes.
+/// Returns the violations that get an account, each with its seed: that of a failing seed which the user has `asked` about, and those
+/// of the first other causes in their shortest runs.
 #[must_use]
-pub fn to_explain(summary: &Summary, asked: Option<u64>) -> Vec<u64> {
-    let causes = summary.by_cause();
-    // That seed stands for its cause, if there is no other.
-    let shortest = causes.iter().filter(|_| asked.is_none() || causes.len() > 1).map(|cause| cause.seed);
-    // One seed can be the shortest run of several causes.
-    let mut seen = BTreeSet::from_iter(asked);
-    asked.into_iter().chain(shortest.filter(|seed| seen.insert(*seed)).take(EXPLAINED_MAX)).collect()
+pub fn to_explain(summary: &Summary, asked: Option<u64>) -> Vec<(u64, &Breach)> {
+    let asked =
+        asked.and_then(|seed| Some((seed, summary.failures.get(&seed)?.iter().find(|one| one.breach.is_some())?)));
+    let shortest = summary.by_cause().into_iter().map(|cause| (cause.seed, &cause.first));
+    let others = shortest.filter(|(_, first)| asked.is_none_or(|(_, asked)| asked.cause != first.cause));
+    let all = asked.into_iter().chain(others).filter_map(|(seed, failure)| Some((seed, failure.breach.as_ref()?)));
+    all.take(EXPLAINED_MAX).collect()
+}
+
+/// Returns the violations of one run that get an account: the first one of each cause.
+pub fn of_run<'a>(scenario: &Scenario, failures: &'a [Failure]) -> impl Iterator<Item = &'a Breach> + use<'a> {
+    let tested = if scenario.has_programs() { Tested::Programs } else { Tested::Guests };
+    let failures = &failures[failures.iter().take_while(|one| one.breach.is_none()).count()..];
+    tested.with_own_causes(failures).filter_map(|failure| failure.breach.as_ref()).take(EXPLAINED_MAX)
 }
 
 /// Returns the failing walk that is shrunk without being asked for, with its property: the shortest one of the first cause. One bug

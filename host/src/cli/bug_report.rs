@@ -1,0 +1,120 @@
+//! Writes accounts for other people: as Markdown with pictures, and into the summary of a job of GitHub Actions.
+
+use super::account::Explained;
+use super::{Error, files};
+use crate::cluster::Built;
+use clap::ValueHint;
+use raftbox_explain::failure::{FailureAccount, PICTURE_MARK, PICTURE_WIDTH, REPORT_MARK};
+use std::collections::BTreeSet;
+use std::fs;
+use std::io::Write;
+use std::path::{Component, Path, PathBuf};
+
+const FLAG: &str = "--report";
+/// The variable in which GitHub Actions names the file of a job's summary.
+const SUMMARY: &str = "GITHUB_STEP_SUMMARY";
+
+#[derive(clap::Args, Clone, Debug, Default)]
+pub(super) struct BugReport {
+    /// Write the account of each cause as Markdown, and its picture as an SVG file beside that
+    #[arg(long, value_name = "MD", value_hint = ValueHint::FilePath, help_heading = "Files to write")]
+    pub(super) report: Option<PathBuf>,
+    /// Width of those pictures; in a narrow one, time runs downward
+    #[arg(long, value_name = "PIXELS", default_value_t = PICTURE_WIDTH, requires = "report", help_heading = "Files to write")]
+    #[arg(value_parser = clap::value_parser!(u16).range(320..=4_000))]
+    width: u16,
+    /// Leave your source code out of the report and the page; the names of functions and files stay
+    #[arg(long, help_heading = "Files to write")]
+    no_source: bool,
+}
+
+fn summary() -> Option<PathBuf> {
+    std::env::var_os(SUMMARY).filter(|file| !file.is_empty()).map(PathBuf::from)
+}
+
+/// Returns the file for the picture of the account with a number, from 1.
+fn picture(report: &Path, number: usize) -> Result<PathBuf, Error> {
+    let file = report.with_extension(if number == 1 { "svg".into() } else { format!("{number}.svg") });
+    if file == report || files::is_device(report) {
+        return Err(super::wrong(format!("{FLAG} {}: expected a Markdown file, such as bug.md", report.display())));
+    }
+    files::check_new(FLAG, &file, PICTURE_MARK, "picture by raftbox").map(|()| file)
+}
+
+/// Reads a file of a stack, whose path begins at the root of a module or a workspace. It must be the only one with that path.
+fn read_source(sources: &[&Path], file: &str) -> Option<String> {
+    if !Path::new(file).components().all(|part| matches!(part, Component::Normal(_))) {
+        return None;
+    }
+    let find = |source: &&Path| {
+        // A module that is already built can be older than the files around it.
+        let source = fs::canonicalize(source).ok().filter(|source| source.is_dir())?;
+        let is_root = |folder: &&Path| ["go.mod", "Cargo.toml"].iter().any(|name| folder.join(name).is_file());
+        source.ancestors().filter(is_root).map(|root| root.join(file)).find(|path| path.is_file())
+    };
+    let found = BTreeSet::from_iter(sources.iter().filter_map(find));
+    let bytes = if found.len() == 1 { fs::read(found.first()?).ok()? } else { return None };
+    Some(String::from_utf8_lossy(&bytes).into())
+}
+
+impl BugReport {
+    /// Checks before the run whether the files can be written.
+    pub(super) fn check(&self) -> Result<(), Error> {
+        let Some(file) = &self.report else { return Ok(()) };
+        picture(file, 1).and_then(|_| files::check_new(FLAG, file, REPORT_MARK, "report by raftbox"))
+    }
+
+    /// Whether an account would be written anywhere.
+    pub(super) fn is_wanted(&self) -> bool {
+        self.report.is_some() || summary().is_some()
+    }
+
+    /// Returns accounts with the parts that only the files have: the command of their seed, and the user's code.
+    pub(super) fn complete(
+        &self,
+        accounts: &[Explained],
+        built: &Built,
+        command: &dyn Fn(u64) -> Option<String>,
+    ) -> Vec<Explained> {
+        let sources = if self.no_source { Vec::new() } else { built.sources() };
+        let mut all = accounts.to_vec();
+        for Explained { seed, account, .. } in &mut all {
+            account.command = command(*seed);
+            account.add_excerpts(&|file| read_source(&sources, file));
+        }
+        all
+    }
+
+    /// Writes the accounts, and says where.
+    pub(super) fn write<'a>(
+        &self,
+        accounts: impl Iterator<Item = &'a FailureAccount> + Clone,
+        out: &mut dyn Write,
+    ) -> Result<(), Error> {
+        if let Some(file) = summary() {
+            // GitHub shows no SVG in a summary.
+            let text = String::from_iter(accounts.clone().map(|account| account.markdown(None)));
+            let written = fs::File::options()
+                .append(true)
+                .create(true)
+                .open(&file)
+                .and_then(|mut file| file.write_all(text.as_bytes()));
+            // A container can have the variable without the file, and the user has asked for neither.
+            if let (Err(error), false) = (written, text.is_empty()) {
+                writeln!(out, "note: cannot add the report to {SUMMARY}, {}: {error}", file.display())?;
+            }
+        }
+        let (Some(file), mut text) = (&self.report, String::new()) else { return Ok(()) };
+        for (account, number) in accounts.zip(1..) {
+            let picture = picture(file, number)?;
+            files::write_new(FLAG, &picture, account.picture(self.width, false).as_bytes())?;
+            text += &account.markdown(Some(&picture.file_name().unwrap_or_default().to_string_lossy()));
+            writeln!(out, "saved the picture of {} in {}", account.property, picture.display())?;
+        }
+        if text.is_empty() {
+            return Ok(writeln!(out, "no failure has an account, so {} was not written", file.display())?);
+        }
+        files::write_new(FLAG, file, text.as_bytes())?;
+        Ok(writeln!(out, "saved the report in {}", file.display())?)
+    }
+}
