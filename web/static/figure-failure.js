@@ -1,37 +1,43 @@
-// The figure of a failure, in place of the ring: one beat for each line of the account. The run and the beat move together.
+// The first screen of a failure, in place of the ring: its picture, and the logs and the source of one step. The run follows that step.
 
 import { FigureView } from "./figure.js";
 import { make, seconds } from "./inspector-lines.js";
 import { seek } from "./raftbox.js";
-import { save } from "./studio-svg.js";
+import { download } from "./studio-svg.js";
 
-/** @typedef {import("./inspector-lines.js").Line & { figure: import("./figure-layout.js").Figure }} Beat */
+/**
+ * @typedef {{ frame: { line: number }, lines: [number, string][] }} Excerpt
+ * @typedef {import("./inspector-lines.js").Line & { is_harm?: boolean, excerpt?: Excerpt, figure: import("./figure-layout.js").Figure }} Beat
+ * @typedef {{ picture(width?: number): string, markdown(): string }} Account
+ */
 
 // The first load of the page has a budget, so these rules come with this module.
 const rules = new CSSStyleSheet();
 rules.replaceSync(`
-#failure > .act { position: absolute; top: 8px; right: 12px; min-height: 36px; color: var(--bad); }
-#failure section { position: absolute; inset: 0; z-index: 2; display: grid; grid-template: auto minmax(0, 1fr) auto / minmax(0, 1fr); gap: 6px; padding: 12px 20px 8px; background: var(--paper); }
-#failure .line { min-height: 2.7em; font-size: 19px; line-height: 1.35; font-weight: 600; overflow-wrap: anywhere; }
-#failure .line b { margin-right: .4em; padding: .1em .5em; border-radius: .35em; background: var(--bad); color: var(--on-bad); font-size: .8em; white-space: nowrap; }
-#failure .line small { display: block; color: var(--bad); font-size: .82em; font-weight: 500; }
+#failure > .act { position: absolute; top: 8px; left: 12px; z-index: 2; min-height: 36px; color: var(--bad); }
+#failure section { position: absolute; inset: 0; z-index: 2; display: flex; flex-direction: column; overflow: hidden scroll; background: var(--paper); }
+#failure .account { display: block; margin: auto; }
+#failure [data-step] { cursor: pointer; outline: none; }
+#failure :is([aria-current], [data-step]:is(:hover, :focus-visible)) circle { stroke: var(--accent); stroke-width: 7; paint-order: stroke; }
+#failure nav { position: sticky; bottom: 0; display: flex; flex-wrap: wrap; align-items: center; gap: 0 4px; padding: 4px 16px 4px 24px; border-top: 1px solid var(--line); background: var(--surface); }
+#failure nav .quiet { min-width: 36px; padding: 0 8px; font-size: 14px; }
+#failure .line { flex: 1 1 300px; font-size: 16px; line-height: 1.3; font-weight: 600; overflow-wrap: anywhere; }
+#failure .line b { margin-right: .4em; padding: .1em .5em; border-radius: .35em; background: var(--ink); color: var(--surface); font-size: .85em; white-space: nowrap; }
+#failure .line .wrong { background: var(--bad); color: var(--on-bad); }
 #failure .line time { margin-right: .5em; color: var(--faint); font-weight: 400; }
-#failure .figure { width: 100%; height: 100%; }
+#failure .panes { flex: 1; display: flex; flex-wrap: wrap; gap: 8px 24px; padding: 0 24px 12px; background: var(--surface); }
+#failure .panes > * { flex: 1 1 400px; min-width: 0; max-width: 1000px; }
+#failure .panes > div:empty { display: none; }
+#failure .panes p { color: var(--faint); font-size: 13px; overflow-wrap: anywhere; }
+#failure pre { display: grid; font: 13px/1.5 var(--mono); border: 1px solid var(--line); border-radius: 8px; background: var(--paper); overflow-x: auto; }
+#failure pre mark { background: var(--mark); color: inherit; font-weight: 700; }
 #failure .figure > g { transition: transform .3s, opacity .2s; }
-#failure nav { display: flex; flex-wrap: wrap; align-items: center; gap: 4px; }
-#failure nav .quiet { color: var(--faint); font-size: 14px; padding: 0 8px; }
-#failure nav .beat { width: 32px; height: 32px; border: 1px solid var(--edge); border-radius: 50%; background: var(--surface); font-size: 14px; font-weight: 600; }
-#failure nav .wrong { border: 2px solid var(--bad); color: var(--bad); }
-#failure nav [aria-current="step"] { background: var(--ink); color: var(--paper); }
-#failure nav .wrong[aria-current="step"] { background: var(--bad); color: var(--on-bad); }
-#failure #show-cluster { margin-left: auto; }
-.stage:has(#failure:not([hidden]) section:not([hidden])) .own { visibility: hidden; }
-.stage:has(#failure:not([hidden]) section:not([hidden])) :is(.caption, .event, .offers) { display: none; }
+main:has(#failure:not([hidden]) section:not([hidden])) { &:not(.taught *) .stage { grid-column: 1 / -1; } .own { visibility: hidden; } .say:not(:has(.decide)) { padding: 0; } .side:not(.open), .caption, .event, .offers { display: none; } }
 .presenter #failure .line { font-size: 28px; }
 @media (max-width: 860px) {
-  #failure section { padding: 8px 8px 0; }
-  #failure .line { font-size: 15px; }
-  #save-figure { display: none; }
+  #failure :is(nav, .panes) { padding-inline: 8px; }
+  #failure .line { flex-basis: 100%; font-size: 14px; }
+  #copy-report { display: none; }
 }
 `);
 document.adoptedStyleSheets.push(rules);
@@ -43,49 +49,84 @@ function button(id, text, className, act) {
   return made;
 }
 
+/** Returns the stacks and the code of a step. @param {Beat} beat */
+function code({ source = [], excerpt }) {
+  const lines = excerpt?.lines.map(([number, text]) => make(number === excerpt.frame.line ? "mark" : "span", {}, `${`${number}`.padStart(5)}  ${text}`));
+  return [...source.map(({ text }) => make("p", {}, text)), ...(lines ? [make("pre", { tabIndex: "0" }, ...lines)] : [])];
+}
+
+/** Returns the buttons that save an account. @param {Account} account */
+function savers(account) {
+  const copier = button("copy-report", "Copy as Markdown", "quiet", async () => {
+    const copied = navigator.clipboard?.writeText(account.markdown()).then(() => "Copied", () => undefined);
+    copier.textContent = (await copied) ?? "Could not copy";
+  });
+  return [copier, button("save-figure", "Save as SVG", "quiet", () => download(account.picture(), "failure"))];
+}
+
+/** Takes a key while a failure is shown. @type {(event: KeyboardEvent) => void} */
+let takeKey = () => {};
+addEventListener("keydown", (event) => takeKey(event), true);
+
 /**
- * Shows the beats of a failure in an element. Returns the function that follows the run: the figure is shown at each line of the account, and
- * after the violation.
+ * Shows a failure in an element. Returns the function that follows the run: the failure is shown at each of its steps, and after the violation.
  * @param {HTMLElement} element
- * @param {{ event: number, broken: string }} violation
+ * @param {number} violation its event
  * @param {Beat[]} beats
+ * @param {Account} account
  */
-export function failureView(element, violation, beats) {
+export function failureView(element, violation, beats, account) {
   const [view, figures, line] = [new FigureView(), beats.map((beat) => beat.figure), make("p", { className: "line", role: "status" })];
-  // Several beats can end with one event, so the reader's choice among them is kept.
-  let [events, chosen, isWanted] = [0, -1, true];
+  const [picture, source, wrong] = [make("div", {}), make("div", {}), beats.findIndex(({ mark }) => mark === "!")];
+  const first = wrong < 0 ? beats.findIndex((beat) => beat.is_harm) : wrong;
+  let [events, chosen, width, isWanted] = [0, first, 0, true];
+  const go = (/** @type {number} */ place) => {
+    if (!beats[place]) return;
+    [chosen, events] = [place, beats[place].event + 1];
+    seek(BigInt(events - 1));
+    draw();
+    picture.querySelector("[aria-current]")?.scrollIntoView({ block: "nearest" });
+  };
+  const steps = () => [...picture.querySelectorAll("[data-step]")];
   const draw = () => {
-    const place = beats[chosen]?.event === events - 1 ? chosen : beats.findLastIndex(({ event }) => event < events);
-    const isDue = place >= 0 && (events > violation.event || beats[place].event === events - 1);
+    const isDue = events > violation || beats[chosen].event === events - 1;
     [section.hidden, opener.hidden] = [!isDue || !isWanted, !isDue || isWanted];
-    if (section.hidden) return;
-    const { mark, text, at_us, figure } = beats[place];
-    line.replaceChildren(...(mark === "!" ? [make("b", {}, "! Examine this step")] : []), make("time", {}, seconds(at_us)), text);
-    if (place === beats.length - 1) line.append(make("small", {}, `✗ ${violation.broken}`));
-    steps.forEach((step, own) => (step.ariaCurrent = own === place ? "step" : null));
-    view.show(figure, figures);
+    if (!section.checkVisibility()) return;
+    if (width !== section.clientWidth) {
+      picture.innerHTML = account.picture(Math.min((width = section.clientWidth), 1800));
+      steps().forEach((step, place) => Object.assign(step, { role: "button", tabIndex: 0, onclick: () => go(place), onfocus: () => go(place) }));
+    }
+    const { text, at_us, figure, is_harm } = beats[chosen];
+    const tag = make("b", { className: chosen === wrong ? "wrong" : "" }, `${chosen + 1}${chosen === wrong ? " · Wrong step" : is_harm ? " · The harm" : ""}`);
+    line.replaceChildren(tag, make("time", {}, seconds(at_us)), text);
+    steps().forEach((step, own) => (step.ariaCurrent = own === chosen ? "step" : null));
+    source.replaceChildren(...code(beats[chosen]));
+    view.svg.style.height = `${(width < 700 ? 70 : 44) * (figure.rows.length + figure.requests.length + 1)}px`;
+    view.show(figure, figures, 11.5);
   };
   const want = (/** @type {boolean} */ is) => {
     isWanted = is;
     draw();
     (is ? closer : opener).focus();
   };
-  const steps = beats.map(({ event, mark }, place) => {
-    const step = button(`beat-${place + 1}`, mark === "!" ? "!" : `${place + 1}`, mark === "!" ? "beat wrong" : "beat", () => {
-      chosen = place;
-      seek(BigInt(event));
-      draw();
-    });
-    step.ariaLabel = `Step ${place + 1} of ${beats.length}${mark === "!" ? ", the one to examine" : ""}`;
-    return step;
-  });
+  takeKey = (event) => {
+    const place = { ArrowLeft: chosen - 1, ArrowRight: chosen + 1, "!": first }[event.key] ?? parseInt(event.key) - 1;
+    const isElsewhere = event.target !== document.body && !event.composedPath().includes(section);
+    if (Number.isNaN(place) || isElsewhere || event.altKey || event.ctrlKey || event.metaKey || !section.checkVisibility()) return;
+    event.stopPropagation();
+    go(place);
+  };
   const [opener, closer] = [button("show-failure", "Show the failure", "act", () => want(true)), button("show-cluster", "Show the cluster", "quiet", () => want(false))];
-  const saver = button("save-figure", "Save as SVG", "quiet", () => save(view.svg, "failure"));
-  const section = make("section", { ariaLabel: "The failure" }, line, view.svg, make("nav", { ariaLabel: "Steps of the failure" }, ...steps, closer, saver));
+  const [back, next] = [button("step-back", "←", "quiet", () => go(chosen - 1)), button("step-on", "→", "quiet", () => go(chosen + 1))];
+  [back.ariaLabel, next.ariaLabel] = ["Previous step", "Next step"];
+  const panes = make("div", { className: "panes" }, ...(figures.some(({ columns }) => columns.length) ? [view.svg] : []), source);
+  const section = make("section", { ariaLabel: "The failure" }, picture, make("nav", { ariaLabel: "Steps of the failure" }, line, back, next, closer, ...savers(account)), panes);
   element.replaceChildren(section, opener);
   new ResizeObserver(draw).observe(section);
   return (/** @type {number} */ now) => {
-    events = now;
+    // It opens at the wrong step, and later follows the run to the other ones.
+    const place = events && now !== events ? beats.findLastIndex(({ event }) => event === now - 1) : -1;
+    [chosen, events] = [place < 0 ? chosen : place, now];
     draw();
   };
 }

@@ -30,7 +30,7 @@ export function item({ event, at_us, mark, text: plain }, text = [plain]) {
   const words = make("span", {}, make("b", {}, mark), " ", ...text);
   const button = make("button", { type: "button" }, make("time", {}, seconds(at_us)), words);
   button.addEventListener("click", () => seek(BigInt(event)));
-  const all = make("li", { className: ["✗", "!"].includes(mark) ? "wrong" : "" }, button);
+  const all = make("li", { className: mark === "!" ? "wrong" : "" }, button);
   all.dataset.event = `${event}`;
   return all;
 }

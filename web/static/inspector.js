@@ -1,7 +1,7 @@
 // The views that explain a run: the account of its failure, the likelihood of that, an operation, and the files of a machine.
 // `web/gate/src/inquiry.rs` finds what they show, and `findings.json` has what the command has found by more runs.
 
-import { describe, failure, logged, misses, place, shownRun, stepBegins } from "./raftbox.js";
+import { describe, failure, logged, misses, place, shownRun } from "./raftbox.js";
 import { failureView } from "./figure-failure.js";
 import { item, list, make, markTime, seconds } from "./inspector-lines.js";
 import { output } from "./inspector-output.js";
@@ -15,7 +15,8 @@ import { shape } from "./studio-svg.js";
  * @typedef {Account & { seed: number, event: number, likelihood: { samples: number, points: Point[] } | null }} Findings
  * @typedef {{ line: Line, server: string | null, reply: string | null, messages: Line[], missed: Line[] }} Details
  * @typedef {{ path: string, before: number | null, after: number | null, loss: string | null }} File
- * @typedef {{ account(): string, beats(describer: { describe: typeof describe }, begins: BigUint64Array, misses: string): string, operation(event: bigint): string, output(): string, restarts(node: number): string,
+ * @typedef {{ account(): string, beats(describer: { describe: typeof describe }): string, operation(event: bigint): string, output(): string, restarts(node: number): string,
+ *   adopt(findings: Uint8Array): boolean, picture(width?: number): string, markdown(): string,
  *   files(event: bigint): string, perfetto(describer: { describe: typeof describe }): string, free(): void }} Inquiry
  * @typedef {{ Inquiry: new (file: Uint8Array, failure: string[], logged: string[], describer: { describe: typeof describe }) => Inquiry,
  *   scope(file: Uint8Array, misses: string): { lines: string[], untested: number, free(): void } }} Gate
@@ -65,14 +66,13 @@ async function evidence({ run, gate }, since = 0) {
 }
 
 /**
- * Returns the findings of the command, if they are about the failure of this run.
+ * Returns the findings of the command, if they are about the failure of this run. They then replace the page's own account.
  * @param {State} state
  */
 async function findings(state) {
   const bytes = await state.findings();
-  /** @type {Findings | null} */
-  const found = bytes ? JSON.parse(new TextDecoder().decode(bytes)) : null;
-  return found?.event === state.subject && found.seed === Number(failure()[1]) ? found : undefined;
+  const isAdopted = bytes && (await evidence(state, state.subject)).adopt(bytes);
+  return isAdopted ? /** @type {Findings} */ (JSON.parse(new TextDecoder().decode(bytes))) : undefined;
 }
 
 /** @param {[string, string | null | undefined][]} rows */
@@ -94,9 +94,7 @@ async function account(element, state) {
   const row = (/** @type {Line} */ line) => {
     /** @type {Details | null} */
     const details = JSON.parse(inquiry.operation(BigInt(line.event)));
-    // Only the command can repeat the run for its stacks.
-    const sources = found?.chain.find((other) => other.event === line.event)?.source ?? [];
-    const text = [line.text, ...sources.map((source) => make("code", { className: "faint source" }, source.text))];
+    const text = [line.text, ...(line.source ?? []).map((source) => make("code", { className: "faint source" }, source.text))];
     const [own, more] = [item(line, text), details && detailed(details)];
     const button = own.querySelector("button");
     if (!more || !button) return own;
@@ -113,7 +111,7 @@ async function account(element, state) {
   const lesson = all.lesson ? [make("a", { className: "act go", id: "rule-lesson", href: `#lesson=${all.lesson}&beat=1`, target: "_blank" }, "Open the lesson on this rule")] : [];
   // The lab of a course has a place in the sources, and no more runs.
   const parts = all.place === undefined
-    ? [chain, facts([["Mark", all.unknown ? null : "! is the first step to examine. The mistake can be earlier."], ["Unknown", all.unknown], ["Needed", needed], ["Certain", certain]])]
+    ? [chain, facts([["Mark", all.unknown ? null : "! is the wrong step."], ["Unknown", all.unknown], ["Needed", needed], ["Certain", certain]])]
     : [facts([["Seen at", all.place], ["Suspect", all.suspect], ["Servers", "S1 has me = 0, S2 has me = 1, and so on."]]), ...lesson, chain];
   element.replaceChildren(make("h3", {}, all.broken), promise, ...parts);
   return (events) => void markTime(chain, events);
@@ -121,8 +119,9 @@ async function account(element, state) {
 
 /** @type {View} */
 async function figure(element, state) {
-  const [broken, beats] = JSON.parse((await evidence(state, state.subject)).beats({ describe }, stepBegins(), misses())) ?? ["", []];
-  return failureView(element, { event: state.subject, broken }, beats);
+  const [inquiry] = await Promise.all([evidence(state, state.subject), findings(state)]);
+  const beats = JSON.parse(inquiry.beats({ describe }));
+  return beats ? failureView(element, state.subject, beats, inquiry) : element.replaceChildren();
 }
 
 /** @type {View} */

@@ -13,7 +13,6 @@ export function reached(scenario: string, violates?: string, fact?: string): boo
 
 export function shownRun(): Uint8Array;
 export function misses(): string;
-export function stepBegins(): BigUint64Array;
 export function failure(): string[];
 export function logged(): string[];
 export function describe(message: Uint8Array): string | undefined;

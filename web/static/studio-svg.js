@@ -163,7 +163,12 @@ export function save(element, name) {
   const [left, top] = [x - element.scrollLeft, y - element.scrollTop];
   const paper = shape("rect", { x: left, y: top, width, height, fill: getComputedStyle(document.body).backgroundColor });
   const svg = shape("svg", { viewBox: `${left} ${top} ${width} ${height}`, width, height }, paper, ...drawn(element));
-  const href = URL.createObjectURL(new Blob([new XMLSerializer().serializeToString(svg)], { type: "image/svg+xml" }));
+  download(new XMLSerializer().serializeToString(svg), name);
+}
+
+/** Lets the user save the text of a picture. @type {(svg: string, name: string) => void} */
+export function download(svg, name) {
+  const href = URL.createObjectURL(new Blob([svg], { type: "image/svg+xml" }));
   Object.assign(document.createElement("a"), { href, download: `${name}.svg` }).click();
   setTimeout(() => URL.revokeObjectURL(href), 10_000);
 }

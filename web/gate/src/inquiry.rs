@@ -4,14 +4,12 @@ use raftbox_check::programs::is_entry;
 use raftbox_check::{Breach, Ruling};
 use raftbox_event::{Endpoint, SERVERS_MAX, printable};
 use raftbox_explain::evidence::Evidence;
-use raftbox_explain::failure::FailureAccount;
+use raftbox_explain::failure::{FailureAccount, PICTURE_WIDTH};
 use raftbox_explain::judged_run::JudgedRun;
 use raftbox_explain::view::{EventRef, Recording};
 use raftbox_explain::{figure, perfetto, recorded};
 use raftbox_observe::files::{Listed, Restart};
-use raftbox_sim::scheduler::script::Miss;
 use raftbox_tools::run_file::RunFile;
-use raftbox_tools::steps;
 use serde_json::{Value, json};
 use std::collections::{BTreeMap, BTreeSet};
 use wasm_bindgen::JsError;
@@ -29,13 +27,13 @@ extern "C" {
 #[wasm_bindgen]
 pub struct Inquiry {
     file: RunFile,
-    breach: Option<Breach>,
+    account: Option<FailureAccount>,
     evidence: Evidence,
 }
 
 #[wasm_bindgen]
 impl Inquiry {
-    /// Reads a run file. `failure` starts with its first violation as JSON, if it has one. `logged` has
+    /// Reads a run file. `failure` has its first violation and its harm as JSON, if it has any. `logged` has
     /// the event, the node and the text of each line that guests have logged.
     ///
     /// # Errors
@@ -59,8 +57,8 @@ impl Inquiry {
             }
             Some(json) => Some(serde_json::from_str(json)?),
         };
-        let mut evidence =
-            Evidence::collect(&plan, file.events(), breach.as_ref(), &mut |message| describer.describe(message));
+        let describe = &mut |message: &[u8]| describer.describe(message);
+        let mut evidence = Evidence::collect(&plan, file.events(), breach.as_ref(), describe);
         let mut moments = (0..).zip(file.events()).map(|(event, (at, _))| EventRef { event, at }).peekable();
         for [event, node, text] in logged.as_chunks().0 {
             let (event, node) = (event.parse()?, node.parse()?);
@@ -68,31 +66,59 @@ impl Inquiry {
             moments.peek().into_iter().for_each(|moment| evidence.add_logged(*moment, node, text.clone()));
         }
         drop(moments);
-        Ok(Self { file, breach, evidence })
+        let harm: Option<Breach> = failure.last().map(|json| serde_json::from_str(json)).transpose()?;
+        let account = recorded::account(&file.header(), &|| file.events()).or_else(|| {
+            let mut account = FailureAccount::new(&evidence, breach.as_ref()?);
+            if let Some(harm) = harm.filter(|harm| harm.event > account.breach.event) {
+                account.end_with(&harm);
+            }
+            account.add_lanes(&plan.scenario, file.events(), describe);
+            Some(account)
+        });
+        Ok(Self { file, account, evidence })
+    }
+
+    /// Takes the account of the command, which has the results of more runs, if it is about this failure. Returns whether it is.
+    ///
+    /// # Errors
+    /// If it is no account.
+    pub fn adopt(&mut self, findings: &[u8]) -> Result<bool, JsError> {
+        let (found, seed): (Value, _) = (serde_json::from_slice(findings)?, self.file.header().plan.seed);
+        let is_it = |own: &&mut FailureAccount| found["seed"] == seed && found["event"] == own.breach.event;
+        let Some(own) = self.account.as_mut().filter(is_it) else { return Ok(false) };
+        own.breach = std::mem::replace(own, serde_json::from_value(found)?).breach;
+        Ok(true)
+    }
+
+    /// Returns the picture of the failure for a width, or else for a file.
+    #[must_use]
+    pub fn picture(&self, width: Option<u16>) -> String {
+        self.account.iter().map(|account| account.picture(width.unwrap_or(PICTURE_WIDTH), width.is_some())).collect()
+    }
+
+    /// Returns its report.
+    #[must_use]
+    pub fn markdown(&self) -> String {
+        self.account.iter().map(|account| account.markdown(None)).collect()
     }
 
     /// Returns the account of the failure, or `null`.
     #[must_use]
     pub fn account(&self) -> String {
-        json!(self.failure()).to_string()
+        json!(self.account).to_string()
     }
 
-    /// Returns the violation, and the beats that lead to it. `begins` has the first event of each large step, and `misses` the steps
-    /// without an effect as JSON.
+    /// Returns the steps of the failure with their figures, or `null`.
     ///
     /// # Errors
     /// If the file is damaged.
-    pub fn beats(&self, describer: &Describer, begins: &[u64], misses: &str) -> Result<String, JsError> {
-        let (scenario, misses) = (self.file.header().plan.scenario, serde_json::from_str::<Option<Vec<Miss>>>(misses)?);
-        let mut recording = Recording::of(&scenario);
+    pub fn beats(&self, describer: &Describer) -> Result<String, JsError> {
+        let mut recording = Recording::of(&self.file.header().plan.scenario);
         let is_lab = recorded::is_one(&self.file.header());
         let describe =
             |bytes: &[u8]| if is_lab { Some(String::from_utf8_lossy(bytes).into()) } else { describer.describe(bytes) };
         recording.extend(self.file.body(), describe)?;
-        let steps =
-            Vec::from_iter(begins.iter().copied().zip(steps::sentences(&scenario, &misses.unwrap_or_default())));
-        let beats = |account: FailureAccount| json!([account.broken, figure::of_failure(&recording, &account, &steps)]);
-        Ok(json!(self.failure().map(beats)).to_string())
+        Ok(json!(self.account.as_ref().map(|account| figure::of_failure(&recording, account))).to_string())
     }
 
     /// Returns the details of the operation that begins or ends in an event, or `null`.
@@ -135,15 +161,6 @@ impl Inquiry {
     #[must_use]
     pub fn perfetto(&self, describer: &Describer) -> String {
         perfetto::write(self.file.events(), &mut |message| describer.describe(message), &self.evidence)
-    }
-}
-
-impl Inquiry {
-    fn failure(&self) -> Option<FailureAccount> {
-        match recorded::result(self.file.events()) {
-            Some((_, finding)) => finding,
-            None => self.breach.as_ref().map(|breach| FailureAccount::new(&self.evidence, breach)),
-        }
     }
 }
 

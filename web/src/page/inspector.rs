@@ -41,15 +41,17 @@ pub fn shown_run() -> Vec<u8> {
     session::with(|session| session.file().write()).unwrap_or_default()
 }
 
-/// Its first violation as JSON, and its seed. Empty if there is no violation.
+/// Its first violation as JSON, and the first one that the film shows, which can be the later harm. Empty if there is no violation.
 #[wasm_bindgen]
 pub fn failure() -> Vec<String> {
-    let first = session::with(|session| {
-        let rulings = session::in_film(session.header(), session.rulings());
-        let first = rulings.iter().filter_map(Ruling::breach).min_by_key(|breach| breach.event)?;
-        Some(vec![serde_json::to_string(first).expect("it has no maps"), session.header().plan.seed.to_string()])
+    let first = |rulings: &[Ruling]| {
+        serde_json::to_string(rulings.iter().filter_map(Ruling::breach).min_by_key(|breach| breach.event)?).ok()
+    };
+    let both = session::with(|session| {
+        let rulings = session.rulings();
+        Some(vec![first(&rulings)?, first(&session::in_film(session.header(), rulings))?])
     });
-    first.flatten().unwrap_or_default()
+    both.flatten().unwrap_or_default()
 }
 
 /// Its steps without an effect as JSON, or `null` for a recorded run.
@@ -57,12 +59,6 @@ pub fn failure() -> Vec<String> {
 pub fn misses() -> String {
     let json = session::with(|session| serde_json::to_string(session.simulation()?.misses()).ok());
     json.flatten().unwrap_or_else(|| "null".into())
-}
-
-/// The number of events before each of its large steps.
-#[wasm_bindgen(js_name = stepBegins)]
-pub fn step_begins() -> Vec<u64> {
-    session::with(|session| session.begins.clone()).unwrap_or_default()
 }
 
 /// The event, the node and the text of each line that its guests have logged.

@@ -102,13 +102,12 @@ pub(crate) fn Side(open: RwSignal<bool>) -> impl IntoView {
             panel.set(Panel::Story);
         }
     });
-    // A run of the user's own code that opens at its failure shows the account.
+    // A run of the user's own code that opens at its failure has the account beside its ring.
     Effect::new(move |_| {
         page.run.track();
         let is_own = page.has_programs.get() || session::brought().is_some();
         if is_own && failed.get_untracked().is_some_and(|event| event + 1 == page.cursor.get_untracked()) {
             panel.set(Panel::Checks);
-            open.set(true);
         }
     });
     // A watched Raft has logs and no clients, so its output takes the other tab.

@@ -7,21 +7,18 @@ use crate::page::state::{Page, library, page, rule, session};
 use leptos::prelude::*;
 use raftbox_explain::view::film::subject::{Evidence, Subject};
 
-/// Whether the run stands still, and is the only one on the stage, and its servers have logs.
+/// Whether the run stands still, and is the only one on the stage.
 fn is_studied(page: Page) -> bool {
-    let has_logs = || !page.has_programs.get() || session::with(|session| session.has_logs()) == Some(true);
-    !page.playing.get() && page.beside.read().is_none() && has_logs()
+    !page.playing.get() && page.beside.read().is_none()
 }
 
-/// The place of the figure that shows a failure.
+/// The place of the picture of a failure.
 #[component]
 pub(crate) fn Failure() -> impl IntoView {
     let (page, failed) = (page(), inspector::failed());
-    // A run at its start does not need the module of the inspector yet.
-    inspector::inspected(
-        "failure",
-        Memo::new(move |_| failed.get().filter(|_| is_studied(page) && page.time.get() > 0)),
-    )
+    // A run at its start does not need the module of the inspector yet, unless it fails there.
+    let is_due = move |event: &u64| is_studied(page) && (page.time.get() > 0 || page.cursor.get() > *event);
+    inspector::inspected("failure", Memo::new(move |_| failed.get().filter(is_due)))
 }
 
 /// As soon as a promise is broken, asks whether the rule would have kept it.

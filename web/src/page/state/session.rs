@@ -16,7 +16,6 @@ use raftbox_event::{Endpoint, Micros, NodeId, datagram};
 use raftbox_explain::event_lines::log_line;
 use raftbox_explain::judged_run::JudgedRun;
 use raftbox_explain::view::picture::Picture;
-use raftbox_explain::view::program::Programs;
 use raftbox_explain::view::{Recording, View};
 use raftbox_guest_bytes::BYTES;
 use raftbox_scenario::Declaration;
@@ -111,8 +110,6 @@ pub(crate) struct Session {
     judged: Option<u64>,
     /// Why what clients were answered is not linearizable; known in the end.
     contradiction: Option<Contradiction>,
-    /// The number of events before each step, while large steps follow each other at once.
-    pub(crate) begins: Vec<u64>,
 }
 
 /// A guest that somebody brought, and that the gate has admitted.
@@ -286,7 +283,6 @@ fn begin(Opened { header, identity, recorded }: Opened) -> Result<Session, Strin
         over: false,
         judged: None,
         contradiction: None,
-        begins: Vec::new(),
         header,
     })
 }
@@ -342,13 +338,9 @@ impl Session {
             return Ok(false);
         };
         for _ in 0..steps {
-            let events = simulation.record().trace.events();
             if !simulation.step(|_| ()).map_err(|abort| abort.to_string())? {
                 self.over = true;
                 break;
-            }
-            if let Some(place) = simulation.step_in_chain().filter(|place| *place >= self.begins.len()) {
-                self.begins.resize(place + 1, events);
             }
         }
         let record = simulation.record();
@@ -380,11 +372,6 @@ impl Session {
     /// Whether it is a run of programs whose Raft was watched, so that their logs are known.
     pub(crate) fn is_watched(&self) -> bool {
         raftbox_explain::recorded::is_one(&self.header)
-    }
-
-    /// Whether the logs of its programs are known, by a watcher or by their facts.
-    pub(crate) fn has_logs(&self) -> bool {
-        self.is_watched() || self.recording.tables().programs.iter().any(Programs::has_entries)
     }
 
     /// Whether something can be done to the run.
