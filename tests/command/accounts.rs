@@ -1,7 +1,7 @@
 //! A failure has an account, and more runs find its faults and the moment that made it certain.
 
 use crate::folder::Folder;
-use raftbox_test_support::accounts::check_program_account;
+use raftbox_test_support::accounts::{check_picture, check_program_account};
 use raftbox_test_support::wasi::{HEAD, ONE_CRASH, fails_after_a_restart};
 use serde_json::Value;
 
@@ -38,7 +38,7 @@ fn each_command_tells_the_server_the_fault_and_the_lost_bytes() {
             assert!(code == 1 && told.contains(fact) && told.lines().count() <= 15, "{command}: no {fact:?} in {said}");
         }
         let json = account(&folder.command(&format!("{command} --format json")).0);
-        assert!(json["server"] == "S2" && json["unknown"].is_null() && json["chain"][0]["at_us"].is_u64(), "{json}");
+        assert!(json["server"] == "S2" && json["unknown"].is_string() && json["chain"][0]["at_us"].is_u64(), "{json}");
         assert_eq!(json["needed"].is_null(), command.starts_with("replay"), "{json}");
     }
     let library = raftbox::Cluster::open(folder.path("c.toml")).unwrap().account(0).unwrap().unwrap();
@@ -63,10 +63,7 @@ fn a_server_that_keeps_failing_has_its_first_end_the_named_file_and_its_clock() 
     let folder = folder(&format!(
         "nodes = 1\nfor = '5s'\nprogram = {{ wasm = 'server.wasm', restart = '1s' }}\ndisk = {{ survive = '0', names = 'ext4' }}\nstep = [{steps}]"
     ));
-    for (error, wrong) in [
-        ("cannot create ./wal", &["! S1 writes to ", "! S1 restarts; "][..]),
-        ("cannot create a log", &["! S1 ends with exit code 20"]),
-    ] {
+    for (error, names_file) in [("cannot create ./wal", true), ("cannot create a log", false)] {
         let prints = "(then (call $print (i32.const 400) (i32.const 20)) (call $exit";
         let server = fails_after_a_restart().replace("(then (call $exit", prints);
         let server = server.replacen("(data ", &format!("(data (i32.const 400) \"{error}\\n\") (data "), 1);
@@ -77,15 +74,14 @@ fn a_server_that_keeps_failing_has_its_first_end_the_named_file_and_its_clock() 
         };
         let order =
             ["clock jumps back", "S1 crashes", "wal lost", error, "ends with exit", "in this way for the"].map(place);
-        let marked = Vec::from_iter(lines.iter().filter(|line| line.starts_with('!')));
-        assert!(order.is_sorted() && marked.len() == wrong.len(), "{lines:#?}");
-        assert!(marked.iter().zip(wrong).all(|(line, wrong)| line.starts_with(wrong)), "{lines:#?}");
+        assert!(order.is_sorted() && lines.iter().all(|line| !line.starts_with('!')), "{lines:#?}");
+        assert_eq!(lines.iter().any(|line| line.starts_with("· S1 writes to ")), names_file, "{lines:#?}");
         assert!(needed.starts_with("crash S1 at 1.000 s ("), "{needed}");
     }
 }
 
 #[test]
-fn a_restart_between_two_elections_of_a_term_is_the_wrong_step() {
+fn a_restart_between_two_elections_of_a_term_is_shown_without_a_mark() {
     let server = |wait: u64| {
         format!(
             "(module {HEAD} (data (i32.const 300) \"I lead term 4\\n\") (func (export \"_start\") (call $sleep (i64.const {wait}000000000))
@@ -94,7 +90,7 @@ fn a_restart_between_two_elections_of_a_term_is_the_wrong_step() {
     };
     let restarts =
         "step = [{ at = '1200ms', do = 'crash', node = 'S3' }, { at = '1300ms', do = 'restart', node = 'S3' }]";
-    for (steps, wrong) in [("", "! S2 leads term 4; its turn began with a timer"), (restarts, "! S3 restarts")] {
+    for (steps, shown) in [("", "✗ S2 leads term 4; its turn began with a timer"), (restarts, "▲ S3 restarts")] {
         let other = |node| {
             format!(
                 "[[program.other]]\nwasm = 's{node}.wasm'\nnodes = ['S{node}']\nlog.leader = 'I lead term {{term}}'\n"
@@ -105,9 +101,52 @@ fn a_restart_between_two_elections_of_a_term_is_the_wrong_step() {
         for (node, wait) in [(1, 1), (2, 2), (3, 99)] {
             folder.write(&format!("s{node}.wasm"), wat::parse_str(server(wait)).unwrap());
         }
-        let marked = Vec::from_iter(lines(&folder, "run @c.toml").0.into_iter().filter(|line| line.starts_with('!')));
-        assert!(marked.len() == 1 && marked[0].starts_with(wrong), "{marked:?}");
+        let lines = lines(&folder, "run @c.toml").0;
+        assert!(lines.iter().any(|line| line == shown) && lines.iter().all(|line| !line.starts_with('!')), "{lines:?}");
     }
+}
+
+#[test]
+fn each_cause_gets_an_account_and_a_picture_in_which_text_stays_text() {
+    let printed = "lead 4\npanic: </text><b> | ![x](y) `` @me\n";
+    let server = format!(
+        "(module {HEAD} (data (i32.const 300) {printed:?}) (func (export \"_start\") (call $print (i32.const 300) (i32.const {}))
+        (call $sleep (i64.const 1000000000)) (call $exit (i32.const 2))))",
+        printed.len()
+    );
+    let cut = "step = [{ at = '500ms', do = 'cut', from = ['S1'], to = ['S9'] }]";
+    let folder = folder(&format!(
+        "nodes = 9\nfor = '2s'\nprogram = {{ wasm = 'server.wasm', log.leader = 'lead {{term}}' }}\n{cut}"
+    ));
+    folder.write("server.wasm", wat::parse_str(server).unwrap());
+    for command in [
+        "run @c.toml --out @c.run",
+        "replay @c.run --width 390",
+        "cluster @c.toml",
+        "hunt @c.toml --seeds 0..2 --quiet",
+    ] {
+        let said = folder.command(&format!("{command} --report @bug.md")).0;
+        let [report, first, second] = ["bug.md", "bug.svg", "bug.2.svg"].map(|file| folder.read(file));
+        assert_eq!((check_picture(&first), check_picture(&second)), (Ok(()), Ok(())), "{said}");
+        assert!(
+            first.contains("election-safety")
+                && second.contains("&lt;/text&gt;&lt;b&gt;")
+                && second.contains("cut: S1→S9"),
+            "{second}"
+        );
+        for part in
+            [r"\</text\>\<b\> \| !\[x\](y) \`\` \@<!---->me", "(bug.2.svg)", "versions: raftbox 0.", "```\nraftbox "]
+        {
+            assert!(
+                report.contains(part) && !(report.clone() + &second).contains("<b>"),
+                "{command}: no {part} in {report}"
+            );
+        }
+        // The control.
+        assert!(check_picture(&second.replace("textLength='", "textLength='1")).is_err());
+        std::fs::remove_file(folder.path("bug.md")).unwrap();
+    }
+    assert!(folder.command("run @c.toml --report @c.toml").0.contains("is not a report by raftbox"));
 }
 
 #[test]

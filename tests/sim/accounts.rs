@@ -1,4 +1,4 @@
-//! The account of a standstill shows the first of a node's halts. It blames the halt only if the cluster needs that node.
+//! The account of a standstill shows the first of a node's halts. That is the harm only if the cluster needs that node.
 
 use raftbox_scenario::Scenario;
 use raftbox_scenario::plan::{Header, Plan};
@@ -14,19 +14,19 @@ fn halt(keys: &str) -> (char, String) {
     let account = true_account(wasmtime(), &header, |_| ()).unwrap();
     let halts = Vec::from_iter(account.chain.iter().filter(|line| line.text.contains("halts")));
     assert!(halts.len() == 1 && halts[0].at == 1_200_000 && halts[0].text.ends_with("in the same way"), "{account}");
-    assert_eq!(account.unknown.is_none(), halts[0].mark == '!', "{account}");
+    assert!(account.unknown.is_some(), "{account}");
     (halts[0].mark, account.to_string())
 }
 
 #[test]
-fn the_first_halt_of_a_needed_node_is_the_wrong_step() {
+fn the_first_halt_of_a_needed_node_is_the_harm() {
     let (mark, account) = halt("nodes = 1\nfor = '3s'");
-    assert!(mark == '!' && account.contains("S1's disk corrupts"), "{account}");
+    assert!(mark == '✗' && account.contains("S1's disk corrupts"), "{account}");
 }
 
 #[test]
 fn the_halt_of_a_node_that_a_majority_can_do_without_is_not() {
     // Messages take longer than an election timeout.
     let (mark, account) = halt("nodes = 3\nfor = '15s'\nnode.pre_vote = false\nnetwork.latency = ['400ms', '400ms']");
-    assert!(mark != '!' && account.contains("candidate in term"), "{account}");
+    assert!(mark == '▲' && account.contains("candidate in term"), "{account}");
 }

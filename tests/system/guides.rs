@@ -34,11 +34,11 @@ impl Session {
     }
 
     /// Follows a page of the manual.
-    fn follow_page(self, page: &str) {
+    fn follow_page(&mut self, page: &str) {
         self.follow(&fs::read_to_string(in_checkout("docs").join(page)).unwrap());
     }
 
-    fn follow(mut self, guide: &str) {
+    fn follow(&mut self, guide: &str) {
         let blocks = blocks(guide);
         assert!(blocks.iter().any(|(language, _)| *language == "console"), "the guide has no session");
         for (language, text) in &blocks {
@@ -159,7 +159,13 @@ fn your_raft() {
 #[test]
 fn your_servers() {
     needs_go();
-    Session::new().follow_page("your-servers.md");
+    let mut session = Session::new();
+    session.follow_page("your-servers.md");
+    let (made, shown) = (fs::read(session.folder.join("bug.svg")).unwrap(), in_checkout("web/pictures/failure.svg"));
+    if std::env::var_os("UPDATE_GOLDENFILES").is_some() {
+        fs::write(&shown, &made).unwrap();
+    }
+    assert!(fs::read(shown).unwrap() == made, "the README shows another picture; UPDATE_GOLDENFILES=1 replaces it");
 }
 
 #[test]
@@ -172,7 +178,7 @@ fn your_tests() {
 #[test]
 fn lab() {
     needs_go();
-    let session = Session::new();
+    let mut session = Session::new();
     copy_folder(&in_checkout("tests/programs/course"), &session.folder);
     session.follow_page("lab.md");
 }

@@ -18,9 +18,8 @@ fn every_broken_node_is_found_and_runs_shrink() {
         ["commit_beyond_the_append", "duplicate_votes", "log_not_compared", "quorum_too_small", "vote_forgotten"];
     let check = |broken: &Broken<'_>| {
         let account = broken.account(|_| ())?;
-        // Only a standstill may lack a wrong step.
-        let is_standstill = ["liveness", "election-ends", "member-catches-up"].contains(&&*account.property);
-        if account.chain.is_empty() || account.unknown.is_some() != is_standstill {
+        let marks = account.chain.iter().filter(|line| line.is_wrong()).count();
+        if account.chain.is_empty() || marks != usize::from(account.breach.is_wrong_step) {
             return Err(account.to_string());
         }
         if shrunk.contains(&&*broken.mutant.name) { broken.small().map(drop) } else { Ok(()) }

@@ -173,6 +173,7 @@ fn the_built_in_client_judges_a_server() {
     let (said, code) = cluster("[client]", "args = [\"--small\"]\n[client]", &[]);
     let account = said.split_once("Account of seed").unwrap_or_default().1;
     assert!(code == 1 && account.contains("panicked at src/main.rs:") && account.contains("is full"), "{said}");
+    assert!(account.contains("in Barrier::wait ← "), "{said}");
     let (said, code) = cluster("count = 2", "port = 1", &[]);
     assert!(code == 3 && said.contains("no write succeeded; last error: s1:1: connection refused"), "{said}");
     let (said, code) =

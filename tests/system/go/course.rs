@@ -1,7 +1,7 @@
 //! The Raft lab of a course: each rule and each diagnosis fires on a planted bug, and none on the correct Raft.
 
 use crate::tools::{needs_go, output, raftbox};
-use raftbox_test_support::accounts::true_lab_account;
+use raftbox_test_support::accounts::{WIDTHS, check_picture, true_lab_account};
 use raftbox_test_support::in_checkout;
 use std::fs;
 use std::path::Path;
@@ -86,26 +86,32 @@ fn each_rule_fires_and_names_its_place() {
     }
 }
 
-/// Returns the output of a seed of `--faults` with the trace of the Raft, and its account, which must be true.
-fn traced(bug: &str, seed: &str) -> (String, String) {
+/// Returns the output of a seed of `--faults` with the trace of the Raft, and its account, which must be true and have a legible picture.
+fn traced(bug: &str, seed: &str, width: u16) -> (String, String) {
     let (folder, mut command) = (in_checkout(LAB).join("raft"), raftbox(&["go", "test", "--faults", "--seeds", seed]));
     command.current_dir(&folder).env("COURSE_BUG", bug).env("COURSE_TRACE", "1").env_remove("RAFTBOX_COMPILER");
-    let (said, _) = output(&mut command);
+    let pictures = tempfile::tempdir().unwrap();
+    let (said, _) = output(command.arg(format!("--width={width}")).arg("--report").arg(pictures.path().join("a.md")));
+    let picture = fs::read_to_string(pictures.path().join("a.svg")).unwrap_or_else(|_| panic!("{said}"));
+    check_picture(&picture).unwrap_or_else(|why| panic!("{bug}, seed {seed}: {why}"));
     let account = true_lab_account(&said, &folder).unwrap_or_else(|why| panic!("{bug}, seed {seed}: {why}"));
     (said, account)
 }
 
 /// With `COURSE_ALL`, this also hunts each planted bug, which takes some minutes.
 #[test]
-fn each_line_of_an_account_is_true_and_the_wrong_step_is_marked() {
+fn each_line_of_an_account_is_true_and_only_a_wrong_step_is_marked() {
     let (folder, all) = (in_checkout(LAB).join("raft"), fs::read_to_string(in_checkout(LAB).join("bugs.tsv")).unwrap());
     let bugs = all.lines().skip(1).filter_map(|line| line.split('\t').next());
     for bug in bugs.filter(|_| std::env::var_os("COURSE_ALL").is_some()) {
         let (said, _) = run(bug, "--faults --seeds 0..1000 --fail-fast --budget 10s");
         let seed = said.split_once("✗ seed ").and_then(|(_, rest)| rest.split(':').next());
-        println!("{bug}: {:?}", seed.map(|seed| (seed, traced(bug, seed).1.contains("seen at"))));
+        println!(
+            "{bug}: {:?}",
+            seed.map(|seed| (seed, WIDTHS.map(|width| traced(bug, seed, width).1.contains(" s  ! "))))
+        );
     }
-    for (bug, seed, wrong, place) in [
+    for (bug, seed, step, place) in [
         ("snapshot-drops-log", "9", "InstallSnapshot in term 6, up to entry 7 of term 6", "in InstallSnapshot\n"),
         ("snapshot-loses-term", "0", "calls Snapshot for index", "in Snapshot\n"),
         ("snapshot-in-goroutine", "19", "S3 applies index 18", "in deliver\n"),
@@ -114,13 +120,16 @@ fn each_line_of_an_account_is_true_and_the_wrong_step_is_marked() {
         ("own-vote-not-recorded", "5", "granted", "in RequestVote\n"),
         ("vote-not-restored", "3", "S3 restarts", "in RequestVote\n"),
         ("always-truncates", "2", "its saved state shrinks", "in AppendEntries\n"),
-        ("commit-old-term", "0", "S1 applies index 11", "in deliver\n"),
+        ("commit-old-term", "0", "! S1 applies index 11", "in deliver\n"),
     ] {
-        let (said, account) = traced(bug, seed);
-        let marked = account.lines().find(|row| row.contains(" s  ! "));
-        assert!(marked.is_some_and(|row| row.contains(wrong)) && account.contains(place), "{bug}: {account}");
+        let [(said, account), _] = WIDTHS.map(|width| traced(bug, seed, width));
+        assert_eq!(account.contains(" s  ! "), step.starts_with('!'), "{bug}: {account}");
+        assert!(account.contains(step) && account.contains(place), "{bug}: {account}");
         // The control.
-        assert!(true_lab_account(&said.replace(" s  ! S", " s  ! S1"), &folder).is_err(), "{bug}: {account}");
+        assert!(
+            true_lab_account(&said.replace(" s  ! S", " s  ! S1").replace(" s  ✗ S", " s  ✗ S1"), &folder).is_err(),
+            "{bug}: {account}"
+        );
     }
 }
 

@@ -32,8 +32,8 @@ fn each_bug_is_found_and_the_correct_servers_pass() {
     for (program, client, bugs) in [
         ("", SET, &[("loses", "get of \"element 1")][..]),
         ("", LOG, &[("reorders", "linearizability")]),
-        ("", QUEUE, &[("repeats", "\"taken\""), ("loses", "→ nothing")]),
-        ("", LOCK, &[("shares", "held by")]),
+        ("", QUEUE, &[("repeats", "was dequeued twice"), ("loses", "→ nothing")]),
+        ("", LOCK, &[("shares", "acquire by")]),
         (RULE, SET, &[("differs", "applied index 10 with the hash"), ("stops", "has applied only up to index 9")]),
         ("", &asks, &[("differs", "the states differ"), ("stops", "the states differ")]),
     ] {
@@ -48,18 +48,18 @@ fn each_bug_is_found_and_the_correct_servers_pass() {
 
 #[test]
 fn the_account_of_a_replica_has_the_lines_that_the_checker_has_compared() {
-    for (bug, mark) in [("differs", "!"), ("stops", "·")] {
+    for (bug, mark) in [("differs", "✗"), ("stops", "·")] {
         let [said, events] =
             ["--seed=0", "--events"].map(|flag| command(bug, RULE, SET, &["run", "c.toml", "--format=json", flag]).0);
         let account = serde_json::from_str::<serde_json::Value>(&said).unwrap()["accounts"][0].clone();
         check_program_account(&account, &events, &in_checkout("tests/programs/replicas")).unwrap();
+        // Another server still follows, and sleeps at the same line each time.
+        let waits = account["waits"].to_string();
+        assert!(waits.contains("main.main") == (bug == "stops") && !waits.contains("main.follow"), "{waits}");
         let own = format!("{}: applied ", account["server"].as_str().unwrap());
         let line =
             account["chain"].as_array().unwrap().iter().find(|line| line["text"].as_str().unwrap().starts_with(&own));
-        assert!(
-            line.is_some_and(|line| line["mark"] == mark) && account["unknown"].is_null() == (mark == "!"),
-            "{account}"
-        );
+        assert!(line.is_some_and(|line| line["mark"] == mark) && account["unknown"].is_string(), "{account}");
     }
 }
 

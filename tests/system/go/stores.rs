@@ -22,20 +22,28 @@ fn run(changes: &[(&str, &str)], flags: &[&str]) -> (String, i32) {
     command("cluster", changes, flags)
 }
 
-/// The wrong step of a bug, and the words of its place.
-const WRONG_STEPS: [(&str, &str, &str); 8] = [
-    ("no-sync", "S2 writes to /tmp/journal", "write in main.(*journal).save (journal.go:"),
-    ("no-sync-of-the-folder", "S2 renames a file to /tmp/journal", "rename in main.(*journal).replace (journal.go:"),
-    ("trusts-the-name-of-a-private-file", "S2 creates /tmp/journal", "create in main.openJournal (journal.go:"),
-    ("rewrites-in-place", "S2 truncates /tmp/journal", "truncate in main.(*journal).rewrite (journal.go:"),
-    ("appends-behind-a-torn-tail", "S2 restarts", ""),
-    ("calls-a-timeout-a-rejection", "S2 gets the request of", "send after main.(*proxy).ask (proxy.go:"),
-    ("reads-from-a-cache", "S1 answers", "answer after main.(*proxy).ServeHTTP (proxy.go:"),
-    ("cas-never-compares", "S2, through S1, answers", "sync in main.(*journal).save (journal.go:"),
+/// The step of a bug with its mark, and the words of its place. No other step of any bug may be marked as wrong.
+const STEPS: [(&str, &str, &str); 13] = [
+    ("no-sync", "! S2 writes to /tmp/journal", SAVE),
+    ("answers-before-sync", "! S2 writes to /tmp/journal", SAVE),
+    ("repeats-a-failed-sync", "! S2 writes to /tmp/journal", SAVE),
+    ("trusts-the-page-cache", "! S2 writes to /tmp/journal", SAVE),
+    ("renames-before-sync", "! S2 writes to /tmp/journal.new", "main.(*journal).replace (journal.go:"),
+    ("no-sync-of-the-folder", "! S2 renames a file to /tmp/journal", REPLACE),
+    ("syncs-the-wrong-folder", "! S2 renames a file to /tmp/journal", REPLACE),
+    ("trusts-the-name-of-a-private-file", "! S2 creates /tmp/journal", "create in main.openJournal (journal.go:"),
+    ("rewrites-in-place", "! S2 truncates /tmp/journal", "truncate in main.(*journal).rewrite (journal.go:"),
+    ("appends-behind-a-torn-tail", "▲ S2 restarts", ""),
+    ("calls-a-timeout-a-rejection", "● S2 gets the request of", "send after main.(*proxy).ask (proxy.go:"),
+    ("reads-from-a-cache", "✗ S1 answers", "answer after main.(*proxy).ServeHTTP (proxy.go:"),
+    ("cas-never-compares", "✗ S2, through S1, answers", "sync in main.(*journal).save (journal.go:"),
 ];
+const SAVE: &str = "write in main.(*journal).save (journal.go:";
+const REPLACE: &str = "rename in main.(*journal).replace (journal.go:";
 
 /// The fact in the account of a bug that leads to its cause.
-const FACTS: [(&str, &str); 8] = [
+const FACTS: [(&str, &str); 9] = [
+    ("waits-on-a-half-open-connection", "in http.(*Client).do ← main.(*proxy).ask (proxy.go:"),
     ("no-sync", "and begun no sync of that"),
     ("answers-before-sync", "no sync of that had succeeded yet"),
     ("no-sync-of-the-folder", "restarts; /tmp/journal is "),
@@ -50,13 +58,13 @@ fn check_account(bug: &str, mut account: Value, events: &str) {
     check_program_account(&account, events, &in_checkout(STORES)).unwrap_or_else(|why| panic!("{bug}: {why}"));
     let fact = FACTS.iter().find(|(name, _)| *name == bug).map_or("S", |(_, fact)| fact);
     assert!(account.to_string().contains(fact), "{bug}: no {fact:?} in {account}");
-    if let Some((_, step, place)) = WRONG_STEPS.iter().find(|(name, ..)| *name == bug) {
-        let wrong = account["chain"].as_array().unwrap().iter().find(|line| line["mark"] == "!").unwrap();
-        assert!(
-            wrong["text"].as_str().unwrap().starts_with(step) && wrong["source"].to_string().contains(place),
-            "{bug}: {wrong}"
-        );
-    }
+    let (_, step, place) = STEPS.iter().find(|(name, ..)| *name == bug).unwrap_or(&("", "", ""));
+    let is_it = |line: &Value| {
+        ["mark", "text"].map(|key| line[key].as_str().unwrap()).join(" ").starts_with(step)
+            && line["source"].to_string().contains(place)
+    };
+    let has_step = account["chain"].as_array().unwrap().iter().any(is_it);
+    assert!(has_step && account["unknown"].is_null() == step.starts_with('!'), "{bug}: {account}");
     // The control: the first line is about another server.
     let text = &mut account["chain"][0]["text"];
     *text = text.as_str().unwrap().replace("S1", "S3").replace("S2", "S3").into();

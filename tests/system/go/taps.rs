@@ -24,7 +24,21 @@ fn cluster(way: &str, keys: &str, flag: &str) -> (String, i32) {
 
 #[test]
 fn the_readme_shows_the_line_that_sends_too_early() {
-    let (said, code) = in_folder("", "cluster tests/programs/ready/cluster.toml --set loop=send-first");
+    let folder = tempfile::tempdir().unwrap();
+    let run = |flag| {
+        let mut command =
+            raftbox(&["cluster", "tests/programs/ready/cluster.toml", "--set", "loop=send-first", flag, "--report"]);
+        command.arg(folder.path().join("bug.md")).env("GITHUB_STEP_SUMMARY", folder.path().join("summary"));
+        output(command.current_dir(in_checkout("")))
+    };
+    let read = |file| fs::read_to_string(folder.path().join(file)).unwrap();
+    let [_, (said, code)] = [("--no-source", false), ("--quiet", true)].map(|(flag, has_source)| {
+        let result = run(flag);
+        for report in ["bug.md", "summary"].map(read) {
+            assert!(report.contains("**Wrong step:**") && report.contains("socket.WriteTo") == has_source, "{report}");
+        }
+        result
+    });
     let readme = fs::read_to_string(in_checkout("README.md")).unwrap();
     assert_eq!(
         (code, missing_line(block_with(&readme, "loop=send-first").split_once('\n').unwrap().1, &said)),

@@ -31,22 +31,24 @@ fn run(page: &Page<'_>, script: &str) -> Value {
 }
 
 #[test]
-fn a_failure_has_a_beat_for_each_line_of_its_account_and_marks_the_wrong_step() {
+fn a_failure_opens_at_its_wrong_step_and_ends_with_its_harm() {
     with_browser(|page| {
         page.open("scenario=lecture-commits:off&seed=1");
         let script = "const before = Boolean(spoken());
             await go(2.004);
-            await says('✗ ');
-            $('#tab-Checks').click();
-            await until('showed the account', () => $('#account .story'));
-            const counts = ['#failure .beat', '#account > .story > li'].map((what) => document.querySelectorAll(what).length);
+            await says('Wrong step');
+            const wrong = [spoken(), $('.account').clientWidth > innerWidth - 20, Boolean($('.figure .wrong')), (await saved('#save-figure')).includes('4@2')];
+            const steps = document.querySelectorAll('#failure [data-step]').length;
+            key('ArrowRight');
+            await says('The harm');
             const isMarked = Boolean($('.figure .wrong'));
-            $('#failure .beat.wrong').click();
-            await says('Examine this step');
-            const wrong = [spoken(), $('#account .now').matches('.wrong'), Boolean($('.figure .wrong')), (await saved('#save-figure')).includes('plum')];
+            key('!');
+            await says('Wrong step');
             $('#show-cluster').click();
+            $('#tab-Checks').click();
+            await until('showed the account', () => $('#account .now.wrong')?.checkVisibility());
             const ring = [Boolean(spoken()), $('#cluster canvas').checkVisibility({ visibilityProperty: true })];
-            return [before, counts[0] === counts[1], isMarked, wrong, ring];";
+            return [before, steps === $('#account > .story').children.length + 1, isMarked, wrong, ring];";
         let found = run(page, script);
         assert_eq!(
             [&found[0], &found[1], &found[2], &found[4]],
@@ -59,7 +61,7 @@ fn a_failure_has_a_beat_for_each_line_of_its_account_and_marks_the_wrong_step() 
 }
 
 #[test]
-fn the_steps_of_a_walk_are_beats() {
+fn a_walk_has_the_steps_of_the_command() {
     with_browser(|page| {
         let folder = tempfile::tempdir().unwrap();
         let [walk, document] =
@@ -70,20 +72,16 @@ fn the_steps_of_a_walk_are_beats() {
         let (said, code) = complete_command(&["run", &walk, "--html", &document]);
         assert_eq!(code, 1, "{said}");
         page.browser.open(&format!("file://{document}")).unwrap();
-        let script = "await says('✗ ');
+        let script = "await says('Wrong step');
             const lines = [];
-            for (const beat of document.querySelectorAll('#failure .beat')) {
-                beat.click();
-                await until('went to the beat', () => beat.ariaCurrent);
-                lines.push(beat.matches('.wrong') ? spoken() : $('#failure .line').childNodes[1].data);
+            for (const step of document.querySelectorAll('#failure [data-step]')) {
+                step.dispatchEvent(new MouseEvent('click'));
+                await until('went to the step', () => step.ariaCurrent);
+                lines.push($('#failure .line').lastChild.data);
             }
             return lines;";
         let lines: Vec<String> = serde_json::from_value(run(page, script)).unwrap();
-        let begins = ["S1 times out until it leads.", "S1 gets ", "S1: ", "S3 times out until it leads."];
-        assert!(
-            lines.len() == 4 && lines.iter().zip(begins).all(|(line, begin)| line.starts_with(begin)),
-            "{lines:#?}"
-        );
+        assert!(lines.len() > 1 && lines.iter().all(|line| said.contains(line)), "{lines:#?} {said}");
         page.open("");
     });
 }
@@ -97,8 +95,7 @@ fn a_challenge_plays_on_to_its_goal_and_shows_its_failure() {
             await go(3);
             key('n');
             await until('showed the failure', () => spoken() && $('#lesson h2'));
-            $('#failure .beat.wrong').click();
-            await says('Examine this step');
+            await says('Wrong step');
             return spoken();";
         let found = run(page, script);
         assert!(found.as_str().unwrap().contains("only 2 of 5 copies, but commits"), "{found}");

@@ -17,7 +17,17 @@ fn open(page: &Page<'_>, folder: &Path, cluster: &str, flags: &[&str]) {
         complete_command(&[&["cluster", file.to_str().unwrap(), "--html", document.to_str().unwrap()], flags].concat());
     assert_eq!(code, 1, "{said}");
     page.browser.open(&format!("file://{}", document.display())).unwrap();
-    page.js("await until('showed the account', () => $('#account h3')?.checkVisibility())", &json!(null));
+    leave_picture(page);
+}
+
+/// Checks the first screen, and goes from there to the account beside the ring.
+fn leave_picture(page: &Page<'_>) {
+    let script = "await until('showed the picture', () => $('#failure .account')?.clientWidth > innerWidth - 20);
+        const problems = await serious();
+        ['#show-cluster', '.bar .drawer', '#tab-Checks'].forEach((button) => $(button).click());
+        await until('showed the account', () => $('#account h3')?.checkVisibility({ visibilityProperty: true }));
+        return problems;";
+    assert_eq!(with_axe(page, &axe(), script, &json!(null)), json!([]));
 }
 
 #[test]
@@ -135,7 +145,7 @@ fn the_account_of_guests_has_the_lines_of_the_command() {
         );
         let lines = Vec::from_iter(lines.as_array().unwrap().iter().map(|line| line.as_str().unwrap()));
         assert!(lines.iter().all(|line| said.contains(line)), "{lines:#?} {said}");
-        assert!(lines[1].contains(" term=") && lines.last().unwrap().starts_with("! S2 restarts"), "{lines:#?}");
+        assert!(lines[1].contains(" term=") && lines.last().unwrap().starts_with("✗ S2 restarts"), "{lines:#?}");
         page.open("");
     });
 }

@@ -12,6 +12,10 @@ static FILES: Mutex<()> = Mutex::const_new(());
 #[tokio::main]
 async fn main() -> Result<()> {
     std::env::set_current_dir(std::env::temp_dir())?;
+    if std::env::args().any(|arg| arg == "--small") {
+        // The account of the standstill must show this thread.
+        std::thread::spawn(|| std::sync::Barrier::new(2).wait());
+    }
     let listener = TcpListener::bind("0.0.0.0:6379").await?;
     let mut terminate = signal(SignalKind::terminate())?;
     loop {

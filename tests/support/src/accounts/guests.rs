@@ -287,7 +287,7 @@ fn check(run: &Run<'_>, story: &[(u64, String)], Line { event, at, text, .. }: &
 /// Returns the account of the first violation in a run of guests. `change` can falsify it.
 ///
 /// # Errors
-/// If the run has no violation, or a line is not true.
+/// If the run has no violation, a line is not true, or the picture is not legible.
 pub fn true_account<E: Engine<Turn>>(
     engine: Rc<E>,
     header: &Header,
@@ -309,6 +309,8 @@ pub fn true_account<E: Engine<Turn>>(
         Some(number(bytes).to_string())
     });
     let mut account = FailureAccount::new(&evidence, breach);
+    account.add_lanes(&header.plan.scenario, record.trace.iter(), &mut |bytes| Some(bytes.escape_ascii().to_string()));
+    super::check_pictures(&account)?;
     change(&mut account);
     let events = Vec::from_iter(record.trace.iter().zip(0..=breach.event).map(|(event, _)| event));
     let note = |(_, event): &(Micros, Event<'_>)| match *event {

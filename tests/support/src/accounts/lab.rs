@@ -128,5 +128,5 @@ pub fn true_lab_account(output: &str, folder: &Path) -> Result<String, String> {
             return Err(format!("no step of the Raft fits {row:?}:\n{account}"));
         }
     }
-    Ok(account.into())
+    Ok(format!("{account}\n"))
 }

@@ -231,7 +231,7 @@ impl Run<'_> {
 /// Checks an account in JSON against the `output` with the events of its run. `folder` has the source of its servers.
 ///
 /// # Errors
-/// If a line is not true.
+/// If a line is not true, or the picture is not legible.
 pub fn check_program_account(account: &Value, output: &str, folder: &Path) -> Result<(), String> {
     let output: Value = serde_json::from_str(output).map_err(|_| output)?;
     // An operation of the account can end after the breach.
@@ -246,5 +246,5 @@ pub fn check_program_account(account: &Value, output: &str, folder: &Path) -> Re
     for line in account["chain"].as_array().filter(|chain| !chain.is_empty()).ok_or("the run has no account")? {
         run.check(line).and_then(|()| check_sources(line, folder)).map_err(|why| format!("{why}: {line}"))?;
     }
-    Ok(())
+    super::check_pictures(&serde_json::from_value(account.clone()).map_err(|error| error.to_string())?)
 }
