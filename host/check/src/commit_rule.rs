@@ -12,7 +12,7 @@ use super::{Clue, Status};
 use raftbox_event::NodeId;
 
 pub(super) const NAME: &str = "commit-rule";
-pub(super) const CLAIM: &str = "A leader counts copies only for entries of its term";
+pub(super) const CLAIM: &str = "A commit needs a quorum for an entry of the leader's term";
 
 /// Judges the first commit of each entry.
 #[derive(Clone, Debug, Default)]

@@ -54,7 +54,7 @@ fn subject(recording: &Recording, account: &FailureAccount) -> Subject {
 }
 
 /// Returns a line of an account with the state after its turn.
-fn of_line(recording: &Recording, subject: &Subject, line: &Line) -> Beat {
+fn of_line(recording: &Recording, subject: &Subject, line: &Line, rule: &str) -> Beat {
     let events = step_start(recording, line.event)..recording.step_end(line.event);
     let moment = Moment { before: events.start, at: line.at, events };
     let mut figure = Figure::new(recording, &moment, subject, false);
@@ -76,7 +76,9 @@ fn of_line(recording: &Recording, subject: &Subject, line: &Line) -> Beat {
                 if let Token::Good(words) = token
                     && !words.is_empty()
                 {
-                    *token = Token::Bad(std::mem::take(words));
+                    // A count that looks right would contradict the mark.
+                    let has_count = !figure.counted.is_empty();
+                    *token = Token::Bad(if has_count { format!("breaks {rule}") } else { std::mem::take(words) });
                 }
             }
         }
@@ -88,5 +90,5 @@ fn of_line(recording: &Recording, subject: &Subject, line: &Line) -> Beat {
 #[must_use]
 pub fn of_failure(recording: &Recording, account: &FailureAccount) -> Vec<Beat> {
     let subject = subject(recording, account);
-    account.steps().map(|line| of_line(recording, &subject, line)).collect()
+    account.steps().map(|line| of_line(recording, &subject, line, &account.property)).collect()
 }
